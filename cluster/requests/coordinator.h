@@ -345,6 +345,8 @@ class Coordinator {
   void Ask(const Turn& turn, Operation* op);
   void AskNext(const Turn& turn, uint16_t slot);
   bool MayAsk(const Operation& op) const;
+  // Whether an earlier round of its slots has that flag, and W nodes do not hold its writes yet.
+  bool FollowsUnstored(const Operation& op, bool Round::*flag) const;
   // One of its programs would hold up those of other slots.
   static bool IsUneven(const Round& round) {
     return round.slots.size() > 1 && (round.largest > kMostSharedBytes || !round.has_copies);

@@ -206,8 +206,15 @@ void Coordinator::Ask(const Turn& turn, Operation* op) {
 // If no round of the slot is asking, the next one begins.
 void Coordinator::AskNext(const Turn& turn, uint16_t slot) {
   const auto found = lines_.find(slot);
-  if (found == lines_.end() || found->second.asking != nullptr) return;
+  if (found == lines_.end()) return;
   const Line& line = found->second;
+  if (Operation* const op = line.asking; op != nullptr) {
+    if (op->round->is_bound && !FollowsUnstored(*op, &Round::binds)) {
+      op->round->is_bound = false;
+      if (op->phase == Phase::kReading) CheckRead(turn, op);
+    }
+    return;
+  }
   const auto next = std::find_if(line.rounds.begin(), line.rounds.end(), [](const Operation* op) {
     return op->phase == Phase::kCollecting;
   });
@@ -220,6 +227,15 @@ bool Coordinator::MayAsk(const Operation& op) const {
   return std::all_of(slots.begin(), slots.end(), [this](uint16_t slot) {
     return !gates_.contains(slot) && lines_.at(slot).asking == nullptr;
   });
+}
+
+bool Coordinator::FollowsUnstored(const Operation& op, bool Round::*flag) const {
+  for (const uint16_t slot : op.round->slots) {
+    for (const Operation* other : lines_.at(slot).rounds) {
+      if (other != &op && (*other->round).*flag && !other->round->stored) return true;
+    }
+  }
+  return false;
 }
 
 // Gives each slot of the round a round of its own. None of them asks yet.

@@ -20,6 +20,12 @@ bool OnlyRemoves(const Round& round) {
   });
 }
 
+bool WroteSeveralKeys(Workspace* workspace) {
+  size_t keys = 0;
+  workspace->ForEachWritten([&](const Workspace::Entry*) { ++keys; });
+  return keys > 1;
+}
+
 // What scripts log belongs to the log of the node that runs them.
 void LogScripts(const Turn& turn, ProgramOutcome* outcome) {
   for (auto& [level, text] : std::exchange(outcome->logged, {})) {
@@ -220,6 +226,8 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
   Round& round = *op->round;
   const uint16_t slot = op->position.slot;  // the others have the same nodes
   op->sloppy = op->sloppy || !op->read.AllReplicas();
+  round.is_bound = round.waits > 0 && FollowsUnstored(*op, &Round::binds);
+  if (round.is_bound) return;
   if (op->forgiven_us > 0) return RunAfterPause(turn, op);
   if (op->hint_for != 0 && !context_->Replicates(slot, op->hint_for)) {
     // The ring has changed: LoadKept does not look at what is kept for that node any more.
@@ -265,6 +273,7 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
       break;
     }
     written += round.workspace.WrittenNow().bytes;
+    round.binds = round.binds || WroteSeveralKeys(&round.workspace);
     LogScripts(turn, &entry.outcome);
     ++ran;
     if (entry.ticket.number != 0 || !room_.empty()) NoteRun(turn, op, &entry);
@@ -379,7 +388,11 @@ void Coordinator::CheckRound(const Turn& turn, Operation* op) {
                  op->write.ReplicasOf(others) < Needed(*op, others);
     context_->counters.sloppy_writes += op->sloppy ? 1 : 0;
     if (HasQuorum(*op, context_->self())) op->after = 0;  // without this node's own disk
-    return Settle(turn, op);
+    if (!round.binds) return Settle(turn, op);
+    const auto slots = round.slots;
+    Settle(turn, op);
+    for (const uint16_t bound : slots) AskNext(turn, bound);
+    return;
   }
   const bool outstanding = std::any_of(op->asked.begin(), op->asked.end(), [&](const Asked& asked) {
     return !op->write.HasStored(asked.node) && !HasFailed(*op, asked.node);

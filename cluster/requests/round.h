@@ -56,9 +56,13 @@ struct Round {
   size_t calls = 0;              // clients that it has called, and that are not served yet
   bool ran = false;
   bool stored = false;  // W nodes hold its writes
-  bool doomed = false;  // it has read what an earlier round failed to store
-  uint64_t time = 0;    // hybrid, of all that it writes; 0: not known yet
-  std::string writes;   // WritesRequest::writes
+  // One of its programs has changed several keys. Later rounds wait until W nodes hold all of that:
+  // their writes could spread one key's part, and the rest could be lost with this node.
+  bool binds = false;
+  bool is_bound = false;  // it is confirmed, and waits for such a round
+  bool doomed = false;    // it has read what an earlier round failed to store
+  uint64_t time = 0;      // hybrid, of all that it writes; 0: not known yet
+  std::string writes;     // WritesRequest::writes
 
   void Clear() {
     slots.clear();
@@ -73,7 +77,7 @@ struct Round {
     has_copies = knows_all = true;
     largest = 0;
     calls = 0;
-    ran = stored = doomed = false;
+    ran = stored = binds = is_bound = doomed = false;
     time = 0;
     writes.clear();
     if (writes.capacity() > kKeptBytes) writes.shrink_to_fit();

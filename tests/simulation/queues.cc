@@ -191,7 +191,7 @@ bool Queues::OnAnswer(int, const Answer& answer) {
 // An element may be popped, and its client does not know of it.
 void Queues::NoteUnheard(const Asked& asked) {
   if (asked.pushes) return;
-  for (const size_t queue : asked.queues) ++queues_[queue].unheard;
+  for (const size_t queue : asked.queues) queues_[queue].unheard_us.push_back(asked.began_us);
 }
 
 void Queues::Take(const Asked& asked, const std::string& reply) {
@@ -295,9 +295,13 @@ const std::optional<std::string>& Queues::Judge() {
       ++missing;
       last = name;
     }
-    if (missing > (queue.moves ? 0 : queue.unheard)) {
+    // Repair goes key by key. It may spread half of a move that only one disk has.
+    const auto excused = std::ranges::count_if(queue.unheard_us, [&](int64_t began_us) {
+      return !queue.moves || began_us <= world_->last_loss_us();
+    });
+    if (missing > excused) {
       Fail(number, std::to_string(missing) + " elements were never popped, " + last +
-                       " among them, and at most " + std::to_string(queue.unheard) +
+                       " among them, and at most " + std::to_string(excused) +
                        " were popped for clients that did not hear of it");
     }
   }

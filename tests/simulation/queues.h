@@ -2,7 +2,7 @@
 // wait for them at any node. What must be true:
 //   - nobody gets an element that was not pushed;
 //   - each acknowledged element is popped, unless the client that popped it never heard of it; one
-//     that is moved to another list is there, or was popped;
+//     that is moved to another list is there, unless a disk lost data after such a move;
 //   - it is popped once, and after those that its producer pushed before it, while homes agree;
 //   - a wait ends in time, and nobody waits for ever while there is an element.
 #pragma once
@@ -58,7 +58,8 @@ class Queues {
     ElementKind kind = ElementKind::kList;
     bool moves = false;  // to the key behind it
     std::map<std::string, Item> items;
-    int unheard = 0;  // elements that may have been popped for a client that never heard of it
+    // When each client began that may have popped an element and never heard of it.
+    std::vector<int64_t> unheard_us = {};
   };
   struct Producer {
     size_t queue = 0;

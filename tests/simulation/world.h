@@ -149,6 +149,8 @@ class World {
   int64_t PausedUs(int node) const;
 
   FaultHits& hits() { return hits_; }
+  // When a disk last lost something; -1: never.
+  int64_t last_loss_us() const { return last_loss_us_; }
   // Over all that happened so far; equal seeds, equal hashes.
   uint64_t trace_hash() const { return trace_hash_; }
   uint64_t events() const { return steps_; }
@@ -242,6 +244,7 @@ class World {
   Random random_;
   EventQueue events_;
   FaultHits hits_;
+  int64_t last_loss_us_ = -1;
   Network network_;
   RequestParser parser_;
   std::vector<std::unique_ptr<SimNode>> nodes_;

@@ -26,6 +26,7 @@ std::vector<std::string> World::Crash(int node, Loss loss) {
   Trace("node " + std::to_string(node + 1) + " crashes" +
         std::string(kLost[static_cast<size_t>(loss)]));
   Note(7, static_cast<uint64_t>(node), static_cast<uint64_t>(loss), 0);
+  if (loss != Loss::kNothing) last_loss_us_ = now_us_;
   const bool was_behind = n.node->MayHaveLost();
   n.node.reset();
   std::vector<std::string> lost_hints = n.engine.Crash(loss);
@@ -56,6 +57,7 @@ std::optional<Position> World::FlipRecord(int node) {
   const auto position = at(node).engine.Flip(random_.Next());
   if (!position) return std::nullopt;
   hits_.Count(FaultKind::kFlippedRecord);
+  last_loss_us_ = now_us_;
   Trace("node " + std::to_string(node + 1) + " has a damaged record");
   Note(8, static_cast<uint64_t>(node), 0, 0);
   return position;

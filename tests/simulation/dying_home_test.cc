@@ -1,0 +1,78 @@
+// The home of a slot dies in the middle of a program, at one chosen moment after the other.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "cluster/messages/messages.h"
+#include "tests/simulation/programs.h"
+#include "tests/simulation/small_world.h"
+
+namespace cartwheel::sim {
+namespace {
+
+class DyingHome : public testing::Test {
+ protected:
+  using Words = std::vector<std::string_view>;
+
+  DyingHome() {
+    const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
+    const auto nodes = ring_.world.node(0).ring().Replicas(slot);
+    home_ = ring_.world.IndexOf(nodes[0]);
+    asked_ = ring_.world.IndexOf(nodes[2]);
+  }
+
+  // No message of that type arrives from now on; 0: all do.
+  void Lose(uint8_t type) {
+    ring_.world.set_tamper([type](Delivery* delivery) {
+      std::string& frame = delivery->frame;
+      // The type is the first byte of the first field. Nodes ignore a type that they do not know.
+      const size_t at = frame.find('\n', frame.find('$')) + 1;
+      if (at > 0 && static_cast<uint8_t>(frame[at]) == type) frame[at] = '\xff';
+    });
+  }
+  void Begin(const Words& words) {
+    ring_.Begin(asked_, {0, MakeProgram(key_, words, words[0] == "blpop")});
+    ring_.Run(15);
+  }
+  void KillHome(Loss loss = Loss::kNothing) {
+    ring_.world.Crash(home_, loss);
+    Lose(0);
+  }
+  // The last word of each answer, in the order of the commands.
+  std::string Answers() {
+    ring_.Run(1500);
+    std::string texts;
+    for (const auto& [id, answer] : ring_.Take()) {
+      const auto* program = std::get_if<ProgramAnswer>(&answer.result);
+      if (!texts.empty()) texts += ' ';
+      texts += program != nullptr ? TextsOf(program->outcome.reply).back() : "unknown";
+    }
+    return texts;
+  }
+  std::string Ask(const Words& words) {
+    Begin(words);
+    return Answers();
+  }
+
+  const Key key_ = {1, "key"};  // its database stays together
+  SmallWorld ring_{3};
+  int home_ = 0;
+  int asked_ = 0;
+};
+
+// The second move empties the list. Its delta would end the first element, too, which no replica
+// has in the other list.
+TEST_F(DyingHome, ALaterBatchSpreadsNoHalfOfAMove) {
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  Lose(WritesRequest::kType);
+  Begin({"rpoplpush", "key", "busy"});
+  Lose(0);
+  Begin({"rpoplpush", "key", "busy"});
+  KillHome(Loss::kAll);
+  Answers();
+  EXPECT_EQ(std::stoi(Ask({"llen", "key"})) + std::stoi(Ask({"llen", "busy"})), 2);
+}
+
+}  // namespace
+}  // namespace cartwheel::sim
