@@ -111,7 +111,7 @@ target_precompile_headers(server PRIVATE server/execution/command.h)
 add_executable(cartwheel server/process/main.cc)
 target_link_libraries(cartwheel server)
 if(NOT SANITIZE)
-  # Only the process: libraries and tests run on libc's malloc.
+  # Only the process and the simulator: unit tests run on libc's malloc.
   target_link_libraries(cartwheel PkgConfig::JEMALLOC)
 endif()
 

@@ -22,15 +22,21 @@ void Transfer::SetRate(uint64_t bytes_per_second) {
   giving_.SetRate(bytes_per_second);
 }
 
-// slots := { slot:varint depth:varint first:varint count:varint { sum:fixed64 } x count }
+// slots := { slot:varint depth:varint first:varint count:varint { sum:fixed64 } x count
+//          | slot:varint 0 count:varint }      so many empty slots of one partition
 bool Transfer::ReadSlotSums(std::string_view bytes, std::vector<SlotSums>* slots) {
   Reader in(bytes);
   while (in.ok() && !in.done()) {
     const uint64_t slot = in.Varint();
     const uint64_t depth = in.Varint();
-    const uint64_t first = in.Varint();
+    const uint64_t first = depth == 0 ? 0 : in.Varint();
     const uint64_t count = in.Varint();
-    if (slot >= kSlotCount || (!slots->empty() && slot <= slots->back().slot)) return false;
+    if (slot >= kSlotCount || (!slots->empty() && slot <= slots->back().last_slot)) return false;
+    if (depth == 0 && count > 0 && count <= kSlotCount - slot) {
+      slots->push_back(
+          {static_cast<uint16_t>(slot), 0, 0, {}, static_cast<uint16_t>(slot + count - 1)});
+      continue;
+    }
     if (depth != 1 && depth != Bucket::kFineDepth) return false;
     const uint64_t all = uint64_t{1} << (4 * depth);
     if (first > all || count > all - first) return false;
@@ -39,6 +45,19 @@ bool Transfer::ReadSlotSums(std::string_view bytes, std::vector<SlotSums>* slots
     slots->push_back(std::move(read));
   }
   return in.ok();
+}
+
+// How many slots in a row hold nothing here, from `first` to before `end`.
+uint32_t Transfer::EmptySlots(uint32_t first, uint32_t end) const {
+  const StorageEngine& engine = *context_->replica.engine();
+  uint32_t slot = first;
+  for (uint32_t step = 1; step > 0 && slot < end;) {
+    const uint32_t next = std::min(slot + step, end);
+    const bool empty = engine.SumOfLeaves(slot * kBucketsPerSlot, next * kBucketsPerSlot) == 0;
+    if (empty) slot = next;
+    step = empty ? 2 * step : step / 2;
+  }
+  return slot - first;
 }
 
 // All leaves of the slot; where it has fine ones, some of these.
@@ -91,28 +110,32 @@ void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& r
   const StorageEngine& engine = *context_->replica.engine();
   const Position from = request.from;
   const uint64_t most_bytes = std::min<uint64_t>(request.most_bytes, most_here);
+  const StorageEngine::Visitor append = [&](const Position& position, std::string_view image) {
+    if (objects->size() >= most_bytes) {
+      response->more = true;
+      response->next = position;
+      return false;
+    }
+    // What is damaged is as good as not there: others have it.
+    const auto record = ReadIntact(image);
+    response->behind = response->behind || !record;
+    if (record) AppendObject(*record, objects);
+    return true;
+  };
+  // Returns whether the answer takes more.
+  const auto give = [&](const Position& first, const Position& last) {
+    if (last < from || engine.Scan(std::max(first, from), last, append)) return !response->more;
+    response->status = TransferStatus::kRefused;
+    return false;
+  };
   for (const SlotSums& slot : slots) {
-    for (size_t i = 0; i < slot.sums.size() && !response->more; ++i) {
+    if (slot.depth == 0 && !give({slot.slot, 0, 0}, {slot.last_slot, UINT64_MAX, UINT64_MAX}))
+      return;
+    for (size_t i = 0; i < slot.sums.size(); ++i) {
       const uint64_t high = (slot.first + i) << (64 - 4 * slot.depth);
       const Bucket leaf({slot.slot, high, 0}, slot.depth);
       if (leaf.last() < from || SumOf(engine, leaf) == slot.sums[i]) continue;
-      const auto scanned = engine.Scan(std::max(leaf.first(), from), leaf.last(),
-                                       [&](const Position& position, std::string_view image) {
-                                         if (objects->size() >= most_bytes) {
-                                           response->more = true;
-                                           response->next = position;
-                                           return false;
-                                         }
-                                         // What is damaged is as good as not there: others have it.
-                                         const auto record = ReadIntact(image);
-                                         response->behind = response->behind || !record;
-                                         if (record) AppendObject(*record, objects);
-                                         return true;
-                                       });
-      if (!scanned) {
-        response->status = TransferStatus::kRefused;
-        return;
-      }
+      if (!give(leaf.first(), leaf.last())) return;
     }
   }
 }
@@ -235,8 +258,14 @@ void Transfer::Ask(const Turn& turn, NodeId source, Flow* flow) {
   for (const Partition partition : flow->batch) {
     for (uint32_t slot = ring.FirstSlot(partition); slot <= ring.LastSlot(partition); ++slot) {
       if (slot < flow->from.slot || flow->until) continue;
+      PutVarint(&slots, slot);
+      if (const uint32_t empty = EmptySlots(slot, ring.LastSlot(partition) + 1U); empty > 0) {
+        PutVarint(&slots, 0);
+        PutVarint(&slots, empty);
+        slot += empty - 1;
+        continue;
+      }
       const SlotSums sums = SumsFrom(std::max(flow->from, {static_cast<uint16_t>(slot), 0, 0}));
-      PutVarint(&slots, sums.slot);
       PutVarint(&slots, static_cast<uint64_t>(sums.depth));
       PutVarint(&slots, sums.first);
       PutVarint(&slots, sums.sums.size());

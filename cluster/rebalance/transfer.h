@@ -91,8 +91,11 @@ class Transfer {
     int depth = 1;
     uint64_t first = 0;
     std::vector<uint64_t> sums;
+    // With depth 0 there are no sums: the asker has nothing from `slot` to this one.
+    uint16_t last_slot = slot;
   };
   static bool ReadSlotSums(std::string_view bytes, std::vector<SlotSums>* slots);
+  uint32_t EmptySlots(uint32_t first, uint32_t end) const;
   SlotSums SumsFrom(const Position& from) const;
   void Give(const std::vector<SlotSums>& slots, const TransferRequest& request, size_t most_here,
             TransferResponse* response, std::string* objects) const;

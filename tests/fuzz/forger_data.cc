@@ -257,6 +257,11 @@ void Forger::Fill(TransferRequest* m) {
   uint64_t slot = Place().slot;
   for (uint64_t count = random_.Below(4); count > 0; --count, ++slot) {
     PutVarint(&slots, slot);
+    if (Chance(1, 4)) {
+      PutVarint(&slots, 0);
+      PutVarint(&slots, Mostly(1));
+      continue;
+    }
     const bool fine = Flag();
     const uint64_t sums = fine ? random_.Below(600) : kBucketsPerSlot;
     PutVarint(&slots, fine ? Bucket::kFineDepth : 1);

@@ -7,6 +7,9 @@ target_link_libraries(simulation PUBLIC cluster absl::btree absl::flat_hash_map 
 
 add_executable(cartwheel-sim main.cc)
 target_link_libraries(cartwheel-sim simulation)
+if(NOT SANITIZE)
+  target_link_libraries(cartwheel-sim PkgConfig::JEMALLOC)
+endif()
 set_target_properties(cartwheel-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 file(GLOB simulation_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
