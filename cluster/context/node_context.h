@@ -19,6 +19,7 @@
 #include "cluster/context/liveness.h"
 #include "cluster/context/load_gauge.h"
 #include "cluster/context/ring_clock.h"
+#include "cluster/context/witness.h"
 #include "cluster/messages/messages.h"
 #include "cluster/messages/transit.h"
 #include "cluster/replica/replica.h"
@@ -82,6 +83,7 @@ struct NodeContext {
   Transit transit;
   RingClock ring_clock;
   LoadGauge load;
+  Witness witness;
   // Set while a ring is known.
   const ClusterState* state = nullptr;
   std::optional<Ring> ring;

@@ -133,6 +133,8 @@ struct ProgramRequest {
   std::string_view call;  // a ProgramCall, encoded
   TicketId ticket = {};   // of its client, if that may wait
   uint64_t since = 0;     // since when it has waited; 0: not yet
+  uint64_t name = 0;      // for witnesses; a new one each time that its coordinator sends it
+  int64_t age_us = 0;     // since then, if another node passes it on
 };
 enum class ProgramStatus : uint8_t {
   kDone = 0,
@@ -199,15 +201,18 @@ struct ConfirmRequest {
   uint64_t epoch = 0;
   bool fallback = false;
   std::string_view keys;  // { db:varint key:bytes have:fixed64 }, the asker's VersionHash or 0
+  std::string_view names = {};  // of the programs, for Witness::Note
 };
 struct ConfirmResponse {
   static constexpr uint8_t kType = 64;
   uint64_t request = 0;
   bool failed = false;
-  bool behind = false;       // may lack what was acknowledged: does not count
-  bool knows_all = false;    // something is here of every key
-  uint64_t placement = 0;    // that the answering node knows
-  std::string_view objects;  // { index:varint object:bytes }, of the keys that differ
+  bool behind = false;           // may lack what was acknowledged: does not count
+  bool knows_all = false;        // something is here of every key
+  uint64_t placement = 0;        // that the answering node knows
+  std::string_view objects;      // { index:varint object:bytes }, of the keys that differ
+  std::string_view denied = {};  // the names of programs that must not run
+  int64_t denied_for_us = 0;     // Witness::DeniedForUs
 };
 
 // "Merge these objects into your copies", all of them at once: what programs have written.
@@ -217,8 +222,26 @@ struct WritesRequest {
   uint64_t epoch = 0;
   NodeId hint_for = 0;  // as in MergeRequest
   Stamp stamp;
-  std::string_view writes;  // { db:varint key:bytes length:fixed32 object }
+  std::string_view writes;         // { db:varint key:bytes length:fixed32 object }
+  std::string_view receipts = {};  // for Witness::Keep
 };
+
+// "The home of these programs is silent. What have you seen of them?" (cluster/context/witness.h)
+struct InquiryRequest {
+  static constexpr uint8_t kType = 80;
+  uint64_t epoch = 0;
+  std::string_view names;
+};
+struct InquiryResponse {
+  static constexpr uint8_t kType = 81;
+  uint64_t placement = 0;    // that the answering node knows
+  int64_t noted_for_us = 0;  // Witness::NotedForUs
+  std::string_view denied;   // names
+  std::string_view receipts;
+};
+// The outcome in a receipt.
+void EncodeOutcome(const ProgramOutcome& outcome, std::string* out);
+bool DecodeOutcome(std::string_view bytes, ProgramOutcome* outcome);
 
 // "From now on I run no programs", or "again": as a home (cluster/requests/home_duty.h).
 struct DutyNotice {
@@ -439,6 +462,8 @@ void Encode(const ProgramResponse& message, std::string* out);
 void Encode(const ConfirmRequest& message, std::string* out);
 void Encode(const ConfirmResponse& message, std::string* out);
 void Encode(const WritesRequest& message, std::string* out);
+void Encode(const InquiryRequest& message, std::string* out);
+void Encode(const InquiryResponse& message, std::string* out);
 void Encode(const DutyNotice& message, std::string* out);
 void Encode(const DutyHeard& message, std::string* out);
 void Encode(const TicketCall& message, std::string* out);
@@ -487,6 +512,8 @@ bool Decode(Fields fields, ProgramResponse* message);
 bool Decode(Fields fields, ConfirmRequest* message);
 bool Decode(Fields fields, ConfirmResponse* message);
 bool Decode(Fields fields, WritesRequest* message);
+bool Decode(Fields fields, InquiryRequest* message);
+bool Decode(Fields fields, InquiryResponse* message);
 bool Decode(Fields fields, DutyNotice* message);
 bool Decode(Fields fields, DutyHeard* message);
 bool Decode(Fields fields, TicketCall* message);
@@ -522,7 +549,7 @@ using DataMessage =
                  TicketsResponse, ScanRequest, ScanResponse, CountRequest, CountResponse, Ping,
                  Pong, HoldsRequest, HoldsResponse, LeavesRequest, LeavesResponse, ReapRequest,
                  ReapResponse, ReapCommit, TreeRequest, TreeResponse, FetchRequest, TransferRequest,
-                 TransferResponse, MotionReport, Publish>;
+                 TransferResponse, MotionReport, Publish, InquiryRequest, InquiryResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

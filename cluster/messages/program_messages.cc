@@ -75,6 +75,25 @@ bool DecodeNumbers(std::string_view bytes, std::vector<uint64_t>* numbers) {
 
 }  // namespace
 
+// outcome := changed:byte reply:bytes [events:bytes ends:bytes published:bytes]
+void EncodeOutcome(const ProgramOutcome& outcome, std::string* out) {
+  out->push_back(outcome.changed ? 1 : 0);
+  PutBytes(out, outcome.reply);
+  if (outcome.events.empty() && outcome.ends.empty() && outcome.published.empty()) return;
+  PutBytes(out, EncodeEvents(outcome.events));
+  PutBytes(out, EncodeNumbers(outcome.ends));
+  PutBytes(out, EncodePublished(outcome.published));
+}
+
+bool DecodeOutcome(std::string_view bytes, ProgramOutcome* outcome) {
+  Reader in(bytes);
+  outcome->changed = in.Byte() != 0;
+  outcome->reply = in.Bytes();
+  return in.done() ||
+         (DecodeEvents(in.Bytes(), &outcome->events) && DecodeNumbers(in.Bytes(), &outcome->ends) &&
+          DecodePublished(in.Bytes(), &outcome->published) && in.done());
+}
+
 void Encode(const ProgramRequest& m, std::string* out) {
   AppendFrame(Head(m.kType)
                   .Number(m.slot)
@@ -88,7 +107,9 @@ void Encode(const ProgramRequest& m, std::string* out) {
                   .Number(Unsigned(m.stamp.sent_us))
                   .Number(m.ticket.node)
                   .Number(m.ticket.number)
-                  .Number(m.since),
+                  .Number(m.since)
+                  .Number(m.name)
+                  .Number(Unsigned(m.age_us)),
               {m.call}, out);
 }
 void Encode(const ProgramResponse& m, std::string* out) {
@@ -111,16 +132,17 @@ void Encode(const ProgramResponse& m, std::string* out) {
               out);
 }
 void Encode(const ConfirmRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.epoch).Number(m.fallback ? 1 : 0), {m.keys},
-              out);
+  AppendFrame(Head(m.kType).Number(m.request).Number(m.epoch).Number(m.fallback ? 1 : 0),
+              {m.keys, m.names}, out);
 }
 void Encode(const ConfirmResponse& m, std::string* out) {
   AppendFrame(Head(m.kType)
                   .Number(m.request)
                   .Number((m.failed ? kFailed : 0) | (m.behind ? kRoundBehind : 0) |
                           (m.knows_all ? kKnowsAll : 0))
-                  .Number(m.placement),
-              {m.objects}, out);
+                  .Number(m.placement)
+                  .Number(Unsigned(m.denied_for_us)),
+              {m.objects, m.denied}, out);
 }
 void Encode(const WritesRequest& m, std::string* out) {
   AppendFrame(Head(m.kType)
@@ -129,7 +151,14 @@ void Encode(const WritesRequest& m, std::string* out) {
                   .Number(m.hint_for)
                   .Number(m.stamp.run)
                   .Number(Unsigned(m.stamp.sent_us)),
-              {m.writes}, out);
+              {m.writes, m.receipts}, out);
+}
+void Encode(const InquiryRequest& m, std::string* out) {
+  AppendFrame(Head(m.kType).Number(m.epoch), {m.names}, out);
+}
+void Encode(const InquiryResponse& m, std::string* out) {
+  AppendFrame(Head(m.kType).Number(m.placement).Number(Unsigned(m.noted_for_us)),
+              {m.denied, m.receipts}, out);
 }
 void Encode(const DutyNotice& m, std::string* out) {
   AppendFrame(Head(m.kType)
@@ -171,6 +200,8 @@ bool Decode(Fields fields, ProgramRequest* m) {
   m->ticket.node = in.Number();
   m->ticket.number = in.Number();
   m->since = in.Number();
+  m->name = in.Number();
+  m->age_us = in.Small<int64_t>(kLongestRunUs);
   m->call = in.Field();
   return in.ok();
 }
@@ -202,6 +233,7 @@ bool Decode(Fields fields, ConfirmRequest* m) {
   m->epoch = in.Number();
   m->fallback = in.Flag();
   m->keys = in.Field();
+  m->names = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, ConfirmResponse* m) {
@@ -212,7 +244,9 @@ bool Decode(Fields fields, ConfirmResponse* m) {
   m->behind = (flags & kRoundBehind) != 0;
   m->knows_all = (flags & kKnowsAll) != 0;
   m->placement = in.Number();
+  m->denied_for_us = in.Small<int64_t>(kLongestRunUs);
   m->objects = in.Field();
+  m->denied = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, WritesRequest* m) {
@@ -222,6 +256,21 @@ bool Decode(Fields fields, WritesRequest* m) {
   m->hint_for = in.Number();
   m->stamp = in.ReadStamp();
   m->writes = in.Field();
+  m->receipts = in.Field();
+  return in.ok();
+}
+bool Decode(Fields fields, InquiryRequest* m) {
+  Parts in(fields);
+  m->epoch = in.Number();
+  m->names = in.Field();
+  return in.ok();
+}
+bool Decode(Fields fields, InquiryResponse* m) {
+  Parts in(fields);
+  m->placement = in.Number();
+  m->noted_for_us = in.Small<int64_t>(kLongestRunUs);
+  m->denied = in.Field();
+  m->receipts = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, DutyNotice* m) {

@@ -70,6 +70,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   const Turn turn{now, effects};
   parts->last_step_us = now.mono_us;
   parts->probe_us = now.mono_us;
+  parts->context.witness = Witness(now.mono_us);
   parts->NoteData();
   parts->membership.Start(now, effects);
   parts->Finish(turn);

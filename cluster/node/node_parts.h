@@ -75,6 +75,12 @@ struct Node::Parts {
   void On(const Turn& turn, NodeId from, const WritesRequest& m) {
     service.OnWrites(turn, from, m);
   }
+  void On(const Turn& turn, NodeId from, const InquiryRequest& m) {
+    service.OnInquiry(turn, from, m);
+  }
+  void On(const Turn& turn, NodeId from, const InquiryResponse& m) {
+    coordinator.OnInquiryResponse(turn, from, m);
+  }
   void On(const Turn& turn, NodeId from, const TicketCall& m) {
     coordinator.OnTicketCall(turn, from, m);
   }

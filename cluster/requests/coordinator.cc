@@ -75,6 +75,7 @@ Coordinator::Operation* Coordinator::AllocateAt(const Turn& turn, What what,
   Operation* op = operations_[index].get();
   op->id += uint64_t{1} << kIndexBits;
   op->what = what;
+  op->serial = ++last_serial_;
   op->started_us = turn.now.mono_us;
   op->position = position;
   op->final_us = turn.now.mono_us + 2 * StepUs(*op);
@@ -203,6 +204,7 @@ void Coordinator::FinishNoQuorum(const Turn& turn, Operation* op, char which) {
 
 void Coordinator::OnPeerLost(const Turn& turn, NodeId peer) {
   RenewSoon();
+  Inquire(turn, peer, true);
   LoseTickets(turn, peer);
   const size_t count = operations_.size();
   for (size_t i = 0; i < count; ++i) {
@@ -224,10 +226,6 @@ void Coordinator::OnPeerLost(const Turn& turn, NodeId peer) {
           TryNextMinter(turn, op);
         }
         break;
-      case Phase::kForwarded:
-        // Those before have refused it.
-        if (op->asked.back().node == peer && !op->parked) FinishProgram(turn, op, 0, Unknown{});
-        break;
       case Phase::kStoring:
         for (size_t at = 0; at < op->asked.size(); ++at) {
           if (op->asked[at].node == peer) ReplaceLate(turn, op, at);
@@ -235,6 +233,7 @@ void Coordinator::OnPeerLost(const Turn& turn, NodeId peer) {
         CheckWrite(turn, op);
         break;
       case Phase::kFree:
+      case Phase::kForwarded:
       case Phase::kCollecting:
       case Phase::kWarming:
       case Phase::kAnswering: break;
@@ -309,7 +308,10 @@ void Coordinator::OnTimeout(const Turn& turn, Operation* op) {
       StoreAgain(turn, op);
       CheckWrite(turn, op);
       break;
-    case Phase::kForwarded: context_->liveness.Suspect(op->asked.back().node); break;
+    case Phase::kForwarded:
+      context_->liveness.Suspect(op->asked.back().node);
+      Inquire(turn, op->asked.back().node, false);
+      break;
     case Phase::kCollecting:
     case Phase::kWarming:
     case Phase::kAnswering:
@@ -395,6 +397,7 @@ bool Coordinator::Widen(const Turn& turn, Operation* op, int64_t late_us) {
 
 int64_t Coordinator::NextDeadline() const {
   int64_t next_us = std::min({next_due_us_, renew_us_, sleepers_.NextDeadline()});
+  for (const Inquiry& inquiry : inquiries_) next_us = std::min(next_us, inquiry.NextDeadline());
   for (const auto& [slot, gate] : gates_) {
     for (const Called& called : gate) {
       if (!called.came) next_us = std::min(next_us, called.until_us);
@@ -421,6 +424,7 @@ void Coordinator::Forgive(int64_t us) {
 void Coordinator::Tick(const Turn& turn) {
   const int64_t now_us = turn.now.mono_us;
   TickGates(turn);
+  TickInquiries(turn);
   while (Sleeper* const due = sleepers_.TakeDue(now_us)) {
     if (due->end == WaitEnd::kNot) due->end = WaitEnd::kTimeout;
     to_try_.push_back(due->number);

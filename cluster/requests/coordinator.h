@@ -23,6 +23,7 @@
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/requests/compared_versions.h"
+#include "cluster/requests/inquiry.h"
 #include "cluster/requests/read_op.h"
 #include "cluster/requests/round.h"
 #include "cluster/requests/sleepers.h"
@@ -47,6 +48,7 @@ class Coordinator {
   void OnMintResponse(const Turn& turn, NodeId from, const MintResponse& response);
   void OnMergeResponse(const Turn& turn, NodeId from, const MergeResponse& response);
   void OnConfirmResponse(const Turn& turn, NodeId from, const ConfirmResponse& response);
+  void OnInquiryResponse(const Turn& turn, NodeId from, const InquiryResponse& response);
   // `after`: the storage sequence that the client's answer must wait for.
   void OnProgramResponse(const Turn& turn, NodeId from, ProgramResponse response,
                          uint64_t after = 0);
@@ -128,7 +130,7 @@ class Coordinator {
     NodeId node;
     uint64_t have = 0;    // the version hash we told it, with a read
     NodeId hint_for = 0;  // with a write: whose place this fallback takes
-    bool lost = false;    // with a read: it gave no answer
+    bool lost = false;    // with a read or a program: it gave no answer
     bool full = false;    // with a mint: it has no room
   };
   static constexpr int64_t kNever = INT64_MAX;
@@ -149,6 +151,8 @@ class Coordinator {
     uint8_t w = 0;
     uint64_t client = 0;  // or, for a program that `peer` sent us, its request
     NodeId peer = 0;
+    uint64_t serial = 0;  // they count up
+    uint64_t name = 0;    // ProgramRequest::name
     NodeId hint_for = 0;  // a round that this node runs as a fallback for that one
     int64_t started_us = 0;
     int64_t forgiven_us = 0;  // of the time since then this node did not run
@@ -166,7 +170,7 @@ class Coordinator {
     bool widened = false;     // its timeout, because this node was late itself
     bool warm = false;        // there is memory for the large value that it reads or makes
     uint64_t after = 0;       // the storage sequence of what we saw or wrote here
-    uint64_t placement = 0;   // the latest that an answer named
+    uint64_t placement = 0;   // the latest that an answer named; of a program: when it was sent
     Key key;
     Position position;
     absl::InlinedVector<Asked, 4> asked;  // in this step
@@ -329,6 +333,11 @@ class Coordinator {
   // False when the peer's request came before: a program that comes twice runs once.
   bool RememberProgram(NodeId from, uint64_t request);
 
+  // Programs whose home is silent (coordinator_inquiry.cc).
+  void Inquire(const Turn& turn, NodeId home, bool is_lost);
+  void TickInquiries(const Turn& turn);
+  void Conclude(const Turn& turn, const Inquiry& inquiry);
+
   // The home of a slot (coordinator_home.cc), and its rounds (coordinator_round.cc).
   // The rounds of one slot, in the order in which they run and are answered.
   struct Line {
@@ -359,6 +368,7 @@ class Coordinator {
   void WarmUp(const Turn& turn, Operation* op, size_t bytes, std::span<const KeyRef> keys);
   template <typename Is>
   bool RefuseSome(const Turn& turn, Operation* op, const ProgramResponse& refusal, const Is& is);
+  bool RefuseDenied(const Turn& turn, Operation* op);
   void RunAfterPause(const Turn& turn, Operation* op);
   bool LoadKeys(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
   void RunLater(const Turn& turn, Operation* op, size_t first);
@@ -429,6 +439,8 @@ class Coordinator {
   std::vector<std::unique_ptr<Operation>> operations_;
   std::vector<uint32_t> free_;
   size_t in_flight_ = 0;
+  uint64_t last_serial_ = 0;
+  std::vector<Inquiry> inquiries_;
   ComparedVersions compared_;
   // The earliest deadline of each operation, by index. They change far more often than they pass:
   // nothing is kept in order, and all are looked at when the earliest may have passed.

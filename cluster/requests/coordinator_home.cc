@@ -47,6 +47,7 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
   const NodeId home = before != 0 ? before : first;
   const int most_passed = context_->IsOffDuty(context_->self()) ? kMostPassed : 1;
   const bool is_home = home == context_->self() || (before == 0 && request.passed >= most_passed);
+  const int64_t sent_us = turn.now.mono_us - waited_us - request.age_us;
   if (!hands_over && (!is_home || holds_)) {
     Operation* op = AllocateAt(turn, What::kProgram, {slot, 0, 0});
     op->phase = Phase::kForwarded;
@@ -59,6 +60,8 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
     op->call = request.call;
     op->ticket = request.ticket;
     op->since = request.since;
+    op->name = request.name;
+    op->started_us = sent_us;
     AllowTransfer(op, op->call.size());
     if (!is_home) return SendProgram(turn, op, home);
     op->parked = true;
@@ -67,7 +70,7 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
   }
   RunHere(turn, slot, r, w,
           {from, request.request, std::string(request.call), request.when_full, request.ticket,
-           request.since});
+           request.since, request.name, sent_us});
 }
 
 // The answer of this node as a home, to a peer or to itself.

@@ -116,19 +116,24 @@ void Coordinator::SendProgram(const Turn& turn, Operation* op, NodeId node) {
     return RunHere(turn, slot, op->r, op->w,
                    {node, op->id, op->call, op->when_full, op->ticket, op->since});
   }
+  if (op->peer == 0) op->name = context_->NewOperation();
+  op->placement = context_->placement();
   op->timeout_us = turn.now.mono_us + StepUs(*op);
   Schedule(*op);
-  turn.Request(node, ProgramRequest{.request = op->id,
-                                    .epoch = context_->epoch(),
-                                    .slot = slot,
-                                    .r = op->r,
-                                    .w = op->w,
-                                    .passed = op->passed,
-                                    .when_full = op->when_full,
-                                    .stamp = context_->StampOf(turn.now),
-                                    .call = op->call,
-                                    .ticket = op->ticket,
-                                    .since = op->since});
+  turn.Request(node,
+               ProgramRequest{.request = op->id,
+                              .epoch = context_->epoch(),
+                              .slot = slot,
+                              .r = op->r,
+                              .w = op->w,
+                              .passed = op->passed,
+                              .when_full = op->when_full,
+                              .stamp = context_->StampOf(turn.now),
+                              .call = op->call,
+                              .ticket = op->ticket,
+                              .since = op->since,
+                              .name = op->name,
+                              .age_us = op->peer == 0 ? 0 : turn.now.mono_us - op->started_us});
 }
 
 void Coordinator::LeaveLane(const Turn& turn, uint16_t slot) {
@@ -144,8 +149,10 @@ void Coordinator::LeaveLane(const Turn& turn, uint16_t slot) {
 void Coordinator::ResumeLane(const Turn& turn, uint16_t slot) {
   const auto found = lanes_.find(slot);
   if (found == lanes_.end() || found->second.in_flight > 0) return;
-  const std::vector<uint64_t> waiting = std::move(found->second.waiting);
+  std::vector<uint64_t> waiting = std::move(found->second.waiting);
   lanes_.erase(found);
+  // Programs that came back are older than those that never left.
+  std::ranges::sort(waiting, {}, [this](uint64_t id) { return operations_[IndexOf(id)]->serial; });
   for (const uint64_t id : waiting) {
     Operation* op = Find(id);
     if (op != nullptr) PassOn(turn, op);
@@ -154,8 +161,8 @@ void Coordinator::ResumeLane(const Turn& turn, uint16_t slot) {
 
 // This node is the home of a program that it was to pass on.
 void Coordinator::RunForPeer(const Turn& turn, Operation* op) {
-  Round::Entry entry{op->peer,      op->client, std::move(op->call),
-                     op->when_full, op->ticket, op->since};
+  Round::Entry entry{op->peer,  op->client, std::move(op->call), op->when_full, op->ticket,
+                     op->since, op->name,   op->started_us};
   const uint16_t slot = op->position.slot;
   const uint8_t r = op->r;
   const uint8_t w = op->w;
@@ -202,7 +209,7 @@ void Coordinator::OnProgramResponse(const Turn& turn, NodeId from, ProgramRespon
     if (moved_on) return RunForPeer(turn, op);
     response.request = op->client;
     response.placement = context_->placement();
-    turn.Respond(op->peer, response);
+    turn.Respond(op->peer, response, after);
     if (response.status != ProgramStatus::kUnderWay) Free(op);
     return;
   }
@@ -232,7 +239,7 @@ void Coordinator::OnProgramResponse(const Turn& turn, NodeId from, ProgramRespon
       op->cleared = moved_on;
       op->asked.clear();
       break;
-    case ProgramStatus::kLate: op->asked.clear(); break;  // this node had stood still
+    case ProgramStatus::kLate: op->asked.clear(); break;  // it never ran
   }
   Renumber(op);  // the node that refused it ignores the old id
   Park(turn, op, !moved_on && response.status != ProgramStatus::kFull);

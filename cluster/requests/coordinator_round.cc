@@ -91,7 +91,8 @@ void Coordinator::SendQuestion(const Turn& turn, const Operation& op, NodeId nod
   turn.Request(node, ConfirmRequest{.request = op.id,
                                     .epoch = context_->epoch(),
                                     .fallback = !Replicates(op, node),
-                                    .keys = keys});
+                                    .keys = keys,
+                                    .names = op.round->Names()});
 }
 
 // Merges the newer versions of another replica into this node's copy. The programs run on the
@@ -104,7 +105,9 @@ void Coordinator::OnConfirmResponse(const Turn& turn, NodeId from,
                                  [&](const Asked& a) { return a.node == from; });
   if (!asked || op->what != What::kRound) return;
   op->placement = std::max(op->placement, response.placement);
-  bool merged = !response.failed;
+  op->round->Deny(response.denied);
+  bool merged =
+      !response.failed && !op->round->HasNamesBefore(turn.now.mono_us - response.denied_for_us);
   auto& entries = op->round->workspace.entries();
   Reader in(response.objects);
   while (merged && in.ok() && !in.done()) {
@@ -157,6 +160,19 @@ bool Coordinator::RefuseSome(const Turn& turn, Operation* op, const ProgramRespo
     Respond(turn, from, std::move(response));
   }
   return true;
+}
+
+// The home is a witness, too. Returns false if no program is left.
+bool Coordinator::RefuseDenied(const Turn& turn, Operation* op) {
+  Round& round = *op->round;
+  const int64_t now_us = turn.now.mono_us;
+  round.Deny(context_->witness.Note(round.Names(), now_us));
+  const int64_t since_us = now_us - context_->witness.DeniedForUs(now_us);
+  const auto is_denied = [since_us](const Round::Entry& entry) {
+    return entry.name != 0 && (entry.denied || entry.sent_us < since_us);
+  };
+  return std::none_of(round.entries.begin(), round.entries.end(), is_denied) ||
+         RefuseSome(turn, op, {.status = ProgramStatus::kLate, .outcome = {}}, is_denied);
 }
 
 // This node stood still while the round was under way. Another home may have run programs since, so
@@ -241,6 +257,7 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
     refusal.outcome.reply = "the program waited too long: nothing is written";
     return RefuseRound(turn, op, refusal);
   }
+  if (!RefuseDenied(turn, op)) return;
   const bool has_room = context_->HasRoomFor(op->hint_for);
   if (context_->replica.engine()->Full() || !has_room) {
     ++context_->counters.disk_full_refusals;
@@ -371,6 +388,8 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
     Settle(turn, op);
   } else {
     AllowTransfer(op, round.writes.size());
+    round.WriteReceipts(round.waits > 0 && FollowsUnstored(*op, &Round::ran));
+    context_->witness.Keep(round.receipts, turn.now.mono_us);
     op->write.Begin(op->w);
     op->write.Stored(context_->self(), op->hint_for);
     Spread(turn, op, {.node = context_->self(), .have = 0, .hint_for = op->hint_for}, Object());

@@ -295,7 +295,8 @@ void Coordinator::RequestMerge(const Turn& turn, const Operation& op, const Aske
                                                   .epoch = context_->epoch(),
                                                   .hint_for = asked.hint_for,
                                                   .stamp = context_->StampOf(turn.now),
-                                                  .writes = op.round->writes});
+                                                  .writes = op.round->writes,
+                                                  .receipts = op.round->receipts});
   }
   turn.Request(asked.node, MergeRequest{.request = op.id,
                                         .epoch = context_->epoch(),

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/coding.h"
+#include "cluster/requests/inquiry.h"
 #include "storage/collection/liveness.h"
 #include "storage/collection/merge.h"
 #include "storage/object_outline.h"
@@ -255,6 +256,9 @@ void ReplicaService::OnConfirm(const Turn& turn, NodeId from, const ConfirmReque
     PutBytes(&objects, object);
   }
   response.objects = objects;
+  const std::string denied = context_->witness.Note(request.names, turn.now.mono_us);
+  response.denied = denied;
+  response.denied_for_us = context_->witness.DeniedForUs(turn.now.mono_us);
   turn.Respond(from, response, after);
 }
 
@@ -290,11 +294,18 @@ void ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
     stored = merged.has_value();
     if (stored) after = std::max(after, merged->sequence);
   }
+  if (stored) context_->witness.Keep(request.receipts, turn.now.mono_us);
   turn.Respond(
       from,
       MergeResponse{
           .request = request.request, .stored = stored, .placement = context_->placement()},
       after);
+}
+
+void ReplicaService::OnInquiry(const Turn& turn, NodeId from, const InquiryRequest& request) {
+  Testify(context_, request.names, turn.now, [&](const InquiryResponse& response) {
+    turn.Respond(from, response, context_->replica.engine()->sequences().applied);
+  });
 }
 
 void ReplicaService::OnHolds(const Turn& turn, NodeId from, const HoldsRequest& request) {

@@ -18,6 +18,7 @@ class ReplicaService {
   bool OnMerge(const Turn& turn, NodeId from, const MergeRequest& request);
   void OnConfirm(const Turn& turn, NodeId from, const ConfirmRequest& request);
   void OnWrites(const Turn& turn, NodeId from, const WritesRequest& request);
+  void OnInquiry(const Turn& turn, NodeId from, const InquiryRequest& request);
   void OnHolds(const Turn& turn, NodeId from, const HoldsRequest& request);
   void OnLeaves(const Turn& turn, NodeId from, const LeavesRequest& request);
   void OnScan(const Turn& turn, NodeId from, const ScanRequest& request);

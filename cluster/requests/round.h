@@ -25,6 +25,9 @@ struct Round {
     bool when_full = false;  // ProgramRequest::when_full
     TicketId ticket = {};    // of its client, if that may wait
     uint64_t since = 0;      // since when the client has waited; 0: not yet
+    uint64_t name = 0;       // ProgramRequest::name; 0 for this node's own clients
+    int64_t sent_us = 0;     // when it got that name
+    bool denied = false;     // by a witness: it must not run
     bool called = false;     // one of the client's keys may have something
     uint64_t caller = 0;     // the round that has called it; 0: a merge
     bool answered = false;   // its client waits
@@ -63,6 +66,15 @@ struct Round {
   bool doomed = false;    // it has read what an earlier round failed to store
   uint64_t time = 0;      // hybrid, of all that it writes; 0: not known yet
   std::string writes;     // WritesRequest::writes
+  std::string receipts;   // WritesRequest::receipts
+
+  // For witnesses (cluster/context/witness.h).
+  std::string Names() const;
+  void Deny(std::string_view names);
+  // Whether a witness may have denied a program before that time, which it does not remember.
+  bool HasNamesBefore(int64_t us) const;
+  // If the answers also rest on writes of earlier rounds, only clients that may wait get receipts.
+  void WriteReceipts(bool rests_on_others);
 
   void Clear() {
     slots.clear();
@@ -81,6 +93,8 @@ struct Round {
     time = 0;
     writes.clear();
     if (writes.capacity() > kKeptBytes) writes.shrink_to_fit();
+    receipts.clear();
+    if (receipts.capacity() > kKeptBytes) receipts.shrink_to_fit();
   }
 };
 

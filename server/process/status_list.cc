@@ -34,6 +34,8 @@ std::vector<StatusEntry> CountersOf(const Server& server) {
           {"may-have-lost", counters.may_have_lost},
           {"mints-too-late", counters.mints_too_late},
           {"programs-too-late", counters.programs_too_late},
+          {"programs-recovered", counters.programs_recovered},
+          {"pops-repeated", counters.pops_repeated},
           {"merges-too-late", counters.merges_too_late},
           {"sloppy-reads", counters.sloppy_reads},
           {"reads-behind", counters.reads_behind},

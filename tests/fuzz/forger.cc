@@ -67,6 +67,7 @@ void Forger::Hear(std::string_view frame) {
     if constexpr (requires { message.operation; })
       Note(message.operation, kMostHeard, &operations_);
     if constexpr (std::is_same_v<Message, ProgramRequest>) {
+      Note(message.name, kMostHeard, &requests_);
       if (message.ticket.number != 0) Note(message.ticket.number, kMostHeard, &tickets_);
     }
     if constexpr (requires { message.have; }) Note(message.have, kMostHeard, &hashes_);

@@ -64,6 +64,8 @@ class Forger {
   void Fill(DutyHeard* m);
   void Fill(TicketCall* m);
   void Fill(TicketReturn* m);
+  void Fill(InquiryRequest* m);
+  void Fill(InquiryResponse* m);
   void Fill(TicketsRequest* m);
   void Fill(TicketsResponse* m);
   void Fill(ScanRequest* m);
@@ -136,6 +138,8 @@ class Forger {
   // The number of a client that waits, as this member has heard it.
   uint64_t Ticket();
   std::string_view Tickets();
+  std::string_view Names();
+  std::string_view Receipts();
   std::string_view EncodedState();
   uint64_t AnyBucket();
   std::string_view TreeEntries(TreeLevel level);

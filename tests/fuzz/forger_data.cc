@@ -63,6 +63,8 @@ void Forger::Fill(ProgramRequest* m) {
   m->call = EncodedCall(key);
   if (Flag()) m->ticket = {Node(), Ticket()};
   if (Flag()) m->since = Number();
+  m->name = Request();
+  m->age_us = static_cast<int64_t>(Mostly(0));
 }
 void Forger::Fill(ProgramResponse* m) {
   m->request = Request();
@@ -88,7 +90,7 @@ void Forger::Fill(ConfirmRequest* m) {
     PutBytes(&keys, Key());
     PutFixed64(&keys, Flag() || hashes_.empty() ? Number() : hashes_.front());
   }
-  *m = {Request(), Epoch(), Flag(), KeepEncoded(std::move(keys))};
+  *m = {Request(), Epoch(), Flag(), KeepEncoded(std::move(keys)), Names()};
 }
 void Forger::Fill(ConfirmResponse* m) {
   std::string objects;
@@ -97,6 +99,27 @@ void Forger::Fill(ConfirmResponse* m) {
     PutBytes(&objects, EncodedObject());
   }
   *m = {Request(), Chance(1, 8), Chance(1, 4), Flag(), Placement(), Keep(std::move(objects))};
+  m->denied = Names();
+  m->denied_for_us = static_cast<int64_t>(Mostly(UINT32_MAX));
+}
+void Forger::Fill(InquiryRequest* m) { *m = {Epoch(), Names()}; }
+void Forger::Fill(InquiryResponse* m) {
+  *m = {Placement(), static_cast<int64_t>(Mostly(UINT32_MAX)), Names(), Receipts()};
+}
+std::string_view Forger::Names() {
+  std::string names;
+  for (uint64_t count = random_.Below(4); count > 0; --count) PutFixed64(&names, Request());
+  return KeepEncoded(std::move(names));
+}
+std::string_view Forger::Receipts() {
+  std::string receipts;
+  for (uint64_t count = random_.Below(3); count > 0; --count) {
+    ProgramResponse response;
+    Fill(&response);
+    PutFixed64(&receipts, Request());
+    PutAppended(&receipts, [&](std::string* out) { EncodeOutcome(response.outcome, out); });
+  }
+  return KeepEncoded(std::move(receipts));
 }
 void Forger::Fill(DutyNotice* m) { *m = {Epoch(), Flag(), SentNow()}; }
 void Forger::Fill(DutyHeard* m) { *m = {Epoch(), SentNow()}; }
@@ -119,7 +142,8 @@ void Forger::Fill(WritesRequest* m) {
     PutBytes(&writes, Key());
     PutAppended(&writes, [this](std::string* out) { out->append(EncodedObject()); });
   }
-  *m = {Request(), Epoch(), Flag() ? 0 : Node(), SentNow(), KeepEncoded(std::move(writes))};
+  *m = {Request(), Epoch(), Flag() ? 0 : Node(), SentNow(), KeepEncoded(std::move(writes)),
+        Receipts()};
 }
 
 // An EXEC of one key, or of that and any other; or a command that may wait.

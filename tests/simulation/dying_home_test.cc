@@ -7,6 +7,7 @@
 #include "cluster/messages/messages.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/small_world.h"
+#include "tests/times.h"
 
 namespace cartwheel::sim {
 namespace {
@@ -72,6 +73,67 @@ TEST_F(DyingHome, ALaterBatchSpreadsNoHalfOfAMove) {
   KillHome(Loss::kAll);
   Answers();
   EXPECT_EQ(std::stoi(Ask({"llen", "key"})) + std::stoi(Ask({"llen", "busy"})), 2);
+}
+
+TEST_F(DyingHome, AReceiptBringsThePoppedElement) {
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b", "c"}), "3");
+  Lose(ProgramResponse::kType);
+  Begin({"blpop", "key", "0"});
+  Begin({"lpop", "key"});
+  KillHome();
+  EXPECT_EQ(Answers(), "a b");
+  EXPECT_EQ(Ask({"llen", "key"}), "1");
+}
+
+TEST_F(DyingHome, ProgramsThatNeverBeganRunAtTheNextHomeInTheirOrder) {
+  Lose(ConfirmRequest::kType);
+  Begin({"incr", "key"});
+  Begin({"incr", "key"});
+  KillHome();
+  ring_.Run(4);
+  Begin({"incr", "key"});
+  EXPECT_EQ(Answers(), "1 2 3");
+}
+
+TEST_F(DyingHome, AProgramThatOnlyTheHomeHasStoredDoesNotRunTwice) {
+  Lose(WritesRequest::kType);
+  Begin({"incr", "key"});
+  KillHome();
+  EXPECT_EQ(Answers(), "unknown");
+  ring_.world.Start(home_);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"get", "key"}), "1");
+}
+
+TEST_F(DyingHome, AWaitingClientTakesTheElementThatOnlyTheHomeHasPopped) {
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  Lose(WritesRequest::kType);
+  Begin({"blpop", "key", "0"});
+  KillHome();
+  EXPECT_EQ(Answers(), "a");
+  ring_.world.Start(home_);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"lpop", "key"}), "b");
+}
+
+// The home goes on soon enough to take the program for punctual. Only the witnesses stop it.
+TEST_F(DyingHome, AHomeThatStoodStillDoesNotRunADeniedProgram) {
+  ring_.world.Pause(home_, ring_.world.now_us() + 700 * kMs);
+  EXPECT_EQ(Ask({"incr", "key"}), "1");
+  EXPECT_EQ(ring_.world.node(asked_).counters().programs_recovered, 1);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"get", "key"}), "1");
+}
+
+TEST_F(DyingHome, AWitnessThatHasRestartedDeniesNothing) {
+  const int witness = 3 - home_ - asked_;
+  Lose(WritesRequest::kType);
+  Begin({"incr", "key"});
+  ring_.world.Crash(witness, Loss::kNothing);
+  ring_.world.Start(witness);
+  ring_.Run(300);
+  KillHome();
+  EXPECT_EQ(Answers(), "unknown");
 }
 
 }  // namespace

@@ -296,9 +296,11 @@ const std::optional<std::string>& Queues::Judge() {
       last = name;
     }
     // Repair goes key by key. It may spread half of a move that only one disk has.
-    const auto excused = std::ranges::count_if(queue.unheard_us, [&](int64_t began_us) {
+    auto excused = std::ranges::count_if(queue.unheard_us, [&](int64_t began_us) {
       return !queue.moves || began_us <= world_->last_loss_us();
     });
+    if (!queue.moves || world_->last_loss_us() >= 0)
+      excused += static_cast<int64_t>(world_->PopsRepeated());
     if (missing > excused) {
       Fail(number, std::to_string(missing) + " elements were never popped, " + last +
                        " among them, and at most " + std::to_string(excused) +

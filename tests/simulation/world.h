@@ -149,6 +149,8 @@ class World {
   int64_t PausedUs(int node) const;
 
   FaultHits& hits() { return hits_; }
+  // Of all nodes, in all their lives.
+  uint64_t PopsRepeated() const;
   // When a disk last lost something; -1: never.
   int64_t last_loss_us() const { return last_loss_us_; }
   // Over all that happened so far; equal seeds, equal hashes.
@@ -245,6 +247,7 @@ class World {
   EventQueue events_;
   FaultHits hits_;
   int64_t last_loss_us_ = -1;
+  uint64_t pops_repeated_ = 0;  // in lives that are over
   Network network_;
   RequestParser parser_;
   std::vector<std::unique_ptr<SimNode>> nodes_;

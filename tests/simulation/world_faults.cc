@@ -28,6 +28,7 @@ std::vector<std::string> World::Crash(int node, Loss loss) {
   Note(7, static_cast<uint64_t>(node), static_cast<uint64_t>(loss), 0);
   if (loss != Loss::kNothing) last_loss_us_ = now_us_;
   const bool was_behind = n.node->MayHaveLost();
+  pops_repeated_ += n.node->counters().pops_repeated;
   n.node.reset();
   std::vector<std::string> lost_hints = n.engine.Crash(loss);
   if (loss == Loss::kSinceCopy) n.control = n.copied_control;
@@ -61,6 +62,12 @@ std::optional<Position> World::FlipRecord(int node) {
   Trace("node " + std::to_string(node + 1) + " has a damaged record");
   Note(8, static_cast<uint64_t>(node), 0, 0);
   return position;
+}
+
+uint64_t World::PopsRepeated() const {
+  uint64_t pops = pops_repeated_;
+  for (int i = 0; i < size(); ++i) pops += IsUp(i) ? node(i).counters().pops_repeated : 0;
+  return pops;
 }
 
 void World::SetFull(int node, bool full) {

@@ -1,0 +1,89 @@
+// Witness: what this node has lately seen of programs that crossed the bus. When a home dies, their
+// coordinators ask for it (cluster/requests/inquiry.h, docs/decisions/0021-witnesses.md).
+//
+// A program runs only after R nodes have noted its name. A node that has denied a name never notes
+// it. All of this is in memory, and each answer says how far back the memory goes.
+//
+//   names    := { name:fixed64 }
+//   receipts := { name:fixed64 length:fixed32 outcome }
+#pragma once
+
+#include <absl/container/flat_hash_set.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/coding.h"
+
+namespace cartwheel {
+
+template <typename Visit>
+void ForEachName(std::string_view names, Visit visit) {
+  for (Reader in(names); in.rest().size() >= sizeof(uint64_t);) visit(in.Fixed64());
+}
+
+// Calls visit(name, outcome). Returns false if the receipts are malformed.
+template <typename Visit>
+bool ForEachReceipt(std::string_view receipts, Visit visit) {
+  Reader in(receipts);
+  while (in.ok() && !in.done()) {
+    const uint64_t name = in.Fixed64();
+    const std::string_view outcome = in.Raw(in.Fixed32());
+    if (in.ok()) visit(name, outcome);
+  }
+  return in.ok();
+}
+
+class Witness {
+ public:
+  // It remembers at least so much, and at most twice that.
+  static constexpr size_t kMostNames = 128 << 10;
+  static constexpr size_t kMostReceiptBytes = 2 << 20;
+
+  explicit Witness(int64_t now_us = 0) : noted_(now_us), denied_(now_us), receipts_(now_us) {}
+
+  // These programs are about to run. Returns the names of those that must not.
+  std::string Note(std::string_view names, int64_t now_us);
+  // This node has stored the writes of these programs.
+  void Keep(std::string_view receipts, int64_t now_us);
+
+  // Returns those of the names that this node has not noted, and refuses them from now on.
+  std::string Deny(std::string_view names, int64_t now_us);
+  std::string ReceiptsOf(std::string_view names) const;
+
+  // It remembers every name that it has noted, or denied, within this time.
+  int64_t NotedForUs(int64_t now_us) const { return now_us - noted_.older_us; }
+  int64_t DeniedForUs(int64_t now_us) const { return now_us - denied_.older_us; }
+
+ private:
+  // A memory that forgets its older half at once.
+  template <typename Half>
+  struct Memory {
+    explicit Memory(int64_t now_us) : older_us(now_us), newer_us(now_us) {}
+    Half& WithRoom(size_t most, int64_t now_us) {
+      if (newer.size() <= most) return newer;
+      older.swap(newer);
+      newer.clear();
+      older_us = std::exchange(newer_us, now_us);
+      return newer;
+    }
+
+    Half older;
+    Half newer;
+    int64_t older_us;  // when each half began
+    int64_t newer_us;
+  };
+
+  bool HasDenied(uint64_t name) const {
+    return denied_.newer.contains(name) || denied_.older.contains(name);
+  }
+
+  // Every program adds to the strings, and only an inquiry searches them.
+  Memory<std::string> noted_;
+  Memory<absl::flat_hash_set<uint64_t>> denied_;
+  Memory<std::string> receipts_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,99 @@
+// Coordinator, programs whose home is silent: answers them from receipts, sends them again if they
+// never ran, or says that their outcome is unknown (docs/decisions/0021-witnesses.md).
+#include <algorithm>
+#include <utility>
+
+#include "cluster/requests/coordinator.h"
+
+namespace cartwheel {
+
+// `is_lost`: the link is gone, so the home's own answers will not come.
+void Coordinator::Inquire(const Turn& turn, NodeId home, bool is_lost) {
+  std::vector<Operation*> sent;
+  for (const auto& op : operations_) {
+    if (op->phase != Phase::kForwarded || op->parked || op->asked.empty()) continue;
+    if (op->asked.back().node == home && !op->asked.back().lost) sent.push_back(op.get());
+  }
+  if (sent.empty()) return;
+  std::ranges::sort(sent, {}, &Operation::serial);
+  std::vector<Inquiry::Program> programs;
+  for (Operation* const op : sent) {
+    op->asked.back().lost = is_lost;
+    op->timeout_us = kNever;
+    Schedule(*op);
+    // Later programs of the slot must not overtake these.
+    if (op->peer == 0) lanes_.at(op->position.slot).home = 0;
+    programs.push_back({.operation = op->id,
+                        .name = op->name,
+                        .sent_us = op->started_us,
+                        .placement = op->placement,
+                        .slot = op->position.slot,
+                        .r = op->r,
+                        .w = op->w,
+                        .may_wait = op->ticket.number != 0});
+  }
+  inquiries_.emplace_back(context_, home, std::move(programs)).Tick(turn);
+}
+
+void Coordinator::OnInquiryResponse(const Turn& turn, NodeId from,
+                                    const InquiryResponse& response) {
+  for (Inquiry& inquiry : inquiries_) inquiry.Hear(from, response, turn.now);
+  TickInquiries(turn);
+}
+
+void Coordinator::TickInquiries(const Turn& turn) {
+  for (Inquiry& inquiry : std::exchange(inquiries_, {})) {
+    inquiry.Tick(turn);
+    if (inquiry.IsOver()) {
+      Conclude(turn, inquiry);
+    } else {
+      inquiries_.push_back(std::move(inquiry));
+    }
+  }
+}
+
+// Gives each program the answer that its home would have given.
+void Coordinator::Conclude(const Turn& turn, const Inquiry& inquiry) {
+  using Verdict = Inquiry::Verdict;
+  // A program must not run after a later one of its client. A client that may wait has only one.
+  absl::flat_hash_map<uint16_t, const Inquiry::Program*> last_run;
+  for (const Inquiry::Program& program : inquiry.programs()) {
+    if (!program.may_wait && inquiry.VerdictOn(program) != Verdict::kNeverRuns)
+      last_run[program.slot] = &program;
+  }
+  for (const Inquiry::Program& program : inquiry.programs()) {
+    Operation* const op = Find(program.operation);
+    if (op == nullptr) continue;
+    ProgramResponse response{
+        .request = op->id, .status = ProgramStatus::kLate, .needed = op->r, .outcome = {}};
+    switch (inquiry.VerdictOn(program)) {
+      case Verdict::kStored:
+        ++context_->counters.programs_recovered;
+        response.status = ProgramStatus::kDone;
+        response.sloppy = true;  // a receipt does not say who made up the quorums
+        response.outcome = program.outcome;
+        break;
+      case Verdict::kNeverRuns: {
+        const Inquiry::Program* const last = last_run[program.slot];
+        const bool overtaken = !program.may_wait && last != nullptr && last > &program;
+        if (overtaken) response.status = ProgramStatus::kNoQuorum;
+        context_->counters.programs_recovered += overtaken ? 0 : 1;
+        break;
+      }
+      case Verdict::kOpen:
+        if (!op->asked.back().lost) continue;  // the home may still answer
+        if (!program.may_wait || !inquiry.was_answered()) {
+          FinishProgram(turn, op, 0, Unknown{});
+          continue;
+        }
+        // The others still have the element. It is safest if somebody takes it before the home is
+        // back.
+        ++context_->counters.pops_repeated;
+        break;
+    }
+    OnProgramResponse(turn, inquiry.home(), std::move(response),
+                      context_->replica.engine()->sequences().applied);
+  }
+}
+
+}  // namespace cartwheel

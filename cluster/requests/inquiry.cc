@@ -1,0 +1,79 @@
+#include "cluster/requests/inquiry.h"
+
+#include <absl/container/btree_map.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace cartwheel {
+
+Inquiry::Inquiry(NodeContext* context, NodeId home, std::vector<Program> programs)
+    : context_(context), home_(home), programs_(std::move(programs)) {
+  for (size_t i = 0; i < programs_.size(); ++i) by_name_[programs_[i].name] = i;
+}
+
+Inquiry::Verdict Inquiry::VerdictOn(const Program& program) const {
+  // One copy of a pop will take the element from all replicas. Its client must get the element.
+  if (program.may_wait && !program.holders.empty()) return Verdict::kStored;
+  const Ring& ring = *context_->ring;
+  if (ring.in_motion() || program.placement != context_->placement()) return Verdict::kOpen;
+  const size_t replicas = ring.Replicas(program.slot).size();
+  if (program.holders.size() >= std::min<size_t>(program.w, replicas)) return Verdict::kStored;
+  const size_t others = ring.PreferenceList(program.slot).size() - program.deniers.size();
+  return others < std::min<size_t>(program.r, replicas) ? Verdict::kNeverRuns : Verdict::kOpen;
+}
+
+bool Inquiry::IsOver() const {
+  return asked_ > kMostAsked ||
+         std::none_of(programs_.begin(), programs_.end(), [this](const Program& program) {
+           return VerdictOn(program) == Verdict::kOpen;
+         });
+}
+
+void Inquiry::Tick(const Turn& turn) {
+  if (turn.now.mono_us < due_us_ || ++asked_ > kMostAsked) return;
+  due_us_ = turn.now.mono_us + context_->ReplicaTimeoutUs() / 8;
+  absl::btree_map<NodeId, std::string> questions;
+  for (const Program& program : programs_) {
+    if (VerdictOn(program) != Verdict::kOpen) continue;
+    for (const NodeId node : context_->ring->PreferenceList(program.slot)) {
+      if (node != home_) PutFixed64(&questions[node], program.name);
+    }
+  }
+  for (const auto& [node, names] : questions) {
+    if (node != context_->self()) {
+      turn.Request(node, InquiryRequest{context_->epoch(), names});
+      continue;
+    }
+    Testify(context_, names, turn.now,
+            [&](const InquiryResponse& response) { Hear(context_->self(), response, turn.now); });
+  }
+}
+
+// Returns nullptr if the node is no witness of such a program.
+Inquiry::Program* Inquiry::Find(NodeId witness, uint64_t name) {
+  const auto found = by_name_.find(name);
+  if (found == by_name_.end()) return nullptr;
+  Program* const program = &programs_[found->second];
+  return Contains(context_->ring->PreferenceList(program->slot), witness) ? program : nullptr;
+}
+
+void Inquiry::Hear(NodeId from, const InquiryResponse& response, const Now& now) {
+  was_answered_ = was_answered_ || from != context_->self();
+  ForEachName(response.denied, [&](uint64_t name) {
+    Program* const program = Find(from, name);
+    if (program == nullptr || Contains(program->deniers, from)) return;
+    const bool remembers = response.noted_for_us > now.mono_us - program->sent_us;
+    if (remembers && response.placement == program->placement) program->deniers.push_back(from);
+  });
+  ForEachReceipt(response.receipts, [&](uint64_t name, std::string_view bytes) {
+    Program* const program = Find(from, name);
+    ProgramOutcome outcome;
+    if (program == nullptr || Contains(program->holders, from) || !DecodeOutcome(bytes, &outcome))
+      return;
+    program->holders.push_back(from);
+    program->outcome = std::move(outcome);
+  });
+}
+
+}  // namespace cartwheel

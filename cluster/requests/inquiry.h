@@ -1,0 +1,76 @@
+// Inquiry: finds out what became of the programs that this node sent to a silent home. It asks the
+// other nodes of their slots, and counts the answers (docs/decisions/0021-witnesses.md).
+// coordinator_inquiry.cc acts on its verdicts.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cluster/context/node_context.h"
+
+namespace cartwheel {
+
+// Calls tell(InquiryResponse) with this node's answer.
+template <typename Tell>
+void Testify(NodeContext* context, std::string_view names, const Now& now, Tell tell) {
+  Witness& witness = context->witness;
+  const std::string denied = witness.Deny(names, now.mono_us);
+  const std::string receipts = witness.ReceiptsOf(names);
+  tell(InquiryResponse{context->placement(), witness.NotedForUs(now.mono_us), denied, receipts});
+}
+
+class Inquiry {
+ public:
+  struct Program {
+    uint64_t operation = 0;
+    uint64_t name = 0;
+    int64_t sent_us = 0;     // or earlier
+    uint64_t placement = 0;  // at that time
+    uint16_t slot = 0;
+    uint8_t r = 0;
+    uint8_t w = 0;
+    bool may_wait = false;
+    NodeList deniers = {};
+    NodeList holders = {};        // of its writes
+    ProgramOutcome outcome = {};  // by their receipts
+  };
+  enum class Verdict : uint8_t {
+    kOpen,       // it may have run
+    kNeverRuns,  // too few nodes are left that would note its name
+    kStored,
+  };
+
+  // The programs are in the order in which they were sent.
+  Inquiry(NodeContext* context, NodeId home, std::vector<Program> programs);
+
+  NodeId home() const { return home_; }
+  const std::vector<Program>& programs() const { return programs_; }
+  Verdict VerdictOn(const Program& program) const;
+  // Every program has its verdict, or the time is over.
+  bool IsOver() const;
+  // Another node has answered: this one is not cut off.
+  bool was_answered() const { return was_answered_; }
+
+  int64_t NextDeadline() const { return due_us_; }
+  void Tick(const Turn& turn);
+  void Hear(NodeId from, const InquiryResponse& response, const Now& now);
+
+ private:
+  // It asks several times: the home's last batch may still be on its way.
+  static constexpr int kMostAsked = 3;
+
+  Program* Find(NodeId witness, uint64_t name);
+
+  NodeContext* context_;
+  NodeId home_;
+  std::vector<Program> programs_;
+  absl::flat_hash_map<uint64_t, size_t> by_name_;
+  int asked_ = 0;
+  int64_t due_us_ = 0;
+  bool was_answered_ = false;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,43 @@
+#include "cluster/requests/round.h"
+
+#include <algorithm>
+
+#include "cluster/context/witness.h"
+#include "cluster/messages/messages.h"
+
+namespace cartwheel {
+
+std::string Round::Names() const {
+  std::string names;
+  for (const Entry& entry : entries) {
+    if (entry.name != 0) PutFixed64(&names, entry.name);
+  }
+  return names;
+}
+
+void Round::Deny(std::string_view names) {
+  ForEachName(names.substr(0, entries.size() * sizeof(uint64_t)), [this](uint64_t name) {
+    for (Entry& entry : entries) entry.denied = entry.denied || entry.name == name;
+  });
+}
+
+bool Round::HasNamesBefore(int64_t us) const {
+  return std::any_of(entries.begin(), entries.end(),
+                     [us](const Entry& entry) { return entry.name != 0 && entry.sent_us < us; });
+}
+
+void Round::WriteReceipts(bool rests_on_others) {
+  // A program that has only read loses nothing with its answer.
+  constexpr size_t kMostReadBytes = 256;
+  for (const Entry& entry : entries) {
+    if (entry.name == 0 || entry.answered || (rests_on_others && entry.ticket.number == 0))
+      continue;
+    const size_t bytes = entry.outcome.reply.size();
+    if (!entry.outcome.changed && bytes > kMostReadBytes) continue;
+    if (receipts.size() + bytes > Witness::kMostReceiptBytes / 2) continue;
+    PutFixed64(&receipts, entry.name);
+    PutAppended(&receipts, [&](std::string* out) { EncodeOutcome(entry.outcome, out); });
+  }
+}
+
+}  // namespace cartwheel
