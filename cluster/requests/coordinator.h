@@ -353,6 +353,7 @@ class Coordinator {
   Operation* GatheringFor(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w);
   void Ask(const Turn& turn, Operation* op);
   void AskNext(const Turn& turn, uint16_t slot);
+  void Absorb(Operation* op);
   bool MayAsk(const Operation& op) const;
   // Whether an earlier round of its slots has that flag, and W nodes do not hold its writes yet.
   bool FollowsUnstored(const Operation& op, bool Round::*flag) const;

@@ -8,22 +8,10 @@
 #include "storage/collection/collection.h"
 
 namespace cartwheel {
-namespace {
-
-// LPUSH and the like: they take nothing.
-bool OnlyInserts(const ProgramCall& call) {
-  return std::all_of(call.commands.begin(), call.commands.end(),
-                     [](const ProgramCall::Command& command) {
-                       return (command.row->keys[0].flags & kKeyInsert) != 0;
-                     });
-}
-
-}  // namespace
 
 // Clients were called a moment ago, and the program could take what they were called for.
 bool Coordinator::Overtakes(const Round::Entry& entry) const {
-  return !gates_.empty() && !entry.called && gates_.contains(entry.slot) &&
-         !OnlyInserts(entry.call);
+  return !gates_.empty() && !entry.called && gates_.contains(entry.slot) && !entry.OnlyInserts();
 }
 
 // The program has run. Its client may wait from now on, and others may have something to take.

@@ -105,6 +105,7 @@ void Coordinator::RunHere(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w,
 bool Coordinator::Join(const Turn& turn, Operation* op, uint16_t slot, Round::Entry&& entry) {
   Round::Entry& added = op->round->entries.emplace_back(std::move(entry));
   added.slot = slot;
+  added.joined_us = turn.now.mono_us;
   bool in_slot = true;
   bool understood = added.Decode();
   added.call.ForEachKey([&](const KeyName& key) {
@@ -197,6 +198,8 @@ void Coordinator::EnterLine(Line* line, size_t place, uint16_t slot, Operation* 
 // one question serves many programs of a hot key.
 void Coordinator::Ask(const Turn& turn, Operation* op) {
   op->round->gathers = false;
+  if (op->round->slots.size() == 1) Absorb(op);
+  op->round->PutPushesFirst();
   for (const uint16_t slot : op->round->slots) {
     Line& line = lines_.at(slot);
     CHECK(line.asking == nullptr);
@@ -204,6 +207,31 @@ void Coordinator::Ask(const Turn& turn, Operation* op) {
     if (line.open == op) line.open = nullptr;
   }
   BeginReading(turn, op);
+}
+
+// A round of called clients takes the programs that have waited behind it: one question serves all.
+void Coordinator::Absorb(Operation* op) {
+  Round& round = *op->round;
+  // Another round's answer must not wait for more than its own called clients.
+  const auto holds_answer = [](const Round::Entry& entry) { return entry.caller != 0; };
+  if (!round.goes_first || std::ranges::any_of(round.entries, holds_answer)) return;
+  const auto& rounds = lines_.at(round.slots[0]).rounds;
+  while (rounds.back() != op) {
+    Operation* const next = *(std::find(rounds.begin(), rounds.end(), op) + 1);
+    Round& later = *next->round;
+    const bool is_alike = next->r == op->r && next->w == op->w && later.slots == round.slots;
+    const bool is_plain =
+        !later.goes_first && later.late.empty() && later.largest <= kMostSharedBytes;
+    if (!is_alike || !is_plain || next->phase != Phase::kCollecting) return;
+    if (round.entries.size() + later.entries.size() > kMostInRound) return;
+    for (Round::Entry& entry : later.entries) round.Add(std::move(entry));
+    round.number = std::min(round.number, later.number);
+    op->started_us = std::min(op->started_us, next->started_us);
+    op->forgiven_us = std::max(op->forgiven_us, next->forgiven_us);
+    op->final_us = std::min(op->final_us, next->final_us);
+    LeaveLines(next);
+    Free(next);
+  }
 }
 
 // If no round of the slot is asking, the next one begins.
@@ -251,8 +279,7 @@ void Coordinator::Split(const Turn& turn, Operation* op) {
     own->round->number = round.number;
     for (Round::Entry& entry : round.entries) {
       if (entry.slot != slot) continue;
-      Round::Entry& moved = own->round->entries.emplace_back(std::move(entry));
-      CHECK(moved.Decode());
+      Round::Entry& moved = own->round->Add(std::move(entry));
       own->round->largest = std::max<size_t>({own->round->largest, moved.bytes.size(),
                                               ReachOf(moved.call, context_->options.programs)});
     }

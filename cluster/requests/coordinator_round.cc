@@ -151,7 +151,7 @@ bool Coordinator::RefuseSome(const Turn& turn, Operation* op, const ProgramRespo
       refused.emplace_back(entry.from, entry.request);
       Dismiss(entry);
     } else {
-      CHECK(entries.emplace_back(std::move(entry)).Decode());
+      op->round->Add(std::move(entry));
     }
   }
   for (const auto& [from, request] : refused) {
@@ -318,14 +318,20 @@ void Coordinator::RunLater(const Turn& turn, Operation* op, size_t first) {
     ProgramResponse refusal{.request = round.entries[first].request, .outcome = {}};
     refusal.status = ProgramStatus::kScattered;
     Dismiss(round.entries[first]);
-    round.entries.erase(round.entries.begin() + static_cast<ptrdiff_t>(first));
+    round.entries[first].answered = true;
+    round.entries[first].called = false;
+    round.entries[first].caller = 0;
     late.clear();
     Respond(turn, from, std::move(refusal));
-    if (first == round.entries.size()) return;
+    if (++first == round.entries.size()) return;
   }
   Operation* next = AddRound(turn, round.entries[first].slot, op->r, op->w);
-  next->started_us = op->started_us;
-  next->final_us = op->final_us;
+  // The programs keep the time that the oldest of them has left.
+  const auto oldest =
+      std::ranges::min_element(round.entries.begin() + static_cast<ptrdiff_t>(first),
+                               round.entries.end(), {}, &Round::Entry::joined_us);
+  next->started_us = std::max(op->started_us, oldest->joined_us);
+  next->final_us = op->final_us + (next->started_us - op->started_us);
   Schedule(*next);
   next->round->number = round.number;  // it was begun then
   next->round->largest = round.largest;
@@ -333,8 +339,7 @@ void Coordinator::RunLater(const Turn& turn, Operation* op, size_t first) {
   late.insert(late.end(), round.late.begin(), round.late.end());
   next->round->late = std::move(late);
   for (size_t i = first; i < round.entries.size(); ++i) {
-    Round::Entry& moved = next->round->entries.emplace_back(std::move(round.entries[i]));
-    CHECK(moved.Decode());
+    Round::Entry& moved = next->round->Add(std::move(round.entries[i]));
     const auto& slots = next->round->slots;
     if (std::find(slots.begin(), slots.end(), moved.slot) != slots.end()) continue;
     Line& line = lines_.at(moved.slot);

@@ -2,10 +2,47 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "cluster/context/witness.h"
 #include "cluster/messages/messages.h"
 
 namespace cartwheel {
+
+bool Round::Entry::OnlyInserts() const {
+  return std::all_of(call.commands.begin(), call.commands.end(),
+                     [](const ProgramCall::Command& command) {
+                       return (command.row->keys[0].flags & kKeyInsert) != 0;
+                     });
+}
+
+Round::Entry& Round::Add(Entry&& entry) {
+  const void* const before = entry.bytes.data();
+  Entry& added = entries.emplace_back(std::move(entry));
+  if (added.bytes.data() != before) CHECK(added.Decode());
+  return added;
+}
+
+// A client that may wait has no other command under way. So no client sees its order change.
+void Round::PutPushesFirst() {
+  const auto yields = [](const Entry& entry) { return entry.ticket.number != 0 && !entry.called; };
+  if (std::all_of(std::find_if(entries.begin(), entries.end(), yields), entries.end(), yields))
+    return;
+  std::deque<Entry> all = std::exchange(entries, {});
+  std::vector<Entry*> yielded;
+  const auto add_yielded = [&] {
+    for (Entry* const entry : yielded) Add(std::move(*entry));
+    yielded.clear();
+  };
+  for (Entry& entry : all) {
+    if (yields(entry)) {
+      yielded.push_back(&entry);
+      continue;
+    }
+    if (!entry.OnlyInserts()) add_yielded();
+    Add(std::move(entry));
+  }
+  add_yielded();
+}
 
 std::string Round::Names() const {
   std::string names;

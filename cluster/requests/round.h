@@ -30,8 +30,9 @@ struct Round {
     bool denied = false;     // by a witness: it must not run
     bool called = false;     // one of the client's keys may have something
     uint64_t caller = 0;     // the round that has called it; 0: a merge
-    bool answered = false;   // its client waits
+    bool answered = false;   // its client waits, or it was refused
     uint16_t slot = 0;
+    int64_t joined_us = 0;  // its first round
     ProgramCall call = {};  // its views point into `bytes`
     ProgramOutcome outcome = {};
 
@@ -40,6 +41,8 @@ struct Round {
       call = {};
       return DecodeCall(bytes, &call);
     }
+    // LPUSH and the like: they take nothing.
+    bool OnlyInserts() const;
   };
 
   uint64_t number = 0;  // they count up; what runs later for a late key keeps it
@@ -67,6 +70,11 @@ struct Round {
   uint64_t time = 0;      // hybrid, of all that it writes; 0: not known yet
   std::string writes;     // WritesRequest::writes
   std::string receipts;   // WritesRequest::receipts
+
+  // Takes over a program from another place, as its last one.
+  Entry& Add(Entry&& entry);
+  // Pushes overtake the clients before them that may wait. Those then need not wait at all.
+  void PutPushesFirst();
 
   // For witnesses (cluster/context/witness.h).
   std::string Names() const;

@@ -32,6 +32,7 @@ class Pipeline {
   static constexpr size_t kMaxCallBytes = 16 << 20;
   static constexpr size_t kMaxOutputBytes = 16 << 20;
   static constexpr size_t kMaxHeldInputBytes = 64 << 10;
+  static constexpr size_t kMaxBarrierInputBytes = 1 << 10;
   // Of a client that has not authenticated, with what its socket has not taken.
   static constexpr size_t kMaxStrangerOutputBytes = 4 << 10;
   // So long a command on data waits for room in the core; then it is refused with -BUSY.
@@ -53,6 +54,9 @@ class Pipeline {
   bool WantsInput() const {
     // A command that waits for long does not keep us from noticing that its client is gone.
     if (HeldUp()) return !closing_ && parser_.pending_bytes() < kMaxHeldInputBytes;
+    // Most clients send nothing behind a barrier. To stop reading would cost two system calls.
+    if (barrier_ != nullptr)
+      return !blocked_ && !closing_ && parser_.pending_bytes() < kMaxBarrierInputBytes;
     return !blocked_ && MayBegin();
   }
   // By CLIENT PAUSE or a WAIT: nobody knows for how long.
