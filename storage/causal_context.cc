@@ -106,7 +106,12 @@ void CausalContext::AddRun(const DotRun& run) {
     for (; end != cloud_.end() && end->actor == run.actor && end->first - 1 <= run.last; ++end) {
       whole = {run.actor, std::min(whole.first, end->first), std::max(whole.last, end->last)};
     }
-    cloud_.insert(cloud_.erase(begin, end), whole);
+    if (begin == end) {
+      cloud_.insert(begin, whole);
+    } else {
+      *begin = whole;
+      cloud_.erase(begin + 1, end);
+    }
     return;
   }
   if (known) {
@@ -118,7 +123,7 @@ void CausalContext::AddRun(const DotRun& run) {
 }
 
 void CausalContext::Join(const CausalContext& other) {
-  if (this == &other) return;
+  if (this == &other || other.empty()) return;
   // Entries of new actors go behind the others and are sorted in once: many stay linear.
   const size_t before = vector_.size();
   size_t at = 0;
@@ -145,8 +150,9 @@ void CausalContext::Join(const CausalContext& other) {
 }
 
 void CausalContext::Subtract(const CausalContext& other) {
-  if (other.empty()) return;
-  std::vector<DotRun> runs = std::move(cloud_);
+  if (empty() || other.empty()) return;
+  if (other.Covers(*this)) return Clear();
+  absl::InlinedVector<DotRun, 8> runs(cloud_.begin(), cloud_.end());
   for (const Entry& entry : vector_) runs.push_back({entry.actor, 1, entry.counter});
   Clear();
   for (const DotRun& run : runs) {

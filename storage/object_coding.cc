@@ -95,6 +95,7 @@ std::optional<CausalContext> ReadContext(Reader* reader, Actors* actors) {
     cloud.push_back({first->actor, first->counter, first->counter + more});
   }
   absl::InlinedVector<CausalContext::Entry, 1> vector;
+  vector.reserve(actors->size());
   // An actor with counter 0 has its first run next in the cloud, which is sorted as the actors are.
   auto run = cloud.begin();
   for (const auto& entry : *actors) {

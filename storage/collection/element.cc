@@ -163,7 +163,12 @@ void EncodeRuns(const CausalContext& context, ActorIndex* actors, std::string* o
 bool DecodeRuns(Reader* reader, const ActorIndex& actors, CausalContext* context) {
   const auto count = ReadCount(reader, kLeastCoverRunBytes);
   if (!count) return false;
+  if (*count == 0) {
+    context->Clear();
+    return reader->ok();
+  }
   absl::InlinedVector<CausalContext::Entry, 1> vector;
+  vector.reserve(*count);
   std::vector<DotRun> cloud;
   for (size_t i = 0; i < *count; ++i) {
     const uint64_t actor = reader->Varint();

@@ -41,13 +41,14 @@ class Block {
     return GetFixed64(bytes_.data() + kCountBytes + index * kOrderBytes);
   }
   const char* orders() const { return bytes_.data() + kCountBytes; }
+  const char* ends() const { return orders() + count() * kOrderBytes; }
   std::string_view data() const { return bytes_.substr(HeadBytes(count())); }
   // Where the bytes of the element begin; those of the one behind the last are the end.
   size_t BeginOf(size_t index) const {
     if (index == 0) return 0;
     const size_t all = count();
     if (index == all) return data().size();
-    return GetFixed16(bytes_.data() + kCountBytes + all * kOrderBytes + (index - 1) * kEndBytes);
+    return GetFixed16(ends() + (index - 1) * kEndBytes);
   }
   ElementTable::Element At(size_t index) const {
     const size_t begin = BeginOf(index);
@@ -55,10 +56,16 @@ class Block {
     const std::string_view rest = reader.Bytes();
     return {{OrderAt(index), rest}, reader.rest()};
   }
+  bool BeginsBehind(const ElementKey& key) const {
+    return key.order != OrderAt(0) ? key.order < OrderAt(0) : key.rest < At(0).key.rest;
+  }
   // The first element at or behind the key.
   size_t LowerBound(const ElementKey& key) const {
     size_t from = 0;
     size_t to = count();
+    // Queues change at their ends, where many elements have one order.
+    if (OrderAt(to - 1) <= key.order && At(to - 1).key < key) return to;
+    if (key.order <= OrderAt(0) && key <= At(0).key) return 0;
     while (from < to) {
       const size_t middle = (from + to) / 2;
       const uint64_t order = OrderAt(middle);
@@ -124,13 +131,16 @@ std::string BlockOf(std::initializer_list<Slice> slices) {
                 slice.count() * kOrderBytes);
     order += slice.count() * kOrderBytes;
     const size_t begin = slice.block.BeginOf(slice.from);
-    for (size_t i = slice.from + 1; i <= slice.to; ++i, end += kEndBytes) {
-      // The last one of the block has no end.
-      if (end < data) SetFixed16(end, written + slice.block.BeginOf(i) - begin);
+    const char* old_end = slice.block.ends() + slice.from * kEndBytes;
+    for (size_t left = slice.count(); left > 1; --left, end += kEndBytes, old_end += kEndBytes) {
+      SetFixed16(end, written + GetFixed16(old_end) - begin);
     }
     const std::string_view bytes = slice.data();
     std::memcpy(data + written, bytes.data(), bytes.size());
     written += bytes.size();
+    // The last one of the block has no end.
+    if (end < data) SetFixed16(end, written);
+    end += kEndBytes;
   }
   return block;
 }
@@ -180,7 +190,7 @@ ElementTable::Place ElementTable::LowerBound(const ElementKey& key) const {
   // The last block that does not begin behind the key.
   const auto behind = std::upper_bound(
       blocks_.begin(), blocks_.end(), key,
-      [](const ElementKey& k, const std::string& block) { return k < Block(block).At(0).key; });
+      [](const ElementKey& k, const std::string& block) { return Block(block).BeginsBehind(k); });
   if (behind == blocks_.begin()) return {};
   const auto block = static_cast<size_t>(behind - blocks_.begin()) - 1;
   const size_t index = Block(blocks_[block]).LowerBound(key);
@@ -249,13 +259,21 @@ void ElementTable::Exchange(size_t block, std::string fresh) {
   old = std::move(fresh);
 }
 
-void ElementTable::Put(const ElementKey& key, std::string_view data) {
+bool ElementTable::IsAt(Place place, const ElementKey& key) const {
+  return place != end() && At(place).key == key;
+}
+
+void ElementTable::PutAt(Place place, const ElementKey& key, std::string_view data) {
   const Element element{key, data};
   const std::string fresh = BlockOf({&element, 1});
   const Slice added{Block(fresh), 0, 1};
-  if (blocks_.empty()) return Replace(0, 0, {fresh});
-  Place place = LowerBound(key);
-  const bool exists = place != end() && At(place).key == key;
+  if (blocks_.empty()) {
+    blocks_.push_back(fresh);
+    size_ = 1;
+    byte_size_ = fresh.size();
+    return;
+  }
+  const bool exists = IsAt(place, key);
   // A new element goes behind the last one of a block rather than before the first one of the next.
   if (!exists && place.index == 0 && place.block > 0) {
     --place.block;
@@ -286,7 +304,12 @@ void ElementTable::Put(const ElementKey& key, std::string_view data) {
 
 bool ElementTable::Erase(const ElementKey& key) {
   const Place place = LowerBound(key);
-  if (place == end() || At(place).key != key) return false;
+  const bool exists = IsAt(place, key);
+  if (exists) EraseAt(place);
+  return exists;
+}
+
+void ElementTable::EraseAt(Place place) {
   const Block block(blocks_[place.block]);
   const Slice before{block, 0, place.index};
   const Slice after{block, place.index + 1, block.count()};
@@ -297,7 +320,6 @@ bool ElementTable::Erase(const ElementKey& key) {
     Exchange(place.block, BlockOf({before, after}));
     JoinSmall(place.block);
   }
-  return true;
 }
 
 void ElementTable::JoinSmall(size_t block) {

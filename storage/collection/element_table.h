@@ -67,9 +67,15 @@ class ElementTable {
   // `place` is not the end. The views last until the table changes.
   Element At(Place place) const;
 
-  void Put(const ElementKey& key, std::string_view data);
+  // Whether the element stands at the place, which may be the end.
+  bool IsAt(Place place, const ElementKey& key) const;
+
+  void Put(const ElementKey& key, std::string_view data) { PutAt(LowerBound(key), key, data); }
+  // `place` is the key's LowerBound.
+  void PutAt(Place place, const ElementKey& key, std::string_view data);
   // False if the element is not there.
   bool Erase(const ElementKey& key);
+  void EraseAt(Place place);
 
   void Encode(std::string* out) const;
   // Takes only what Encode writes. Checks all but `data`. Into an empty table.

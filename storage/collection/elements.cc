@@ -13,6 +13,7 @@ constexpr uint64_t kCoverSeed = 0xe3;
 constexpr uint64_t kSiblingCoverSeed = 0xe4;
 constexpr uint8_t kMayHaveStrays = 1;
 constexpr uint8_t kMayExpire = 2;
+constexpr size_t kUsualElementBytes = 127;
 
 }  // namespace
 
@@ -86,21 +87,23 @@ void Elements::Set(ElementKind kind, const ElementKey& key, const Element& eleme
   Group* group = FindGroup(kind);
   if (group == nullptr) {
     if (element.empty()) return;
-    const auto place = std::find_if(groups_.begin(), groups_.end(),
-                                    [kind](const Group& other) { return other.kind > kind; });
-    group = &*groups_.insert(place, {.kind = kind});
+    const auto behind = std::find_if(groups_.begin(), groups_.end(),
+                                     [kind](const Group& other) { return other.kind > kind; });
+    group = &*groups_.insert(behind, {.kind = kind});
   }
-  const Element old = Get(kind, key);
-  if (!old.empty()) Forget(group, key, old);
+  const ElementTable::Place place = group->table.LowerBound(key);
+  const bool exists = group->table.IsAt(place, key);
+  if (exists) Forget(group, key, At(kind, place));
   if (element.empty()) {
-    group->table.Erase(key);
+    if (exists) group->table.EraseAt(place);
     if (group->table.empty()) groups_.erase(groups_.begin() + (group - groups_.data()));
     return;
   }
   Note(group, key, element);
   std::string data;
+  data.reserve(kUsualElementBytes);
   EncodeElement(element, &actors_, &data);
-  group->table.Put(key, data);
+  group->table.PutAt(place, key, data);
 }
 
 uint64_t Elements::Hash() const {
