@@ -1,5 +1,7 @@
 #include "tests/simulation/describe.h"
 
+#include <absl/strings/escaping.h>
+
 #include "base/coding.h"
 #include "cluster/messages/messages.h"
 #include "commands/program_call.h"
@@ -55,7 +57,9 @@ std::string Describer::Of(const Elements& elements) {
   if (!elements.cover.empty()) text += " dead" + Of(elements.cover);
   if (!elements.sibling_cover.empty()) text += " dead-siblings" + Of(elements.sibling_cover);
   elements.ForEach([&](ElementKind kind, const ElementKey& key, const Element& element) {
-    text += kind == ElementKind::kExpiry ? " expiry" : " " + std::string(key.rest);
+    text += kind == ElementKind::kExpiry
+                ? " expiry"
+                : " " + absl::CHexEscape({key.rest.data(), key.rest.size()});
     for (const Entry& entry : element.entries) text += "(" + Of(entry.dot) + ")";
     if (!element.cover.empty()) text += "dead" + Of(element.cover);
   });

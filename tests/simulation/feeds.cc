@@ -161,6 +161,7 @@ std::vector<std::string> Feeds::TakeEntries(size_t feed, const std::vector<std::
       Fail(feed, "nobody added " + texts[i + 2]);
     } else {
       item->second.taken = true;
+      item->second.id = texts[i];  // the answer to its XADD may have been lost
     }
   }
   return ids;
