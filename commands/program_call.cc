@@ -142,6 +142,7 @@ uint64_t ReachOf(const ProgramCall& call, const ProgramSettings& settings) {
 uint64_t GrowthOf(std::string_view bytes, const ProgramSettings& settings) {
   Reader in(bytes);
   const bool transaction = (in.Byte() & kTransaction) != 0;
+  if (MayWait(bytes)) return bytes.size();
   // Most commands are told apart by one letter.
   if (!transaction) {
     for (int number = 0; number < 4; ++number) in.Varint();

@@ -36,6 +36,7 @@ void Coordinator::Operation::Clear() {
   placement = 0;
   ticket = {};
   since = 0;
+  name = puts_back = 0;
   asked.clear();
   failed.clear();
   call.clear();
@@ -333,6 +334,7 @@ void Coordinator::OnFinal(const Turn& turn, Operation* op) {
     case Phase::kAnswering: FinishNoQuorum(turn, op, 'W'); break;
     case Phase::kForwarded:
       if (op->parked) return FinishNoQuorum(turn, op, 'R');  // all have refused it
+      NoteLost(turn, *op);
       FinishProgram(turn, op, 0, Unknown{});
       break;
     case Phase::kFree: break;
@@ -396,7 +398,8 @@ bool Coordinator::Widen(const Turn& turn, Operation* op, int64_t late_us) {
 }
 
 int64_t Coordinator::NextDeadline() const {
-  int64_t next_us = std::min({next_due_us_, renew_us_, sleepers_.NextDeadline()});
+  int64_t next_us =
+      std::min({next_due_us_, renew_us_, sleepers_.NextDeadline(), lost_pops_.NextDeadline()});
   for (const Inquiry& inquiry : inquiries_) next_us = std::min(next_us, inquiry.NextDeadline());
   for (const auto& [slot, gate] : gates_) {
     for (const Called& called : gate) {

@@ -24,6 +24,7 @@
 #include "cluster/messages/messages.h"
 #include "cluster/requests/compared_versions.h"
 #include "cluster/requests/inquiry.h"
+#include "cluster/requests/lost_pops.h"
 #include "cluster/requests/read_op.h"
 #include "cluster/requests/round.h"
 #include "cluster/requests/sleepers.h"
@@ -151,9 +152,10 @@ class Coordinator {
     uint8_t w = 0;
     uint64_t client = 0;  // or, for a program that `peer` sent us, its request
     NodeId peer = 0;
-    uint64_t serial = 0;  // they count up
-    uint64_t name = 0;    // ProgramRequest::name
-    NodeId hint_for = 0;  // a round that this node runs as a fallback for that one
+    uint64_t serial = 0;     // they count up
+    uint64_t name = 0;       // ProgramRequest::name
+    uint64_t puts_back = 0;  // the name of a lost pop
+    NodeId hint_for = 0;     // a round that this node runs as a fallback for that one
     int64_t started_us = 0;
     int64_t forgiven_us = 0;  // of the time since then this node did not run
     // Until when, in mono_us: the next replica is asked; whom this step waits for is given up; the
@@ -311,6 +313,7 @@ class Coordinator {
     bool refused = false;           // the home has refused one: both must first know the same ring
     std::vector<uint64_t> waiting;  // until nothing is in flight
   };
+  Operation* AllocateProgram(const Turn& turn, uint64_t client, ProgramOperation&& operation);
   void PassOn(const Turn& turn, Operation* op);
   void Park(const Turn& turn, Operation* op, bool refused);
   void SendProgram(const Turn& turn, Operation* op, NodeId node);
@@ -337,6 +340,8 @@ class Coordinator {
   void Inquire(const Turn& turn, NodeId home, bool is_lost);
   void TickInquiries(const Turn& turn);
   void Conclude(const Turn& turn, const Inquiry& inquiry);
+  void NoteLost(const Turn& turn, const Operation& op);
+  bool PutsBackIfGone(const Turn& turn, const Operation& op, std::string_view reply);
 
   // The home of a slot (coordinator_home.cc), and its rounds (coordinator_round.cc).
   // The rounds of one slot, in the order in which they run and are answered.
@@ -442,6 +447,7 @@ class Coordinator {
   size_t in_flight_ = 0;
   uint64_t last_serial_ = 0;
   std::vector<Inquiry> inquiries_;
+  LostPops lost_pops_{context_};
   ComparedVersions compared_;
   // The earliest deadline of each operation, by index. They change far more often than they pass:
   // nothing is kept in order, and all are looked at when the earliest may have passed.
@@ -481,6 +487,7 @@ void Coordinator::Reply(const Turn& turn, Operation* op, uint64_t after, T&& res
   if (op->ticket.number != 0 && op->peer == 0) {
     RemoveSleeper(turn, sleepers_.Find(op->ticket.number >> Sleepers::kPlaceBits));
   }
+  if (op->puts_back != 0) lost_pops_.OnPutBack(op->puts_back, std::is_same_v<T, ProgramAnswer>);
   op->answered = true;
   context_->load.Note(turn.now.mono_us - op->started_us, turn.now.mono_us);
   if (op->peer != 0 || op->client == kNobody) return;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/requests/coordinator.h"
+#include "commands/put_back.h"
 
 namespace cartwheel {
 
@@ -38,6 +39,7 @@ void Coordinator::Inquire(const Turn& turn, NodeId home, bool is_lost) {
 void Coordinator::OnInquiryResponse(const Turn& turn, NodeId from,
                                     const InquiryResponse& response) {
   for (Inquiry& inquiry : inquiries_) inquiry.Hear(from, response, turn.now);
+  lost_pops_.Hear(from, response, turn.now);
   TickInquiries(turn);
 }
 
@@ -50,6 +52,29 @@ void Coordinator::TickInquiries(const Turn& turn) {
       inquiries_.push_back(std::move(inquiry));
     }
   }
+  for (auto& [name, program] : lost_pops_.Tick(turn)) {
+    Operation* const op = AllocateProgram(turn, kNobody, std::move(program));
+    op->puts_back = name;
+    PassOn(turn, op);
+  }
+}
+
+// The program may have run, and its client will not get that answer.
+void Coordinator::NoteLost(const Turn& turn, const Operation& op) {
+  if (op.ticket.number != 0 && op.peer == 0 && op.name != 0)
+    lost_pops_.Add(op.name, op.key, op.call, turn.now);
+}
+
+// A client may go away while its pop is under way.
+bool Coordinator::PutsBackIfGone(const Turn& turn, const Operation& op, std::string_view reply) {
+  if (op.ticket.number == 0) return false;
+  const Sleeper* const sleeper = sleepers_.Find(op.ticket.number >> Sleepers::kPlaceBits);
+  if (sleeper == nullptr || sleeper->end != WaitEnd::kGone || !TakesElementsAway(op.call))
+    return false;
+  const uint64_t name = context_->NewOperation();
+  lost_pops_.Add(name, op.key, op.call, turn.now);
+  lost_pops_.Found(name, reply, turn.now);
+  return true;
 }
 
 // Gives each program the answer that its home would have given.
@@ -82,7 +107,9 @@ void Coordinator::Conclude(const Turn& turn, const Inquiry& inquiry) {
       }
       case Verdict::kOpen:
         if (!op->asked.back().lost) continue;  // the home may still answer
-        if (!program.may_wait || !inquiry.was_answered()) {
+        NoteLost(turn, *op);
+        // If this node has only passed the program on, its coordinator decides.
+        if (!program.may_wait || !inquiry.was_answered() || op->peer != 0) {
           FinishProgram(turn, op, 0, Unknown{});
           continue;
         }

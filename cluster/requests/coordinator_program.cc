@@ -10,6 +10,11 @@ namespace cartwheel {
 void Coordinator::Start(const Turn& turn, uint64_t client, ProgramOperation&& operation) {
   ++context_->counters.programs;
   if (MayWait(operation.call)) return StartWaiter(turn, client, std::move(operation));
+  PassOn(turn, AllocateProgram(turn, client, std::move(operation)));
+}
+
+Coordinator::Operation* Coordinator::AllocateProgram(const Turn& turn, uint64_t client,
+                                                     ProgramOperation&& operation) {
   Operation* op = Allocate(turn, What::kProgram, std::move(operation.key));
   op->client = client;
   op->r = operation.r != 0 ? std::min(operation.r, context_->ring->n()) : context_->ring->r();
@@ -17,7 +22,7 @@ void Coordinator::Start(const Turn& turn, uint64_t client, ProgramOperation&& op
       operation.w != 0 ? std::min(operation.w, context_->ring->n()) : context_->ring->nominal_w();
   op->call = std::move(operation.call);
   AllowTransfer(op, GrowthOf(op->call, context_->options.programs));
-  PassOn(turn, op);
+  return op;
 }
 
 // If this node is its home, deletes a collection whose time is over. Nobody waits for the answer.
@@ -108,15 +113,18 @@ void Coordinator::SendProgram(const Turn& turn, Operation* op, NodeId node) {
   const uint16_t slot = op->position.slot;
   op->asked.push_back({.node = node});
   op->hedge_us = kNever;  // the program may run from now on, so no other node is asked
+  const bool needs_witnesses =
+      node != context_->self() || (op->ticket.number != 0 && context_->state->members.size() > 1);
+  if (op->peer == 0) op->name = needs_witnesses ? context_->NewOperation() : 0;
   if (node == context_->self()) {
     // The round has deadlines of its own.
     op->timeout_us = kNever;
     op->final_us += context_->options.hedge_delay_ms * 1000;
     Schedule(*op);
-    return RunHere(turn, slot, op->r, op->w,
-                   {node, op->id, op->call, op->when_full, op->ticket, op->since});
+    return RunHere(
+        turn, slot, op->r, op->w,
+        {node, op->id, op->call, op->when_full, op->ticket, op->since, op->name, turn.now.mono_us});
   }
-  if (op->peer == 0) op->name = context_->NewOperation();
   op->placement = context_->placement();
   op->timeout_us = turn.now.mono_us + StepUs(*op);
   Schedule(*op);
@@ -217,6 +225,7 @@ void Coordinator::OnProgramResponse(const Turn& turn, NodeId from, ProgramRespon
   std::string& text = response.outcome.reply;
   switch (response.status) {
     case ProgramStatus::kDone:
+      if (PutsBackIfGone(turn, *op, text)) return FinishProgram(turn, op, after, Unknown{});
       return FinishProgram(turn, op, after, ProgramAnswer{std::move(response.outcome)});
     case ProgramStatus::kWaits: return FallAsleep(turn, op, response);
     case ProgramStatus::kNoQuorum:
@@ -225,6 +234,7 @@ void Coordinator::OnProgramResponse(const Turn& turn, NodeId from, ProgramRespon
         Free(op);
         return LeaveLane(turn, slot);
       }
+      if (response.which == 'W') NoteLost(turn, *op);
       ++context_->counters.no_quorum;
       return FinishProgram(turn, op, after,
                            NoQuorum{response.which, response.needed, response.answered});

@@ -65,15 +65,11 @@ void Coordinator::TryNext(const Turn& turn, uint64_t number) {
   sleeper->runs = true;
   place->state = Sleeper::State::kRuns;
   place->called_early = false;
-  Operation* const op = Allocate(turn, What::kProgram, place->key);
-  op->client = sleeper->client;
-  op->r = sleeper->r != 0 ? std::min(sleeper->r, context_->ring->n()) : context_->ring->r();
-  op->w = sleeper->w != 0 ? std::min(sleeper->w, context_->ring->n()) : context_->ring->nominal_w();
-  op->call = place->call;
+  Operation* const op =
+      AllocateProgram(turn, sleeper->client, {place->key, place->call, sleeper->r, sleeper->w});
   op->ticket = {context_->self(),
                 Sleepers::TicketOf(*sleeper, static_cast<size_t>(place - sleeper->places.begin()))};
   op->since = place->since;
-  AllowTransfer(op, op->call.size());
   PassOn(turn, op);
 }
 

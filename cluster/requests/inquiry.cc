@@ -1,7 +1,5 @@
 #include "cluster/requests/inquiry.h"
 
-#include <absl/container/btree_map.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -33,21 +31,14 @@ bool Inquiry::IsOver() const {
 void Inquiry::Tick(const Turn& turn) {
   if (turn.now.mono_us < due_us_ || ++asked_ > kMostAsked) return;
   due_us_ = turn.now.mono_us + context_->ReplicaTimeoutUs() / 8;
-  absl::btree_map<NodeId, std::string> questions;
+  NamesByNode questions;
   for (const Program& program : programs_) {
     if (VerdictOn(program) != Verdict::kOpen) continue;
     for (const NodeId node : context_->ring->PreferenceList(program.slot)) {
       if (node != home_) PutFixed64(&questions[node], program.name);
     }
   }
-  for (const auto& [node, names] : questions) {
-    if (node != context_->self()) {
-      turn.Request(node, InquiryRequest{context_->epoch(), names});
-      continue;
-    }
-    Testify(context_, names, turn.now,
-            [&](const InquiryResponse& response) { Hear(context_->self(), response, turn.now); });
-  }
+  AskWitnesses(context_, turn, questions, this);
 }
 
 // Returns nullptr if the node is no witness of such a program.

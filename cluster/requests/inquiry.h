@@ -3,6 +3,7 @@
 // coordinator_inquiry.cc acts on its verdicts.
 #pragma once
 
+#include <absl/container/btree_map.h>
 #include <absl/container/flat_hash_map.h>
 
 #include <cstdint>
@@ -20,6 +21,22 @@ void Testify(NodeContext* context, std::string_view names, const Now& now, Tell 
   const std::string denied = witness.Deny(names, now.mono_us);
   const std::string receipts = witness.ReceiptsOf(names);
   tell(InquiryResponse{context->placement(), witness.NotedForUs(now.mono_us), denied, receipts});
+}
+
+// Sends the questions. `asker` hears this node's own answer at once.
+using NamesByNode = absl::btree_map<NodeId, std::string>;
+template <typename Asker>
+void AskWitnesses(NodeContext* context, const Turn& turn, const NamesByNode& questions,
+                  Asker* asker) {
+  for (const auto& [node, names] : questions) {
+    if (node != context->self()) {
+      turn.Request(node, InquiryRequest{context->epoch(), names});
+      continue;
+    }
+    Testify(context, names, turn.now, [&](const InquiryResponse& response) {
+      asker->Hear(context->self(), response, turn.now);
+    });
+  }
 }
 
 class Inquiry {

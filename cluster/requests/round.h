@@ -25,7 +25,7 @@ struct Round {
     bool when_full = false;  // ProgramRequest::when_full
     TicketId ticket = {};    // of its client, if that may wait
     uint64_t since = 0;      // since when the client has waited; 0: not yet
-    uint64_t name = 0;       // ProgramRequest::name; 0 for this node's own clients
+    uint64_t name = 0;       // ProgramRequest::name; 0: it needs no witnesses
     int64_t sent_us = 0;     // when it got that name
     bool denied = false;     // by a witness: it must not run
     bool called = false;     // one of the client's keys may have something

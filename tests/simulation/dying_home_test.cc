@@ -136,5 +136,29 @@ TEST_F(DyingHome, AWitnessThatHasRestartedDeniesNothing) {
   EXPECT_EQ(Answers(), "unknown");
 }
 
+TEST_F(DyingHome, ANodeThatWasCutOffPutsTheElementBack) {
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  const auto hear_nothing = [this](bool on) {
+    for (const int from : {home_, 3 - home_ - asked_})
+      ring_.world.network().Swallow(from, asked_, on);
+  };
+  hear_nothing(true);
+  EXPECT_EQ(Ask({"blpop", "key", "0"}), "unknown");
+  hear_nothing(false);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"lpop", "key"}), "a");
+  EXPECT_EQ(Ask({"llen", "key"}), "1");
+}
+
+TEST_F(DyingHome, AHomeWithoutAQuorumPutsTheElementBack) {
+  asked_ = home_;
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  Lose(WritesRequest::kType);
+  EXPECT_EQ(Ask({"blpop", "key", "0"}), "unknown");
+  Lose(0);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"lpop", "key"}), "a");
+}
+
 }  // namespace
 }  // namespace cartwheel::sim

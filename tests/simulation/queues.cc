@@ -179,6 +179,8 @@ bool Queues::OnAnswer(int, const Answer& answer) {
   } else if (!std::holds_alternative<Loading>(answer.result) &&
              (no_quorum == nullptr || no_quorum->which == 'W')) {
     NoteUnheard(asked);
+    for (const size_t queue : asked.queues)
+      queues_[queue].may_put_back |= !asked.pushes && !queues_[queue].moves;
   }
   if (asked.pushes) {
     Later(kPushGapUs, &Queues::Push, asked.client);
@@ -238,7 +240,7 @@ void Queues::TakeElement(const Asked& asked, const std::vector<std::string>& tex
   const auto item = queue.items.find(name);
   if (item == queue.items.end()) return Fail(number, "nobody pushed " + name);
   ++item->second.popped;
-  if (!homes_agree_) return;
+  if (!homes_agree_ || queue.may_put_back) return;
   if (item->second.popped > 1) Fail(number, name + " was popped twice");
   const int64_t producer = std::stoll(name.substr(0, name.find(':')));
   const int64_t place = std::stoll(name.substr(name.find(':') + 1));
@@ -296,11 +298,11 @@ const std::optional<std::string>& Queues::Judge() {
       last = name;
     }
     // Repair goes key by key. It may spread half of a move that only one disk has.
-    auto excused = std::ranges::count_if(queue.unheard_us, [&](int64_t began_us) {
-      return !queue.moves || began_us <= world_->last_loss_us();
-    });
-    if (!queue.moves || world_->last_loss_us() >= 0)
-      excused += static_cast<int64_t>(world_->PopsRepeated());
+    // Nodes put popped elements back, but they keep them in memory only.
+    const int64_t last_us = queue.moves ? world_->last_loss_us() : world_->last_end_us();
+    auto excused = std::ranges::count_if(
+        queue.unheard_us, [last_us](int64_t began_us) { return began_us <= last_us; });
+    if (last_us >= 0) excused += static_cast<int64_t>(world_->PopsRepeated());
     if (missing > excused) {
       Fail(number, std::to_string(missing) + " elements were never popped, " + last +
                        " among them, and at most " + std::to_string(excused) +

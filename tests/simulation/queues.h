@@ -1,7 +1,8 @@
 // Queues: clients of a simulation that push elements to lists and sorted sets, and clients that
 // wait for them at any node. What must be true:
 //   - nobody gets an element that was not pushed;
-//   - each acknowledged element is popped, unless the client that popped it never heard of it; one
+//   - each acknowledged element is popped, unless the client that popped it never heard of it and a
+//     process has ended since; one
 //     that is moved to another list is there, unless a disk lost data after such a move;
 //   - it is popped once, and after those that its producer pushed before it, while homes agree;
 //   - a wait ends in time, and nobody waits for ever while there is an element.
@@ -60,6 +61,7 @@ class Queues {
     std::map<std::string, Item> items;
     // When each client began that may have popped an element and never heard of it.
     std::vector<int64_t> unheard_us = {};
+    bool may_put_back = false;  // a node has told a client that the outcome is unknown
   };
   struct Producer {
     size_t queue = 0;

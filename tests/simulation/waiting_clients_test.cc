@@ -149,5 +149,28 @@ TEST_F(WaitingClients, AClientWhoseNodeStandsStillDoesNotHoldUpOthers) {
   EXPECT_EQ(Served(), (Replies{{late, "b"}}));
 }
 
+TEST_F(WaitingClients, AClientThatGoesWhileItPopsLeavesAllInItsPlace) {
+  const int node = Nodes()[3];
+  const auto ask = [&](const std::vector<std::string_view>& words) {
+    const Answer answer = ring_.Ask(node, {0, MakeProgram(kQueue, words)});
+    return TextsOf(std::get<ProgramAnswer>(answer.result).outcome.reply);
+  };
+  const auto pop_and_go = [&](const std::vector<std::string_view>& words) {
+    const uint64_t id = ring_.Begin(node, {0, MakeProgram(kQueue, words, true)});
+    ring_.world.Submit(node, {0, EndWaitOperation{id, WaitEnd::kGone}});
+    ring_.Run(100);
+  };
+  ask({"rpush", "queue", "a", "b", "c"});
+  pop_and_go({"blpop", "queue", "0"});
+  pop_and_go({"brpop", "queue", "0"});
+  pop_and_go({"blmpop", "0", "1", "queue", "left", "count", "2"});
+  pop_and_go({"blmpop", "0", "1", "queue", "right", "count", "2"});
+  EXPECT_EQ(ask({"lpop", "queue", "9"}), (std::vector<std::string>{"a", "b", "c"}));
+  ask({"zadd", "queue", "1.5", "a", "2", "b"});
+  pop_and_go({"bzpopmax", "queue", "0"});
+  pop_and_go({"bzmpop", "0", "1", "queue", "min", "count", "2"});
+  EXPECT_EQ(ask({"zpopmin", "queue", "9"}), (std::vector<std::string>{"a", "1.5", "b", "2"}));
+}
+
 }  // namespace
 }  // namespace cartwheel::sim

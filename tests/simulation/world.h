@@ -151,6 +151,8 @@ class World {
   FaultHits& hits() { return hits_; }
   // Of all nodes, in all their lives.
   uint64_t PopsRepeated() const;
+  // When a process last ended; -1: never.
+  int64_t last_end_us() const { return last_end_us_; }
   // When a disk last lost something; -1: never.
   int64_t last_loss_us() const { return last_loss_us_; }
   // Over all that happened so far; equal seeds, equal hashes.
@@ -246,6 +248,7 @@ class World {
   Random random_;
   EventQueue events_;
   FaultHits hits_;
+  int64_t last_end_us_ = -1;
   int64_t last_loss_us_ = -1;
   uint64_t pops_repeated_ = 0;  // in lives that are over
   Network network_;

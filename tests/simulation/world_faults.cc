@@ -29,6 +29,7 @@ std::vector<std::string> World::Crash(int node, Loss loss) {
   if (loss != Loss::kNothing) last_loss_us_ = now_us_;
   const bool was_behind = n.node->MayHaveLost();
   pops_repeated_ += n.node->counters().pops_repeated;
+  last_end_us_ = now_us_;
   n.node.reset();
   std::vector<std::string> lost_hints = n.engine.Crash(loss);
   if (loss == Loss::kSinceCopy) n.control = n.copied_control;

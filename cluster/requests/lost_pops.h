@@ -1,0 +1,56 @@
+// LostPops: blocking pops whose clients never got their answer. This node goes on asking for their
+// receipts, and puts the elements back (docs/decisions/0021-witnesses.md).
+#pragma once
+
+#include <absl/container/btree_map.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cluster/api/client_op.h"
+#include "cluster/context/node_context.h"
+
+namespace cartwheel {
+
+class LostPops {
+ public:
+  explicit LostPops(NodeContext* context) : context_(context) {}
+
+  // Ignores calls that take nothing away.
+  void Add(uint64_t name, const Key& key, std::string_view call, const Now& now);
+  // The pop had this reply.
+  void Found(uint64_t name, std::string_view reply, const Now& now);
+  void Hear(NodeId from, const InquiryResponse& response, const Now& now);
+
+  int64_t NextDeadline() const { return due_us_; }
+  // Returns the programs that put elements back, by the names of their pops.
+  std::vector<std::pair<uint64_t, ProgramOperation>> Tick(const Turn& turn);
+  // Such a program has ended. If it is not done, Tick returns it again.
+  void OnPutBack(uint64_t name, bool is_done);
+
+ private:
+  static constexpr int64_t kAskEveryUs = 1'000'000;
+  static constexpr int64_t kLongestUs = 600'000'000;
+  // The search ends when all nodes of the slot have answered so often without a receipt.
+  static constexpr int kMostInVain = 5;
+  static constexpr size_t kMostPops = 16 << 10;
+
+  struct Pop {
+    Key key;
+    std::string call;  // once it is found, the one that puts it back
+    int64_t until_us = 0;
+    int in_vain = 0;
+    bool is_found = false;
+    bool goes_back = false;  // that program is under way
+  };
+
+  NodeContext* context_;
+  absl::btree_map<uint64_t, Pop> pops_;
+  std::vector<NodeId> heard_;  // since the last question
+  int64_t due_us_ = INT64_MAX;
+};
+
+}  // namespace cartwheel
