@@ -9,7 +9,7 @@ TIDY_SECONDS ?= 150
 # Labels of tests that `make test` leaves out.
 SKIP ?= soak
 
-.PHONY: all run test check redis-suite compatibility bench asan tsan clang fuzz soak mutants format clean
+.PHONY: all run test check redis-suite applications compatibility bench asan tsan clang fuzz soak mutants format clean
 
 # The server alone, for release. Without the tests, whose packages it then does not need.
 all:
@@ -41,6 +41,12 @@ redis-suite: all
 	@CARTWHEEL=$(abspath $(BUILD))/cartwheel python3 redis-tests/redis_suite.py --check-reasons
 	@CARTWHEEL=$(abspath $(BUILD))/cartwheel python3 redis-tests/redis_suite.py \
 	  --write docs/redis-compatibility.md
+
+# Job queues, locks and caches that people run on Redis, each with a node killed under it.
+applications: all
+	@scripts/install-deps apps
+	@CARTWHEEL=$(abspath $(BUILD))/cartwheel CARTWHEEL_BUILD=$(abspath $(BUILD)) \
+	  /usr/bin/python3 -B redis-tests/run_applications.py
 
 # The table of commands in the documents, as the server tells it.
 compatibility: all

@@ -1,11 +1,7 @@
 #!/usr/bin/python3
 """Programs that people run on top of Redis, each with its real job, on a ring of three. When half of
-the jobs are done, the node with the jobs' slot is killed, and started again.
+the jobs are done, the node with the jobs' slot is killed, and started again. docs/applications.md has their settings."""
 
-Not a part of `make test` yet: a job is lost when that node dies between a pop and its answer. It needs
-Debian's celery, python3-rq, python3-django-redis and ruby-sidekiq, and npm."""
-
-import importlib.util
 import json
 import os
 import pathlib
@@ -20,20 +16,16 @@ from cluster import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent / "applications"
 PACKAGES = node_packages.BUILD / "applications"
-SECONDS = 100
+SECONDS = 60
 JOBS = 200
-
-
-def has(module):
-    return importlib.util.find_spec(module) is not None
 
 
 class Applications(unittest.TestCase):
     def setUp(self):
         self.ring = Cluster(3).start()
         self.addCleanup(self.ring.stop)
-        self.workers = []
-        self.addCleanup(self.stop_workers)
+        self.logs = []
+        self.worker = None
         # All keys of database 1 share a slot. The clients are at the other two nodes.
         with self.ring.nodes[0].connect() as client:
             client.call("SELECT", 1)
@@ -43,65 +35,76 @@ class Applications(unittest.TestCase):
         self.urls = ["redis://127.0.0.1:%d/1" % port for port in self.ports]
 
     def start(self, *command, **environment):
-        process = subprocess.Popen(
-            [str(word) for word in command], cwd=HERE, stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-            env=dict(os.environ, PYTHONDONTWRITEBYTECODE="1", **environment))
-        self.workers.append(process)
-        return process
+        """Returns the process, and the file with all that it prints."""
+        log = pathlib.Path(self.ring.directory, "application%d.log" % len(self.logs))
+        self.logs.append(log)
+        with log.open("w") as out:
+            process = subprocess.Popen(
+                [str(word) for word in command], cwd=HERE, stdin=subprocess.DEVNULL, stdout=out,
+                stderr=subprocess.STDOUT, env=dict(os.environ, PYTHONDONTWRITEBYTECODE="1", **environment))
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process, log
 
-    def stop_workers(self):
-        for process in self.workers:
-            process.terminate()
-        for process in self.workers:
-            try:
-                process.communicate(timeout=10)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.communicate()
+    def supervise(self, *command, **environment):
+        """Starts a worker, and again whenever it ends. Some end at their first error reply."""
+        self.start_worker = lambda: self.start(*command, **environment)[0]
+        self.worker = self.start_worker()
 
-    def finish(self, process):
-        """The last line of the client, which is JSON."""
-        out, errors = process.communicate(timeout=SECONDS)
-        self.assertEqual(process.returncode, 0, errors[-3000:])
-        return json.loads(out.splitlines()[-1])
+    def line_of(self, client, start):
+        """Waits until the client prints a line with that start."""
+        process, log = client
+        deadline = time.monotonic() + SECONDS
+        while True:
+            is_over = process.poll() is not None or time.monotonic() > deadline
+            for line in log.read_text().split("\n")[:-1]:
+                if line.startswith(start):
+                    return line
+            if is_over:
+                self.fail("\n".join(log.read_text()[-2000:] for log in self.logs))
+            if self.worker is not None and self.worker.poll() is not None:
+                print(self.id(), "starts its worker again")
+                self.worker = self.start_worker()
+            time.sleep(0.02)
 
-    def finish_without_home(self, process):
+    def finish(self, client):
+        """What the client says at its end."""
+        line = self.line_of(client, "{")
+        print(self.id(), line)
+        return json.loads(line)
+
+    def finish_without_home(self, client):
         """The same, while the jobs' home dies and comes back."""
-        self.assertEqual(process.stdout.readline(), "half\n")
+        self.line_of(client, "half")
         self.home.kill()
         time.sleep(2)
         self.home.start()
-        return self.finish(process)
+        return self.finish(client)
 
 
 class Python(Applications):
-    @unittest.skipUnless(shutil.which("celery"), "celery is not installed")
     def test_celery(self):
-        self.start("celery", "-A", "celery_jobs", "worker", "-P", "threads", "-c", "4",
-                   REDIS_URL=self.urls[0])
+        self.supervise(sys.executable, "-m", "celery", "-A", "celery_jobs", "worker", "-P", "threads",
+                       "-c", "4", REDIS_URL=self.urls[0])
         client = self.start(sys.executable, "celery_jobs.py", JOBS, REDIS_URL=self.urls[1])
         self.assertEqual(self.finish_without_home(client), {"done": JOBS})
 
-    @unittest.skipUnless(shutil.which("rq"), "python3-rq is not installed")
     def test_rq(self):
         jobs = JOBS // 4  # each is a process
-        self.start("rq", "worker", "--url", self.urls[0])
+        self.supervise("rq", "worker", "--url", self.urls[0])
         client = self.start(sys.executable, "rq_jobs.py", self.urls[1], jobs)
         self.assertEqual(self.finish_without_home(client), {"done": jobs})
 
-    @unittest.skipUnless(has("django_redis"), "python3-django-redis is not installed")
     def test_django(self):
-        seen = self.finish(self.start(sys.executable, "django_cache.py", *self.urls))
+        seen = self.finish_without_home(self.start(sys.executable, "django_cache.py", *self.urls))
         self.assertEqual(seen, {
             "user": {"name": "Ada"}, "many": {"a": 1, "b": 2}, "visits": 2, "refused": True,
             "ttl": True, "deleted": 2, "made": "text", "empty": True})
 
 
-@unittest.skipUnless(shutil.which("sidekiq"), "ruby-sidekiq is not installed")
 class Ruby(Applications):
     def test_sidekiq(self):
-        self.start("sidekiq", "-r", "./sidekiq_jobs.rb", "-c", "5", REDIS_URL=self.urls[0])
+        self.supervise("sidekiq", "-r", "./sidekiq_jobs.rb", "-c", "5", REDIS_URL=self.urls[0])
         client = self.start("ruby", "sidekiq_jobs.rb", JOBS, REDIS_URL=self.urls[1])
         self.assertEqual(self.finish_without_home(client)["done"], JOBS)
 
@@ -126,7 +129,7 @@ class Node(Applications):
         self.assertEqual(self.finish_without_home(client)["done"], JOBS)
 
     def test_limits(self):
-        seen = self.finish(self.run_node("limits.mjs", *self.ports))
+        seen = self.finish_without_home(self.run_node("limits.mjs", *self.ports))
         self.assertEqual(seen, {"allowed": 5, "refused": True, "free": True})
 
 

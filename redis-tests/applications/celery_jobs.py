@@ -11,7 +11,7 @@ from celery import Celery
 URL = os.environ["REDIS_URL"]
 app = Celery("celery_jobs", broker=URL, backend=URL)
 # A task whose worker has lost its connection is delivered again.
-app.conf.update(task_acks_late=True, broker_transport_options={"visibility_timeout": 10},
+app.conf.update(task_acks_late=True, broker_transport_options={"visibility_timeout": 2},
                 broker_connection_retry_on_startup=True, result_expires=600)
 
 

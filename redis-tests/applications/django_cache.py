@@ -3,6 +3,7 @@
 
 import json
 import sys
+import time
 
 from django.conf import settings
 
@@ -19,7 +20,9 @@ def main():
     cache.set_many({"a": 1, "b": 2})
     cache.add("visits", 1)
     other.incr("visits")
-    with cache.lock("door", timeout=10):
+    with cache.lock("door", timeout=30):  # redis-py's Lock
+        print("half", flush=True)
+        time.sleep(1)
         refused = not other.lock("door", timeout=10).acquire(blocking=False)
     seen = {"user": other.get("user"), "many": other.get_many(["a", "b", "c"]),
             "visits": cache.get("visits"), "refused": refused,

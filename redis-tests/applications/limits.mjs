@@ -9,12 +9,18 @@ const [first, second] = process.argv.slice(2).map(port => new Redis({port: Numbe
 const limiters = [first, second].map(
   storeClient => new RateLimiterRedis({storeClient, points: 5, duration: 60}));
 let allowed = 0;
-for (let number = 0; number < 10; ++number) {
-  await limiters[number % 2].consume('a client').then(() => ++allowed, () => {});
+async function consume(times) {
+  for (let number = 0; number < times; ++number) {
+    await limiters[number % 2].consume('a client').then(() => ++allowed, () => {});
+  }
 }
+await consume(3);
 
 const locks = [first, second].map(client => new Redlock([client], {retryCount: 0}));
-const lock = await locks[0].acquire(['a door'], 5000);
+const lock = await locks[0].acquire(['a door'], 30000);
+console.log('half');
+await new Promise(later => setTimeout(later, 1000));
+await consume(7);
 const refused = await locks[1].acquire(['a door'], 5000).then(() => false, () => true);
 const extended = await lock.extend(5000);
 await extended.release();

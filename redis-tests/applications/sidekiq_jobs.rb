@@ -1,6 +1,6 @@
 # Sidekiq: the jobs of a worker, and the client that sends them.
 #   REDIS_URL=... sidekiq -r ./sidekiq_jobs.rb
-#   REDIS_URL=... ruby sidekiq_jobs.rb JOBS
+#   REDIS_URL=... ruby sidekiq_jobs.rb JOBS [now]
 require 'sidekiq'
 require 'json'
 
@@ -14,8 +14,11 @@ end
 
 if $PROGRAM_NAME == __FILE__
   jobs = ARGV[0].to_i
-  # A tenth of them is due in a second: those wait in a sorted set.
-  jobs.times { |number| number % 10 == 1 ? Double.perform_in(1, number) : Double.perform_async(number) }
+  began = Time.now
+  # Without `now`, a tenth of them is due in a second: those wait in a sorted set.
+  jobs.times do |number|
+    number % 10 == 1 && ARGV[1] != 'now' ? Double.perform_in(1, number) : Double.perform_async(number)
+  end
   half = false
   runs = {}
   while runs.size < jobs
@@ -27,5 +30,6 @@ if $PROGRAM_NAME == __FILE__
       $stdout.flush
     end
   end
-  puts JSON.generate(done: runs.size, twice: runs.values.count { |count| count.to_i > 1 })
+  puts JSON.generate(done: runs.size, twice: runs.values.count { |count| count.to_i > 1 },
+                     seconds: Time.now - began)
 end
