@@ -487,7 +487,7 @@ void Coordinator::Reply(const Turn& turn, Operation* op, uint64_t after, T&& res
   if (op->ticket.number != 0 && op->peer == 0) {
     RemoveSleeper(turn, sleepers_.Find(op->ticket.number >> Sleepers::kPlaceBits));
   }
-  if (op->puts_back != 0) lost_pops_.OnPutBack(op->puts_back, std::is_same_v<T, ProgramAnswer>);
+  if (op->puts_back != 0) lost_pops_.OnPutBack(op->puts_back, result);
   op->answered = true;
   context_->load.Note(turn.now.mono_us - op->started_us, turn.now.mono_us);
   if (op->peer != 0 || op->client == kNobody) return;

@@ -58,11 +58,16 @@ std::vector<std::pair<uint64_t, ProgramOperation>> LostPops::Tick(const Turn& tu
   return programs;
 }
 
-void LostPops::OnPutBack(uint64_t name, bool is_done) {
+void LostPops::OnPutBack(uint64_t name, const decltype(Answer::result)& result) {
   const auto found = pops_.find(name);
   if (found == pops_.end()) return;
   found->second.goes_back = false;
-  if (is_done) pops_.erase(found);
+  found->second.unknown += std::holds_alternative<Unknown>(result) ? 1 : 0;
+  // A write that too few nodes have stored spreads all the same.
+  const auto* const no_quorum = std::get_if<NoQuorum>(&result);
+  const bool has_run = std::holds_alternative<ProgramAnswer>(result) ||
+                       (no_quorum != nullptr && no_quorum->which == 'W');
+  if (has_run || found->second.unknown == kMostUnknown) pops_.erase(found);
 }
 
 }  // namespace cartwheel

@@ -28,14 +28,16 @@ class LostPops {
   int64_t NextDeadline() const { return due_us_; }
   // Returns the programs that put elements back, by the names of their pops.
   std::vector<std::pair<uint64_t, ProgramOperation>> Tick(const Turn& turn);
-  // Such a program has ended. If it is not done, Tick returns it again.
-  void OnPutBack(uint64_t name, bool is_done);
+  // Such a program has ended. Tick returns it again, unless it has run.
+  void OnPutBack(uint64_t name, const decltype(Answer::result)& result);
 
  private:
   static constexpr int64_t kAskEveryUs = 1'000'000;
   static constexpr int64_t kLongestUs = 600'000'000;
   // The search ends when all nodes of the slot have answered so often without a receipt.
   static constexpr int kMostInVain = 5;
+  // Each try with an unknown outcome may have made a duplicate.
+  static constexpr int kMostUnknown = 3;
   static constexpr size_t kMostPops = 16 << 10;
 
   struct Pop {
@@ -43,6 +45,7 @@ class LostPops {
     std::string call;  // once it is found, the one that puts it back
     int64_t until_us = 0;
     int in_vain = 0;
+    int unknown = 0;
     bool is_found = false;
     bool goes_back = false;  // that program is under way
   };

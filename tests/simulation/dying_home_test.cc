@@ -155,9 +155,11 @@ TEST_F(DyingHome, AHomeWithoutAQuorumPutsTheElementBack) {
   ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
   Lose(WritesRequest::kType);
   EXPECT_EQ(Ask({"blpop", "key", "0"}), "unknown");
+  ring_.Run(5000);  // the push has no quorum either
   Lose(0);
   ring_.Run(10'000);
   EXPECT_EQ(Ask({"lpop", "key"}), "a");
+  EXPECT_EQ(Ask({"llen", "key"}), "1");
 }
 
 }  // namespace
