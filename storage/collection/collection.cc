@@ -329,7 +329,7 @@ int64_t Collection::expires_at_ms() const {
 
 void Collection::DeleteIfOver() {
   if (has_ended_) return Begin();
-  if (LacksTombstone(*object_)) DeleteAll(0, object_, events_);
+  if (LacksTombstone(*object_)) DeleteEmpty(object_, events_);
 }
 
 void Collection::SetExpiry(int64_t expires_at_ms) {

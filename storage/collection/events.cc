@@ -84,9 +84,13 @@ void DeleteAll(int64_t ended_ms, Object* object, Events* events) {
 }
 
 void RemoveLast(ElementKind kind, const ElementKey& key, Object* object, Events* events) {
+  if (!LacksNothing(*object, *object)) ChangeElement(kind, key, std::nullopt, object, events);
+  DeleteEmpty(object, events);
+}
+
+void DeleteEmpty(Object* object, Events* events) {
   // A replica that lacks nothing leaves a tombstone alone, which is smaller.
   if (LacksNothing(*object, *object)) return DeleteAll(0, object, events);
-  ChangeElement(kind, key, std::nullopt, object, events);
   if (object->elements && object->elements->Count(ElementKind::kExpiry) != 0) {
     ChangeElement(ElementKind::kExpiry, {}, std::nullopt, object, events);
   }

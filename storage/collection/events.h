@@ -48,6 +48,8 @@ void DeleteAll(int64_t ended_ms, Object* object, Events* events);
 // Removes the last element that this replica has, and the key with it. Unlike DEL it spares
 // elements that the replica lacks, even if covers name them.
 void RemoveLast(ElementKind kind, const ElementKey& key, Object* object, Events* events);
+// The same for a key in which this replica has no element.
+void DeleteEmpty(Object* object, Events* events);
 
 // Ends the values among the siblings. A key has both if a SET and an HSET did not know of each
 // other.

@@ -124,6 +124,18 @@ TEST(Collection, WhatAReplicaLacksSurvivesTheRemovalOfItsLastElement) {
   EXPECT_FALSE(b.object.elements) << "nothing but a tombstone is left";
 }
 
+TEST(Collection, AReplicaThatHasOnlyARemovalDeletesNoOtherElement) {
+  Node a(1);
+  Node b(2);
+  a.Put("book", "1");
+  a.Put("pen", "1");
+  b.Receive(a.Remove("pen"));
+  ASSERT_TRUE(LacksTombstone(b.object));
+  a.Receive(b.Run(ElementKind::kHash, [](Collection* hash) { hash->DeleteIfOver(); }));
+  EXPECT_FALSE(LacksTombstone(b.object));
+  EXPECT_EQ(a.Show(), "book=1 ");
+}
+
 TEST(Collection, TwoSidesThatRemoveTheRestOfEachOtherLeaveATombstoneInTheEnd) {
   for (const bool expires : {false, true}) {
     Node a(1);
