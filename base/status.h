@@ -18,6 +18,7 @@ enum class ErrorCode {
   kTooMany,     // siblings-max or object-max-bytes reached
   kCollection,  // the key holds a collection, which has no single value
   kCollision,   // two keys with one position
+  kBusy,        // a long program holds the slot: nothing was done
 };
 
 struct [[nodiscard]] Status {

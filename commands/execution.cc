@@ -46,6 +46,11 @@ Workspace::Entry* Execution::Find(const KeyName& key) {
   return entry;
 }
 
+void Execution::RunProgram() {
+  meter()->Spend(kCommandWork);
+  if (Affords(words_.size() * kReadElementWork)) row_.action.program(*this);
+}
+
 void Execution::Finish() {
   if (!refusal_.empty()) {
     outcome_->reply.resize(first_reply_);
@@ -74,22 +79,26 @@ void Execution::Run(const CommandRow& row, std::span<const std::string_view> wor
   const Setting setting{setting_.settings, setting_.now_ms, resp, setting_.wants_events, true};
   Execution x(row, words, db, setting, workspace_, &outcome);
   x.set_most_read_bytes(most_read_bytes_ - std::min(most_read_bytes_, read_bytes_));
-  row.action.program(x);
+  x.RunProgram();
   x.Finish();
   read_bytes_ += x.read_bytes();
   written_bytes_ += x.written_bytes();
   outcome_->changed = outcome_->changed || outcome.changed;
   outcome_->hits += outcome.hits;
   outcome_->misses += outcome.misses;
+  NoteRead(outcome.events.size() * sizeof(KeyspaceEvent));
   std::move(outcome.events.begin(), outcome.events.end(), std::back_inserter(outcome_->events));
   reply->swap(outcome.reply);
 }
 
+// Messages count as read, so that an endless script cannot fill the memory with them.
 void Execution::Publish(std::string_view channel, std::string_view message) {
+  NoteRead(sizeof(outcome_->published[0]) + channel.size() + message.size());
   outcome_->published.emplace_back(channel, message);
 }
 
 void Execution::Log(int level, std::string_view text) {
+  NoteRead(sizeof(outcome_->logged[0]) + text.size());
   outcome_->logged.emplace_back(level, text);
 }
 
@@ -305,7 +314,10 @@ void Execution::Write(const KeyName& key, Versions&& versions) {
   Workspace::Entry* entry = Find(key);
   if (entry == nullptr) return;
   if (!versions.empty() && entry->type() == KeyType::kNone) Note(kNotifyNew, "new", key);
-  for (const SiblingCopy& version : versions) written_bytes_ += version.bytes.size();
+  for (const SiblingCopy& version : versions) {
+    written_bytes_ += version.bytes.size();
+    meter()->Spend(version.bytes.size());
+  }
   outcome_->changed = true;
   workspace_->Write(entry, std::move(versions));
 }

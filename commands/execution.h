@@ -62,6 +62,10 @@ struct ProgramSettings {
   uint64_t zset_max_listpack_value = 64;
   // XTRIM with ~ removes so many entries at a time.
   uint64_t stream_node_max_entries = 100;
+  int64_t busy_reply_threshold_ms = 5000;
+  // A program may do so much work in one piece (base/work_meter.h). A longer one runs in slices.
+  uint64_t inline_work = 5'000'000;
+  uint64_t slice_work = 1'000'000;
   ScriptEngine* scripts = nullptr;  // of the node; without one there are no scripts
 };
 
@@ -131,6 +135,8 @@ class Execution {
         workspace_(workspace),
         outcome_(outcome),
         first_reply_(outcome->reply.size()) {}
+  // Runs the program of the row, unless it has more words than the meter affords.
+  void RunProgram();
   // After the program has run.
   void Finish();
 
@@ -146,6 +152,13 @@ class Execution {
   // It is called by a script, which should see the same order of elements each time.
   bool from_script() const { return setting_.from_script; }
   const ProgramSettings& settings() const { return *setting_.settings; }
+
+  // --- long work ---
+  // A command asks before much work, and before its first write. If the answer is no, the command
+  // returns at once. It then runs again in slices.
+  bool Affords(uint64_t work) { return meter()->Affords(work); }
+  // A long loop spends its work here. Collections do that by themselves.
+  WorkMeter* meter() const { return workspace_->meter(); }
 
   // --- waiting, for commands with kBlocking ---
   // Whether the client may wait. Not in an EXEC: there the program answers that it found nothing.

@@ -187,10 +187,10 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
   size_t read_bytes = 0;
   std::string_view refusal;
   for (const ProgramCall::Command& command : call.commands) {
-    if (changed || !refusal.empty()) break;
+    if (changed || !refusal.empty() || workspace->meter()->stopped()) break;
     Execution x(*command.row, command.words, command.db, setting, workspace, outcome);
     x.set_most_read_bytes(kMostMovedBytes - read_bytes);
-    command.row->action.program(x);
+    x.RunProgram();
     x.Finish();
     if (x.reads_too_much()) refusal = kReadsTooMuch;
     read_bytes += x.read_bytes();
@@ -205,13 +205,14 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
     }
     if (call.transaction) outcome->ends.push_back(outcome->reply.size());
   }
-  if (!workspace->misses() && refusal.empty()) {
+  const bool runs_again = workspace->misses() || workspace->needs_slices();
+  if (!runs_again && refusal.empty()) {
     if (changed) ReplyWriter(&outcome->reply, call.resp).NullArray();
     return true;
   }
   workspace->Rollback();
   *outcome = {};
-  if (workspace->misses()) return false;
+  if (runs_again) return false;
   ReplyWriter(&outcome->reply, call.resp).Error(refusal);
   return true;
 }

@@ -80,7 +80,7 @@ uint64_t GrowthOf(std::string_view call, const ProgramSettings& settings);
 
 // Runs the call. Of an EXEC the replies follow each other, without the array around them. An EXEC
 // that does not run, as after a watched key has changed, leaves its whole answer instead and no
-// `ends`. False when it needs keys that the workspace misses;
+// `ends`. False when it needs keys that the workspace misses, or needs slices;
 // then nothing of it is left.
 bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
              Workspace* workspace, ProgramOutcome* outcome);

@@ -46,6 +46,13 @@ void Workspace::Clear() {
   missing_.clear();
 }
 
+void Workspace::Detach() {
+  for (Entry& entry : entries_) {
+    entry.collection.reset();
+    if (!entry.in_place.empty()) entry.object.siblings[0].bytes = std::exchange(entry.in_place, {});
+  }
+}
+
 Workspace::Entry* Workspace::Find(const KeyName& key) {
   if (!by_name_.empty()) {
     const auto found = by_name_.find(key);
@@ -131,6 +138,7 @@ Events* Workspace::BeginEvents(Entry* entry) {
 Collection& Workspace::Read(Entry* entry, ElementKind kind) {
   if (!entry->collection || entry->collection->kind() != kind) {
     entry->collection = std::make_unique<Collection>(kind, entry->view, &entry->object);
+    entry->collection->set_meter(&meter_);
   }
   return *entry->collection;
 }
@@ -146,6 +154,7 @@ Collection& Workspace::Change(Entry* entry, ElementKind kind) {
     return *entry->collection;
   }
   entry->collection = std::make_unique<Collection>(kind, entry->view, &entry->object, events);
+  entry->collection->set_meter(&meter_);
   return *entry->collection;
 }
 

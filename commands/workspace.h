@@ -17,6 +17,7 @@
 #include "base/boxed.h"
 #include "base/hash.h"
 #include "base/random.h"
+#include "base/work_meter.h"
 #include "storage/collection/collection.h"
 #include "storage/collection/liveness.h"
 #include "storage/key.h"
@@ -61,6 +62,14 @@ class Workspace {
   std::deque<Entry>& entries() { return entries_; }
   // For the next run.
   void Clear();
+  // Copies the bytes that are in place, and closes the collections. After that the workspace may
+  // move, and may outlast the turn.
+  void Detach();
+
+  // Counts the work of the running program. Its caller sets the budget.
+  WorkMeter* meter() { return &meter_; }
+  // The program has given up, and must run again in slices (commands/sliced_call.h).
+  bool needs_slices() const { return meter_.stopped() && !misses(); }
 
   // Gives the events of a key their first dot and their time, when a program begins to change its
   // elements. Without a minter the dots are nobody's: the events must not leave this node.
@@ -133,6 +142,7 @@ class Workspace {
   uint64_t begun_ = 0;    // `program_` at the last Begin
   bool may_fail_ = true;
   Minter minter_;
+  WorkMeter meter_;
   Random chance_{1};
   std::vector<Key> missing_;
 };

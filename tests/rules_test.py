@@ -94,8 +94,8 @@ BANNED = [
      r"\bstd\s*::\s*filesystem\b", "I/O"),
 ]
 
-# (file, what): the one place that prints is the one that aborts.
-ALLOWED = {("base/check.cc", "logging")}
+# (file, what): the one place that prints is the one that aborts. A stack needs guard pages.
+ALLOWED = {("base/check.cc", "logging"), ("base/fiber.cc", "sys/mman.h")}
 
 HASHED = r"\b(?:absl\s*::\s*|std\s*::\s*)?(?:flat_hash_|node_hash_|unordered_)(?:multi)?(?:map|set)\b"
 EXCUSE = "order stays inside:"
@@ -143,7 +143,7 @@ def include_findings(path, folder, code):
         elif target is not None and target not in MAY_INCLUDE[folder]:
             yield line, f"{folder}/ may not include {target}/ ({name})"
         for pattern, allowed in FOREIGN:
-            if re.fullmatch(pattern, name) and folder not in allowed:
+            if re.fullmatch(pattern, name) and folder not in allowed and (path, name) not in ALLOWED:
                 yield line, f"{folder}/ may not see {name}"
 
 

@@ -1,7 +1,8 @@
 // ClientOp: what a client's command asks of the core, and Answer: what comes back. One command may
 // be several operations (MGET, DEL a b c); server/ splits and joins them. Every operation is
 // answered exactly once, within 2 x replica-timeout + 100 ms (a RepairOperation when it is done, a
-// program that waits when it has found something, or at its timeout).
+// program that waits when it has found something, or at its timeout). The time that a long program
+// holds the slot does not count.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +15,7 @@
 #include "base/status.h"
 #include "cluster/api/types.h"
 #include "commands/execution.h"
+#include "commands/running_script.h"
 #include "storage/object.h"
 
 namespace cartwheel {
@@ -77,6 +79,11 @@ struct EndWaitOperation {
   WaitEnd how = WaitEnd::kGone;
 };
 
+// Asks all live members for their long scripts. They first kill the busy ones of that kind.
+struct ScriptsOperation {
+  ScriptKind kill = ScriptKind::kNone;
+};
+
 // One page of the ring's keys of a db, from a cursor on.
 struct ScanOperation {
   uint32_t db = 0;
@@ -124,7 +131,8 @@ struct ClientOp {
   uint64_t id = 0;  // the caller's, returned with the answer
   std::variant<ReadOperation, PutOperation, DeleteOperation, ProgramOperation, ScanOperation,
                CountOperation, JoinOperation, LeaveOperation, RemoveOperation, SettingsOperation,
-               FlushOperation, RepairOperation, PublishOperation, EndWaitOperation>
+               FlushOperation, RepairOperation, PublishOperation, EndWaitOperation,
+               ScriptsOperation>
       operation;
 };
 
@@ -167,6 +175,10 @@ struct CountAnswer {
 struct RepairAnswer {
   uint64_t keys = 0;  // that changed, here or at a peer
 };
+struct ScriptsAnswer {
+  bool killed = false;
+  RunningScript oldest;  // of those that still run
+};
 struct Done {};
 // Fewer replicas than needed answered in time. For a write the outcome is unknown, not undone.
 struct NoQuorum {
@@ -183,7 +195,7 @@ struct Answer {
   uint64_t id = 0;
   uint64_t after = 0;  // the storage sequence it must wait for
   std::variant<ReadAnswer, PutAnswer, DeleteAnswer, ProgramAnswer, ScanAnswer, CountAnswer, Done,
-               NoQuorum, Unknown, Scattered, Loading, Status, RepairAnswer>
+               NoQuorum, Unknown, Scattered, Loading, Status, RepairAnswer, ScriptsAnswer>
       result;
   bool sloppy = false;  // fallbacks made up its quorum: it may have missed, or may be missed
 };

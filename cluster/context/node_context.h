@@ -26,6 +26,7 @@
 #include "cluster/ring/cluster_state.h"
 #include "cluster/ring/node_options.h"
 #include "cluster/ring/ring.h"
+#include "commands/slicer.h"
 
 namespace cartwheel {
 
@@ -84,6 +85,7 @@ struct NodeContext {
   RingClock ring_clock;
   LoadGauge load;
   Witness witness;
+  Slicer slicer{&options.programs};
   // Set while a ring is known.
   const ClusterState* state = nullptr;
   std::optional<Ring> ring;
@@ -208,6 +210,11 @@ struct NodeContext {
     return replicas.front();
   }
 
+  // Whether a write must wait before this node mints it. If another node may have minted the write,
+  // it must not wait (docs/decisions/0009-retried-writes.md).
+  Slicer::Hold HoldOf(uint16_t slot, uint8_t attempt, const Now& now) const {
+    return slicer.empty() || attempt != 0 ? Slicer::Hold() : slicer.HoldOf(slot, now.mono_us);
+  }
   // Mints on this node's own copy, or on the one that it keeps for key.hint_for.
   Result<Minted> MintAt(KeyRef key, NewVersion&& version, const Now& now) {
     const View view = ViewOf(key.db, now);

@@ -185,7 +185,7 @@ bool Decode(Fields fields, MintRequest* m) {
 bool Decode(Fields fields, MintResponse* m) {
   Parts in(fields);
   m->request = in.Number();
-  m->status = in.Small<MintStatus>(static_cast<uint64_t>(MintStatus::kPassed));
+  m->status = in.Small<MintStatus>(static_cast<uint64_t>(MintStatus::kBusy));
   m->fresh = in.Flag();
   m->placement = in.Number();
   m->object = in.Field();

@@ -16,6 +16,7 @@
 
 #include "base/status.h"
 #include "cluster/api/types.h"
+#include "cluster/messages/script_messages.h"
 #include "cluster/messages/transit.h"
 #include "cluster/messages/tree_coding.h"
 #include "commands/execution.h"
@@ -85,6 +86,8 @@ enum class MintStatus : uint8_t {
   kFailed = 3,
   kPassed = 4,
   kCollection = 5,
+  kHeld = 6,  // a long program holds the slot: ask again
+  kBusy = 7,  // the program is a script past busy-reply-threshold
 };
 // The delta without the value, which the asker has.
 struct MintResponse {
@@ -145,8 +148,9 @@ enum class ProgramStatus : uint8_t {
   kElsewhere = 5,  // another node is the slot's home: nothing was done
   kLate = 6,       // the request had waited for too long: nothing was done
   kScattered = 7,  // it names keys of other slots: nothing was done
-  kUnderWay = 8,   // no answer yet: it works on a large value, which takes its time
+  kUnderWay = 8,   // no answer yet: a large value or a long program takes its time
   kWaits = 9,      // it has found nothing and written nothing: its home keeps the client's ticket
+  kBusy = 10,      // as in MintStatus, and `reply` says why: nothing was done
 };
 struct ProgramResponse {
   static constexpr uint8_t kType = 62;
@@ -549,7 +553,8 @@ using DataMessage =
                  TicketsResponse, ScanRequest, ScanResponse, CountRequest, CountResponse, Ping,
                  Pong, HoldsRequest, HoldsResponse, LeavesRequest, LeavesResponse, ReapRequest,
                  ReapResponse, ReapCommit, TreeRequest, TreeResponse, FetchRequest, TransferRequest,
-                 TransferResponse, MotionReport, Publish, InquiryRequest, InquiryResponse>;
+                 TransferResponse, MotionReport, Publish, InquiryRequest, InquiryResponse,
+                 ScriptsRequest, ScriptsResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -208,7 +208,7 @@ bool Decode(Fields fields, ProgramRequest* m) {
 bool Decode(Fields fields, ProgramResponse* m) {
   Parts in(fields);
   m->request = in.Number();
-  m->status = in.Small<ProgramStatus>(static_cast<uint64_t>(ProgramStatus::kWaits));
+  m->status = in.Small<ProgramStatus>(static_cast<uint64_t>(ProgramStatus::kBusy));
   m->which = in.Small<char>(127);
   m->needed = in.Small<uint8_t>(UINT8_MAX);
   m->answered = in.Small<uint8_t>(UINT8_MAX);

@@ -138,14 +138,14 @@ std::string Node::Opening(const Now& now) const {
 }
 
 int64_t Node::NextDeadline() const {
-  const int64_t membership = parts_->membership.NextDeadline();
+  const int64_t always = std::min(
+      {parts_->membership.NextDeadline(), slicer()->NextDeadline(), parts_->survey.NextDeadline()});
   if (!ready()) {
-    if (!parts_->OnlyCoordinates()) return membership;
-    return std::min(
-        {membership, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline()});
+    if (!parts_->OnlyCoordinates()) return always;
+    return std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline()});
   }
   int64_t next = std::min(
-      {membership, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
+      {always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
        parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
        parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
        parts_->motion.NextDeadline(), parts_->duty.NextDeadline(), parts_->expiry.NextDeadline(),
@@ -172,6 +172,7 @@ Position Node::Place(const KeyName& key) const {
   return parts_->context.Locate(key.db, key.bytes).position;
 }
 ScriptEngine* Node::scripts() const { return scripts_.get(); }
+Slicer* Node::slicer() const { return &parts_->context.slicer; }
 const StatusCounters& Node::counters() const { return parts_->context.counters; }
 void Node::SetReplicaTimeout(int64_t ms) { parts_->context.options.replica_timeout_ms = ms; }
 void Node::SetActiveExpire(bool active) { parts_->expiry.set_active(active); }

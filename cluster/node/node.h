@@ -19,6 +19,7 @@
 #include "cluster/ring/cluster_state.h"
 #include "cluster/ring/node_options.h"
 #include "cluster/ring/ring.h"
+#include "commands/slicer.h"
 #include "storage/engine.h"
 
 namespace cartwheel {
@@ -105,6 +106,8 @@ class Node {
   void SetHedgeDelay(int64_t ms);
   // Runs the scripts of this node's programs.
   ScriptEngine* scripts() const;
+  // Runs its long programs, a slice in each Tick.
+  Slicer* slicer() const;
   void SetProgramSettings(const ProgramSettings& settings);
   void SetRepairRate(uint64_t bytes_per_second);
   void SetTransferRate(uint64_t bytes_per_second);

@@ -64,6 +64,8 @@ void Node::Parts::Dispatch(const Turn& turn, ClientOp&& op) {
         } else if constexpr (std::is_same_v<Operation, CountOperation> ||
                              std::is_same_v<Operation, ScanOperation>) {
           ranges.Start(turn, op.id, operation);
+        } else if constexpr (std::is_same_v<Operation, ScriptsOperation>) {
+          survey.Start(turn, op.id, operation);
         } else if constexpr (std::is_same_v<Operation, RepairOperation>) {
           anti_entropy.StartRepair(turn, op.id);
         } else if constexpr (std::is_same_v<Operation, PublishOperation>) {
@@ -133,6 +135,8 @@ void Node::Parts::Dispatch(const Turn& turn, const FrameReceived& frame) {
 void Node::Parts::Dispatch(const Turn& turn, const Tick&) {
   NoteData();
   membership.Tick(turn.now, turn.effects);
+  context.slicer.Tick(turn.now.mono_us);
+  survey.Tick(turn);
   if (!membership.ready() && !OnlyCoordinates()) return;
   coordinator.Tick(turn);
   ranges.Tick(turn);
@@ -153,6 +157,7 @@ void Node::Parts::Dispatch(const Turn& turn, const Tick&) {
 
 void Node::Parts::Dispatch(const Turn& turn, const Ending&) {
   coordinator.EndWaits(turn);
+  context.slicer.End();
   duty.Leave(turn);
 }
 

@@ -23,6 +23,7 @@
 #include "cluster/requests/home_duty.h"
 #include "cluster/requests/range_coordinator.h"
 #include "cluster/requests/replica_service.h"
+#include "cluster/requests/script_survey.h"
 
 namespace cartwheel {
 
@@ -35,6 +36,7 @@ struct Node::Parts {
         coordinator(&context),
         duty(&context, &coordinator, returns),
         ranges(&context),
+        survey(&context),
         handoff(&context),
         reaper(&context, &handoff),
         anti_entropy(&context),
@@ -92,6 +94,12 @@ struct Node::Parts {
   }
   void On(const Turn& turn, NodeId from, const TicketsResponse& m) {
     coordinator.OnTicketsResponse(turn, from, m);
+  }
+  void On(const Turn& turn, NodeId from, const ScriptsRequest& m) {
+    survey.OnRequest(turn, from, m);
+  }
+  void On(const Turn& turn, NodeId from, const ScriptsResponse& m) {
+    survey.OnResponse(turn, from, m);
   }
   void On(const Turn&, NodeId from, const DutyNotice& m) { duty.OnNotice(from, m); }
   void On(const Turn&, NodeId from, const DutyHeard& m) { duty.OnHeard(from, m); }
@@ -195,6 +203,7 @@ struct Node::Parts {
   Coordinator coordinator;
   HomeDuty duty;
   RangeCoordinator ranges;
+  ScriptSurvey survey;
   Handoff handoff;
   Reaper reaper;
   AntiEntropy anti_entropy;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/requests/coordinator_slices.h"
+
 namespace cartwheel {
 namespace {
 
@@ -237,6 +239,7 @@ void Coordinator::OnPeerLost(const Turn& turn, NodeId peer) {
       case Phase::kForwarded:
       case Phase::kCollecting:
       case Phase::kWarming:
+      case Phase::kSliced:
       case Phase::kAnswering: break;
     }
   }
@@ -315,6 +318,7 @@ void Coordinator::OnTimeout(const Turn& turn, Operation* op) {
       break;
     case Phase::kCollecting:
     case Phase::kWarming:
+    case Phase::kSliced:
     case Phase::kAnswering:
     case Phase::kFree: break;
   }
@@ -328,6 +332,7 @@ void Coordinator::OnFinal(const Turn& turn, Operation* op) {
   switch (op->phase) {
     case Phase::kCollecting:
     case Phase::kWarming:
+    case Phase::kSliced:
     case Phase::kReading: FinishNoQuorum(turn, op, 'R'); break;
     case Phase::kMinting:
     case Phase::kStoring:
@@ -345,6 +350,7 @@ void Coordinator::OnFinal(const Turn& turn, Operation* op) {
 void Coordinator::OnDue(const Turn& turn, Operation* op) {
   const int64_t now_us = turn.now.mono_us;
   if (op->final_us <= now_us) return OnFinal(turn, op);
+  if (op->phase == Phase::kSliced) return Slices(this, turn, op).OnDue();
   if (op->timeout_us <= now_us) {
     op->timeout_us = kNever;
     Schedule(*op);

@@ -109,11 +109,13 @@ class Coordinator {
   size_t in_flight() const { return in_flight_; }
 
  private:
+  class Slices;
   enum class Phase : uint8_t {
     kFree,
     kCollecting,  // a round that waits until the one before it has run
     kReading,
     kWarming,  // a round or a read that needs memory for a large value
+    kSliced,   // a round whose program runs in slices, or a write that waits for one
     kMinting,
     kStoring,
     kForwarded,  // a program that its home runs
@@ -364,12 +366,15 @@ class Coordinator {
   bool FollowsUnstored(const Operation& op, bool Round::*flag) const;
   // One of its programs would hold up those of other slots.
   static bool IsUneven(const Round& round) {
-    return round.slots.size() > 1 && (round.largest > kMostSharedBytes || !round.has_copies);
+    return round.slots.size() > 1 &&
+           (round.largest > kMostSharedBytes || !round.has_copies || round.IsLong());
   }
   void Split(const Turn& turn, Operation* op);
   void NoteKeys(const Turn& turn, Operation* op);
   Result<VersionHead> HeadHere(const KeyRef& key, const Operation& op);
   void SendQuestion(const Turn& turn, const Operation& op, NodeId node) const;
+  void SayUnderWay(const Turn& turn, const Round& round, size_t bytes);
+  bool RunInline(const Turn& turn, Round* round, Round::Entry* entry);
   void RunRound(const Turn& turn, Operation* op);
   void WarmUp(const Turn& turn, Operation* op, size_t bytes, std::span<const KeyRef> keys);
   template <typename Is>
@@ -393,7 +398,7 @@ class Coordinator {
   // A round that has written nothing.
   static bool HasNotRun(const Operation& op) {
     return op.phase == Phase::kReading || op.phase == Phase::kWarming ||
-           op.phase == Phase::kCollecting;
+           op.phase == Phase::kCollecting || op.phase == Phase::kSliced;
   }
   bool IsForAnother(const Operation& op) const;
 

@@ -199,13 +199,15 @@ void Coordinator::EnterLine(Line* line, size_t place, uint16_t slot, Operation* 
 void Coordinator::Ask(const Turn& turn, Operation* op) {
   op->round->gathers = false;
   if (op->round->slots.size() == 1) Absorb(op);
-  op->round->PutPushesFirst();
+  if (!op->round->IsLong()) op->round->PutPushesFirst();
   for (const uint16_t slot : op->round->slots) {
     Line& line = lines_.at(slot);
     CHECK(line.asking == nullptr);
     line.asking = op;
     if (line.open == op) line.open = nullptr;
   }
+  const Round& round = *op->round;
+  if (round.IsLong() && round.slots.size() == 1 && round.entries.size() > 1) RunLater(turn, op, 1);
   BeginReading(turn, op);
 }
 
@@ -222,7 +224,7 @@ void Coordinator::Absorb(Operation* op) {
     const bool is_alike = next->r == op->r && next->w == op->w && later.slots == round.slots;
     const bool is_plain =
         !later.goes_first && later.late.empty() && later.largest <= kMostSharedBytes;
-    if (!is_alike || !is_plain || next->phase != Phase::kCollecting) return;
+    if (!is_alike || !is_plain || later.IsLong() || next->phase != Phase::kCollecting) return;
     if (round.entries.size() + later.entries.size() > kMostInRound) return;
     for (Round::Entry& entry : later.entries) round.Add(std::move(entry));
     round.number = std::min(round.number, later.number);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cluster/requests/coordinator.h"
+#include "cluster/requests/coordinator_slices.h"
 #include "commands/node_programs.h"
 
 namespace cartwheel {
@@ -209,7 +210,10 @@ void Coordinator::OnProgramResponse(const Turn& turn, NodeId from, ProgramRespon
   Operation* op = Find(response.request);
   if (op == nullptr || op->phase != Phase::kForwarded || op->parked) return;
   if (op->asked.empty() || op->asked.back().node != from) return;
-  if (response.status == ProgramStatus::kUnderWay) AllowTransfer(op, response.bytes);
+  if (response.status == ProgramStatus::kUnderWay) {
+    AllowTransfer(op, response.bytes);
+    Slices(this, turn, op).Prolong();
+  }
   const uint16_t slot = op->position.slot;
   const bool moved_on =
       response.status == ProgramStatus::kElsewhere && from == context_->FirstBefore(slot);
@@ -242,6 +246,8 @@ void Coordinator::OnProgramResponse(const Turn& turn, NodeId from, ProgramRespon
       return FinishProgram(turn, op, after, Status{ErrorCode::kIo, std::move(text)});
     case ProgramStatus::kTooMany:
       return FinishProgram(turn, op, after, Status{ErrorCode::kTooMany, std::move(text)});
+    case ProgramStatus::kBusy:
+      return FinishProgram(turn, op, after, Status{ErrorCode::kBusy, std::move(text)});
     case ProgramStatus::kScattered: return FinishProgram(turn, op, after, Scattered{});
     case ProgramStatus::kUnderWay: return;
     case ProgramStatus::kFull: break;  // the node stays in `asked`

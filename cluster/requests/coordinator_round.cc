@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "cluster/requests/coordinator.h"
+#include "cluster/requests/coordinator_slices.h"
 #include "storage/shown.h"
 
 namespace cartwheel {
@@ -60,13 +61,16 @@ void Coordinator::NoteKeys(const Turn& turn, Operation* op) {
     round.largest = std::max<size_t>(round.largest, head->record_bytes);
     AllowTransfer(op, head->record_bytes);
   }
-  if (op->transfer_us == 0) return;
-  // A large value takes its time: the asking nodes must wait longer.
+  if (op->transfer_us > 0) SayUnderWay(turn, round, round.largest);
+}
+
+// A large value or a long program takes its time: the asking nodes must wait longer.
+void Coordinator::SayUnderWay(const Turn& turn, const Round& round, size_t bytes) {
   for (const Round::Entry& entry : round.entries) {
     Respond(turn, entry.from,
             {.request = entry.request,
              .status = ProgramStatus::kUnderWay,
-             .bytes = round.largest,
+             .bytes = bytes,
              .outcome = {}});
   }
 }
@@ -237,6 +241,18 @@ bool Coordinator::LoadKeys(const Turn& turn, Operation* op, std::vector<StoredVe
   return true;
 }
 
+// Runs a program in one piece. Returns false if it must run in a later round.
+bool Coordinator::RunInline(const Turn& turn, Round* round, Round::Entry* entry) {
+  if (Overtakes(*entry)) return false;
+  const ProgramSettings& settings = context_->options.programs;
+  Workspace* const workspace = &round->workspace;
+  entry->call.may_wait = entry->call.may_wait && entry->ticket.number != 0;
+  *workspace->meter() = WorkMeter(settings.inline_work);
+  if (RunCall(entry->call, settings, turn.now.wall_ms, workspace, &entry->outcome)) return true;
+  entry->is_long = workspace->needs_slices();
+  return false;
+}
+
 // All keys are confirmed: the programs run, one after the other, and nothing runs in between.
 void Coordinator::RunRound(const Turn& turn, Operation* op) {
   Round& round = *op->round;
@@ -273,6 +289,7 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
   }
   std::vector<StoredVersion> versions;
   if (!LoadKeys(turn, op, &versions)) return;
+  if (round.IsLong() && !Slices(this, turn, op).TakeResults(versions)) return;
   round.workspace.set_minter([&](const Workspace::Entry& entry) {
     const uint64_t mark = versions[entry.number].mark;
     return Events{.next = context_->replica.FirstDot(entry.object, mark, turn.now.wall_ms),
@@ -283,12 +300,7 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
   size_t written = 0;
   while (ran < round.entries.size() && written < kMostWrittenBytes) {
     Round::Entry& entry = round.entries[ran];
-    if (Overtakes(entry)) break;
-    entry.call.may_wait = entry.call.may_wait && entry.ticket.number != 0;
-    if (!RunCall(entry.call, context_->options.programs, turn.now.wall_ms, &round.workspace,
-                 &entry.outcome)) {
-      break;
-    }
+    if (!entry.is_long && !RunInline(turn, &round, &entry)) break;
     written += round.workspace.WrittenNow().bytes;
     round.binds = round.binds || WroteSeveralKeys(&round.workspace);
     LogScripts(turn, &entry.outcome);
@@ -304,8 +316,8 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
   for (const uint16_t ran_in : slots) AskNext(turn, ran_in);
 }
 
-// The program at `first` has named a key that is not confirmed, or the programs before it have
-// written much. Moves it, and all behind it, to a new round, which runs next.
+// The program at `first` has named a key that is not confirmed, or is long, or the programs before
+// it have written much. Moves it, and all behind it, to a new round, which runs next.
 void Coordinator::RunLater(const Turn& turn, Operation* op, size_t first) {
   Round& round = *op->round;
   const uint16_t slot = round.entries[first].slot;

@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "cluster/requests/coordinator.h"
+#include "cluster/requests/coordinator_slices.h"
 
 namespace cartwheel {
 namespace {}  // namespace
@@ -31,6 +32,7 @@ bool Coordinator::TryPutAlone(const Turn& turn, uint64_t client, PutOperation* o
   if (context_->ring->n() != 1 || context_->ring->in_motion()) return false;
   const KeyRef key = context_->Locate(operation->key.db, operation->key.bytes);
   if (!context_->Replicates(key.position.slot, context_->self())) return false;
+  if (context_->HoldOf(key.position.slot, 0, turn.now).waits) return false;
   NewVersion version{.operation = context_->NewOperation(),
                      .attempt = 0,
                      .context = {},
@@ -132,6 +134,11 @@ void Coordinator::TryNextMinter(const Turn& turn, Operation* op) {
                                    .bytes = op->version.bytes});
     return;
   }
+  const Slicer::Hold hold = context_->HoldOf(op->position.slot, op->version.attempt, turn.now);
+  if (hold.busy != ScriptKind::kNone) {
+    return RefuseWrite(turn, op, {ErrorCode::kBusy, std::string(BusyText(hold.busy))});
+  }
+  if (hold.waits) return Slices(this, turn, op).HoldWrite();
   const bool plain = op->version.plain;
   CausalContext given;
   if (!plain) given = op->version.context;
@@ -207,6 +214,13 @@ void Coordinator::OnMintResponse(const Turn& turn, NodeId from, const MintRespon
       return RefuseWrite(turn, op, {ErrorCode::kTooMany, std::string(response.error)});
     case MintStatus::kCollection:
       return RefuseWrite(turn, op, {ErrorCode::kCollection, std::string(response.error)});
+    case MintStatus::kBusy:
+      return RefuseWrite(turn, op, {ErrorCode::kBusy, std::string(response.error)});
+    case MintStatus::kHeld:
+      if (op->asked.back().node == from && op->version.attempt == 0) {
+        return Slices(this, turn, op).HoldWrite();
+      }
+      [[fallthrough]];
     case MintStatus::kFull:
     case MintStatus::kFailed:
     case MintStatus::kPassed:

@@ -140,6 +140,12 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
     turn.Respond(from, response);
     return;
   }
+  if (const auto hold = context_->HoldOf(key.position.slot, request.attempt, turn.now);
+      hold.waits) {
+    response.status = hold.busy == ScriptKind::kNone ? MintStatus::kHeld : MintStatus::kBusy;
+    if (hold.busy != ScriptKind::kNone) response.error = BusyText(hold.busy);
+    return turn.Respond(from, response);
+  }
   NewVersion version{.operation = request.operation,
                      .attempt = request.attempt,
                      .context = *std::move(given),

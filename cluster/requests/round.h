@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,8 @@
 #include "commands/program_call.h"
 
 namespace cartwheel {
+
+class SlicedCall;
 
 struct Round {
   static constexpr size_t kKeptBytes = 4096;  // of buffers, for the next round
@@ -31,6 +34,7 @@ struct Round {
     bool called = false;     // one of the client's keys may have something
     uint64_t caller = 0;     // the round that has called it; 0: a merge
     bool answered = false;   // its client waits, or it was refused
+    bool is_long = false;    // it needs slices, and a round of its own
     uint16_t slot = 0;
     int64_t joined_us = 0;  // its first round
     ProgramCall call = {};  // its views point into `bytes`
@@ -43,6 +47,22 @@ struct Round {
     }
     // LPUSH and the like: they take nothing.
     bool OnlyInserts() const;
+  };
+
+  // The latest run of a long program (coordinator_slices.h).
+  struct Sliced {
+    // The version of a key that the run has copied.
+    struct Input {
+      uint64_t hash;
+      uint64_t mark;
+      uint64_t flushed_before;
+      bool operator==(const Input&) const = default;
+    };
+    std::shared_ptr<SlicedCall> call;
+    std::vector<Input> inputs;
+    int64_t since_us = 0;  // when the first run began
+    NodeId home = 0;       // of the slot, at that time
+    int conflicts = 0;     // runs whose keys changed meanwhile
   };
 
   uint64_t number = 0;  // they count up; what runs later for a late key keeps it
@@ -70,7 +90,9 @@ struct Round {
   uint64_t time = 0;      // hybrid, of all that it writes; 0: not known yet
   std::string writes;     // WritesRequest::writes
   std::string receipts;   // WritesRequest::receipts
+  Sliced sliced;
 
+  bool IsLong() const { return !entries.empty() && entries.front().is_long; }
   // Takes over a program from another place, as its last one.
   Entry& Add(Entry&& entry);
   // Pushes overtake the clients before them that may wait. Those then need not wait at all.
@@ -85,6 +107,7 @@ struct Round {
   void WriteReceipts(bool rests_on_others);
 
   void Clear() {
+    if (sliced.call) sliced = {};
     slots.clear();
     waits = 0;
     gathers = goes_first = false;

@@ -14,8 +14,6 @@
 namespace cartwheel {
 namespace {
 
-constexpr std::string_view kStopsScript = "ERR the script has written or read too much";
-constexpr size_t kMostRunBytes = size_t{1} << 30;
 constexpr int kAllReplicas = 3;  // REPL_ALL
 
 // Numbers become text with all of their digits.
@@ -80,7 +78,6 @@ void RedisLibrary::RunCommand(ScriptEngine* engine, std::span<const std::string_
     Execution& x = *running.x;
     x.Run(*row, words, running.db, running.resp, &running.reply);
     if (x.misses_keys()) engine->Stop("ERR the script needs another key");
-    if (x.reads_too_much() || x.written_bytes() > kMostRunBytes) engine->Stop(kStopsScript);
     return;
   }
   if (allowed && RunWithoutKeys(engine, row->name, words)) return;
@@ -100,6 +97,11 @@ void RedisLibrary::RunWords(lua_State* lua, ScriptEngine* engine) {
   absl::InlinedVector<std::string_view, 8> words;
   for (int i = 1; i <= lua_gettop(lua); ++i) words.push_back(TextAt(lua, i));
   RunCommand(engine, words);
+  engine->Spend(kCommandWork + reply.size());
+  if (!engine->running_->stopped) return;
+  // A command that has given up leaves no reply.
+  reply.clear();
+  refusal.Error(engine->running_->error);
 }
 
 int RedisLibrary::CallOrRaise(lua_State* lua) {

@@ -13,6 +13,8 @@ namespace {
 // A script may build a value of 512 MB in two pieces.
 constexpr size_t kMostBytes = size_t{3} << 29;
 constexpr size_t kMostIdleBytes = 32 << 20;
+// Smaller blocks are not counted: their number differs from run to run.
+constexpr size_t kLeastMeteredBytes = 32 << 10;
 
 // Makes the globals of scripts. Gets the libraries that are made in C++. Returns the table in which
 // scripts run, the real globals behind it, all views, and two functions: one seeds chance, one
@@ -48,7 +50,7 @@ local function chosen(from, names)
 end
 
 local globals = chosen(_G, [[
-  assert collectgarbage error ipairs rawequal select tonumber tostring type unpack xpcall _VERSION]])
+  assert collectgarbage error ipairs rawequal select tonumber tostring type unpack _VERSION]])
 local scope = view_of(globals)
 globals._G = scope
 
@@ -114,6 +116,13 @@ local function caught(good, reason, ...)
   return good, reason, ...
 end
 globals.pcall = function(...) return caught(raw_pcall(...)) end
+-- The handler runs after the call has ended. Within an error of the hook nothing could stop it.
+local function handled(handler, good, ...)
+  if good then return true, ... end
+  local _, result = raw_pcall(handler, (...))
+  return false, result
+end
+globals.xpcall = function(call, handler, ...) return handled(handler, raw_pcall(call, ...)) end
 
 -- Text only: bytecode could do anything.
 globals.loadstring = function(text, name)
@@ -198,6 +207,7 @@ void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t byt
   auto* const self = static_cast<Sandbox*>(sandbox);
   const bool grows = bytes > old_bytes;
   if (grows && self->is_bounded_ && self->bytes_ + (bytes - old_bytes) > kMostBytes) return nullptr;
+  if (bytes >= kLeastMeteredBytes) Spend(self->meter_, bytes);
   self->bytes_ += bytes - old_bytes;
   if (bytes == 0) {
     std::free(block);
@@ -210,6 +220,7 @@ void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t byt
 
 void Sandbox::End() {
   is_bounded_ = false;
+  meter_ = nullptr;
   if (bytes_ > kMostIdleBytes) lua_gc(lua(), LUA_GCCOLLECT, 0);
   lua_rawgeti(lua(), LUA_REGISTRYINDEX, views_);
   const auto count = static_cast<int>(lua_objlen(lua(), -1));

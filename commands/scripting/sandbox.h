@@ -12,6 +12,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/work_meter.h"
+
 namespace cartwheel {
 
 class Sandbox {
@@ -30,7 +32,11 @@ class Sandbox {
   // What math.random gives from now on.
   void SeedChance(uint64_t seed);
   // Around a script: from Begin on it may have so much memory that its node does not run out of it.
-  void Begin() { is_bounded_ = true; }
+  // The meter, if there is one, counts its large strings and tables as work.
+  void Begin(WorkMeter* meter) {
+    is_bounded_ = true;
+    meter_ = meter;
+  }
   // Ends what a script has left behind in the views: table.insert does not ask whether it may.
   void End();
 
@@ -43,6 +49,7 @@ class Sandbox {
 
   size_t bytes_ = 0;
   bool is_bounded_ = false;
+  WorkMeter* meter_ = nullptr;
   std::unique_ptr<lua_State, Close> state_;
   // References into the registry.
   int globals_ = LUA_NOREF;

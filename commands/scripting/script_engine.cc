@@ -19,13 +19,19 @@ namespace {
 constexpr size_t kMostScripts = 5000;
 constexpr size_t kMostLibraries = 1000;
 // Between two looks at a script.
-constexpr int kStepsAtOnce = 100'000;
+constexpr int kStepsAtOnce = 500;
+constexpr uint64_t kStepWork = 4;
+constexpr size_t kMostRunBytes = size_t{1} << 30;
+// LuaJIT does not bound a recursion through functions in C, such as string.gsub.
+constexpr uintptr_t kMostStackBytes = 2 << 20;
 // To load a library takes this share of what a script may take.
 constexpr uint64_t kLoadingShare = 10;
 constexpr char kScriptSource[] = "@user_script";
 constexpr char kFunctionSource[] = "@user_function";
 // Its address is the place of the engine in the registry.
 constexpr char kEngineKey = 0;
+
+uintptr_t StackAddress() { return reinterpret_cast<uintptr_t>(__builtin_frame_address(0)); }
 
 const CommandRow* FindProgramOf(std::span<const std::string_view> words) {
   const std::string name = LowerCase(words[0]);
@@ -180,6 +186,16 @@ void ScriptEngine::Stop(std::string_view error) {
   lua_sethook(sandbox_->lua(), Supervise, LUA_MASKCOUNT, 1);
 }
 
+void ScriptEngine::Spend(uint64_t work) {
+  Execution* const x = running_->x;
+  if (x == nullptr || running_->stopped) return;
+  x->meter()->Spend(work);
+  if (!x->Affords(0)) Stop("ERR the script was stopped");
+  if (x->reads_too_much() || x->written_bytes() > kMostRunBytes) {
+    Stop("ERR the script has written or read too much");
+  }
+}
+
 void ScriptEngine::Supervise(lua_State* lua, lua_Debug* /*where*/) {
   lua_pushlightuserdata(lua, const_cast<char*>(&kEngineKey));
   lua_rawget(lua, LUA_REGISTRYINDEX);
@@ -189,6 +205,8 @@ void ScriptEngine::Supervise(lua_State* lua, lua_Debug* /*where*/) {
   running.steps += kStepsAtOnce;
   if (!running.stopped && running.steps > running.most_steps)
     engine->Stop("ERR the script ran too long");
+  if (running.stack - StackAddress() > kMostStackBytes) engine->Stop("ERR C stack overflow");
+  engine->Spend(kStepsAtOnce * kStepWork);
   if (running.stopped) luaL_error(lua, "the script was stopped");
 }
 
@@ -238,6 +256,7 @@ int ScriptEngine::NoteError(lua_State* lua) {
 
 bool ScriptEngine::RunProtected(Running* running) {
   running_ = running;
+  running->stack = StackAddress();
   lua_State* const lua = sandbox_->lua();
   lua_pushlightuserdata(lua, this);
   lua_pushcclosure(lua, NoteError, 1);
@@ -247,7 +266,7 @@ bool ScriptEngine::RunProtected(Running* running) {
   lua_pushlightuserdata(lua, this);
   lua_insert(lua, 3);
   lua_sethook(lua, Supervise, LUA_MASKCOUNT, kStepsAtOnce);
-  sandbox_->Begin();
+  sandbox_->Begin(running->x != nullptr ? running->x->meter() : nullptr);
   const bool good = lua_pcall(lua, running->arguments + 1, 0, 1) == 0 && !running->stopped;
   lua_sethook(lua, nullptr, 0, 0);
   lua_settop(lua, 0);
@@ -259,7 +278,7 @@ bool ScriptEngine::RunProtected(Running* running) {
 void ScriptEngine::RunProgram(Running* running) {
   Execution& x = *running->x;
   running->db = x.db();
-  running->most_steps = most_steps_;
+  running->most_steps = x.meter()->pauses() ? UINT64_MAX : most_steps_;
   sandbox_->SeedChance(x.chance()->Next());
   const Execution::Mark mark = x.SetMark();
   if (RunProtected(running)) return x.reply().Encoded(std::move(running->reply));

@@ -5,7 +5,7 @@
 // from its start with that key. A script that fails leaves nothing behind: Redis keeps what such a
 // script has written until then.
 //
-// One engine for each node; the loop's thread.
+// One engine for each node, and one for each script that runs in slices; the loop's thread.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -43,7 +43,8 @@ class ScriptEngine {
   ~ScriptEngine();
   ScriptEngine(const ScriptEngine&) = delete;
   void set_find_row(FindRow find_row) { find_row_ = find_row; }
-  // A script is ended after so many steps of the interpreter.
+  FindRow row_finder() const { return find_row_; }
+  // A script that cannot pause is ended after so many steps of the interpreter.
   void set_most_steps(uint64_t steps) { most_steps_ = steps; }
 
   // Compiles the script, unless it is here already. The error is a line for the client.
@@ -82,6 +83,7 @@ class ScriptEngine {
     bool stopped = false;                // nothing that it does has an effect any more
     uint64_t steps = 0;
     uint64_t most_steps = 0;
+    uintptr_t stack = 0;  // the address of the C stack at its start
     std::string error = {};
     std::string reply = {};
   };
@@ -96,9 +98,11 @@ class ScriptEngine {
   void RunProgram(Running* running);
   // Ends the script, whatever it catches.
   void Stop(std::string_view error);
+  // Counts the work of a script. The script may pause here, or be stopped.
+  void Spend(uint64_t work);
   void ForgetAll();
 
-  // Two or three seconds. The node does nothing else meanwhile.
+  // Two or three seconds.
   static constexpr uint64_t kMostSteps = 500'000'000;
 
   FindRow find_row_;

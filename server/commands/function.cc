@@ -169,8 +169,6 @@ void FunctionFlush(Call& call) {
   WithLibraries(call, [](Call& read, Texts& libraries) { StoreChange(read, libraries, {}, Ok()); });
 }
 
-void FunctionKill(Call& call) { call.Error("NOTBUSY No scripts in execution right now."); }
-
 void ReplyFunctions(ReplyWriter reply, const FunctionLibrary& library) {
   reply.Array(library.functions.size());
   for (const auto& function : library.functions) {
@@ -238,25 +236,45 @@ void FunctionList(Call& call) {
   });
 }
 
+void ReplyRunning(ReplyWriter reply, const RunningScript& script) {
+  if (script.kind == ScriptKind::kNone) return reply.Null();
+  reply.Map(3);
+  reply.Bulk("name");
+  reply.Bulk(script.name);
+  reply.Bulk("command");
+  reply.Array(script.words.size());
+  for (const std::string& word : script.words) reply.Bulk(word);
+  reply.Bulk("duration_ms");
+  reply.Integer(script.duration_us / 1000);
+}
+
+void ReplyFunctionStats(Call& call, Answer& answer) {
+  const auto* const scripts = call.Expect<ScriptsAnswer>(answer);
+  if (scripts == nullptr) return;
+  const Texts& libraries = call.StateAs<FunctionState>().after;
+  size_t functions = 0;
+  for (const auto& [name, text] : libraries) {
+    const auto library = ScriptsOf(call).LoadLibrary(text);
+    if (library) functions += (*library)->functions.size();
+  }
+  ReplyWriter reply = call.Reply();
+  reply.Map(2);
+  reply.Bulk("running_script");
+  ReplyRunning(reply, scripts->oldest);
+  reply.Bulk("engines");
+  reply.Map(1);
+  reply.Bulk("LUA");
+  reply.Map(2);
+  reply.Bulk("libraries_count");
+  reply.Integer(static_cast<int64_t>(libraries.size()));
+  reply.Bulk("functions_count");
+  reply.Integer(static_cast<int64_t>(functions));
+}
+
 void FunctionStats(Call& call) {
   WithLibraries(call, [](Call& read, Texts& libraries) {
-    size_t functions = 0;
-    for (const auto& [name, text] : libraries) {
-      const auto library = ScriptsOf(read).LoadLibrary(text);
-      if (library) functions += (*library)->functions.size();
-    }
-    ReplyWriter reply = read.Reply();
-    reply.Map(2);
-    reply.Bulk("running_script");
-    reply.Null();
-    reply.Bulk("engines");
-    reply.Map(1);
-    reply.Bulk("LUA");
-    reply.Map(2);
-    reply.Bulk("libraries_count");
-    reply.Integer(static_cast<int64_t>(libraries.size()));
-    reply.Bulk("functions_count");
-    reply.Integer(static_cast<int64_t>(functions));
+    read.StateAs<FunctionState>().after = std::move(libraries);
+    read.Start(ScriptsOperation{}, ReplyFunctionStats);
   });
 }
 
@@ -329,8 +347,9 @@ constexpr CommandRow kFunctionTable[] = {
      "All libraries, as bytes for FUNCTION RESTORE.", ""},
     {"function|flush", -2, kChanges, kNoKeys, FunctionFlush, "7.0.0", "Deletes all libraries.",
      "async:[ASYNC | SYNC]", kWholeRing},
-    {"function|kill", 2, kNoScript | kAllowBusy, kNoKeys, FunctionKill, "7.0.0",
-     "An error: a function ends by itself.", "", "always an error: a function ends within seconds"},
+    {"function|kill", 2, kNoScript | kAllowBusy, kNoKeys, KillScripts, "7.0.0",
+     "Ends the functions that are past busy-reply-threshold.", "",
+     "on all nodes; also after a write, which is taken back"},
     {"function|list", -2, kNoScript, kNoKeys, FunctionList, "7.0.0", "All libraries.",
      "[LIBRARYNAME library-name-pattern] [WITHCODE]"},
     {"function|load", -3, kChanges | kDenyOom, kNoKeys, FunctionLoad, "7.0.0", "Adds a library.",
@@ -340,7 +359,8 @@ constexpr CommandRow kFunctionTable[] = {
      "Adds the libraries of a FUNCTION DUMP.", "serialized-value policy:[FLUSH | APPEND | REPLACE]",
      kWholeRing},
     {"function|stats", 2, kNoScript | kAllowBusy, kNoKeys, FunctionStats, "7.0.0",
-     "How many libraries and functions there are.", "", "no running function is shown"},
+     "The running function, and how many libraries and functions there are.", "",
+     "shows the oldest long function or script of the ring"},
 };
 
 constexpr CommandRow kFunctionCommands[] = {

@@ -17,7 +17,7 @@
 namespace cartwheel {
 namespace {
 
-struct ScriptState : CallState {
+struct ScriptState : LocalRunState {
   std::string sha;       // of the script, or of the library
   std::string function;  // for FCALL
   // The home is asked by the SHA1 first.
@@ -76,15 +76,20 @@ void ReplyFromScript(Call& call, Answer& answer) {
   ReplyWith(call, program->outcome);
 }
 
+// A script without keys has run on this node. If it has named a key late, it goes to that key's
+// home.
+void FinishLocalScript(Call& call, Workspace* workspace, ProgramOutcome* outcome) {
+  if (workspace->misses()) {
+    call.StateAs<ScriptState>().key = workspace->TakeMissing().front();
+  } else if (!AsksForText(call, *outcome)) {
+    return ReplyWith(call, *outcome);
+  }
+  RunAtHome(call);
+}
+
 void RunAtHome(Call& call) {
   auto& state = call.StateAs<ScriptState>();
-  if (!state.key) {
-    // It may name keys late.
-    ProgramOutcome outcome;
-    state.key = RunWithoutKeys(call, state.program, &outcome);
-    if (!state.key && AsksForText(call, outcome)) return RunAtHome(call);
-    if (!state.key) return ReplyWith(call, outcome);
-  }
+  if (!state.key) return RunLocally(call, state.program, {}, FinishLocalScript);
   std::string bytes;
   EncodeCall(state.program, &bytes);
   call.Start(ProgramOperation{*state.key, std::move(bytes), call.r(), call.w()}, ReplyFromScript);
@@ -201,8 +206,6 @@ void ScriptFlush(Call& call) {
   call.Start(FlushOperation{kScriptsDb}, ReplyDone);
 }
 
-void ScriptKill(Call& call) { call.Error("NOTBUSY No scripts in execution right now."); }
-
 void ScriptDebug(Call& call) { call.Error("ERR there is no debugger for scripts"); }
 
 constexpr CommandRow kScriptTable[] = {
@@ -212,8 +215,9 @@ constexpr CommandRow kScriptTable[] = {
      "Which of these scripts the ring knows.", "sha1 ..."},
     {"script|flush", -2, kNoScript, kNoKeys, ScriptFlush, "2.6.0", "Forgets all scripts.",
      "async:[ASYNC | SYNC]", kMajority},
-    {"script|kill", 2, kNoScript | kAllowBusy, kNoKeys, ScriptKill, "2.6.0",
-     "An error: a script ends by itself.", "", "always an error: a script ends within seconds"},
+    {"script|kill", 2, kNoScript | kAllowBusy, kNoKeys, KillScripts, "2.6.0",
+     "Ends the scripts that are past busy-reply-threshold.", "",
+     "on all nodes; also after a write, which is taken back"},
     {"script|load", 3, kNoScript | kStale, kNoKeys, ScriptLoad, "2.6.0",
      "Lets the ring know a script.", "script"},
 };

@@ -111,6 +111,11 @@ void RunRest(Call& call, Answer& answer) {
   // A command named a key of another slot late, as MOVE does: nothing was done.
   if (std::holds_alternative<Scattered>(answer.result)) return RunScattered(call);
   Transaction& transaction = call.session().transaction;
+  const auto* const status = std::get_if<Status>(&answer.result);
+  if (status != nullptr && status->code == ErrorCode::kBusy) {
+    transaction = {};
+    return call.Error("EXECABORT Transaction discarded because of: BUSY " + status->message);
+  }
   auto* done = call.Expect<ProgramAnswer>(answer);
   if (done == nullptr) {
     transaction = {};

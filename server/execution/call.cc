@@ -105,11 +105,11 @@ void Call::WakeUp() {
   session_->waits_for.reset();
 }
 
-void Call::Later(int64_t delay_us, Joined then) {
+void Call::Later(int64_t delay_us, Joined then, bool works) {
   ++outstanding_;
   const int64_t from_us = MonotonicUs();
-  server_->timers.Add(server_->now.mono_us + delay_us, [this, then, from_us] {
-    begun_us_ += MonotonicUs() - from_us;
+  server_->timers.Add(server_->now.mono_us + delay_us, [this, then, from_us, works] {
+    if (!works) begun_us_ += MonotonicUs() - from_us;
     --outstanding_;
     if (pipeline_ == nullptr) {  // nobody waits for the reply any more
       if (outstanding_ == 0) server_->calls.Return(this);
@@ -149,6 +149,7 @@ void Call::ReplyFailure(const Answer& answer) {
   switch (status->code) {
     case ErrorCode::kTooMany: return Error("TOOMANYSIBLINGS " + status->message);
     case ErrorCode::kCollection: return Error("WRONGTYPE " + status->message);
+    case ErrorCode::kBusy: return Error("BUSY " + status->message);
     case ErrorCode::kBadContext: return Error("BADCONTEXT " + status->message);
     case ErrorCode::kFull:
       // In Redis's words, for the clients that know them.

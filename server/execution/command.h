@@ -87,8 +87,8 @@ class Call {
   size_t outstanding() const { return outstanding_; }
 
   // Runs `then` in a while. Until then the call is outstanding. That time is not the command's own:
-  // SLOWLOG and LATENCY do not count it.
-  void Later(int64_t delay_us, Joined then);
+  // SLOWLOG and LATENCY do not count it, unless the command `works` meanwhile.
+  void Later(int64_t delay_us, Joined then, bool works = false);
 
   // --- scratch: empty at the start ---
   int64_t counter = 0;

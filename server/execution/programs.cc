@@ -8,6 +8,7 @@
 
 #include "commands/node_programs.h"
 #include "commands/programs.h"
+#include "commands/sliced_call.h"
 #include "server/execution/keys_in_turn.h"
 #include "server/process/log.h"
 
@@ -18,7 +19,7 @@ namespace {
 constexpr int kMostRuns = 16;
 
 // A command over several slots: what it was, what it needs, and what it writes.
-struct ScatteredState : CallState {
+struct ScatteredState : LocalRunState {
   std::string bytes;
   ProgramCall program;
   std::vector<Key> keys;
@@ -106,22 +107,13 @@ void WriteKeys(Call& call, Workspace* workspace) {
   for (ProgramOperation& write : writes) call.Join(std::move(write), RemoveWhenWritten);
 }
 
-// All keys are read: runs the program here.
-void RunOnRead(Call& call) {
-  if (!call.ExpectAll<ReadAnswer>()) return;
+void FinishScattered(Call& call, Workspace* workspace, ProgramOutcome* outcome) {
   auto& state = call.StateAs<ScatteredState>();
-  Workspace workspace;
-  for (size_t i = 0; i < state.keys.size(); ++i) {
-    const Key& key = state.keys[i];
-    workspace.Add(key, call.server().node->ViewOf(key.db, call.now()),
-                  std::move(std::get<ReadAnswer>(call.answers()[i].result).object));
-  }
-  workspace.Seed(call.server().random.Next());
-  const ProgramSettings settings = SettingsOf(call.server());
-  if (!RunCall(state.program, settings, call.now().wall_ms, &workspace, &state.outcome)) {
-    for (Key& key : workspace.TakeMissing()) state.keys.push_back(std::move(key));
+  if (workspace->misses()) {
+    for (Key& key : workspace->TakeMissing()) state.keys.push_back(std::move(key));
     return ReadKeys(call);
   }
+  state.outcome = std::move(*outcome);
   if (state.outcome.waiting) {
     // Nothing is there yet: from now on the keys' home looks for it.
     const std::string again = CallAfterWait(state.program, *state.outcome.waiting);
@@ -132,7 +124,20 @@ void RunOnRead(Call& call) {
   // One that is told to read and writes nevertheless, as PFCOUNT keeps its count, does that at
   // home.
   if (state.keys.size() == 1) return StartAtHome(call, state.keys[0], std::move(state.bytes));
-  WriteKeys(call, &workspace);
+  WriteKeys(call, workspace);
+}
+
+// All keys are read: runs the program here.
+void RunOnRead(Call& call) {
+  if (!call.ExpectAll<ReadAnswer>()) return;
+  auto& state = call.StateAs<ScatteredState>();
+  Workspace workspace;
+  for (size_t i = 0; i < state.keys.size(); ++i) {
+    const Key& key = state.keys[i];
+    workspace.Add(key, call.server().node->ViewOf(key.db, call.now()),
+                  std::move(std::get<ReadAnswer>(call.answers()[i].result).object));
+  }
+  RunLocally(call, state.program, std::move(workspace), FinishScattered);
 }
 
 void ReadKeys(Call& call) {
@@ -153,14 +158,36 @@ std::unique_ptr<ScatteredState> MakeState(std::string bytes) {
   return state;
 }
 
+void AwaitSlices(Call& call) {
+  auto& state = call.StateAs<LocalRunState>();
+  const std::string_view reason = state.sliced->kill_reason();
+  if (reason.empty() && !state.sliced->done())
+    return call.Later(Slicer::kPauseUs, AwaitSlices, true);
+  const std::shared_ptr<SlicedCall> sliced = std::move(state.sliced);
+  if (!reason.empty()) return call.Error(std::string("ERR ").append(reason));
+  state.then(call, sliced->workspace(), sliced->outcome());
+}
+
+void FinishWithoutKeys(Call& call, Workspace* workspace, ProgramOutcome* outcome) {
+  if (workspace->misses()) return call.Error("ERR the command names no key");
+  ReplyWith(call, *outcome);
+}
+
 }  // namespace
 
-std::optional<Key> RunWithoutKeys(Call& call, const ProgramCall& program, ProgramOutcome* outcome) {
-  Workspace workspace;
-  workspace.Seed(call.server().random.Next());
+void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, AfterRun then) {
   const ProgramSettings settings = SettingsOf(call.server());
-  if (RunCall(program, settings, call.now().wall_ms, &workspace, outcome)) return std::nullopt;
-  return workspace.TakeMissing().front();
+  const Now now = call.now();
+  workspace.Seed(call.server().random.Next());
+  *workspace.meter() = WorkMeter(settings.inline_work);
+  ProgramOutcome outcome;
+  RunCall(program, settings, now.wall_ms, &workspace, &outcome);
+  if (!workspace.needs_slices()) return then(call, &workspace, &outcome);
+  auto& state = call.StateAs<LocalRunState>();
+  state.sliced = std::make_shared<SlicedCall>(program, settings, now.wall_ms, std::move(workspace));
+  state.then = then;
+  call.server().node->slicer()->Add({state.sliced, now.mono_us});
+  AwaitSlices(call);
 }
 
 void RunProgram(Call& call) {
@@ -176,9 +203,8 @@ void RunProgram(Call& call) {
     if (keys++ == 0) first = key;
   });
   if (!first) {
-    ProgramOutcome outcome;
-    if (RunWithoutKeys(call, program, &outcome)) return call.Error("ERR the command names no key");
-    return ReplyWith(call, outcome);
+    call.state = std::make_unique<LocalRunState>();
+    return RunLocally(call, program, {}, FinishWithoutKeys);
   }
   std::string bytes;
   EncodeCall(program, &bytes);

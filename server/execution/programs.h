@@ -5,10 +5,11 @@
 //   key.
 #pragma once
 
-#include <optional>
+#include <memory>
 #include <string>
 
 #include "commands/program_call.h"
+#include "commands/slicer.h"
 #include "server/execution/command.h"
 
 namespace cartwheel {
@@ -19,9 +20,15 @@ void RunProgram(Call& call);
 // there without waiting for them.
 bool RunsAtHome(const Command& command);
 
-// Runs a program that names no keys on this node. If it names one late, it has done nothing, and
-// must run at the home of that key, which is returned.
-std::optional<Key> RunWithoutKeys(Call& call, const ProgramCall& program, ProgramOutcome* outcome);
+// The program has run. If the workspace misses keys, the program has done nothing.
+using AfterRun = void (*)(Call& call, Workspace* workspace, ProgramOutcome* outcome);
+struct LocalRunState : CallState {
+  std::shared_ptr<SlicedCall> sliced;
+  AfterRun then = nullptr;
+};
+// Runs a program on this node, in slices if it is long. The call's state must be a LocalRunState.
+// If the program is killed, the client gets an error and `then` is not called.
+void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, AfterRun then);
 
 // Whether all keys of the call share a slot. True for none.
 bool ShareSlot(const Server& server, const ProgramCall& program);

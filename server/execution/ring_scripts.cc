@@ -49,6 +49,26 @@ bool OnlyReads(const Server& server, const Command& command, std::string_view na
 
 Key LibrariesKey() { return {kLibrariesDb, "libraries"}; }
 
+void KillScripts(Call& call) {
+  constexpr int64_t kAskAgainUs = 20'000;
+  if (call.counter == 0) call.counter = call.now().mono_us;
+  const bool of_functions = call.command().name.starts_with("function");
+  const ScriptsOperation kill{of_functions ? ScriptKind::kFunction : ScriptKind::kScript};
+  call.Start(kill, [](Call& asked, Answer& answer) {
+    const auto* const scripts = asked.Expect<ScriptsAnswer>(answer);
+    if (scripts == nullptr) return;
+    if (scripts->killed) return asked.Reply().Ok();
+    const RunningScript& oldest = scripts->oldest;
+    if (oldest.is_busy) return asked.Error(std::string("BUSY ").append(BusyText(oldest.kind)));
+    // The command does not wait for scripts that began well after it.
+    const int64_t waited_us = asked.now().mono_us - asked.counter;
+    if (oldest.kind != ScriptKind::kNone && oldest.duration_us + kAskAgainUs >= waited_us / 2) {
+      return asked.Later(kAskAgainUs, KillScripts);
+    }
+    asked.Error("NOTBUSY No scripts in execution right now.");
+  });
+}
+
 ReadOperation SearchForLibraries(Call& call) { return {LibrariesKey(), call.r(), false}; }
 
 FunctionCatalog::Texts FoundLibraries(Call& call, ReadAnswer* read) {

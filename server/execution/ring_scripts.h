@@ -24,6 +24,10 @@ const Sibling* FoundText(Call& call, const Answer& answer);
 // it yet.
 bool OnlyReads(const Server& server, const Command& command, std::string_view name);
 
+// SCRIPT KILL and FUNCTION KILL. As in Redis, the command waits until a running script has ended or
+// has reached busy-reply-threshold.
+void KillScripts(Call& call);
+
 // The libraries of functions are a hash of the ring: the text of each by its name.
 ReadOperation SearchForLibraries(Call& call);
 FunctionCatalog::Texts FoundLibraries(Call& call, ReadAnswer* read);

@@ -104,6 +104,7 @@ struct Options {
   uint64_t zset_max_listpack_entries = 128;
   uint64_t zset_max_listpack_value = 64;
   uint64_t stream_node_max_entries = 100;
+  int64_t busy_reply_threshold_ms = 5000;
   LogLevel loglevel = LogLevel::kNotice;
   std::string logfile;  // empty: stdout
 
@@ -121,7 +122,8 @@ struct Options {
             .set_max_intset_entries = set_max_intset_entries,
             .zset_max_listpack_entries = zset_max_listpack_entries,
             .zset_max_listpack_value = zset_max_listpack_value,
-            .stream_node_max_entries = stream_node_max_entries};
+            .stream_node_max_entries = stream_node_max_entries,
+            .busy_reply_threshold_ms = busy_reply_threshold_ms};
   }
 };
 

@@ -190,7 +190,10 @@ void Driver::ArmTimer() {
   const int64_t deadline_us = std::min(node_->NextDeadline(), server_.timers.NextDue());
   if (deadline_us >= armed_for_us_) return;
   armed_for_us_ = deadline_us;
-  const int64_t delay_ms = std::max<int64_t>((deadline_us - server_.now.mono_us + 999) / 1000, 1);
+  // Between two slices the loop only looks at its sockets.
+  const int64_t least_ms = node_->slicer()->empty() ? 1 : 0;
+  const int64_t delay_ms =
+      std::max<int64_t>((deadline_us - server_.now.mono_us + 999) / 1000, least_ms);
   uv_update_time(&loop_);
   uv_timer_start(
       &deadline_timer_,

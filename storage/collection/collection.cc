@@ -91,6 +91,7 @@ size_t Collection::Count() const {
 
 Element Collection::ElementOf(std::string_view name) const {
   if (!object_->elements || has_ended_) return {};
+  Spend(meter_, kReadElementWork);
   return object_->elements->Get(kind_, KeyOf(kind_, name));
 }
 
@@ -125,6 +126,7 @@ void Collection::Begin() {
 
 void Collection::Write(std::string_view name, std::optional<Entry> entry) {
   CHECK(!entry || IsValueOf(kind_, entry->value));
+  Spend(meter_, kWriteElementWork);
   if (entry) entry->expires_at_ms = expires_at_ms();
   const ElementKey key = KeyOf(kind_, name);
   if (!scores_) return ChangeElement(kind_, key, std::move(entry), object_, events_);
@@ -212,12 +214,14 @@ const ElementTable& Collection::Scores() {
   if (scores_) return *scores_;
   std::vector<ElementTable::Element> places;
   places.reserve(Count());
+  // A short script would gain nothing if it gave up after this work.
+  WorkMeter* const meter = meter_ != nullptr && meter_->pauses() ? meter_ : nullptr;
   object_->elements->ForEach([&](ElementKind kind, const ElementKey& key, const Element& element) {
     if (kind != kind_ || element.entries.empty()) return;
+    Spend(meter, kReadElementWork);
     places.push_back({{OrderOf(ScoreOf(Shown(element))), key.rest}, {}});
   });
-  std::sort(places.begin(), places.end(),
-            [](const auto& a, const auto& b) { return a.key < b.key; });
+  SortMetered(meter_, &places, [](const auto& a, const auto& b) { return a.key < b.key; });
   scores_ = ElementTable(places);
   return *scores_;
 }
@@ -282,6 +286,7 @@ Collection::Cursor Collection::Find(std::string_view name, Order order) {
 }
 
 void Collection::Cursor::Next() {
+  Spend(collection_->meter_, kReadElementWork);
   place_ = collection_->AtPlace(order_, *table_, table_->After(place_)).place_;
 }
 
@@ -294,6 +299,7 @@ void Collection::Cursor::Skip(size_t count) {
 }
 
 bool Collection::Cursor::Back() {
+  Spend(collection_->meter_, kReadElementWork);
   const ElementTable::Place before = place_;
   do {
     if (place_ == ElementTable::Place()) {

@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/work_meter.h"
 #include "storage/amount.h"
 #include "storage/collection/events.h"
 #include "storage/object.h"
@@ -28,6 +29,8 @@ class Collection {
   Collection(ElementKind kind, const View& view, Object* object, Events* events = nullptr);
   ElementKind kind() const { return kind_; }
   bool MayChange() const { return events_ != nullptr; }
+  // The meter counts the elements that are read and written. It may pause in any call.
+  void set_meter(WorkMeter* meter) { meter_ = meter; }
 
   // --- one element
   // Views last until the next call of the collection. A name may be such a view, a value may not.
@@ -136,6 +139,7 @@ class Collection {
   const View view_;
   Object* object_;
   Events* const events_;
+  WorkMeter* meter_ = nullptr;
   Boxed<Object> own_;       // `object_`, if it is only read and some of its elements have ended
   bool has_ended_ = false;  // the whole key; its first write deletes it
   int64_t ended_ms_ = 0;    // when it ended, or some of its elements

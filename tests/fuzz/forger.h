@@ -68,6 +68,8 @@ class Forger {
   void Fill(InquiryResponse* m);
   void Fill(TicketsRequest* m);
   void Fill(TicketsResponse* m);
+  void Fill(ScriptsRequest* m);
+  void Fill(ScriptsResponse* m);
   void Fill(ScanRequest* m);
   void Fill(ScanResponse* m);
   void Fill(CountRequest* m);

@@ -32,7 +32,7 @@ void Forger::Fill(MintRequest* m) {
   m->bytes = Bytes();
 }
 void Forger::Fill(MintResponse* m) {
-  *m = {Request(), Small(MintStatus::kPassed), Flag(), Placement(), EncodedObject(), Bytes()};
+  *m = {Request(), Small(MintStatus::kBusy), Flag(), Placement(), EncodedObject(), Bytes()};
 }
 void Forger::Fill(MergeRequest* m) {
   m->request = Flag() ? 0 : Request();
@@ -68,7 +68,7 @@ void Forger::Fill(ProgramRequest* m) {
 }
 void Forger::Fill(ProgramResponse* m) {
   m->request = Request();
-  m->status = Small(ProgramStatus::kWaits);
+  m->status = Small(ProgramStatus::kBusy);
   m->which = Flag() ? 'R' : Small<char>(127);
   m->needed = Small<uint8_t>(255);
   m->answered = Small<uint8_t>(255);
@@ -127,6 +127,12 @@ void Forger::Fill(TicketCall* m) { *m = {Epoch(), Flag() ? 0 : Ticket()}; }
 void Forger::Fill(TicketReturn* m) { *m = {Epoch(), Ticket()}; }
 void Forger::Fill(TicketsRequest* m) { *m = {Epoch(), Flag(), Number(), Tickets()}; }
 void Forger::Fill(TicketsResponse* m) { *m = {Flag(), Tickets()}; }
+void Forger::Fill(ScriptsRequest* m) { *m = {Request(), Epoch(), Small(ScriptKind::kFunction)}; }
+void Forger::Fill(ScriptsResponse* m) {
+  *m = {Request(), Flag(), {Small(ScriptKind::kFunction), Flag(), static_cast<int64_t>(Number())}};
+  m->oldest.name = Bytes();
+  if (Flag()) m->oldest.words.emplace_back(Bytes());
+}
 uint64_t Forger::Ticket() {
   return tickets_.empty() ? Number() : Mostly(tickets_[random_.Below(tickets_.size())]);
 }

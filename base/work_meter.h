@@ -1,0 +1,74 @@
+// WorkMeter: counts the work of a computation, so that a long one does not hold its thread. A unit
+// is about a nanosecond. The meter reads no clock, so a simulation repeats.
+//   - With a fiber, the computation pauses each time it has spent the budget.
+//   - Without one, the computation gives up when Affords says no.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "base/fiber.h"
+
+namespace cartwheel {
+
+// The work of common steps. To read or copy a byte is one unit.
+inline constexpr uint64_t kCompareWork = 20;
+inline constexpr uint64_t kReadElementWork = 200;
+inline constexpr uint64_t kWriteElementWork = 1000;
+inline constexpr uint64_t kCommandWork = 500;
+
+class WorkMeter {
+ public:
+  // Affords everything.
+  WorkMeter() = default;
+  explicit WorkMeter(uint64_t budget, Fiber* fiber = nullptr) : budget_(budget), fiber_(fiber) {}
+
+  // May pause. Meanwhile anything may change that the computation does not own.
+  void Spend(uint64_t work) {
+    spent_ += work;
+    if (fiber_ == nullptr || spent_ < budget_) return;
+    spent_ = 0;
+    fiber_->Pause();
+  }
+  // Whether the computation may go on with so much more work. A no is final.
+  bool Affords(uint64_t work) {
+    if (fiber_ == nullptr && spent_ + work > budget_) Stop();
+    return !stopped_;
+  }
+  void Stop() { stopped_ = true; }
+  bool stopped() const { return stopped_; }
+  bool pauses() const { return fiber_ != nullptr; }
+
+ private:
+  uint64_t budget_ = UINT64_MAX;
+  uint64_t spent_ = 0;
+  Fiber* fiber_ = nullptr;
+  bool stopped_ = false;
+};
+
+// In these helpers the meter may be nullptr.
+inline void Spend(WorkMeter* meter, uint64_t work) {
+  if (meter != nullptr) meter->Spend(work);
+}
+
+// Calls visit(begin, count) for the pieces of so many bytes, in their order.
+template <typename Visit>
+void ForEachPiece(WorkMeter* meter, uint64_t bytes, Visit visit) {
+  constexpr uint64_t kPieceBytes = 256 << 10;
+  for (uint64_t begin = 0; begin < bytes; begin += kPieceBytes) {
+    const uint64_t count = std::min(kPieceBytes, bytes - begin);
+    visit(begin, count);
+    Spend(meter, count);
+  }
+}
+
+template <typename Range, typename Less>
+void SortMetered(WorkMeter* meter, Range* range, Less less) {
+  if (meter == nullptr || !meter->pauses()) return std::sort(range->begin(), range->end(), less);
+  std::sort(range->begin(), range->end(), [&](const auto& a, const auto& b) {
+    meter->Spend(kCompareWork);
+    return less(a, b);
+  });
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,174 @@
+#include "cluster/requests/coordinator_slices.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "commands/sliced_call.h"
+
+namespace cartwheel {
+namespace {
+
+// A program is refused when so many of its runs have met other writes.
+constexpr int kMostConflicts = 8;
+// A program first lets writes pass for so long. Otherwise a chain of programs would starve them.
+constexpr int64_t kOpenUs = 4 * Slicer::kRetryUs;
+
+}  // namespace
+
+bool Coordinator::Slices::TakeResults(const std::vector<StoredVersion>& versions) {
+  Round& round = *op_->round;
+  Round::Sliced& sliced = round.sliced;
+  if (sliced.call && RefuseIfKilled()) return false;
+  std::vector<Round::Sliced::Input> inputs;
+  for (const Workspace::Entry& entry : round.workspace.entries()) {
+    const StoredVersion& version = versions[entry.number];
+    inputs.push_back({version.hash, version.mark, entry.view.flushed_before});
+  }
+  // A run that has named a key late had fewer inputs.
+  if (sliced.call && inputs.size() == sliced.inputs.size()) {
+    ProgramOutcome* const outcome = sliced.call->outcome();
+    // A program that has only read counts at the moment when its keys were copied.
+    const bool only_read = !outcome->changed && !outcome->waiting;
+    if (only_read || inputs == sliced.inputs) {
+      if (!only_read) std::swap(round.workspace, *sliced.call->workspace());
+      round.entries.front().outcome = std::move(*outcome);
+      sliced = {};
+      return true;
+    }
+    if (++sliced.conflicts == kMostConflicts) {
+      Refuse(ProgramStatus::kBusy, "other clients keep changing the keys: nothing is written");
+      return false;
+    }
+  }
+  BeginRun(std::move(inputs));
+  return false;
+}
+
+void Coordinator::Slices::BeginRun(std::vector<Round::Sliced::Input> inputs) {
+  Round& round = *op_->round;
+  Round::Sliced& sliced = round.sliced;
+  const uint16_t slot = op_->position.slot;
+  const Now now = turn_.now;
+  if (!sliced.call) {
+    sliced.since_us = now.mono_us;
+    sliced.home = context_->HomeOf(slot);
+  }
+  round.time = 0;
+  const uint64_t time = coordinator_->TimeOf(turn_, &round);
+  round.workspace.set_minter([context = context_, inputs, time, now](const Workspace::Entry& key) {
+    return Events{
+        .next = context->replica.FirstDot(key.object, inputs[key.number].mark, now.wall_ms),
+        .time = time,
+        .operation = context->NewOperation()};
+  });
+  round.workspace.Seed(context_->random.Next());
+  sliced.inputs = std::move(inputs);
+  sliced.call = std::make_shared<SlicedCall>(round.entries.front().call, context_->options.programs,
+                                             now.wall_ms, std::exchange(round.workspace, {}));
+  const int64_t holds_from_us = sliced.since_us + (sliced.conflicts == 0 ? kOpenUs : 0);
+  context_->slicer.Add({sliced.call, sliced.since_us, slot, holds_from_us});
+  LookAgainIn(Slicer::kPauseUs);
+}
+
+void Coordinator::Slices::LookAgainIn(int64_t us) {
+  op_->phase = Phase::kSliced;
+  op_->timeout_us = kNever;
+  op_->hedge_us = turn_.now.mono_us + us;
+  coordinator_->Schedule(*op_);
+}
+
+void Coordinator::Slices::HoldWrite() {
+  coordinator_->Renumber(op_);
+  Prolong();
+  LookAgainIn(Slicer::kRetryUs);
+}
+
+void Coordinator::Slices::Prolong() {
+  const int64_t now_us = turn_.now.mono_us;
+  const int64_t step_us = coordinator_->StepUs(*op_);
+  op_->timeout_us = std::max(op_->timeout_us, now_us + step_us);
+  op_->final_us = std::max(op_->final_us, now_us + 2 * step_us);
+  coordinator_->Schedule(*op_);
+}
+
+void Coordinator::Slices::OnDue() {
+  if (op_->what != What::kRound) {
+    coordinator_->EnterStep(turn_, op_, Phase::kMinting);
+    return coordinator_->TryNextMinter(turn_, op_);
+  }
+  if (RefuseIfKilled()) return;
+  // The coordinator sends the program again, if it still waits.
+  if (IsOverdue() || MustMove()) return Refuse(ProgramStatus::kLate);
+  const uint16_t slot = op_->position.slot;
+  const ScriptKind busy = context_->slicer.HoldOf(slot, turn_.now.mono_us).busy;
+  if (busy != ScriptKind::kNone) RefuseLaterRounds(busy);
+  SlicedCall& call = *op_->round->sliced.call;
+  // The rounds behind also wait while the writes travel.
+  const size_t written = call.done() ? call.workspace()->WrittenNow().bytes : 0;
+  for (Operation* const other : coordinator_->lines_.at(slot).rounds) {
+    if (!HasNotRun(*other)) continue;
+    Slices(coordinator_, turn_, other).KeepAlive(std::max(written, op_->round->largest));
+  }
+  call.done() ? ConfirmAgain() : LookAgainIn(Slicer::kPauseUs);
+}
+
+bool Coordinator::Slices::RefuseIfKilled() {
+  const std::string_view reason = op_->round->sliced.call->kill_reason();
+  if (!reason.empty()) Refuse(ProgramStatus::kFailed, reason);
+  return !reason.empty();
+}
+
+// A script may never end, so no hand-over waits for it. It also ends when its coordinator is gone.
+bool Coordinator::Slices::MustMove() const {
+  const Round& round = *op_->round;
+  if (round.sliced.call->script().kind == ScriptKind::kNone) return false;
+  if (coordinator_->holds_ || round.number <= coordinator_->handed_over_) return true;
+  if (!context_->liveness.IsAlive(round.entries.front().from)) return true;
+  const NodeId home = context_->HomeOf(op_->position.slot);
+  return home != context_->self() && (home != round.sliced.home || context_->ring->in_motion());
+}
+
+// Four times in a replica-timeout, tells the round's coordinators that their programs still count.
+void Coordinator::Slices::KeepAlive(size_t bytes) {
+  const bool is_due = turn_.now.mono_us - op_->started_us >= context_->ReplicaTimeoutUs() / 4;
+  if (IsOverdue() || (!is_due && NodeContext::TransferUs(bytes) <= op_->transfer_us)) return;
+  op_->started_us = turn_.now.mono_us;
+  op_->forgiven_us = 0;  // the round has yet to confirm its keys
+  coordinator_->AllowTransfer(op_, bytes);
+  Prolong();
+  coordinator_->SayUnderWay(turn_, *op_->round, bytes);
+}
+
+void Coordinator::Slices::RefuseLaterRounds(ScriptKind busy) {
+  std::vector<uint64_t> later;
+  for (const Operation* const other : coordinator_->lines_.at(op_->position.slot).rounds) {
+    if (other->phase == Phase::kCollecting && other->round->slots.size() == 1) {
+      later.push_back(other->id);
+    }
+  }
+  for (const uint64_t id : later) {
+    Operation* const other = coordinator_->Find(id);
+    if (other == nullptr) continue;
+    Slices(coordinator_, turn_, other).Refuse(ProgramStatus::kBusy, BusyText(busy));
+  }
+}
+
+void Coordinator::Slices::ConfirmAgain() {
+  for (Key& key : op_->round->sliced.call->workspace()->TakeMissing()) {
+    if (context_->Locate(key.db, key.bytes).position.slot != op_->position.slot) {
+      return Refuse(ProgramStatus::kScattered);
+    }
+    op_->round->late.push_back(std::move(key));
+  }
+  coordinator_->Renumber(op_);
+  coordinator_->BeginReading(turn_, op_);
+}
+
+void Coordinator::Slices::Refuse(ProgramStatus status, std::string_view text) {
+  ProgramResponse refusal{.status = status, .outcome = {}};
+  refusal.outcome.reply = text;
+  coordinator_->RefuseRound(turn_, op_, refusal);
+}
+
+}  // namespace cartwheel

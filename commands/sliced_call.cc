@@ -1,0 +1,101 @@
+#include "commands/sliced_call.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/sha1.h"
+#include "commands/scripting/script_engine.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kMostShownWords = 32;
+constexpr size_t kMostShownBytes = 128;
+
+bool CallsFunction(const ProgramCall::Command& command) {
+  return command.row->name.starts_with("fcall");
+}
+bool CallsSha(const ProgramCall::Command& command) {
+  return command.row->name.starts_with("evalsha");
+}
+
+RunningScript FirstScriptOf(const ProgramCall& call) {
+  const auto* const command =
+      std::find_if(call.commands.begin(), call.commands.end(),
+                   [](const auto& other) { return (other.row->flags & kRunsScript) != 0; });
+  if (command == call.commands.end()) return {};
+  RunningScript script{.kind = ScriptKind::kScript};
+  script.words.emplace_back(command->row->name);
+  for (size_t i = 1; i < std::min(command->words.size(), kMostShownWords); ++i) {
+    script.words.emplace_back(command->words[i].substr(0, kMostShownBytes));
+  }
+  if (CallsFunction(*command)) {
+    script.kind = ScriptKind::kFunction;
+    script.name = script.words[1] = CalledFunction(command->words[1]).name;
+  } else {
+    script.name = CallsSha(*command) ? script.words[1] : Sha1Hex(command->words[1]);
+  }
+  return script;
+}
+
+}  // namespace
+
+SlicedCall::SlicedCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
+                       Workspace&& workspace)
+    : settings_(settings),
+      now_ms_(now_ms),
+      workspace_(std::move(workspace)),
+      script_(FirstScriptOf(call)) {
+  EncodeCall(call, &bytes_);
+  workspace_.Detach();
+}
+
+SlicedCall::~SlicedCall() {
+  Kill("the call is gone");
+  while (has_begun() && !done()) fiber_->Resume();
+}
+
+void SlicedCall::RunSlice(std::unique_ptr<ScriptEngine>* spare) {
+  if (!has_begun()) {
+    if (script_.kind != ScriptKind::kNone && settings_.scripts != nullptr) {
+      engine_ = *spare ? std::move(*spare) : std::make_unique<ScriptEngine>();
+    }
+    fiber_.emplace([this] { Run(); });
+  }
+  fiber_->Resume();
+  if (done() && engine_) *spare = std::move(engine_);
+}
+
+void SlicedCall::Kill(std::string_view reason) {
+  kill_reason_ = reason;
+  workspace_.meter()->Stop();
+  workspace_.set_minter(nullptr);  // the node may be gone before this call
+}
+
+void SlicedCall::Run() {
+  if (!kill_reason_.empty()) return;
+  CHECK(DecodeCall(bytes_, &call_));
+  if (engine_) CopyScripts(*settings_.scripts);
+  settings_.scripts = engine_.get();
+  *workspace_.meter() = WorkMeter(settings_.slice_work, &*fiber_);
+  RunCall(call_, settings_, now_ms_, &workspace_, &outcome_);
+  *workspace_.meter() = {};
+  workspace_.Detach();
+}
+
+// The call may name scripts and libraries by their SHA1. If one fails to load, the call says so.
+void SlicedCall::CopyScripts(const ScriptEngine& from) {
+  engine_->set_find_row(from.row_finder());
+  for (const ProgramCall::Command& command : call_.commands) {
+    if (CallsFunction(command)) {
+      const auto* const library = from.FindLibrary(CalledFunction(command.words[1]).sha);
+      if (library != nullptr) (void)engine_->LoadLibrary(library->text);
+    } else if (CallsSha(command)) {
+      const Script* const script = from.Find(command.words[1]);
+      if (script != nullptr) (void)engine_->Load(script->text);
+    }
+  }
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,59 @@
+// SlicedCall: one run of a long call, a slice at a time (docs/decisions/0020-scripts.md). It owns
+// all that its programs touch: the words, copies of the keys, and a Lua state. So the node may do
+// anything between two slices. The run stores nothing. The loop's thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/fiber.h"
+#include "commands/program_call.h"
+#include "commands/running_script.h"
+
+namespace cartwheel {
+
+class SlicedCall {
+ public:
+  SlicedCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
+             Workspace&& workspace);
+  ~SlicedCall();
+  SlicedCall(const SlicedCall&) = delete;
+
+  // If the call needs a Lua state, it takes *spare or makes one. At its end it leaves its own
+  // there.
+  void RunSlice(std::unique_ptr<ScriptEngine>* spare);
+  // The results count no more. A script ends in its next slice; a command runs to its end.
+  // `reason` is a constant: the client's error, without a code.
+  void Kill(std::string_view reason);
+
+  bool has_begun() const { return fiber_.has_value(); }
+  bool done() const { return fiber_ && fiber_->done(); }
+  // Empty unless the call was killed.
+  std::string_view kill_reason() const { return kill_reason_; }
+  // The call's first script. Its kind is kNone if there is no script.
+  const RunningScript& script() const { return script_; }
+
+  // When the call is done, these are as RunCall has left them.
+  Workspace* workspace() { return &workspace_; }
+  ProgramOutcome* outcome() { return &outcome_; }
+
+ private:
+  void Run();
+  void CopyScripts(const ScriptEngine& from);
+
+  std::string bytes_;
+  ProgramCall call_;  // its views point into `bytes_`
+  ProgramSettings settings_;
+  int64_t now_ms_;
+  Workspace workspace_;
+  ProgramOutcome outcome_;
+  RunningScript script_;
+  std::string_view kill_reason_;
+  std::unique_ptr<ScriptEngine> engine_;
+  std::optional<Fiber> fiber_;
+};
+
+}  // namespace cartwheel
