@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "base/fiber.h"
 
@@ -60,6 +62,12 @@ void ForEachPiece(WorkMeter* meter, uint64_t bytes, Visit visit) {
     visit(begin, count);
     Spend(meter, count);
   }
+}
+
+inline void AppendMetered(WorkMeter* meter, std::string_view bytes, std::string* out) {
+  out->reserve(out->size() + bytes.size());
+  ForEachPiece(meter, bytes.size(),
+               [&](size_t begin, size_t count) { out->append(bytes, begin, count); });
 }
 
 template <typename Range, typename Less>

@@ -1,6 +1,7 @@
 // Commands on the bits of string values: SETBIT, GETBIT, BITCOUNT, BITPOS, BITOP.
 #include "values/bits.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -79,6 +80,18 @@ IndexRange RangeOf(const BitSpan& span, std::string_view bytes) {
   return {range.begin * 8, range.end * 8};
 }
 
+// Calls visit(begin, end) for pieces of a range of bits, until it returns false or the meter says
+// no.
+template <typename Visit>
+void VisitBits(Execution& x, const IndexRange& range, Visit visit) {
+  constexpr uint64_t kPieceBits = 1 << 21;
+  for (uint64_t begin = range.begin; begin < range.end && x.Affords(0); begin += kPieceBits) {
+    const uint64_t end = std::min<uint64_t>(range.end, begin + kPieceBits);
+    if (!visit(begin, end)) return;
+    x.meter()->Spend((end - begin) / 8);
+  }
+}
+
 // A key without a value has its answer whatever the span says.
 void BitCount(Execution& x) {
   const auto span = ParseCountSpan(x.words().subspan(2));
@@ -86,7 +99,13 @@ void BitCount(Execution& x) {
   if (!value) return x.reply().Integer(0);
   if (!span) return x.Error(span.error().message);
   const IndexRange range = RangeOf(*span, value->bytes);
-  x.reply().Integer(static_cast<int64_t>(CountBits(value->bytes, range.begin, range.end)));
+  if (!x.Affords(range.size() / 8)) return;
+  uint64_t count = 0;
+  VisitBits(x, range, [&](uint64_t begin, uint64_t end) {
+    count += CountBits(value->bytes, begin, end);
+    return true;
+  });
+  x.reply().Integer(static_cast<int64_t>(count));
 }
 
 void BitPos(Execution& x) {
@@ -99,7 +118,11 @@ void BitPos(Execution& x) {
   if (!span) return x.Error(span.error().message);
   const IndexRange range = RangeOf(*span, value->bytes);
   if (range.empty()) return x.reply().Integer(-1);
-  const auto found = FindBit(value->bytes, *bit == 1, range.begin, range.end);
+  std::optional<uint64_t> found;
+  VisitBits(x, range, [&](uint64_t begin, uint64_t end) {
+    found = FindBit(value->bytes.substr(0, (end + 7) / 8), *bit == 1, begin, end);
+    return !found;
+  });
   if (found) return x.reply().Integer(static_cast<int64_t>(*found));
   // Behind the value all is zero, unless the caller said where to end.
   const bool behind = *bit == 0 && !span->last_given;
@@ -151,11 +174,14 @@ void BitOp(Execution& x) {
     return x.Error("ERR BITOP NOT must be called with a single source key.");
   }
   std::vector<std::string_view> sources;
+  uint64_t bytes = 0;
   for (size_t index = 3; index < x.word_count(); ++index) {
     const auto value = x.Get(x.Key(index));
     sources.push_back(value ? value->bytes : std::string_view());
+    bytes += sources.back().size();
   }
-  std::string result = Combine(*operation, sources);
+  if (!x.Affords(bytes)) return;
+  std::string result = Combine(*operation, sources, x.meter());
   const KeyName destination = x.Key(2);
   x.reply().Integer(static_cast<int64_t>(result.size()));
   if (!result.empty()) {

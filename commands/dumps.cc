@@ -12,6 +12,9 @@
 namespace cartwheel {
 namespace {
 
+// Of a dump with short elements.
+constexpr uint64_t kDumpedByteWork = 8;
+
 uint8_t DumpedTypeOf(ElementKind kind) {
   switch (kind) {
     case ElementKind::kHash: return kDumpedHash;
@@ -21,9 +24,9 @@ uint8_t DumpedTypeOf(ElementKind kind) {
   }
 }
 
-std::string DumpElements(Collection* elements) {
+std::string DumpElements(Collection* elements, WorkMeter* meter) {
   if (elements->kind() == ElementKind::kStream) return DumpOfStream(elements);
-  DumpWriter out(DumpedTypeOf(elements->kind()));
+  DumpWriter out(DumpedTypeOf(elements->kind()), meter);
   out.Count(elements->Count());
   for (auto at = elements->First(); !at.AtEnd(); at.Next()) {
     out.String(elements->kind() == ElementKind::kList ? at.value() : at.name());
@@ -36,12 +39,13 @@ std::string DumpElements(Collection* elements) {
 void Dump(Execution& x) {
   const KeyName key = x.Key(1);
   const KeyType type = x.Peek(key);
+  if (!x.Affords(x.StoredBytes(key) * kDumpedByteWork)) return;
   if (type != KeyType::kNone && type != KeyType::kString) {
-    return x.reply().Bulk(DumpElements(&x.Open(key, static_cast<ElementKind>(type))));
+    return x.reply().Bulk(DumpElements(&x.Open(key, static_cast<ElementKind>(type)), x.meter()));
   }
   const auto value = x.Get(key);
   if (!value) return x.reply().Null();
-  DumpWriter out(kDumpedString);
+  DumpWriter out(kDumpedString, x.meter());
   out.Reserve(value->bytes.size());
   out.String(value->bytes);
   x.reply().Bulk(out.Finish());
@@ -95,9 +99,11 @@ void Restore(Execution& x) {
   if (taken && !options->replace) return x.Error("BUSYKEY Target key name already exists.");
   const auto expires_at_ms = RestoreTime(x.word(2), options->absolute_ttl, x.now_ms());
   if (!expires_at_ms) return x.Error(expires_at_ms.error().message);
-  auto value = DumpedValue::Read(x.word(3), x.settings().max_key_bytes);
+  if (!x.Affords(x.word(3).size() * kDumpedByteWork)) return;
+  auto value = DumpedValue::Read(x.word(3), x.settings().max_key_bytes, x.meter());
   if (!value) return x.Error(ErrorOf(value.error()));
   if (value->text().size() > x.settings().max_value_bytes) return x.Error(kValueTooLong);
+  if (!x.Affords(value->elements() * kWriteElementWork)) return;
   x.reply().Ok();
   if (taken) x.Remove(key);
   // What is over by now is not written.

@@ -48,7 +48,10 @@ Workspace::Entry* Execution::Find(const KeyName& key) {
 
 void Execution::RunProgram() {
   meter()->Spend(kCommandWork);
-  if (Affords(words_.size() * kReadElementWork)) row_.action.program(*this);
+  // In a write of one key each word may be an element.
+  const bool adds = (row_.flags & kWrite) != 0 && row_.keys[0].last == row_.keys[0].first;
+  const uint64_t word_work = adds ? kWriteElementWork : kReadElementWork;
+  if (Affords(words_.size() * word_work)) row_.action.program(*this);
 }
 
 void Execution::Finish() {
@@ -265,6 +268,7 @@ void Execution::CopyKey(const KeyName& from, const KeyName& to) {
   }
   const auto kind = static_cast<ElementKind>(type);
   Collection elements(kind, source->view, &source->object);
+  if (!Affords(elements.Count() * kWriteElementWork)) return;
   Collection& copy = Renew(to, kind);
   for (auto at = elements.First(); !at.AtEnd(); at.Next()) copy.Put(at.name(), at.value());
   if (elements.expires_at_ms() != 0) copy.SetExpiry(elements.expires_at_ms());

@@ -200,6 +200,7 @@ class Execution {
   // An empty collection in the place of all that the key holds. It will get about so many bytes.
   Collection& Renew(const KeyName& key, ElementKind kind, size_t bytes = 0);
   // Puts what one key holds, whatever it is, in the place of what the other one holds.
+  // Asks Affords by itself.
   void CopyKey(const KeyName& from, const KeyName& to);
 
   // --- strings ---

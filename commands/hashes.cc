@@ -114,6 +114,7 @@ void HLen(Execution& x) { x.reply().Integer(static_cast<int64_t>(HashOf(x).Count
 
 void HGetAll(Execution& x) {
   Collection& hash = HashOf(x);
+  if (!x.Affords(hash.Count() * kReadElementWork)) return;
   x.reply().Map(hash.Count());
   for (auto at = hash.First(); !at.AtEnd(); at.Next()) {
     x.reply().Bulk(at.name());
@@ -123,12 +124,14 @@ void HGetAll(Execution& x) {
 
 void HKeys(Execution& x) {
   Collection& hash = HashOf(x);
+  if (!x.Affords(hash.Count() * kReadElementWork)) return;
   x.reply().Array(hash.Count());
   for (auto at = hash.First(); !at.AtEnd(); at.Next()) x.reply().Bulk(at.name());
 }
 
 void HVals(Execution& x) {
   Collection& hash = HashOf(x);
+  if (!x.Affords(hash.Count() * kReadElementWork)) return;
   x.reply().Array(hash.Count());
   for (auto at = hash.First(); !at.AtEnd(); at.Next()) x.reply().Bulk(at.value());
 }

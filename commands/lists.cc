@@ -72,6 +72,7 @@ void LRange(Execution& x) {
   if (!first || !last) return x.Error(kNotAnInteger);
   Collection& list = ListOf(x);
   const IndexRange range = CutRanks(*first, *last, list.Count());
+  if (!x.Affords(range.size() * kReadElementWork)) return;
   x.reply().Array(range.size());
   auto at = list.AtRank(range.begin);
   for (uint64_t left = range.size(); left > 0; --left, at.Next()) x.reply().Bulk(at.value());
@@ -146,6 +147,7 @@ void LTrim(Execution& x) {
     x.Remove(x.Key(1));
     return x.Note(kNotifyGeneric, "del", x.Key(1));
   }
+  if (!x.Affords((list.Count() - kept.size()) * kWriteElementWork)) return;
   std::vector<std::string> places;
   auto at = list.First();
   for (uint64_t rank = 0; rank < kept.begin; ++rank, at.Next()) places.emplace_back(at.name());

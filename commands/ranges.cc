@@ -113,10 +113,11 @@ void Lcs(Execution& x) {
   if ((a.size() + 1) * (b.size() + 1) > x.settings().max_value_bytes / kLcsCellBytes) {
     return x.Error("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
   }
+  if (!x.Affords((a.size() + 1) * (b.size() + 1) * kLcsCellWork)) return;
   if (options->length) {
-    return x.reply().Integer(static_cast<int64_t>(LongestCommonLength(a, b)));
+    return x.reply().Integer(static_cast<int64_t>(LongestCommonLength(a, b, x.meter())));
   }
-  const CommonSubsequence common = LongestCommonSubsequence(a, b);
+  const CommonSubsequence common = LongestCommonSubsequence(a, b, x.meter());
   if (options->indexes) return ReplyMatches(x.reply(), common, *options);
   std::string text;
   for (auto run = common.runs.rbegin(); run != common.runs.rend(); ++run) {

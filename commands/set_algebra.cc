@@ -26,7 +26,8 @@ Sets ReadSets(Execution& x, size_t first, size_t count) {
 Sets ReadSets(Execution& x, size_t first) { return ReadSets(x, first, x.word_count() - first); }
 
 // What only the first one has.
-Members DifferenceOf(const Sets& sets) {
+Members DifferenceOf(Execution& x, const Sets& sets) {
+  if (!x.Affords(sets[0]->Count() * sets.size() * kReadElementWork)) return {};
   Members members;
   for (auto at = sets[0]->First(); !at.AtEnd(); at.Next()) {
     const auto has = [&at](const Collection* set) { return set->Has(at.name()); };
@@ -36,9 +37,10 @@ Members DifferenceOf(const Sets& sets) {
 }
 
 // What all have. It looks at each member of the smallest one.
-Members IntersectionOf(Sets sets, size_t most = SIZE_MAX) {
+Members IntersectionOf(Execution& x, Sets sets, size_t most = SIZE_MAX) {
   std::sort(sets.begin(), sets.end(),
             [](const Collection* a, const Collection* b) { return a->Count() < b->Count(); });
+  if (!x.Affords(sets[0]->Count() * sets.size() * kReadElementWork)) return {};
   Members members;
   for (auto at = sets[0]->First(); !at.AtEnd() && members.size() < most; at.Next()) {
     const auto has = [&at](const Collection* set) { return set->Has(at.name()); };
@@ -47,10 +49,11 @@ Members IntersectionOf(Sets sets, size_t most = SIZE_MAX) {
   return members;
 }
 
-Members UnionOf(const Sets& sets) {
+Members UnionOf(Execution& x, const Sets& sets) {
   Members members;
   absl::flat_hash_set<std::string> known;
   for (Collection* set : sets) {
+    if (!x.Affords(set->Count() * kReadElementWork)) return {};
     for (auto at = set->First(); !at.AtEnd(); at.Next()) {
       if (known.emplace(at.name()).second) members.emplace_back(at.name());
     }
@@ -63,12 +66,13 @@ void ReplyMembers(Execution& x, const Members& members) {
   for (const std::string& member : members) x.reply().Bulk(member);
 }
 
-void SDiff(Execution& x) { ReplyMembers(x, DifferenceOf(ReadSets(x, 1))); }
-void SInter(Execution& x) { ReplyMembers(x, IntersectionOf(ReadSets(x, 1))); }
-void SUnion(Execution& x) { ReplyMembers(x, UnionOf(ReadSets(x, 1))); }
+void SDiff(Execution& x) { ReplyMembers(x, DifferenceOf(x, ReadSets(x, 1))); }
+void SInter(Execution& x) { ReplyMembers(x, IntersectionOf(x, ReadSets(x, 1))); }
+void SUnion(Execution& x) { ReplyMembers(x, UnionOf(x, ReadSets(x, 1))); }
 
 // Puts the members in the place of all that the destination holds. It may be one of their sets.
 void StoreMembers(Execution& x, const Members& members) {
+  if (!x.Affords(members.size() * kWriteElementWork)) return;
   const KeyName destination = x.Key(1);
   x.reply().Integer(static_cast<int64_t>(members.size()));
   if (members.empty()) {
@@ -83,9 +87,9 @@ void StoreMembers(Execution& x, const Members& members) {
   x.Note(kNotifySet, x.name(), destination);
 }
 
-void SDiffStore(Execution& x) { StoreMembers(x, DifferenceOf(ReadSets(x, 2))); }
-void SInterStore(Execution& x) { StoreMembers(x, IntersectionOf(ReadSets(x, 2))); }
-void SUnionStore(Execution& x) { StoreMembers(x, UnionOf(ReadSets(x, 2))); }
+void SDiffStore(Execution& x) { StoreMembers(x, DifferenceOf(x, ReadSets(x, 2))); }
+void SInterStore(Execution& x) { StoreMembers(x, IntersectionOf(x, ReadSets(x, 2))); }
+void SUnionStore(Execution& x) { StoreMembers(x, UnionOf(x, ReadSets(x, 2))); }
 
 // SINTERCARD numkeys key ... [LIMIT limit]
 void SInterCard(Execution& x) {
@@ -105,7 +109,7 @@ void SInterCard(Execution& x) {
     limit = *number;
   }
   const size_t most = limit == 0 ? SIZE_MAX : static_cast<size_t>(limit);
-  const Members members = IntersectionOf(ReadSets(x, 2, count), most);
+  const Members members = IntersectionOf(x, ReadSets(x, 2, count), most);
   x.reply().Integer(static_cast<int64_t>(members.size()));
 }
 

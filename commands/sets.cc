@@ -39,6 +39,7 @@ void SMIsMember(Execution& x) {
 
 void SMembers(Execution& x) {
   Collection& set = SetOf(x);
+  if (!x.Affords(set.Count() * kReadElementWork)) return;
   x.reply().Set(set.Count());
   for (auto at = set.First(); !at.AtEnd(); at.Next()) x.reply().Bulk(at.name());
 }

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cmath>
 #include <cstdlib>
+#include <functional>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -94,6 +95,7 @@ Named NamedBy(std::string_view pattern, std::string_view element) {
 // What a pattern says of an element. The view lasts until the next look-up.
 std::optional<std::string_view> LookUp(Execution& x, std::string_view pattern,
                                        std::string_view element) {
+  x.meter()->Spend(kReadElementWork);
   if (pattern == "#") {
     x.NoteRead(element.size());
     return element;
@@ -179,7 +181,7 @@ std::optional<std::vector<std::string>> Sorted(Execution& x, const SortOptions& 
     element.number = number.value_or(0);
   }
   if (!are_numbers) return std::nullopt;
-  std::sort(elements.begin(), elements.end());
+  SortMetered(x.meter(), &elements, std::less<>());
   if (options.descending) std::reverse(elements.begin(), elements.end());
   const auto [first, last] = LimitedRange(options, elements.size());
   std::vector<std::string> names;
@@ -239,6 +241,8 @@ void SortKey(Execution& x, bool may_store) {
     options->by.reset();
     options->alpha = true;
   }
+  const auto [first, last] = LimitedRange(*options, source.Count());
+  if (!x.Affords((options->Sorts() ? source.Count() : last - first) * kWriteElementWork)) return;
   const auto names = options->Sorts() ? Sorted(x, *options, &source) : Unsorted(*options, &source);
   if (!names) return x.Error("ERR One or more scores can't be converted into double");
   if (options->store) return StoreSorted(x, *options, *names);

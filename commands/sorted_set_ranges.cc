@@ -218,6 +218,7 @@ void TakeRange(Execution& x, RangeOptions options) {
   } else if (options.backwards.value_or(false)) {
     ranks = {set.Count() - ranks.end, set.Count() - ranks.begin};
   }
+  if (!x.Affords(ranks.size() * kReadElementWork)) return;
   if (options.stores) return StoreRange(x, &set, ranks);
   ReplyRange(x, &set, ranks, options);
 }
@@ -250,7 +251,7 @@ void ZLexCount(Execution& x) { CountRange(x, By::kName); }
 
 void RemoveRange(Execution& x, By by) {
   const auto ranks = FindRange(x, by);
-  if (!ranks) return;
+  if (!ranks || !x.Affords(ranks->size() * kWriteElementWork)) return;
   Collection& set = SortedSetOf(x);
   for (uint64_t left = ranks->size(); left > 0; --left) {
     set.Remove(set.AtRank(ranks->begin, kByScore).name());

@@ -202,7 +202,8 @@ void VisitChosen(const std::vector<Source>& sources, const JoinOptions& options,
 }
 
 // By score, then by name.
-std::vector<ScoredName> Join(const std::vector<Source>& sources, const JoinOptions& options) {
+std::vector<ScoredName> Join(const std::vector<Source>& sources, const JoinOptions& options,
+                             WorkMeter* meter) {
   std::vector<ScoredName> elements;
   if (options.joining == Joining::kUnion) {
     elements = UnitedScores(sources, options.aggregate);
@@ -212,7 +213,7 @@ std::vector<ScoredName> Join(const std::vector<Source>& sources, const JoinOptio
       return true;
     });
   }
-  std::sort(elements.begin(), elements.end(), [](const ScoredName& a, const ScoredName& b) {
+  SortMetered(meter, &elements, [](const ScoredName& a, const ScoredName& b) {
     return std::tie(a.score, a.name) < std::tie(b.score, b.name);
   });
   return elements;
@@ -223,6 +224,15 @@ int64_t CountJoined(const std::vector<Source>& sources, const JoinOptions& optio
   VisitChosen(sources, options,
               [&](const std::string&, double) { return ++count != options.limit; });
   return static_cast<int64_t>(count);
+}
+
+// A union walks all sources. The others look up each element of the first source.
+uint64_t WorkOfJoin(const std::vector<Source>& sources, const JoinOptions& options) {
+  uint64_t elements = 0;
+  for (const Source& source : sources) {
+    elements += (options.joining == Joining::kUnion ? source : sources[0]).elements->Count();
+  }
+  return elements * (options.stores ? kWriteElementWork : kReadElementWork);
 }
 
 // [destination] numkeys key ... [option ...]
@@ -247,8 +257,9 @@ void JoinSets(Execution& x, JoinOptions options) {
       return a.elements->Count() < b.elements->Count();
     });
   }
+  if (!x.Affords(WorkOfJoin(sources, options))) return;
   if (options.counts) return x.reply().Integer(CountJoined(sources, options));
-  const std::vector<ScoredName> elements = Join(sources, options);
+  const std::vector<ScoredName> elements = Join(sources, options, x.meter());
   if (options.stores) return StoreElements(x, x.Key(1), elements, x.name());
   ElementsReply reply(x.reply(), elements.size(), options.with_scores);
   for (const ScoredName& element : elements) reply.Add(element.name, element.score);

@@ -25,14 +25,14 @@ uint64_t WordAt(std::string_view bytes, uint64_t index) {
 uint8_t From(uint64_t skip) { return static_cast<uint8_t>(0xff >> skip); }
 uint8_t Before(uint64_t keep) { return static_cast<uint8_t>(~(0xff >> keep)); }
 
-void Fold(Bitwise operation, std::string_view source, std::string* result) {
-  char* const out = result->data();
+void Fold(Bitwise operation, std::string_view source, std::span<char> result) {
+  char* const out = result.data();
   const auto set = [out](size_t i, int byte) { out[i] = static_cast<char>(byte); };
   const size_t size = source.size();
   switch (operation) {
     case Bitwise::kAnd:
       for (size_t i = 0; i < size; ++i) set(i, out[i] & source[i]);
-      std::fill(result->begin() + static_cast<ptrdiff_t>(size), result->end(), '\0');
+      std::fill(result.begin() + static_cast<ptrdiff_t>(size), result.end(), '\0');
       return;
     case Bitwise::kOr:
       for (size_t i = 0; i < size; ++i) set(i, out[i] | source[i]);
@@ -94,17 +94,27 @@ std::optional<uint64_t> FindBit(std::string_view bytes, bool bit, uint64_t begin
   return std::nullopt;
 }
 
-std::string Combine(Bitwise operation, std::span<const std::string_view> sources) {
+std::string Combine(Bitwise operation, std::span<const std::string_view> sources,
+                    WorkMeter* meter) {
   CHECK(!sources.empty() && (operation != Bitwise::kNot || sources.size() == 1));
-  std::string result(sources[0]);
-  if (operation == Bitwise::kNot) {
-    for (char& byte : result) byte = static_cast<char>(~byte);
-    return result;
-  }
   size_t longest = 0;
   for (const std::string_view source : sources) longest = std::max(longest, source.size());
-  result.resize(longest);
-  for (const std::string_view source : sources.subspan(1)) Fold(operation, source, &result);
+  std::string result;
+  result.reserve(longest);
+  ForEachPiece(meter, longest, [&](size_t begin, size_t count) {
+    const auto piece_of = [&](std::string_view source) {
+      return source.substr(std::min(begin, source.size()), count);
+    };
+    result.append(piece_of(sources[0])).resize(begin + count);
+    const std::span<char> piece = std::span(result).subspan(begin);
+    if (operation == Bitwise::kNot) {
+      for (char& byte : piece) byte = static_cast<char>(~byte);
+    }
+    for (const std::string_view source : sources.subspan(1)) {
+      Fold(operation, piece_of(source), piece);
+      Spend(meter, count);
+    }
+  });
   return result;
 }
 

@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/work_meter.h"
+
 namespace cartwheel {
 
 bool BitAt(std::string_view bytes, uint64_t offset);
@@ -21,6 +23,7 @@ std::optional<uint64_t> FindBit(std::string_view bytes, bool bit, uint64_t begin
 enum class Bitwise : uint8_t { kAnd, kOr, kXor, kNot };
 
 // BITOP: as long as the longest source, the others filled up with zeros. kNot takes one source.
-std::string Combine(Bitwise operation, std::span<const std::string_view> sources);
+std::string Combine(Bitwise operation, std::span<const std::string_view> sources,
+                    WorkMeter* meter = nullptr);
 
 }  // namespace cartwheel

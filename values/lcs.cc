@@ -9,7 +9,7 @@ namespace {
 // told whether the better of the two neighbours is the one with a shorter prefix of a; of two equal
 // ones it is not.
 template <typename Visit>
-uint64_t FillTable(std::string_view a, std::string_view b, Visit visit) {
+uint64_t FillTable(std::string_view a, std::string_view b, WorkMeter* meter, Visit visit) {
   std::vector<uint32_t> above(b.size() + 1, 0);
   std::vector<uint32_t> row(b.size() + 1, 0);
   for (size_t i = 1; i <= a.size(); ++i) {
@@ -22,18 +22,20 @@ uint64_t FillTable(std::string_view a, std::string_view b, Visit visit) {
       row[j] = std::max(above[j], row[j - 1]);
     }
     row.swap(above);
+    Spend(meter, row.size() * kLcsCellWork);
   }
   return above.back();
 }
 
 }  // namespace
 
-CommonSubsequence LongestCommonSubsequence(std::string_view a, std::string_view b) {
+CommonSubsequence LongestCommonSubsequence(std::string_view a, std::string_view b,
+                                           WorkMeter* meter) {
   CommonSubsequence common;
   std::vector<bool> ups((a.size() + 1) * (b.size() + 1));
   const size_t width = b.size() + 1;
-  common.length =
-      FillTable(a, b, [&ups, width](size_t i, size_t j, bool up) { ups[i * width + j] = up; });
+  common.length = FillTable(
+      a, b, meter, [&ups, width](size_t i, size_t j, bool up) { ups[i * width + j] = up; });
   size_t i = a.size();
   size_t j = b.size();
   while (i > 0 && j > 0) {
@@ -54,8 +56,8 @@ CommonSubsequence LongestCommonSubsequence(std::string_view a, std::string_view 
   return common;
 }
 
-uint64_t LongestCommonLength(std::string_view a, std::string_view b) {
-  return FillTable(a, b, [](size_t, size_t, bool) {});
+uint64_t LongestCommonLength(std::string_view a, std::string_view b, WorkMeter* meter) {
+  return FillTable(a, b, meter, [](size_t, size_t, bool) {});
 }
 
 }  // namespace cartwheel

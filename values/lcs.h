@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/work_meter.h"
+
 namespace cartwheel {
 
 // a[a_first, a_first + length) equals b[b_first, b_first + length).
@@ -22,8 +24,12 @@ struct CommonSubsequence {
   std::vector<CommonRun> runs;  // as long as they can be, from the last to the first
 };
 
-CommonSubsequence LongestCommonSubsequence(std::string_view a, std::string_view b);
+// The work of one cell of the table.
+inline constexpr uint64_t kLcsCellWork = 4;
+
+CommonSubsequence LongestCommonSubsequence(std::string_view a, std::string_view b,
+                                           WorkMeter* meter = nullptr);
 // Its length alone, in the memory of two rows.
-uint64_t LongestCommonLength(std::string_view a, std::string_view b);
+uint64_t LongestCommonLength(std::string_view a, std::string_view b, WorkMeter* meter = nullptr);
 
 }  // namespace cartwheel

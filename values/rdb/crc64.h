@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/work_meter.h"
+
 namespace cartwheel {
 
-uint64_t Crc64(std::string_view bytes);
+uint64_t Crc64(std::string_view bytes, WorkMeter* meter = nullptr);
 
 }  // namespace cartwheel

@@ -14,12 +14,12 @@
 
 namespace cartwheel {
 
-bool IsWholeDump(std::string_view dump) {
+bool IsWholeDump(std::string_view dump, WorkMeter* meter) {
   if (dump.size() < kDumpTailBytes) return false;
   const std::string_view checked = dump.substr(0, dump.size() - sizeof(uint64_t));
   const std::string_view version = checked.substr(checked.size() - kDumpVersionBytes);
   return static_cast<uint16_t>(PackedInteger(version)) <= kDumpVersion &&
-         GetFixed64(checked.data() + checked.size()) == Crc64(checked);
+         GetFixed64(checked.data() + checked.size()) == Crc64(checked, meter);
 }
 
 // Nothing is left to read from then on.

@@ -16,11 +16,12 @@
 #include <string_view>
 
 #include "base/coding.h"
+#include "base/work_meter.h"
 
 namespace cartwheel {
 
 // Whether the bytes end with a version that we know and with their checksum, as every dump does.
-bool IsWholeDump(std::string_view dump);
+bool IsWholeDump(std::string_view dump, WorkMeter* meter = nullptr);
 
 class DumpReader {
  public:

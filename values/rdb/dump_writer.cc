@@ -44,7 +44,7 @@ void DumpWriter::String(std::string_view text) {
   const auto number = text.size() <= kMostDigits ? ParseInteger(text) : std::nullopt;
   if (!number || !Fits<int32_t>(*number)) {
     Count(text.size());
-    out_.append(text);
+    AppendMetered(meter_, text, &out_);
     return;
   }
   const int width = Fits<int8_t>(*number) ? 0 : Fits<int16_t>(*number) ? 1 : 2;
@@ -58,7 +58,7 @@ void DumpWriter::Fixed64(uint64_t value) { PutFixed64(&out_, value); }
 
 std::string DumpWriter::Finish() {
   PutLowBytes(kDumpVersion, kDumpVersionBytes, &out_);
-  PutFixed64(&out_, Crc64(out_));
+  PutFixed64(&out_, Crc64(out_, meter_));
   return std::move(out_);
 }
 

@@ -14,6 +14,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/work_meter.h"
+
 namespace cartwheel {
 
 // What we write.
@@ -32,9 +34,12 @@ inline constexpr size_t kDumpTailBytes = kDumpVersionBytes + 8;  // with the che
 class DumpWriter {
  public:
   DumpWriter() = default;
-  explicit DumpWriter(uint8_t type) { Type(type); }
+  explicit DumpWriter(uint8_t type, WorkMeter* meter = nullptr) : meter_(meter) { Type(type); }
 
-  void Reserve(size_t bytes) { out_.reserve(out_.size() + bytes + kDumpTailBytes); }
+  // For one string of so many bytes.
+  void Reserve(size_t bytes) {
+    out_.reserve(out_.size() + kMostCountBytes + bytes + kDumpTailBytes);
+  }
   void Type(uint8_t type) { out_.push_back(static_cast<char>(type)); }
   void Count(uint64_t count);
   // A small integer is written as one, as Redis does.
@@ -44,7 +49,10 @@ class DumpWriter {
   std::string Finish();
 
  private:
+  static constexpr size_t kMostCountBytes = 9;
+
   std::string out_;
+  WorkMeter* meter_ = nullptr;
 };
 
 }  // namespace cartwheel

@@ -135,8 +135,10 @@ tl::unexpected<Status> BadFormat() { return Error(ErrorCode::kInvalid, "no value
 
 }  // namespace
 
-Result<DumpedValue> DumpedValue::Read(std::string_view dump, uint64_t most_bytes) {
-  if (!IsWholeDump(dump)) return Error(ErrorCode::kCorrupt, "damaged, or of another version");
+Result<DumpedValue> DumpedValue::Read(std::string_view dump, uint64_t most_bytes,
+                                      WorkMeter* meter) {
+  if (!IsWholeDump(dump, meter))
+    return Error(ErrorCode::kCorrupt, "damaged, or of another version");
   DumpedValue value;
   value.bytes_ = dump.substr(0, dump.size() - kDumpTailBytes);
   DumpReader in(value.bytes_, most_bytes);
@@ -150,7 +152,7 @@ Result<DumpedValue> DumpedValue::Read(std::string_view dump, uint64_t most_bytes
   bool is_sound = true;
   if (*type == Type::kString) {
     const std::string_view text = in.String(&value.text_);
-    if (text.data() != value.text_.data()) value.text_ = text;
+    if (text.data() != value.text_.data()) AppendMetered(meter, text, &value.text_);
     bytes = text.size();
   } else if (*type == Type::kStream) {
     auto stream = ReadStream(value.stored_type_ == kDumpedStream, most_bytes, &in);
@@ -158,15 +160,15 @@ Result<DumpedValue> DumpedValue::Read(std::string_view dump, uint64_t most_bytes
     if (is_sound) value.stream_ = *std::move(stream);
   } else {
     absl::flat_hash_set<std::pair<uint64_t, uint64_t>> names;
-    uint64_t elements = 0;
     is_sound = Walk(value.stored_type_, *type, &in, [&](const Element& element) {
       bytes += kElementBytes + element.name.size() + element.value.size();
-      ++elements;
+      ++value.elements_;
+      Spend(meter, kReadElementWork);
       if (bytes > most_bytes || *type == Type::kList) return bytes <= most_bytes;
       const Hash128 name = HashWide(element.name, 0);
       return names.emplace(name.high, name.low).second;
     });
-    is_sound = is_sound && elements > 0;
+    is_sound = is_sound && value.elements_ > 0;
   }
   if (bytes > most_bytes || in.met_too_long()) return TooLarge();
   if (!is_sound || !in.done()) return BadFormat();

@@ -22,6 +22,7 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "base/work_meter.h"
 #include "values/rdb/dumped_stream.h"
 
 namespace cartwheel {
@@ -39,9 +40,12 @@ class DumpedValue {
   // Looks at each byte, so nothing that comes later can fail. The dump must stay where it is.
   // kCorrupt: damaged, or of a later Redis; kInvalid: no value of a type that we have; kTooMany: it
   // would take more than `most_bytes`.
-  static Result<DumpedValue> Read(std::string_view dump, uint64_t most_bytes);
+  static Result<DumpedValue> Read(std::string_view dump, uint64_t most_bytes,
+                                  WorkMeter* meter = nullptr);
 
   Type type() const { return type_; }
+  // Of a list, set, hash or sorted set.
+  uint64_t elements() const { return elements_; }
   // Of a string.
   std::string& text() { return text_; }
   const DumpedStream& stream() const { return stream_; }
@@ -55,6 +59,7 @@ class DumpedValue {
   DumpedStream stream_;
   std::string_view bytes_;  // all before the version
   uint64_t most_bytes_ = 0;
+  uint64_t elements_ = 0;
 };
 
 }  // namespace cartwheel
