@@ -26,9 +26,7 @@ constexpr int kOrderedRounds = 20;
 constexpr int kDropSeconds = 100;
 
 struct Quorum {
-  uint8_t n;
-  uint8_t r;
-  uint8_t w;
+  uint8_t n, r, w;
 };
 constexpr Quorum kQuorums[] = {{3, 2, 2}, {3, 2, 2}, {3, 2, 2}, {3, 2, 2},
                                {3, 2, 2}, {3, 2, 2}, {3, 3, 1}, {3, 1, 3}};
@@ -55,6 +53,7 @@ WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
   world.tombstone_min_age_ms = ages_ms[random->Below(std::size(ages_ms))];
   // In some of the runs most programs wait for memory.
   if (random->Chance(1, 4)) world.large_value_bytes = 30;
+  if (options.seed % 2 == 0) world.programs = kSmallSlices;
   world.mutant = options.mutant;
   if (options.cell) {
     // Every change has whom it needs, and takes a while.

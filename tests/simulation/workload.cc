@@ -16,6 +16,31 @@ constexpr int64_t kGraceUs = 60 * kMs;
 // An expiry that no clock reaches.
 constexpr int64_t kFarMs = 100'000'000;
 
+// A long script moves the deadlines of its slot each time it runs.
+constexpr int64_t kScriptsUs = 4 * kDeadlineUs;
+
+// Runs commands of three words each, of which the last may be empty. It declares no key, and it
+// becomes long at about the third command.
+constexpr char kGroupScript[] = R"lua(
+local replies = {}
+for i = 1, #ARGV, 3 do
+  replies[#replies + 1] = redis.call(unpack(ARGV, i, ARGV[i + 2] == '' and i + 1 or i + 2))
+  for step = 1, 9000 do end
+end
+return replies)lua";
+
+// A script that does what the EXEC does. So the checker's rules for an EXEC hold for it.
+ProgramOperation AsScript(const ProgramOperation& transaction) {
+  ProgramCall call;
+  CHECK(DecodeCall(transaction.call, &call));
+  std::vector<std::string> words = {"eval", kGroupScript, "0"};
+  for (ProgramCall::Command& command : call.commands) {
+    command.words.resize(3);
+    words.insert(words.end(), command.words.begin(), command.words.end());
+  }
+  return MakeTransaction(transaction.key, {words}, call.watched);
+}
+
 }  // namespace
 
 Workload::Workload(World* world, Checker* checker, uint32_t ops_per_second, uint64_t seed,
@@ -59,6 +84,8 @@ void Workload::AddKey(uint32_t db, std::string name, Use use) {
 void Workload::AddGroup() {
   const auto db = static_cast<uint32_t>(random_.Below(2));
   const std::string name = world_->keys().SlotOfAll(db) ? "group:" : "{group}:";
+  has_scripts_ =
+      !world_->keys().SlotOfAll(db) && world_->programs().inline_work == kSmallSlices.inline_work;
   group_ = keys_.size();
   group_size_ = 2 + random_.Below(2);
   for (size_t i = 0; i < group_size_; ++i) AddKey(db, name + std::to_string(i), Use::kGroup);
@@ -236,7 +263,14 @@ void Workload::AskWatched(int client, size_t key) {
 void Workload::Ask(int node, int client, size_t key, ClientOp op, bool ordered,
                    std::vector<Checker::Watched> watched) {
   op.id = ++last_id_;
-  checker_->Begin(op.id, key, op, world_->now_us(), world_->now_us() + kDeadlineUs + grace_us_);
+  auto* const program = std::get_if<ProgramOperation>(&op.operation);
+  const bool meets_scripts =
+      has_scripts_ && program != nullptr && key >= group_ && key <= group_ + group_size_;
+  const int64_t most_us = kDeadlineUs + grace_us_ + (meets_scripts ? kScriptsUs : 0);
+  checker_->Begin(op.id, key, op, world_->now_us(), world_->now_us() + most_us);
+  if (meets_scripts && keys_[key].use == Use::kGroup && random_.Chance(1, 4)) {
+    *program = AsScript(*program);
+  }
   if (!watched.empty()) checker_->Watch(op.id, std::move(watched));
   world_->Trace("client " + std::to_string(op.id) + " asks " + std::to_string(node + 1) + " for " +
                 keys_[key].key.bytes);

@@ -105,6 +105,7 @@ class Workload {
   std::vector<ClientKey> keys_;
   size_t group_ = 0;  // the first of its keys; behind the last is its counter
   size_t group_size_ = 0;
+  bool has_scripts_ = false;             // some EXECs of the group travel as long scripts
   std::vector<std::vector<Seen>> seen_;  // by client and key
   std::map<uint64_t, Asked> asked_;
   uint64_t last_id_ = 0;

@@ -40,6 +40,9 @@ enum class Mutant : uint8_t {
   kNobodyCalled,       // clients that wait for keys do not hear that there is something
 };
 
+// With these a script of 25,000 steps is long, and so costs little processor time.
+inline constexpr ProgramSettings kSmallSlices{.inline_work = 100'000, .slice_work = 30'000};
+
 struct WorldOptions {
   int nodes = 5;
   int spares = 0;  // that may join later
@@ -52,6 +55,7 @@ struct WorldOptions {
   int64_t tombstone_min_age_ms = 600'000;
   uint64_t transfer_rate_bytes = 64ULL << 20;
   size_t large_value_bytes = MemoryWanted::kLeastBytes;
+  ProgramSettings programs;
   bool anti_entropy = true;  // false: nobody is asked to compare, for what is told of the rest
   bool expects_forgeries = false;  // a node that refuses a cluster state is right
   Mutant mutant = Mutant::kNone;
@@ -82,6 +86,7 @@ class World {
   int size() const { return static_cast<int>(nodes_.size()); }
   int founders() const { return options_.nodes; }
   const KeyPlacement& keys() const { return options_.settings.keys; }
+  const ProgramSettings& programs() const { return options_.programs; }
   // Not of the ring: a spare that was never started, or a node that left it or was removed for
   // good.
   bool IsOut(int node) const { return !at(node).was_started || at(node).is_gone; }

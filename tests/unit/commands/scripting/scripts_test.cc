@@ -86,6 +86,7 @@ TEST_F(ScriptsTest, IsEndedIfItLoopsForEver) {
        {"while true do end", "redis.call('set', KEYS[1], 'x'); while true do pcall(error) end",
         "while true do pcall(function() while true do end end) end",
         "local function f() return f() end f()",
+        "local function f() while true do end end xpcall(f, f)",
         "coroutine.wrap(function() while true do end end)()"}) {
     EXPECT_EQ(Eval(script), ErrorLine("ERR the script ran too long")) << script;
     EXPECT_EQ(keys_.WrittenTo("k"), kLeft);
@@ -95,6 +96,7 @@ TEST_F(ScriptsTest, IsEndedIfItLoopsForEver) {
 
 TEST_F(ScriptsTest, SurvivesEndlessRecursionAndDeepReplies) {
   EXPECT_TRUE(Eval("local function f() return 1 + f() end return f()").starts_with("-ERR"));
+  EXPECT_TRUE(Eval("local function f() string.gsub('a', '.', f) end f()").starts_with("-ERR"));
   EXPECT_NE(Eval("local t = {}; for i = 1, 100000 do t = {t} end return t"), "");
   EXPECT_NE(Eval("local t = {}; t[1] = t; return t"), "");
   EXPECT_TRUE(Eval("return string.rep('x', 2e9)").starts_with("-ERR not enough memory"));

@@ -1,0 +1,78 @@
+"""A long script stops nobody else. The scripts here run until they are killed, so no test depends on
+how fast the machine is."""
+
+import unittest
+
+from cluster import Cluster, pairs, wait_until
+
+ENDLESS = "for _, key in ipairs(KEYS) do redis.call('set', key, 'trace') end while true do end"
+LIBRARY = "#!lua name=long\nredis.register_function('spin', function(KEYS) %s end)" % ENDLESS
+
+
+class OneNode(unittest.TestCase):
+    NODES = 1
+
+    def setUp(self):
+        self.ring = self.enterContext(Cluster(self.NODES, busy_reply_threshold=50,
+                                              replica_timeout=5000))
+        self.caller = self.enterContext(self.ring.nodes[0].connect())
+        self.other = self.enterContext(self.ring.nodes[-1].connect())
+        self.other.call("SET", "k", "old")
+
+    def running(self):
+        return pairs(self.other.call("FUNCTION", "STATS"))["running_script"]
+
+    def begin(self, *command):
+        self.caller.send(*command)
+        wait_until(self.running, "the script")
+        for node in self.ring.nodes:
+            with node.connect() as client:
+                self.assertEqual(client.raw("PING"), b"+PONG\r\n")
+                self.assertGreater(client.call("INCR", "another slot"), 0)
+
+    def kill(self, family="SCRIPT"):
+        self.other.call(family, "KILL")
+        self.assertRegex(str(self.caller.read()[1]), "^ERR Script killed by user")
+        self.assertRegex(str(self.other.ask(family, "KILL")), "^NOTBUSY")
+        self.assertEqual(self.other.call("APPEND", "k", ""), len("old"))
+
+    def test_only_its_slot_is_busy_and_a_kill_leaves_no_trace(self):
+        self.begin("EVAL", ENDLESS, 1, "k")
+        for command in (("APPEND", "k", "x"), ("SET", "k", "x"), ("DEL", "k"), ("FUNCTION", "KILL")):
+            self.assertRegex(str(self.other.ask(*command)), "^BUSY .* SCRIPT KILL")
+        self.other.call("MULTI")
+        self.other.call("APPEND", "k", "x")
+        self.assertRegex(str(self.other.ask("EXEC")), "^EXECABORT .* BUSY")
+        self.kill()
+
+        self.caller.call("MULTI")
+        self.caller.call("APPEND", "k", "x")
+        self.caller.call("EVAL", ENDLESS, 1, "k")
+        self.begin("EXEC")
+        self.kill()
+
+        self.caller.call("FUNCTION", "LOAD", LIBRARY)
+        for keys in ([], ["k"]):
+            self.begin("FCALL", "spin", len(keys), *keys)
+            self.assertEqual(pairs(self.running())["command"][:2], [b"fcall", b"spin"])
+            self.assertRegex(str(self.other.ask("SCRIPT", "KILL")), "^BUSY .* FUNCTION KILL")
+            self.kill("FUNCTION")
+
+    def test_long_programs_end_and_an_endless_one_lets_its_node_stop(self):
+        late = "for i = 1, 3e6 do end return redis.call('incr', 'late')"
+        self.assertEqual(self.caller.call("EVAL", late, 0), 1)
+        self.caller.call("SET", "{a}bits", b"\x01" * 6_000_000)
+        for destination in ("{a}not", "elsewhere"):
+            self.caller.call("BITOP", "NOT", destination, "{a}bits")
+            self.assertEqual(self.other.call("BITCOUNT", destination), 7 * 6_000_000)
+        self.begin("EVAL", ENDLESS, 0)
+        self.assertEqual(self.ring.nodes[0].stop(), 0)
+        self.assertRegex(str(self.caller.read()[1]), "its node stops")
+
+
+class ThreeNodes(OneNode):
+    NODES = 3
+
+
+if __name__ == "__main__":
+    unittest.main()
