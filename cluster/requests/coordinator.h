@@ -23,6 +23,7 @@
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/requests/compared_versions.h"
+#include "cluster/requests/gate.h"
 #include "cluster/requests/inquiry.h"
 #include "cluster/requests/lost_pops.h"
 #include "cluster/requests/read_op.h"
@@ -403,19 +404,6 @@ class Coordinator {
   bool IsForAnother(const Operation& op) const;
 
   // Clients that wait for keys of this home (coordinator_calls.cc).
-  // A client that was called, and its program once that has come.
-  struct Called {
-    TicketId ticket;
-    uint64_t caller = 0;  // the round that has called it; 0: a merge
-    int64_t until_us = 0;
-    bool came = false;
-    uint8_t r = 0;
-    uint8_t w = 0;
-    Round::Entry entry = {};
-  };
-  // A slot's called clients, in order. Until all have come, no other program of the slot begins: it
-  // would take what they were called for.
-  using Gate = std::vector<Called>;
   static constexpr int64_t kMostHeldUs = 250'000;  // an answer, for those whom its round has called
   bool Overtakes(const Round::Entry& entry) const;
   void NoteRun(const Turn& turn, Operation* op, Round::Entry* entry);
