@@ -26,6 +26,7 @@ void Effects::Clear() {
   log.clear();
   published.clear();
   expired.clear();
+  changed = {};
   memory_wanted.clear();
   asleep.clear();
   ring_changed = false;

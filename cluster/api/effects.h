@@ -77,6 +77,15 @@ struct MemoryWanted {
   std::vector<std::string_view> stored = {};
 };
 
+// Keys that have changed anywhere in the ring, in any database (Node::SetFollowing). The driver
+// takes them before the answers.
+struct ChangedKeys {
+  std::vector<std::string> keys;
+  bool all = false;  // any key may have changed
+
+  bool empty() const { return keys.empty() && !all; }
+};
+
 struct Effects {
   std::optional<std::string> control;  // the node's whole control image, replacing the last one
   Outbox outbox;
@@ -85,6 +94,7 @@ struct Effects {
   std::vector<LogLine> log;
   std::vector<Published> published;
   std::vector<Key> expired;  // of which this node holds a copy: their last value was emptied
+  ChangedKeys changed;
   std::vector<MemoryWanted> memory_wanted;
   std::vector<uint64_t> asleep;     // operations that wait for keys from now on, for long maybe
   bool ring_changed = false;        // Node::state() is another one now

@@ -54,6 +54,12 @@ inline bool Contains(std::span<const NodeId> nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
+// A replica has stored this version of the key.
+struct KeyChange {
+  Key key;
+  uint64_t version = 0;  // VersionHash
+};
+
 // Names a client that waits for keys: the node that it has asked, and a number of that node.
 struct TicketId {
   NodeId node = 0;

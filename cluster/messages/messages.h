@@ -16,6 +16,7 @@
 
 #include "base/status.h"
 #include "cluster/api/types.h"
+#include "cluster/messages/change_messages.h"
 #include "cluster/messages/script_messages.h"
 #include "cluster/messages/transit.h"
 #include "cluster/messages/tree_coding.h"
@@ -554,7 +555,7 @@ using DataMessage =
                  Pong, HoldsRequest, HoldsResponse, LeavesRequest, LeavesResponse, ReapRequest,
                  ReapResponse, ReapCommit, TreeRequest, TreeResponse, FetchRequest, TransferRequest,
                  TransferResponse, MotionReport, Publish, InquiryRequest, InquiryResponse,
-                 ScriptsRequest, ScriptsResponse>;
+                 ScriptsRequest, ScriptsResponse, FollowRequest, ChangeReport>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

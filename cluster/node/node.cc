@@ -127,6 +127,7 @@ void Node::EndTurn(const Now& now, Effects* effects) {
     parts_->coordinator.EndTurn(turn);
     parts_->Finish(turn);
   }
+  parts_->reporter.Flush(turn);
 }
 
 bool Node::MayEnd() const { return !ready() || parts_->duty.HasLeft(); }
@@ -144,12 +145,13 @@ int64_t Node::NextDeadline() const {
     if (!parts_->OnlyCoordinates()) return always;
     return std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline()});
   }
-  int64_t next = std::min(
-      {always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
-       parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
-       parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
-       parts_->motion.NextDeadline(), parts_->duty.NextDeadline(), parts_->expiry.NextDeadline(),
-       parts_->flushes.NextDeadline(), parts_->scrub.NextDeadline(), parts_->probe_us});
+  int64_t next =
+      std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
+                parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
+                parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
+                parts_->motion.NextDeadline(), parts_->duty.NextDeadline(),
+                parts_->expiry.NextDeadline(), parts_->flushes.NextDeadline(),
+                parts_->scrub.NextDeadline(), parts_->follower.NextDeadline(), parts_->probe_us});
   return next;
 }
 
@@ -174,6 +176,11 @@ Position Node::Place(const KeyName& key) const {
 ScriptEngine* Node::scripts() const { return scripts_.get(); }
 Slicer* Node::slicer() const { return &parts_->context.slicer; }
 const StatusCounters& Node::counters() const { return parts_->context.counters; }
+void Node::SetFollowing(bool following) {
+  parts_->follower.SetActive(following);
+  if (following) parts_->context.replica.set_notes_changes(true);
+}
+bool Node::FollowsAll() const { return !ready() || parts_->follower.FollowsAll(); }
 void Node::SetReplicaTimeout(int64_t ms) { parts_->context.options.replica_timeout_ms = ms; }
 void Node::SetActiveExpire(bool active) { parts_->expiry.set_active(active); }
 void Node::SetHedgeDelay(int64_t ms) { parts_->context.options.hedge_delay_ms = ms; }

@@ -99,6 +99,11 @@ class Node {
   size_t LeftOverSlots() const;
   const StatusCounters& counters() const;
 
+  // Whether Effects::changed tells of the keys that change in the ring.
+  void SetFollowing(bool following);
+  // Whether all live peers report their changes, and know the flushes that this node knows.
+  bool FollowsAll() const;
+
   // DEBUG SET-ACTIVE-EXPIRE: whether expired values are emptied in the background.
   void SetActiveExpire(bool active);
   // Settings that CONFIG SET changes.

@@ -26,6 +26,7 @@ void Node::Parts::AdoptState(const Turn& turn) {
   if (moved) MovePlacement(turn, std::exchange(adopted_placement, state.placement_version));
   flushes.SetFlushes(state.flushed_before, state.settings.keys);
   coordinator.NoteFlushes();
+  follower.AnnounceAll(turn);  // a flush, other replicas, or another R
   turn.effects->ring_changed = true;
 }
 
@@ -92,6 +93,15 @@ void Node::Parts::LogManySiblings(const Turn& turn) {
                    key, many->siblings)});
 }
 
+void Node::Parts::PassOnChanges(const Turn& turn) {
+  for (KeyChange& change : context.replica.TakeChanges()) {
+    reporter.Note(turn, change);
+    follower.Note(turn, context.self(), std::move(change));
+  }
+  if (!context.options.has_turns) reporter.Flush(turn);
+  context.replica.set_notes_changes(reporter.has_followers() || follower.active());
+}
+
 void Node::Parts::Finish(const Turn& turn) {
   LogSetAside(turn);
   LogManySiblings(turn);
@@ -100,6 +110,7 @@ void Node::Parts::Finish(const Turn& turn) {
   NoticeComplete(turn);
   if (membership.ready()) duty.Finish(turn);
   if (Serves()) coordinator.FinishWaits(turn);
+  if (context.replica.notes_changes()) PassOnChanges(turn);
   Births* births = context.replica.births();
   if (births->NeedsMore(turn.now.wall_ms)) {
     births->Extend(turn.now.wall_ms);

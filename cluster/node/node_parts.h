@@ -10,6 +10,8 @@
 #include "cluster/context/node_context.h"
 #include "cluster/membership/membership.h"
 #include "cluster/messages/messages.h"
+#include "cluster/node/change_follower.h"
+#include "cluster/node/change_reporter.h"
 #include "cluster/node/node.h"
 #include "cluster/rebalance/motion.h"
 #include "cluster/rebalance/transfer.h"
@@ -42,6 +44,8 @@ struct Node::Parts {
         anti_entropy(&context),
         transfer(&context),
         motion(&context, &membership, &transfer, &coordinator),
+        reporter(&context),
+        follower(&context),
         expiry(&context.replica),
         flushes(&context.replica),
         scrub(&context.replica, &context.counters) {}
@@ -59,6 +63,13 @@ struct Node::Parts {
   // The data messages, one overload each.
   void On(const Turn& turn, NodeId, const Publish& m) {
     turn.effects->published.push_back({m.sharded, std::string(m.channel), std::string(m.message)});
+  }
+  void On(const Turn& turn, NodeId from, const FollowRequest&) {
+    reporter.OnRequest(turn, from);
+    context.replica.set_notes_changes(true);
+  }
+  void On(const Turn& turn, NodeId from, const ChangeReport& m) {
+    follower.OnReport(turn, from, m);
   }
   void On(const Turn& turn, NodeId from, const ReadRequest& m) { service.OnRead(turn, from, m); }
   void On(const Turn& turn, NodeId, const CompareRequest& m) { service.OnCompare(turn, m); }
@@ -195,6 +206,7 @@ struct Node::Parts {
   std::string ControlImage();
   void NoticeComplete(const Turn& turn);
   void LogSetAside(const Turn& turn);
+  void PassOnChanges(const Turn& turn);
   void Finish(const Turn& turn);
 
   NodeContext context;
@@ -209,6 +221,8 @@ struct Node::Parts {
   AntiEntropy anti_entropy;
   Transfer transfer;
   Motion motion;
+  ChangeReporter reporter;
+  ChangeFollower follower;
   ExpirySweep expiry;
   FlushSweep flushes;
   Scrub scrub;

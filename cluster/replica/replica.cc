@@ -250,6 +250,9 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
   if (key.hint_for != 0) CountHint(place, before.record_bytes, image_.size());
   CountSinceFlush(key, &object);
   if (!missing_.empty()) missing_.erase(place);
+  if (notes_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
+    changes_.push_back({{key.db, std::string(key.bytes)}, hash});
+  }
   if (image_.size() <= kKeptImageBytes) return engine_->Put(place, image_);
   return engine_->PutLarge(place, std::exchange(image_, std::string()));
 }

@@ -222,6 +222,12 @@ class Replica {
   // How many objects were stored that hold a value with an expiry.
   uint64_t expiring_stored() const { return expiring_stored_; }
 
+  // While this is set, the replica notes each version of a client's key that it stores, hints
+  // aside.
+  bool notes_changes() const { return notes_changes_; }
+  void set_notes_changes(bool notes) { notes_changes_ = notes; }
+  std::vector<KeyChange> TakeChanges() { return std::exchange(changes_, {}); }
+
   // The versions that Merge does not take again.
   ReapedVersions* reaped() { return &reaped_; }
   const HintIndex& hints() const { return hints_; }
@@ -260,6 +266,8 @@ class Replica {
   ReapedVersions reaped_;
   ValuesSinceFlush since_flush_;
   uint64_t expiring_stored_ = 0;
+  bool notes_changes_ = false;
+  std::vector<KeyChange> changes_;
   std::vector<Position> set_aside_;
   std::set<Position> missing_;  // set aside in this run, nothing stored there since
   std::optional<ManySiblings> many_siblings_;

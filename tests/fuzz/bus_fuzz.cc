@@ -90,6 +90,7 @@ class Play : public sim::WorldObserver {
  public:
   Play() : world_(OptionsOfWorld(), this) {
     for (int node = 0; node <= kLiar; ++node) world_.Start(node);
+    world_.Follow(0);  // or it would not read reports of changes
     for (int waits = 0; !IsSettled(); ++waits) {
       CHECK(waits < 200);
       Wait(100 * kMs);

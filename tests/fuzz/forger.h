@@ -90,6 +90,8 @@ class Forger {
   void Fill(TransferResponse* m);
   void Fill(MotionReport* m);
   void Fill(Publish* m);
+  void Fill(FollowRequest* m);
+  void Fill(ChangeReport* m);
 
   void Fill(Digest* m);
   void Fill(StatePush* m);

@@ -205,6 +205,16 @@ void Forger::Fill(CountResponse* m) { *m = {Request(), Placement(), Bytes()}; }
 void Forger::Fill(Ping* m) { *m = {Number(), Epoch(), SentNow(), Chance(1, 8)}; }
 void Forger::Fill(Pong* m) { *m = {Number(), Number(), SentNow(), Chance(1, 8)}; }
 void Forger::Fill(Publish* m) { *m = {Epoch(), Flag(), Bytes(), Bytes()}; }
+
+void Forger::Fill(FollowRequest* m) { *m = {Epoch()}; }
+
+void Forger::Fill(ChangeReport* m) {
+  std::string changes;
+  for (int left = Small(3); left > 0; --left) {
+    AppendKeyChange({{Db(), std::string(Key())}, Number()}, &changes);
+  }
+  *m = {Mostly(random_.Below(3)), Epoch(), KeepEncoded(std::move(changes))};
+}
 void Forger::Fill(MotionReport* m) { *m = {Epoch(), Placement()}; }
 
 void Forger::Fill(HoldsRequest* m) { *m = {Request(), Epoch(), Db(), Key(), EncodedContext()}; }

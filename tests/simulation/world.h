@@ -107,6 +107,8 @@ class World {
   void StartInPlaceOf(int node, int member);
   bool IsUp(int node) const { return at(node).node != nullptr; }
   const Node& node(int node) const { return *at(node).node; }
+  // As if a client of the node tracked keys, until the node stops.
+  void Follow(int node) { at(node).node->SetFollowing(true); }
   // It lost something, now or when it died, that the others have not given back yet.
   bool MayHaveLost(int node) const {
     return IsUp(node) ? at(node).node->MayHaveLost() : at(node).went_with_losses;

@@ -50,6 +50,8 @@ std::vector<DataMessage> Samples() {
   scanned.entries = {{"a", KeyType::kHash, "object"},
                      {std::string_view("\0b", 2), KeyType::kNone, ""}};
   return {
+      FollowRequest{4},
+      ChangeReport{UINT64_MAX, 4, "changes"},
       Publish{4, true, "channel", std::string_view("\0m", 2)},
       ReadRequest{1, 2, UINT64_MAX, true, 15, "key"},
       ReadResponse{1, ReadStatus::kObject, true, 300, "object"},

@@ -1,0 +1,107 @@
+#include "cluster/node/change_follower.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cartwheel {
+namespace {
+
+constexpr int64_t kAskForReportsUs = 500'000;
+constexpr size_t kMostGatheredBytes = 8 << 20;
+
+}  // namespace
+
+void ChangeFollower::SetActive(bool active) {
+  if (std::exchange(active_, active) == active) return;
+  ask_us_ = 0;
+  reporters_.clear();
+  ForgetVersions();
+}
+
+bool ChangeFollower::FollowsAll() const {
+  return std::ranges::all_of(context_->state->members, [this](const Member& member) {
+    if (member.id == context_->self() || !context_->liveness.IsAlive(member.id)) return true;
+    const auto found = reporters_.find(member.id);
+    return found != reporters_.end() && found->second.epoch >= context_->epoch();
+  });
+}
+
+void ChangeFollower::OnReport(const Turn& turn, NodeId from, const ChangeReport& report) {
+  if (!active_) return;
+  auto changes = DecodeKeyChanges(report.changes);
+  if (!changes) {
+    ++context_->counters.messages_bad;
+    return;
+  }
+  const auto [place, is_new] = reporters_.try_emplace(from);
+  if (is_new || place->second.number + 1 != report.number) AnnounceAll(turn);
+  place->second = {report.number, report.known_epoch, turn.now.mono_us};
+  for (KeyChange& change : *changes) Note(turn, from, std::move(change));
+}
+
+void ChangeFollower::Note(const Turn& turn, NodeId from, KeyChange change) {
+  if (!active_) return;
+  const uint16_t slot = context_->Locate(change.key.db, change.key.bytes).position.slot;
+  const auto replicas = context_->ring->Replicas(slot);
+  if (!Contains(replicas, from)) return;
+  while (gathered_bytes_ > kMostGatheredBytes) ForgetOldest(turn);
+  const auto [place, is_new] = gathered_.try_emplace(change.version);
+  Version& version = place->second;
+  if (is_new) {
+    version.key = std::move(change.key);
+    gathered_bytes_ += sizeof(Version) + version.key.bytes.size();
+    due_.push_back({turn.now.mono_us + kGatherUs, change.version});
+  }
+  const auto all_reads_find_it = [&] {
+    return version.replicas.size() + context_->ring->r() > replicas.size();
+  };
+  if (version.announced && all_reads_find_it()) return;
+  if (!Contains(version.replicas, from)) version.replicas.push_back(from);
+  const auto is_awaited = [&](NodeId node) {
+    return context_->liveness.IsAlive(node) && !Contains(version.replicas, node);
+  };
+  version.announced = all_reads_find_it() || std::ranges::none_of(replicas, is_awaited);
+  if (version.announced) turn.effects->changed.keys.push_back(version.key.bytes);
+}
+
+void ChangeFollower::AnnounceAll(const Turn& turn) {
+  if (!active_) return;
+  turn.effects->changed.all = true;
+  // The replicas that were counted may have lost their copies, or their slots.
+  ForgetVersions();
+}
+
+void ChangeFollower::Tick(const Turn& turn) {
+  if (!active_) return;
+  const int64_t now_us = turn.now.mono_us;
+  while (!due_.empty() && due_.front().at_us <= now_us) ForgetOldest(turn);
+  if (now_us < ask_us_) return;
+  ask_us_ = now_us + kAskForReportsUs;
+  const auto is_silent = [&](const auto& entry) {
+    return now_us - entry.second.heard_us >= kSilenceUs;
+  };
+  if (std::erase_if(reporters_, is_silent) > 0) AnnounceAll(turn);
+  for (const Member& member : context_->state->members) {
+    if (member.id != context_->self()) turn.Request(member.id, FollowRequest{context_->epoch()});
+  }
+}
+
+int64_t ChangeFollower::NextDeadline() const {
+  if (!active_) return INT64_MAX;
+  return due_.empty() ? ask_us_ : std::min(ask_us_, due_.front().at_us);
+}
+
+void ChangeFollower::ForgetOldest(const Turn& turn) {
+  Version oldest = std::move(gathered_.extract(due_.front().version).mapped());
+  due_.pop_front();
+  gathered_bytes_ -= sizeof(Version) + oldest.key.bytes.size();
+  if (!oldest.announced) turn.effects->changed.keys.push_back(std::move(oldest.key.bytes));
+}
+
+void ChangeFollower::ForgetVersions() {
+  gathered_.clear();
+  due_.clear();
+  gathered_bytes_ = 0;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,40 @@
+// ChangeReporter: tells followers (cluster/node/change_follower.h) of every version that this
+// replica stores: by a write, a repair or an expiry. It numbers its reports and never sends one
+// again. Not in the Dynamo paper.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "cluster/context/node_context.h"
+
+namespace cartwheel {
+
+class ChangeReporter {
+ public:
+  // So long a FollowRequest holds.
+  static constexpr int64_t kLeaseUs = 5'000'000;
+
+  explicit ChangeReporter(NodeContext* context) : context_(context) {}
+
+  bool has_followers() const { return !followers_.empty(); }
+  void OnRequest(const Turn& turn, NodeId from);
+  // Keeps the change for the next report.
+  void Note(const Turn& turn, const KeyChange& change);
+  // Sends a report if there are changes, or if the epoch is another one.
+  void Flush(const Turn& turn);
+
+ private:
+  struct Follower {
+    uint64_t number = 0;  // of its last report
+    int64_t until_us = 0;
+  };
+
+  NodeContext* context_;
+  std::map<NodeId, Follower> followers_;
+  std::string changes_;  // encoded, not yet reported
+  uint64_t reported_epoch_ = 0;
+};
+
+}  // namespace cartwheel
