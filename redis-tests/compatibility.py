@@ -32,12 +32,10 @@ GROUPS = {
 
 EQUAL = "nodes are equal, there are no masters and replicas"
 SLOTS = "which nodes hold a slot follows from the members"
-CACHING = "no client-side caching"
 MODULES = "no modules"
 
 # Why a command is not there: by its name, its container's, or its group.
 REASONS = {
-    "client|caching": CACHING, "client|tracking": CACHING,
     "migrate": "keys move between nodes by themselves",
     "restore-asking": "slots do not migrate, and nobody is asked to import one",
     "module|load": MODULES, "module|loadex": MODULES, "module|unload": MODULES,

@@ -70,7 +70,7 @@ UNITS = [
     Unit("violations", "unit/violations"),
     Unit("scripting", "unit/scripting"),
     Unit("functions", "unit/functions"),
-    Unit("tracking", "unit/tracking", "difference: there is no CLIENT TRACKING"),
+    Unit("tracking", "unit/tracking"),
 ]
 # Run although it is left out of the count: the next test needs the key that it moves.
 RUN_ANYWAY = {"MOVE basic usage"}

@@ -9,6 +9,7 @@
 #include "server/connections/client_names.h"
 #include "server/execution/client_control.h"
 #include "server/execution/command.h"
+#include "server/tracking/tracking_commands.h"
 
 namespace cartwheel {
 namespace {
@@ -20,6 +21,9 @@ std::string FlagsOf(const Session& session) {
   if (session.Subscriptions() > 0) flags += 'P';
   if (session.transaction.open) flags += 'x';
   if (session.blocked) flags += 'b';
+  if (session.tracking.on) flags += 't';
+  if (session.tracking.broken_redirect) flags += 'R';
+  if (session.tracking.mode.broadcast) flags += 'B';
   if (session.close_after_reply) flags += 'c';
   if (session.unix_socket) flags += 'U';
   if (session.readonly) flags += 'r';
@@ -27,8 +31,7 @@ std::string FlagsOf(const Session& session) {
   return flags.empty() ? "N" : flags;
 }
 
-// One line of CLIENT LIST, in Redis's fields. Fields of what does not exist here (tracking) have
-// the values of a client that uses none of it.
+// One line of CLIENT LIST, in Redis's fields.
 std::string Describe(const Session& session, const Server& server) {
   const int64_t now_us = server.now.mono_us;
   const size_t free_bytes = session.input_allocated_bytes > session.input_bytes
@@ -41,7 +44,7 @@ std::string Describe(const Session& session, const Server& server) {
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} qbuf={} qbuf-free={} argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll={} omem={} "
-      "tot-mem={} events={} cmd={} user=default redir=-1 resp={} lib-name={} lib-ver={}",
+      "tot-mem={} events={} cmd={} user=default redir={} resp={} lib-name={} lib-ver={}",
       session.id, session.address, session.local_address, session.fd, session.name,
       (now_us - session.connected_at_us) / 1'000'000,
       (now_us - session.last_command_at_us) / 1'000'000, FlagsOf(session), session.db,
@@ -49,7 +52,7 @@ std::string Describe(const Session& session, const Server& server) {
       session.subscriptions[2].size(), queued, session.input_bytes, free_bytes, transaction.bytes,
       session.output_bytes, session.kept_bytes > 0 ? 1 : 0, session.kept_bytes, total,
       session.kept_bytes > 0 ? "rw" : "r",
-      session.last_command.empty() ? "NULL" : session.last_command,
+      session.last_command.empty() ? "NULL" : session.last_command, RedirectOf(session),
       session.resp == Resp::k3 ? 3 : 2, session.library_name, session.library_version);
 }
 
@@ -134,28 +137,16 @@ void SetSwitch(Call& call, bool* value) {
 void ClientNoEvict(Call& call) { SetSwitch(call, &call.session().no_evict); }
 void ClientNoTouch(Call& call) { SetSwitch(call, &call.session().no_touch); }
 
-void ClientGetRedir(Call& call) { call.Reply().Integer(-1); }
-
-void ClientTrackingInfo(Call& call) {
-  ReplyWriter reply = call.Reply();
-  reply.Map(3);
-  reply.Bulk("flags");
-  reply.Set(1);
-  reply.Bulk("off");
-  reply.Bulk("redirect");
-  reply.Integer(-1);
-  reply.Bulk("prefixes");
-  reply.Array(0);
-}
-
 constexpr uint32_t kAboutClients = kNoScript | kAnytime;
 constexpr uint32_t kOverClients = kAdmin | kAboutClients;
 
 constexpr CommandRow kClientTable[] = {
+    {"client|caching", 3, kAboutClients, kNoKeys, ClientCachingCommand, "6.0.0",
+     "Whether the keys of the next command are tracked.", "mode:(YES | NO)"},
     {"client|getname", 2, kAboutClients, kNoKeys, ClientGetName, "2.6.9",
      "The name of this connection."},
-    {"client|getredir", 2, kAboutClients, kNoKeys, ClientGetRedir, "6.0.0",
-     "Where invalidations go: nowhere, there is no tracking."},
+    {"client|getredir", 2, kAboutClients, kNoKeys, ClientGetRedirCommand, "6.0.0",
+     "The client that gets this connection's invalidations."},
     {"client|id", 2, kAboutClients, kNoKeys, ClientId, "5.0.0", "The id of this connection."},
     {"client|info", 2, kAboutClients, kNoKeys, ClientInfo, "6.2.0",
      "This connection, as a line of LIST."},
@@ -180,8 +171,12 @@ constexpr CommandRow kClientTable[] = {
      "Says which library speaks here.", "LIB-NAME libname | LIB-VER libver"},
     {"client|setname", 3, kAboutClients, kNoKeys, ClientSetName, "2.6.9", "Names this connection.",
      "connection-name"},
-    {"client|trackinginfo", 2, kAboutClients, kNoKeys, ClientTrackingInfo, "6.2.0",
-     "There is no tracking: it is off."},
+    {"client|tracking", -3, kAboutClients | kBarrier, kNoKeys, ClientTrackingCommand, "6.0.0",
+     "Tells this client when keys that it caches change.",
+     "status:(ON | OFF) [REDIRECT client-id] [PREFIX prefix] ... [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
+     "tells of writes through any node; may invalidate more than has changed"},
+    {"client|trackinginfo", 2, kAboutClients, kNoKeys, ClientTrackingInfoCommand, "6.2.0",
+     "How this connection tracks keys."},
     {"client|unblock", -3, kOverClients, kNoKeys, ClientUnblockCommand, "5.0.0",
      "Ends the wait of a connection.", "client-id [TIMEOUT | ERROR]"},
     {"client|unpause", 2, kOverClients, kNoKeys, ClientUnpauseCommand, "6.2.0", "Ends PAUSE."},

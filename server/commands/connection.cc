@@ -161,6 +161,7 @@ void ResetCommand(Call& call) {
   session.monitor = false;
   call.server().monitors.erase(&call.pipeline());
   call.server().pubsub.UnsubscribeAll(&call.pipeline());
+  call.server().tracking.Disable(&session);
   call.SwitchTo(Resp::k2);
   call.Reply().Simple("RESET");
 }

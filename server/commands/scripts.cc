@@ -35,7 +35,7 @@ std::unique_ptr<ScriptState> MakeScriptState(Call& call) {
   for (const std::string_view word : call.args()) size += word.size();
   state->words.reserve(size);
   state->program.resp = call.Reply().version();
-  state->program.wants_events = KeyspaceEventsWanted(call.server());
+  state->program.wants_events = call.wants_events();
   ProgramCall::Command& command = state->program.commands.emplace_back();
   command.db = call.db();
   command.row = &call.command();

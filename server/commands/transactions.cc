@@ -82,7 +82,7 @@ ProgramCall ProgramOf(Call& call) {
   const Transaction& transaction = call.session().transaction;
   ProgramCall program;
   program.resp = call.Reply().version();
-  program.wants_events = KeyspaceEventsWanted(call.server());
+  program.wants_events = call.wants_events();
   program.transaction = true;
   for (const auto& [place, version] : transaction.watched) {
     program.watched.push_back({{place.first, place.second}, version});

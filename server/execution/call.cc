@@ -169,6 +169,7 @@ void Call::Reset() {
   counter = 0;
   scratch.clear();
   state.reset();
+  tracked_.reset();
   server_ = nullptr;
   session_ = nullptr;
   pipeline_ = nullptr;

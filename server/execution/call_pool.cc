@@ -9,14 +9,11 @@
 #include "server/process/clocks.h"
 
 namespace cartwheel {
-namespace {
 
 bool ChangedSomething(const Answer& answer) {
   if (const auto* del = std::get_if<DeleteAnswer>(&answer.result)) return del->deleted;
   return std::holds_alternative<PutAnswer>(answer.result);
 }
-
-}  // namespace
 
 CallPool::CallPool() = default;
 CallPool::~CallPool() = default;
@@ -73,6 +70,7 @@ void CallPool::Deliver(Answer&& answer) {
     if (call->outstanding_ == 0) Return(call);
     return;
   }
+  if (call->tracked_ != nullptr) Tracking::NoteAnswer(*call, answer, call->tracked_.get());
   if (call->joined_ != nullptr) {
     call->KeepJoined(std::move(answer));
     if (call->outstanding_ == 0) std::exchange(call->joined_, nullptr)(*call);

@@ -12,6 +12,9 @@ namespace cartwheel {
 
 class Call;
 
+// Whether a put or a delete has made a version.
+bool ChangedSomething(const Answer& answer);
+
 class CallPool {
  public:
   CallPool();

@@ -66,6 +66,10 @@ class Call {
   Pipeline& pipeline() const { return *pipeline_; }
   // It is run by EXEC: it may not wait for what others will do.
   bool in_transaction() const { return replayed_; }
+  // Whether its programs note keyspace events. NOLOOP learns from them which keys were written.
+  bool wants_events() const {
+    return KeyspaceEventsWanted(*server_) || session_->tracking.mode.no_loop;
+  }
   // What DYN.QUORUM set for this connection, 0: the default.
   uint8_t r() const { return session_->r; }
   uint8_t w() const { return session_->w; }
@@ -154,6 +158,7 @@ class Call {
   size_t outstanding_ = 0;
   absl::InlinedVector<Continuation, 2> then_;  // by index
   std::vector<ExpectedEvent> events_;          // by index, where some are wanted
+  std::unique_ptr<TrackedCall> tracked_;       // only if its client caches
   Joined joined_ = nullptr;
   std::vector<Answer> answers_;
   std::deque<Operation> to_submit_;  // joined, in order

@@ -53,9 +53,11 @@ bool IsHttp(std::string_view name) {
 Pipeline::Pipeline(Server* server, std::function<void()> wake)
     : server_(server), wake_(std::move(wake)), parser_(LimitsOf(server->options)) {
   session_.authenticated = server->options.requirepass.empty();
+  session_.pipeline = this;
 }
 
 Pipeline::~Pipeline() {
+  server_->tracking.Disable(&session_);
   server_->pubsub.UnsubscribeAll(this);
   server_->monitors.erase(this);
   server_->pause.waiting.erase(this);
@@ -287,6 +289,7 @@ void Pipeline::Execute(const Command& command) {
   if ((command.flags & kWrite) != 0) NoteWritten(command);
   Call* const call = Begin(&command);
   call->args_ = words_;
+  if (session_.tracking.on) call->tracked_ = server_->tracking.Begin(*call);
   call->in_handler_ = true;
   if (Replaying() && replay_.front().reply) {
     // EXEC has had it run at home.
@@ -380,6 +383,7 @@ Call* Pipeline::Begin(const Command* command) {
 }
 
 void Pipeline::ReplyError(std::string_view line) {
+  session_.tracking.caching = false;
   Call* const call = Begin(nullptr);
   call->Error(line);
   Finish(call);

@@ -87,6 +87,10 @@ class Pipeline {
   // A message that answers no command: a push, in RESP2 an array; or a line (MONITOR).
   void Push(std::span<const std::string_view> words);
   void PushLine(std::string_view line);
+  void PushEncoded(std::string_view message);
+  // Pushes wait for the reply of the oldest call. If that call is blocked, they may go before it.
+  bool holds_pushes() const { return !pushes_.empty(); }
+  void ReleasePushesIfBlocked();
   // EXEC, in its call: the queued commands run, their replies follow. Ends the transaction.
   void RunQueued();
 

@@ -76,6 +76,7 @@ void Pipeline::Retire() {
     }
     if (!call->finished_) return;
     MarkOutput(call->after_);
+    if (call->tracked_ != nullptr) server_->tracking.End(&session_, *call->tracked_);
     if (call->ends_array_) --open_arrays_;
     oldest_ = call->next_;
     --calls_;
@@ -103,6 +104,18 @@ void Pipeline::Push(std::span<const std::string_view> words) {
 void Pipeline::PushLine(std::string_view line) {
   ReplyWriter(&pushes_, session_.resp).Simple(line);
   if (oldest_ == nullptr) ReleasePushes();
+  wake_();
+}
+
+void Pipeline::PushEncoded(std::string_view message) {
+  pushes_.append(message);
+  if (oldest_ == nullptr) ReleasePushes();
+  wake_();
+}
+
+void Pipeline::ReleasePushesIfBlocked() {
+  if (oldest_ == nullptr || !oldest_->asleep_) return;
+  ReleasePushes();
   wake_();
 }
 

@@ -194,7 +194,7 @@ void RunProgram(Call& call) {
   const Command& command = call.command();
   ProgramCall program;
   program.resp = call.Reply().version();
-  program.wants_events = KeyspaceEventsWanted(call.server());
+  program.wants_events = call.wants_events();
   program.may_wait = (command.flags & kBlocking) != 0 && !call.in_transaction();
   program.commands.push_back({call.db(), &command, {call.args().begin(), call.args().end()}});
   std::optional<KeyName> first;

@@ -11,8 +11,11 @@
 #include "cluster/api/types.h"
 #include "protocol/reply_writer.h"
 #include "server/execution/transaction.h"
+#include "server/tracking/tracking_state.h"
 
 namespace cartwheel {
+
+class Pipeline;
 
 struct Session {
   uint64_t id = 0;  // CLIENT ID, never reused
@@ -41,6 +44,8 @@ struct Session {
   uint8_t w = 0;
 
   Transaction transaction;
+  TrackingState tracking;
+  Pipeline* pipeline = nullptr;  // owns this session
   // By Subscription: channels, patterns, sharded channels (kept by server/connections/pubsub.h).
   std::set<std::string, std::less<>> subscriptions[3];
   size_t Subscriptions() const {

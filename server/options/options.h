@@ -83,7 +83,8 @@ struct Options {
   int64_t latency_threshold_ms = 0;  // 0: no latency events
   bool latency_tracking = true;
   std::vector<double> latency_percentiles = {50, 99, 99.9};
-  uint32_t notifications = 0;  // commands/notification.h
+  uint32_t notifications = 0;                    // commands/notification.h
+  uint64_t tracking_table_max_keys = 1'000'000;  // 0: any number
   DebugCommand debug_command = DebugCommand::kNo;
   uint32_t databases = 16;
   uint32_t siblings_warn = 25;

@@ -55,7 +55,8 @@ void Driver::WarmUpNext() {
 }
 
 void Driver::Deliver() {
-  while (!effects_.answers.empty() || !effects_.asleep.empty()) {
+  while (!effects_.answers.empty() || !effects_.asleep.empty() || !effects_.changed.empty()) {
+    if (!effects_.changed.empty()) server_.tracking.OnChanged(std::exchange(effects_.changed, {}));
     for (const uint64_t id : std::exchange(effects_.asleep, {})) server_.calls.NoteAsleep(id);
     answers_.swap(effects_.answers);
     for (Answer& answer : answers_) server_.calls.Deliver(std::move(answer));
@@ -68,7 +69,8 @@ bool Driver::HasWork() const {
          !effects_.asleep.empty() || !effects_.outbox.sends.empty() ||
          !effects_.sends_to_address.empty() || !effects_.log.empty() ||
          !effects_.memory_wanted.empty() || !effects_.published.empty() ||
-         !effects_.expired.empty() || effects_.stop || effects_.departed;
+         !effects_.expired.empty() || !effects_.changed.empty() || effects_.stop ||
+         effects_.departed;
 }
 
 void Driver::EndTurn() {

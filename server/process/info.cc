@@ -98,7 +98,7 @@ void ClientsSection(const Server& server, std::string* out) {
   Field(out, "client_recent_max_input_buffer", largest_input);
   Field(out, "client_recent_max_output_buffer", largest_output);
   Field(out, "blocked_clients", blocked);
-  Field(out, "tracking_clients", 0);
+  Field(out, "tracking_clients", server.tracking.clients());
   Field(out, "clients_in_timeout_table", 0);
 }
 
@@ -179,6 +179,9 @@ void StatsSection(const Server& server, std::string* out) {
   Field(out, "pubsub_patterns", server.pubsub.Count(Subscription::kPattern));
   Field(out, "pubsubshard_channels", server.pubsub.Count(Subscription::kShard));
   Resting(out, {"latest_fork_usec", "migrate_cached_sockets"});
+  Field(out, "tracking_total_keys", server.tracking.table().keys());
+  Field(out, "tracking_total_items", server.tracking.table().items());
+  Field(out, "tracking_total_prefixes", server.tracking.prefixes());
   Field(out, "total_error_replies", counters.errors_replied);
   Field(out, "client_output_buffer_limit_disconnections", counters.output_limit_closes);
   for (const auto& [name, value] : CountersOf(server)) {

@@ -25,6 +25,7 @@
 #include "server/options/options.h"
 #include "server/process/rates.h"
 #include "server/process/timers.h"
+#include "server/tracking/tracking.h"
 #include "storage/engine.h"
 
 namespace cartwheel {
@@ -103,6 +104,7 @@ struct Server {
   std::map<uint64_t, Session*> sessions;  // by id
   Timers timers;
   PubSub pubsub{&now, &timers};
+  Tracking tracking{this};
   std::set<Pipeline*> monitors;
   StoredScripts stored_scripts;
   FunctionCatalog functions;

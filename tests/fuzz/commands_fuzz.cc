@@ -177,6 +177,12 @@ Answers AnswersTo(std::span<const std::string_view> words, bool in_transaction) 
   if (command->name.ends_with("subscribe")) {
     return in_transaction ? Answers::kUncounted : Answers::kAny;
   }
+  // In RESP2 an invalidation that the client redirects to itself looks like a reply.
+  if (command->name == "client|tracking" && std::ranges::any_of(words, [](std::string_view word) {
+        return EqualsIgnoreCase(word, "REDIRECT");
+      })) {
+    return Answers::kUncounted;
+  }
   // A command that waits for keys may never be answered.
   const bool odd = (command->flags & kBlocking) != 0 || command->name == "wait" ||
                    command->name == "client|reply" || command->name == "client|pause" ||

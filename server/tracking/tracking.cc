@@ -1,0 +1,137 @@
+#include "server/tracking/tracking.h"
+
+#include <algorithm>
+
+#include "base/hash.h"
+#include "server/process/server.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr int64_t kTrackingTickUs = 100'000;
+// Clients that come and go do not make the peers begin anew each time.
+constexpr int64_t kFollowOnUs = 2'000'000;
+constexpr size_t kChangePlaces = 1 << 16;
+constexpr int kEvictionsAtOnce = 5000;
+
+// If the client is writing the key, counts the change: Tracking::EndWrites decides about it.
+bool DeferToOwnWrite(Session* client, const std::string& key) {
+  const auto found = client->tracking.own_writes.find(key);
+  if (found == client->tracking.own_writes.end()) return false;
+  ++found->second.heard;
+  return true;
+}
+
+}  // namespace
+
+void Tracking::Follow() {
+  follow_until_us_ = server_->now.mono_us + kFollowOnUs;
+  if (!last_changes_.empty()) return;
+  last_changes_.resize(kChangePlaces);
+  server_->node->SetFollowing(true);
+  Tick();
+}
+
+void Tracking::Tick() {
+  const int64_t now_us = server_->now.mono_us;
+  if (clients_.empty() && now_us >= follow_until_us_) {
+    server_->node->SetFollowing(false);
+    last_changes_ = std::vector<ChangeCount>();
+    table_ = {};
+    return;
+  }
+  Evict();
+  invalidations_.Tick();
+  server_->timers.Add(now_us + kTrackingTickUs, [this] { Tick(); });
+}
+
+void Tracking::Enable(Session* client, const TrackingMode& mode,
+                      std::span<const std::string> prefixes) {
+  Follow();
+  clients_.insert(client->id);
+  TrackingState& state = client->tracking;
+  state.on = true;
+  state.mode = mode;
+  state.broken_redirect = false;
+  state.prefixes.insert(prefixes.begin(), prefixes.end());
+  if (mode.broadcast && prefixes.empty()) state.prefixes.emplace();
+  for (const std::string& prefix : state.prefixes) by_prefix_[prefix].insert(client->id);
+}
+
+void Tracking::Disable(Session* client) {
+  if (!client->tracking.on) return;
+  for (const std::string& prefix : client->tracking.prefixes) {
+    const auto found = by_prefix_.find(prefix);
+    found->second.erase(client->id);
+    if (found->second.empty()) by_prefix_.erase(found);
+  }
+  clients_.erase(client->id);
+  client->tracking = {};
+  follow_until_us_ = server_->now.mono_us + kFollowOnUs;
+}
+
+void Tracking::OnChanged(const ChangedKeys& changed) {
+  if (last_changes_.empty()) return;
+  ++changes_;
+  if (changed.all) return InvalidateAll();
+  for (const std::string& key : changed.keys) {
+    LastChangeOf(key) = changes_;
+    for (const uint64_t id : table_.Take(key)) {
+      Session* const client = FindReader(id);
+      if (client != nullptr && !DeferToOwnWrite(client, key)) invalidations_.Send(client, key);
+    }
+  }
+  if (!by_prefix_.empty()) Broadcast(changed.keys);
+}
+
+void Tracking::InvalidateAll() {
+  last_change_of_all_ = changes_;
+  table_ = {};
+  for (const uint64_t id : clients_) {
+    Session* const client = invalidations_.Find(id);
+    if (client != nullptr) invalidations_.Send(client, std::span<const std::string_view>());
+  }
+}
+
+// As in Redis, a client gets one message for each of its prefixes.
+void Tracking::Broadcast(std::span<const std::string> keys) {
+  std::vector<std::string> sorted(keys.begin(), keys.end());
+  std::sort(sorted.begin(), sorted.end());
+  std::vector<std::string_view> message;
+  for (const auto& [prefix, ids] : by_prefix_) {
+    const auto first = std::lower_bound(sorted.begin(), sorted.end(), prefix);
+    if (first == sorted.end() || !first->starts_with(prefix)) continue;
+    for (const uint64_t id : ids) {
+      Session* const client = invalidations_.Find(id);
+      if (client == nullptr) continue;
+      message.clear();
+      for (auto key = first; key != sorted.end() && key->starts_with(prefix); ++key) {
+        if (DeferToOwnWrite(client, *key)) continue;
+        if (message.empty() || message.back() != *key) message.emplace_back(*key);
+      }
+      if (!message.empty()) invalidations_.Send(client, message);
+    }
+  }
+}
+
+void Tracking::Evict() {
+  const uint64_t most = server_->options.tracking_table_max_keys;
+  for (int i = 0; i < kEvictionsAtOnce && most != 0 && table_.keys() > most; ++i) {
+    const std::string key = table_.NextToEvict();
+    for (const uint64_t id : table_.Take(key)) {
+      if (Session* const client = FindReader(id)) invalidations_.Send(client, key);
+    }
+  }
+}
+
+Session* Tracking::FindReader(uint64_t id) const {
+  Session* const client = invalidations_.Find(id);
+  const bool reads = client != nullptr && client->tracking.on && !client->tracking.mode.broadcast;
+  return reads ? client : nullptr;
+}
+
+ChangeCount& Tracking::LastChangeOf(std::string_view key) {
+  return last_changes_[Hash64(key, 0) % kChangePlaces];
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,72 @@
+// Tracking: client-side caching
+// (https://redis.io/docs/latest/develop/reference/client-side-caching/). It remembers what the
+// clients of this node have read, and tells them when the core announces a change
+// (cluster/node/change_follower.h). It may invalidate too much, never too little. Clients and
+// changes are in tracking.cc, calls in tracking_calls.cc. The loop's thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/api/effects.h"
+#include "server/execution/session.h"
+#include "server/tracking/invalidations.h"
+#include "server/tracking/tracking_state.h"
+#include "server/tracking/tracking_table.h"
+
+namespace cartwheel {
+
+class Call;
+
+class Tracking {
+ public:
+  explicit Tracking(Server* server) : server_(server), invalidations_(server) {}
+
+  // Lets the node follow the ring's changes, until no client has tracked for two seconds.
+  void Follow();
+  // The prefixes are added to those that the client has.
+  void Enable(Session* client, const TrackingMode& mode, std::span<const std::string> prefixes);
+  void Disable(Session* client);
+  void OnChanged(const ChangedKeys& changed);
+
+  // --- the calls of a client that tracks ---
+  // Before the handler runs. Returns nullptr if the call is of no interest.
+  std::unique_ptr<TrackedCall> Begin(const Call& call);
+  static void NoteAnswer(const Call& call, const Answer& answer, TrackedCall* tracked);
+  // The call's reply is in the client's output, so invalidations come behind it.
+  void End(Session* client, const TrackedCall& tracked);
+
+  size_t clients() const { return clients_.size(); }
+  size_t prefixes() const { return by_prefix_.size(); }
+  const TrackingTable& table() const { return table_; }
+
+ private:
+  void Tick();
+  void InvalidateAll();
+  void Broadcast(std::span<const std::string> keys);
+  void Evict();
+  // The client, if it still tracks the keys that it reads.
+  Session* FindReader(uint64_t id) const;
+  ChangeCount& LastChangeOf(std::string_view key);
+  void EndReads(Session* client, const TrackedCall& tracked);
+  void EndWrites(Session* client, const TrackedCall& tracked);
+
+  Server* server_;
+  Invalidations invalidations_;
+  TrackingTable table_;
+  std::set<uint64_t> clients_;
+  std::map<std::string, std::set<uint64_t>> by_prefix_;  // the clients with BCAST
+  int64_t follow_until_us_ = 0;
+  ChangeCount changes_ = kBeforeAllChanges + 1;
+  ChangeCount last_change_of_all_ = changes_;
+  // By the hash of a key: keys share places. Empty while the node does not follow.
+  std::vector<ChangeCount> last_changes_;
+};
+
+}  // namespace cartwheel

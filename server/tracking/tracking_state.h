@@ -1,0 +1,57 @@
+// What client-side caching keeps of one connection, and of one of its calls. Plain data for
+// server/tracking/tracking.h; the loop's thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace cartwheel {
+
+// The options of CLIENT TRACKING.
+struct TrackingMode {
+  bool broadcast = false;
+  bool opt_in = false;
+  bool opt_out = false;
+  bool no_loop = false;
+  uint64_t redirect = 0;  // the client that gets the invalidations; 0: this one
+};
+
+// A count of the changes that this node has heard of. A read is stale if its key has changed since
+// the read began.
+using ChangeCount = uint64_t;
+// A read that began then is always stale.
+inline constexpr ChangeCount kBeforeAllChanges = 0;
+
+struct TrackingState {
+  // NOLOOP: invalidations of a key wait while the client writes it.
+  struct OwnWrites {
+    uint32_t in_flight = 0;
+    uint32_t made = 0;   // changes by this client
+    uint32_t heard = 0;  // changes by anybody
+  };
+
+  bool on = false;
+  TrackingMode mode;
+  std::set<std::string> prefixes;
+  bool broken_redirect = false;
+  bool caching = false;       // CLIENT CACHING holds for the next command
+  bool exec_caching = false;  // it holds for the commands of the last EXEC
+  ChangeCount exec_began = kBeforeAllChanges;
+  std::map<std::string, OwnWrites> own_writes;
+};
+
+struct TrackedCall {
+  ChangeCount began = kBeforeAllChanges;
+  bool homes_know_flushes = false;  // when it began
+  bool is_exec = false;
+  bool has_read = false;  // of a script only the answer tells it
+  std::vector<std::string> read;
+  // With NOLOOP: the keys that it may write, and whether a program has changed each.
+  std::map<std::string, bool> written;
+  size_t puts = 0;  // that have succeeded: each has made a version of its own
+};
+
+}  // namespace cartwheel
