@@ -132,6 +132,9 @@ constexpr KeyRange StreamKeys(int first, uint32_t flags) {
   return {first, -1, 1, flags, 0, "STREAMS", true};
 }
 
+// MIGRATE ... KEYS a b. Redis says that it looks for the word from the end, so `first` is negative.
+constexpr KeyRange MigratedKeys(uint32_t flags) { return {-2, -1, 1, flags, 0, "KEYS"}; }
+
 struct CommandRow {
   std::string_view name;  // lower case; of a subcommand "client|id"
   int arity;              // Redis's convention: all words count, -n is "at least n"
@@ -176,6 +179,20 @@ inline size_t FirstStreamOf(std::span<const std::string_view> words) {
   return words.size();
 }
 
+// How many words follow this option of MIGRATE: a password, and a user before it.
+inline size_t SecretsAfter(std::string_view option) {
+  if (EqualsIgnoreCase(option, "AUTH")) return 1;
+  return EqualsIgnoreCase(option, "AUTH2") ? 2 : 0;
+}
+
+// Where the keys behind MIGRATE's option KEYS begin; words.size() + 1 without that option.
+inline size_t FirstMigratedOf(std::span<const std::string_view> words) {
+  for (size_t index = 6; index < words.size(); index += 1 + SecretsAfter(words[index])) {
+    if (EqualsIgnoreCase(words[index], "KEYS")) return index + 1;
+  }
+  return words.size() + 1;
+}
+
 // Calls visit(index) for each key of the range among the words.
 template <typename Visit>
 void ForEachKey(const KeyRange& range, std::span<const std::string_view> words, Visit visit) {
@@ -188,6 +205,10 @@ void ForEachKey(const KeyRange& range, std::span<const std::string_view> words, 
   }
   const int size = static_cast<int>(words.size());
   if (!range.word.empty()) {
+    if (range.first < 0) {
+      for (size_t index = FirstMigratedOf(words); index < words.size(); ++index) visit(index);
+      return;
+    }
     for (int index = range.first; index + 1 < size; ++index) {
       if (EqualsIgnoreCase(words[index], range.word)) visit(static_cast<size_t>(++index));
     }

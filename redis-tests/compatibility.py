@@ -36,7 +36,6 @@ MODULES = "no modules"
 
 # Why a command is not there: by its name, its container's, or its group.
 REASONS = {
-    "migrate": "keys move between nodes by themselves",
     "restore-asking": "slots do not migrate, and nobody is asked to import one",
     "module|load": MODULES, "module|loadex": MODULES, "module|unload": MODULES,
     "bgrewriteaof": "the log is trimmed by checkpoints all the time",

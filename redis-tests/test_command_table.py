@@ -28,6 +28,13 @@ DIFFERENT_ARGUMENTS = {
     "debug": ("subcommand:string arg:string{optional}", NO_ARGUMENTS),
     "geohash": ("key:key#0 member:string{optional,multiple}", NO_MEMBERS),
     "geopos": ("key:key#0 member:string{optional,multiple}", NO_MEMBERS),
+    "migrate": ("host:string port:integer "
+                "key_or_empty_string:oneof(key:key#0 '\"\"' empty_string:pure-token) "
+                "destination-db:integer timeout:integer 'COPY' copy:pure-token{optional} "
+                "'REPLACE' replace:pure-token{optional} "
+                "authentication:oneof('AUTH' password:string{optional} 'AUTH2' "
+                "username_password:block(username:string password:string){optional}){optional} "
+                "'KEYS' key:key#1{optional,multiple}", "Redis has an empty token for the empty key"),
     "pfmerge": ("destkey:key#0 sourcekey:key#1{optional,multiple}",
                 "Redis does not say that it works without sources"),
     "psubscribe": ("pattern:pattern{multiple}", ONE_VALUE),

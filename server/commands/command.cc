@@ -107,7 +107,7 @@ void WriteBeginOfKeys(ReplyWriter* reply, const KeyRange& range) {
 
 // How many arguments after the first key the last one stands.
 int LastKeyOf(const KeyRange& range) {
-  if (!range.word.empty()) return range.with_ids ? -1 : 0;
+  if (!range.word.empty()) return range.with_ids || range.first < 0 ? -1 : 0;
   return range.last >= 0 ? range.last - range.first : range.last;
 }
 
@@ -375,6 +375,8 @@ std::optional<std::vector<FoundKey>> KeysOf(Call& call) {
     const uint32_t flags = FlagsHere(range, words);
     ForEachKey(range, words, [&](size_t index) { keys.push_back({words[index], flags}); });
   }
+  // With KEYS, an empty word stands in the place of MIGRATE's one key.
+  if (command->name == "migrate" && keys.size() > 1) keys.erase(keys.begin());
   if ((command->flags & kWrite) != 0 && HasUnknownKeys(*command)) {
     const size_t stored = StoredKeyOf(words);
     if (stored != 0) keys.push_back({words[stored], kStoredKey});

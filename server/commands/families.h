@@ -28,6 +28,7 @@ CommandFamily TransactionCommands();    // commands/transactions.cc
 CommandFamily PubSubCommands();         // commands/pubsub.cc
 CommandFamily WaitCommands();           // commands/wait.cc
 CommandFamily MemberCommands();         // commands/members.cc
+CommandFamily MigrateCommands();        // commands/migrate.cc
 CommandFamily ScanCommands();           // commands/scan.cc
 CommandFamily SaveCommands();           // commands/save.cc
 CommandFamily VersionCommands();        // commands/dyn.cc

@@ -70,6 +70,8 @@ bool IsEval(const QueuedCommand& queued) {
 
 bool IsFcall(const QueuedCommand& queued) { return queued.command->name.starts_with("fcall"); }
 
+bool IsMigrate(const QueuedCommand& queued) { return queued.command->name == "migrate"; }
+
 // The script of an EVALSHA, if this node knows it.
 const Script* ScriptOf(Call& call, const QueuedCommand& queued) {
   if (!IsEvalSha(queued)) return nullptr;
@@ -139,6 +141,8 @@ void RunRest(Call& call, Answer& answer) {
 }
 
 void RunTransaction(Call& call) {
+  // MIGRATE cannot run at a home, and the commands behind it must not overtake it.
+  if (std::ranges::any_of(call.session().transaction.queue, IsMigrate)) return RunScattered(call);
   const ProgramCall program = ProgramOf(call);
   std::optional<Key> first;
   program.ForEachKey([&](const KeyName& key) {

@@ -23,13 +23,15 @@ void Call::Start(Operation operation, Continuation then) {
   Submit(std::move(operation));
 }
 
-void Call::AwaitSync(Continuation then) {
+void Call::AwaitSync(Continuation then) { server_->await_sync(Await(then)); }
+
+uint64_t Call::Await(Continuation then) {
   CHECK(joined_ == nullptr);
   if (outstanding_ == 0) BeginGroup();
   then_.push_back(then);
   ++outstanding_;
   server_->calls.NoteStarted();
-  server_->await_sync(uint64_t{slot_} << 32 | next_index_++);
+  return uint64_t{slot_} << 32 | next_index_++;
 }
 
 void Call::Join(Operation operation, Joined done) {

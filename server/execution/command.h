@@ -87,6 +87,8 @@ class Call {
   }
   // As Start; the answer is Done, once all that is applied here is on this node's disk.
   void AwaitSync(Continuation then);
+  // As Start, for work outside the core. Returns the id under which that is to be answered.
+  uint64_t Await(Continuation then);
   std::vector<Answer>& answers() { return answers_; }
   size_t outstanding() const { return outstanding_; }
 

@@ -60,7 +60,7 @@ class Table {
           AclCommands(),         DebugCommands(),   FunctionCommands(),      ScriptCommands(),
           TransactionCommands(), PubSubCommands(),  WaitCommands(),          ScanCommands(),
           SaveCommands(),        VersionCommands(), RingCommands(),          MemberCommands(),
-          ClusterCommands()}) {
+          ClusterCommands(),     MigrateCommands()}) {
       AddRows(family);
     }
     const auto by_name = [](const Command& a, const Command& b) { return a.name < b.name; };

@@ -17,6 +17,12 @@ void Hide(std::span<std::string> words, size_t first) {
   for (size_t i = first; i < words.size(); ++i) words[i] = kRedacted;
 }
 
+void HideMigrateSecrets(std::span<std::string> words) {
+  for (size_t i = 6; i < words.size(); ++i) {
+    Hide(words.first(std::min(words.size(), i + 1 + SecretsAfter(words[i]))), i + 1);
+  }
+}
+
 }  // namespace
 
 bool IsSecretOption(std::string_view name) {
@@ -43,6 +49,7 @@ void HideSecrets(const Command& command, std::span<std::string> words) {
     });
     return Hide(words, static_cast<size_t>(auth - words.begin()) + 1);
   }
+  if (command.name == "migrate") return HideMigrateSecrets(words);
   if (command.name != "config|set") return;
   // Also where the pairs are out of step.
   for (size_t i = words.size() - 1; i > 2; --i) {

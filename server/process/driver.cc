@@ -266,6 +266,7 @@ void Driver::CloseConnections() {
   uv_prepare_stop(&prepare_);
   uv_check_stop(&check_);
   bus_->CloseAll();
+  conversations_.CloseAll();
   clients_->CloseAll();
   for (const auto& listener : listeners_) listener->Close();
 }

@@ -18,6 +18,7 @@
 #include "cluster/node/node.h"
 #include "server/connections/bus.h"
 #include "server/connections/clients.h"
+#include "server/connections/conversations.h"
 #include "server/connections/listener.h"
 #include "server/options/options.h"
 #include "server/process/data_directory.h"
@@ -112,6 +113,7 @@ class Driver {
   std::unique_ptr<Node> node_;
   std::unique_ptr<Bus> bus_;
   std::unique_ptr<Clients> clients_;
+  Conversations conversations_{&loop_};
   std::vector<std::unique_ptr<Listener>> listeners_;
 
   Effects effects_;

@@ -248,6 +248,11 @@ void Driver::ConnectServer() {
     engine_->SyncSoon(applied);
     waiting_syncs_.push_back({id, applied});
   };
+  server_.converse = [this](uint64_t id, std::shared_ptr<Conversation> conversation) {
+    conversations_.Begin(std::move(conversation), [this, id] {
+      effects_.answers.push_back({id, 0, Done{}});
+    });
+  };
   server_.shut_down = [this] { BeginStop(0, "SHUTDOWN"); };
   server_.change_options = [this](Options changed, std::string_view* name) {
     return ChangeOptions(std::move(changed), name);

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -31,6 +32,7 @@
 namespace cartwheel {
 
 class Pipeline;
+struct Conversation;
 
 // INFO's numbers; they only grow.
 struct ServerCounters {
@@ -123,6 +125,8 @@ struct Server {
   // Answers an operation of that id with Done when all that the engine has applied by now is on
   // this node's disk, whatever the fsync policy.
   std::function<void(uint64_t id)> await_sync;
+  // Talks to another server. Answers an operation of that id with Done when the outcome is there.
+  std::function<void(uint64_t id, std::shared_ptr<Conversation>)> converse;
   // Begins the clean end of the process: nothing new is accepted, what is in flight is finished.
   std::function<void()> shut_down;
   // Closes a client at once; false when there is none. Not the one that asks for it.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/connections/conversation.h"
 
 namespace cartwheel {
 namespace {
@@ -50,6 +51,13 @@ OneNode::OneNode(uint64_t engine_max_bytes) : engine_(MemoryOptions{engine_max_b
   server_.shut_down = [] {};
   server_.close_client = [](uint64_t) { return false; };  // there is no other
   server_.await_sync = [this](uint64_t id) { effects_.answers.push_back({id, 0, Done{}}); };
+  // MIGRATE opens no connection from here: a made-up target takes everything.
+  server_.converse = [this](uint64_t id, const std::shared_ptr<Conversation>& conversation) {
+    for (const Conversation::Batch& batch : conversation->batches) {
+      conversation->replies.insert(conversation->replies.end(), batch.commands, "+OK");
+    }
+    effects_.answers.push_back({id, 0, Done{}});
+  };
   // As the driver does, but no option lets an input take much memory.
   server_.change_options = [this](Options changed, std::string_view*) {
     changed.proto_max_bulk_bytes = kMaxBulkBytes;

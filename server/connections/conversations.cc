@@ -1,0 +1,180 @@
+#include "server/connections/conversations.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/check.h"
+#include "server/connections/stream_writer.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kMostConversations = 64;
+constexpr size_t kMostReplyLineBytes = 4096;
+
+// Most servers listen on IPv4, also when their name has both kinds of addresses.
+const sockaddr* PreferredAddress(const addrinfo& first) {
+  for (const addrinfo* entry = &first; entry != nullptr; entry = entry->ai_next) {
+    if (entry->ai_family == AF_INET) return entry->ai_addr;
+  }
+  return first.ai_addr;
+}
+
+}  // namespace
+
+class Conversations::Link {
+ public:
+  Link(Conversations* owner, std::shared_ptr<Conversation> conversation, std::function<void()> done)
+      : owner_(owner), conversation_(std::move(conversation)), done_(std::move(done)) {}
+
+  void Start();
+  void End(std::string_view failure);
+
+ private:
+  uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&tcp_); }
+  // Ends the conversation if libuv's status is an error. False if it has ended.
+  bool GoesOn(int status);
+  void ArmTimeout();
+  void Connect(const sockaddr* address);
+  void OnConnected();
+  void SendNextBatch();
+  void OnRead(size_t bytes);
+  void Release();
+
+  Conversations* owner_;
+  std::shared_ptr<Conversation> conversation_;
+  std::function<void()> done_;
+  uv_getaddrinfo_t lookup_{};
+  uv_connect_t connect_{};
+  uv_tcp_t tcp_{};
+  uv_timer_t timer_{};
+  StreamWriter writer_{stream(), [this](int status) {
+                         if (GoesOn(status)) SendNextBatch();
+                       }};
+  int held_by_loop_ = 2;  // the socket, the timer, and the look-up while it runs
+  bool ended_ = false;
+  size_t next_batch_ = 0;
+  size_t commands_sent_ = 0;
+  size_t unsent_bytes_ = 0;  // when the timer was armed
+  std::array<char, kMostReplyLineBytes> read_{};
+  std::string input_;
+};
+
+void Conversations::Link::Start() {
+  CHECK(uv_tcp_init(owner_->loop_, &tcp_) == 0);
+  CHECK(uv_timer_init(owner_->loop_, &timer_) == 0);
+  lookup_.data = connect_.data = tcp_.data = timer_.data = this;
+  ArmTimeout();
+  const auto found = [](uv_getaddrinfo_t* lookup, int status, addrinfo* result) {
+    auto* self = static_cast<Link*>(lookup->data);
+    if (self->GoesOn(status)) self->Connect(PreferredAddress(*result));
+    uv_freeaddrinfo(result);
+    self->Release();
+  };
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  const Address& server = conversation_->server;
+  const std::string port = std::to_string(server.port);
+  if (GoesOn(uv_getaddrinfo(owner_->loop_, &lookup_, found, server.host.c_str(), port.c_str(),
+                            &hints))) {
+    ++held_by_loop_;
+  }
+}
+
+bool Conversations::Link::GoesOn(int status) {
+  if (status < 0) End(uv_strerror(status));
+  return !ended_;
+}
+
+void Conversations::Link::ArmTimeout() {
+  const auto due = [](uv_timer_t* timer) {
+    auto* self = static_cast<Link*>(timer->data);
+    if (uv_stream_get_write_queue_size(self->stream()) != self->unsent_bytes_)
+      return self->ArmTimeout();
+    self->End(uv_strerror(UV_ETIMEDOUT));
+  };
+  unsent_bytes_ = uv_stream_get_write_queue_size(stream());
+  uv_update_time(owner_->loop_);
+  uv_timer_start(&timer_, due, static_cast<uint64_t>(conversation_->timeout_ms), 0);
+}
+
+void Conversations::Link::Connect(const sockaddr* address) {
+  GoesOn(uv_tcp_connect(&connect_, &tcp_, address, [](uv_connect_t* request, int status) {
+    auto* self = static_cast<Link*>(request->data);
+    if (self->GoesOn(status)) self->OnConnected();
+  }));
+}
+
+void Conversations::Link::OnConnected() {
+  uv_tcp_nodelay(&tcp_, 1);
+  const auto allocate = [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
+    *buffer = uv_buf_init(static_cast<Link*>(handle->data)->read_.data(), kMostReplyLineBytes);
+  };
+  const auto on_read = [](uv_stream_t* from, ssize_t count, const uv_buf_t*) {
+    auto* self = static_cast<Link*>(from->data);
+    if (self->GoesOn(static_cast<int>(count))) self->OnRead(static_cast<size_t>(count));
+  };
+  if (GoesOn(uv_read_start(stream(), allocate, on_read))) SendNextBatch();
+}
+
+// Does nothing until the last batch is written and answered.
+void Conversations::Link::SendNextBatch() {
+  const std::vector<std::string>& replies = conversation_->replies;
+  if (writer_.busy() || replies.size() < commands_sent_) return;
+  const bool refused =
+      std::ranges::any_of(replies, [](const std::string& line) { return line[0] == '-'; });
+  if (refused || next_batch_ == conversation_->batches.size()) return End({});
+  Conversation::Batch& batch = conversation_->batches[next_batch_++];
+  commands_sent_ += batch.commands;
+  if (GoesOn(writer_.Keep(std::move(batch.bytes), 0))) ArmTimeout();
+}
+
+void Conversations::Link::OnRead(size_t bytes) {
+  input_.append(read_.data(), bytes);
+  std::vector<std::string>& replies = conversation_->replies;
+  for (size_t end = input_.find("\r\n"); end != std::string::npos; end = input_.find("\r\n")) {
+    const bool is_status = input_[0] == '+' || input_[0] == '-';
+    if (!is_status || replies.size() == commands_sent_) return End("unexpected reply");
+    replies.push_back(input_.substr(0, end));
+    input_.erase(0, end + 2);
+  }
+  if (input_.size() > kMostReplyLineBytes) return End("unexpected reply");
+  ArmTimeout();
+  SendNextBatch();
+}
+
+void Conversations::Link::End(std::string_view failure) {
+  if (std::exchange(ended_, true)) return;
+  conversation_->failure = failure;
+  const auto closed = [](uv_handle_t* handle) { static_cast<Link*>(handle->data)->Release(); };
+  uv_close(reinterpret_cast<uv_handle_t*>(&timer_), closed);
+  // A reset frees the port at once: a tool may migrate a million keys one by one.
+  if (uv_tcp_close_reset(&tcp_, closed) != 0)
+    uv_close(reinterpret_cast<uv_handle_t*>(&tcp_), closed);
+  done_();
+}
+
+void Conversations::Link::Release() {
+  if (--held_by_loop_ > 0) return;
+  owner_->links_.remove_if([self = this](const Link& link) { return &link == self; });
+}
+
+Conversations::Conversations(uv_loop_t* loop) : loop_(loop) {}
+Conversations::~Conversations() = default;
+
+void Conversations::Begin(std::shared_ptr<Conversation> conversation, std::function<void()> done) {
+  if (links_.size() >= kMostConversations) {
+    conversation->failure = "this node has too many connections to other servers";
+    return done();
+  }
+  links_.emplace_back(this, std::move(conversation), std::move(done)).Start();
+}
+
+void Conversations::CloseAll() {
+  for (Link& link : links_) link.End("this node stops");
+}
+
+}  // namespace cartwheel
