@@ -67,6 +67,7 @@ void ChangeFollower::Note(const Turn& turn, NodeId from, KeyChange change) {
 void ChangeFollower::AnnounceAll(const Turn& turn) {
   if (!active_) return;
   turn.effects->changed.all = true;
+  complete_us_ = turn.now.mono_us;
   // The replicas that were counted may have lost their copies, or their slots.
   ForgetVersions();
 }
@@ -76,11 +77,14 @@ void ChangeFollower::Tick(const Turn& turn) {
   const int64_t now_us = turn.now.mono_us;
   while (!due_.empty() && due_.front().at_us <= now_us) ForgetOldest(turn);
   if (now_us < ask_us_) return;
+  if (ask_us_ == 0 || FollowsAll()) complete_us_ = now_us;
   ask_us_ = now_us + kAskForReportsUs;
   const auto is_silent = [&](const auto& entry) {
     return now_us - entry.second.heard_us >= kSilenceUs;
   };
   if (std::erase_if(reporters_, is_silent) > 0) AnnounceAll(turn);
+  // A peer may serve reads and never report, as an older version does.
+  if (now_us - complete_us_ >= kSilenceUs) AnnounceAll(turn);
   for (const Member& member : context_->state->members) {
     if (member.id != context_->self()) turn.Request(member.id, FollowRequest{context_->epoch()});
   }

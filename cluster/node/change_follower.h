@@ -58,6 +58,7 @@ class ChangeFollower {
   NodeContext* context_;
   bool active_ = false;
   int64_t ask_us_ = 0;
+  int64_t complete_us_ = 0;  // when all live peers last reported, or all keys were announced
   std::map<NodeId, Reporter> reporters_;
   absl::flat_hash_map<uint64_t, Version> gathered_;  // by VersionHash, which covers the key
   std::deque<Due> due_;                              // one for each of them, the oldest first

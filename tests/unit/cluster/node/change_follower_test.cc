@@ -90,9 +90,16 @@ TEST_F(ChangeFollowerTest, ALostReportChangesAllKeys) {
 
 TEST_F(ChangeFollowerTest, ASilentPeerChangesAllKeysOnceAndAgainWhenItReturns) {
   Asked();
+  for (const NodeId node : {2, 3}) context_.liveness.Suspect(node);
   EXPECT_EQ(After(ChangeFollower::kSilenceUs), "*");
   EXPECT_EQ(After(ChangeFollower::kSilenceUs), "");
   EXPECT_EQ(Asked(), "*");
+}
+
+TEST_F(ChangeFollowerTest, ALivePeerThatNeverReportsChangesAllKeysAgainAndAgain) {
+  EXPECT_EQ(After(1), "");
+  EXPECT_EQ(After(ChangeFollower::kSilenceUs), "*");
+  EXPECT_EQ(After(ChangeFollower::kSilenceUs), "*");
 }
 
 TEST_F(ChangeFollowerTest, ReportsEndWithTheLease) {
