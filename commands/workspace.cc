@@ -56,12 +56,13 @@ void Workspace::Detach() {
 Workspace::Entry* Workspace::Find(const KeyName& key) {
   if (!by_name_.empty()) {
     const auto found = by_name_.find(key);
-    return found == by_name_.end() ? nullptr : found->second;
+    if (found != by_name_.end()) return found->second;
+  } else {
+    for (Entry& entry : entries_) {
+      if (key == KeyName(entry.key)) return &entry;
+    }
   }
-  for (Entry& entry : entries_) {
-    if (key == KeyName(entry.key)) return &entry;
-  }
-  return nullptr;
+  return loader_ && loader_(key) ? &entries_.back() : nullptr;
 }
 
 void Workspace::NoteMissing(const KeyName& key) {

@@ -57,8 +57,11 @@ class Workspace {
 
   // Adds a key that is not there yet.
   void Add(const KeyName& key, const View& view, Object&& object);
-  // nullptr when the key was not added.
+  // nullptr when the key was not added, and the loader does not add it.
   Entry* Find(const KeyName& key);
+  // Adds a key that a program names late, or returns false.
+  using Loader = std::function<bool(const KeyName& key)>;
+  void set_loader(Loader loader) { loader_ = std::move(loader); }
   std::deque<Entry>& entries() { return entries_; }
   // For the next run.
   void Clear();
@@ -142,6 +145,7 @@ class Workspace {
   uint64_t begun_ = 0;    // `program_` at the last Begin
   bool may_fail_ = true;
   Minter minter_;
+  Loader loader_;
   WorkMeter meter_;
   Random chance_{1};
   std::vector<Key> missing_;

@@ -146,6 +146,9 @@ struct NodeContext {
   View ViewOf(uint32_t db, const Now& now) const {
     return {now.wall_ms, state->flushed_before.empty() ? 0 : state->FlushedBefore(db)};
   }
+  uint64_t SumOfSlot(uint16_t slot) {
+    return replica.engine()->SumOfLeaves(slot * kBucketsPerSlot, (slot + 1U) * kBucketsPerSlot);
+  }
   // Whether reads go to the node; and whether it holds the slot at all, in motion.
   bool Holds(uint16_t slot, NodeId node) const { return ring->Holds(slot, node); }
   // The replicas, and in motion those of the other placement.

@@ -198,7 +198,7 @@ struct TicketsResponse {
   std::string_view missing;  // of those that were listed, what the home does not keep: varints
 };
 
-// Do you know anything of these keys that I do not? All are of one slot. A fallback answers with
+// Do you know anything of these keys that I do not? A fallback answers with
 // what it keeps of them for others.
 struct ConfirmRequest {
   static constexpr uint8_t kType = 63;
@@ -207,6 +207,7 @@ struct ConfirmRequest {
   bool fallback = false;
   std::string_view keys;  // { db:varint key:bytes have:fixed64 }, the asker's VersionHash or 0
   std::string_view names = {};  // of the programs, for Witness::Note
+  uint16_t slot = 0;            // the first of the round
 };
 struct ConfirmResponse {
   static constexpr uint8_t kType = 64;
@@ -218,6 +219,7 @@ struct ConfirmResponse {
   std::string_view objects;      // { index:varint object:bytes }, of the keys that differ
   std::string_view denied = {};  // the names of programs that must not run
   int64_t denied_for_us = 0;     // Witness::DeniedForUs
+  uint64_t slot_sum = 0;         // of all keys in that slot
 };
 
 // "Merge these objects into your copies", all of them at once: what programs have written.

@@ -132,8 +132,9 @@ void Encode(const ProgramResponse& m, std::string* out) {
               out);
 }
 void Encode(const ConfirmRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.epoch).Number(m.fallback ? 1 : 0),
-              {m.keys, m.names}, out);
+  AppendFrame(
+      Head(m.kType).Number(m.request).Number(m.epoch).Number(m.fallback ? 1 : 0).Number(m.slot),
+      {m.keys, m.names}, out);
 }
 void Encode(const ConfirmResponse& m, std::string* out) {
   AppendFrame(Head(m.kType)
@@ -141,7 +142,8 @@ void Encode(const ConfirmResponse& m, std::string* out) {
                   .Number((m.failed ? kFailed : 0) | (m.behind ? kRoundBehind : 0) |
                           (m.knows_all ? kKnowsAll : 0))
                   .Number(m.placement)
-                  .Number(Unsigned(m.denied_for_us)),
+                  .Number(Unsigned(m.denied_for_us))
+                  .Number(m.slot_sum),
               {m.objects, m.denied}, out);
 }
 void Encode(const WritesRequest& m, std::string* out) {
@@ -232,6 +234,7 @@ bool Decode(Fields fields, ConfirmRequest* m) {
   m->request = in.Number();
   m->epoch = in.Number();
   m->fallback = in.Flag();
+  m->slot = in.Small<uint16_t>(kSlotCount - 1);
   m->keys = in.Field();
   m->names = in.Field();
   return in.ok();
@@ -245,6 +248,7 @@ bool Decode(Fields fields, ConfirmResponse* m) {
   m->knows_all = (flags & kKnowsAll) != 0;
   m->placement = in.Number();
   m->denied_for_us = in.Small<int64_t>(kLongestRunUs);
+  m->slot_sum = in.Number();
   m->objects = in.Field();
   m->denied = in.Field();
   return in.ok();

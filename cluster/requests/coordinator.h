@@ -383,6 +383,8 @@ class Coordinator {
   bool RefuseDenied(const Turn& turn, Operation* op);
   void RunAfterPause(const Turn& turn, Operation* op);
   bool LoadKeys(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
+  bool LoadLate(const Turn& turn, Operation* op, const KeyName& name,
+                std::vector<StoredVersion>* versions);
   void RunLater(const Turn& turn, Operation* op, size_t first);
   uint64_t TimeOf(const Turn& turn, Round* round);
   void WriteRound(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);

@@ -43,6 +43,9 @@ void Coordinator::NoteKeys(const Turn& turn, Operation* op) {
   round.places.clear();
   round.have.clear();
   round.has_copies = round.knows_all = true;
+  round.slot_sum.reset();
+  if (round.slots.size() == 1 && op->hint_for == 0 && Replicates(*op, context_->self()))
+    round.slot_sum = context_->SumOfSlot(round.slots[0]);
   const auto note = [&](const KeyName& key) {
     if (round.workspace.Find(key) != nullptr) return;
     round.workspace.Add(key, context_->ViewOf(key.db, turn.now), Object());
@@ -96,7 +99,8 @@ void Coordinator::SendQuestion(const Turn& turn, const Operation& op, NodeId nod
                                     .epoch = context_->epoch(),
                                     .fallback = !Replicates(op, node),
                                     .keys = keys,
-                                    .names = op.round->Names()});
+                                    .names = op.round->Names(),
+                                    .slot = op.round->slots[0]});
 }
 
 // Merges the newer versions of another replica into this node's copy. The programs run on the
@@ -109,6 +113,8 @@ void Coordinator::OnConfirmResponse(const Turn& turn, NodeId from,
                                  [&](const Asked& a) { return a.node == from; });
   if (!asked || op->what != What::kRound) return;
   op->placement = std::max(op->placement, response.placement);
+  if (op->round->slot_sum != response.slot_sum || !Replicates(*op, from))
+    op->round->slot_sum.reset();
   op->round->Deny(response.denied);
   bool merged =
       !response.failed && !op->round->HasNamesBefore(turn.now.mono_us - response.denied_for_us);
@@ -241,6 +247,31 @@ bool Coordinator::LoadKeys(const Turn& turn, Operation* op, std::vector<StoredVe
   return true;
 }
 
+// Adds a key that a running program names. Returns false if the key needs a question of its own.
+bool Coordinator::LoadLate(const Turn& turn, Operation* op, const KeyName& name,
+                           std::vector<StoredVersion>* versions) {
+  constexpr size_t kMostKeys = 4096;
+  constexpr size_t kMostBytes = 1 << 20;
+  Round& round = *op->round;
+  if (!round.slot_sum || round.places.size() >= kMostKeys ||
+      !NodeContext::MayName(name.db, name.bytes))
+    return false;
+  const KeyRef key = context_->Locate(name.db, name.bytes);
+  if (key.position.slot != round.slots[0] || context_->IsBehind(key.position.slot)) return false;
+  StoredVersion version;
+  if (!context_->replica.Load(key, &version, {}, kMostBytes) || version.record_bytes > kMostBytes)
+    return false;
+  // All writes of the round have one time, which must be later than what they replace.
+  if (round.time != 0 && round.time <= version.object.LatestTime()) return false;
+  const View view = context_->ViewOf(name.db, turn.now);
+  UniteCounters(&version.object, view);
+  round.workspace.Add(name, view, std::exchange(version.object, {}));
+  round.places.push_back(key.position);
+  op->after = std::max(op->after, version.sequence);
+  versions->push_back(std::move(version));
+  return true;
+}
+
 // Runs a program in one piece. Returns false if it must run in a later round.
 bool Coordinator::RunInline(const Turn& turn, Round* round, Round::Entry* entry) {
   if (Overtakes(*entry)) return false;
@@ -296,6 +327,8 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
                   .time = TimeOf(turn, &round),
                   .operation = context_->NewOperation()};
   });
+  round.workspace.set_loader(
+      [&](const KeyName& name) { return LoadLate(turn, op, name, &versions); });
   size_t ran = 0;
   size_t written = 0;
   while (ran < round.entries.size() && written < kMostWrittenBytes) {
@@ -308,6 +341,7 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
     if (entry.ticket.number != 0 || !room_.empty()) NoteRun(turn, op, &entry);
   }
   round.workspace.set_minter(nullptr);
+  round.workspace.set_loader(nullptr);
   if (ran < round.entries.size()) RunLater(turn, op, ran);
   round.ran = true;
   const auto slots = round.slots;

@@ -216,6 +216,8 @@ void ReplicaService::OnConfirm(const Turn& turn, NodeId from, const ConfirmReque
   ConfirmResponse response{.request = request.request, .objects = {}};
   response.placement = context_->placement();
   response.knows_all = true;
+  response.slot_sum = context_->SumOfSlot(request.slot);
+  response.behind = !request.fallback && context_->IsBehind(request.slot);
   std::vector<KeyRef> keys;
   std::vector<Position> places;
   std::vector<uint64_t> haves;

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -91,6 +92,9 @@ struct Round {
   std::string writes;     // WritesRequest::writes
   std::string receipts;   // WritesRequest::receipts
   Sliced sliced;
+  // This node's sum of the slot when it asked, if all answers had the same. That confirms every
+  // key.
+  std::optional<uint64_t> slot_sum;
 
   bool IsLong() const { return !entries.empty() && entries.front().is_long; }
   // Takes over a program from another place, as its last one.

@@ -66,5 +66,35 @@ TEST(LateKeys, ABallThatAllThrowIsAlwaysInOneDatabase) {
   EXPECT_GT(moves, 100);
 }
 
+TEST(LateKeys, EqualSumsOfTheSlotSpareTheirQuestions) {
+  WorldOptions options;
+  options.nodes = kLateNodes;
+  options.anti_entropy = false;
+  SmallWorld ring(options);
+  const Key key = {1, "a"};
+  const uint16_t slot = PositionOf(key.db, key.bytes, ring.world.keys()).slot;
+  const int home = ring.world.IndexOf(ring.world.node(0).ring().Replicas(slot)[0]);
+  int questions = 0;
+  ring.world.set_trace(
+      [&](const std::string& line) { questions += line.find(" confirm a") != std::string::npos; });
+  const auto run = [&] {
+    const Answer answer = ring.Ask(
+        home,
+        {0, MakeProgram(key, {"eval", "return redis.call('incr', 'b') + redis.call('incr', 'c')",
+                              "1", "a"})});
+    ring.Run(20);
+    return TextOf(std::get<ProgramAnswer>(answer.result).outcome.reply);
+  };
+  EXPECT_EQ(run(), "2");
+  EXPECT_EQ(questions, 1);
+
+  // The home misses a write. Then the sums differ, and it must ask.
+  const int other = (home + 1) % kLateNodes;
+  ring.world.network().Swallow(other, home, true);
+  ring.Ask(other, {0, PutOperation{.key = {1, "c"}, .context = {}, .bytes = "10"}});
+  ring.world.network().Swallow(other, home, false);
+  EXPECT_EQ(run(), "13");
+}
+
 }  // namespace
 }  // namespace cartwheel::sim
