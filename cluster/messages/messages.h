@@ -17,10 +17,10 @@
 #include "base/status.h"
 #include "cluster/api/types.h"
 #include "cluster/messages/change_messages.h"
+#include "cluster/messages/program_messages.h"
 #include "cluster/messages/script_messages.h"
 #include "cluster/messages/transit.h"
 #include "cluster/messages/tree_coding.h"
-#include "commands/execution.h"
 #include "storage/object.h"
 
 namespace cartwheel {
@@ -120,149 +120,6 @@ struct MergeResponse {
   uint64_t request = 0;
   bool stored = false;
   uint64_t placement = 0;  // that the answering node knows
-};
-
-// Asks the home of a slot to run a program (cluster/requests/coordinator_home.cc). One that waited
-// long is refused.
-struct ProgramRequest {
-  static constexpr uint8_t kType = 61;
-  uint64_t request = 0;
-  uint64_t epoch = 0;
-  uint16_t slot = 0;
-  uint8_t r = 0;
-  uint8_t w = 0;
-  uint8_t passed = 0;      // so many nodes have passed it on
-  bool when_full = false;  // all nodes are full, and it needs no room: run it all the same
-  Stamp stamp;
-  std::string_view call;  // a ProgramCall, encoded
-  TicketId ticket = {};   // of its client, if that may wait
-  uint64_t since = 0;     // since when it has waited; 0: not yet
-  uint64_t name = 0;      // for witnesses; a new one each time that its coordinator sends it
-  int64_t age_us = 0;     // since then, if another node passes it on
-};
-enum class ProgramStatus : uint8_t {
-  kDone = 0,
-  kNoQuorum = 1,
-  kFailed = 2,
-  kTooMany = 3,
-  kFull = 4,
-  kElsewhere = 5,  // another node is the slot's home: nothing was done
-  kLate = 6,       // the request had waited for too long: nothing was done
-  kScattered = 7,  // it names keys of other slots: nothing was done
-  kUnderWay = 8,   // no answer yet: a large value or a long program takes its time
-  kWaits = 9,      // it has found nothing and written nothing: its home keeps the client's ticket
-  kBusy = 10,      // as in MintStatus, and `reply` says why: nothing was done
-};
-struct ProgramResponse {
-  static constexpr uint8_t kType = 62;
-  uint64_t request = 0;
-  ProgramStatus status = ProgramStatus::kFailed;
-  char which = 'R';  // with kNoQuorum
-  uint8_t needed = 0;
-  uint8_t answered = 0;
-  bool sloppy = false;     // fallbacks made up its quorums
-  uint64_t placement = 0;  // that the answering node knows
-  uint64_t bytes = 0;      // with kUnderWay, of that value
-  ProgramOutcome outcome;  // with kFailed and kTooMany, `reply` says why
-  // With kWaits; `reply` is the call as it runs again, or empty if its words stay.
-  NodeId home = 0;          // that keeps the ticket
-  uint64_t since = 0;       // a hybrid time
-  uint64_t timeout_ms = 0;  // Waiting::timeout_ms
-};
-
-// A home tells the node that a client has asked: "One of its keys may have something. Send the
-// program again." The home lets the called clients' programs run before others.
-struct TicketCall {
-  static constexpr uint8_t kType = 68;
-  uint64_t epoch = 0;
-  uint64_t ticket = 0;  // 0: "I have lost tickets of yours. Renew them all."
-};
-// To the home that keeps a ticket: "This client does not wait any more."
-struct TicketReturn {
-  static constexpr uint8_t kType = 69;
-  uint64_t epoch = 0;
-  uint64_t ticket = 0;
-};
-// A node renews the tickets that a home keeps for it, so that none is lost for long: "Is this the
-// sum of my tickets?" If it is not, the node sends the list.
-struct TicketsRequest {
-  static constexpr uint8_t kType = 70;
-  uint64_t epoch = 0;
-  bool listed = false;
-  uint64_t sum = 0;          // TicketSum of each, added up
-  std::string_view tickets;  // when they are listed: varints
-};
-struct TicketsResponse {
-  static constexpr uint8_t kType = 71;
-  bool same = false;
-  std::string_view missing;  // of those that were listed, what the home does not keep: varints
-};
-
-// Do you know anything of these keys that I do not? A fallback answers with
-// what it keeps of them for others.
-struct ConfirmRequest {
-  static constexpr uint8_t kType = 63;
-  uint64_t request = 0;
-  uint64_t epoch = 0;
-  bool fallback = false;
-  std::string_view keys;  // { db:varint key:bytes have:fixed64 }, the asker's VersionHash or 0
-  std::string_view names = {};  // of the programs, for Witness::Note
-  uint16_t slot = 0;            // the first of the round
-};
-struct ConfirmResponse {
-  static constexpr uint8_t kType = 64;
-  uint64_t request = 0;
-  bool failed = false;
-  bool behind = false;           // may lack what was acknowledged: does not count
-  bool knows_all = false;        // something is here of every key
-  uint64_t placement = 0;        // that the answering node knows
-  std::string_view objects;      // { index:varint object:bytes }, of the keys that differ
-  std::string_view denied = {};  // the names of programs that must not run
-  int64_t denied_for_us = 0;     // Witness::DeniedForUs
-  uint64_t slot_sum = 0;         // of all keys in that slot
-};
-
-// "Merge these objects into your copies", all of them at once: what programs have written.
-struct WritesRequest {
-  static constexpr uint8_t kType = 65;
-  uint64_t request = 0;  // answered by a MergeResponse
-  uint64_t epoch = 0;
-  NodeId hint_for = 0;  // as in MergeRequest
-  Stamp stamp;
-  std::string_view writes;         // { db:varint key:bytes length:fixed32 object }
-  std::string_view receipts = {};  // for Witness::Keep
-};
-
-// "The home of these programs is silent. What have you seen of them?" (cluster/context/witness.h)
-struct InquiryRequest {
-  static constexpr uint8_t kType = 80;
-  uint64_t epoch = 0;
-  std::string_view names;
-};
-struct InquiryResponse {
-  static constexpr uint8_t kType = 81;
-  uint64_t placement = 0;    // that the answering node knows
-  int64_t noted_for_us = 0;  // Witness::NotedForUs
-  std::string_view denied;   // names
-  std::string_view receipts;
-};
-// The outcome in a receipt.
-void EncodeOutcome(const ProgramOutcome& outcome, std::string* out);
-bool DecodeOutcome(std::string_view bytes, ProgramOutcome* outcome);
-
-// "From now on I run no programs", or "again": as a home (cluster/requests/home_duty.h).
-struct DutyNotice {
-  static constexpr uint8_t kType = 66;
-  uint64_t epoch = 0;
-  bool off_duty = false;
-  Stamp stamp;
-};
-// The sender goes by the notice with that stamp, and has nothing under way that contradicts it. It
-// travels as a request does: behind all programs that were sent before.
-struct DutyHeard {
-  static constexpr uint8_t kType = 67;
-  uint64_t epoch = 0;
-  Stamp stamp;
 };
 
 // Keys of a run of slots from a cursor on.
@@ -464,19 +321,6 @@ void Encode(const MintRequest& message, std::string* out);
 void Encode(const MintResponse& message, std::string* out);
 void Encode(const MergeRequest& message, std::string* out);
 void Encode(const MergeResponse& message, std::string* out);
-void Encode(const ProgramRequest& message, std::string* out);
-void Encode(const ProgramResponse& message, std::string* out);
-void Encode(const ConfirmRequest& message, std::string* out);
-void Encode(const ConfirmResponse& message, std::string* out);
-void Encode(const WritesRequest& message, std::string* out);
-void Encode(const InquiryRequest& message, std::string* out);
-void Encode(const InquiryResponse& message, std::string* out);
-void Encode(const DutyNotice& message, std::string* out);
-void Encode(const DutyHeard& message, std::string* out);
-void Encode(const TicketCall& message, std::string* out);
-void Encode(const TicketReturn& message, std::string* out);
-void Encode(const TicketsRequest& message, std::string* out);
-void Encode(const TicketsResponse& message, std::string* out);
 void Encode(const ScanRequest& message, std::string* out);
 void Encode(const ScanResponse& message, std::string* out);
 void Encode(const CountRequest& message, std::string* out);
@@ -514,19 +358,6 @@ bool Decode(Fields fields, MintRequest* message);
 bool Decode(Fields fields, MintResponse* message);
 bool Decode(Fields fields, MergeRequest* message);
 bool Decode(Fields fields, MergeResponse* message);
-bool Decode(Fields fields, ProgramRequest* message);
-bool Decode(Fields fields, ProgramResponse* message);
-bool Decode(Fields fields, ConfirmRequest* message);
-bool Decode(Fields fields, ConfirmResponse* message);
-bool Decode(Fields fields, WritesRequest* message);
-bool Decode(Fields fields, InquiryRequest* message);
-bool Decode(Fields fields, InquiryResponse* message);
-bool Decode(Fields fields, DutyNotice* message);
-bool Decode(Fields fields, DutyHeard* message);
-bool Decode(Fields fields, TicketCall* message);
-bool Decode(Fields fields, TicketReturn* message);
-bool Decode(Fields fields, TicketsRequest* message);
-bool Decode(Fields fields, TicketsResponse* message);
 bool Decode(Fields fields, ScanRequest* message);
 bool Decode(Fields fields, ScanResponse* message);
 bool Decode(Fields fields, CountRequest* message);

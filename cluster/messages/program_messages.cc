@@ -1,6 +1,7 @@
 // The messages of programs: how they are written and read.
+#include "cluster/messages/program_messages.h"
+
 #include "cluster/messages/message_coding.h"
-#include "cluster/messages/messages.h"
 
 namespace cartwheel {
 namespace {
