@@ -110,7 +110,8 @@ void Encode(const ProgramRequest& m, std::string* out) {
                   .Number(m.ticket.number)
                   .Number(m.since)
                   .Number(m.name)
-                  .Number(Unsigned(m.age_us)),
+                  .Number(Unsigned(m.age_us))
+                  .Number(m.placement),
               {m.call}, out);
 }
 void Encode(const ProgramResponse& m, std::string* out) {
@@ -205,6 +206,7 @@ bool Decode(Fields fields, ProgramRequest* m) {
   m->since = in.Number();
   m->name = in.Number();
   m->age_us = in.Small<int64_t>(kLongestRunUs);
+  m->placement = in.Number();
   m->call = in.Field();
   return in.ok();
 }

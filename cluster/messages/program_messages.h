@@ -30,6 +30,8 @@ struct ProgramRequest {
   uint64_t since = 0;     // since when it has waited; 0: not yet
   uint64_t name = 0;      // for witnesses; a new one each time that its coordinator sends it
   int64_t age_us = 0;     // since then, if another node passes it on
+  // Its coordinator's, unless the ring was in motion. Another placement would have other witnesses.
+  uint64_t placement = 0;
 };
 enum class ProgramStatus : uint8_t {
   kDone = 0,

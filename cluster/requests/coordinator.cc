@@ -255,6 +255,9 @@ void Coordinator::OnPlacementChanged(const Turn& turn) {
   handed_over_ = last_round_;
   for (size_t i = 0; i < operations_.size(); ++i) {
     Operation* op = operations_[i].get();
+    // Its home may refuse it now. Later programs of the slot must not overtake it.
+    if (op->phase == Phase::kForwarded && !op->parked && op->peer == 0 && op->placement != 0)
+      lanes_.at(op->position.slot).home = 0;
     if (op->what != What::kRound || op->phase == Phase::kFree) continue;
     op->round->settled = false;
     if (op->round->slots.size() > 1 && HasNotRun(*op)) Split(turn, op);

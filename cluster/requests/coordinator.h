@@ -175,7 +175,7 @@ class Coordinator {
     bool widened = false;     // its timeout, because this node was late itself
     bool warm = false;        // there is memory for the large value that it reads or makes
     uint64_t after = 0;       // the storage sequence of what we saw or wrote here
-    uint64_t placement = 0;   // the latest that an answer named; of a program: when it was sent
+    uint64_t placement = 0;   // the latest that an answer named; or ProgramRequest::placement
     Key key;
     Position position;
     absl::InlinedVector<Asked, 4> asked;  // in this step

@@ -61,6 +61,7 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
     op->ticket = request.ticket;
     op->since = request.since;
     op->name = request.name;
+    op->placement = request.placement;
     op->started_us = sent_us;
     AllowTransfer(op, op->call.size());
     if (!is_home) return SendProgram(turn, op, home);
@@ -70,7 +71,7 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
   }
   RunHere(turn, slot, r, w,
           {from, request.request, std::string(request.call), request.when_full, request.ticket,
-           request.since, request.name, sent_us});
+           request.since, request.name, sent_us, request.placement});
 }
 
 // The answer of this node as a home, to a peer or to itself.

@@ -126,23 +126,23 @@ void Coordinator::SendProgram(const Turn& turn, Operation* op, NodeId node) {
         turn, slot, op->r, op->w,
         {node, op->id, op->call, op->when_full, op->ticket, op->since, op->name, turn.now.mono_us});
   }
-  op->placement = context_->placement();
+  if (op->peer == 0) op->placement = context_->ring->in_motion() ? 0 : context_->placement();
   op->timeout_us = turn.now.mono_us + StepUs(*op);
   Schedule(*op);
-  turn.Request(node,
-               ProgramRequest{.request = op->id,
-                              .epoch = context_->epoch(),
-                              .slot = slot,
-                              .r = op->r,
-                              .w = op->w,
-                              .passed = op->passed,
-                              .when_full = op->when_full,
-                              .stamp = context_->StampOf(turn.now),
-                              .call = op->call,
-                              .ticket = op->ticket,
-                              .since = op->since,
-                              .name = op->name,
-                              .age_us = op->peer == 0 ? 0 : turn.now.mono_us - op->started_us});
+  turn.Request(node, ProgramRequest{.request = op->id,
+                                    .epoch = context_->epoch(),
+                                    .slot = slot,
+                                    .r = op->r,
+                                    .w = op->w,
+                                    .passed = op->passed,
+                                    .when_full = op->when_full,
+                                    .stamp = context_->StampOf(turn.now),
+                                    .call = op->call,
+                                    .ticket = op->ticket,
+                                    .since = op->since,
+                                    .name = op->name,
+                                    .age_us = op->peer == 0 ? 0 : turn.now.mono_us - op->started_us,
+                                    .placement = op->placement});
 }
 
 void Coordinator::LeaveLane(const Turn& turn, uint16_t slot) {
@@ -171,7 +171,7 @@ void Coordinator::ResumeLane(const Turn& turn, uint16_t slot) {
 // This node is the home of a program that it was to pass on.
 void Coordinator::RunForPeer(const Turn& turn, Operation* op) {
   Round::Entry entry{op->peer,  op->client, std::move(op->call), op->when_full, op->ticket,
-                     op->since, op->name,   op->started_us};
+                     op->since, op->name,   op->started_us,      op->placement};
   const uint16_t slot = op->position.slot;
   const uint8_t r = op->r;
   const uint8_t w = op->w;

@@ -172,9 +172,16 @@ bool Coordinator::RefuseSome(const Turn& turn, Operation* op, const ProgramRespo
   return true;
 }
 
-// The home is a witness, too. Returns false if no program is left.
+// The home is a witness, too. Returns false if no program is left, or if the round must wait for a
+// later placement.
 bool Coordinator::RefuseDenied(const Turn& turn, Operation* op) {
   Round& round = *op->round;
+  for (Round::Entry& entry : round.entries) {
+    op->placement = std::max(op->placement, entry.placement);
+    entry.denied =
+        entry.denied || (entry.placement != 0 && entry.placement < context_->placement());
+  }
+  if (IsHeld(*op)) return false;
   const int64_t now_us = turn.now.mono_us;
   round.Deny(context_->witness.Note(round.Names(), now_us));
   const int64_t since_us = now_us - context_->witness.DeniedForUs(now_us);

@@ -31,6 +31,7 @@ struct Round {
     uint64_t since = 0;      // since when the client has waited; 0: not yet
     uint64_t name = 0;       // ProgramRequest::name; 0: it needs no witnesses
     int64_t sent_us = 0;     // when it got that name
+    uint64_t placement = 0;  // ProgramRequest::placement
     bool denied = false;     // by a witness: it must not run
     bool called = false;     // one of the client's keys may have something
     uint64_t caller = 0;     // the round that has called it; 0: a merge

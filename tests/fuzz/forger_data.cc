@@ -64,6 +64,7 @@ void Forger::Fill(ProgramRequest* m) {
   if (Flag()) m->ticket = {Node(), Ticket()};
   if (Flag()) m->since = Number();
   m->name = Request();
+  m->placement = Flag() ? 0 : Placement();
   m->age_us = static_cast<int64_t>(Mostly(0));
 }
 void Forger::Fill(ProgramResponse* m) {

@@ -57,7 +57,7 @@ class DyingHome : public testing::Test {
   }
 
   const Key key_ = {1, "key"};  // its database stays together
-  SmallWorld ring_{3};
+  SmallWorld ring_{3, false, 1};
   int home_ = 0;
   int asked_ = 0;
 };
@@ -160,6 +160,20 @@ TEST_F(DyingHome, AHomeWithoutAQuorumPutsTheElementBack) {
   ring_.Run(10'000);
   EXPECT_EQ(Ask({"lpop", "key"}), "a");
   EXPECT_EQ(Ask({"llen", "key"}), "1");
+}
+
+// The new node has denied nothing, and only its answers reach the home.
+TEST_F(DyingHome, ANodeThatJoinsConfirmsNoDeniedProgram) {
+  const int witness = 3 - home_ - asked_;
+  for (const int node : {witness, asked_}) ring_.world.network().Swallow(home_, node, true);
+  Begin({"incr", "key"});
+  ring_.Run(530);
+  ASSERT_EQ(ring_.world.node(asked_).counters().programs_recovered, 1);
+  ring_.world.Start(3);
+  Answers();
+  for (const int node : {witness, asked_}) ring_.world.network().Swallow(home_, node, false);
+  ring_.Run(20'000);
+  EXPECT_NE(Ask({"get", "key"}), "2");
 }
 
 }  // namespace

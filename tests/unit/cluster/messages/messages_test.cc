@@ -77,7 +77,7 @@ std::vector<DataMessage> Samples() {
       MergeRequest{7, 8, true, false, true, 3, {4, 5}, 9, "key", std::string_view("\0\1\2", 3)},
       MergeRequest{7, 8, false, true, false, 0, {4, 5}, 9, "key", ""},
       MergeResponse{8, true, 302},
-      ProgramRequest{8, 9, kSlotCount - 1, 2, 3, 1, true, {5, 6}, "call", {7, 8}, 9, 10, 11},
+      ProgramRequest{8, 9, kSlotCount - 1, 2, 3, 1, true, {5, 6}, "call", {7, 8}, 9, 10, 11, 12},
       done,
       refused,
       waits,
