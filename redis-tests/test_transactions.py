@@ -10,6 +10,7 @@ from cluster import Cluster, RedisServer
 # What one connection sends; a line that begins with ">" goes over a second one.
 CONVERSATIONS = {
     "basics": ["MULTI", "SET a 1", "INCR a", "GET a", "EXEC", "GET a"],
+    "a flush inside": ["MULTI", "FLUSHDB", "SET z 1", "EXEC", "GET z"],
     "empty": ["MULTI", "EXEC"],
     "discard": ["MULTI", "SET a 9", "DISCARD", "GET a", "DISCARD", "EXEC"],
     "nested": ["MULTI", "MULTI", "SET a 2", "EXEC"],

@@ -70,7 +70,15 @@ bool IsEval(const QueuedCommand& queued) {
 
 bool IsFcall(const QueuedCommand& queued) { return queued.command->name.starts_with("fcall"); }
 
-bool IsMigrate(const QueuedCommand& queued) { return queued.command->name == "migrate"; }
+bool IsProgram(const QueuedCommand& queued) { return queued.command->action.program != nullptr; }
+
+// FLUSHDB, MIGRATE and the like write, and cannot run at a home. No program may overtake them.
+bool MustRunInTurn(const Transaction& transaction) {
+  const auto write = std::ranges::find_if(transaction.queue, [](const QueuedCommand& queued) {
+    return !IsProgram(queued) && (queued.command->flags & kWrite) != 0;
+  });
+  return std::any_of(write, transaction.queue.end(), IsProgram);
+}
 
 // The script of an EVALSHA, if this node knows it.
 const Script* ScriptOf(Call& call, const QueuedCommand& queued) {
@@ -94,7 +102,7 @@ ProgramCall ProgramOf(Call& call) {
     if (queued.command->name == "select") {
       db = ParseDatabase(queued.words[1], call.server().options.databases).value_or(db);
     }
-    if (queued.command->action.program == nullptr) continue;
+    if (!IsProgram(queued)) continue;
     program.commands.push_back({db, queued.command, {queued.words.begin(), queued.words.end()}});
     if (IsFcall(queued)) program.commands.back().words[1] = queued.function;
     if (const Script* script = ScriptOf(call, queued)) {
@@ -128,11 +136,18 @@ void RunRest(Call& call, Answer& answer) {
     transaction = {};
     return ReplyWith(call, outcome);
   }
+  // The answer may come from another node.
+  const auto& ends = outcome.ends;
+  if (std::ssize(ends) != std::ranges::count_if(transaction.queue, IsProgram) ||
+      !std::ranges::is_sorted(ends) || (!ends.empty() && ends.back() > outcome.reply.size())) {
+    transaction = {};
+    return call.Error("ERR the answer of the keys' home is malformed");
+  }
   NoteOutcome(call, outcome);
   size_t begin = 0;
   size_t next = 0;
   for (QueuedCommand& queued : transaction.queue) {
-    if (queued.command->action.program == nullptr) continue;
+    if (!IsProgram(queued)) continue;
     const size_t end = outcome.ends[next++];
     queued.reply = outcome.reply.substr(begin, end - begin);
     begin = end;
@@ -141,8 +156,7 @@ void RunRest(Call& call, Answer& answer) {
 }
 
 void RunTransaction(Call& call) {
-  // MIGRATE cannot run at a home, and the commands behind it must not overtake it.
-  if (std::ranges::any_of(call.session().transaction.queue, IsMigrate)) return RunScattered(call);
+  if (MustRunInTurn(call.session().transaction)) return RunScattered(call);
   const ProgramCall program = ProgramOf(call);
   std::optional<Key> first;
   program.ForEachKey([&](const KeyName& key) {
