@@ -71,8 +71,9 @@ void Losses::Miss(std::string_view image, int node) {
 bool Losses::Holds(int node, const Missing& missing) const {
   const std::string_view image = world_->engine(node).Written(missing.position);
   if (image.empty()) return false;
-  const auto record = ParseRecord(image);
-  return DecodeObject(record->object)->context.Covers(missing.context);
+  Object object;
+  CHECK(DecodeIntactObject(ParseRecord(image)->object, &object));
+  return object.context.Covers(missing.context);
 }
 
 bool Losses::IsBack(const Missing& missing) const {

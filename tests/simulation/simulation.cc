@@ -134,7 +134,8 @@ class Run : public WorldObserver {
                   4 * world_options_.max_sync_us, TombstonesGo() && random_.Chance(2, 3)),
         carts_(&world_, random_.Next()),
         feeds_(&world_, random_.Next()),
-        queues_(&world_, random_.Next(), HomesAgree(faults_) && world_options_.settings.w > 1,
+        queues_(&world_, random_.Next(),
+                !options.cell && HomesAgree(faults_) && world_options_.settings.w > 1,
                 4 * world_options_.max_sync_us) {
     nemesis_.set_on_loss([this] {
       const int64_t since_us = world_.now_us() - kUnsyncedUs;

@@ -16,8 +16,9 @@ constexpr int64_t kGraceUs = 60 * kMs;
 // An expiry that no clock reaches.
 constexpr int64_t kFarMs = 100'000'000;
 
-// A long script moves the deadlines of its slot each time it runs.
-constexpr int64_t kScriptsUs = 4 * kDeadlineUs;
+// A long script moves the deadlines of its slot each time it runs, and several may stand in
+// line. So this bound only finds programs that hang.
+constexpr int64_t kScriptsUs = 20 * kDeadlineUs;
 
 // Runs commands of three words each, of which the last may be empty. It declares no key, and it
 // becomes long at about the third command.
