@@ -30,7 +30,7 @@ struct Found {
                            // the turn ends
   uint64_t sequence;       // the write that put it there; 0 when that is stored for long
   bool damaged = false;    // it is not what was written: the disk has changed it
-  bool unread = false;     // Peek: only the record's head can be read
+  bool unread = false;     // Peek: only the record's head and outline can be read
 };
 
 struct EngineStats {
@@ -68,8 +68,8 @@ class StorageEngine {
   virtual void SyncSoon(uint64_t sequence) = 0;
 
   // Records with first <= position <= last in order, until visit returns false. Either both are
-  // hints or neither is. Their checksums are not looked at: who uses what they say asks ReadIntact
-  // (storage/record.h).
+  // hints or neither is. Their checksums are not looked at: who uses what they say asks ReadOutline
+  // (storage/record.h). The pieces of a large record may be on the disk: see Fetch.
   using Visitor = std::function<bool(const Position&, std::string_view image)>;
   virtual Result<void> Scan(const Position& first, const Position& last,
                             const Visitor& visit) const = 0;
@@ -100,8 +100,11 @@ class StorageEngine {
   virtual bool TakesNothing() const { return false; }
 
   // --- for large images ---
-  // Get, but such an image may be left unread on the disk. Nobody knows yet whether it is damaged.
+  // Get, but such an image may be left unread on the disk. Nobody knows yet whether the rest is
+  // damaged.
   virtual Result<std::optional<Found>> Peek(const Position& position) { return Get(position); }
+  // Reads these bytes of an image from the disk. Returns false if the disk cannot give them.
+  virtual bool Fetch(std::string_view) const { return true; }
   // Put without a copy.
   virtual uint64_t PutLarge(const Position& position, std::string&& image) {
     return Put(position, image);

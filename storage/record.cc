@@ -11,28 +11,78 @@ namespace {
 
 constexpr size_t kChecksumAt = 1 + 8;
 constexpr size_t kHeadBytes = kChecksumAt + 4;
+constexpr size_t kPieceBytes = 1 << 20;
+constexpr uint8_t kKnownFlags = kRecordHasMark | kRecordHasValue | kRecordHasOutline;
 
-uint32_t ChecksumOf(std::string_view image, uint64_t version_hash) {
-  return static_cast<uint32_t>(Hash64(image.substr(kHeadBytes), version_hash));
+uint32_t ChecksumOf(std::string_view bytes, uint64_t seed) {
+  return static_cast<uint32_t>(Hash64(bytes, seed));
+}
+
+size_t StringBytes(const Object& object) {
+  size_t bytes = 0;
+  for (const Sibling& sibling : object.siblings) bytes += sibling.bytes.size();
+  return bytes;
+}
+
+std::string OutlineOf(const Object& object) {
+  Object outline = WithoutBytes(object);
+  for (size_t i = 0; i < object.siblings.size(); ++i) {
+    if (object.siblings[i].counter) outline.siblings[i] = object.siblings[i];
+  }
+  std::string bytes;
+  EncodeObject(outline, &bytes);
+  return bytes;
+}
+
+// Appends outline, sums and object. Returns where the object begins.
+size_t AppendInPieces(const Object& object, uint64_t version_hash, std::string* image) {
+  PutBytes(image, OutlineOf(object));
+  const size_t pieces = (StringBytes(object) + kPieceBytes - 1) / kPieceBytes;
+  const std::string room(pieces * sizeof(uint32_t), '\0');
+  PutBytes(image, room);
+  const size_t object_at = image->size();
+  EncodeObject(object, image);
+  RecordView record;
+  record.object = std::string_view(*image).substr(object_at);
+  record.sums = room;
+  for (size_t i = 0; i < pieces; ++i) {
+    const uint32_t sum = ChecksumOf(record.Piece(i), version_hash);
+    std::memcpy(image->data() + object_at - room.size() + i * sizeof(sum), &sum, sizeof(sum));
+  }
+  return object_at;
 }
 
 }  // namespace
 
+// The last piece takes all that is left.
+std::string_view RecordView::Piece(size_t index) const {
+  const size_t begin = std::min(index * kPieceBytes, object.size());
+  return object.substr(begin, index + 1 < CountPieces() ? kPieceBytes : object.size());
+}
+
+bool RecordView::IsPieceIntact(size_t index) const {
+  return ChecksumOf(Piece(index), version_hash) ==
+         GetFixed32(sums.data() + index * sizeof(uint32_t));
+}
+
 void AppendRecord(uint64_t version_hash, uint32_t db, std::string_view key, const Object& object,
                   uint64_t mark, std::string* image) {
   const bool has_value = HoldsValue(object);
+  const bool is_large = !object.elements && StringBytes(object) >= kLargeObjectBytes;
   const size_t begin = image->size();
   image->push_back(static_cast<char>(kRecordVersion));
   PutFixed64(image, version_hash);
   PutFixed32(image, 0);
-  image->push_back(
-      static_cast<char>((mark != 0 ? kRecordHasMark : 0) | (has_value ? kRecordHasValue : 0)));
+  image->push_back(static_cast<char>((mark != 0 ? kRecordHasMark : 0) |
+                                     (has_value ? kRecordHasValue : 0) |
+                                     (is_large ? kRecordHasOutline : 0)));
   if (mark != 0) PutFixed64(image, mark);
   PutVarint(image, db);
   PutBytes(image, key);
-  EncodeObject(object, image);
-  const std::string_view whole = std::string_view(*image).substr(begin);
-  const uint32_t checksum = ChecksumOf(whole, version_hash);
+  if (!is_large) EncodeObject(object, image);
+  const size_t end = is_large ? AppendInPieces(object, version_hash, image) : image->size();
+  const uint32_t checksum =
+      ChecksumOf(std::string_view(image->data(), end).substr(begin + kHeadBytes), version_hash);
   std::memcpy(image->data() + begin + kChecksumAt, &checksum, sizeof(checksum));
 }
 
@@ -55,20 +105,37 @@ Result<RecordView> ParseRecord(std::string_view image) {
   const uint64_t db = reader.Varint();
   view.db = static_cast<uint32_t>(db);
   view.key = reader.Bytes();
+  view.outline = reader.rest();
+  if ((flags & kRecordHasOutline) != 0) {
+    view.outline = reader.Bytes();
+    view.sums = reader.Bytes();
+  }
   view.object = reader.rest();
-  if (!reader.ok() || version != kRecordVersion ||
-      (flags & ~(kRecordHasMark | kRecordHasValue)) != 0 || db > UINT32_MAX) {
+  if (!reader.ok() || version != kRecordVersion || (flags & ~kKnownFlags) != 0 || db > UINT32_MAX) {
     return Error(ErrorCode::kCorrupt, "malformed record");
   }
   return view;
 }
 
-std::optional<RecordView> ReadIntact(std::string_view image) {
+bool HasOutline(std::string_view image) {
+  return image.size() > kHeadBytes && (image[kHeadBytes] & kRecordHasOutline) != 0;
+}
+
+std::optional<RecordView> ReadOutline(std::string_view image) {
   const auto record = ParseRecord(image);
   if (!record) return std::nullopt;
   const uint32_t checksum = GetFixed32(image.data() + kChecksumAt);
-  if (checksum != ChecksumOf(image, record->version_hash)) return std::nullopt;
+  if (record->CountPieces() > 0) image.remove_suffix(record->object.size());
+  if (checksum != ChecksumOf(image.substr(kHeadBytes), record->version_hash)) return std::nullopt;
   return *record;
+}
+
+std::optional<RecordView> ReadIntact(std::string_view image) {
+  auto record = ReadOutline(image);
+  for (size_t i = 0; record && i < record->CountPieces(); ++i) {
+    if (!record->IsPieceIntact(i)) return std::nullopt;
+  }
+  return record;
 }
 
 bool RecordIntact(std::string_view image) { return ReadIntact(image).has_value(); }

@@ -1,10 +1,15 @@
 // Record: the stored image of one key, in every engine. The fixed head can be read without decoding
 // the object. Grammar:
-//   record := version:byte(3) version_hash:fixed64 checksum:fixed32 flags:byte
-//             [mark:fixed64 when flags & 1] db:varint key:bytes object
+//   record := version:byte(4) version_hash:fixed64 checksum:fixed32 flags:byte
+//             [mark:fixed64 when flags & 1] db:varint key:bytes
+//             [outline:bytes sums:bytes when flags & 4] object
 // version_hash is VersionHash of (position, object). checksum is the low half of XXH3 over all that
 // follows it, seeded with version_hash. flags & 2: some sibling is a value, or an element is there
 // (the key counts in DBSIZE).
+//
+// A record with large strings has an outline: the object once more, without their bytes. Its
+// checksum ends before the object, and `sums` has a fixed32 for each piece of the object. So sweeps
+// and listings read a few bytes of it, and the scrub reads one piece at a time.
 #pragma once
 
 #include <cstdint>
@@ -20,10 +25,13 @@ namespace cartwheel {
 
 // Raised with every change of a record's bytes, those of the object included. A directory of
 // another version is refused (storage/lmdb/tree.cc).
-inline constexpr uint8_t kRecordVersion = 3;
+inline constexpr uint8_t kRecordVersion = 4;
 // Flags of a record.
 inline constexpr uint8_t kRecordHasMark = 1;
 inline constexpr uint8_t kRecordHasValue = 2;
+inline constexpr uint8_t kRecordHasOutline = 4;
+// From this size on the strings of a key are large.
+inline constexpr size_t kLargeObjectBytes = 64 << 10;
 
 struct RecordView {
   uint64_t version_hash = 0;
@@ -33,7 +41,14 @@ struct RecordView {
   bool has_value = false;
   uint32_t db = 0;
   std::string_view key;
-  std::string_view object;  // for DecodeObject
+  std::string_view object;   // for DecodeObject
+  std::string_view outline;  // for DecodeOutline; the object itself in most records
+  std::string_view sums;
+
+  // 0 if the record has no outline of its own.
+  size_t CountPieces() const { return sums.size() / sizeof(uint32_t); }
+  std::string_view Piece(size_t index) const;
+  bool IsPieceIntact(size_t index) const;
 };
 
 // Appends a record; `version_hash` is VersionHash of the position and the object.
@@ -46,9 +61,13 @@ std::string EncodeRecord(const Position& position, uint32_t db, std::string_view
 // checksum.
 Result<RecordView> ParseRecord(std::string_view image);
 
-// True when the checksum holds.
+// Looks only at the flags.
+bool HasOutline(std::string_view image);
+// The record if all but its pieces is intact. The caller may use `outline`, and not `object`.
+std::optional<RecordView> ReadOutline(std::string_view image);
+// True when all checksums hold.
 bool RecordIntact(std::string_view image);
-// The record when its checksum holds.
+// The record when all its checksums hold.
 std::optional<RecordView> ReadIntact(std::string_view image);
 
 }  // namespace cartwheel

@@ -117,7 +117,7 @@ void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& r
       return false;
     }
     // What is damaged is as good as not there: others have it.
-    const auto record = ReadIntact(image);
+    const auto record = engine.Fetch(image) ? ReadIntact(image) : std::nullopt;
     response->behind = response->behind || !record;
     if (record) AppendObject(*record, objects);
     return true;

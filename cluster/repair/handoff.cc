@@ -89,11 +89,11 @@ void Handoff::Go(const Turn& turn, NodeId target, Walk* walk) {
 bool Handoff::Collect(const Position& first, const Position& last,
                       std::vector<Found>* found) const {
   // What cannot be read is left where it is.
-  (void)context_->replica.engine()->Scan(first, last,
-                                         [&](const Position& position, std::string_view image) {
-                                           found->push_back({position, std::string(image)});
-                                           return found->size() < kSliceRecords;
-                                         });
+  const StorageEngine& engine = *context_->replica.engine();
+  (void)engine.Scan(first, last, [&](const Position& position, std::string_view image) {
+    if (engine.Fetch(image)) found->push_back({position, std::string(image)});
+    return found->size() < kSliceRecords;
+  });
   return found->size() >= kSliceRecords;
 }
 

@@ -145,16 +145,16 @@ bool LeftOvers::Collect(const Leaf& leaf, size_t most, Slice* slice) {
   const Position first = std::max(leaf.bucket.first(), from_);
   bool done = true;
   // What cannot be read is left where it is.
-  (void)context_->replica.engine()->Scan(first, leaf.bucket.last(),
-                                         [&](const Position& place, std::string_view image) {
-                                           if (slice->differing.size() == end) {
-                                             from_ = place;
-                                             done = false;
-                                             return false;
-                                           }
-                                           slice->differing.push_back({place, std::string(image)});
-                                           return true;
-                                         });
+  const StorageEngine& engine = *context_->replica.engine();
+  (void)engine.Scan(first, leaf.bucket.last(), [&](const Position& place, std::string_view image) {
+    if (slice->differing.size() == end) {
+      from_ = place;
+      done = false;
+      return false;
+    }
+    if (engine.Fetch(image)) slice->differing.push_back({place, std::string(image)});
+    return true;
+  });
   return done;
 }
 

@@ -113,7 +113,7 @@ Result<std::optional<Position>> MerkleTree::List(const Position& first, const Po
         }
         --limit;
         // What is damaged is as good as not there: the peer sends its own.
-        if (const auto record = ReadIntact(image)) {
+        if (const auto record = ReadOutline(image)) {
           versions->push_back({position, record->version_hash});
         }
         return true;

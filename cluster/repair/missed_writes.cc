@@ -44,7 +44,7 @@ std::string MissedWrites::Give(const MerkleTree& tree, NodeId peer, const Positi
       response->next = position;
       return false;
     }
-    if (image.size() > kMostObjectBytes) return true;
+    if (image.size() > kMostObjectBytes || !context_->replica.engine()->Fetch(image)) return true;
     const auto record = ReadIntact(image);
     if (record && IsWrittenSince(*record, absence->second.since_ms)) {
       AppendObject(*record, &objects);

@@ -11,10 +11,12 @@ namespace cartwheel {
 namespace {
 
 // A large value that was written so lately that its own write may still bring it to everybody.
-bool IsOnItsWay(const RecordView& record, int64_t wall_ms) {
-  const int64_t transfer_ms = NodeContext::TransferUs(record.object.size()) / 1000;
+bool IsOnItsWay(std::string_view image, int64_t wall_ms) {
+  const int64_t transfer_ms = NodeContext::TransferUs(image.size()) / 1000;
+  if (transfer_ms == 0) return false;
+  const auto record = ReadOutline(image);
   Object object;
-  if (transfer_ms == 0 || !DecodeOutline(record.object, &object)) return false;
+  if (!record || !DecodeOutline(record->outline, &object)) return false;
   return object.LatestTime() != 0 &&
          static_cast<int64_t>(object.LatestTime() >> 16) + transfer_ms > wall_ms;
 }
@@ -98,18 +100,21 @@ void ObjectSender::Pump(const Turn& turn) {
 
 void ObjectSender::SendNext(const Turn& turn, uint64_t number, Job* job) {
   const Position position = job->positions[job->next++];
-  const auto found = context_->replica.engine()->Get(position);
+  StorageEngine* const engine = context_->replica.engine();
+  const auto found = engine->Peek(position);
   if (!found || !found->has_value()) return;
-  // What rotted here must not spread.
-  const auto record = ReadIntact((*found)->image);
-  if (!record) return;
-  if (IsOnItsWay(*record, turn.now.wall_ms)) {
+  const std::string_view image = (*found)->image;
+  if (!HasOutline(image) && !engine->Fetch(image)) return;
+  if (IsOnItsWay(image, turn.now.wall_ms)) {
     // As if it had been lost: the next comparison meets it again.
     ++job->in_flight;
     const int64_t now_us = turn.now.mono_us;
     flights_[++last_request_] = {number, 0, now_us, now_us + context_->ReplicaTimeoutUs()};
     return;
   }
+  // What rotted here must not spread.
+  const auto record = engine->Fetch(image) ? ReadIntact(image) : std::nullopt;
+  if (!record) return;
   const size_t frames_before = turn.effects->outbox.frames.size();
   turn.Request(job->to,
                MergeRequest{.request = ++last_request_,

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "cluster/api/hybrid_clock.h"
+#include "storage/object_outline.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -156,9 +157,9 @@ void Reaper::Find(const Turn& turn) {
         }
         const std::optional<int64_t> patience = Patience(position.slot);
         if (!patience) return true;
-        const auto record = ReadIntact(image);
+        const auto record = ReadOutline(image);
         Object object;
-        if (!record || !DecodeObject(record->object, &object)) return true;
+        if (!record || !DecodeOutline(record->outline, &object)) return true;
         if (!MayGo(turn.now, *record, object, *patience)) return true;
         const bool lives = !AllDead(object, context_->ViewOf(record->db, turn.now));
         found_.push_back({position, record->version_hash, lives});

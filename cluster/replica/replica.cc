@@ -14,8 +14,6 @@ namespace cartwheel {
 namespace {
 
 constexpr size_t kKeptImageBytes = 1 << 20;
-// From this size on a value that is about to be replaced is not worth a copy.
-constexpr size_t kLargeObjectBytes = 64 << 10;
 // How many set aside records are remembered; a disk that loses more is not worth the memory.
 constexpr size_t kMostMissing = 100'000;
 
@@ -115,15 +113,22 @@ Result<void> Replica::LoadInPlace(const KeyRef& key, StoredVersion* version,
 
 Result<void> Replica::Load(const KeyRef& key, StoredVersion* version, const Replacing& by,
                            size_t most) {
-  const auto record = Find(key, version, most);
+  auto record = Find(key, version, kLargeObjectBytes);
   if (!record) return tl::unexpected(record.error());
-  if (!record->has_value() || version->record_bytes > most) return {};
-  const std::string_view object = (*record)->object;
-  const bool replaced = object.size() >= kLargeObjectBytes && (by.all || by.context != nullptr) &&
-                        DecodeOutline(object, &version->object) && Replaces(by, version->object);
-  if (!replaced) return Decode(key, **record, version);
-  version->mark = (*record)->mark;
-  return {};
+  if (!record->has_value()) return {};
+  if ((*record)->CountPieces() > 0 && (by.all || by.context != nullptr)) {
+    version->mark = (*record)->mark;
+    if (DecodeOutline((*record)->outline, &version->object) && Replaces(by, version->object))
+      return {};
+    version->object = {};
+  }
+  if (version->record_bytes > most) return {};
+  if (version->record_bytes > kLargeObjectBytes) {
+    *version = {};
+    record = Find(key, version);
+    if (!record) return tl::unexpected(record.error());
+  }
+  return record->has_value() ? Decode(key, **record, version) : Result<void>();
 }
 
 tl::unexpected<Status> Replica::Full() {
@@ -134,10 +139,10 @@ tl::unexpected<Status> Replica::Full() {
 void Replica::SetAside(const Position& place) {
   ++counters_->records_set_aside;
   set_aside_.push_back(place);
+  // The engine must see the damage too: it tells the next start that something is missing.
+  const auto found = engine_->Get(place);
   if (IsHint(place)) {
-    if (const auto found = engine_->Get(place); found && found->has_value()) {
-      CountHint(place, (*found)->image.size(), 0);
-    }
+    if (found && found->has_value()) CountHint(place, (*found)->image.size(), 0);
   } else if (missing_.size() < kMostMissing) {
     missing_.insert(place);  // a hint is not missed: nobody repairs those
   }
@@ -196,11 +201,8 @@ uint64_t Replica::ValueCount(uint32_t db, uint16_t slot) const {
 void Replica::CountSinceFlush(const KeyRef& key, const Object* object) {
   const std::optional<uint64_t> flushed_before = since_flush_.FlushOf(key.db);
   if (!flushed_before || key.hint_for != 0) return;
-  VersionHead head;
-  Object old;
-  const auto record = Find(key, &head);
-  const bool held = record && record->has_value() && DecodeOutline((*record)->object, &old) &&
-                    HoldsValueSince(old, *flushed_before);
+  StoredVersion old;
+  const bool held = Load(key, &old, {.all = true}) && HoldsValueSince(old.object, *flushed_before);
   const bool holds = object != nullptr && HoldsValueSince(*object, *flushed_before);
   since_flush_.Add(key.db, key.position.slot, int{holds} - int{held});
 }

@@ -136,8 +136,8 @@ class Replica {
   // Fills an empty version; leaves it so when nothing is there. kCollision: another key stands at
   // the position. kDamaged: the record was not what had been written and is set aside: dropped, so
   // that other replicas repair it, and from then on no answer until something is stored there.
-  // When `by` replaces all siblings of a large copy, their bytes are left out. Of a record over
-  // `most` bytes only the head is read: there is no object then.
+  // When `by` replaces all siblings of a large copy, their bytes are left out. Of any other record
+  // over `most` bytes only the head is read: there is no object then.
   Result<void> Load(const KeyRef& key, StoredVersion* version, const Replacing& by = {},
                     size_t most = kAnySize);
   // The same for a program. If a large value is the only version, its bytes stay where they are:

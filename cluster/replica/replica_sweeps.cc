@@ -23,12 +23,12 @@ bool Replica::SweepFlushed(uint32_t db, uint64_t flushed_before, uint32_t budget
           more = true;
           return false;
         }
-        const auto record = ReadIntact(image);
+        const auto record = ReadOutline(image);
         const bool is_in =
             record && (record->db == db || (db == UINT32_MAX && record->db < kSelectableDatabases));
         if (!is_in) return true;
         Object object;
-        if (!DecodeOutline(record->object, &object)) return true;
+        if (!DecodeOutline(record->outline, &object)) return true;
         if (AllFlushed(object, flushed_before)) {
           dead.push_back(position);
           budget -= std::min(budget, kDropCost - 1);
@@ -45,7 +45,12 @@ bool Replica::SweepExpired(int64_t wall_ms, uint32_t budget, Position* from, boo
     *later = true;
     return true;
   }
-  std::vector<std::pair<Position, std::string>> over;
+  struct Over {
+    Position position;
+    Key key;
+    bool is_all;  // no string of the key lives
+  };
+  std::vector<Over> over;
   bool more = false;
   const auto scanned =
       engine_->Scan(*from, kLastPosition, [&](const Position& position, std::string_view image) {
@@ -54,9 +59,9 @@ bool Replica::SweepExpired(int64_t wall_ms, uint32_t budget, Position* from, boo
           more = true;
           return false;
         }
-        const auto record = ReadIntact(image);
+        const auto record = ReadOutline(image);
         Object object;
-        if (!record || !DecodeOutline(record->object, &object)) return true;
+        if (!record || !DecodeOutline(record->outline, &object)) return true;
         const bool is_empty = LacksTombstone(object);
         if (!record->has_value && !is_empty) return true;
         const int64_t over_ms = object.elements && !is_empty ? KeyExpiryOf(*object.elements) : 0;
@@ -71,18 +76,20 @@ bool Replica::SweepExpired(int64_t wall_ms, uint32_t budget, Position* from, boo
           const int64_t end_ms = EndOf(object, sibling);
           if (end_ms != 0) (end_ms <= wall_ms ? any_over : *later) = true;
         }
-        if (any_over) over.emplace_back(position, image);
+        if (any_over) {
+          over.push_back({position,
+                          {record->db, std::string(record->key)},
+                          object.Newest({wall_ms, 0}) == nullptr});
+        }
         return true;
       });
-  for (const auto& [position, image] : over) {
-    const auto record = ParseRecord(image);
-    Object object;
-    DecodeObject(record->object, &object);
-    DropDeadBytes(&object, {wall_ms, 0});
-    if (!IsAlive(object, {wall_ms, 0})) {
-      gone->push_back({record->db, std::string(record->key)});
-    }
-    Store({position, record->db, record->key}, object, record->version_hash, record->mark, {});
+  for (const auto& [position, name, is_all] : over) {
+    const KeyRef key{position, name.db, name.bytes};
+    StoredVersion version;
+    if (!Load(key, &version, {.all = is_all}) || version.hash == 0) continue;
+    DropDeadBytes(&version.object, {wall_ms, 0});
+    if (!IsAlive(version.object, {wall_ms, 0})) gone->push_back(name);
+    Store(key, version.object, version.hash, version.mark, {});
   }
   return scanned.has_value() && more;
 }

@@ -29,13 +29,16 @@ bool Scrub::Slice(Effects* effects) {
   bool cut_short = false;
   const auto scanned =
       replica_->engine()->Scan(from_, last, [&](const Position& position, std::string_view image) {
-        from_ = position;
+        if (std::exchange(from_, position) != position) piece_ = 0;
         cut_short = records == kSliceRecords || bytes >= kSliceBytes;
+        if (cut_short) return false;
+        const bool is_intact = CheckNextPiece(image);
+        cut_short = piece_ != 0;
         if (cut_short) return false;
         ++records;
         bytes += image.size();
         if (!IsHint(position)) EnterLeaf(position);
-        if (Sound(position, image)) return true;
+        if (is_intact && Sound(position, image)) return true;
         rot_.push_back(position);
         judged_ = false;
         return true;
@@ -59,9 +62,20 @@ bool Scrub::Slice(Effects* effects) {
   return next_slot < kEngineSlots;
 }
 
+// Returns false if the piece is damaged. `piece_` is 0 again when the record needs no more slices.
+bool Scrub::CheckNextPiece(std::string_view image) {
+  const size_t index = std::exchange(piece_, 0);
+  const auto record = HasOutline(image) ? ReadOutline(image) : std::nullopt;
+  if (!record || index >= record->CountPieces()) return true;
+  if (!replica_->engine()->Fetch(record->Piece(index)) || !record->IsPieceIntact(index))
+    return false;
+  piece_ = (index + 1) % record->CountPieces();
+  return true;
+}
+
 bool Scrub::Sound(const Position& position, std::string_view image) {
-  const auto record = ReadIntact(image);
-  if (!record || !DecodeOutline(record->object, &object_)) return false;
+  const auto record = ReadOutline(image);
+  if (!record || !DecodeOutline(record->outline, &object_)) return false;
   // What a hint's hash was made with is the key's own position, of which it has only a part.
   if (IsHint(position)) return true;
   sum_ += record->version_hash;

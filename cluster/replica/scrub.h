@@ -35,6 +35,7 @@ class Scrub {
  private:
   // False at the end of a round.
   bool Slice(Effects* effects);
+  bool CheckNextPiece(std::string_view image);
   bool Sound(const Position& position, std::string_view image);
   void EnterLeaf(const Position& position);
   Position PastEmptyLeaves(const Position& from, const Position& position) const;
@@ -45,6 +46,7 @@ class Scrub {
   StatusCounters* counters_;
   int64_t next_us_ = 0;
   Position from_;
+  size_t piece_ = 0;  // of the large record at from_
   // The leaf that from_ is in. A large one takes several slices; when its sum changed meanwhile it
   // is not judged.
   Bucket leaf_;

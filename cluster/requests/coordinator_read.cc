@@ -161,7 +161,7 @@ void Coordinator::ReadLocally(const Turn& turn, Operation* op) {
   if (!context_->replica.Load(Ref(*op), &version, by, most)) {
     return MarkFailed(op, context_->self());
   }
-  if (version.record_bytes > most) {
+  if (version.record_bytes > most && version.object.context.empty()) {
     AllowTransfer(op, version.record_bytes);
     const KeyRef key = Ref(*op);
     return WarmUp(turn, op, by.all ? 0 : version.record_bytes, {&key, 1});

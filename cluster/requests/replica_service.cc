@@ -410,10 +410,10 @@ LocalPage ScanLocally(const StorageEngine& engine, uint32_t db, uint64_t cursor,
         }
         last_cursor = at;
         ++looked;
-        const auto record = ReadIntact(image);
+        const auto record = ReadOutline(image);
         if (!record || record->db != db) return true;
         Object object;
-        if (!DecodeOutline(record->object, &object)) return true;
+        if (!DecodeOutline(record->outline, &object)) return true;
         const KeyType type = TypeOf(object, view);
         if (type != KeyType::kNone) ++alive;
         if (object.elements) object = {.context = SeenIn(object), .siblings = {}};

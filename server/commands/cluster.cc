@@ -197,7 +197,7 @@ void ListKeysInSlot(Call& call) {
       more = true;
       return false;
     }
-    const auto record = ReadIntact(image);
+    const auto record = ReadOutline(image);
     if (record && record->has_value && record->db == call.db()) {
       state.keys.emplace_back(record->key);
     }

@@ -43,12 +43,16 @@ Result<std::optional<Found>> LmdbEngine::Locate(const Position& position,
   const std::string_view image = stored->value_or(std::string_view());
   if (peek && image.size() > kPeekedBytes) {
     memo_.reset();
-    return Found{.image = image, .sequence = 0, .unread = true};
+    if (!HasOutline(image)) return Found{.image = image, .sequence = 0, .unread = true};
+    const bool damaged = damaged_at_ == position || !ReadOutline(image);
+    memo_ = Memo{position, HeadOf(image), damaged, true};
+    return Found{image, 0, damaged, true};
   }
   // Within a turn the tree stays as it is: what was looked at is not looked at again.
-  const bool known = memo_.has_value() && memo_->position == position;
+  const bool known = memo_.has_value() && memo_->position == position && !memo_->unread;
   const bool damaged = known ? memo_->damaged : stored->has_value() && !RecordIntact(image);
   memo_ = Memo{position, HeadOf(image), damaged};
+  if (damaged) damaged_at_ = position;
   if (!stored->has_value()) return std::nullopt;
   return Found{image, 0, damaged};
 }
@@ -92,11 +96,15 @@ void LmdbEngine::Apply(const Position& position, Image&& image, uint64_t sequenc
   if (!memo_.has_value() || memo_->position != position) {
     // Without the old record the leaf sums would be wrong for good: Flush ends the process.
     // What is set aside is dropped because of what a scan met in the tree.
-    if (auto found = Locate(position, image.empty() ? nullptr : settled_.get()); !found) {
+    const ObjectBuffer* const settled = image.empty() ? nullptr : settled_.get();
+    auto found = Locate(position, settled, true);
+    if (found && !memo_.has_value()) found = Locate(position, settled);
+    if (!found) {
       if (state_) state_ = tl::unexpected(found.error());
       return;
     }
   }
+  if (damaged_at_ == position) damaged_at_.reset();
   const RecordHead after = HeadOf(image.view());
   const bool damaged = memo_->damaged && !IsHint(position);
   if (damaged && image.empty() && !std::exchange(dropped_damaged_, true)) run_noted_ = false;

@@ -70,6 +70,7 @@ class LmdbEngine final : public StorageEngine {
   Result<std::optional<Found>> Get(const Position& position) override;
   void LookAhead(std::span<const Position> positions) const override;
   Result<std::optional<Found>> Peek(const Position& position) override;
+  bool Fetch(std::string_view bytes) const override { return Tree::Fetch(bytes); }
   uint64_t PutLarge(const Position& position, std::string&& image) override;
   uint64_t Put(const Position& position, std::string_view image) override;
   uint64_t Drop(const Position& position) override;
@@ -100,6 +101,7 @@ class LmdbEngine final : public StorageEngine {
     Position position;
     RecordHead head;
     bool damaged = false;
+    bool unread = false;  // the pieces of a large record
   };
 
   explicit LmdbEngine(LmdbOptions options) : options_(std::move(options)) {}
@@ -111,7 +113,7 @@ class LmdbEngine final : public StorageEngine {
 
   // Finds the newest image; fills memo_, so that a write that follows does not search again.
   // `settled` is looked into before the tree; nullptr: what the tree itself has is wanted. `peek`:
-  // only the head of a large image in the tree is read, and memo_ stays empty.
+  // only the head of a large image in the tree is read; memo_ stays empty unless it has an outline.
   Result<std::optional<Found>> Locate(const Position& position, const ObjectBuffer* settled,
                                       bool peek = false);
   // Puts the image (empty: a drop) under a sequence of the log.
@@ -145,6 +147,7 @@ class LmdbEngine final : public StorageEngine {
   std::shared_ptr<const ObjectBuffer> settled_;  // in the tree; a search in it is the shorter one
   bool cleaning_ = false;                        // old segments are being removed
   std::optional<Memo> memo_;
+  std::optional<Position> damaged_at_;  // the last damage that Get has found
   std::set<Position> recounted_;   // where the next checkpoint recounts the tree's sums as well
   uint64_t base_ = 0;              // the log's last sequence at the start
   uint64_t written_ = 0;           // in the log file

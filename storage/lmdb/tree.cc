@@ -52,6 +52,22 @@ int Guarded(const Call& call) {
   return PageGuard::Run([&] { error = call(); }) ? error : kBadPage;
 }
 
+// Under a PageGuard.
+void ReadPages(std::string_view bytes) {
+  if (bytes.size() >= kLargeBytes) PageGuard::ReadAhead(bytes);
+  PageGuard::Touch(bytes);
+}
+
+// The same, without the pieces of a large record.
+void ReadFirstPages(std::string_view image) {
+  if (HasOutline(image)) {
+    if (const auto record = ParseRecord(image); record && record->CountPieces() > 0) {
+      image.remove_suffix(record->object.size());
+    }
+  }
+  ReadPages(image);
+}
+
 // False when it is no row of leaves (storage/lmdb/leaf_row.h).
 bool LoadRow(std::string_view key, std::string_view value, LeafTable* leaves) {
   const auto number = [key](size_t at) {
@@ -200,15 +216,22 @@ Result<std::optional<std::string_view>> Tree::Get(const Position& position, size
   MDB_val value;
   const int error = Guarded([&] {
     const int found = mdb_get(parts_->read, parts_->DatabaseOf(position), &key, &value);
-    if (found == 0 && std::min(wanted, value.mv_size) >= kLargeBytes) {
-      PageGuard::ReadAhead(ViewOf(value));
+    if (found != 0) return found;
+    const std::string_view image = ViewOf(value);
+    if (wanted < image.size() && HasOutline(image)) {
+      ReadFirstPages(image);
+    } else {
+      ReadPages(image.substr(0, wanted));
     }
-    if (found == 0) PageGuard::Touch(ViewOf(value).substr(0, wanted));
-    return found;
+    return 0;
   });
   if (error == MDB_NOTFOUND) return std::nullopt;
   if (error != 0) return parts_->Fail("cannot read", error);
   return ViewOf(value);
+}
+
+bool Tree::Fetch(std::string_view bytes) {
+  return PageGuard::Run([bytes] { ReadPages(bytes); });
 }
 
 Result<void> Tree::Grow() {
@@ -316,7 +339,7 @@ Result<void> Tree::Cursor::Move(int operation, std::string_view start) {
   const int error = Guarded([&] {
     const int found = mdb_cursor_get(static_cast<MDB_cursor*>(cursor_), &key, &value,
                                      static_cast<MDB_cursor_op>(operation));
-    if (found == 0) PageGuard::Touch(ViewOf(value));
+    if (found == 0) ReadFirstPages(ViewOf(value));
     return found;
   });
   valid_ = error == 0 && key.mv_size == kPositionBytes;

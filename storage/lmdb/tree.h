@@ -40,8 +40,10 @@ class Tree {
   bool made_new() const;
 
   // The loop's thread.
-  // Valid until EndTurn. Only the first `wanted` bytes are sure to be readable.
+  // Valid until EndTurn. Of a longer image only the outline, or else the first `wanted` bytes, are
+  // sure to be readable.
   Result<std::optional<std::string_view>> Get(const Position& position, size_t wanted = SIZE_MAX);
+  static bool Fetch(std::string_view bytes);
   void EndTurn();
   // Only between turns and while no WriteBatch runs: doubles the room that the map has.
   Result<void> Grow();

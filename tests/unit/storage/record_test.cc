@@ -56,7 +56,7 @@ TEST(Record, TheHeadIsWhereTheGrammarSays) {
   const std::string image = EncodeRecord({}, 300, "key", OneValue(), 5);
   std::string object;
   EncodeObject(OneValue(), &object);
-  EXPECT_EQ(image[0], 3);
+  EXPECT_EQ(image[0], 4);
   EXPECT_EQ(image.substr(13), std::string("\x03\x05\0\0\0\0\0\0\0\xac\x02\x03key", 15) + object);
 }
 
@@ -86,7 +86,7 @@ TEST(Record, RefusesAnotherVersionAndUnknownFlags) {
   EXPECT_EQ(ParseRecord(image).error().code, ErrorCode::kCorrupt);
   image[0] = kRecordVersion;
   EXPECT_TRUE(ParseRecord(image).has_value());
-  image[13] = static_cast<char>(image[13] | 4);
+  image[13] = static_cast<char>(image[13] | 0x80);
   EXPECT_EQ(ParseRecord(image).error().code, ErrorCode::kCorrupt);
 }
 
@@ -97,6 +97,27 @@ TEST(Record, RefusesADbOfMoreThan32Bits) {
   EXPECT_FALSE(ParseRecord(large).has_value());
   const std::string largest = image.substr(0, 14) + "\xff\xff\xff\xff\x0f" + image.substr(15);
   EXPECT_EQ(ParseRecord(largest)->db, UINT32_MAX);
+}
+
+TEST(Record, TheOutlineOfALargeStringDoesNotDependOnItsBytes) {
+  Object object = OneValue();
+  object.siblings[0].bytes.assign(3 << 20, 'v');
+  object.siblings[0].expires_at_ms = 77;
+  const std::string image = EncodeRecord({}, 0, "k", object, 0);
+  const auto record = ReadIntact(image);
+  ASSERT_TRUE(record.has_value());
+  EXPECT_EQ(*DecodeObject(record->object), object);
+  EXPECT_EQ(*DecodeObject(record->outline), WithoutBytes(object));
+
+  const size_t object_at = image.size() - record->object.size();
+  for (const size_t at :
+       {size_t{20}, object_at - 1, object_at, image.size() / 2, image.size() - 1}) {
+    std::string damaged = image;
+    damaged[at] ^= 1;
+    EXPECT_FALSE(RecordIntact(damaged)) << at;
+    EXPECT_EQ(ReadOutline(damaged).has_value(), at >= object_at) << at;
+  }
+  EXPECT_FALSE(RecordIntact(std::string_view(image).substr(0, 1 << 20)));
 }
 
 }  // namespace

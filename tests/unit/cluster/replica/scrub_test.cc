@@ -159,5 +159,18 @@ TEST_F(ScrubTest, GoesOnBehindASlotThatCannotBeRead) {
   EXPECT_EQ(counters_.scrub_rot_found, 0U);
 }
 
+TEST_F(ScrubTest, ReadsALargeValueOnePieceAtATime) {
+  const int slices = Round();
+  Set("k", std::string(8 << 20, 'v'));
+  EXPECT_EQ(Round(), slices + 7);
+  EXPECT_EQ(counters_.scrub_rot_found, 0U);
+
+  std::string image((*engine_.Get(Ref("k").position))->image);
+  image[5 << 20] ^= 1;
+  engine_.Put(Ref("k").position, image);
+  Round();
+  EXPECT_EQ(counters_.scrub_rot_found, 1U);
+}
+
 }  // namespace
 }  // namespace cartwheel
