@@ -99,7 +99,8 @@ void Transfer::OnRequest(const Turn& turn, NodeId from, const TransferRequest& r
       response.behind = response.behind || context_->IsBehind(slot.slot);
     }
     response.objects = objects;
-    giving_.Take(context_->load.CostOf(objects.size(), turn.now.mono_us), turn.now.mono_us);
+    giving_.TakeAs(objects.size(), context_->load.CostOf(objects.size(), turn.now.mono_us),
+                   turn.now.mono_us);
     context_->counters.transfer_bytes_sent += objects.size();
   }
   turn.Respond(from, response, context_->replica.engine()->sequences().applied);
@@ -305,8 +306,9 @@ void Transfer::OnResponse(const Turn& turn, NodeId from, const TransferResponse&
       break;
     case TransferStatus::kLater: flow.due_us += kYieldUs; break;
     case TransferStatus::kGiven:
-      asking_.Take(context_->load.CostOf(response.objects.size(), turn.now.mono_us),
-                   turn.now.mono_us);
+      asking_.TakeAs(response.objects.size(),
+                     context_->load.CostOf(response.objects.size(), turn.now.mono_us),
+                     turn.now.mono_us);
       if (!Store(turn, response.objects)) {
         EndBatch(from, &flow, false);
         flow.due_us += kRetryUs;

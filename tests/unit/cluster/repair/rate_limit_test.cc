@@ -40,5 +40,13 @@ TEST(RateLimitTest, ZeroIsNoLimit) {
   EXPECT_TRUE(limit.Ready(5));
 }
 
+TEST(RateLimit, ClientsAddOneSecondAtMost) {
+  RateLimit limit(1000);
+  limit.TakeAs(10, 640, 0);
+  EXPECT_EQ(limit.ready_us(), 640'000);
+  limit.TakeAs(5000, 320'000, 0);
+  EXPECT_EQ(limit.ready_us(), 6'640'000);
+}
+
 }  // namespace
 }  // namespace cartwheel
