@@ -1,4 +1,4 @@
-# The simulator (DESIGN in docs/architecture.md, "How it is tested"): a library, the program
+# The simulator (docs/testing.md, "The simulator"): a library, the program
 # cartwheel-sim in the build root, the tests of its own parts, and runs of it as tests.
 file(GLOB simulation_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(FILTER simulation_sources EXCLUDE REGEX "(main|_test)\\.cc$")
