@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-// Of jemalloc. Tests run on libc's malloc.
+// jemalloc defines this function. In tests, which use libc's malloc, it is null.
 extern "C" size_t nallocx(size_t size, int flags) __attribute__((weak));
 
 namespace cartwheel {

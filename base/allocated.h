@@ -1,12 +1,11 @@
-// Allocated: what the allocator takes for a block of some size, worked out without looking at the
-// block.
+// Allocated: computes how much memory the allocator uses for a block, from its size alone.
 #pragma once
 
 #include <cstddef>
 
 namespace cartwheel {
 
-// Its own header included.
+// Includes the allocator's header.
 size_t AllocatedFor(size_t bytes);
 
 }  // namespace cartwheel

@@ -1,5 +1,5 @@
-// Time as the core sees it: an argument. Whoever drives the core (the uv loop, the simulator) reads
-// the clocks; nothing in base/, protocol/, storage/ and cluster/ does.
+// The core gets the time as an argument. Only its driver, the uv loop or the simulator, reads
+// clocks.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@ namespace cartwheel {
 struct Now {
   int64_t mono_us = 0;  // monotonic microseconds: deadlines and durations
   int64_t wall_ms = 0;  // milliseconds since 1970: expiry and the hybrid clock
-  // What was added to this machine's wall clock for that (cluster/context/ring_clock.h).
+  // wall_ms minus this machine's wall clock (cluster/context/ring_clock.h).
   int64_t correction_ms = 0;
 
   int64_t mono_ms() const { return mono_us / 1000; }

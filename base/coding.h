@@ -1,7 +1,6 @@
-// Coding: integers and byte strings to bytes and back. Fixed integers are little-endian, varints
-// are LEB128 (7 bits a byte, least significant first), a byte string is its varint length and its
-// bytes. Reader never reads past its end: a short or overlong input makes it fail, once and for
-// good.
+// Coding: converts integers and byte strings to bytes and back. Fixed integers are little-endian.
+// Varints are LEB128: 7 bits a byte, least significant first. A byte string is its varint length
+// and its bytes. Reader never reads past its end. After short or overlong input, it stays failed.
 #pragma once
 
 #include <bit>
@@ -38,8 +37,8 @@ inline void PutBytes(std::string* out, std::string_view bytes) {
   out->append(bytes);
 }
 
-// A length of four bytes, and what `append` appends: large bytes are not copied once more. To be
-// read as Raw(Fixed32()).
+// Writes a four-byte length, then lets `append` write the bytes in place. This saves a copy. Read
+// them with Raw(Fixed32()).
 template <typename Append>
 void PutAppended(std::string* out, const Append& append) {
   const size_t begin = out->size();
@@ -112,7 +111,7 @@ class Reader {
 
  private:
   uint64_t LongVarint();
-  // Nothing is left to read from then on.
+  // Discards the rest of the input.
   uint64_t Fail() {
     ok_ = false;
     rest_ = {};

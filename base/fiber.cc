@@ -40,7 +40,7 @@ void FinishSwitch(StackContext* from, const StackContext& to) {
   __sanitizer_finish_switch_fiber(to.frames, &from->stack, &from->bytes);
 }
 
-// Avoids swapcontext, of which AddressSanitizer warns on standard error.
+// Avoids swapcontext, because AddressSanitizer prints a warning for it.
 void SwitchStack(StackContext* from, StackContext* to, bool for_good) {
   volatile bool is_back = false;
   CHECK(getcontext(&from->registers) == 0);

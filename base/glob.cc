@@ -7,8 +7,8 @@
 namespace cartwheel {
 namespace {
 
-// A pattern with more of them, side by side counted as one and not at its end, matches nothing: as
-// in Redis, which bounds its recursion so.
+// As in Redis, a pattern with more stars matches nothing. Adjacent stars count as one, and final
+// stars do not count.
 constexpr size_t kMostStars = 1000;
 
 unsigned char Fold(char c, bool ignore_case) {
@@ -84,7 +84,7 @@ GlobMatch::Outcome GlobMatch::Go(int64_t* steps) {
   return at_ == pattern_.size() ? Outcome::kMatches : Outcome::kDiffers;
 }
 
-// False when there are too many of them.
+// Returns false if the pattern has too many stars.
 bool GlobMatch::TakeStar() {
   while (at_ < pattern_.size() && pattern_[at_] == '*') ++at_;
   if (at_ < pattern_.size() && ++stars_ > kMostStars) return false;
@@ -97,8 +97,8 @@ bool GlobMatch::TakeStar() {
   return true;
 }
 
-// Goes on behind the last '*', from the next place of the text where the literal characters are
-// that follow it. False when they are nowhere.
+// Searches the text for the literal characters after the last '*', and continues there. Returns
+// false if they do not occur.
 bool GlobMatch::FindAfterStar(int64_t* steps) {
   if (star_ + literal_ == pattern_.size()) {  // only the end of the text will do
     star_text_ = std::max(star_text_, text_.size() - std::min(text_.size(), literal_));

@@ -23,11 +23,11 @@ uint16_t Crc16(std::string_view bytes);
 
 std::array<uint8_t, 16> Md5(std::string_view bytes);
 
-// HMAC-SHA256, 32 bytes.
+// Both return 32 bytes.
 std::array<uint8_t, 32> Sha256(std::string_view bytes);
 std::string HmacSha256(std::string_view key, std::string_view bytes);
 
-// For proofs and signatures: takes as long for unequal bytes as for equal ones.
+// Compares in constant time, for proofs and signatures.
 bool SameBytes(std::string_view a, std::string_view b);
 
 }  // namespace cartwheel

@@ -1,6 +1,5 @@
-// PrefetchLine: begins to load the cache line of an address that is needed soon. Most places of a
-// large table are in no cache, and a read that waits for one takes as long as some hundred
-// instructions.
+// PrefetchLine: starts loading a cache line that is needed soon. Most of a large table is in no
+// cache, and a miss costs hundreds of instructions.
 #pragma once
 
 namespace cartwheel {

@@ -5,7 +5,7 @@
 
 namespace cartwheel {
 
-// As 40 small hex digits: what names a script of Redis.
+// Returns 40 lower-case hex digits. Redis names scripts this way.
 std::string Sha1Hex(std::string_view bytes);
 
 }  // namespace cartwheel

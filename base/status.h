@@ -1,5 +1,5 @@
-// Status and Result: how an operation that failed says so. Not for bugs of ours (CHECK) and not for
-// answers that are no errors (not found, no quorum yet): those are values of their own.
+// Status and Result report a failed operation. Our own bugs use CHECK instead. Answers such as "not
+// found" or "no quorum yet" are ordinary values.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@ namespace cartwheel {
 enum class ErrorCode {
   kInvalid,     // the bytes or the arguments make no sense
   kCorrupt,     // stored bytes are not what was written
-  kDamaged,     // the record of one key was: it was set aside
+  kDamaged,     // one key's record was corrupt, and is set aside
   kIo,          // the operating system refused
   kFull,        // no room: disk, memory or a bound of ours
   kBadContext,  // a causal context that is damaged or of another key

@@ -1,4 +1,4 @@
-// Text: small readings of words that people write. Integers are in base/decimal.h.
+// Text: helpers to compare and print words. Integers are in base/decimal.h.
 #pragma once
 
 #include <cstddef>
@@ -13,11 +13,11 @@ bool EqualsIgnoreCase(std::string_view a, std::string_view b);
 // ASCII letters only.
 std::string LowerCase(std::string_view text);
 std::string UpperCase(std::string_view text);
-// Two small digits a byte.
+// Two lower-case digits for each byte.
 std::string Hex(std::string_view bytes);
 // As Redis prints a string for people: in quotes, with escapes.
 void AppendQuoted(std::string_view text, std::string* out);
-// What Redis's errors show of a client's word: at most 128 bytes, and nothing from a NUL on.
+// Redis's errors cut a client's word after 128 bytes, or at its first NUL.
 inline constexpr size_t kShownBytes = 128;
 std::string_view Shown(std::string_view word, size_t limit = kShownBytes);
 

@@ -25,14 +25,14 @@ class WorkMeter {
   WorkMeter() = default;
   explicit WorkMeter(uint64_t budget, Fiber* fiber = nullptr) : budget_(budget), fiber_(fiber) {}
 
-  // May pause. Meanwhile anything may change that the computation does not own.
+  // May pause. Data that the computation does not own may change meanwhile.
   void Spend(uint64_t work) {
     spent_ += work;
     if (fiber_ == nullptr || spent_ < budget_) return;
     spent_ = 0;
     fiber_->Pause();
   }
-  // Whether the computation may go on with so much more work. A no is final.
+  // Returns whether the computation may do this much more work. A no is final.
   bool Affords(uint64_t work) {
     if (fiber_ == nullptr && spent_ + work > budget_) Stop();
     return !stopped_;
@@ -53,7 +53,7 @@ inline void Spend(WorkMeter* meter, uint64_t work) {
   if (meter != nullptr) meter->Spend(work);
 }
 
-// Calls visit(begin, count) for the pieces of so many bytes, in their order.
+// Divides `bytes` into pieces, and calls visit(begin, count) for each in order.
 template <typename Visit>
 void ForEachPiece(WorkMeter* meter, uint64_t bytes, Visit visit) {
   constexpr uint64_t kPieceBytes = 256 << 10;
