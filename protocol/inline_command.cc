@@ -33,8 +33,7 @@ struct Line {
   char* out;
   char* end;
 
-  // Both run up to the closing quote and past it; false when there is none, or when the word goes
-  // on behind it.
+  // Both read past the closing quote. They return false if it is missing or does not end the word.
   bool DoubleQuoted();
   bool SingleQuoted();
   bool AtWordEnd() const { return in == end || IsBlank(*in); }

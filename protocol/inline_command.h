@@ -9,8 +9,8 @@
 
 namespace cartwheel {
 
-// Splits the `length` bytes at `line` (without its newline) and unescapes them in place, which
-// never makes them longer: the words are views into the line. False when the quotes do not balance.
+// Splits a line, given without its newline, and unescapes it in place. The words are views into the
+// line. Returns false if the quotes do not balance.
 [[nodiscard]] bool SplitInlineCommand(char* line, size_t length,
                                       std::vector<std::string_view>* words);
 

@@ -20,10 +20,10 @@ std::span<char> InputBuffer::Prepare(size_t awaited) {
     MoveToFront();
     Resize(needed);
   } else if (capacity_ - end_ < read_bytes_) {
-    // What is left here is one partial command, so each byte is moved to the front once at most.
+    // Only one partial command remains, so each byte moves to the front at most once.
     MoveToFront();
     if (capacity_ < needed) {
-      // A sender of so much gets room for the rest at once: moving that much takes long.
+      // After this much input, reserve the rest at once: moving a large buffer is slow.
       const bool earnest = size() >= kEarnestBytes;
       const size_t most = earnest ? SIZE_MAX : std::max(2 * capacity_, needed);
       Resize(awaited == 0 ? std::max(2 * capacity_, needed)

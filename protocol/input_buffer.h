@@ -1,6 +1,5 @@
-// InputBuffer: the bytes of one connection that have come and are not yet consumed, always in one
-// piece. It grows by doubling and only for bytes that really came, so filling it costs linear time
-// and holds a constant factor of them; it shrinks again once they are consumed. It knows no
+// InputBuffer: the unconsumed input of one connection, in one piece. It doubles as bytes arrive, so
+// time and memory are linear in the input. It shrinks after they are consumed. It knows no
 // protocol. Used by one thread.
 #pragma once
 
@@ -16,9 +15,9 @@ class InputBuffer {
   static constexpr size_t kMinReadBytes = size_t{16} << 10;
   static constexpr size_t kMaxReadBytes = size_t{256} << 10;
 
-  // Where the next bytes go: at least kMinReadBytes, more for a connection that keeps filling it.
-  // `awaited` is the size() at which the consumer can go on, 0 when it does not know; it only
-  // bounds the growth. Moves the bytes: offsets stay true, pointers do not.
+  // Returns room for at least kMinReadBytes, and more if the connection keeps filling it. `awaited`
+  // is the size() that the consumer needs, or 0 if unknown. It only bounds the growth. The bytes
+  // may move: offsets stay valid, pointers do not.
   std::span<char> Prepare(size_t awaited);
   void Commit(size_t bytes);
   // The bytes stay in place until Prepare or Release.
@@ -43,7 +42,7 @@ class InputBuffer {
   size_t capacity_ = 0;
   size_t begin_ = 0;
   size_t end_ = 0;
-  size_t read_bytes_ = kMinReadBytes;  // follows how much a read brings
+  size_t read_bytes_ = kMinReadBytes;  // adapts to the size of recent reads
 };
 
 }  // namespace cartwheel

@@ -1,6 +1,6 @@
-// ReplyParser: bytes of a server to replies, incrementally, RESP2 and RESP3 alike. For the load
-// generator and the tests; the server itself never reads replies. Attributes (|) are read and
-// dropped; streamed strings and aggregates ($?, *?) are malformed to it. Used by one thread.
+// ReplyParser: parses RESP2 or RESP3 replies incrementally, for commands/put_back.cc, the load
+// generator and the tests. It drops attributes (|), and rejects streamed strings and aggregates
+// ($?, *?). Used by one thread.
 #pragma once
 
 #include <cstddef>
@@ -50,7 +50,7 @@ class ReplyParser {
   void Feed(std::string_view bytes);  // Prepare, copy and Commit
 
   enum class Outcome { kReply, kNeedMore, kError };
-  // kError: the bytes are no RESP, error() says why, and nothing after them can be read.
+  // kError is final: the bytes are not RESP, and error() says why.
   Outcome Next(Reply* reply);
   const std::string& error() const { return error_; }
 
@@ -67,7 +67,7 @@ class ReplyParser {
   Step ReadBlob(char type, std::string_view line, size_t header, Reply* item);
   // kOpened: its elements follow; an empty one is done at once.
   Step OpenAggregate(char type, std::string_view line, Reply* item);
-  // Puts a complete item where it belongs; true when that completed a whole reply.
+  // Adds a complete item to its aggregate. Returns true if that completes a reply.
   bool Close(Reply item, Reply* reply);
   Step Fail(std::string text);
 

@@ -9,7 +9,7 @@
 namespace cartwheel {
 namespace {
 
-// From this size on room is made for a bulk's end as well: the string would grow by moving it.
+// From this size on, reserve room for the final CR LF too. Growing later would copy the bulk.
 constexpr size_t kLargeBulk = 64 << 10;
 
 // One type byte, a number and CR LF.

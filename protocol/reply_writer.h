@@ -11,7 +11,7 @@ namespace cartwheel {
 
 enum class Resp : uint8_t { k2 = 2, k3 = 3 };
 
-// With 17 digits, as Redis 7.0 writes a double: they read back the same.
+// Prints 17 digits, as Redis 7.0 does. The text parses back to the same double.
 std::string FormatDouble(double value);
 
 class ReplyWriter {
@@ -31,7 +31,7 @@ class ReplyWriter {
   void NullArray();                                               // RESP2: *-1
   void Boolean(bool value);                                       // RESP2: :1 or :0
   void Double(double value);                                      // RESP2: a bulk
-  void Double(std::string_view text);       // the same, of a number that is written out already
+  void Double(std::string_view text);       // the same, for a formatted number
   void BigNumber(std::string_view digits);  // RESP2: a bulk
   void Array(size_t count);                 // the header: `count` replies follow
   void Map(size_t pairs);                   // RESP2: an array of 2 x pairs

@@ -12,10 +12,10 @@
 namespace cartwheel {
 namespace {
 
-constexpr int64_t kMostArguments = INT32_MAX;  // beyond it no AUTH helps
+constexpr int64_t kMostArguments = INT32_MAX;  // more is invalid even after AUTH
 constexpr int64_t kMaxArgumentsBeforeAuth = 10;
 constexpr int64_t kMaxBulkBytesBeforeAuth = int64_t{16} << 10;
-// A largest argument with short ones beside it.
+// Enough for one argument of the largest size, plus short ones.
 constexpr uint64_t kMaxCommandBytesBeforeAuth = 17 << 10;
 constexpr size_t kMaxReadBytesBeforeAuth = 8 << 10;
 constexpr uint64_t kMinCeilingBytes = 1ULL << 30;
@@ -66,7 +66,7 @@ RequestParser::Outcome RequestParser::Next() {
 }
 
 RequestParser::Step RequestParser::ReadInline() {
-  // The window does not depend on how much has come: neither does the outcome.
+  // The window has a fixed bound, so the outcome does not depend on the sizes of reads.
   const size_t window = std::min<size_t>(input_.size(), MaxLineBytes() + 1);
   char* const line = input_.data();
   const void* newline = std::memchr(line + searched_, '\n', window - searched_);
@@ -123,13 +123,12 @@ RequestParser::Step RequestParser::ReadBulks() {
     const size_t length = static_cast<size_t>(bulk_length_);
     if (input_.size() - cursor_ < length + 2) return Step::kNeedMore;
     arguments_.emplace_back(input_.data() + cursor_, length);
-    cursor_ += length + 2;  // what ends a bulk is not looked at, as in Redis
+    cursor_ += length + 2;  // as in Redis, the CR LF is not checked
   }
   return Step::kDone;
 }
 
-// Takes bulks of at most 99 bytes while they are whole and nothing about them is unusual: most are
-// so, and a batch of them should cost little. Whatever it leaves is read the general way.
+// The fast path for complete, ordinary bulks of at most 99 bytes. ReadBulks handles the rest.
 void RequestParser::ReadSmallBulks() {
   if (too_large_) return;
   const uint64_t max_command_bytes =
@@ -182,7 +181,7 @@ RequestParser::Step RequestParser::ReadBulkLength() {
   bulk_length_ = length;
   if (over_limit || command_bytes_ > limits_.max_command_bytes) too_large_ = true;
   if (too_large_) {
-    bulk_length_ += 2;  // its CR LF passes with it
+    bulk_length_ += 2;  // skip its CR LF too
     arguments_.clear();
     input_.Consume(cursor_);
     cursor_ = 0;
@@ -190,7 +189,7 @@ RequestParser::Step RequestParser::ReadBulkLength() {
   return Step::kDone;
 }
 
-// True when the bulk and its CR LF have passed; bulk_length_ counts down to that.
+// Returns true when the bulk and its CR LF are skipped. bulk_length_ counts the remaining bytes.
 bool RequestParser::SkipBulk() {
   const size_t passed = std::min(input_.size(), static_cast<size_t>(bulk_length_));
   input_.Consume(passed);
@@ -207,8 +206,8 @@ RequestParser::Outcome RequestParser::FinishCommand() {
   return too_large ? Outcome::kTooLarge : Outcome::kCommand;
 }
 
-// The number in the line at cursor_, behind its type byte; cursor_ moves past the line if it is
-// one. As in Redis a line ends at CR and one byte more, whatever that byte is.
+// Parses the number after the type byte at cursor_. On success, moves cursor_ past the line. As in
+// Redis, a line ends with CR and any one byte.
 RequestParser::Line RequestParser::ReadNumber(int64_t* number) {
   constexpr size_t kDigitsThatFit = 18;
   const char* const line = input_.data() + cursor_;

@@ -1,9 +1,8 @@
-// RequestParser: bytes of a connection to commands, incrementally. RESP arrays of bulk strings and
-// inline commands (https://redis.io/docs/latest/develop/reference/protocol-spec/). It owns the
-// connection's input buffer; arguments are views into it, so a bulk string is copied at most once,
-// by whoever keeps it. A bulk that has been announced reserves no more than what has come, within a
-// constant factor. The bus is read by the same parser. What it says about a stream of bytes does
-// not depend on how they were cut into reads. Used by one thread.
+// RequestParser: parses commands and bus frames incrementally. It reads RESP arrays of bulk strings
+// and inline commands (https://redis.io/docs/latest/develop/reference/protocol-spec/). It owns the
+// connection's input buffer. Arguments are views into it, so the parser never copies them out. An
+// announced length reserves memory only in proportion to the bytes received. The result does not
+// depend on how the input is cut into reads. Used by one thread.
 #pragma once
 
 #include <cstddef>
@@ -31,18 +30,19 @@ class RequestParser {
  public:
   explicit RequestParser(ParserLimits limits) : limits_(limits) {}
 
-  // Where the next bytes go: at least 16 KiB of space, more when a large bulk is awaited. Before
-  // AUTH it is 8 KiB.
+  // Returns room for the next bytes: at least 16 KiB, and more for a large bulk. Before AUTH, 8
+  // KiB.
   std::span<char> Prepare();
   void Commit(size_t bytes) { input_.Commit(bytes); }
 
   enum class Outcome { kCommand, kTooLarge, kNeedMore, kError };
-  // kCommand: arguments() holds the command. The span is valid until Next is called, the bytes that
-  // its views point to until Prepare or Release. Empty commands (blank lines, *0, *-1) are skipped.
-  // kTooLarge: a command over max_bulk_bytes or max_command_bytes has passed; it was not kept, and
-  // error() is the text to answer; the connection goes on.
-  // kError: error() is Redis's text without the leading "-ERR "; the connection must be answered
-  // with it and closed. So ends a bulk announced as longer than max(2 x max_bulk_bytes, 1 GiB).
+  // Skips empty commands (blank lines, *0, *-1).
+  //   - kCommand: arguments() holds the command. The span is valid until Next, its bytes until
+  //     Prepare or Release.
+  //   - kTooLarge: the parser dropped a command over max_bulk_bytes or max_command_bytes. Reply
+  //     with error(), and continue.
+  //   - kError: reply with error(), Redis's text without "-ERR ", and close the connection. A bulk
+  //     longer than max(2 x max_bulk_bytes, 1 GiB) also causes this.
   Outcome Next();
   std::span<const std::string_view> arguments() const { return arguments_; }
   const std::string& error() const { return error_; }
@@ -51,7 +51,7 @@ class RequestParser {
   void set_max_bulk_bytes(uint64_t bytes) { limits_.max_bulk_bytes = bytes; }
   // Gives the buffer back if nothing is pending: for connections that fall idle.
   void Release() { input_.Release(); }
-  // Bytes held: what has come and is not yet consumed, and what the buffer has allocated.
+  // The unconsumed input, and the allocated memory.
   size_t pending_bytes() const { return input_.size(); }
   size_t allocated_bytes() const {
     return input_.capacity() + arguments_.capacity() * sizeof(std::string_view);
@@ -83,9 +83,9 @@ class RequestParser {
   uint64_t arguments_left_ = 0;  // 0: between commands
   int64_t bulk_length_ = -1;     // of the bulk at cursor_; -1 when its header has not been read
   uint64_t command_bytes_ = 0;
-  bool too_large_ = false;  // passes unseen: consumed as it comes, cursor_ stays at the front
+  bool too_large_ = false;  // the command is dropped as it arrives; cursor_ stays at the front
   bool failed_ = false;
-  std::vector<std::string_view> arguments_;  // those that have come; Prepare moves them along
+  std::vector<std::string_view> arguments_;  // parsed so far; Prepare keeps the views valid
   std::string error_;
 };
 
