@@ -1,8 +1,7 @@
-// ClientOp: what a client's command asks of the core, and Answer: what comes back. One command may
-// be several operations (MGET, DEL a b c); server/ splits and joins them. Every operation is
-// answered exactly once, within 2 x replica-timeout + 100 ms (a RepairOperation when it is done, a
-// program that waits when it has found something, or at its timeout). The time that a long program
-// holds the slot does not count.
+// ClientOp is a request to the core, and Answer is its result. server/ may split one command into
+// several operations (MGET, DEL a b c). The core answers each exactly once, within 2 x
+// replica-timeout + 100 ms. Time in which a long program holds the slot does not count. A
+// RepairOperation takes as long as it needs. A waiting program has its own timeout.
 #pragma once
 
 #include <cstdint>
@@ -20,13 +19,13 @@
 
 namespace cartwheel {
 
-// Starts an operation whose answer nobody waits for.
+// The id of an operation whose answer is not needed.
 inline constexpr uint64_t kNobody = UINT64_MAX;
 
-// Quorum sizes: 0 means the cluster's default. Above N is refused by the server before.
+// An r or w of 0 means the ring's default. The server refuses values above N.
 
-// GET, DYN.GET, DYN.SIBLINGS, EXISTS, TTL ...: R replicas merged. With `explain`, all N are asked
-// and the answer lists each.
+// GET, DYN.GET, EXISTS, TTL and the like: merges R replicas. With `explain`, asks all N and lists
+// each answer.
 struct ReadOperation {
   Key key;
   uint8_t r = 0;
@@ -42,32 +41,32 @@ struct PutOperation {
   std::string bytes;
   int64_t expires_at_ms = 0;
   uint8_t w = 0;
-  // The retried siblings that the context's reader met (storage/object.h): nothing of theirs is to
-  // come back, either.
+  // The retried siblings that the context's reader saw (storage/object.h). The write also replaces
+  // their twins.
   std::vector<Replaced> replaces = {};
 };
 
-// Plain DEL: reads R replicas (fewer if there are none), then puts a tombstone over what they and
-// the minting replica hold, unless nothing lives there.
+// A plain DEL reads R replicas. If the key is live, a tombstone replaces their versions and the
+// minter's.
 struct DeleteOperation {
   Key key;
   uint8_t r = 0;
   uint8_t w = 0;
 };
 
-// Commands that decide by what they read, or that work on several keys at one moment. They run at
-// the home of their slot: the first live node of its preference list.
+// A command that reads before it writes, or uses several keys atomically. It runs at the home of
+// its slot.
 struct ProgramOperation {
   Key key;           // any of its keys, which all share a slot
   std::string call;  // a ProgramCall, encoded
   uint8_t r = 0;
   uint8_t w = 0;
-  // Of a call that may wait: the same on keys of other slots. They are tried in their order, and
-  // the first that finds something gives the answer.
+  // For a call that may wait: the same call for its keys in other slots. The coordinator tries them
+  // in order, until one finds something.
   std::vector<std::pair<Key, std::string>> others = {};
 };
-// Ends the wait of a program that may wait. It answers at once, unless it has just found something.
-// There is no other answer.
+// Ends a program's wait. The program answers at once, unless it has just found something. This
+// operation has no answer of its own.
 enum class WaitEnd : uint8_t {
   kNot,
   kTimeout,    // as if its timeout were over
@@ -97,10 +96,10 @@ struct CountOperation {
   uint32_t db = 0;
 };
 
-// An operator's word; decided in the cluster state.
+// An operator's commands. The register decides them.
 struct JoinOperation {
-  Address peer;         // its bus
-  NodeId replaces = 0;  // in the place of that member
+  Address peer;         // its bus address
+  NodeId replaces = 0;  // the member whose place this node takes
 };
 struct LeaveOperation {};
 struct RemoveOperation {
@@ -114,17 +113,15 @@ struct FlushOperation {
   std::optional<uint32_t> db;  // nothing: all
 };
 
-// PUBLISH, SPUBLISH: tells every live member, which tells its subscribers; nobody answers, and a
-// message to a node that does not read in time is lost (as in Redis Cluster). Subscribers of this
-// node are the caller's.
+// PUBLISH, SPUBLISH: sends the message to every live member, without acknowledgement. A slow peer
+// may miss it, as in Redis Cluster. The caller must tell this node's own subscribers.
 struct PublishOperation {
   bool sharded = false;
   std::string channel;
   std::string message;
 };
 
-// Compares all that this node replicates with its live peers, now. Takes as long as something
-// moves, whatever replica-timeout is.
+// Compares this node's data with its live peers now. It has no deadline while it makes progress.
 struct RepairOperation {};
 
 struct ClientOp {
@@ -141,8 +138,8 @@ struct ReplicaAnswer {
   bool primary = true;  // one of the N; else a fallback
   int64_t answered_in_us = 0;
   Object object;                  // without bytes
-  size_t different_elements = 0;  // against the merge
-  bool same = false;              // the same
+  size_t different_elements = 0;  // compared with the merge
+  bool same = false;              // this copy equals the merge
 };
 
 struct ReadAnswer {
@@ -150,8 +147,8 @@ struct ReadAnswer {
   std::vector<ReplicaAnswer> replicas;  // with explain only
 };
 struct PutAnswer {
-  CausalContext context;  // what was given and the new dot; empty for a plain write
-  bool fresh = false;     // nothing lived there before, as far as the minter knew
+  CausalContext context;  // the given context plus the new dot; empty for a plain write
+  bool fresh = false;     // the minter had no live version of the key
 };
 struct DeleteAnswer {
   bool deleted = false;
@@ -167,17 +164,17 @@ struct ScanAnswer {
     KeyType type = KeyType::kString;
   };
   uint64_t cursor = 0;      // where the next page begins; 0: this was the last
-  std::vector<Found> keys;  // that live, each at most once in a page
+  std::vector<Found> keys;  // live keys, each at most once in a page
 };
 struct CountAnswer {
   uint64_t keys = 0;
 };
 struct RepairAnswer {
-  uint64_t keys = 0;  // that changed, here or at a peer
+  uint64_t keys = 0;  // keys that changed here or at a peer
 };
 struct ScriptsAnswer {
   bool killed = false;
-  RunningScript oldest;  // of those that still run
+  RunningScript oldest;  // the oldest script that still runs
 };
 struct Done {};
 // Fewer replicas than needed answered in time. For a write the outcome is unknown, not undone.
@@ -197,7 +194,7 @@ struct Answer {
   std::variant<ReadAnswer, PutAnswer, DeleteAnswer, ProgramAnswer, ScanAnswer, CountAnswer, Done,
                NoQuorum, Unknown, Scattered, Loading, Status, RepairAnswer, ScriptsAnswer>
       result;
-  bool sloppy = false;  // fallbacks made up its quorum: it may have missed, or may be missed
+  bool sloppy = false;  // the quorum needed fallbacks, so it may not overlap other quorums
 };
 
 }  // namespace cartwheel

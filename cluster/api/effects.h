@@ -1,10 +1,9 @@
-// Effects: what one or more Steps of a Node ask of the world. The driver (server/, the simulator)
-// carries them out in this order:
-//   1. `control`, when set, is made durable (written, fsynced, renamed into place);
-//   2. every send and answer leaves once the engine's stored sequence (its synced one where
-//   `synced`
-//      says so) has reached its `after`; 0 leaves at the end of the turn. Sends to one peer with
-//      equal needs keep their order. What waits for the disk has it synced soon.
+// Effects: the output of one or more Steps of a Node. The driver (server/, the simulator) carries
+// it out in this order:
+//   1. It makes `control` durable, if that is set.
+//   2. It releases each send and answer when the engine has stored the sequence `after`. With
+//      `synced`, it asks for a sync and waits for that. An `after` of 0 leaves at the end of the
+//      turn. Sends to one peer with equal needs keep their order.
 #pragma once
 
 #include <cstdint>
@@ -22,9 +21,9 @@ namespace cartwheel {
 struct Send {
   NodeId to = 0;
   uint64_t after = 0;
-  bool response = false;  // goes back on the connection its request came from; else on our own link
+  bool response = false;  // use the request's connection instead of our own link
   bool synced = false;    // `after` must be on the disk, whatever the fsync policy
-  size_t begin = 0;       // its frame, an encoded message, in Outbox::frames
+  size_t begin = 0;       // the offset of the frame in Outbox::frames
   size_t bytes = 0;
 };
 
@@ -32,7 +31,7 @@ inline bool MayLeave(uint64_t after, bool synced, const Sequences& reached) {
   return after <= (synced ? reached.synced : reached.stored);
 }
 
-// What is to be sent, and the bytes of it all in one buffer.
+// The pending sends. Their frames share one buffer.
 struct Outbox {
   std::vector<Send> sends;
   std::string frames;
@@ -41,12 +40,12 @@ struct Outbox {
   std::string_view FrameOf(const Send& send) const {
     return std::string_view(frames).substr(send.begin, send.bytes);
   }
-  // Keeps its room, within reason.
+  // Keeps a bounded amount of memory for reuse.
   void Clear();
 };
 
-// To a node whose id is not known yet: a seed, the argument of DYN.JOIN. Its answers arrive as
-// frames from the id that its handshake named.
+// A frame for a node whose id is unknown: a seed, or the argument of DYN.JOIN. Answers arrive under
+// the id from its handshake.
 struct SendToAddress {
   Address to;
   std::string frame;
@@ -67,9 +66,9 @@ struct Published {
   std::string message;
 };
 
-// A value of so many bytes is about to be loaded or made. The node goes on with it at the input
-// MemoryReady, and serves all others meanwhile. `stored` shows where the engine has the values that
-// will be read. They may be on the disk, and may be gone before anybody looks.
+// Asks the driver to prepare memory for a large value. The operation continues at the input
+// MemoryReady, and the node serves others meanwhile. `stored` points to the values in the engine.
+// They may still be on the disk, and the views may become invalid at any time.
 struct MemoryWanted {
   static constexpr size_t kLeastBytes = 64 << 20;  // smaller values are not worth a wait
   uint64_t id = 0;
@@ -93,13 +92,13 @@ struct Effects {
   std::vector<Answer> answers;
   std::vector<LogLine> log;
   std::vector<Published> published;
-  std::vector<Key> expired;  // of which this node holds a copy: their last value was emptied
+  std::vector<Key> expired;  // keys whose last value this node's sweep has emptied
   ChangedKeys changed;
   std::vector<MemoryWanted> memory_wanted;
-  std::vector<uint64_t> asleep;     // operations that wait for keys from now on, for long maybe
-  bool ring_changed = false;        // Node::state() is another one now
-  std::optional<std::string> stop;  // this node must exit 1, and why (it was removed)
-  bool departed = false;            // it has left the ring as it was told to: it must exit 0
+  std::vector<uint64_t> asleep;     // operations that have begun to wait for keys
+  bool ring_changed = false;        // Node::state() has changed
+  std::optional<std::string> stop;  // why this node must exit with 1, such as its removal
+  bool departed = false;            // this node has left the ring, and must exit with 0
 
   void Clear();
 };

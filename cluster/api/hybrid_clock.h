@@ -1,6 +1,6 @@
 // HybridClock: hybrid logical time (Kulkarni et al. 2014) in 64 bits: milliseconds << 16 | logical.
-// It goes back only when the wall clock was wrong, stays near that, and is later than every time it
-// has observed.
+// It stays near the wall clock, and is later than every time it has observed. It goes back only if
+// the wall clock was wrong.
 #pragma once
 
 #include <algorithm>
@@ -26,15 +26,15 @@ class HybridClock {
     last_ = std::max(last_, floor);
     return Tick(wall_ms);
   }
-  // Follows a time that was seen elsewhere; false when it is more than max_skew_ms ahead of the
-  // wall clock: then it is not followed.
+  // Advances to a peer's time. If that is over max_skew_ms ahead of the wall clock, returns false
+  // instead.
   bool Observe(uint64_t time, int64_t wall_ms, int64_t max_skew_ms) {
     if (time <= last_) return true;
     if (ToWall(time) > wall_ms + max_skew_ms) return false;
     last_ = time;
     return true;
   }
-  // The wall clock had been wrong, and far ahead: goes on from where it is now, later than `floor`.
+  // Goes back after the wall clock was far ahead. The next time is still later than `floor`.
   void Return(uint64_t floor, int64_t wall_ms) { last_ = std::max(floor, FromWall(wall_ms)); }
   uint64_t last() const { return last_; }
 

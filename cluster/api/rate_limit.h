@@ -1,7 +1,7 @@
-// RateLimit: so many bytes a second, for work in the background (anti-entropy, hinted handoff,
-// transfer). Whoever may begin (Ready) takes what it needs, however much that is, and all wait
-// until the time of it is over: an object larger than a second's share is late, never stuck. Up to
-// kBurstUs of unused time is kept. Virtual scheduling, the leaky bucket of ITU-T I.371.
+// RateLimit: bounds the bytes per second of anti-entropy, handoff and transfer. When it is Ready, a
+// caller may take any amount. All callers then wait for the time that this amount costs. So a large
+// object is late, but never stuck. The limit saves up to kBurstUs of unused time. This is virtual
+// scheduling, the leaky bucket of ITU-T I.371.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +22,7 @@ class RateLimit {
   }
 
   bool Ready(int64_t mono_us) const { return rate_ == 0 || ready_us_ <= mono_us; }
-  // When it is Ready, if nobody takes more; in mono_us.
+  // The mono_us at which Ready becomes true, unless a caller takes more.
   int64_t ready_us() const { return rate_ == 0 ? 0 : ready_us_; }
   void Take(uint64_t bytes, int64_t mono_us) {
     if (rate_ != 0) ready_us_ = std::max(ready_us_, mono_us - kBurstUs) + CostUs(bytes);
