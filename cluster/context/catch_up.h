@@ -1,12 +1,9 @@
-// CatchUp: with whom this node has compared what it holds since it was started. Until that is
-// enough it leaves to others what needs a copy that is up to date:
-//   - It does not mint plain writes. While it was away others did, and what it mints would not
-//     cover theirs: it passes them on to the next of the preference list until it has compared with
-//     the other replicas that live.
-//   - After a start that may have lost writes which it had acknowledged, and when a damaged record
-//     was set aside, its answers do not count towards R for a key, until it has compared with
-//     N - W + 1 of the other replicas: every quorum that a write had beside this node has one of
-//     them.
+// CatchUp: the peers that this node has compared with since its start. Two rules depend on them:
+//   - Until it has compared with all live replicas, the node passes plain writes to the next
+//     replica. Its own mints would not cover the writes that it missed.
+//   - The node may have lost acknowledged writes, before its start or by a damaged record. Then its
+//     answers count towards R only after it has compared with N - W + 1 other replicas. Every write
+//     quorum includes one of those.
 #pragma once
 
 #include <algorithm>
@@ -24,7 +21,7 @@ class CatchUp {
  public:
   CatchUp(NodeId self, bool may_have_lost) : self_(self), may_have_lost_(may_have_lost) {}
 
-  // Nothing that the peer had is missing here.
+  // This node now has everything that the peer had.
   void OnCompared(NodeId peer) {
     if (HasCompared(peer)) return;
     compared_.push_back(peer);
@@ -33,16 +30,16 @@ class CatchUp {
   bool HasCompared(NodeId peer) const {
     return std::find(compared_.begin(), compared_.end(), peer) != compared_.end();
   }
-  // Whether there was a first comparison with somebody since the last call.
+  // Returns whether a peer was added since the last call.
   bool TakeNews() { return std::exchange(has_news_, false); }
 
-  // Something that was here is gone: what was compared before counts no more.
+  // This node has lost data, so earlier comparisons no longer count.
   void Lose() {
     may_have_lost_ = true;
     compared_.clear();
   }
   bool may_have_lost() const { return may_have_lost_; }
-  // Nothing is missing any more, of any key.
+  // This node has caught up on all keys.
   void SetComplete() { may_have_lost_ = false; }
 
   bool IsBehind(std::span<const NodeId> replicas, size_t w) const {

@@ -48,8 +48,8 @@ Liveness::Doubted Liveness::Doubt(NodeId peer, int64_t patience_us, int64_t mono
   return known->stalls ? Doubted::kStalls : Doubted::kWait;
 }
 
-// One late answer raises what is usual by half of today's patience at most: a stall teaches little,
-// a way that has become slower is soon known.
+// One late answer raises usual_us by at most half of the current patience. So a stall changes
+// little, but the node soon adapts to a slower link.
 void Liveness::Measure(NodeId peer, int64_t took_us, int64_t mono_us) {
   Peer* known = Find(peer);
   if (known == nullptr || mono_us - known->measured_us < kMeasureUs) return;

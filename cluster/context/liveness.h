@@ -1,12 +1,11 @@
-// Liveness: this node's opinion of who is alive. Local, never gossiped (Dynamo, section 4.8.3). Any
-// word from a peer is life; none for node-timeout, a lost link, or a request of ours that was not
-// answered in time is not. After the last two only an answer to our own request or probe counts as
-// life again, so that a link that is cut one way does not flap.
+// Liveness: this node's opinion of which peers are alive. It is never gossiped (Dynamo, section
+// 4.8.3). A peer is down after node-timeout of silence, until any message arrives. It is also down
+// after a lost link or a request that timed out. Then only an answer to our own request or probe
+// revives it. So a link that works one way does not flap.
 //
-// A live peer may stall: it owes an answer for much longer than it usually takes, and does not
-// answer a ping either. Reads and plain writes then prefer other nodes, until the peer answers
-// anything. A stall costs no more than that: the peer still gets every write, and nobody keeps
-// hints for it.
+// A live peer stalls if its answer is much later than usual, and it also ignores a ping. Reads and
+// plain writes then prefer other nodes, until the peer answers anything. The peer still gets every
+// write, and no fallback keeps hints for it.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +23,7 @@ class Liveness {
   // New members are taken for alive until node-timeout has passed.
   void SetMembers(const std::vector<Member>& members, int64_t mono_us);
 
-  void Heard(NodeId peer, int64_t mono_us);     // any word
+  void Heard(NodeId peer, int64_t mono_us);     // any message
   void Answered(NodeId peer, int64_t mono_us);  // an answer to our own request or probe
   void Suspect(NodeId peer);                    // a request timed out, or its link was lost
 
@@ -32,29 +31,30 @@ class Liveness {
   // once. If the peer then answers nothing for as long again, it stalls.
   enum class Doubted : uint8_t { kPing, kWait, kStalls };
   Doubted Doubt(NodeId peer, int64_t patience_us, int64_t mono_us);
-  // A ping was answered after so long.
+  // Records the round trip of a ping.
   void Measure(NodeId peer, int64_t took_us, int64_t mono_us);
   // Much longer than the peer usually takes to answer.
   int64_t PatienceUs(NodeId peer) const;
 
   bool IsAlive(NodeId peer) const;
-  // When the last word came from it.
+  // When the peer's last message arrived.
   int64_t HeardUs(NodeId peer) const;
   // It is alive and does not stall.
   bool IsPrompt(NodeId peer) const;
-  // Silence ends a life: to be called now and then.
+  // Marks silent peers as down. Call it regularly.
   void Expire(int64_t mono_us);
-  // We were stopped ourselves for `us`: nobody else was silent in that time.
+  // This node was paused for `us`. That time does not count as the peers' silence.
   void Forgive(int64_t us);
 
-  // Who is alive now and was not at the last call, or the other way round.
+  // A peer whose liveness has changed since the last call.
   struct Transition {
     NodeId id;
     bool alive;
   };
   std::vector<Transition> TakeTransitions();
 
-  // All peers, now and then: the answers tell how long each usually takes.
+  // Returns the peers that are due for a ping. All peers get pings, which measure their round
+  // trips.
   std::vector<NodeId> ToProbe(int64_t mono_us);
 
  private:
@@ -67,9 +67,9 @@ class Liveness {
     NodeId id;
     int64_t heard_us;
     int64_t probed_us = 0;
-    int64_t doubted_us = 0;   // a ping was sent for a late answer, and nothing was answered since
-    int64_t measured_us = 0;  // `usual_us` was last changed
-    int64_t usual_us = 0;     // that a ping takes; 0: not known
+    int64_t doubted_us = 0;   // when Doubt asked for a ping; any answer clears it
+    int64_t measured_us = 0;  // when usual_us last changed
+    int64_t usual_us = 0;     // the usual round trip of a ping; 0: unknown
     bool suspect = false;
     bool silent = false;
     bool stalls = false;

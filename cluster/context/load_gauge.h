@@ -1,9 +1,8 @@
-// LoadGauge: how long this node's clients wait, and whether work in the background has to wait for
-// them: admission control by the 99th percentile of the last second, against that of the seconds
-// without such work (Dynamo, section 6.5). Work begins at a small part of its rate while there are
-// clients, goes up to all of it as long as they do not notice, and down at once when they do. What
-// is usual is learnt anew once only a trickle is left: clients who wait for other reasons hold
-// nothing up for long. Pure: it is told the time.
+// LoadGauge: slows background work when clients suffer (Dynamo, section 6.5). It compares the last
+// second's 99th percentile of latency with that of seconds without such work. Under load, the work
+// starts at a small part of its rate. The rate rises while the latency holds, and falls at once
+// otherwise. When only a trickle is left, the gauge learns the usual latency again. So clients that
+// are slow for other reasons do not block the work for long. The gauge reads no clock.
 #pragma once
 
 #include <algorithm>
@@ -21,7 +20,7 @@ class LoadGauge {
     Turn(mono_us);
     ++tenths_[tenth_][BucketOf(latency_us)];
   }
-  // Background work is done now.
+  // Records that background work runs now.
   void Work(int64_t mono_us) {
     last_work_us_ = mono_us;
     if (IsCalm(mono_us)) worked_us_ = mono_us;
@@ -30,22 +29,21 @@ class LoadGauge {
     Turn(mono_us);
     return last_p99_us_ <= BoundUs();
   }
-  // Whether background work may be done: while clients do not wait for longer than usual, and a
-  // little of it whatever they do, or it would never end.
+  // Admits work while the latency is normal. It always admits a trickle, so that the work ends.
   bool Admits(int64_t mono_us) { return IsCalm(mono_us) || mono_us >= last_work_us_ + kTrickleUs; }
   // Whether clients were served in the last second.
   bool IsBusy(int64_t mono_us) {
     Turn(mono_us);
     return last_count_ >= kFewOperations;
   }
-  // What so many bytes of background work count against its rate.
+  // Returns how many bytes to charge to the rate limit for this work.
   uint64_t CostOf(uint64_t bytes, int64_t mono_us) {
     Turn(mono_us);
     const uint64_t doubled = bytes << (slowness_ / 2);
     return slowness_ % 2 == 0 ? doubled : doubled + doubled / 2;
   }
   int64_t last_p99_us() const { return last_p99_us_; }
-  // A quarter more than without background work, and what a scheduler does to anybody.
+  // The usual latency plus a quarter, plus slack for the scheduler.
   int64_t BoundUs() const {
     return usual_p99_us_ == 0 ? kUnknownBoundUs : usual_p99_us_ * 5 / 4 + kSlackUs;
   }
@@ -56,27 +54,27 @@ class LoadGauge {
   static constexpr int64_t kUnknownBoundUs = 5'000;
   static constexpr int64_t kSlackUs = 100;
   static constexpr int64_t kTrickleUs = 200'000;
-  static constexpr uint64_t kFewOperations = 20;  // in a second; no percentile of less
+  static constexpr uint64_t kFewOperations = 20;  // a second with fewer has no percentile
   static constexpr size_t kTenths = 10;
   static constexpr size_t kBuckets = 128;
   static constexpr int kMostSlowness = 12;
 
   using Counts = std::array<uint32_t, kBuckets>;
 
-  // Four to an octave.
+  // Four buckets for each power of two.
   static size_t BucketOf(int64_t us) {
     const auto value = static_cast<uint64_t>(std::max<int64_t>(us, 1)) * 4;
     const auto octave = std::max<size_t>(static_cast<size_t>(std::bit_width(value)), 3) - 3;
     return std::min(kBuckets - 1, octave * 4 + ((value >> octave) & 3));
   }
-  // The longest that falls into the bucket.
+  // The highest latency in the bucket.
   static int64_t TopOf(size_t bucket) {
     return static_cast<int64_t>((((5 + bucket % 4) << (bucket / 4)) - 1) / 4);
   }
 
   void Turn(int64_t mono_us) {
     if (mono_us < ends_us_) return;
-    if (mono_us >= ends_us_ + kSecondUs) {  // nothing was noted for so long
+    if (mono_us >= ends_us_ + kSecondUs) {  // a whole second has passed without a call
       for (Counts& tenth : tenths_) tenth.fill(0);
       ends_us_ = mono_us;
     }
@@ -113,7 +111,7 @@ class LoadGauge {
     step_us_ = mono_us;
     if (last_p99_us_ == 0 || worked) return;
     const int64_t before = usual_p99_us_ == 0 ? last_p99_us_ : usual_p99_us_;
-    // Clients who have changed for good are to hold nothing up for long.
+    // Adapt faster if the clients are slow even without background work.
     const int64_t weight = last_p99_us_ > BoundUs() ? 2 : 8;
     usual_p99_us_ = (before * (weight - 1) + last_p99_us_) / weight;
   }
@@ -125,12 +123,12 @@ class LoadGauge {
   }
 
   std::array<Counts, kTenths> tenths_{};  // the last second's operations, by latency
-  size_t tenth_ = 0;                      // the one that is noted in
-  int64_t ends_us_ = 0;                   // it
-  int64_t step_us_ = 0;                   // the rate last went up, or down
+  size_t tenth_ = 0;                      // the index of the current tenth
+  int64_t ends_us_ = 0;                   // when the current tenth ends
+  int64_t step_us_ = 0;                   // when the rate last changed
   int64_t last_work_us_ = INT64_MIN / 2;
-  int64_t worked_us_ = INT64_MIN / 2;  // more than a trickle, which nobody notices
-  int slowness_ = 0;                   // two of it halve the rate
+  int64_t worked_us_ = INT64_MIN / 2;  // when more than a trickle last ran
+  int slowness_ = 0;                   // every two steps halve the rate
   uint64_t last_count_ = 0;
   int64_t last_p99_us_ = 0;
   int64_t usual_p99_us_ = 0;  // 0: never seen

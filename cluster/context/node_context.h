@@ -1,5 +1,5 @@
-// NodeContext: what the parts of one node share, owned by Node. Parts hold a pointer to it; a Turn
-// is what one Step adds: the time and where the effects go.
+// NodeContext: the state that the parts of one node share. Node owns it, and the parts point to it.
+// A Turn adds the time and the effects of one Step.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -34,7 +34,7 @@ struct Turn {
   Now now;
   Effects* effects;
 
-  // A message of ours; not before the engine has stored `after`.
+  // Sends a request once the engine has stored `after`.
   template <typename Message>
   void Request(NodeId to, const Message& message, uint64_t after = 0) const {
     Add(to, {.after = after}, message);
@@ -43,7 +43,7 @@ struct Turn {
   void Respond(NodeId to, const Message& message, uint64_t after = 0) const {
     Add(to, {.after = after, .response = true}, message);
   }
-  // Not before `after` is on this node's disk.
+  // Sends a response once the engine has synced `after`.
   template <typename Message>
   void RespondSynced(NodeId to, const Message& message, uint64_t after) const {
     Add(to, {.after = after, .response = true, .synced = true}, message);
@@ -89,37 +89,36 @@ struct NodeContext {
   // Set while a ring is known.
   const ClusterState* state = nullptr;
   std::optional<Ring> ring;
-  // While reads switch: who has said that it knows, and is done with what it had begun before.
+  // While reads switch: the nodes that know of the switch and have finished their earlier work.
   std::vector<NodeId> switched;
-  // Nodes that run no programs at the moment, this one among them (cluster/requests/home_duty.h).
+  // Nodes that run no programs now, possibly including this one (cluster/requests/home_duty.h).
   std::vector<NodeId> off_duty;
-  // Clients wait for keys of this home. It looks at those that others have changed: `changed`.
+  // Set while clients wait at this home. `changed` then collects the keys that others write.
   bool notes_changed = false;
   std::vector<Key> changed;
-  bool wrote_left_over =
-      false;  // a copy of a slot that is not this node's, since that was looked at
+  bool wrote_left_over = false;  // since the last check
 
   NodeId self() const { return options.id; }
   uint64_t epoch() const { return state->epoch; }
   uint64_t placement() const { return ring->placement_version(); }
-  // Data that was on its way for longer is refused; dead versions are kept for longer than that.
+  // The node refuses data that was delayed for longer. Tombstones outlive this time.
   int64_t OldestDataUs() const {
     return std::min<int64_t>(60'000, options.tombstone_min_age_ms / 2) * 1000;
   }
 
   int64_t ReplicaTimeoutUs() const { return options.replica_timeout_ms * 1000; }
-  static constexpr int64_t kSyncUs = 1'000'000;  // what a disk may take to sync
-  // What a large value takes on its way and into a log, allowed for besides: 64 ms a MiB.
+  static constexpr int64_t kSyncUs = 1'000'000;  // the time allowed for a sync
+  // Extra time to send and log a large value: 64 ms for each MiB.
   static int64_t TransferUs(size_t bytes) {
     return bytes < size_t{1} << 20 ? 0 : static_cast<int64_t>(bytes / 16);
   }
 
-  // After so long without an answer others are asked in the node's place.
+  // If the node is silent for this long, the coordinator asks another.
   int64_t PatienceUs(NodeId node) const {
     return std::max(liveness.PatienceUs(node), options.hedge_delay_ms * 1000);
   }
 
-  // Its answer names when it was sent.
+  // The request id is the time of sending, which the answer repeats.
   Ping MakePing(const Now& now) {
     return {.request = static_cast<uint64_t>(now.mono_us),
             .epoch = state == nullptr ? 0 : epoch(),
@@ -129,7 +128,7 @@ struct NodeContext {
 
   Stamp StampOf(const Now& now) { return {replica.births()->era(), now.mono_us}; }
 
-  // The name of an operation: never 0.
+  // Returns a new operation id, never 0.
   uint64_t NewOperation() {
     uint64_t id = 0;
     while (id == 0) id = random.Next();
@@ -149,7 +148,7 @@ struct NodeContext {
   uint64_t SumOfSlot(uint16_t slot) {
     return replica.engine()->SumOfLeaves(slot * kBucketsPerSlot, (slot + 1U) * kBucketsPerSlot);
   }
-  // Whether reads go to the node; and whether it holds the slot at all, in motion.
+  // Whether the node is a replica of the slot in either placement.
   bool Holds(uint16_t slot, NodeId node) const { return ring->Holds(slot, node); }
   // The replicas, and in motion those of the other placement.
   NodeList HoldersOf(uint16_t slot) const {
@@ -160,7 +159,7 @@ struct NodeContext {
     }
     return holders;
   }
-  // Whether W of the slot's nodes, of either placement, are so.
+  // Whether `is` holds for W of the slot's replicas, in each placement.
   template <typename Is>
   bool HasQuorum(uint16_t slot, const Is& is) const {
     const auto has = [&](std::span<const NodeId> replicas) {
@@ -177,8 +176,7 @@ struct NodeContext {
   bool MintsPlain(uint16_t slot) const {
     return catch_up.MintsPlain(ring->Replicas(slot), WWithoutRemoved(slot), liveness);
   }
-  // The first live node of the key's preference list, fallbacks after the replicas (the first of
-  // all when none is live).
+  // Returns the first live node of the preference list, or its first node if none lives.
   NodeId FirstLive(uint16_t slot) const {
     const auto list = ring->PreferenceList(slot);
     for (const NodeId node : list) {
@@ -194,8 +192,8 @@ struct NodeContext {
     }
     return FirstLive(slot);
   }
-  // While reads switch: the node that ran the slot's programs until now and has not said that it
-  // has stopped; 0: none that lives.
+  // While reads switch: the slot's old home, if it lives and has not reported that it stopped.
+  // Otherwise 0.
   NodeId FirstBefore(uint16_t slot) const {
     if (ring->phase() != Phase::kSwitch) return 0;
     for (const NodeId node : ring->OtherReplicas(slot)) {
@@ -204,7 +202,7 @@ struct NodeContext {
     }
     return 0;
   }
-  // For whom a fallback works when it acts in the place of a replica: the first that is down.
+  // Returns the first replica that is down. A fallback keeps its hint for that one.
   NodeId FirstDown(uint16_t slot) const {
     const auto replicas = ring->Replicas(slot);
     for (const NodeId node : replicas) {
@@ -226,11 +224,11 @@ struct NodeContext {
     if (auto room = RoomForHint(); !room) return tl::unexpected(room.error());
     return replica.MintKept(key, ring->Replicas(key.position.slot), std::move(version), view);
   }
-  // Whether this node may write a copy that it keeps for another; 0: its own.
+  // Whether there is room for another hint. Always true for 0, the node's own copy.
   bool HasRoomFor(NodeId hint_for) const {
     return hint_for == 0 || replica.hints().bytes() < options.hints_max_bytes;
   }
-  // What a program has made of a copy; the caller has asked whether there is room.
+  // Stores a program's result. The caller must have checked that there is room.
   Minted OverwriteAt(KeyRef key, StoredVersion&& current, Overwriting&& by, const Now& now) {
     if (IsKept(&key)) ++counters.hints_stored;
     return replica.Overwrite(key, std::move(current), std::move(by), ViewOf(key.db, now));
@@ -255,14 +253,14 @@ struct NodeContext {
   void NoteChanged(const KeyRef& key) {
     if (notes_changed) changed.push_back({key.db, std::string(key.bytes)});
   }
-  // Of the W that stored a write, so many at least are not among those that were removed.
+  // At least this many of a write's W copies are on nodes that are still members.
   size_t WWithoutRemoved(uint16_t slot) const {
     return ring->w() - std::min<size_t>(ring->w(), ring->RemovedOf(slot));
   }
-  // A hint for a key that this node replicates itself by now is no hint.
+  // Returns whether the write is a hint. It is not if this node has since become a replica.
   bool IsKept(KeyRef* key) {
     if (key->hint_for == 0) {
-      // From somebody who knows another ring.
+      // The sender may use another placement.
       if (!Holds(key->position.slot, self())) wrote_left_over = true;
       return false;
     }

@@ -1,5 +1,5 @@
-// ObjectBatch: many objects in one field of a message, where one message each would cost more than
-// the objects do.
+// ObjectBatch: many objects in one field of a message. For small objects, separate messages would
+// cost more than the data.
 //
 //   batch := { db:varint key:bytes object:bytes }
 #pragma once
@@ -16,7 +16,7 @@ void AppendObject(const RecordView& record, std::string* batch);
 
 struct MergedBatch {
   uint64_t objects = 0;
-  uint64_t changed = 0;  // copies of this node
+  uint64_t changed = 0;  // local copies that changed
   bool all = true;       // false: some are malformed, or could not be stored
 };
 // Merges the objects into this node's copies.

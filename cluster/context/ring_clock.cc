@@ -6,7 +6,7 @@
 namespace cartwheel {
 namespace {
 
-constexpr int64_t kFollowMs = 250;  // how far a correction may be off before it is made anew
+constexpr int64_t kFollowMs = 250;  // a correction is renewed when it is this far off
 // A machine without a battery for its clock starts in 1970: its clock was not set yet.
 constexpr int64_t kFirstSetMs = 1'577'836'800'000;  // 2020
 constexpr int64_t kLastSetMs = int64_t{1} << 45;    // in the year 3084

@@ -1,9 +1,9 @@
-// RingClock: what time it is by the ring. The wall clock of a machine may be wrong by hours, and an
-// expiry is a time on it. So every node asks the others what their clocks show, and knows how far
-// its own is from the median of all. While that is more than a second it goes by the median.
+// RingClock: the ring's time. Expiries depend on the wall clock, which may be wrong by hours. So
+// every node asks its peers for their time. If its own clock is over a second from the median, it
+// uses the median.
 //
-// A few clocks that are wrong, or lie, do not move the median. Of an even number the earlier one in
-// the middle counts. So two nodes go by the earlier clock, as neither can know which one is wrong.
+// A few wrong or lying clocks do not move the median. With an even number of clocks, the earlier
+// middle one counts. So two nodes use the earlier clock: neither can know which is wrong.
 #pragma once
 
 #include <cstdint>
@@ -18,30 +18,30 @@ namespace cartwheel {
 
 class RingClock {
  public:
-  // So far apart clocks may be. They are together again at half of it, so that nothing flaps.
+  // The correction begins at this skew. It ends at half of it, so that it does not flap.
   static constexpr int64_t kTolerableMs = 1000;
-  // An answer that took longer says too little: it is wrong by up to half of that.
+  // Slower answers are ignored: an answer is wrong by up to half of its round trip.
   static constexpr int64_t kMostWayUs = 500'000;
-  // So many clocks are as good as all.
+  // This many clocks are enough for a median.
   static constexpr size_t kEnoughClocks = 15;
 
-  // The time by the ring, when this machine's clocks show `own`.
+  // Converts this machine's time to the ring's.
   Now Correct(const Now& own) const;
 
   // Asked at `asked_us`, the peer has answered that its clock shows `wall_ms`.
   void Heard(NodeId peer, int64_t wall_ms, int64_t asked_us, const Now& now);
-  // To be called a few times a second. True when this machine's clock was set to another time: what
-  // was heard counts no more, and all are to be asked again.
+  // Call it a few times a second. Returns true if this machine's clock has jumped. Earlier answers
+  // are then void, and the caller must ask all peers again.
   bool NoticeJump(const Now& now);
-  // Takes the median of the members' clocks, once enough of the `live` others have answered. True
-  // when Correct gives another time from now on.
+  // Computes the median once enough of the `live` peers have answered. Returns true if the
+  // correction changed.
   bool Judge(std::span<const NodeId> members, size_t live);
 
   // Whether Correct goes by the median.
   bool corrects() const { return correction_ms_ != 0; }
   // How far a peer's clock is ahead of the median; nothing while it was not heard.
   std::optional<int64_t> SkewOf(NodeId peer) const;
-  // The same of this machine's.
+  // The same for this machine's clock.
   int64_t OwnSkew() const { return -median_ms_; }
 
  private:
@@ -55,8 +55,8 @@ class RingClock {
   bool Jumped(const Now& own) const;
 
   std::vector<Clock> clocks_;      // by node
-  std::optional<int64_t> offset_;  // of this machine's wall clock from its monotonic one
-  bool is_set_ = true;             // this machine's wall clock
+  std::optional<int64_t> offset_;  // this machine's wall clock minus its monotonic clock
+  bool is_set_ = true;             // this machine's wall clock shows a plausible date
   int64_t median_ms_ = 0;          // ahead of this machine's clock
   int64_t correction_ms_ = 0;      // what Correct adds
 };
