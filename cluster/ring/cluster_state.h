@@ -1,7 +1,6 @@
-// ClusterState: the one small value that all members agree on. It changes only by operators' words
-// and the phases of a motion, decided in the register (cluster/membership/register.h), never by
-// outages. A pure value: changes are functions from a state to a state
-// (cluster/ring/state_changes.h).
+// ClusterState: the small value that all members agree on. Operators' commands and the phases of a
+// motion change it, but outages never do. The register decides each change
+// (cluster/membership/register.h). The changes are pure functions (cluster/ring/state_changes.h).
 #pragma once
 
 #include <cstdint>
@@ -18,8 +17,8 @@
 
 namespace cartwheel {
 
-// Joining: in no placement that is served yet. Leaving: in none that is to be, and gone once it
-// holds nothing any more.
+// A joining member is not in the serving placement yet. A leaving member gets no seat in the
+// target, and departs when it holds nothing.
 enum class MemberStatus : uint8_t { kJoining = 0, kNormal = 1, kLeaving = 2 };
 
 struct Member {
@@ -72,11 +71,11 @@ inline constexpr uint32_t kMaxDbs = 65536;
 
 struct ClusterState {
   uint64_t ring_id = 0;         // 0: no ring
-  uint64_t parent_ring_id = 0;  // what it was made from by force
+  uint64_t parent_ring_id = 0;  // the ring from which FORCE made this one
   uint64_t epoch = 0;
   ContextKey context_key{};  // made with the ring, never changed, never shown
   ClusterSettings settings;
-  uint8_t lowest_w = 2;         // that was ever in force
+  uint8_t lowest_w = 2;         // the lowest W that the ring ever had
   std::vector<Member> members;  // by id
   // May name nodes that were removed since it was decided.
   Placement serving;
@@ -88,7 +87,7 @@ struct ClusterState {
   std::vector<Change> history;                  // newest first, at most kHistoryLength
 
   bool in_motion() const { return phase != Phase::kSettled; }
-  // What reads go by.
+  // The placement that reads use.
   const Placement& reading() const { return phase == Phase::kSwitch ? target : serving; }
   const Member* Find(NodeId id) const;
   const Member* FindByBus(const Address& bus) const;

@@ -1,4 +1,4 @@
-// NodeOptions: what a node is told at its start, and what CONFIG SET may change later. Plain data.
+// NodeOptions: a node's configuration. CONFIG SET may change some of it later. Plain data.
 #pragma once
 
 #include <cstdint>
@@ -40,10 +40,10 @@ struct NodeOptions {
   int64_t hints_max_age_ms = 10'800'000;
   int64_t tombstone_min_age_ms = 600'000;
   ProgramSettings programs;
-  uint64_t repair_rate_bytes = 16ULL << 20;    // a second, for anti-entropy, and for hints
-  uint64_t transfer_rate_bytes = 64ULL << 20;  // a second, for partitions that move
+  uint64_t repair_rate_bytes = 16ULL << 20;    // per second, for anti-entropy and for hints
+  uint64_t transfer_rate_bytes = 64ULL << 20;  // per second, for partitions that move
   uint64_t seed = 0;                           // of the node's own generator
-  // Node::EndTurn is called: programs that come in one turn run together.
+  // The driver calls Node::EndTurn, so the programs of one turn run together.
   bool has_turns = false;
   // Writes that this node acknowledged may be missing from the engine.
   bool may_have_lost = false;

@@ -1,6 +1,5 @@
-// Placement: who owns which partition (Dynamo, section 6.2, strategies 1 and 3), for any change of
-// members. Pure functions over small values: nothing here knows of a ring in motion, of data or of
-// who is up.
+// Placement: assigns an owner to each partition (Dynamo, section 6.2, strategies 1 and 3). These
+// pure functions know nothing of motion, data or liveness.
 #pragma once
 
 #include <cstdint>
@@ -22,11 +21,11 @@ struct Seat {
   bool operator==(const Seat&) const = default;
 };
 
-// Who owns what, and how many replicas a walk from there looks for.
+// The owner of each partition, and the number of replicas.
 struct Placement {
   uint8_t n = 3;
   std::vector<Seat> seats;       // by id
-  std::vector<uint32_t> owners;  // of each partition: the number of its owner among seats
+  std::vector<uint32_t> owners;  // for each partition, an index into seats
 
   bool empty() const { return owners.empty(); }
   NodeId OwnerOf(uint32_t partition) const { return seats[owners[partition]].id; }
@@ -40,22 +39,22 @@ struct PlacementRule {
   uint8_t n = 3;
 };
 
-// The placement of those seats (by id, not empty). `present` is what the last change made and
-// `home` what serves; while nothing is in motion they are the same. Without owners in `present` the
-// ring is new.
+// Places `seats`, which must be sorted by id and not empty. `present` is the result of the last
+// change, and `home` is the serving placement. In a settled ring they are equal. In a new ring,
+// `present` has no owners.
 //
-// kEqual: every seat owns its share by weight, and any n clockwise neighbours stand on distinct
-// nodes, and zones, where possible. As few partitions move from `present` as must; what is taken
-// from seats that are gone goes back to its owner in `home` where that one has room. Only while
-// there are at most n seats do more of them change their owner: every seat holds everything, so
-// that no data moves, and the circle is kept in an order that later members fit into.
+// kEqual: every seat owns its share by weight. Where possible, any n neighbouring partitions have
+// distinct nodes and zones. As few partitions as possible move from `present`. A partition of a
+// removed seat returns to its owner in `home`, if that seat has room. With at most n seats, more
+// owners change, to prepare the circle for later members. That moves no data, because every seat
+// holds everything.
 //
-// kTokens: each partition belongs to the seat with the first token at it or clockwise above.
-// Depends on the seats alone.
+// kTokens: a partition belongs to the first token at or after it, clockwise. The result depends
+// only on the seats.
 Placement Place(const PlacementRule& rule, std::vector<Seat> seats, const Placement& present,
                 const Placement& home);
 
-// What Place chooses from: the owners, as numbers among the seats.
+// The two strategies of Place. Both return the owners as indexes into `seats`.
 std::vector<uint32_t> PlaceEqually(const PlacementRule& rule, const std::vector<Seat>& seats,
                                    const Placement& present, const Placement& home);
 std::vector<uint32_t> PlaceByTokens(const PlacementRule& rule, const std::vector<Seat>& seats);

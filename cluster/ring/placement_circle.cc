@@ -6,7 +6,7 @@
 namespace cartwheel {
 namespace {
 
-// Of a search: some 20 ms on the largest circles.
+// The budget of a search: about 20 ms on the largest circles.
 int64_t SearchSteps(uint32_t partitions) {
   return std::min<int64_t>(8000 * int64_t{partitions}, 8'000'000);
 }
@@ -95,7 +95,7 @@ void PlacementCircle::SpreadOnce(int64_t gain) {
 }
 
 void PlacementCircle::Spread(uint32_t more_moves) {
-  constexpr int64_t kNodeGain = kSameNode / 2;  // a node less, whatever the zones say
+  constexpr int64_t kNodeGain = kSameNode / 2;  // one repeated node less, regardless of zones
   SpreadOnce(kNodeGain);
   if (has_zones_) SpreadOnce(1);
   int left = static_cast<int>(more_moves);

@@ -1,6 +1,6 @@
-// PlacementCircle: the owners of a circle of partitions while PlaceEqually works on them, how much
-// they crowd, and the one move that mends a circle without changing anybody's share: two partitions
-// exchange their owners.
+// PlacementCircle: the owners of all partitions, while PlaceEqually works on them. Partitions crowd
+// if close neighbours share a node or a zone. Exchanging two owners can mend that, and changes no
+// seat's share.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ class PlacementCircle {
   static constexpr uint32_t kNobody = UINT32_MAX;
 
   PlacementCircle(const PlacementRule& rule, const std::vector<Seat>& seats);
-  // A seat that is no more, but was there before: gets the next number.
+  // Gives the next index to a seat that has left the placement.
   void AddGone(const Seat& seat) { AddZoneOf(seat); }
 
   uint32_t size() const { return static_cast<uint32_t>(owners_.size()); }
@@ -31,25 +31,25 @@ class PlacementCircle {
   void Give(uint32_t partition, uint32_t seat) { owners_[partition] = seat; }
   std::vector<uint32_t> TakeOwners() { return std::move(owners_); }
 
-  // Whose the partitions were before the change; nobody's in a new ring.
+  // The owners before the change. In a new ring all are kNobody.
   const std::vector<uint32_t>& before() const { return before_; }
   void SetBefore(uint32_t partition, uint32_t seat) { before_[partition] = seat; }
   bool IsNew() const { return before_[0] == kNobody; }
   bool Moved(uint32_t partition) const { return owners_[partition] != before_[partition]; }
 
-  // How badly the seat would stand at the partition: each of the n - 1 neighbours on either side
-  // that is the same node, or in the same zone, counts as often as n partitions in a row hold both.
+  // The penalty for giving the partition to the seat. A neighbour with the same node or zone counts
+  // once for each row of n partitions that contains both.
   int64_t Crowd(uint32_t partition, uint32_t seat) const;
   static bool SameNode(int64_t crowd) { return crowd >= kSameNode; }
 
   void Exchange(uint32_t a, uint32_t b) { std::swap(owners_[a], owners_[b]); }
   // How many partitions more will have moved after an exchange.
   int MovesOf(uint32_t a, uint32_t b) const;
-  // In how many more rows of n a node will stand twice after an exchange, whatever the zones say.
+  // How many more rows of n partitions would repeat a node after an exchange. Ignores zones.
   int64_t RowsOf(uint32_t a, uint32_t b);
 
-  // Exchanges until no partition crowds that could do better. First among what moves anyway; then,
-  // for nodes too close to themselves, with at most `more_moves` partitions that need not move.
+  // Exchanges owners while that reduces crowding. It first uses partitions that move anyway. If a
+  // node is still too close to itself, it moves up to `more_moves` others.
   void Spread(uint32_t more_moves);
 
  private:
@@ -58,7 +58,7 @@ class PlacementCircle {
   void AddZoneOf(const Seat& seat);
   // How much more the two crowd after an exchange.
   int64_t CrowdOf(uint32_t a, uint32_t b);
-  // The partition that best exchanges with this one; itself when none does.
+  // Returns the best partner for an exchange, or `partition` if there is none.
   uint32_t PartnerOf(uint32_t partition, int more_moves, int64_t gain);
   void SpreadOnce(int64_t gain);
 
@@ -69,7 +69,7 @@ class PlacementCircle {
   bool has_zones_ = false;
   std::vector<uint32_t> owners_;
   std::vector<uint32_t> before_;
-  int64_t steps_left_;  // of the search: Place is called on the loop
+  int64_t steps_left_;  // bounds the search, because Place runs on the loop
 };
 
 }  // namespace cartwheel

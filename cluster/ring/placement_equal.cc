@@ -16,13 +16,14 @@ namespace {
 
 constexpr uint32_t kNobody = PlacementCircle::kNobody;
 
-// The shares by weight, in whole partitions: largest remainders first, and of equal ones those who
-// need not give then, and then newcomers, so that a replacement gets all that its node had.
+// Returns the shares by weight, in whole partitions. The largest remainders round up. Ties favour
+// seats that can then keep a partition, and next newcomers. So a replacement gets the full share of
+// the node that it replaces.
 std::vector<uint32_t> Quotas(uint32_t partitions, const std::vector<Seat>& seats,
                              const std::vector<uint32_t>& held) {
   uint64_t total_weight = 0;
   for (const Seat& seat : seats) total_weight += seat.weight_thousandths;
-  CHECK(total_weight > 0);  // no member weighs nothing: states are checked when they are decoded
+  CHECK(total_weight > 0);  // DecodeState refuses a weight of 0
   std::vector<uint32_t> quotas;
   std::vector<uint64_t> remainders;
   for (const Seat& seat : seats) {
@@ -50,7 +51,7 @@ std::vector<uint32_t> Quotas(uint32_t partitions, const std::vector<Seat>& seats
   return quotas;
 }
 
-// The present numbers of seats, as numbers among those who stay; kNobody for the others.
+// Maps each seat of `from` to its index in `to`, or to kNobody.
 std::vector<uint32_t> Renumber(const std::vector<Seat>& from, const std::vector<Seat>& to) {
   std::vector<uint32_t> numbers;
   for (const Seat& seat : from) {
@@ -74,7 +75,7 @@ class Reseating {
   std::vector<bool> TakeOver(const Placement& present, const Placement& home);
   bool MayGive(uint32_t partition) const;
   void Give(uint32_t partition, uint32_t seat);
-  // Who has most room, for its quota, among those who would crowd least.
+  // Among the seats that would crowd least, returns the one with most room relative to its quota.
   uint32_t RoomiestFor(uint32_t partition) const;
 
   void GiveOrphans();
@@ -92,8 +93,8 @@ class Reseating {
   uint32_t seat_count_;
   PlacementCircle circle_;
   std::vector<uint32_t> quotas_;
-  std::vector<uint32_t> surplus_;  // what each seat has still to give
-  std::vector<uint32_t> room_;     // what each seat has still to get
+  std::vector<uint32_t> surplus_;  // partitions that each seat must still give
+  std::vector<uint32_t> room_;     // partitions that each seat must still get
   uint32_t moves_ = 0;
 };
 
@@ -117,7 +118,7 @@ Reseating::Reseating(const PlacementRule& rule, const std::vector<Seat>& seats,
     surplus_[seat] = held[seat] - std::min(held[seat], quotas_[seat]);
     room_[seat] = quotas_[seat] - std::min(held[seat], quotas_[seat]);
   }
-  // What came back to seats without room for it has to go on.
+  // A seat without room must give up the partitions that returned to it.
   for (uint32_t p = 0; p < count_; ++p) {
     if (!returned[p] || surplus_[circle_.owner(p)] == 0) continue;
     surplus_[circle_.owner(p)] -= 1;
@@ -125,8 +126,8 @@ Reseating::Reseating(const PlacementRule& rule, const std::vector<Seat>& seats,
   }
 }
 
-// Everything to its present owner or, where that one is gone, back to the one at home; says what
-// came back. What nobody has then are orphans.
+// Gives each partition to its present owner. If that seat is gone, the partition returns to its
+// owner in `home`, or becomes an orphan. The result marks the partitions that returned.
 std::vector<bool> Reseating::TakeOver(const Placement& present, const Placement& home) {
   std::vector<bool> returned(count_);
   std::vector<uint32_t> numbers = Renumber(present.seats, seats_);
@@ -188,8 +189,8 @@ void Reseating::GiveOrphans() {
   }
 }
 
-// One partition out of each of as many equal arcs as the seat has room for, none too close to
-// another of its own.
+// Cuts the circle into one equal arc for each partition that the seat needs. Takes one partition
+// from each arc, not too close to the seat's others.
 void Reseating::TakeEvenly(uint32_t seat) {
   const uint64_t wanted = room_[seat];
   for (uint64_t arc = 0; arc < wanted; ++arc) {
@@ -203,7 +204,7 @@ void Reseating::TakeEvenly(uint32_t seat) {
       const int64_t crowd = circle_.Crowd(at, seat);
       if (PlacementCircle::SameNode(crowd)) continue;
       const int64_t more = crowd - circle_.Crowd(at, owner);
-      // Who has most to give goes first among equals, that nobody is left with what none can take.
+      // On a tie, take from the largest surplus. Otherwise it may remain where no seat can take it.
       if (best != end &&
           (more > best_crowd ||
            (more == best_crowd &&
@@ -218,7 +219,7 @@ void Reseating::TakeEvenly(uint32_t seat) {
   }
 }
 
-// What there is still room for, wherever it crowds least.
+// Fills the seat's remaining room with the partitions that crowd least.
 void Reseating::TakeRest(uint32_t seat) {
   std::vector<std::pair<int64_t, uint32_t>> offers;  // how much more it would crowd
   for (uint32_t p = 0; p < count_; ++p) {
@@ -233,9 +234,9 @@ void Reseating::TakeRest(uint32_t seat) {
   }
 }
 
-// Up to n seats cannot keep n apart, yet the circle must be one of n columns (partitions that are
-// equal modulo n), one per seat, when there are n. So each seat has a column for its home, where it
-// holds most, and the columns that are nobody's home are shared. Gives each column's seat.
+// For at most n seats. A column is the partitions that are equal modulo n. With n seats, each must
+// own one column. So each seat gets the column where it holds most, and the seats share the other
+// columns. Returns each column's seat.
 std::vector<uint32_t> Reseating::HomeColumns() const {
   std::vector<std::vector<uint32_t>> held(seat_count_, std::vector<uint32_t>(n_));
   for (uint32_t p = 0; p < count_; ++p) {
@@ -267,7 +268,7 @@ void Reseating::GiveColumns(const std::vector<uint32_t>& columns) {
     if (seat == kNobody || circle_.owner(p) == seat) continue;
     if (room_[seat] > 0 && MayGive(p)) Give(p, seat);
   }
-  // Of a shared column every so many-th first, that the rest of it is spread as evenly.
+  // Take from a shared column at even steps first, so that its rest is spread evenly too.
   for (const uint32_t stride : {seat_count_, 1U}) {
     for (uint32_t p = 0; p < count_; ++p) {
       const bool shared = columns[p % n_] == kNobody && p / n_ % stride == 0;
@@ -277,9 +278,9 @@ void Reseating::GiveColumns(const std::vector<uint32_t>& columns) {
   }
 }
 
-// Every seat holds everything: that some first serve what others did moves no data.
+// Every seat holds everything, so changing owners moves no data.
 void Reseating::SortColumns(const std::vector<uint32_t>& columns) {
-  std::vector<std::vector<uint32_t>> strays(seat_count_);  // what each seat has outside its home
+  std::vector<std::vector<uint32_t>> strays(seat_count_);  // partitions outside the seat's column
   const auto is_stray = [&](uint32_t p) { return columns[p % n_] != circle_.owner(p); };
   for (uint32_t p = count_; p-- > 0;) {
     if (is_stray(p)) strays[circle_.owner(p)].push_back(p);
@@ -312,7 +313,7 @@ std::vector<uint32_t> Reseating::Run() {
     TakeRest(seat);
   }
   if (moves_ > 0) {
-    // What is moved beyond what must stays within a hundredth of it.
+    // Allow 1 % more moves than necessary.
     circle_.Spread(moves_ / 100);
     LevelPlacement(&circle_);
   }

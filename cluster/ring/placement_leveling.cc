@@ -9,13 +9,13 @@
 namespace cartwheel {
 namespace {
 
-// Of a search: some 20 ms on the largest circles.
+// The budget of a search: about 20 ms on the largest circles.
 int64_t LevelingSteps(uint32_t partitions) {
   return std::min<int64_t>(2000 * int64_t{partitions}, 2'000'000);
 }
 constexpr int64_t kStepsOfLook = 16;
 
-// What stands against the squares of what seats hold too much or too little.
+// These costs are weighed against the sum of the seats' squared excess.
 constexpr int64_t kCostOfCopy = 4;  // a seat that is new in a list
 constexpr int64_t kCostOfRow = 8;   // n partitions that hold a node twice
 
@@ -42,7 +42,7 @@ class Walks {
   const std::vector<uint32_t>& owners_;
   size_t most_seats_ = 0;  // that any walk can find
   size_t most_zones_ = 0;
-  std::vector<uint32_t> rest_;  // what a walk met in zones that it had met before
+  std::vector<uint32_t> rest_;  // seats in zones that the walk had already met
 };
 
 Walks::Walks(const PlacementCircle& circle, const std::vector<uint32_t>& owners)
@@ -83,15 +83,15 @@ class Leveling {
  public:
   explicit Leveling(PlacementCircle* circle);
 
-  // Exchanges what gets better by it; says whether anything did.
+  // Makes the exchanges that lower the cost. Returns whether it made any.
   bool RunOnce(bool more_rows);
 
  private:
-  // Of owners that stand apart each holds n times what it owns, and only what moved is copied.
+  // If owners stand apart, each holds n times its own partitions, and no copy is needless.
   bool Done() const { return steps_left_ <= 0 || (imbalance_ == 0 && !circle_.HasZones()); }
   int64_t Cost() const { return imbalance_ + kCostOfCopy * copies_; }
   bool ExchangeIfBetter(uint32_t a, uint32_t b, bool more_rows);
-  // The partitions whose walks come by either.
+  // The partitions whose walks pass a or b.
   std::vector<uint32_t> Seeing(uint32_t a, uint32_t b) const;
   void Walk(uint32_t from);
   void Count(uint32_t from, int64_t sign);
@@ -100,7 +100,7 @@ class Leveling {
   Walks walks_;
   std::vector<List> lists_;  // of each partition
   std::vector<std::vector<uint32_t>> lists_before_;
-  std::vector<int64_t> excess_;  // of each seat: what it holds less what it should
+  std::vector<int64_t> excess_;  // for each seat, its copies minus its share
   int64_t imbalance_ = 0;        // the sum of the squares
   int64_t copies_ = 0;
   uint32_t longest_reach_ = 0;
@@ -174,7 +174,7 @@ bool Leveling::ExchangeIfBetter(uint32_t a, uint32_t b, bool more_rows) {
 }
 
 bool Leveling::RunOnce(bool more_rows) {
-  // A few partners for everybody, then the next few: the steps may not last for all.
+  // Try a few partners for every partition before trying more: the steps may run out.
   constexpr uint32_t kFew = 32;
   bool better = false;
   for (uint32_t shift = 0; shift < circle_.size(); shift += kFew) {

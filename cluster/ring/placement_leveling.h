@@ -1,7 +1,7 @@
-// PlacementLeveling: exchanges among what a change of members moves anyway, until the seats hold as
-// many replicas as their shares of the partitions ask for and lists took in as few new seats as may
-// be. Where any n neighbours stand on distinct nodes and zones both come by themselves; this is for
-// circles on which they cannot, by their zones, weights or size. For more seats than n.
+// PlacementLeveling: exchanges owners among the partitions that move anyway. It aims to give each
+// seat its share of replicas, with as few new copies as possible. If any n neighbours have distinct
+// nodes and zones, that holds already. Leveling helps where zones, weights or size prevent this. It
+// needs more than n seats.
 #pragma once
 
 #include "cluster/ring/placement_circle.h"

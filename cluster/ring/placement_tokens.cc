@@ -12,8 +12,7 @@
 namespace cartwheel {
 namespace {
 
-// First tokens come first: however few the partitions are, every seat gets one before others are
-// gone.
+// Tokens sort by number first. So every seat gets one partition before any seat gets a second.
 struct Token {
   uint32_t number = 0;  // among the seat's own
   uint64_t place = 0;   // on a circle of 2^64
@@ -63,7 +62,7 @@ std::vector<uint32_t> PlaceByTokens(const PlacementRule& rule, const std::vector
     held += 1;
   }
   CHECK(held > 0);
-  // From the last token downwards, and round.
+  // Walks backwards. Partitions after the last token belong to the first token.
   uint32_t next =
       *std::find_if(owners.begin(), owners.end(), [](uint32_t owner) { return owner != kNobody; });
   for (uint32_t p = rule.partitions; p-- > 0;) {

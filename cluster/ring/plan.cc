@@ -12,7 +12,7 @@
 namespace cartwheel {
 namespace {
 
-// A motion has two phases, and what was decided in the second is another motion.
+// A motion has two phases. A change during the second one starts another motion.
 constexpr int kMostPhases = 8;
 
 ClusterState AtRest(ClusterState state) {

@@ -1,5 +1,5 @@
-// Plan: what a change of the members would move, before anybody decides on it (DYN.PLAN). Pure
-// functions of the cluster state; nothing is done.
+// Plan: previews the data that a change of members would move (DYN.PLAN). Pure functions of the
+// cluster state.
 #pragma once
 
 #include <cstdint>
@@ -21,19 +21,19 @@ struct Plan {
     bool operator==(const Share&) const = default;
   };
 
-  uint32_t partitions_moved = 0;  // of which somebody becomes a replica who was none
-  uint64_t replicas_gained = 0;   // how many do, over all partitions
-  uint32_t zones_violated = 0;    // afterwards: those whose replicas stand in too few zones
+  uint32_t partitions_moved = 0;  // partitions that get a new replica
+  uint64_t replicas_gained = 0;   // new replicas, over all partitions
+  uint32_t zones_violated = 0;    // partitions whose replicas end up in too few zones
   std::vector<Share> shares;      // partitions that each node owns, by id
 };
 
-// What differs between two states at rest, of the same partitions. Replicas stand in too few zones
-// where there are others, and not each of the replicas stands in its own.
+// Compares two settled states with the same partitions. A partition has too few zones if two
+// replicas share one while another is unused.
 Plan WhatMoves(const ClusterState& before, const ClusterState& after);
 
-// A ring in motion counts as it will be once it rests. A change that the ring would refuse is
-// refused here in the same words. Under `placement tokens` a joiner's share depends on its id, so
-// what is said of a join is said of some joiner.
+// These plan from the state in which the current motion ends. They refuse a change with the same
+// error as the ring. Under `placement tokens` a joiner's share depends on its id, so the plan of a
+// join is only an example.
 Result<Plan> PlanJoin(const ClusterState& state, std::string_view zone,
                       uint32_t weight_thousandths);
 Result<Plan> PlanLeave(const ClusterState& state, NodeId leaver);

@@ -8,8 +8,7 @@ namespace {
 
 using Index = uint32_t;  // of a seat
 
-// How many nodes a request may need to meet: the N and as many fallbacks as make a quorum of any
-// size likely even when several nodes in a row are down.
+// A list has the N replicas, and enough fallbacks for a quorum when several neighbours are down.
 size_t ListLength(size_t members, uint8_t n) {
   return std::min(members, std::max<size_t>(n + size_t{8}, size_t{2} * n));
 }
@@ -27,7 +26,7 @@ class Builder {
   Ring::Table Build();
 
  private:
-  // Seats and zones as a walk from some partition meets them first.
+  // Seats and zones, in the order in which a walk first meets them.
   struct Encounters {
     std::vector<Index> seats;
     std::vector<Index> zone_firsts;  // the first seat of each zone
@@ -37,10 +36,10 @@ class Builder {
   void Store(uint32_t partition, const Encounters& met);
 
   const Placement& placement_;
-  size_t seats_met_;            // so many a walk has to keep
+  size_t seats_met_;            // how many seats a walk must keep
   std::vector<Index> zones_;    // of each seat, numbered
-  std::vector<bool> is_here_;   // by seat: a member, not one that was removed
-  std::vector<NodeId> others_;  // members without a seat that may stand in for others
+  std::vector<bool> is_here_;   // by seat: false if the node was removed
+  std::vector<NodeId> others_;  // members without a seat, which can be fallbacks
   Ring::Table table_;
 };
 
@@ -63,13 +62,13 @@ Builder::Builder(const ClusterState& state, const Placement& placement) : placem
   }
   table_.n = static_cast<uint8_t>(std::min<size_t>(placement.n, placement.seats.size()));
   table_.stride = ListLength(placement.seats.size() + others_.size(), table_.n);
-  // Those that were removed drop out of a list.
+  // Removed nodes drop out of the lists.
   const auto gone = static_cast<size_t>(std::count(is_here_.begin(), is_here_.end(), false));
   seats_met_ = std::min(placement.seats.size(), table_.stride + gone);
 }
 
-// What a walk meets that begins one partition earlier, at one of `seat`: it meets this one and its
-// zone first, and all else in the same order. No list need be longer than what is asked of it.
+// Moves the walk's start back by one partition, which `seat` owns. That seat and its zone now come
+// first, and the rest keeps its order. The lists are cut to the needed length.
 void Builder::MeetBefore(Index seat, Encounters* met) const {
   std::vector<Index>& seats = met->seats;
   if (const auto at = std::find(seats.begin(), seats.end(), seat); at != seats.end()) {
@@ -91,8 +90,8 @@ void Builder::MeetBefore(Index seat, Encounters* met) const {
   firsts.insert(firsts.begin(), seat);
 }
 
-// Distinct zones first, then on round; then those that own nothing. If all its replicas were
-// removed, the next ones are in their place.
+// Lists one seat of each zone, then the other owners clockwise, then the nodes that own nothing. If
+// all replicas were removed, the next nodes replace them.
 void Builder::Store(uint32_t partition, const Encounters& met) {
   std::vector<Index> walk = met.zone_firsts;
   const auto append = [&walk](Index seat) {
@@ -116,8 +115,7 @@ void Builder::Store(uint32_t partition, const Encounters& met) {
   table_.nominal[partition] = static_cast<uint8_t>(nominal);
 }
 
-// Backwards round the circle, twice: the first round only finds what a walk from the last partition
-// meets after it has passed the first one.
+// Goes backwards round the circle twice. The first pass only prepares the walks that wrap around.
 Ring::Table Builder::Build() {
   const auto partitions = static_cast<uint32_t>(placement_.owners.size());
   table_.lists.resize(partitions * table_.stride);
@@ -161,7 +159,7 @@ Ring::Sources Ring::SourcesOf(uint32_t partition, NodeId gainer) const {
   const auto was = serving().Replicas(partition);
   const auto will = target().Replicas(partition);
   if (!Contains(will, gainer)) return {};
-  // Where the replicas become fewer, those that stay may lack what the others had.
+  // If N shrinks, a remaining replica may lack writes that the others had.
   if (Contains(was, gainer) && will.size() >= serving().nominal[partition]) return {};
   const size_t quorum_meets = serving().nominal[partition] + size_t{1} -
                               std::min<size_t>(lowest_w_, serving().nominal[partition]);
@@ -206,7 +204,7 @@ std::vector<NodeId> Ring::Walk(uint16_t slot) const {
 
 bool HaveSameReplicas(const ClusterState& state, const Placement& a, const Placement& b) {
   if (a.empty() || b.empty() || a.owners.size() != b.owners.size() || a.n != b.n) return false;
-  // Nobody who was removed may stay in what serves.
+  // A removed node must not stay in the serving placement.
   for (const Seat& seat : a.seats) {
     if (state.Find(seat.id) == nullptr) return false;
   }

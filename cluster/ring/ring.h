@@ -1,11 +1,10 @@
-// Ring: key to preference list (Dynamo, sections 4.2, 4.3 and 6.2). An immutable value made from a
-// ClusterState: Q equal partitions, each a run of slots with an owner. The preference list of a
-// partition walks clockwise over the owners to N distinct nodes, distinct zones first, and on round
-// for the fallbacks. The lists are precomputed: routing is one look-up.
+// Ring: maps a slot to its preference list (Dynamo, sections 4.2, 4.3 and 6.2). It is an immutable
+// value made from a ClusterState. Each of Q equal partitions is a run of slots with an owner. A
+// list follows the owners clockwise to N distinct nodes, distinct zones first. The fallbacks come
+// next. All lists are precomputed, so routing is one look-up.
 //
-// In motion there are two placements, and two sets of replicas of a partition: those that reads
-// ask, and those of the other placement. Writes need a quorum of both. Nodes that were removed are
-// in no list: what they held is with the others of their list, who are fewer then.
+// A ring in motion has two placements. Reads use one of them, and writes need a quorum in both.
+// Removed nodes are in no list, so their partitions have fewer replicas for a while.
 #pragma once
 
 #include <algorithm>
@@ -35,11 +34,11 @@ class Ring {
   uint8_t n() const { return reading_.n; }
   uint8_t r() const { return r_; }
   uint8_t w() const { return w_; }
-  // As it was set: of more replicas, by the other placement, more are needed.
+  // W as configured. It matters if the other placement has more replicas.
   uint8_t nominal_w() const { return nominal_w_; }
 
-  // The first are the key's replicas in order, as reads go, the rest its fallbacks: as many as a
-  // request may ever need, not every member of a large ring.
+  // The replicas that reads use, in order, and then enough fallbacks for any request. In a large
+  // ring, that is not every member.
   std::span<const NodeId> PreferenceList(uint16_t slot) const {
     return reading_.List(PartitionOf(slot));
   }
@@ -52,8 +51,8 @@ class Ring {
     const size_t nominal = reading_.nominal[partition];
     return nominal - std::min<size_t>(nominal, reading_.replicas[partition]);
   }
-  // The replicas by the other placement of a ring in motion: of the target, while it is fetched, of
-  // the one that served, while reads switch. Empty where they are those above, in any order.
+  // In motion, the replicas of the placement that reads do not use. That is the target during the
+  // fetch, and the old placement during the switch. Empty if both have the same replicas.
   std::span<const NodeId> OtherReplicas(uint16_t slot) const {
     if (other_.lists.empty() || same_[PartitionOf(slot)]) return {};
     return other_.Replicas(PartitionOf(slot));
@@ -66,40 +65,37 @@ class Ring {
     return Contains(Replicas(slot), node) || Contains(OtherReplicas(slot), node);
   }
 
-  // Whether the node is to have what is there by now: it holds the slot, and is not just fetching
-  // it.
+  // Whether the node holds the slot and is not still fetching it.
   bool HasFetched(uint16_t slot, NodeId node) const {
     if (phase_ != Phase::kFetch) return Holds(slot, node);
     const auto replicas = Replicas(slot);
     return std::find(replicas.begin(), replicas.end(), node) != replicas.end();
   }
 
-  // While the target is fetched: whom the node has to compare the partition with before it may be
-  // read there, and with how many of them. None: it gains nothing. Every quorum of a write that
-  // does not know the target meets one of them.
+  // During the fetch, a gainer must compare the partition with `needed` of these nodes. They
+  // overlap every write quorum of the old placement. Empty if the node gains nothing.
   struct Sources {
     std::span<const NodeId> nodes;
     size_t needed = 0;
   };
   Sources SourcesOf(uint32_t partition, NodeId gainer) const;
-  // Who has sources, in any partition; by id.
+  // The nodes that must fetch some partition, sorted by id.
   std::vector<NodeId> Gainers() const;
-  // While reads switch: those of whom `needed` must know it before the others may forget where the
-  // partition was.
+  // `needed` of these nodes must know of the switch before the ring may forget the old placement.
   Sources SwitchersOf(uint32_t partition) const;
 
-  // Every member once: PreferenceList, on round, and those who own nothing. Walks the circle: not
-  // for the path of a request.
+  // Lists every member once: the preference list, the other owners, then the nodes that own
+  // nothing. Too slow for the path of a request.
   std::vector<NodeId> Walk(uint16_t slot) const;
 
   // The precomputed lists of a placement.
   struct Table {
     uint8_t n = 0;
     size_t stride = 0;
-    std::vector<NodeId> lists;      // of each partition, `stride` of them
+    std::vector<NodeId> lists;      // `stride` entries for each partition
     std::vector<uint8_t> replicas;  // how many of its list are replicas
     std::vector<uint8_t> lengths;   // of its list
-    std::vector<uint8_t> nominal;   // replicas, and those of them that were removed
+    std::vector<uint8_t> nominal;   // the number of replicas, removed ones included
 
     std::span<const NodeId> List(uint32_t partition) const {
       return {&lists[partition * stride], lengths[partition]};

@@ -61,7 +61,7 @@ void Settle(ClusterState* state, Placement placement) {
   }
 }
 
-// The members, their zones and weights, or N are others now.
+// Plans the target after a change of members, zones, weights or N.
 void Replan(ClusterState* state) {
   state->placement_version += 1;
   if (state->phase == Phase::kSwitch) return;  // afterwards
@@ -73,7 +73,7 @@ void Replan(ClusterState* state) {
   state->phase = Phase::kFetch;
 }
 
-// In the place of `old` sits the joiner. False when nobody sat there.
+// Gives the seat of `old` to the joiner. Returns false if `old` has no seat.
 bool Reseat(Placement* placement, NodeId old, const Member& joiner) {
   const auto at = std::find_if(placement->seats.begin(), placement->seats.end(),
                                [old](const Seat& seat) { return seat.id == old; });
@@ -100,7 +100,7 @@ void Erase(ClusterState* state, NodeId id) {
   if (state->removed.size() > kMaxRemoved) state->removed.erase(state->removed.begin());
 }
 
-// Whether these can go, and somebody is left who does not leave.
+// Checks that these nodes are members, and that at least one other member stays.
 Result<void> MayGo(const ClusterState& state, std::span<const NodeId> gone) {
   for (const NodeId id : gone) {
     if (state.Find(id) == nullptr) {
@@ -122,8 +122,8 @@ void Insert(ClusterState* state, Member member) {
       std::lower_bound(state->members.begin(), state->members.end(), member, ById), member);
 }
 
-// Removes the nodes that `other` has removed. A full list of the removed takes no strangers: they
-// would push others out.
+// Removes the nodes that `other` has removed. If `removed` is full, non-members are not added: they
+// would push other entries out.
 void AddRemovals(const ClusterState& other, ClusterState* state) {
   for (const NodeId gone : other.removed) {
     const bool is_member = state->Find(gone) != nullptr;
@@ -222,7 +222,7 @@ Result<ClusterState> WithMember(const ClusterState& state, const Member& joiner,
   bool reseated = false;
   if (replaced != 0) {
     Erase(&next, replaced);
-    // The joiner finds itself where the other was; what serves still names the other.
+    // The joiner takes the seat in the target. The serving placement still names the old node.
     if (next.phase == Phase::kSettled) next.target = next.serving;
     if (next.phase != Phase::kSwitch) {
       next.phase = Phase::kFetch;
@@ -230,7 +230,7 @@ Result<ClusterState> WithMember(const ClusterState& state, const Member& joiner,
     }
   }
   Insert(&next, joiner);
-  // Exactly those partitions: weights and tokens count at the next change.
+  // The joiner gets exactly the old partitions. Its weight and tokens count from the next change.
   if (reseated) {
     next.placement_version += 1;
   } else {
@@ -342,7 +342,7 @@ Result<ClusterState> WithNextPhase(const ClusterState& state, uint64_t placement
     return next;
   }
   Settle(&next, std::move(next.target));
-  // What was decided while reads switched. Who took another's place keeps what that one had.
+  // Plan the changes that came during the switch. Without any, a replacement keeps its partitions.
   if (next.serving.seats != SeatsOf(next) || next.serving.n != next.settings.n) Replan(&next);
   return next;
 }
@@ -350,7 +350,7 @@ Result<ClusterState> WithNextPhase(const ClusterState& state, uint64_t placement
 // All nodes that join the same two states must get the same one. So its change has no author.
 ClusterState WithBranch(const ClusterState& state, const ClusterState& other) {
   ClusterState joined = state;
-  // One change may make another possible: an address is free, or somebody stays.
+  // One change may allow another: it frees an address, or adds a member that stays.
   for (std::optional<ClusterState> before; before != joined;) {
     before = joined;
     AddRemovals(other, &joined);

@@ -1,9 +1,8 @@
-// The changes of a ClusterState (cluster/ring/cluster_state.h), which operators and the phases of a
-// motion want. Each gives the next state, epoch raised and history written, or says in a line for
-// its operator why not. Pure functions.
+// The changes of a ClusterState, as pure functions. Each returns the next state, with a higher
+// epoch and an entry in the history. Otherwise it returns a one-line error for the operator.
 //
-// A change of the members moves the target: while a ring fetches (Phase::kFetch) at once, while its
-// reads switch (Phase::kSwitch) when that is over, so that what reads go by never moves back.
+// During Phase::kFetch, a change of members moves the target at once. During Phase::kSwitch, the
+// target stays until the phase ends. So reads never return to an older placement.
 #pragma once
 
 #include <cstdint>
@@ -23,21 +22,21 @@ struct Author {
   int64_t wall_ms = 0;
 };
 
-// The members that are to hold something: all that do not leave.
+// The seats of all members that are not leaving.
 std::vector<Seat> SeatsOf(const ClusterState& state);
 
-// Its context_key is still to be set.
+// The caller must still set context_key.
 ClusterState NewRing(uint64_t ring_id, const ClusterSettings& settings, const Member& founder,
                      int64_t wall_ms);
 
-// Whether the ring takes this node; in the place of `replaced`, when there is one.
+// Checks that the node may join, in place of `replaced` if that is not 0.
 Result<void> MayJoin(const ClusterState& state, const Member& joiner, NodeId replaced = 0);
 Result<ClusterState> WithMember(const ClusterState& state, const Member& joiner, NodeId replaced,
                                 const Author& author);
 // A member that came back with another address, zone or weight.
 Result<ClusterState> WithUpdatedMember(const ClusterState& state, const Member& member,
                                        const Author& author);
-// The member hands over what it holds; once it holds nothing any more it has departed.
+// A leaving member first hands over its data. It departs when it holds nothing.
 Result<ClusterState> WithLeaving(const ClusterState& state, NodeId leaver, const Author& author);
 Result<ClusterState> WithDeparted(const ClusterState& state, NodeId leaver, const Author& author);
 // The members will not come back.
@@ -50,14 +49,13 @@ Result<ClusterState> WithSettings(const ClusterState& state, const QuorumSetting
                                   const Author& author);
 ClusterState WithFlush(const ClusterState& state, uint32_t db, uint64_t flushed_before,
                        const Author& author);
-// The end of the present phase, which is that of this placement version.
+// Ends the current phase, if `placement_version` is still current.
 Result<ClusterState> WithNextPhase(const ClusterState& state, uint64_t placement_version,
                                    const Author& author);
 
-// For two states of one ring of which neither follows from the other: a member has lied, or came
-// back with an old directory. Adds to `state` what only `other` knows of members, removals and
-// flushes. The rest is as in `state`. When that is later and knows all already, it comes back
-// unchanged.
+// Joins two branches of one ring's state. They arise if a member lies, or returns with an old
+// directory. Adds the members, removals and flushes of `other` to `state`. If `state` is later and
+// lacks nothing, returns it unchanged.
 ClusterState WithBranch(const ClusterState& state, const ClusterState& other);
 
 }  // namespace cartwheel

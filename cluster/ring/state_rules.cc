@@ -23,7 +23,7 @@ tl::unexpected<Status> Wrong(std::string what) {
   return Error(ErrorCode::kInvalid, std::move(what));
 }
 
-// Sorted, to look many up.
+// Sorts the nodes for Has.
 std::vector<NodeId> Sorted(std::vector<NodeId> nodes) {
   std::sort(nodes.begin(), nodes.end());
   return nodes;
@@ -59,8 +59,8 @@ Result<void> CheckRemoved(const ClusterState& state, const std::vector<NodeId>& 
   return {};
 }
 
-// What the ring is to come to is a placement of exactly the members that stay. Other placements may
-// name nodes that were removed since.
+// The final placement must seat exactly the members that stay. Other placements may still name
+// removed nodes.
 Result<void> CheckPlacements(const ClusterState& state, const std::vector<NodeId>& removed) {
   const bool forgets = removed.size() == kMaxRemoved;
   for (const Placement* placement : {&state.serving, &state.target}) {
@@ -104,7 +104,7 @@ bool AreRelated(const ClusterState& known, const ClusterState& next) {
          (next.parent_ring_id != 0 && next.parent_ring_id == known.parent_ring_id);
 }
 
-// Of new flushes alone: an old one was believed before, whatever the clock shows now.
+// Checks only new flushes. An accepted flush stays valid, whatever the clock shows now.
 Result<void> CheckFlushTimes(const ClusterState& known, const ClusterState& next,
                              int64_t latest_ms) {
   for (const auto& [db, time] : next.flushed_before) {
@@ -165,7 +165,7 @@ Result<void> CheckNumbers(const ClusterState& known, const ClusterState& next, u
   return {};
 }
 
-// Both have every change of the last epochs, so what both have is the same.
+// The two histories must agree on every epoch that both contain.
 Result<void> CheckCommonHistory(const ClusterState& known, const ClusterState& next) {
   for (const Change& change : next.history) {
     if (change.epoch > known.epoch) continue;
@@ -208,7 +208,7 @@ Result<void> CheckFollows(const ClusterState& known, const ClusterState& next, i
   const uint64_t changes = next.epoch - std::min(next.epoch, known.epoch);
   if (changes > kMostChangesMissed) return Wrong("its epoch leaps");
   follows = CheckFixed(known, next);
-  // A ring that was made by force went its own way from some epoch on.
+  // A forced ring has its own history, so the other checks do not apply.
   if (!follows || next.ring_id != known.ring_id) return follows;
   if (changes == 0) return Wrong("it is not newer");
   if (next.parent_ring_id != known.parent_ring_id) return Wrong("it has another parent");

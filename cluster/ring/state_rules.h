@@ -1,8 +1,8 @@
-// State rules: which cluster state a node may take over. A state that arrives, by gossip, with a
-// join or in the register, is a proposal: its sender may be mistaken, or lie. Pure functions.
+// State rules: pure functions that decide whether a node may adopt a cluster state. States arrive
+// by gossip, with a join, or in the register. Their senders may be mistaken, or lie.
 //
-// They follow what cluster/ring/state_changes.h can make, but do not plan placements anew: another
-// version of Cartwheel may plan them otherwise.
+// The rules allow the changes of cluster/ring/state_changes.h. They do not recompute placements,
+// because another version of Cartwheel may place differently.
 #pragma once
 
 #include <cstdint>
@@ -12,19 +12,17 @@
 
 namespace cartwheel {
 
-// Whether the state makes sense by itself: everything that is built from a sound state can be
-// built. DecodeState gives no other. The error says what is wrong.
+// Checks the state by itself, and names the first defect. It is safe to build anything from a sound
+// state. DecodeState returns only sound states.
 Result<void> CheckSound(const ClusterState& state);
 
-// Whether a node that knows `known` (ring_id 0: no ring) may take over `next`. Both are sound. In
-// the same ring, and in rings that were made of one by force, `next` must be what some changes of
-// `known` can have made; of any other ring nothing is known. `latest_ms` is the latest wall time
-// that a new flush may name.
+// Checks that a node may go from `known` (ring_id 0: no ring) to `next`. Both must be sound. Within
+// one ring and the rings forced from it, valid changes must lead from `known` to `next`. An
+// unrelated ring cannot be checked that way. A new flush may name no time after `latest_ms`.
 Result<void> CheckFollows(const ClusterState& known, const ClusterState& next, int64_t latest_ms);
 
-// For a state that does not follow: whether the two are of one ring and have a change in common.
-// Then a node may join them (WithBranch in cluster/ring/state_changes.h), and loses nothing that it
-// knows.
+// For a state that does not follow: checks that both states are of one ring and share a change. A
+// node may then join them without loss (WithBranch in cluster/ring/state_changes.h).
 Result<void> CheckBranches(const ClusterState& known, const ClusterState& other, int64_t latest_ms);
 
 }  // namespace cartwheel
