@@ -61,7 +61,7 @@ class Parts {
     ballot.node = Fixed();
     return ballot;
   }
-  // What will stand in a log or in an error.
+  // Reads a text that is safe to print in a log or an error.
   std::string_view Line() {
     const std::string_view text = Field();
     Require(text.size() <= kMostLineBytes && IsPrintable(text));
@@ -281,7 +281,7 @@ void DecodeOne(Parts* in, HearAnswer* m) {
   m->heard = in->Fixed();
 }
 
-// Reads the frame as the alternative whose type it has; nothing when none has it.
+// Decodes the frame as the message with this type. Returns nothing for an unknown type.
 template <size_t kIndex = 0>
 std::optional<ControlMessage> DecodeAs(uint8_t type, Parts* in) {
   if constexpr (kIndex == std::variant_size_v<ControlMessage>) {

@@ -1,7 +1,7 @@
-// Control messages: what nodes say to each other about the state of the ring, types 30 and up, in
-// the manner of cluster/messages/messages.h: a RESP array of bulk strings, the type and the numbers
-// in the first, unknown trailing numbers and fields ignored. Read and written by cluster/membership
-// and cluster/register alone.
+// Control messages: the messages about the cluster state, types 30 to 42. Frames are as in
+// cluster/messages/messages.h: a RESP array with the type and the numbers in its first field.
+// Readers ignore unknown trailing numbers and fields. Only cluster/membership reads and writes
+// them.
 #pragma once
 
 #include <cstdint>
@@ -17,9 +17,9 @@
 
 namespace cartwheel {
 
-// The first three spread the state. They travel either way, and `response` says which: on the
-// sender's own link, or back on a connection of the receiver's. What is said in return goes the
-// other way, so it arrives even while the address of one of the two is not yet known to the other.
+// The first three messages spread the state. With `response`, one travels on the receiver's
+// connection, and otherwise on the sender's. A reply uses the same connection. So it arrives even
+// if one node does not know the other's address yet.
 
 // "This is the state I know."
 struct Digest {
@@ -35,12 +35,12 @@ struct StatePush {
   bool response = false;
   bool acknowledge = false;  // answer with a Digest once it is known and durable
   std::string_view state;    // encoded
-  uint64_t nonce = 0;        // of the question, when it had one
+  uint64_t nonce = 0;        // from the StateAsk, if there was one
 };
 struct StateAsk {
   static constexpr uint8_t kType = 32;
   bool response = false;
-  uint64_t nonce = 0;  // only who gets the question can answer with it
+  uint64_t nonce = 0;  // proves that the answer comes from the node that was asked
 };
 
 // The register. `name` is the ring's id, `epoch` the one being decided.
@@ -54,9 +54,9 @@ struct Promise {
   static constexpr uint8_t kType = 34;
   uint64_t name = 0;
   uint64_t epoch = 0;
-  Ballot ballot;  // of the question
+  Ballot ballot;  // from the Prepare
   bool granted = false;
-  Ballot promised;  // when refused: to whom instead
+  Ballot promised;  // if refused: the ballot that has the promise
   Ballot accepted;
   uint64_t clock = 0;  // the acceptor's hybrid time
   std::string_view value;
@@ -87,7 +87,7 @@ struct SeedProbe {
   uint64_t ring = 0;
   uint64_t members = 0;
   bool has_data = false;
-  bool joining = false;  // about to give its ring up: nobody should give up his for it
+  bool joining = false;  // the asker is giving up its ring, so no node should join that ring
   NodeId replaces = 0;   // the member whose place it wants
 };
 struct SeedAnswer {
@@ -106,7 +106,7 @@ struct SeedAnswer {
 
 struct JoinRequest {
   static constexpr uint8_t kType = 39;
-  uint64_t ring = 0;  // the one that is meant
+  uint64_t ring = 0;  // the ring to join
   Member member;
   NodeId replaces = 0;  // in the place of that member
 };
@@ -118,7 +118,7 @@ struct JoinAnswer {
   std::string_view state;  // when joined, encoded
 };
 
-// "Do you hear these?" Whoever is heard by somebody is not removed without force.
+// "Do you hear these nodes?" If any member hears a node, its removal needs FORCE.
 struct HearAsk {
   static constexpr uint8_t kType = 41;
   uint64_t request = 0;

@@ -1,11 +1,11 @@
-// Membership: which ring this node is in, and the state of that ring as far as the node knows it.
-// It comes into a ring (seeds, DYN.JOIN), decides changes together with the other members
-// (cluster/membership/register.h), and spreads the state by gossip: whoever is behind gets the
-// newer one (Dynamo, sections 4.8.1 and 4.8.2; that the state is decided, not merged, is our
-// departure, see docs/decisions/0002-cluster-state-register.md). Who is alive is not its matter.
+// Membership: this node's ring, and the cluster state as far as the node knows it. It joins a ring
+// (seeds, DYN.JOIN), and decides changes with the other members (cluster/membership/register.h). It
+// spreads the state by gossip (Dynamo, sections 4.8.1 and 4.8.2). Unlike Dynamo, it decides the
+// state instead of merging it (docs/decisions/0002-cluster-state-register.md). It does not judge
+// liveness.
 //
-// Part of the Node and like it a state machine. The owner writes Durable() into Effects.control
-// whenever TakeDirty() says so: what a call emitted may leave only after that.
+// It is a state machine inside Node. After TakeDirty(), the owner must put Durable() into
+// Effects.control. The frames of that call may leave only when the image is durable.
 #pragma once
 
 #include <cstdint>
@@ -37,24 +37,24 @@ class Membership {
   // All three outlive this.
   Membership(const NodeOptions& options, Random* random, HybridClock* clock);
 
-  // What Durable() gave; empty at a first start. An error when it is damaged, or when it says that
-  // this node was taken out of its ring.
+  // Takes the result of Durable(), or nothing at a first start. Fails if the bytes are damaged, or
+  // if this node was removed from its ring.
   Result<void> Restore(std::string_view durable);
   std::string Durable() const;
   // The durable part changed since the last call.
   bool TakeDirty();
 
   void Start(Now now, Effects* effects);
-  // A frame whose type IsControlType. False when it is malformed or unknown: then it is ignored.
+  // Handles a frame whose type IsControlType. Ignores a malformed or unknown one, and returns
+  // false.
   bool Receive(Now now, NodeId from, std::span<const std::string_view> fields, Effects* effects);
   void Tick(Now now, Effects* effects);
   int64_t NextDeadline() const;  // mono_us
 
-  // DYN.JOIN, DYN.REPLACE: answered with Done when this node is a member of the peer's ring (in the
-  // place of `replaces`), or a Status.
+  // DYN.JOIN, DYN.REPLACE: answers Done when this node is a member of the peer's ring, or a Status.
   void Join(Now now, uint64_t client_op_id, const JoinOperation& operation, Effects* effects);
-  // DYN.LEAVE, DYN.REMOVE, DYN.SETTINGS: answered with Done once decided, with a Status when the
-  // ring does not take it, with NoQuorum when no majority answered.
+  // DYN.LEAVE, DYN.REMOVE, DYN.SETTINGS: these answer Done when the change is decided. They answer
+  // a Status if the ring refuses it, and NoQuorum without a majority.
   void Leave(Now now, uint64_t client_op_id, Effects* effects);
   void Remove(Now now, uint64_t client_op_id, const RemoveOperation& operation, Effects* effects);
   void Set(Now now, uint64_t client_op_id, const QuorumSettings& settings, Effects* effects);
@@ -62,22 +62,24 @@ class Membership {
   void EndPhase(Now now, uint64_t placement_version, Effects* effects);
   // This node is leaving, and holds nothing any more.
   void Depart(Now now, Effects* effects);
-  // Who is down and keeps it from that; none: nobody.
+  // The members that are down and so block the departure. Empty if this node may depart.
   std::vector<NodeId> MissedByDeparture() const;
-  // FLUSHALL (no db) and FLUSHDB: answered with Done after every live member has said that it knows
-  // (or was given replica-timeout to), with NoQuorum when no majority answered.
+  // FLUSHALL (no db) and FLUSHDB: answers Done when all live members know of the decision, or after
+  // replica-timeout. Answers NoQuorum without a majority.
   void Flush(Now now, uint64_t client_op_id, std::optional<uint32_t> db, Effects* effects);
-  // A data message carried this epoch: a newer one is asked for, an older one is helped on.
+  // A data message carried this epoch. If it is newer, asks for the state. If it is older, sends
+  // ours.
   void SawEpoch(Now now, NodeId from, uint64_t epoch, Effects* effects);
-  // An answer came from who knows a later placement: it is asked for the state.
+  // If the peer knows a later placement, asks it for the state.
   void SawPlacement(Now now, NodeId from, uint64_t placement_version, Effects* effects);
 
-  // Whether this node holds records: a ring of one without any may give itself up for another.
+  // Whether this node holds records. Only an empty ring of one may join another ring.
   void SetHasData(bool has_data) { has_data_ = has_data; }
-  // What the node thinks of a member; all are alive until it says otherwise.
+  // Members count as alive until this call says otherwise.
   void SetAlive(NodeId member, bool alive);
 
-  // Who was a member until a moment ago still counts as one: it finishes what its clients asked.
+  // A node that has just left still counts as a member, so that it can finish its clients'
+  // requests.
   Standing StandingOf(NodeId peer, int64_t mono_us) const;
 
   bool ready() const { return state_.ring_id != 0 && !removed_; }
@@ -94,11 +96,11 @@ class Membership {
 
     int64_t in_ms(int64_t ms) const { return now.mono_us + ms * 1000; }
   };
-  // Also `self` is found out: by its address, or because a probe of it came back.
+  // A seed may be this node. Its address shows that, or a probe that comes back.
   struct Seed {
     Address address;
     bool self = false;
-    bool fresh = false;  // said so, at answered_us
+    bool fresh = false;  // it had no ring at answered_us
     int64_t answered_us = INT64_MIN;
     NodeId node = 0;
     bool candidate = false;
@@ -108,20 +110,20 @@ class Membership {
     enum class Kind { kJoin, kUpdate, kFlush, kLeave, kRemove, kSettings, kPhase, kDepart } kind;
     uint64_t serial = 0;
     int64_t deadline_us = INT64_MAX;
-    std::optional<uint64_t> client_op_id = {};  // who waits for it
-    Member member = {};                         // kJoin: who asked; kUpdate: ourselves
+    std::optional<uint64_t> client_op_id = {};  // the operation that waits for it
+    Member member = {};                         // kJoin: the joiner; kUpdate: this node
     NodeId replaces = 0;                        // kJoin
     uint32_t db = 0;                            // kFlush
     std::vector<NodeId> nodes = {};             // kRemove
     QuorumSettings settings = {};               // kSettings
     uint64_t placement_version = 0;             // kPhase
   };
-  // Whether somebody hears the nodes that the wish would remove is being asked.
+  // Asks the members whether they still hear the nodes that a wish would remove.
   struct Inquiry {
     uint64_t request;
     Wish wish;
     int64_t deadline_us;
-    std::vector<NodeId> silent;  // who have not answered
+    std::vector<NodeId> silent;  // members that have not answered
   };
   // A decided flush whose client waits until the others know of it.
   struct FlushWait {
@@ -136,8 +138,8 @@ class Membership {
     NodeId replaces;
     int64_t deadline_us;
   };
-  // The ring this node has asked to take it, having none of its own. Durable: from the request on
-  // it may be a member without knowing it, so it must not make or join another meanwhile.
+  // The ring that this node has asked to join. The node may already be a member without knowing it.
+  // So this is durable, and the node must not make or join another ring meanwhile.
   struct Target {
     Address peer;
     uint64_t ring;
@@ -168,7 +170,7 @@ class Membership {
   void SpreadDeparture(Step step);
   void WhenRemoved(Step step, NodeId from, const ControlMessage& message);
 
-  // membership_change.cc: what this node wants decided, and deciding it.
+  // membership_change.cc: proposing and deciding changes.
   void On(Step step, NodeId from, const Prepare& message);
   void On(Step step, NodeId from, const Promise& message);
   void On(Step step, NodeId from, const Accept& message);
@@ -230,7 +232,7 @@ class Membership {
 
   void SetState(ClusterState state);
   bool IsAlone() const { return state_.members.size() == 1; }
-  // Nothing is lost with such a ring. One that was made by force is none: an operator wants it.
+  // Such a ring may be given up without loss. A forced ring does not count: an operator wants it.
   bool IsEmptyRingOfOne() const { return IsAlone() && !has_data_ && state_.parent_ring_id == 0; }
   NodeId self() const { return options_.id; }
   // A response goes back on the connection its request came from.
@@ -245,12 +247,12 @@ class Membership {
 
   ClusterState state_;         // ring_id 0: none
   std::string encoded_state_;  // empty: none
-  uint64_t state_hash_ = 0;    // every digest tells it
+  uint64_t state_hash_ = 0;    // sent in every digest
   Register register_;
   std::optional<Target> target_;
   bool dirty_ = false;
   bool removed_ = false;
-  uint64_t removal_nonce_ = 0;  // of the question whether this node was removed; 0: not asked
+  uint64_t removal_nonce_ = 0;  // of the StateAsk that confirms our removal; 0: not asked
   uint64_t refused_states_ = 0;
   bool has_data_ = false;
   std::vector<NodeId> down_;
@@ -258,7 +260,7 @@ class Membership {
 
   std::deque<Wish> wishes_;
   std::vector<Inquiry> inquiries_;
-  std::vector<NodeId> unaware_;  // that this node, which has left, is gone
+  std::vector<NodeId> unaware_;  // members that do not know yet that this node has left
   uint64_t next_serial_ = 1;
   uint64_t proposed_serial_ = 0;
   std::vector<FlushWait> flush_waits_;
@@ -272,9 +274,9 @@ class Membership {
   int64_t started_us_ = 0;
   int64_t next_probe_us_ = INT64_MAX;
   int64_t next_request_us_ = 0;
-  int64_t defer_until_us_ = INT64_MAX;    // to a fresh node that may found the ring as well
+  int64_t defer_until_us_ = INT64_MAX;    // another fresh node may found the ring until then
   int64_t give_up_join_us_ = INT64_MAX;   // the target's peer has no ring any more
-  int64_t next_wait_log_us_ = INT64_MAX;  // each kind of line that could fill a log
+  int64_t next_wait_log_us_ = INT64_MAX;  // these limit the rate of each kind of log line
   int64_t next_refusal_log_us_ = 0;
   int64_t next_departure_log_us_ = 0;
   int64_t next_rings_log_us_ = 0;

@@ -1,5 +1,4 @@
-// The part of Membership that wants changes of the cluster state and has them decided, one after
-// the other, by the register.
+// The part of Membership that proposes changes to the register, one at a time.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -11,7 +10,7 @@
 namespace cartwheel {
 namespace {
 
-constexpr int64_t kForgetJoinerMs = 10000;  // a node that asked to be taken and asks no more
+constexpr int64_t kForgetJoinerMs = 10000;  // after its last request
 constexpr size_t kMaxWishes = 1024;
 
 }  // namespace
@@ -20,8 +19,8 @@ Register::At Membership::At(Step step) {
   return {step.now.mono_us, clock_->Tick(step.now.wall_ms)};
 }
 
-// True when the question of the register is about the epoch that is open here; else whoever is
-// behind is told.
+// Returns true if the register's message is about the open epoch. Otherwise helps the node that is
+// behind to get the state.
 bool Membership::IsCurrent(Step step, NodeId from, uint64_t ring, uint64_t epoch) {
   if (!ready() || ring != state_.ring_id) {
     AskStranger(step, from, true);
@@ -32,7 +31,7 @@ bool Membership::IsCurrent(Step step, NodeId from, uint64_t ring, uint64_t epoch
   return epoch == state_.epoch + 1;
 }
 
-// What is accepted may be decided, and then every member must follow it.
+// Checks a value before the register accepts it. Once it is decided, every member must follow it.
 bool Membership::MayDecide(Step step, NodeId from, std::string_view value) {
   const Result<ClusterState> state = DecodeState(value);
   const bool is_next =
@@ -81,12 +80,12 @@ void Membership::CarryOut(Step step, Register::Output output) {
 
 void Membership::Decided(Step step, const Register::Decision& decision) {
   Result<ClusterState> state = DecodeState(decision.value);
-  CHECK(state.has_value());  // ours, or looked at when it came
+  CHECK(state.has_value());  // it is ours, or was checked on arrival
   const bool flush = decision.own && !wishes_.empty() &&
                      wishes_.front().serial == proposed_serial_ &&
                      wishes_.front().kind == Wish::Kind::kFlush;
   if (flush) AwaitFlush(step, *state);
-  const std::vector<Member> before = state_.members;  // who goes is told so
+  const std::vector<Member> before = state_.members;  // removed members must hear of it too
   Adopt(step, *std::move(state));
   for (const Member& member : before) {
     if (member.id != self()) PushState(step, member.id, false, flush);
@@ -116,7 +115,7 @@ Result<ClusterState> Membership::Apply(const Wish& wish, uint64_t clock, int64_t
     case Wish::Kind::kDepart: return WithDeparted(state_, self(), author);
     case Wish::Kind::kFlush: break;
   }
-  // A member whose clock runs far ahead must not make the ring forget what is yet to be written.
+  // A member whose clock is far ahead must not flush future writes.
   const uint64_t latest = HybridClock::FromWall(wall_ms + options_.max_clock_skew_ms);
   return WithFlush(state_, wish.db, std::min(clock, latest), author);
 }
@@ -153,7 +152,7 @@ void Membership::Propose(Step step) {
   }
 }
 
-// The ring does not take it: whoever waits for it is told.
+// The ring refuses the wish. Tells its client or joiner why.
 void Membership::Drop(Step step, const Wish& wish, const Status& why) const {
   if (wish.client_op_id) step.effects->answers.push_back({*wish.client_op_id, 0, why});
   switch (wish.kind) {
@@ -291,8 +290,8 @@ void Membership::EndPhase(Now now, uint64_t placement_version, Effects* effects)
   Propose(step);
 }
 
-// Those who stay must be able to decide without it: who of them is down has to be removed first,
-// which takes this node's vote perhaps.
+// The remaining members need a live majority without this node. Otherwise the dead ones must be
+// removed first, which may need this node's vote.
 std::vector<NodeId> Membership::MissedByDeparture() const {
   std::vector<NodeId> missed;
   for (const Member& member : state_.members) {

@@ -1,4 +1,4 @@
-// The part of Membership that spreads the state by gossip, and takes over what others know.
+// The part of Membership that spreads the state by gossip, and adopts newer states.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,7 +14,7 @@ namespace {
 constexpr int64_t kFarewellMs = 10'000;
 constexpr int64_t kPeerLimitMs = 100;  // one push and one question per peer in that time
 constexpr int64_t kRefusedLogMs = 10'000;
-// Clocks are set wrong by hours. A flush may lie so far ahead, and max-clock-skew.
+// Clocks may be wrong by hours. A flush may lie this far ahead, plus max-clock-skew.
 constexpr int64_t kMostFlushAheadMs = 86'400'000;
 
 // True at most once in kPeerLimitMs per peer.
@@ -28,8 +28,8 @@ bool Allow(std::map<NodeId, int64_t>* next, NodeId peer, int64_t mono_us) {
 
 }  // namespace
 
-// With a member every gossip-interval; now and then, and always when alone, with a seed as well, so
-// that a ring which was made in two places finds out.
+// Gossips with one member every gossip-interval. Sometimes, and always when alone, also probes a
+// seed. That reveals a ring that was founded twice.
 void Membership::Gossip(Step step) {
   const auto interval = static_cast<uint64_t>(options_.gossip_interval_ms * 1000);
   next_gossip_us_ =
@@ -45,7 +45,7 @@ Digest Membership::MakeDigest(bool response) const {
   return {state_.ring_id, state_.epoch, state_hash_, response, state_.parent_ring_id};
 }
 
-// The state has the ring's key in it, which members know, and who was one.
+// The state contains the ring's key, so only members and former members get it.
 void Membership::PushState(Step step, NodeId to, bool response, bool acknowledge, uint64_t nonce) {
   if (state_.Find(to) == nullptr && !state_.WasRemoved(to)) return;
   const StatePush push{response, acknowledge, encoded_state_, nonce};
@@ -58,7 +58,8 @@ void Membership::AskState(Step step, NodeId to, bool response) {
   Say(step, to, response, ask);
 }
 
-// Somebody of another ring takes us for a member: if we have none that binds us, it may be right.
+// A node of another ring treats us as a member. If we have no ring or an empty one, it may be
+// right.
 void Membership::AskStranger(Step step, NodeId to, bool response) {
   if (!ready() || IsEmptyRingOfOne()) AskState(step, to, response);
 }
@@ -111,8 +112,8 @@ void Membership::SawPlacement(Now now, NodeId from, uint64_t placement_version, 
   AskState({now, effects}, from, state_.Find(from) == nullptr);
 }
 
-// Two operators forced the rest of one ring at once, each at another node: at most one of the rings
-// can have decided anything since, and that is the one to follow; else the one with the lower id.
+// Two operators may force the same ring at once, at different nodes. At most one of the new rings
+// can decide anything, and that ring wins. Otherwise the lower id wins.
 bool Membership::IsNewerSibling(uint64_t ring, uint64_t parent, uint64_t epoch) const {
   if (!ready() || ring == state_.ring_id || parent == 0 || parent != state_.parent_ring_id) {
     return false;
@@ -124,8 +125,8 @@ bool Membership::IsForcedFromOurs(const ClusterState& state) const {
   return ready() && state.parent_ring_id == state_.ring_id && state.epoch > state_.epoch;
 }
 
-// The register decides one state for each epoch. If a member has lied, there may be two: then the
-// one with the higher hash counts as later, so that one of two nodes joins them.
+// If a member has lied, one epoch may have two states. The higher hash then counts as later, so
+// that exactly one of two nodes joins them.
 bool Membership::IsLater(const ClusterState& state) const {
   if (state.epoch != state_.epoch || state == state_) return state.epoch > state_.epoch;
   std::string encoded;
@@ -133,15 +134,14 @@ bool Membership::IsLater(const ClusterState& state) const {
   return Hash64(encoded) > state_hash_;
 }
 
-// Whether the state is later than ours, or of a ring that has taken this node, which has none to
-// leave.
+// Whether the state is later than ours, or comes from another ring that this node may follow.
 bool Membership::IsForUs(Step step, const ClusterState& state) {
   if (ready() && state.ring_id == state_.ring_id) return IsLater(state);
   const bool is_member = state.Find(self()) != nullptr;
   if (!is_member && !state.WasRemoved(self())) return false;
   if (is_member && IsNewerSibling(state.ring_id, state.parent_ring_id, state.epoch)) return true;
   if (IsForcedFromOurs(state)) {
-    // Made by those whom a majority had removed, and who did not know: two rings, never mixed.
+    // If our majority has removed one of its members, the two rings must stay apart.
     return std::none_of(state.members.begin(), state.members.end(),
                         [this](const Member& member) { return state_.WasRemoved(member.id); });
   }
@@ -176,8 +176,8 @@ void Membership::RefuseState(Step step, NodeId from, const Status& why) {
        from});
 }
 
-// That this node was removed ends it. So it asks once more, at the address that it knows of a
-// member, and believes the answer alone.
+// A removal ends this node. So it asks a member again, at a known address, and believes only that
+// answer.
 bool Membership::IsToldByMember(Step step, NodeId from, uint64_t nonce) {
   if (removal_nonce_ != 0 && nonce == removal_nonce_) return true;
   while (removal_nonce_ == 0) removal_nonce_ = random_->Next();
@@ -223,7 +223,7 @@ void Membership::Follow(Step step, NodeId from, uint64_t nonce, const ClusterSta
   FinishJoinOp(step, std::nullopt);
 }
 
-// From here on this is the state; it becomes durable before anything that follows from it leaves.
+// Makes this the current state. It becomes durable before any resulting message leaves.
 void Membership::Adopt(Step step, ClusterState state) {
   const Member* const was = state_.Find(self());
   const bool was_leaving = was != nullptr && was->status == MemberStatus::kLeaving;
@@ -244,7 +244,7 @@ void Membership::Adopt(Step step, ClusterState state) {
     if (clock_->last() <= time) clock_->TickAbove(time, step.now.wall_ms);
   }
   if (state_.Find(self()) == nullptr) return BeRemoved(step, was_leaving);
-  // Who was removed while it was down is missed no more: what a majority is counts members only.
+  // Only members count for a majority, so forget the removed nodes.
   std::erase_if(down_, [this](NodeId node) { return state_.Find(node) == nullptr; });
   register_.Open(state_.ring_id, state_.epoch + 1, state_.MemberIds());
   proposed_serial_ = 0;
@@ -267,18 +267,18 @@ void Membership::BeRemoved(Step step, bool was_leaving) {
   SpreadDeparture(step);
 }
 
-// Its own vote was one of those that let this node go: unless enough of the others know of it, they
-// may be too few to find out once this node is gone.
+// This node voted for its own departure. Without that vote, the others may be too few to learn the
+// decision. So it tells them before it exits.
 void Membership::SpreadDeparture(Step step) {
   if (unaware_.empty() || step.now.mono_us < next_gossip_us_) return;
   next_gossip_us_ = step.in_ms(options_.gossip_interval_ms);
-  // Those who know may have gone on into another ring meanwhile.
+  // Tell all members: the informed ones may have moved to another ring meanwhile.
   for (const NodeId member : state_.MemberIds()) PushState(step, member, false, true);
 }
 
 void Membership::WhenRemoved(Step step, NodeId from, const ControlMessage& message) {
   if (const auto* digest = std::get_if<Digest>(&message)) {
-    const bool went_on = digest->epoch > state_.epoch;  // a majority has, or whom it was forced on
+    const bool went_on = digest->epoch > state_.epoch;  // by a majority, or by force
     if (digest->ring != state_.ring_id && !(digest->parent == state_.ring_id && went_on)) return;
     if (digest->epoch < state_.epoch) return;
     std::erase(unaware_, from);

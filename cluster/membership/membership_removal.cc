@@ -1,5 +1,5 @@
-// The part of Membership that takes members out for good who will not come back: after it has asked
-// around that nobody hears them, or by force.
+// The part of Membership that removes members for good. Without FORCE, it first checks that no
+// member still hears them.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -45,7 +45,7 @@ void Membership::Remove(Now now, uint64_t client_op_id, const RemoveOperation& o
   Propose(step);
 }
 
-// Asks all others who live. Each answers at once; who does not in time hears nobody.
+// Asks all live members. A member that does not answer in time counts as hearing none.
 void Membership::Inquire(Step step, Wish wish) {
   const std::vector<NodeId> gone =
       wish.kind == Wish::Kind::kJoin ? std::vector<NodeId>{wish.replaces} : wish.nodes;
@@ -108,8 +108,8 @@ void Membership::ExpireInquiries(Step step) {
   }
 }
 
-// A majority is gone for good: the rest are a ring of their own from now on. Whoever is away and
-// not given up could be in both.
+// A majority is lost, so the remaining members form a new ring. The wish must name every absent
+// member. Otherwise that member could be in both rings.
 void Membership::Force(Step step, const Wish& wish) {
   for (const NodeId node : down_) {
     if (std::find(wish.nodes.begin(), wish.nodes.end(), node) != wish.nodes.end()) continue;

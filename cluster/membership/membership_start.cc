@@ -1,5 +1,5 @@
-// How a node comes into a ring: the part of Membership that asks seeds, makes a ring of one, joins
-// another, and gives up an empty ring for one that exists already.
+// The part of Membership that finds a ring. It asks seeds, makes a ring of one, or joins another
+// ring. For that it may give up an empty ring.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -15,7 +15,7 @@ constexpr int64_t kProbeMs = 200;         // between probes of a node without a 
 constexpr int64_t kEagerMs = 10000;       // after that only every gossip-interval
 constexpr int64_t kAnswerHoldsMs = 3000;  // how long "I am fresh" is believed
 constexpr int64_t kDeferMs = 3000;        // to another node that may found the ring
-constexpr int64_t kRequestMs = 500;       // between two requests to be taken
+constexpr int64_t kRequestMs = 500;       // between two JoinRequests
 constexpr int64_t kRepeatLogMs = 10000;
 constexpr int64_t kRingsLogMs = 60000;
 
@@ -32,9 +32,8 @@ Membership::Seed* Membership::FindSeed(std::string_view address) {
 
 bool Membership::IsFirstSeed() const { return !seeds_.empty() && seeds_.front().self; }
 
-// Makes a ring of one when the rules say that nobody else will: this node is alone in its list of
-// seeds, or it is the first in it and all the others say that they have no ring either. Of two that
-// are each first in a list of their own, the one with the lower id goes ahead.
+// Makes a ring of one if this node has no other seeds. Also does so if it is the first seed, and
+// all others have no ring. If two nodes are each first in their own lists, the lower id goes ahead.
 void Membership::ApplyStartRules(Step step) {
   if (ready() || target_) return;
   const bool alone =
@@ -167,7 +166,7 @@ void Membership::On(Step step, NodeId from, const SeedProbe& probe) {
     answer.candidate = IsFirstSeed();
   }
   Say(step, from, true, answer);
-  // The asker may be of the ring that this one should give itself up for: look.
+  // This node may have to join the asker's ring. Probe it to find out.
   if (probe.ring != 0 && probe.ring != state_.ring_id && ready() && !probe.joining &&
       ShouldYieldTo(probe.ring, probe.members, probe.has_data)) {
     Probe(step, {std::string(probe.host), probe.bus_port});
@@ -201,8 +200,8 @@ void Membership::AnsweredWithoutRing(Step step, const Address& asked) {
     ApplyStartRules(step);
     return;
   }
-  // The ring that was to take us is gone, perhaps given up for ours at the same moment: after a
-  // while, a random one because the other may do the same, we stop asking.
+  // The target ring is gone. Its node may have given it up to join ours. Stop asking after a random
+  // time, because that node may do the same.
   if (give_up_join_us_ == INT64_MAX) {
     give_up_join_us_ = step.in_ms(1000 + static_cast<int64_t>(random_->Below(2000)));
   }
@@ -220,7 +219,7 @@ void Membership::AnsweredWithRing(Step step, const Address& asked, const SeedAns
     return;
   }
   if (const std::string conflict = SettingsConflict(answer.settings); !conflict.empty()) {
-    // Said on the command line: an error of whoever started this node.
+    // The node's own options conflict with the ring, so it cannot start.
     if (!target_ && !join_op_) step.effects->stop = conflict;
     Refused(step, conflict);
     return;
@@ -264,7 +263,7 @@ std::string Membership::SettingsConflict(const ClusterSettings& theirs) const {
   return {};
 }
 
-// Whose place this node wants: by the operator's last word, or as it was started.
+// The member that this node wants to replace, from the current command or else from its options.
 NodeId Membership::Replaces() const { return join_op_ ? join_op_->replaces : options_.replaces; }
 
 void Membership::RequestJoin(Step step, const Address& peer, uint64_t ring) {
@@ -289,7 +288,7 @@ void Membership::On(Step step, NodeId from, const JoinAnswer& answer) {
   Learn(step, from, 0, DecodeState(answer.state));
 }
 
-// The ring does not take this node: it has a ring of one again, or is as if freshly started.
+// The ring has refused this node. It returns to a ring of one if it had one, or else starts afresh.
 void Membership::Refused(Step step, std::string_view text) {
   LogRarely(step, &next_refusal_log_us_, kRepeatLogMs,
             fmt::format("not taken into a ring: {}", text));
@@ -308,7 +307,7 @@ void Membership::Refused(Step step, std::string_view text) {
 
 // --- rings that meet ---
 
-// Only a ring of one that holds nothing gives itself up. Of two such the larger id does.
+// Only an empty ring of one yields. If both are such rings, the larger id yields.
 bool Membership::ShouldYieldTo(uint64_t ring, uint64_t members, bool has_data) const {
   if (!IsEmptyRingOfOne()) return false;
   return members > 1 || has_data || ring < state_.ring_id;
@@ -366,16 +365,16 @@ void Membership::Join(Now now, uint64_t client_op_id, const JoinOperation& opera
         fmt::format("this node is a member of a ring of {} already", state_.members.size()));
   }
   if (has_data_) return refuse("this node holds data: rings that hold data are never mixed");
-  if (!ready()) target_.reset();  // the operator knows better whom to ask
+  if (!ready()) target_.reset();  // the operator's peer replaces the earlier target
   join_op_ = JoinOp{client_op_id, operation.peer, operation.replaces,
                     step.in_ms(2 * options_.replica_timeout_ms)};
   ProbeAll(step);
 }
 
-// True when there is no more to do about this answer.
+// Returns true if the answer is fully handled.
 bool Membership::AnsweredJoinOp(Step step, NodeId from, const Address& asked,
                                 const SeedAnswer& answer) {
-  if (target_) return false;  // it has been asked to take us
+  if (target_) return false;  // the join is already requested
   std::string why;
   if (answer.ring == 0) {
     why = fmt::format("{} has no ring yet", ToString(asked));

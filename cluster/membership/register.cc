@@ -8,13 +8,13 @@
 namespace cartwheel {
 namespace {
 
-// Two proposers in a duel wait a random time each, of a bound that doubles.
+// Competing proposers each wait a random time. Its bound doubles with each attempt.
 constexpr int64_t kFirstBackOffUs = 20'000;
 constexpr int64_t kMaxBackOffUs = 1'000'000;
-// A value whose proposer went away is finished by an acceptor of it after 2 to 4 seconds.
+// If a proposer disappears, an acceptor finishes its value after 2 to 4 seconds.
 constexpr int64_t kFinishAfterUs = 2'000'000;
-// More ballots than anybody can have begun without this node. A counter near the last number would
-// leave no ballot above it, and nothing could be decided any more.
+// No honest ballot leaps further. A counter near the maximum would leave no higher ballot, and
+// block all decisions.
 constexpr uint64_t kMostBallotsMissed = uint64_t{1} << 32;
 
 // Adds the node; false when it was in already.
@@ -96,8 +96,8 @@ void Register::Propose(At at, Change change, Output* out) {
   BeginBallot(at, out);
 }
 
-// A ballot of ours is used for one value only, also across a crash: our own acceptor has promised
-// it, durably, before anybody hears of it, and after a restart we begin above that promise.
+// A ballot carries only one value, even across a crash. Our own acceptor promises it durably before
+// any peer hears of it. After a restart, we begin above that promise.
 void Register::BeginBallot(At at, Output* out) {
   highest_counter_ = std::max(highest_counter_, acceptor_.promised.counter) + 1;
   ballot_ = {highest_counter_, self_};

@@ -1,9 +1,8 @@
-// Register: one value that its members agree on, epoch after epoch. The value of each epoch is a
-// decree of its own, decided by Paxos (Lamport, "Paxos Made Simple", 2001) among the members that
-// the value of the epoch before names. In the spirit of CASPaxos (Rystsov, 2018) what is proposed
-// is a change of the current value; a proposer that finds another value accepted finishes that one
-// first. A generic module: values are opaque bytes, and it neither stores nor sends; its owner
-// does.
+// Register: one value that its members agree on, epoch after epoch. Single-decree Paxos decides
+// each epoch (Lamport, "Paxos Made Simple", 2001). The previous epoch's value names the members
+// that vote. As in CASPaxos (Rystsov, 2018), a proposal is a change of the current value. A
+// proposer that finds another accepted value finishes that one first. Values are opaque bytes. The
+// register's owner does all storing and sending.
 //
 // The acceptor's state must be durable before the frames that a call emitted leave.
 #pragma once
@@ -47,24 +46,24 @@ bool DecodeAcceptor(Reader* in, AcceptorState* acceptor);
 
 class Register {
  public:
-  // The value to propose, given the highest clock among the promises of a majority, or nothing when
-  // there is nothing to propose after all. Called only when nobody's value has to be finished.
+  // Gets the highest clock among a majority's promises. Returns the value to propose, or nothing.
+  // The register calls it only if no accepted value must be finished.
   using Change = std::function<std::optional<std::string>(uint64_t clock)>;
 
   struct Decision {
     std::string value;
-    bool own = false;  // it is what our change gave
+    bool own = false;  // our Change produced the value
   };
   struct Send {
     NodeId to = 0;
-    bool response = false;  // to what came
+    bool response = false;  // it answers a received message
     std::string frame;
   };
   struct Output {
     std::vector<Send> sends;
     std::optional<Decision> decision;  // of the open epoch; the owner opens the next one
   };
-  // What every call needs to know: the time, and the clock that our promises carry.
+  // The time of a call, and the hybrid clock for our promises.
   struct At {
     int64_t mono_us = 0;
     uint64_t clock = 0;
@@ -78,8 +77,8 @@ class Register {
   // The acceptor's state changed since the last call.
   bool TakeDirty() { return std::exchange(dirty_, false); }
 
-  // `epoch` is to be decided by `members` from now on: the value before it is known and durable. A
-  // proposal under way is dropped. Keeps the acceptor's state when it is of this very epoch.
+  // Lets `members` decide `epoch`. The previous value must be known and durable. Drops any current
+  // proposal. Keeps the acceptor's state if it belongs to this epoch.
   void Open(uint64_t name, uint64_t epoch, std::vector<NodeId> members);
   // Takes part in nothing until the next Open.
   void Close();
@@ -91,12 +90,11 @@ class Register {
   size_t answered() const { return granted_.size(); }
   size_t majority() const { return members_.size() / 2 + 1; }
 
-  // Tries until some value of the open epoch is decided, here or (Open is called) elsewhere.
+  // Retries until a value is decided here, or the owner calls Open.
   void Propose(At at, Change change, Output* out);
   void Cancel() { phase_ = Phase::kIdle; }
 
-  // Messages of another register or epoch than the open one, from strangers, or with a ballot that
-  // leaps absurdly, are ignored.
+  // These ignore strangers, other registers, other epochs, and ballots that leap too far.
   void Receive(At at, NodeId from, const Prepare& message, Output* out);
   void Receive(At at, NodeId from, const Promise& message, Output* out);
   void Receive(At at, NodeId from, const Accept& message, Output* out);
@@ -123,20 +121,20 @@ class Register {
 
   AcceptorState acceptor_;
   bool dirty_ = false;
-  // When a value that was accepted here and is still not decided is finished by this node.
+  // When this node will finish a value that it has accepted, if that is still undecided.
   int64_t finish_at_us_ = INT64_MAX;
 
   std::vector<NodeId> members_;  // of the open epoch; none: closed
   Phase phase_ = Phase::kIdle;
   Change change_;
   Ballot ballot_;
-  uint64_t highest_counter_ = 0;  // met anywhere, of the open epoch
+  uint64_t highest_counter_ = 0;  // the highest seen in the open epoch
   int64_t deadline_us_ = 0;       // of the phase
   uint32_t attempts_ = 0;
   std::vector<NodeId> granted_;
   std::vector<NodeId> refused_;
   Ballot best_accepted_;  // among the promises
-  std::string value_;     // of best_accepted_; in kAccepting what is proposed
+  std::string value_;     // the value of best_accepted_; in kAccepting, the proposal
   bool own_ = false;
   uint64_t highest_clock_ = 0;
 };

@@ -1,6 +1,6 @@
-// Standing: what a peer is to this node's ring, and what it may therefore say. The cluster's secret
-// alone lets a node ask to be taken, and no more: members of two rings with one secret do not mix
-// their data. A pure function, used by Node for every message that comes.
+// Standing: a peer's relation to this node's ring, which decides the messages that it may send. The
+// cluster secret only lets a node ask to join. So two rings with one secret never mix their data.
+// Node applies this pure function to every message.
 #pragma once
 
 #include <cstdint>
