@@ -16,7 +16,7 @@ constexpr int64_t kMinuteUs = 60'000'000;
 constexpr int64_t kMinOpeningUs = 100'000;
 constexpr size_t kMaxStrangers = 64;  // accepted links whose handshake is not done
 constexpr size_t kMaxLoggedPeers = 1024;
-constexpr size_t kReasonKindBytes = 15;  // what follows may be a stranger's words
+constexpr size_t kReasonKindBytes = 15;  // the rest of a reason may be a stranger's text
 
 }  // namespace
 
@@ -58,8 +58,7 @@ void Bus::Accept(uv_stream_t* listener) {
   CloseOldestStranger();
 }
 
-// A peer needs its place for one round trip only. So the stranger that has waited longest goes
-// first.
+// A real peer finishes its handshake in one round trip. So close the oldest stranger first.
 void Bus::CloseOldestStranger() {
   const auto is_stranger = [](const auto& link) {
     return link->role() == HelloRole::kAcceptor && !link->up() && !link->closed();
@@ -123,7 +122,7 @@ bool Bus::SendOn(Route* route, AddressOf address_of, Frame frame) {
   return true;
 }
 
-// Says it once for each outage: the end of it is told in OnUp.
+// Logs once for each outage. OnUp logs its end.
 void Bus::NoteDropped(NodeId to) {
   if (closing_ || asked_first_ != nullptr || ++by_node_[to].dropped > 1) return;
   const std::optional<Address> address = events_.address_of(to);
@@ -157,8 +156,8 @@ bool Bus::Drained() const {
   });
 }
 
-// Later than this and the opening's stamp says nothing of the frames behind it: this node stood
-// still between its hello and them. The other side dials again.
+// If this node paused after its hello, the opening frame's stamp cannot time later frames. So a
+// late opening closes the link, and the peer dials again.
 bool Bus::OpensInTime(BusLink* link) {
   const int64_t due_us = std::exchange(link->opening_due_us, 0);
   if (due_us == 0 || server_->now.mono_us <= due_us) return true;
@@ -166,8 +165,9 @@ bool Bus::OpensInTime(BusLink* link) {
   return false;
 }
 
-// A link of this node to itself, by a seed's address, is none to a twin. The later of two stops;
-// the earlier lets it have the answer that says so.
+// Here a twin is another process with this node's id. A link to ourselves, through a seed's
+// address, is not one. The later process stops. The earlier one lets it finish the handshake, so
+// that it finds out.
 bool Bus::IsTwin(BusLink* link) {
   const Hello own = events_.hello();
   if (link->peer() != own.node || link->peer_started_at_ms() == own.started_at_ms) return false;
@@ -191,7 +191,7 @@ void Bus::OnUp(BusLink* link) {
   WantFlush(link);
   if (link->role() == HelloRole::kAcceptor) {
     accepted_[peer] = link;  // a newer one takes over
-    // A write that waited that long is refused when the baseline is right (replica_service.cc).
+    // With a correct baseline, replica_service.cc refuses a write that has waited this long.
     const int64_t timeout_us = server_->options.replica_timeout_ms * 1000 / 2;
     link->opening_due_us = server_->now.mono_us + std::max(timeout_us, kMinOpeningUs);
     return;
@@ -238,7 +238,7 @@ void Bus::OnDown(BusLink* link, std::string_view reason) {
   if (link->role() == HelloRole::kAcceptor) {
     const auto found = accepted_.find(link->peer());
     if (found == accepted_.end() || found->second != link) return;
-    // The peer may go on asking by an older one: it has a link by node and one by a seed's address.
+    // The peer may still use an older link: it can have one by node id and one by a seed's address.
     const auto older = std::find_if(links_.rbegin(), links_.rend(), [&](const auto& other) {
       return other->role() == HelloRole::kAcceptor && other->up() && other->peer() == found->first;
     });

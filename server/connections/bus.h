@@ -1,7 +1,7 @@
-// Bus: this node's connections to the others. Requests travel on links that this node dialled,
-// when a frame needs one and not sooner than a backoff after a failure; responses on the newest
-// link that the peer dialled. Large frames, of either kind, have a link of their own, where they
-// hold up no others. A peer without a link loses its frames: the core has timeouts for that.
+// Bus: this node's connections to its peers. Requests use links that this node dials on demand,
+// with a backoff after failures. Responses use the newest link that the peer dialled. Large frames
+// have their own link, so that they delay no others. Without a link, the bus drops frames. The
+// core's timeouts handle that.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -27,7 +27,7 @@ struct BusEvents {
   std::function<std::string()> opening;                      // cluster/node/node.h
   std::function<std::optional<Address>(NodeId)> address_of;  // a member's bus
   std::function<void(NodeId, std::span<const std::string_view>)> frame;
-  std::function<void(std::span<const FrameFields>)> coming;  // several of these follow now
+  std::function<void(std::span<const FrameFields>)> coming;  // announces a batch of frames
   std::function<void(NodeId)> link_up;                       // one that this node dialled
   std::function<void(NodeId)> link_lost;                     // likewise, or it could not be dialled
   std::function<void()> activity;                            // the time moves on
@@ -41,9 +41,9 @@ class Bus {
   ~Bus();
 
   void Accept(uv_stream_t* listener);
-  // The ring knows this node by another address than it announces now. If its directory was copied,
-  // the original is there. Until that is known nothing is sent to anybody, or the peers would take
-  // the original for a process that has ended.
+  // Call this if the ring knows this node by another address. If the directory is a copy, the
+  // original may run there. The bus sends nothing else until it knows. Otherwise peers would think
+  // that the original has ended.
   void AskFirst(const Address& before);
 
   // From this size on a frame goes by SendLarge.
@@ -56,7 +56,7 @@ class Bus {
   void Flush();
   // Nothing waits to be written to a peer that is connected.
   bool Drained() const;
-  // A few times a second: handshakes that take too long.
+  // Ends handshakes that take too long. Call it a few times a second.
   void Sweep();
   void CloseAll();
   bool empty() const { return links_.empty(); }
@@ -65,13 +65,13 @@ class Bus {
   std::string WhereIs(NodeId peer) const;
 
  private:
-  // Where frames of one kind go: a node, or an address whose node is not known yet.
+  // The route to a node, or to an address whose node is still unknown.
   struct Route {
     BusLink* link = nullptr;
     int64_t next_dial_us = 0;
     int64_t backoff_us = 0;
-    uint64_t dropped = 0;              // frames, since there was a link
-    std::optional<Address> elsewhere;  // what the node at the address announces instead
+    uint64_t dropped = 0;              // frames dropped since the last link
+    std::optional<Address> elsewhere;  // the node there announces this other address
   };
 
   bool OpensInTime(BusLink* link);

@@ -14,12 +14,12 @@ namespace {
 // An idle link keeps no more of its output buffer than this.
 constexpr size_t kKeptFrameBytes = 256 << 10;
 constexpr unsigned kKeepaliveSeconds = 15;
-// So many frames are handed over together. No cache keeps what more of them need.
+// The largest batch of frames. The data for a larger one would not stay in the cache.
 constexpr size_t kMostAtOnce = 32;
-// What a message holds besides its longest field, and besides its object.
+// Room for the rest of a message, beside its longest field or its object.
 constexpr uint64_t kFrameSlackBytes = 16 << 20;
 
-// Until the handshake is done a stranger may say no more than a handshake takes.
+// Until the handshake is done, a peer may send only small frames.
 constexpr uint64_t kHandshakeBulkBytes = 1024;
 constexpr uint64_t kHandshakeInlineBytes = 4096;
 
@@ -186,7 +186,7 @@ void BusLink::OnHandshake(std::span<const std::string_view> fields) {
       handshake_.Receive(fields, std::move(self), events_->secret, &greeting_);
   events_->activity(this);
   if (!sure) {
-    Flush();  // an acceptor's hello still goes: the other side can say why, too
+    Flush();  // send the acceptor's hello, so that the peer can log the reason too
     return Close(sure.error().message);
   }
   if (!*sure) return;
@@ -247,7 +247,7 @@ void BusLink::Flush() {
   if (error != 0) Close(uv_strerror(error));
 }
 
-// As much of the first one as the socket takes; the rest follows when that has left.
+// Starts writing the first shared frame. The next one follows when it has left.
 void BusLink::FlushShared() {
   if (shared_.empty()) return;
   SharedFrame frame = std::move(shared_.front());
@@ -270,7 +270,7 @@ void BusLink::Close(std::string_view reason) {
   events_->down(this, reason);
 }
 
-// Both the handle and a look-up that could not be cancelled must be done with it.
+// Releases the link when the handle is closed and no look-up is pending.
 void BusLink::Release() {
   if (handle_closed_ && !looking_up_) events_->released(this);
 }

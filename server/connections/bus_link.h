@@ -1,7 +1,6 @@
-// BusLink: one TCP connection to another node, dialled or accepted, from the handshake
-// (cluster/messages/hello.h) to its end. Frames in go to the owner one by one; frames out collect
-// until Flush. What is sent before the handshake is done waits for it. When to dial, and which link
-// a frame takes, is server/connections/bus.h.
+// BusLink: one TCP connection to another node, dialled or accepted. It passes incoming frames to
+// its owner one by one. Outgoing frames wait for Flush, and for the handshake
+// (cluster/messages/hello.h). Bus decides when to dial, and which link a frame takes.
 #pragma once
 
 #include <uv.h>
@@ -27,21 +26,21 @@ namespace cartwheel {
 class BusLink;
 
 struct BusLinkEvents {
-  // Who this node is, at this moment, with the address it announces; without nonce and proof.
+  // Returns this node's current identity and announced address, without nonce and proof.
   std::function<Hello()> hello;
   std::string secret;
   std::function<std::string()> opening;  // the first frame on a link that was dialled
   std::function<void(BusLink*)> up;      // the handshake is done, peer() is known
   std::function<void(BusLink*, std::span<const std::string_view> fields)> frame;
   std::function<void(std::span<const FrameFields>)> coming;  // these frames follow now
-  // Bytes came or went: a turn's end is wanted.
+  // Bytes were read or written, so the driver must end the turn.
   std::function<void(BusLink*)> activity;
   // It failed or was lost, and why. `released` follows.
   std::function<void(BusLink*, std::string_view reason)> down;
   std::function<void(BusLink*)> released;  // the loop has let go of it: it may be destroyed
 };
 
-// A frame inside of bytes that several links may hold.
+// A frame in a buffer that several links may share.
 struct SharedFrame {
   std::shared_ptr<const std::string> owner;
   std::string_view bytes;
@@ -49,16 +48,16 @@ struct SharedFrame {
 
 class BusLink {
  public:
-  // Frames out that have not left; past that the link fails.
+  // The link fails if its unsent frames exceed these bounds.
   static constexpr size_t kMaxQueuedBytes = 256 << 20;
   static constexpr size_t kMaxSharedBytes = size_t{1200} << 20;  // two of the largest values
   static constexpr int64_t kHandshakeTimeoutUs = 2'000'000;
-  static constexpr int64_t kKnockAfterUs = 1'500'000;  // without a word from whom was dialled
+  static constexpr int64_t kKnockAfterUs = 1'500'000;  // of silence from the dialled side
 
   BusLink(uv_loop_t* loop, const BusLinkEvents* events, HelloRole role, uint64_t max_value_bytes,
           int64_t now_us);
 
-  // One of the two begins it.
+  // Call one of these two to start the link.
   int Accept(uv_stream_t* listener);
   void Dial(const Address& address);
 
@@ -68,7 +67,8 @@ class BusLink {
   void Send(SharedFrame frame);
   void Flush();
   void Close(std::string_view reason);
-  // Dialled, and nobody has said a word: a client port answers this, so that the log can say so.
+  // Prompts a silent peer. If we dialled a client port, it answers, and the log can name the
+  // mistake.
   void Knock();
 
   bool up() const { return state_ == State::kUp; }
@@ -77,7 +77,7 @@ class BusLink {
   NodeId peer() const { return handshake_.peer().node; }
   int64_t peer_started_at_ms() const { return handshake_.peer().started_at_ms; }
   const std::optional<Address>& elsewhere() const { return handshake_.elsewhere(); }
-  const Address& address() const { return address_; }  // that was dialled, or of the far end
+  const Address& address() const { return address_; }  // dialled, or the peer's
   int64_t started_at_us() const { return started_at_us_; }
   uint64_t bytes_in() const { return bytes_in_; }
   uint64_t bytes_out() const { return bytes_out_; }
@@ -87,8 +87,8 @@ class BusLink {
   // For the owner.
   bool flush_due = false;  // it is on the list of those to flush
   bool was_up = false;
-  bool is_twin = false;        // another process with this node's id: nothing it says counts
-  int64_t opening_due_us = 0;  // accepted: until when the first frame is prompt; 0 once it is here
+  bool is_twin = false;        // the peer has this node's id; ignore its frames
+  int64_t opening_due_us = 0;  // an accepted link's deadline for its first frame; then 0
 
  private:
   enum class State : uint8_t { kConnecting, kHandshake, kUp, kClosed };
@@ -123,11 +123,11 @@ class BusLink {
 
   const uint64_t max_bulk_bytes_;  // once the handshake is done
   RequestParser parser_;
-  std::vector<FrameFields> frames_;  // that have come, and are not handed over yet
+  std::vector<FrameFields> frames_;  // received, and not yet passed to the owner
   WarmUp warm_up_;
   bool warmed_up_ = false;  // for the large frame that is coming
   StreamWriter writer_;
-  std::string greeting_;  // of the handshake: leaves before it is done
+  std::string greeting_;  // the handshake's output, which may leave before the link is up
   std::string output_;
   std::deque<SharedFrame> shared_;  // behind `output_`
   size_t shared_bytes_ = 0;

@@ -10,7 +10,7 @@
 namespace cartwheel {
 namespace {
 
-// What is read of one client in a turn: some thousand small commands.
+// The most that a turn reads from one client: a few thousand small commands.
 constexpr size_t kTurnBytes = 256 << 10;
 constexpr size_t kStrangerTurnBytes = 16 << 10;  // before AUTH
 
@@ -139,7 +139,7 @@ void Client::WarmUpForLarge() {
 
 bool Client::Flush(uint64_t stored) {
   if (closing() || writer_.busy()) return true;
-  if (end_of_input_ && pipeline_.HeldUp()) {  // nobody is there to wait for it
+  if (end_of_input_ && pipeline_.HeldUp()) {  // a blocked client has disconnected
     Close();
     return true;
   }

@@ -1,6 +1,6 @@
-// Client: one client's connection on the loop: its socket, fed into and out of a Pipeline. Reading
-// stops while the pipeline wants no input; output is flushed by the driver at the end of the loop
-// turn. A client that has closed its side still gets the answers to what it sent.
+// Client: connects one client's socket to a Pipeline. It stops reading while the pipeline wants no
+// input. The driver flushes its output at the end of the turn. A client that has closed its side
+// still gets its replies.
 #pragma once
 
 #include <uv.h>
@@ -19,7 +19,7 @@ class Client;
 
 // What a client tells its owner.
 struct ClientEvents {
-  std::function<void(Client*)> woken;   // Process and Flush are wanted before the turn ends
+  std::function<void(Client*)> woken;   // the owner must call Process and Flush in this turn
   std::function<void(Client*)> closed;  // the loop has let go of it: it may be destroyed
 };
 
@@ -27,7 +27,7 @@ class Client {
  public:
   Client(uv_loop_t* loop, Server* server, const ClientEvents* events, bool unix_socket);
 
-  // Takes the connection that waits at the listener; a libuv error otherwise.
+  // Accepts the waiting connection. Returns 0 or a libuv error.
   int Accept(uv_stream_t* listener);
   // Begins to serve it.
   void Start(uint64_t id);
@@ -35,11 +35,11 @@ class Client {
   void Refuse(std::string_view line);
 
   void Process();
-  // Writes what may be written; false when some must wait for the engine.
+  // Writes the output that is ready. Returns false if some must wait for the engine.
   bool Flush(uint64_t stored);
   void Close();
   bool closing() const { return uv_is_closing(&handle_.any) != 0; }
-  // Its socket is gone, its EXEC is not done: Process goes on until this says no.
+  // An EXEC is still running. Keep calling Process, even if the socket is gone.
   bool Replaying() const { return pipeline_.Replaying(); }
   void RunOut() {
     running_out_ = true;
@@ -56,22 +56,23 @@ class Client {
   bool Starved() const { return pipeline_.Starved(); }
   bool WaitedTooLong() const { return pipeline_.WaitedTooLong(); }
   void Forgive(int64_t us) { pipeline_.Forgive(us); }
-  // Nothing asked that is not answered and sent.
+  // All commands are answered, and all replies are sent.
   bool Quiet() const;
-  // No command begins any more; it closes when the last answer is written.
+  // Begins no more commands, and closes after the last reply.
   void Finish();
-  // Sees whether it has to authenticate, and how long it had to. A stranger's buffers are small.
+  // Tracks whether, and since when, the client must authenticate. Until it does, its buffers are
+  // small.
   void NoteStranger();
   int64_t StrangerForUs() const;
-  // Gives back what an idle connection need not hold.
+  // Frees the buffers of an idle connection.
   void ReleaseMemory() { pipeline_.ReleaseInput(); }
 
   bool woken = false;         // on the owner's lists
   bool spent = false;         //
   bool starved = false;       //
   bool flush_due = false;     //
-  uint64_t turn = 0;          // it was granted its share of
-  int64_t soft_since_us = 0;  // over the soft output limit since; 0: it is not
+  uint64_t turn = 0;          // the last turn in which it got a share
+  int64_t soft_since_us = 0;  // when it passed the soft output limit; 0: it is below
 
  private:
   void StartReading();
@@ -90,7 +91,7 @@ class Client {
   bool unix_socket_;
   bool reading_ = false;
   size_t read_bytes_ = 0;          // since the last share was granted
-  int64_t stranger_since_us_ = 0;  // it has to authenticate; 0: it has not
+  int64_t stranger_since_us_ = 0;  // since when it must authenticate; 0: it need not
   bool end_of_input_ = false;
   bool running_out_ = false;
   Pipeline pipeline_;

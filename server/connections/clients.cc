@@ -13,12 +13,12 @@ constexpr int64_t kSecondUs = 1000000;
 // Idle connections give their buffers back after this.
 constexpr int64_t kReleaseAfterUs = 2 * kSecondUs;
 
-// Commands of all clients in a turn, as far as a share is no smaller than the least: a client with
-// much to do is served on in the next turn, after all others.
+// The clients share this many commands in a turn, but each gets at least kLeastShare. A client with
+// more continues in the next turn.
 constexpr size_t kTurnCommands = 1024;
 constexpr size_t kLeastShare = 16;
 constexpr size_t kLargestShare = 256;
-// A turn begins at least every sweep: after a longer gap this process stood still.
+// Every sweep begins a turn. A longer gap means that this process was paused.
 constexpr int64_t kStoodStillUs = kSecondUs / 2;
 
 constexpr std::string_view kTooManyClients = "-ERR max number of clients reached";
@@ -73,7 +73,7 @@ bool Clients::Admit(Client* client, bool unix_socket) {
   return true;
 }
 
-// So that a client with the password finds a place, however many strangers hold connections.
+// Makes room for a client with the password, however many strangers are connected.
 bool Clients::CloseOldestStranger() {
   return std::any_of(server_->sessions.begin(), server_->sessions.end(), [this](const auto& entry) {
     return server_->NeedsAuth(*entry.second) && CloseNow(entry.first);
@@ -118,8 +118,8 @@ void Clients::BeginTurn() {
       std::clamp(kTurnCommands / std::max<size_t>(woken_.size(), 1), kLeastShare, kLargestShare);
 }
 
-// Clients that wait for room in the core go before those that hold some, as many as find enough for
-// their share; and those that have waited for too long, to be told so.
+// Wakes as many starved clients as the core has room for, ahead of all others. Also wakes those
+// that have waited too long, so that they get -BUSY.
 void Clients::WakeStarved() {
   const size_t room = server_->calls.Room();
   size_t count = std::min(starved_.size(), (room + share_ - 1) / share_);
@@ -218,7 +218,7 @@ bool Clients::CloseNow(uint64_t id) {
   for (const auto& client : clients_) {
     if (client->session().id != id || client->closing()) continue;
     client->Close();
-    // It is gone from now on, whenever the loop lets go of its socket.
+    // The client counts as gone now, although the loop closes its socket later.
     if (server_->sessions.erase(id) > 0) --served_;
     return true;
   }

@@ -1,5 +1,5 @@
-// Clients: all connected clients: who may connect, which of them want service before a loop turn
-// ends, and who is closed for idleness or for not reading.
+// Clients: owns all client connections. It admits new clients, and serves the ready ones in each
+// turn. It closes clients that are idle or do not read.
 #pragma once
 
 #include <uv.h>
@@ -20,14 +20,14 @@ class Clients {
 
   void Accept(uv_stream_t* listener, bool unix_socket);
 
-  // A new turn: every client gets its share of commands, those first that had used up the last one.
+  // Gives every client its share of commands. Clients that spent their last share go first.
   void BeginTurn();
-  // Goes on with the clients that can; operations may start. True when there were any.
+  // Processes the woken clients, which may start operations. Returns whether there were any.
   bool ProcessWoken();
-  // Writes the output of those that have some, as far as the engine has stored what it waits for.
+  // Writes all output whose sequence the engine has stored.
   void Flush(uint64_t stored);
   bool AnyWoken() const { return !woken_.empty(); }
-  // Some would go on at once in a next turn.
+  // Whether some client waits only for its next share.
   bool AnySpent() const { return !spent_.empty(); }
 
   // CLIENT KILL; false when there is none.
@@ -35,7 +35,7 @@ class Clients {
 
   // Once a second: `timeout`, `auth-timeout`, the soft output limit, and a line on wrong passwords.
   void Sweep();
-  // No command begins any more; clients close when their last answer is written.
+  // Begins no more commands. Each client closes after its last reply.
   void Finish();
   void CloseAll();
   bool empty() const { return clients_.empty(); }
@@ -54,14 +54,14 @@ class Clients {
   ClientEvents events_;
   std::vector<std::unique_ptr<Client>> clients_;
   std::vector<Client*> woken_;
-  std::vector<Client*> spent_;    // their share of this turn, and wait for the next
-  std::vector<Client*> starved_;  // for the core's other operations to end, in order of arrival
+  std::vector<Client*> spent_;    // have spent their share, and wait for the next turn
+  std::vector<Client*> starved_;  // wait for room in the core, in order of arrival
   std::vector<Client*> flush_due_;
   std::vector<Client*> run_out_;  // gone, and done with their EXEC
-  std::vector<Client*> working_;  // the list that is being gone through
+  std::vector<Client*> working_;  // the list that is being processed
   uint64_t turn_ = 0;
-  int64_t turn_us_ = 0;  // when it began
-  size_t share_ = 0;     // of each client, in commands
+  int64_t turn_us_ = 0;  // when the turn began
+  size_t share_ = 0;     // commands for each client
   uint64_t next_id_ = 1;
   size_t served_ = 0;
   bool finishing_ = false;

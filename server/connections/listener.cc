@@ -17,7 +17,7 @@ namespace {
 
 constexpr int kBacklog = 511;
 
-// Listens on the first address that `host` stands for; -1 and errno when that fails.
+// Listens on the address. On failure, returns -1 and sets errno.
 int BindOne(const addrinfo& address) {
   const int fd = socket(address.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return -1;
@@ -85,7 +85,7 @@ Result<int> BindPath(const std::string& path) {
   path.copy(address.sun_path, path.size());
   const auto* name = reinterpret_cast<const sockaddr*>(&address);
   const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  // What a process left behind goes; one that serves keeps its own.
+  // Remove a socket file only if no process serves it.
   const bool served = fd >= 0 && (connect(fd, name, sizeof(address)) == 0 || errno == EAGAIN);
   if (served) errno = EADDRINUSE;
   if (!served) unlink(path.c_str());

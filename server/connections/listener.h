@@ -1,5 +1,5 @@
-// Listener: sockets that accept connections. Binding happens before anything else of the process's
-// start, so that a taken port leaves nothing on disk; serving begins later.
+// Listener: sockets that accept connections. The process binds them first, so a start that fails on
+// a taken port leaves nothing on disk. Serving begins later.
 #pragma once
 
 #include <uv.h>
@@ -15,15 +15,14 @@
 
 namespace cartwheel {
 
-// A bound and listening descriptor on each of `hosts`. The error names the option (whose port it
-// is), the port and the address.
+// Returns a listening descriptor for each of `hosts`. An error names the option, port and address.
 Result<std::vector<int>> BindAll(const std::vector<std::string>& hosts, uint16_t port,
                                  std::string_view option);
 
 // A bound and listening Unix socket. A file left at the path by a process that died is replaced.
 Result<int> BindPath(const std::string& path);
 
-// uv_accept, unless it would use up the open files that are kept back: then UV_EMFILE.
+// Calls uv_accept. Returns UV_EMFILE if the connection would use a reserved descriptor.
 int AcceptWithin(uv_stream_t* listener, uv_stream_t* connection, FileUse use);
 
 // One listening socket on the loop. It calls `accept` for each connection that waits; the callee

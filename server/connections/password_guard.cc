@@ -10,7 +10,7 @@
 namespace cartwheel {
 namespace {
 
-// A line of the log names so many addresses.
+// A log line names at most this many addresses.
 constexpr int kMostNamed = 8;
 
 }  // namespace
@@ -71,7 +71,7 @@ PasswordGuard::Address* PasswordGuard::Touch(std::string_view client, int64_t no
   return &addresses_.back();
 }
 
-// Those that are not reported stand last.
+// Addresses with unreported passwords are at the end of the list.
 std::string PasswordGuard::TakeReport() {
   std::string named;
   uint64_t others = 0;

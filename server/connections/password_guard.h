@@ -1,8 +1,7 @@
-// PasswordGuard: slows down clients that guess the password, by the address they come from. It is
-// told of every wrong password and answers two questions: how long a wrong one's answer waits, and
-// whether a password may be looked at yet. Clients behind one address (a NAT) share a budget of
-// guesses, so only a new guess takes from it: a client that repeats its old password does not keep
-// others out. It has no clock of its own. The loop's thread only.
+// PasswordGuard: slows down password guessing, by client address. It decides when a password may be
+// checked, and how long the reply to a wrong one waits. Clients behind one address (a NAT) share a
+// budget of guesses. Only a new guess costs budget, so a client that repeats an old password locks
+// no others out. The guard reads no clock. The loop's thread only.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -18,20 +17,20 @@ namespace cartwheel {
 
 class PasswordGuard {
  public:
-  // The answer to an address's first wrong password waits so long, and twice as long with each.
+  // The delay for an address's first wrong password. Each further one doubles it.
   static constexpr int64_t kFirstDelayUs = 50'000;
   static constexpr int64_t kLongestDelayUs = 2'000'000;
-  // An address has so many guesses at once, and one more each time.
+  // An address starts with kGuesses, and regains one every kGuessEveryUs.
   static constexpr int64_t kGuesses = 8;
   static constexpr int64_t kGuessEveryUs = 250'000;
-  // After so long without a wrong password an address is forgotten; the oldest is when there are
-  // too many.
+  // The guard forgets an address after this long without a wrong password. If it has too many
+  // addresses, it forgets the oldest.
   static constexpr int64_t kForgetUs = 60'000'000;
   static constexpr size_t kMostAddresses = 10'000;
 
-  // How long the password must wait until somebody looks at it; 0: now. `digest` stands for it.
+  // Returns how long the check of the password with this digest must wait, or 0.
   int64_t WaitUs(std::string_view client, uint64_t digest, int64_t now_us) const;
-  // The password was wrong; how long its answer waits.
+  // Records a wrong password. Returns the delay for its reply.
   int64_t NoteWrong(std::string_view client, uint64_t digest, int64_t now_us);
 
   // One line for the log on the wrong passwords since the last call; empty: there were none.
@@ -51,12 +50,12 @@ class PasswordGuard {
 
   Address* Touch(std::string_view client, int64_t now_us);
 
-  std::list<Address> addresses_;  // the one with the latest wrong password last
+  std::list<Address> addresses_;  // ordered by last_us
   absl::flat_hash_map<std::string_view, std::list<Address>::iterator> by_address_;
 };
 
-// What clients are told apart by: the IPv4 address, the first 64 bits of the IPv6 address, or the
-// Unix socket of "127.0.0.1:50000", "[::1]:50000", "/run/socket:0".
+// Reduces "127.0.0.1:50000", "[::1]:50000" or "/run/socket:0" to the part that the guard counts.
+// That is the IPv4 address, the first 64 bits of the IPv6 address, or the socket's path.
 std::string NetworkOf(std::string_view client);
 
 }  // namespace cartwheel

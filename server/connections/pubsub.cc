@@ -7,7 +7,7 @@
 namespace cartwheel {
 namespace {
 
-// What matching may take before other work of the node has its turn, and how long that is.
+// After this many steps, matching pauses so that other work can run.
 constexpr int64_t kMatchSteps = 2'000'000;
 constexpr int64_t kMatchPauseUs = 1000;
 
@@ -84,7 +84,7 @@ void PubSub::TellChannel(Message* message) {
   message->receivers += static_cast<int64_t>(found->second.size());
 }
 
-// False when the steps are used up before all patterns have been looked at.
+// Returns false if the steps run out before the last pattern.
 bool PubSub::TellPatterns(Message* message, int64_t* steps) {
   const Listeners& patterns = Of(Subscription::kPattern);
   for (auto at = patterns.lower_bound(message->pattern); at != patterns.end(); ++at) {

@@ -1,8 +1,7 @@
-// PubSub: who of this node's clients listens to what. Channels, patterns and sharded channels, as
-// Redis's SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE. What is published at other nodes comes through the
-// core (cluster/api/effects.h, Published). Messages are delivered in order and mostly at once. Long
-// patterns take time: then a timer goes on with the message, and those behind it wait. The loop's
-// thread only.
+// PubSub: the subscriptions of this node's clients to channels, patterns and sharded channels.
+// Messages from other nodes arrive through the core (Published in cluster/api/effects.h). Delivery
+// is in order, and usually immediate. If a pattern is slow to match, a timer continues the work,
+// and later messages wait. The loop's thread only.
 #pragma once
 
 #include <cstddef>
@@ -29,14 +28,14 @@ enum class Subscription : uint8_t { kChannel, kPattern, kShard };
 // A message on its way to the subscribers of this node.
 struct Publication {
   bool delivered = false;
-  int64_t receivers = 0;  // a client counts once for each pattern of its own that fits
+  int64_t receivers = 0;  // a client counts once for each matching subscription
 };
 
 class PubSub {
  public:
   PubSub(const Now* now, Timers* timers) : now_(now), timers_(timers) {}
 
-  // False when it was so already (subscribed), or was not (unsubscribed).
+  // Both return false if nothing changed.
   bool Subscribe(Pipeline* client, Subscription kind, std::string_view name);
   bool Unsubscribe(Pipeline* client, Subscription kind, std::string_view name);
   void UnsubscribeAll(Pipeline* client);

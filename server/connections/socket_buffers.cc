@@ -5,9 +5,9 @@
 namespace cartwheel {
 namespace {
 
-// The kernel takes these twice, for its own needs.
+// The kernel doubles these sizes for its own bookkeeping.
 constexpr int kSmallBytes = 8 << 10;
-constexpr int kUsualBytes = 64 << 10;  // it begins with them, and would grow slowly from less
+constexpr int kUsualBytes = 64 << 10;  // the kernel's initial size; less would grow slowly
 
 // Linux before 5.14 keeps a size for ever once somebody has set it.
 bool CanBeFreed(int fd) {

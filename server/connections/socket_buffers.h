@@ -4,7 +4,7 @@
 
 namespace cartwheel {
 
-// Keeps the buffers small. Linux before 5.14 cannot take that back: there nothing happens.
+// Keeps the buffers small. Does nothing before Linux 5.14, which could not undo it.
 void KeepSocketBuffersSmall(int fd);
 // Lets the kernel choose their sizes again.
 void FreeSocketBuffers(int fd);
