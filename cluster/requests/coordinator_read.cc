@@ -125,8 +125,7 @@ void Coordinator::SendRead(const Turn& turn, const Operation& op, const Asked& a
 }
 
 // When nobody is left to ask, those who gave no answer are asked once more after replica-timeout: a
-// link that was lost may be there again. True while that is to come, and when it is done now. A
-// DEL goes on without its read.
+// link that was lost may be there again. True while that is to come, and when it is done now.
 bool Coordinator::ReadsAgain(const Turn& turn, Operation* op) {
   const bool lost = std::any_of(op->asked.begin(), op->asked.end(),
                                 [](const Asked& asked) { return asked.lost; });

@@ -11,6 +11,9 @@
 namespace cartwheel {
 namespace {
 
+// A round repairs a collection up to this size. Anti-entropy repairs larger ones.
+constexpr size_t kMostRepairedBytes = 1 << 20;
+
 // A DEL looks at no value and makes none.
 bool OnlyRemoves(const Round& round) {
   return std::all_of(round.entries.begin(), round.entries.end(), [](const Round::Entry& entry) {
@@ -64,6 +67,7 @@ void Coordinator::NoteKeys(const Turn& turn, Operation* op) {
     round.largest = std::max<size_t>(round.largest, head->record_bytes);
     AllowTransfer(op, head->record_bytes);
   }
+  round.lacked.assign(round.places.size(), false);
   if (op->transfer_us > 0) SayUnderWay(turn, round, round.largest);
 }
 
@@ -133,8 +137,13 @@ void Coordinator::OnConfirmResponse(const Turn& turn, NodeId from,
     const KeyRef key{op->round->places[index], name.db, name.bytes, op->hint_for};
     op->round->largest = std::max(op->round->largest, bytes.size());
     AllowTransfer(op, bytes.size());
-    merged = context_->MergeAt(key, std::move(object), turn.now).has_value();
+    const uint64_t theirs = VersionHash(key.position, object);
+    const auto mine = context_->MergeAt(key, std::move(object), turn.now);
+    merged = mine.has_value();
+    if (merged && mine->hash != theirs) op->round->lacked[index] = true;
   }
+  if (merged && op->round->knows_all && !response.knows_all)
+    op->round->lacked.assign(entries.size(), true);
   if (merged) {
     AddReply(turn, op, from, response.behind, response.knows_all ? 1 : 0, Object());
   } else {
@@ -433,6 +442,10 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
       minted = context_->OverwriteAt(key, std::move(version),
                                      {operation, time, std::move(entry.versions)}, turn.now);
     } else {
+      // New elements may rest on events that only this node has. Those must not be lost with it.
+      const bool sends_all = round.IsLacked(entry.number) && HoldsValue(entry.events->delta) &&
+                             ByteSize(version.object) <= kMostRepairedBytes;
+      if (sends_all) entry.events->delta = version.object;
       minted = {.delta = std::move(entry.events->delta),
                 .sequence = context_->RewriteAt(key, std::move(version), turn.now)};
     }

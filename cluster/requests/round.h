@@ -78,6 +78,7 @@ struct Round {
   Workspace workspace;           // all keys, once they are asked about
   std::vector<Position> places;  // where each of them is stored
   std::vector<uint64_t> have;    // the hash of each of them that the others were told
+  std::vector<bool> lacked;      // by key: a node that has answered lacks some of this node's copy
   bool has_copies = true;        // this node could read its copy of every key
   bool knows_all = true;         // and there was something of each
   size_t largest = 0;            // bytes of a value that is read or made, about
@@ -98,6 +99,7 @@ struct Round {
   std::optional<uint64_t> slot_sum;
 
   bool IsLong() const { return !entries.empty() && entries.front().is_long; }
+  bool IsLacked(size_t key) const { return key < lacked.size() && lacked[key]; }
   // Takes over a program from another place, as its last one.
   Entry& Add(Entry&& entry);
   // Pushes overtake the clients before them that may wait. Those then need not wait at all.
