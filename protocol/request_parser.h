@@ -45,6 +45,8 @@ class RequestParser {
   //     longer than max(2 x max_bulk_bytes, 1 GiB) also causes this.
   Outcome Next();
   std::span<const std::string_view> arguments() const { return arguments_; }
+  // After kCommand: the bytes behind that command.
+  std::string_view rest() const { return {input_.data(), input_.size()}; }
   const std::string& error() const { return error_; }
 
   void set_authenticated(bool authenticated) { limits_.authenticated = authenticated; }

@@ -120,6 +120,14 @@ void Node::LookAhead(std::span<const FrameFields> frames) const {
   context.replica.engine()->LookAhead(places);
 }
 
+void Node::LookAhead(uint32_t db, std::span<const std::string_view> keys) const {
+  if (!ready()) return;
+  const NodeContext& context = parts_->context;
+  absl::InlinedVector<Position, 16> places;
+  for (const std::string_view key : keys) places.push_back(context.Locate(db, key).position);
+  context.replica.engine()->LookAhead(places);
+}
+
 void Node::EndTurn(const Now& now, Effects* effects) {
   const Turn turn{now, effects};
   // A client that was called may send its program to this node itself.

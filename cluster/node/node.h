@@ -63,6 +63,8 @@ class Node {
   void Step(const Now& now, LinkLost link, Effects* effects);
   // These frames are about to be stepped: begins to load the keys that they name, for all at once.
   void LookAhead(std::span<const FrameFields> frames) const;
+  // The same for the keys of a client's next commands.
+  void LookAhead(uint32_t db, std::span<const std::string_view> keys) const;
   // To be called before the effects of some steps are carried out, where options.has_turns.
   void EndTurn(const Now& now, Effects* effects);
   // After Ending: no peer waits for this node.

@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/text.h"
+#include "protocol/skim.h"
 #include "server/execution/command_stats.h"
 #include "server/execution/programs.h"
 #include "server/execution/ring_scripts.h"
@@ -283,7 +285,23 @@ void Pipeline::Queue(const Command& command) {
   Finish(call);
 }
 
+// Loads the keys of the next commands together, so that they wait for memory only once. A round
+// does the same for its programs.
+void Pipeline::LookAhead(const Command& command) {
+  if (looked_ahead_ > 0) {
+    --looked_ahead_;
+    return;
+  }
+  if (parser_.rest().empty() || words_.size() < 2 || command.keys[0].first != 1 ||
+      RunsAtHome(command) || Replaying())
+    return;
+  std::array<std::string_view, 16> keys = {words_[1]};
+  looked_ahead_ = SkimKeys(parser_.rest(), std::span(keys).subspan(1));
+  server_->node->LookAhead(session_.db, std::span(keys).first(1 + looked_ahead_));
+}
+
 void Pipeline::Execute(const Command& command) {
+  LookAhead(command);
   session_.last_command = command.name;
   session_.last_command_at_us = server_->now.mono_us;
   if ((command.flags & kWrite) != 0) NoteWritten(command);

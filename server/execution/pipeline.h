@@ -1,9 +1,9 @@
 // Pipeline: one client's commands, from the bytes that came to the bytes that go. Replies leave in
 // the order of commands. Commands run concurrently, except that one which writes a key waits for
 // whatever is in flight on it, and one which reads a key for writes of it: then it and all after it
-// stay in the input. Between MULTI and EXEC commands are queued; EXEC answers with the number of
-// them and lets them run like others, so that their replies behind it are its array. What is pushed
-// (published messages, MONITOR) goes between replies. It knows no sockets:
+// stay in the input. Between MULTI and EXEC commands are queued; EXEC answers with their number.
+// Their replies follow as its array: those that the home has given, or else they run here. What is
+// pushed (published messages, MONITOR) goes between replies. It knows no sockets:
 // server/connections/client.h feeds it and takes its output. Input and dispatch are in pipeline.cc,
 // replies in pipeline_output.cc.
 #pragma once
@@ -145,6 +145,7 @@ class Pipeline {
   bool Conflicts(const Command& command) const;
   void Queue(const Command& command);
   void Hold();
+  void LookAhead(const Command& command);
   void Execute(const Command& command);
   void ShowMonitors(const Command& command);
   void ShowExec();
@@ -177,6 +178,7 @@ class Pipeline {
   std::vector<std::string_view> held_words_;
   std::string exec_line_;  // what MONITOR is to show of an EXEC that is not done
   size_t granted_ = SIZE_MAX;
+  size_t looked_ahead_ = 0;  // commands in the input whose keys are being loaded
   bool blocked_ = false;  // the command in words_ waits for a key, for room, or for a pause to end
   bool paused_ = false;   // it is a pause
   bool wants_room_ = false;     // it is room in the core

@@ -1,0 +1,15 @@
+// Skim: a quick look at the commands that wait in a client's input, to load their keys early. Its
+// result is only a guess. RequestParser decides what the bytes mean.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string_view>
+
+namespace cartwheel {
+
+// Fills `keys` with the second word of each command, and returns their number. Stops at the first
+// command that is incomplete, inline, or has one word or many.
+size_t SkimKeys(std::string_view input, std::span<std::string_view> keys);
+
+}  // namespace cartwheel
