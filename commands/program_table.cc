@@ -1,4 +1,5 @@
-#include <algorithm>
+#include <absl/container/flat_hash_map.h>
+
 #include <vector>
 
 #include "commands/node_programs.h"
@@ -21,8 +22,6 @@ Rows AllPrograms() {
   for (const CommandFamily& family : ProgramFamilies()) AddPrograms(family.rows, &rows);
   rows.push_back(&kMemoryUsage);
   for (const CommandRow* row : {&kOverwrite, &kChangeElements, &kExpireKey}) rows.push_back(row);
-  std::sort(rows.begin(), rows.end(),
-            [](const CommandRow* a, const CommandRow* b) { return a->name < b->name; });
   return rows;
 }
 
@@ -64,11 +63,13 @@ std::span<const CommandFamily> ProgramFamilies() {
 }
 
 const CommandRow* FindProgram(std::string_view name) {
-  static const Rows kRows = AllPrograms();
-  const auto found = std::lower_bound(
-      kRows.begin(), kRows.end(), name,
-      [](const CommandRow* row, std::string_view wanted) { return row->name < wanted; });
-  return found != kRows.end() && (*found)->name == name ? *found : nullptr;
+  static const auto kRows = [] {
+    absl::flat_hash_map<std::string_view, const CommandRow*> by_name;
+    for (const CommandRow* const row : AllPrograms()) by_name.emplace(row->name, row);
+    return by_name;
+  }();
+  const auto found = kRows.find(name);
+  return found != kRows.end() ? found->second : nullptr;
 }
 
 }  // namespace cartwheel

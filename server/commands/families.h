@@ -12,28 +12,28 @@ inline constexpr std::string_view kMajority =
     "of the whole ring: decided by a majority of its members, holds for those that are away";
 inline constexpr std::string_view kAnyNode = "accepted: any node serves any key";
 
-CommandFamily ConnectionCommands();     // commands/connection.cc
-CommandFamily ClientCommands();         // commands/client.cc
-CommandFamily IntrospectionCommands();  // commands/command.cc
-CommandFamily ServerCommands();         // commands/server.cc
-CommandFamily ConfigCommands();         // commands/config.cc
-CommandFamily SlowlogCommands();        // commands/slowlog.cc
-CommandFamily LatencyCommands();        // commands/latency.cc
-CommandFamily MemoryCommands();         // commands/memory.cc
-CommandFamily AclCommands();            // commands/acl.cc
-CommandFamily DebugCommands();          // commands/debug.cc
-CommandFamily FunctionCommands();       // commands/function.cc
-CommandFamily ScriptCommands();         // commands/scripts.cc
-CommandFamily TransactionCommands();    // commands/transactions.cc
-CommandFamily PubSubCommands();         // commands/pubsub.cc
-CommandFamily WaitCommands();           // commands/wait.cc
-CommandFamily MemberCommands();         // commands/members.cc
-CommandFamily MigrateCommands();        // commands/migrate.cc
-CommandFamily ScanCommands();           // commands/scan.cc
-CommandFamily SaveCommands();           // commands/save.cc
-CommandFamily VersionCommands();        // commands/dyn.cc
-CommandFamily RingCommands();           // commands/ring.cc
-CommandFamily ClusterCommands();        // commands/cluster.cc
+CommandFamily ConnectionCommands();     // server/commands/connection.cc
+CommandFamily ClientCommands();         // server/commands/client.cc
+CommandFamily IntrospectionCommands();  // server/commands/command.cc
+CommandFamily ServerCommands();         // server/commands/server.cc
+CommandFamily ConfigCommands();         // server/commands/config.cc
+CommandFamily SlowlogCommands();        // server/commands/slowlog.cc
+CommandFamily LatencyCommands();        // server/commands/latency.cc
+CommandFamily MemoryCommands();         // server/commands/memory.cc
+CommandFamily AclCommands();            // server/commands/acl.cc
+CommandFamily DebugCommands();          // server/commands/debug.cc
+CommandFamily FunctionCommands();       // server/commands/function.cc
+CommandFamily ScriptCommands();         // server/commands/scripts.cc
+CommandFamily TransactionCommands();    // server/commands/transactions.cc
+CommandFamily PubSubCommands();         // server/commands/pubsub.cc
+CommandFamily WaitCommands();           // server/commands/wait.cc
+CommandFamily MemberCommands();         // server/commands/members.cc
+CommandFamily MigrateCommands();        // server/commands/migrate.cc
+CommandFamily ScanCommands();           // server/commands/scan.cc
+CommandFamily SaveCommands();           // server/commands/save.cc
+CommandFamily VersionCommands();        // server/commands/dyn.cc
+CommandFamily RingCommands();           // server/commands/ring.cc
+CommandFamily ClusterCommands();        // server/commands/cluster.cc
 
 // How GET, SET, DEL, MGET and MSET go without their home (direct.cc); nullptr for all others.
 Handler DirectPathOf(std::string_view name);

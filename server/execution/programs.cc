@@ -158,6 +158,37 @@ std::unique_ptr<ScatteredState> MakeState(std::string bytes) {
   return state;
 }
 
+void RunAtOnce(Call& call, const ProgramCall& program, Workspace* workspace,
+               ProgramOutcome* outcome) {
+  const ProgramSettings settings = SettingsOf(call.server());
+  workspace->Seed(call.server().random.Next());
+  *workspace->meter() = WorkMeter(settings.inline_work);
+  RunCall(program, settings, call.now().wall_ms, workspace, outcome);
+}
+
+// The program in the call's scratch reads one key. Most of those need no further state.
+void RunOnOneKey(Call& call, Answer& answer) {
+  auto* const read = call.Expect<ReadAnswer>(answer);
+  if (read == nullptr) return;
+  ProgramCall program;
+  CHECK(DecodeCall(call.scratch, &program));
+  Workspace& shared = call.server().read_space;
+  program.ForEachKey([&](const KeyName& key) {
+    shared.Add(key, call.server().node->ViewOf(key.db, call.now()), std::move(read->object));
+  });
+  ProgramOutcome outcome;
+  RunAtOnce(call, program, &shared, &outcome);
+  if (!shared.misses() && !shared.needs_slices() && !outcome.waiting && !outcome.changed) {
+    shared.Clear();
+    return ReplyWith(call, outcome);
+  }
+  call.state = MakeState(std::move(call.scratch));
+  shared.Detach();
+  Workspace own = std::exchange(shared, {});
+  if (!own.needs_slices()) return FinishScattered(call, &own, &outcome);
+  RunLocally(call, call.StateAs<ScatteredState>().program, std::move(own), FinishScattered);
+}
+
 void AwaitSlices(Call& call) {
   auto& state = call.StateAs<LocalRunState>();
   const std::string_view reason = state.sliced->kill_reason();
@@ -176,15 +207,13 @@ void FinishWithoutKeys(Call& call, Workspace* workspace, ProgramOutcome* outcome
 }  // namespace
 
 void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, AfterRun then) {
-  const ProgramSettings settings = SettingsOf(call.server());
   const Now now = call.now();
-  workspace.Seed(call.server().random.Next());
-  *workspace.meter() = WorkMeter(settings.inline_work);
   ProgramOutcome outcome;
-  RunCall(program, settings, now.wall_ms, &workspace, &outcome);
+  RunAtOnce(call, program, &workspace, &outcome);
   if (!workspace.needs_slices()) return then(call, &workspace, &outcome);
   auto& state = call.StateAs<LocalRunState>();
-  state.sliced = std::make_shared<SlicedCall>(program, settings, now.wall_ms, std::move(workspace));
+  state.sliced = std::make_shared<SlicedCall>(program, SettingsOf(call.server()), now.wall_ms,
+                                              std::move(workspace));
   state.then = then;
   call.server().node->slicer()->Add({state.sliced, now.mono_us});
   AwaitSlices(call);
@@ -206,9 +235,13 @@ void RunProgram(Call& call) {
     call.state = std::make_unique<LocalRunState>();
     return RunLocally(call, program, {}, FinishWithoutKeys);
   }
+  const bool reads = (command.flags & kWrite) == 0;
+  if (reads && keys == 1) {
+    EncodeCall(program, &call.scratch);
+    return call.Start(ReadOperation{first->Copy(), call.r(), false}, RunOnOneKey);
+  }
   std::string bytes;
   EncodeCall(program, &bytes);
-  const bool reads = (command.flags & kWrite) == 0;
   const bool one_slot = (command.flags & kOneSlot) != 0;
   if (one_slot && !ShareSlot(call.server(), program)) {
     Answer scattered;
@@ -218,7 +251,7 @@ void RunProgram(Call& call) {
   if (program.may_wait && !reads && !ShareSlot(call.server(), program)) {
     return StartInTurn(call, bytes, ReplyFromHome);
   }
-  if (keys == 1 ? reads : !ShareSlot(call.server(), program)) {
+  if (keys > 1 && !ShareSlot(call.server(), program)) {
     call.state = MakeState(std::move(bytes));
     return ReadKeys(call);
   }

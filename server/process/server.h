@@ -16,6 +16,7 @@
 #include "base/random.h"
 #include "cluster/api/client_op.h"
 #include "cluster/node/node.h"
+#include "commands/workspace.h"
 #include "server/connections/password_guard.h"
 #include "server/connections/pubsub.h"
 #include "server/execution/call_pool.h"
@@ -111,6 +112,7 @@ struct Server {
   StoredScripts stored_scripts;
   FunctionCatalog functions;
   Pause pause;
+  Workspace read_space;  // for one read of one key at a time; it keeps its memory
 
   // As in Redis a password that is taken away lets everybody in, and a new one those who were in.
   bool NeedsAuth(const Session& session) const {
