@@ -4,13 +4,16 @@ namespace cartwheel {
 
 uint64_t Reader::LongVarint() {
   uint64_t value = 0;
-  for (int shift = 0; shift < 64; shift += 7) {
-    const uint8_t byte = Byte();
-    if (!ok_) return 0;
+  const std::string_view bytes = rest_.substr(0, 10);
+  for (size_t at = 0; at < bytes.size(); ++at) {
+    const auto byte = static_cast<uint8_t>(bytes[at]);
+    const size_t shift = 7 * at;
     // The tenth byte holds the top bit alone; a last byte of 0 would be a second spelling.
     if ((shift == 63 && byte > 1) || (shift > 0 && byte == 0)) break;
     value |= static_cast<uint64_t>(byte & 0x7f) << shift;
-    if (byte < 0x80) return value;
+    if (byte >= 0x80) continue;
+    rest_.remove_prefix(at + 1);
+    return value;
   }
   return Fail();
 }

@@ -54,7 +54,8 @@ uint64_t FindActor(const Actors& actors, const Actor& actor) {
 
 std::optional<size_t> ReadCount(Reader* reader, size_t least_bytes) {
   const uint64_t count = reader->Varint();
-  if (!reader->ok() || count > reader->rest().size() / least_bytes) return std::nullopt;
+  const size_t left = reader->rest().size();
+  if (!reader->ok() || count > left || count * least_bytes > left) return std::nullopt;
   return static_cast<size_t>(count);
 }
 
