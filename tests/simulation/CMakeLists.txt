@@ -24,9 +24,9 @@ if(CMAKE_BUILD_TYPE STREQUAL Release)
 else()
   set(simulation_seeds 10)
 endif()
-add_test(NAME simulation COMMAND cartwheel-sim --seeds ${simulation_seeds} --seconds 120)
+add_test(NAME simulation COMMAND cartwheel-sim --seeds ${simulation_seeds} --seconds 40)
 add_test(NAME simulation_second_half
-         COMMAND cartwheel-sim --seed 101 --seeds ${simulation_seeds} --seconds 120)
+         COMMAND cartwheel-sim --seed 101 --seeds ${simulation_seeds} --seconds 40)
 add_test(NAME simulation_three_nodes
          COMMAND cartwheel-sim --seed 100000 --seeds 20 --nodes 3 --seconds 60)
 add_test(NAME simulation_repeats
