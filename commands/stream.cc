@@ -153,12 +153,6 @@ std::vector<StreamPlace> Stream::PlacesOf(StreamId id) {
   return places;
 }
 
-size_t Stream::Remove(StreamId id) {
-  const std::vector<StreamPlace> places = PlacesOf(id);
-  for (const StreamPlace& place : places) elements_->Remove(StreamEntryName(place));
-  return places.size();
-}
-
 void Stream::RemoveFirst(uint64_t count) {
   std::vector<std::string> names;
   for (auto at = At(kStreamEntries); !at.AtEnd() && names.size() < count; at.Next()) {

@@ -70,8 +70,7 @@ class Stream {
   Dot DotOf(const StreamPlace& place);
   // Two sides of a partition may give one id to two entries.
   std::vector<StreamPlace> PlacesOf(StreamId id);
-  // Returns how many entries had the id.
-  size_t Remove(StreamId id);
+  void Remove(const StreamPlace& place) { elements_->Remove(StreamEntryName(place)); }
   void RemoveFirst(uint64_t count);
 
   // Writes up to `count` entries, 0: all. Those of one id come together: a client that asks for all

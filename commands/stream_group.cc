@@ -98,6 +98,11 @@ bool StreamGroup::HasNew() {
   return stream_.LastId() > last() || LateCount() > 0 || !FindLate().empty();
 }
 
+bool StreamGroup::HasDelivered(const StreamPlace& place) {
+  return progress_.HasGot(place.id, stream_.DotOf(place)) &&
+         !stream_.elements().Has(names_.Late(place));
+}
+
 void StreamGroup::CatchUp() {
   const auto late = FindLate();
   for (const auto& [place, dot] : late) PutLate(place, dot);

@@ -44,6 +44,7 @@ class StreamGroup {
   void Set(StreamId last, std::optional<uint64_t> entries_read);
   // Whether there is an entry to deliver.
   bool HasNew();
+  bool HasDelivered(const StreamPlace& place);
   // Finds what came from elsewhere behind the group's back. Call it before Advance.
   void CatchUp();
   // The group has got all entries up to that id.

@@ -9,6 +9,7 @@
 #include "commands/execution.h"
 #include "commands/programs.h"
 #include "commands/stream.h"
+#include "commands/stream_group.h"
 #include "commands/stream_trim.h"
 
 namespace cartwheel {
@@ -81,6 +82,28 @@ void XTrim(Execution& x) {
 }
 
 // key id ...
+// How many deliveries and XACKs the entry still awaits, in all groups.
+size_t StepsLeft(Stream* stream, const StreamPlace& place) {
+  size_t steps = 0;
+  for (const std::string& name : GroupsOf(stream)) {
+    StreamGroup group(*stream, name);
+    steps += group.HasDelivered(place) ? size_t{group.Pending(place).has_value()} : 2;
+  }
+  return steps;
+}
+
+// Two homes may have given one id. A worker that deletes its finished job must spare the other one.
+size_t RemoveEntries(Stream* stream, StreamId id) {
+  std::vector<StreamPlace> places = stream->PlacesOf(id);
+  if (places.size() > 1) {
+    const auto steps = [stream](const StreamPlace& place) { return StepsLeft(stream, place); };
+    const size_t fewest = steps(std::ranges::min(places, {}, steps));
+    std::erase_if(places, [&](const StreamPlace& place) { return steps(place) > fewest; });
+  }
+  for (const StreamPlace& place : places) stream->Remove(place);
+  return places.size();
+}
+
 void XDel(Execution& x) {
   Stream stream = OpenStream(x, x.Key(1));
   if (!stream.exists()) return x.reply().Integer(0);
@@ -93,7 +116,7 @@ void XDel(Execution& x) {
   StreamHead head = stream.ReadHead();
   size_t removed = 0;
   for (const StreamId id : ids) {
-    const size_t entries = stream.Remove(id);
+    const size_t entries = RemoveEntries(&stream, id);
     if (entries > 0) head.max_deleted = std::max(head.max_deleted, id);
     removed += entries;
   }

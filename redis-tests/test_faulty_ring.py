@@ -128,10 +128,12 @@ class Moved(Jobs):
 class Streamed(Jobs):
     def __init__(self, clients, client):
         super().__init__(clients)
+        self.ids = {}
         client.call("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")
 
     def add(self, client, job):
-        return client.call("XADD", "stream", "*", "job", job)
+        self.ids[job] = client.call("XADD", "stream", "*", "job", job)
+        return self.ids[job]
 
     @staticmethod
     def read(client, start, *options):
@@ -148,6 +150,8 @@ class Streamed(Jobs):
 
     def unfinished(self, client):
         """The group delivers the rest. Then all that nobody finished is pending."""
+        ids = [entry for entry in self.ids.values() if entry is not UNKNOWN]
+        print("Streamed  %d ids were given twice" % (len(ids) - len(set(ids))))
         self.read(client, ">")
         return [fields[1] for _, fields in self.read(client, 0)[0][1] if fields]
 

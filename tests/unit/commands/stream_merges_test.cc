@@ -223,5 +223,17 @@ TEST(StreamMerges, AnEntryWithTwoConsumersIsDoneOnce) {
   }
 }
 
+TEST(StreamMerges, DeletingAFinishedEntrySparesAnotherOfItsId) {
+  Side a(2, Before());
+  Side b(3, Before());
+  a.Add({"3-0"});
+  a.Read();
+  b.Run({"xadd", "s", "3-0", "f", "vother"});
+  Side met(4, Meet(a, b));
+  met.Run({"xack", "s", "g", "3-0"});
+  EXPECT_EQ(met.Run({"xdel", "s", "3-0"}), Number(1));
+  EXPECT_EQ(met.Read(), Ids{"other"});
+}
+
 }  // namespace
 }  // namespace cartwheel
