@@ -4,6 +4,7 @@ and cuts."""
 
 import os
 import subprocess
+import time
 import unittest
 
 from cluster import ROOT, wait_until
@@ -54,6 +55,24 @@ class CollectionsTest(PartitionTest):
         there.call("HSET", "basket", "new", 1)
         self.heal()
         self.expect({"new": b"1"}, "HGETALL", "basket")
+
+    def test_an_expiry_does_not_end_the_next_life_of_its_key(self):
+        here, there, _ = self.connections
+        for key in ("deleted", "outlived"):
+            here.call("HSET", key, "old", 1)
+            self.expect({"old": b"1"}, "HGETALL", key)
+        self.cut_first()
+        here.call("EXPIRE", "deleted", 1000)
+        there.call("DEL", "deleted")
+        here.call("PEXPIRE", "outlived", 200)
+        time.sleep(0.3)
+        there.call("HSET", "outlived", "new", 1)
+        self.heal()
+        self.expect({}, "HGETALL", "deleted")
+        here.call("HSET", "deleted", "new", 1)
+        for key in ("deleted", "outlived"):
+            self.expect({"new": b"1"}, "HGETALL", key)
+            self.expect(-1, "TTL", key)
 
     def test_an_expired_hash_goes_everywhere(self):
         here = self.connections[0]

@@ -10,6 +10,7 @@
 #include "base/coding.h"
 #include "storage/collection/list_place.h"
 #include "storage/collection/liveness.h"
+#include "storage/collection/merge.h"
 #include "storage/shown.h"
 
 namespace cartwheel {
@@ -122,6 +123,10 @@ void Collection::Begin() {
   if (std::exchange(has_ended_, false)) DeleteAll(ended_ms_, object_, events_);
   EndValues(object_, events_);
   EndOtherKinds(kind_, object_, events_);
+  // An EXPIRE that has met a DEL must not end the key's next life.
+  if (Count() == 0 && expires_at_ms() != 0 && LacksNothing(*object_, *object_)) {
+    ChangeElement(ElementKind::kExpiry, {}, std::nullopt, object_, events_);
+  }
 }
 
 void Collection::Write(std::string_view name, std::optional<Entry> entry) {

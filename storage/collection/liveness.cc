@@ -7,24 +7,54 @@
 namespace cartwheel {
 namespace {
 
+// What EXPIRE has said of the key. It ends what it saw, and what was written before its deadline.
+// It spares later entries: the other side of a partition may have begun the key anew.
+struct OwnExpiry {
+  explicit OwnExpiry(const Elements& elements) : exists(elements.Count(ElementKind::kExpiry) != 0) {
+    if (!exists) return;
+    const Element element = elements.Get(ElementKind::kExpiry, {});
+    for (const Entry& entry : element.entries) at_ms = std::max(at_ms, entry.expires_at_ms);
+    if (at_ms == 0) return;
+    const uint64_t deadline = std::min(static_cast<uint64_t>(at_ms), kLatestTime >> 16) << 16;
+    ends_up_to = std::max(deadline, element.entries.front().time);
+    may_be_outlived = elements.latest() > ends_up_to;
+  }
+
+  bool exists;
+  bool may_be_outlived = false;
+  int64_t at_ms = 0;        // 0: never
+  uint64_t ends_up_to = 0;  // hybrid time
+
+  // Whether the expiries that entries have noted count.
+  bool LeavesItToEntries() const { return !exists || may_be_outlived; }
+  int64_t EndOf(const Entry& entry) const {
+    if (exists && entry.time <= ends_up_to) return at_ms;
+    return entry.expires_at_ms == 0 ? 0 : std::max(entry.expires_at_ms, at_ms);
+  }
+};
+
 // Whether single entries have ended.
 class Endings {
  public:
   Endings(const View& view, const Elements& elements)
       : view_(view),
-        alone_(elements.MayExpire() && elements.Count(ElementKind::kExpiry) == 0),
+        own_(elements),
+        alone_(elements.MayExpire() && own_.LeavesItToEntries()),
         any_(alone_ || elements.earliest() < view.flushed_before) {}
 
   bool any() const { return any_; }
-  bool HasExpired(const Entry& entry) const {
-    return alone_ && entry.expires_at_ms != 0 && entry.expires_at_ms <= view_.wall_ms;
+  // 0 if it has not expired.
+  int64_t ExpiredAt(const Entry& entry) const {
+    const int64_t end_ms = alone_ ? own_.EndOf(entry) : 0;
+    return end_ms <= view_.wall_ms ? end_ms : 0;
   }
   bool HasEnded(const Entry& entry) const {
-    return entry.time < view_.flushed_before || HasExpired(entry);
+    return entry.time < view_.flushed_before || ExpiredAt(entry) != 0;
   }
 
  private:
   const View view_;
+  const OwnExpiry own_;
   const bool alone_;
   const bool any_;
 };
@@ -38,20 +68,16 @@ std::string_view NameOf(KeyType type) {
 
 int64_t KeyExpiryOf(const Elements& elements) {
   if (!elements.MayExpire()) return 0;
-  const bool has_own = elements.Count(ElementKind::kExpiry) != 0;
+  const OwnExpiry own(elements);
+  if (!own.LeavesItToEntries()) return own.at_ms;
   int64_t latest_ms = 0;
   bool ends = true;
-  const auto note = [&](ElementKind, const ElementKey&, const Element& element) {
+  elements.ForEach([&](ElementKind, const ElementKey&, const Element& element) {
     for (const Entry& entry : element.entries) {
-      ends = ends && entry.expires_at_ms != 0;
-      latest_ms = std::max(latest_ms, entry.expires_at_ms);
+      ends = ends && own.EndOf(entry) != 0;
+      latest_ms = std::max(latest_ms, own.EndOf(entry));
     }
-  };
-  if (has_own) {
-    note({}, {}, elements.Get(ElementKind::kExpiry, {}));
-    return latest_ms;
-  }
-  elements.ForEach(note);
+  });
   return ends ? latest_ms : 0;
 }
 
@@ -96,7 +122,7 @@ int64_t DropEnded(const View& view, Object* object, Events* events) {
         bool ended = false;
         for (const Entry& entry : element.entries) {
           ended = ended || endings.HasEnded(entry);
-          if (endings.HasExpired(entry)) latest_ms = std::max(latest_ms, entry.expires_at_ms);
+          latest_ms = std::max(latest_ms, endings.ExpiredAt(entry));
         }
         return ended;
       });
