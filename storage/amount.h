@@ -19,8 +19,8 @@ inline constexpr Amount kLeastAmount = INT64_MIN * kAmountOfOne;
 constexpr Amount AmountOf(int64_t integer) { return integer * kAmountOfOne; }
 constexpr bool InRange(Amount amount) { return amount >= kLeastAmount && amount <= kMostAmount; }
 
-// Returns nothing if the text is no plain decimal, has more than 17 digits behind the point, or is
-// out of range.
+// Rounds to 17 digits behind the point. Returns nothing if the text is no decimal, or is out of
+// range.
 std::optional<Amount> ParseAmount(std::string_view text);
 // `amount` is in range.
 std::string FormatAmount(Amount amount);

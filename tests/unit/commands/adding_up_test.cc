@@ -61,9 +61,6 @@ TEST(AddingUpTest, AnotherExpiryKeepsTheBaseAndACopyBeginsAnew) {
 }
 
 TEST(AddingUpTest, WhatCannotBeAddedUpIsAPlainValue) {
-  NumberRunner exponent(Holding("1e2"));
-  EXPECT_EQ(exponent.Run({"incrbyfloat", "k", "1"}), Bulk("101"));
-  EXPECT_FALSE(exponent.Left().counter);
   NumberRunner large(Holding("5"));
   large.Run({"incrbyfloat", "k", "1e20"});
   EXPECT_FALSE(large.Left().counter);
