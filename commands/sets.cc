@@ -15,9 +15,8 @@ Collection& SetOf(Execution& x) { return x.Open(x.Key(1), ElementKind::kSet); }
 void SAdd(Execution& x) {
   Collection& set = SetOf(x);
   const size_t before = set.Count();
-  for (const std::string_view member : x.words().subspan(2)) {
-    if (!set.Has(member)) set.Put(member);
-  }
+  // Also a member that is there: the other side of a partition may have removed it.
+  for (const std::string_view member : x.words().subspan(2)) set.Put(member);
   const size_t added = set.Count() - before;
   if (added > 0) x.Note(kNotifySet, "sadd", x.Key(1));
   x.reply().Integer(static_cast<int64_t>(added));
@@ -95,10 +94,8 @@ void SMove(Execution& x) {
   if (x.Key(1) == destination) return x.reply().Integer(1);
   TakeMembers(x, {std::string(member)}, "srem");
   Collection& set = x.Open(destination, ElementKind::kSet);
-  if (!set.Has(member)) {
-    set.Put(member);
-    x.Note(kNotifySet, "sadd", destination);
-  }
+  if (!set.Has(member)) x.Note(kNotifySet, "sadd", destination);
+  set.Put(member);
   x.reply().Integer(1);
 }
 

@@ -29,13 +29,15 @@ void AddElements(Execution& x, const AddOptions& options, std::span<const NewSco
     if (std::isnan(score)) return x.Error(kNotANumber);
     if (old && !MayChange(options, *old, score)) continue;
     result = score;
-    if (old && score == *old) continue;
+    // ZADD writes an equal score too: the other side of a partition may have removed the member.
+    const bool is_same = old && score == *old;
+    if (is_same && options.add_up) continue;
     if (options.add_up) {
       set.PutScoreSum(element.name, StoredScore(score), element.amount);
     } else {
       set.PutScore(element.name, StoredScore(score));
     }
-    ++(old ? updated : added);
+    if (!is_same) ++(old ? updated : added);
   }
   if (added + updated > 0) {
     x.Note(kNotifySortedSet, options.add_up ? "zincr" : "zadd", x.Key(1));

@@ -74,6 +74,19 @@ class CollectionsTest(PartitionTest):
             self.expect({"new": b"1"}, "HGETALL", key)
             self.expect(-1, "TTL", key)
 
+    def test_a_member_that_is_added_again_beats_its_removal(self):
+        here, there, _ = self.connections
+        here.call("SADD", "set", "a")
+        here.call("ZADD", "scores", 1, "a")
+        self.expect(2, "EXISTS", "set", "scores")
+        self.cut_first()
+        here.call("SREM", "set", "a")
+        here.call("ZREM", "scores", "a")
+        self.assertEqual(there.call("SADD", "set", "a"), 0)
+        self.assertEqual(there.call("ZADD", "scores", "CH", 1, "a"), 0)
+        self.heal()
+        self.expect(2, "EXISTS", "set", "scores")
+
     def test_an_expired_hash_goes_everywhere(self):
         here = self.connections[0]
         here.call("HSET", "short", "a", 1)

@@ -86,7 +86,6 @@ TEST(SortedSetsTest, OnlyChangesAreToldToSubscribers) {
   EXPECT_EQ(run.Events(), (EventNames{"new", "zadd"}));
   run.RunNoting({"zadd", "z", "1", "a"});
   EXPECT_EQ(run.Events(), EventNames());
-  EXPECT_FALSE(run.outcome().changed);
   run.RunNoting({"zincrby", "z", "1", "a"});
   EXPECT_EQ(run.Events(), EventNames{"zincr"});
   run.RunNoting({"zrem", "z", "nosuch"});
