@@ -17,6 +17,7 @@ constexpr uint8_t kTransaction = 4;
 constexpr uint8_t kNeedsRoom = 8;
 constexpr uint8_t kMayWait = 16;
 constexpr uint8_t kHasWaited = 32;
+constexpr uint64_t kLiveBit = uint64_t{1} << 63;  // no hybrid time has it
 constexpr std::string_view kWritesTooMuch =
     "ERR a command may write no more than 64 MB, or one value";
 constexpr std::string_view kReadsTooMuch = "ERR the values of this command are too large together";
@@ -29,7 +30,7 @@ bool HasChanged(const ProgramCall::Watched& watched, Workspace* workspace) {
   }
   // A program of the same run may have written it a moment ago.
   return entry->changed || (entry->events && !entry->events->empty()) ||
-         LiveVersion(entry->object, entry->view) != watched.version;
+         HasChangedSince(watched.version, entry->object, entry->view);
 }
 
 // Whether the call may fail after it has written something. A command on one key cannot.
@@ -167,7 +168,19 @@ uint64_t LiveVersion(const Object& object, const View& view) {
     const uint64_t elements = object.elements->Hash();
     hash = Hash64({reinterpret_cast<const char*>(&elements), sizeof(elements)}, hash + 1);
   }
-  return hash;
+  return hash == 0 ? 0 : hash | kLiveBit;
+}
+
+uint64_t WatchedVersion(const Object& object, const View& view) {
+  const uint64_t live = LiveVersion(object, view);
+  return live != 0 ? live : object.LatestTime() + 1;
+}
+
+// A dead key may lose its tombstone meanwhile. That is no change.
+bool HasChangedSince(uint64_t version, const Object& object, const View& view) {
+  const uint64_t live = LiveVersion(object, view);
+  if (version == 0 || (version & kLiveBit) != 0) return live != version;
+  return live != 0 || object.LatestTime() >= version;
 }
 
 bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,

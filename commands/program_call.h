@@ -28,7 +28,7 @@ struct ProgramCall {
   };
   struct Watched {
     KeyName key;
-    uint64_t version = 0;  // LiveVersion
+    uint64_t version = 0;  // LiveVersion or WatchedVersion
   };
 
   Resp resp = Resp::k2;
@@ -67,6 +67,10 @@ bool DecodeCall(std::string_view bytes, ProgramCall* call);
 
 // A hash of the live versions of a key: another one when the value is. 0 when nothing lives.
 uint64_t LiveVersion(const Object& object, const View& view);
+// For WATCH: the same, but of a dead key the time of its last write.
+uint64_t WatchedVersion(const Object& object, const View& view);
+// Takes either kind of version.
+bool HasChangedSince(uint64_t version, const Object& object, const View& view);
 
 // A program may leave so many bytes behind, or one value of any size.
 inline constexpr size_t kMostWrittenBytes = 64 << 20;

@@ -11,6 +11,8 @@ from cluster import Cluster, RedisServer
 CONVERSATIONS = {
     "basics": ["MULTI", "SET a 1", "INCR a", "GET a", "EXEC", "GET a"],
     "a flush inside": ["MULTI", "FLUSHDB", "SET z 1", "EXEC", "GET z"],
+    "a watched key comes and goes": ["WATCH w", "> SET w 1", "> DEL w", "MULTI", "GET w", "EXEC",
+                                     "WATCH w", "> DEL w", "MULTI", "GET w", "EXEC"],
     "empty": ["MULTI", "EXEC"],
     "discard": ["MULTI", "SET a 9", "DISCARD", "GET a", "DISCARD", "EXEC"],
     "nested": ["MULTI", "MULTI", "SET a 2", "EXEC"],

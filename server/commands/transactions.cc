@@ -35,7 +35,7 @@ void Run(Call& call) {
 // Whether a key that was read again is another one than WATCH saw.
 bool Changed(Call& call, const WatchedKeys::value_type& watched, const Answer& now) {
   const View view = call.server().node->ViewOf(watched.first.first, call.now());
-  return watched.second != LiveVersion(std::get<ReadAnswer>(now.result).object, view);
+  return HasChangedSince(watched.second, std::get<ReadAnswer>(now.result).object, view);
 }
 
 void RunUnlessChanged(Call& call) {
@@ -262,7 +262,7 @@ void NoteWatched(Call& call) {
     const auto& read = std::get<ReadAnswer>(call.answers()[i].result);
     // Who watches a key twice is told of what changed since the first time.
     watched.emplace(std::pair(keys[i].db, std::move(keys[i].bytes)),
-                    LiveVersion(read.object, view));
+                    WatchedVersion(read.object, view));
   }
   call.Reply().Ok();
 }

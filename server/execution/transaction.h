@@ -23,7 +23,7 @@ struct QueuedCommand {
   std::string function = {};  // of an FCALL: a CalledFunction
 };
 
-// By database and key, what WATCH saw under it: LiveVersion of the merge
+// By database and key, what WATCH saw under it: WatchedVersion of the merge
 // (server/execution/replies.h).
 using WatchedKeys = std::map<std::pair<uint32_t, std::string>, uint64_t>;
 

@@ -293,7 +293,7 @@ void Workload::OnAnswer(int node, const Answer& answer) {
   if (const auto* read = std::get_if<ReadAnswer>(&answer.result)) {
     seen.read = read->object.context;
     if (keys_[asked.key].use == Use::kGroup && going_) {
-      seen.live_version = LiveVersion(read->object, {world_->NowOf(node).wall_ms, 0});
+      seen.live_version = WatchedVersion(read->object, {world_->NowOf(node).wall_ms, 0});
       const int64_t at_us = world_->now_us() + static_cast<int64_t>(random_.Below(20 * kMs));
       world_->Call(at_us, [this, asked] { AskWatched(asked.client, asked.key); });
     }
