@@ -64,6 +64,8 @@ void Execution::Finish() {
     const Workspace::Entry& entry = *opened.entry;
     if (entry.changed || entry.events->next.counter == opened.next) continue;
     outcome_->changed = true;
+    written_bytes_ +=
+        std::max(ByteSize(entry.events->delta), opened.sent_bytes) - opened.sent_bytes;
     if (!setting_.wants_events) continue;
     const bool exists = entry.type() != KeyType::kNone;
     if (opened.existed && !exists) Note(kNotifyGeneric, "del", entry.key);
@@ -203,7 +205,7 @@ Collection& Execution::Change(Workspace::Entry* entry, ElementKind kind) {
     if (opened.next == next) opened.event = event;
     return collection;
   }
-  opened_.push_back({entry, next, existed, event});
+  opened_.push_back({entry, next, existed, event, ByteSize(entry->events->delta)});
   return collection;
 }
 

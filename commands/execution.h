@@ -247,6 +247,8 @@ class Execution {
   // Past so many bytes keys read as if they had no value, and RunCall takes the program back.
   void set_most_read_bytes(size_t bytes) { most_read_bytes_ = bytes; }
   size_t read_bytes() const { return read_bytes_; }
+  // Refuses the program if a key would be too large with so many bytes.
+  bool HasRoomFor(size_t bytes);
   // For a program that shows an element many times.
   void NoteRead(size_t bytes) { read_bytes_ += bytes; }
   bool reads_too_much() const { return read_bytes_ > most_read_bytes_; }
@@ -257,7 +259,8 @@ class Execution {
     Workspace::Entry* entry;
     uint64_t next;  // the counter of its next dot, before
     bool existed;
-    size_t event;  // where that of a new key belongs: before the first change
+    size_t event;       // where that of a new key belongs: before the first change
+    size_t sent_bytes;  // of its events, before
   };
   // What stands for a collection that is not here.
   struct Nothing {
@@ -275,7 +278,6 @@ class Execution {
   Collection& Change(Workspace::Entry* entry, ElementKind kind);
   Collection& OpenNothing(ElementKind kind);
   // Refuses a key that is past object-max-bytes.
-  bool HasRoomFor(size_t bytes);
   void Write(const KeyName& key, Versions&& versions);
 
   const CommandRow& row_;

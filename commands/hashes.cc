@@ -20,7 +20,8 @@ Collection& HashOf(Execution& x) { return x.Open(x.Key(1), ElementKind::kHash); 
 
 void ReplyField(Execution& x, const std::optional<std::string_view>& value) {
   if (value) {
-    x.reply().Bulk(*value);
+    x.NoteRead(value->size());
+    if (!x.reads_too_much()) x.reply().Bulk(*value);
   } else {
     x.reply().Null();
   }

@@ -92,6 +92,7 @@ void SMove(Execution& x) {
   // Opened anew: it is empty now if the destination has another type.
   if (!SetOf(x).Has(member)) return x.reply().Integer(0);
   if (x.Key(1) == destination) return x.reply().Integer(1);
+  if (!x.HasRoomFor(x.StoredBytes(destination) + member.size())) return;
   TakeMembers(x, {std::string(member)}, "srem");
   Collection& set = x.Open(destination, ElementKind::kSet);
   if (!set.Has(member)) x.Note(kNotifySet, "sadd", destination);

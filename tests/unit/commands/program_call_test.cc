@@ -277,5 +277,20 @@ TEST(ProgramCallTest, WhatWillBeRefusedMakesNothingLarge) {
   EXPECT_EQ(GrowthBy({"setrange", "k", "-5", "abc"}), 0U);
 }
 
+TEST(ProgramCallTest, ElementsCountTowardsTheBounds) {
+  KeyRunner keys({{"a", {}}, {"b", {}}});
+  const std::string half(33 << 20, 'v');
+  ProgramCall call = CallOf({"hset", "a", "f", half});
+  call.commands.push_back(CommandOf({"hset", "b", "f", half}));
+  call.transaction = true;
+  EXPECT_TRUE(keys.Run(call)->starts_with("-ERR a command may write no more"));
+  EXPECT_EQ(keys.Run({"exists", "a", "b"}), Number(0));
+
+  keys.Run({"sadd", "a", "member"});
+  keys.settings.max_key_bytes = 5;
+  EXPECT_TRUE(keys.Run({"smove", "a", "b", "member"}).starts_with("-"));
+  EXPECT_EQ(keys.Run({"scard", "a"}), Number(1));
+}
+
 }  // namespace
 }  // namespace cartwheel
