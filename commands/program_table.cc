@@ -1,7 +1,9 @@
 #include <absl/container/flat_hash_map.h>
 
+#include <algorithm>
 #include <vector>
 
+#include "base/text.h"
 #include "commands/node_programs.h"
 #include "commands/programs.h"
 
@@ -70,6 +72,15 @@ const CommandRow* FindProgram(std::string_view name) {
   }();
   const auto found = kRows.find(name);
   return found != kRows.end() ? found->second : nullptr;
+}
+
+bool NeedsOneSlot(const CommandRow& row, std::span<const std::string_view> words) {
+  if (!row.name.starts_with("sort")) return (row.flags & kOneSlot) != 0;
+  const auto names_keys = [](std::string_view option, std::string_view pattern) {
+    return (EqualsIgnoreCase(option, "by") || EqualsIgnoreCase(option, "get")) &&
+           pattern.find('*') != std::string_view::npos;
+  };
+  return std::adjacent_find(words.begin(), words.end(), names_keys) != words.end();
 }
 
 }  // namespace cartwheel

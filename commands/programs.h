@@ -72,6 +72,9 @@ CommandFamily ListWaitPrograms();        // list_waits.cc
 // All of them.
 std::span<const CommandFamily> ProgramFamilies();
 
+// Whether the command gets -CROSSSLOT when its keys lie in several slots.
+bool NeedsOneSlot(const CommandRow& row, std::span<const std::string_view> words);
+
 // How many bytes SETBIT, SETRANGE and BITFIELD may make of nothing; 0 for what they refuse, and for
 // all other commands.
 uint64_t ReachOf(std::string_view name, std::span<const std::string_view> words,

@@ -149,7 +149,8 @@ Collection& Workspace::Change(Entry* entry, ElementKind kind) {
   const bool open =
       entry->collection && entry->collection->kind() == kind && entry->collection->MayChange();
   if (std::exchange(entry->changed, false)) {
-    if (!entry->object.context.empty()) DeleteAll(0, &entry->object, events);
+    // Without a minter this node is not the home, and the key may be there by now.
+    if (!entry->object.context.empty() || !minter_) DeleteAll(0, &entry->object, events);
     entry->versions.clear();
   } else if (open) {
     return *entry->collection;

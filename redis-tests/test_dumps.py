@@ -185,6 +185,8 @@ class Dumps(unittest.TestCase):
         for number, weight in ((1, 9), (2, -1.5), (3, "0x10")):
             theirs.call("SET", "weight_%d" % number, weight)
             theirs.call("HSET", "thing_%d" % number, "size", 20 - number, "name", "n" * number)
+        self.nodes[0].call("SELECT", 1)  # SORT's patterns need one slot
+        self.addCleanup(self.nodes[0].call, "SELECT", 0)
         for key in theirs.call("KEYS", "*"):
             self.nodes[0].call("RESTORE", key, 0, theirs.call("DUMP", key), "REPLACE")
         for command in commands_of(TABLE):

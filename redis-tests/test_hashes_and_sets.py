@@ -364,13 +364,23 @@ class SameAsRedis(unittest.TestCase):
         with self.redis.connect() as theirs, self.cluster.nodes[1].connect() as ours:
             theirs.call("HELLO", hello)
             ours.call("HELLO", hello)
-            found = differences(theirs, ours, commands)
+            # Only in database 1 do all keys share a slot, as SMOVE needs it.
+            found = differences(theirs, ours, [words for words in commands
+                                               if words[0] not in ("SMOVE", b"SMOVE")])
+            found += differences(theirs, ours, [["SELECT", "1"], *commands])
             self.assertEqual(found, [], "\n" + "\n".join(found))
 
     def test_table(self):
         for hello in "23":
             with self.subTest(hello=hello):
                 self.compare(commands_of(TABLE), hello)
+
+    def test_what_needs_one_slot(self):
+        with self.cluster.nodes[0].connect() as ours:
+            ours.call("SADD", "{one}from", 1)
+            for words in ("SMOVE {one}from to 1", "SORT {one}from BY w*", "SORT_RO {one}from GET w*"):
+                self.assertIn("CROSSSLOT", str(ours.ask(*words.split())), words)
+            self.assertEqual(ours.call("SORT_RO", "{one}from", "BY", "{one}w*"), [b"1"])
 
     def test_drawn_commands(self):
         for seed in range(4):

@@ -236,13 +236,13 @@ void RunProgram(Call& call) {
     return RunLocally(call, program, {}, FinishWithoutKeys);
   }
   const bool reads = (command.flags & kWrite) == 0;
-  if (reads && keys == 1) {
+  const bool one_slot = NeedsOneSlot(command, call.args());
+  if (reads && keys == 1 && !one_slot) {
     EncodeCall(program, &call.scratch);
     return call.Start(ReadOperation{first->Copy(), call.r(), false}, RunOnOneKey);
   }
   std::string bytes;
   EncodeCall(program, &bytes);
-  const bool one_slot = (command.flags & kOneSlot) != 0;
   if (one_slot && !ShareSlot(call.server(), program)) {
     Answer scattered;
     scattered.result = Scattered{};
