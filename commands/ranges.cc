@@ -104,6 +104,10 @@ void ReplyMatches(ReplyWriter reply, const CommonSubsequence& common, const LcsO
 }
 
 void Lcs(Execution& x) {
+  for (const KeyType type : {x.Peek(x.Key(1)), x.Peek(x.Key(2))}) {
+    if (type == KeyType::kNone || type == KeyType::kString) continue;
+    return x.Error("ERR The specified keys must contain string values");
+  }
   const auto options = ParseLcs(x.words().subspan(3));
   if (!options) return x.Error(options.error().message);
   const auto first = x.Get(x.Key(1));

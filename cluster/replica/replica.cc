@@ -287,7 +287,8 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   if (!version.plain && version.kind == Kind::kValue && current.object.elements &&
       current.object.Newest(view) == nullptr && IsAlive(current.object, view)) {
     return Error(ErrorCode::kCollection,
-                 "the key holds a collection, which merges by itself: use its own commands");
+                 "the key holds a collection, which merges by itself: "
+                 "DYN.SIBLINGS key ELEMENT name shows the versions of one element");
   }
   uint64_t mark = current.mark;
   Sibling sibling;

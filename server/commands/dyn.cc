@@ -147,7 +147,7 @@ void WriteReplica(ReplyWriter* reply, const ReplicaAnswer& replica, const std::s
   reply->Bulk("context");
   reply->Bulk(token);
   reply->Bulk("last-write");
-  reply->Integer(siblings.empty() ? 0 : HybridClock::ToWall(siblings.front().time));
+  reply->Integer(HybridClock::ToWall(replica.object.LatestTime()));
   if (is_collection) {
     reply->Bulk("different-elements");
     reply->Integer(static_cast<int64_t>(replica.different_elements));
