@@ -11,61 +11,10 @@
 #include "storage/record.h"
 #include "tests/times.h"
 #include "tests/unit/cluster/replica/fragile_engine.h"
+#include "tests/unit/cluster/replica/replica_fixture.h"
 
 namespace cartwheel {
 namespace {
-
-constexpr NodeId kReplica = 0xa;
-
-// One node's replica over a memory engine; Restart keeps the data and begins a new era.
-class ReplicaTest : public testing::Test {
- protected:
-  ReplicaTest() { Restart(); }
-
-  void Restart(ReplicaLimits limits = {}) {
-    const uint64_t bound = replica_ ? replica_->births()->bound() : 0;
-    replica_.emplace(kReplica, &engine_, &clock_, Births(bound, kWall), limits, &counters_);
-  }
-  KeyRef Ref(std::string_view key, uint32_t db = 0) const {
-    return {PositionOf(db, key, Partitioner::kSlot), db, key};
-  }
-  NewVersion Value(std::string bytes, CausalContext context = {}, bool plain = false) {
-    return {.operation = ++operation_,
-            .context = std::move(context),
-            .plain = plain,
-            .kind = Kind::kValue,
-            .expires_at_ms = 0,
-            .bytes = std::move(bytes)};
-  }
-  // As a program does that writes several versions.
-  Minted Overwrite(std::string_view key, std::vector<SiblingCopy> copies) {
-    StoredVersion current = Get(key);
-    uint64_t covered = 0;
-    for (const Sibling& old : current.object.siblings) covered = std::max(covered, old.time);
-    const uint64_t operation = operation_ + 1;
-    operation_ += copies.size();
-    return replica_->Overwrite(
-        Ref(key), std::move(current),
-        {operation, replica_->TimeAbove(covered, view_.wall_ms), std::move(copies)}, view_);
-  }
-  Object Put(std::string_view key, NewVersion version) {
-    auto minted = replica_->Mint(Ref(key), std::move(version), view_);
-    EXPECT_TRUE(minted.has_value());
-    return std::move(minted->delta);
-  }
-  StoredVersion Get(std::string_view key) {
-    StoredVersion version;
-    EXPECT_TRUE(replica_->Load(Ref(key), &version).has_value());
-    return version;
-  }
-
-  MemoryEngine engine_;
-  HybridClock clock_;
-  StatusCounters counters_;
-  std::optional<Replica> replica_;
-  uint64_t operation_ = 0;
-  View view_{kWall, 0};
-};
 
 Dot OnlyDot(const Object& object) {
   EXPECT_EQ(object.siblings.size(), 1U);
@@ -79,42 +28,6 @@ TEST_F(ReplicaTest, MintingOnOwnRecordGoesOnCounting) {
   EXPECT_EQ(first.counter, 1U);
   EXPECT_EQ(second.counter, 2U);
   EXPECT_EQ(Get("k").object.siblings.size(), 2U);
-}
-
-TEST_F(ReplicaTest, SweepEmptiesWhatExpiredAndKeepsTheVersion) {
-  for (int i = 0; i < 100; ++i) {
-    NewVersion version = Value("bytes", {}, true);
-    if (i % 2 == 0) version.expires_at_ms = kWall + 10 * i;
-    Put("k" + std::to_string(i), std::move(version));
-  }
-  const uint64_t before = Get("k20").hash;
-  EXPECT_EQ(replica_->expiring_stored(), 50U);
-  Position from;
-  bool later = false;
-  int slices = 1;
-  std::vector<Key> gone;
-  std::vector<EndedKey> ended;
-  while (replica_->SweepExpired(kWall + 500, 30, &from, &later, &gone, &ended)) ++slices;
-  EXPECT_EQ(gone.size(), 26U);
-  EXPECT_NE(std::find(gone.begin(), gone.end(), Key{0, "k20"}), gone.end());
-  EXPECT_EQ(slices, 4);
-  EXPECT_TRUE(later);
-  for (int i = 0; i < 100; ++i) {
-    const StoredVersion version = Get("k" + std::to_string(i));
-    const bool emptied = i % 2 == 0 && i <= 50;
-    EXPECT_EQ(version.object.siblings[0].bytes, emptied ? "" : "bytes") << i;
-  }
-  EXPECT_EQ(Get("k20").hash, before);
-  uint64_t values = 0;
-  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
-    values += engine_.ValueCount(0, static_cast<uint16_t>(slot));
-  }
-  EXPECT_EQ(values, 74U);
-  from = {};
-  later = false;
-  EXPECT_FALSE(replica_->SweepExpired(kWall + 5000, 1000, &from, &later, &gone, &ended));
-  EXPECT_EQ(gone.size(), 50U);
-  EXPECT_FALSE(later);
 }
 
 TEST_F(ReplicaTest, PlainWriteReplacesAllThatIsHeld) {
@@ -391,29 +304,6 @@ TEST_F(ReplicaTest, CollectionsMergeUntilAPlainWriteReplacesThem) {
   EXPECT_EQ(object.Newest(view_)->bytes, "string");
 }
 
-TEST_F(ReplicaTest, FlushedRecordsAreSweptAndDoNotComeBack) {
-  const Object old = Put("k", Value("1"));
-  const uint64_t flush = clock_.Tick(kWall);
-  Put("new", Value("1"));
-  Position from;
-  EXPECT_FALSE(replica_->SweepFlushed(UINT32_MAX, flush, 100, &from));
-  EXPECT_EQ(Get("k").hash, 0U);
-  EXPECT_NE(Get("new").hash, 0U);
-  ASSERT_TRUE(replica_->Merge(Ref("k"), Object(old), {kWall, flush}).has_value());
-  EXPECT_EQ(Get("k").hash, 0U);
-}
-
-TEST_F(ReplicaTest, SweepingGoesInSlices) {
-  for (int i = 0; i < 10; ++i) Put("k" + std::to_string(i), Value("1"));
-  const uint64_t flush = clock_.Tick(kWall);
-  Position from;
-  EXPECT_TRUE(replica_->SweepFlushed(0, flush, 40, &from));
-  EXPECT_EQ(engine_.stats().records, 6U);
-  EXPECT_TRUE(replica_->SweepFlushed(0, flush, 40, &from));
-  EXPECT_FALSE(replica_->SweepFlushed(0, flush, 40, &from));
-  EXPECT_EQ(engine_.stats().records, 0U);
-}
-
 TEST_F(ReplicaTest, ADamagedRecordIsSetAsideAndAnswersNothingUntilItIsRepaired) {
   const Object whole = Put("k", Value("1"));
   Put("other", Value("2"));
@@ -444,49 +334,6 @@ TEST_F(ReplicaTest, OverADamagedRecordANewBirthIsMinted) {
   EXPECT_GT(next.actor.birth, lost.actor.birth);
   EXPECT_EQ(next.counter, 1U);
   EXPECT_EQ(Get("k").object.siblings.size(), 1U);
-}
-
-// Two sides of a partition have given a counter an expiry: the later one holds.
-TEST_F(ReplicaTest, ASweepLeavesANumberAloneUntilAllOfItIsOver) {
-  Object object;
-  for (uint64_t node = 8; node <= 9; ++node) {
-    Sibling sibling;
-    sibling.dot = {{node, 1}, 1};
-    sibling.time = sibling.operation = node;
-    sibling.expires_at_ms = kWall + (node == 8 ? 10 : 1000);
-    sibling.bytes = "1";
-    sibling.counter = Counter{.base = 5};
-    PutInto(&object, {}, std::move(sibling));
-  }
-  ASSERT_TRUE(replica_->Merge(Ref("k"), std::move(object), view_));
-  const uint64_t stored = replica_->expiring_stored();
-  Position from;
-  bool later = false;
-  std::vector<Key> gone;
-  std::vector<EndedKey> ended;
-  replica_->SweepExpired(kWall + 500, 30, &from, &later, &gone, &ended);
-  EXPECT_TRUE(later);
-  EXPECT_TRUE(gone.empty());
-  EXPECT_EQ(replica_->expiring_stored(), stored) << "nothing was written";
-  from = {};
-  replica_->SweepExpired(kWall + 1000, 30, &from, &later, &gone, &ended);
-  EXPECT_EQ(gone.size(), 1U);
-}
-
-TEST_F(ReplicaTest, ASweepDoesNotGiveDamageAFreshChecksum) {
-  NewVersion version = Value("bytes", {}, true);
-  version.expires_at_ms = kWall + 10;
-  Put("k", std::move(version));
-  const auto found = engine_.Get(Ref("k").position);
-  std::string image((*found)->image);
-  image[image.find("bytes")] ^= 1;
-  engine_.Put(Ref("k").position, image);
-  Position from;
-  bool later = false;
-  std::vector<Key> gone;
-  std::vector<EndedKey> ended;
-  replica_->SweepExpired(kWall + 500, 30, &from, &later, &gone, &ended);
-  EXPECT_EQ((*engine_.Get(Ref("k").position))->image, image);
 }
 
 TEST_F(ReplicaTest, AnotherKeyAtThePositionIsACollision) {

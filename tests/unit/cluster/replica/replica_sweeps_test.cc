@@ -1,0 +1,114 @@
+#include <gtest/gtest.h>
+
+#include <vector>
+
+#include "storage/record.h"
+#include "tests/unit/cluster/replica/replica_fixture.h"
+
+namespace cartwheel {
+namespace {
+
+TEST_F(ReplicaTest, SweepEmptiesWhatExpiredAndKeepsTheVersion) {
+  for (int i = 0; i < 100; ++i) {
+    NewVersion version = Value("bytes", {}, true);
+    if (i % 2 == 0) version.expires_at_ms = kWall + 10 * i;
+    Put("k" + std::to_string(i), std::move(version));
+  }
+  const uint64_t before = Get("k20").hash;
+  EXPECT_EQ(replica_->expiring_stored(), 50U);
+  Position from;
+  bool later = false;
+  int slices = 1;
+  std::vector<Key> gone;
+  std::vector<EndedKey> ended;
+  while (replica_->SweepExpired(kWall + 500, 30, &from, &later, &gone, &ended)) ++slices;
+  EXPECT_EQ(gone.size(), 26U);
+  EXPECT_NE(std::find(gone.begin(), gone.end(), Key{0, "k20"}), gone.end());
+  EXPECT_EQ(slices, 4);
+  EXPECT_TRUE(later);
+  for (int i = 0; i < 100; ++i) {
+    const StoredVersion version = Get("k" + std::to_string(i));
+    const bool emptied = i % 2 == 0 && i <= 50;
+    EXPECT_EQ(version.object.siblings[0].bytes, emptied ? "" : "bytes") << i;
+  }
+  EXPECT_EQ(Get("k20").hash, before);
+  uint64_t values = 0;
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    values += engine_.ValueCount(0, static_cast<uint16_t>(slot));
+  }
+  EXPECT_EQ(values, 74U);
+  from = {};
+  later = false;
+  EXPECT_FALSE(replica_->SweepExpired(kWall + 5000, 1000, &from, &later, &gone, &ended));
+  EXPECT_EQ(gone.size(), 50U);
+  EXPECT_FALSE(later);
+}
+
+TEST_F(ReplicaTest, FlushedRecordsAreSweptAndDoNotComeBack) {
+  const Object old = Put("k", Value("1"));
+  const uint64_t flush = clock_.Tick(kWall);
+  Put("new", Value("1"));
+  Position from;
+  EXPECT_FALSE(replica_->SweepFlushed(UINT32_MAX, flush, 100, &from));
+  EXPECT_EQ(Get("k").hash, 0U);
+  EXPECT_NE(Get("new").hash, 0U);
+  ASSERT_TRUE(replica_->Merge(Ref("k"), Object(old), {kWall, flush}).has_value());
+  EXPECT_EQ(Get("k").hash, 0U);
+}
+
+TEST_F(ReplicaTest, SweepingGoesInSlices) {
+  for (int i = 0; i < 10; ++i) Put("k" + std::to_string(i), Value("1"));
+  const uint64_t flush = clock_.Tick(kWall);
+  Position from;
+  EXPECT_TRUE(replica_->SweepFlushed(0, flush, 40, &from));
+  EXPECT_EQ(engine_.stats().records, 6U);
+  EXPECT_TRUE(replica_->SweepFlushed(0, flush, 40, &from));
+  EXPECT_FALSE(replica_->SweepFlushed(0, flush, 40, &from));
+  EXPECT_EQ(engine_.stats().records, 0U);
+}
+
+// Two sides of a partition have given a counter an expiry: the later one holds.
+TEST_F(ReplicaTest, ASweepLeavesANumberAloneUntilAllOfItIsOver) {
+  Object object;
+  for (uint64_t node = 8; node <= 9; ++node) {
+    Sibling sibling;
+    sibling.dot = {{node, 1}, 1};
+    sibling.time = sibling.operation = node;
+    sibling.expires_at_ms = kWall + (node == 8 ? 10 : 1000);
+    sibling.bytes = "1";
+    sibling.counter = Counter{.base = 5};
+    PutInto(&object, {}, std::move(sibling));
+  }
+  ASSERT_TRUE(replica_->Merge(Ref("k"), std::move(object), view_));
+  const uint64_t stored = replica_->expiring_stored();
+  Position from;
+  bool later = false;
+  std::vector<Key> gone;
+  std::vector<EndedKey> ended;
+  replica_->SweepExpired(kWall + 500, 30, &from, &later, &gone, &ended);
+  EXPECT_TRUE(later);
+  EXPECT_TRUE(gone.empty());
+  EXPECT_EQ(replica_->expiring_stored(), stored) << "nothing was written";
+  from = {};
+  replica_->SweepExpired(kWall + 1000, 30, &from, &later, &gone, &ended);
+  EXPECT_EQ(gone.size(), 1U);
+}
+
+TEST_F(ReplicaTest, ASweepDoesNotGiveDamageAFreshChecksum) {
+  NewVersion version = Value("bytes", {}, true);
+  version.expires_at_ms = kWall + 10;
+  Put("k", std::move(version));
+  const auto found = engine_.Get(Ref("k").position);
+  std::string image((*found)->image);
+  image[image.find("bytes")] ^= 1;
+  engine_.Put(Ref("k").position, image);
+  Position from;
+  bool later = false;
+  std::vector<Key> gone;
+  std::vector<EndedKey> ended;
+  replica_->SweepExpired(kWall + 500, 30, &from, &later, &gone, &ended);
+  EXPECT_EQ((*engine_.Get(Ref("k").position))->image, image);
+}
+
+}  // namespace
+}  // namespace cartwheel
