@@ -574,7 +574,7 @@ def drawn_options(seed):
     """SET and GETEX with any words behind them, in any order."""
     draw = random.Random(seed)
     words = ["NX", "XX", "GET", "KEEPTTL", "PERSIST", "nx", "Get", "FOO", ""]
-    numbers = ["100", "100", "100", "4102444800000", "0", "-1", "x", "9223372036854775807", ""]
+    numbers = ["900000"] * 3 + ["4102444800000", "0", "-1", "x", "9223372036854775807", ""]
 
     def options():
         for _ in range(draw.choice([0, 1, 1, 2, 3])):
