@@ -67,20 +67,25 @@ bool RecordView::IsPieceIntact(size_t index) const {
 
 void AppendRecord(uint64_t version_hash, uint32_t db, std::string_view key, const Object& object,
                   uint64_t mark, std::string* image) {
-  const bool has_value = HoldsValue(object);
   const bool is_large = !object.elements && StringBytes(object) >= kLargeObjectBytes;
   const size_t begin = image->size();
-  image->push_back(static_cast<char>(kRecordVersion));
-  PutFixed64(image, version_hash);
-  PutFixed32(image, 0);
-  image->push_back(static_cast<char>((mark != 0 ? kRecordHasMark : 0) |
-                                     (has_value ? kRecordHasValue : 0) |
-                                     (is_large ? kRecordHasOutline : 0)));
-  if (mark != 0) PutFixed64(image, mark);
-  PutVarint(image, db);
-  PutBytes(image, key);
+  BeginRecord({version_hash, mark, HoldsValue(object), db, key, {}, {}, {}}, is_large, image);
   if (!is_large) EncodeObject(object, image);
   const size_t end = is_large ? AppendInPieces(object, version_hash, image) : image->size();
+  EndRecord(begin, end, version_hash, image);
+}
+
+void BeginRecord(const RecordView& head, bool has_outline, std::string* image) {
+  image->push_back(static_cast<char>(kRecordVersion));
+  PutFixed64(image, head.version_hash);
+  PutFixed32(image, 0);
+  image->push_back(static_cast<char>(head.flags() | (has_outline ? kRecordHasOutline : 0)));
+  if (head.mark != 0) PutFixed64(image, head.mark);
+  PutVarint(image, head.db);
+  PutBytes(image, head.key);
+}
+
+void EndRecord(size_t begin, size_t end, uint64_t version_hash, std::string* image) {
   const uint32_t checksum =
       ChecksumOf(std::string_view(image->data(), end).substr(begin + kHeadBytes), version_hash);
   std::memcpy(image->data() + begin + kChecksumAt, &checksum, sizeof(checksum));

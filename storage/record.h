@@ -45,6 +45,10 @@ struct RecordView {
   std::string_view outline;  // for DecodeOutline; the object itself in most records
   std::string_view sums;
 
+  // Without kRecordHasOutline.
+  uint8_t flags() const {
+    return (mark != 0 ? kRecordHasMark : 0) | (has_value ? kRecordHasValue : 0);
+  }
   // 0 if the record has no outline of its own.
   size_t CountPieces() const { return sums.size() / sizeof(uint32_t); }
   std::string_view Piece(size_t index) const;
@@ -56,6 +60,10 @@ void AppendRecord(uint64_t version_hash, uint32_t db, std::string_view key, cons
                   uint64_t mark, std::string* image);
 std::string EncodeRecord(const Position& position, uint32_t db, std::string_view key,
                          const Object& object, uint64_t mark);
+// The same in two steps, between which the caller appends the object.
+void BeginRecord(const RecordView& head, bool has_outline, std::string* image);
+// The record starts at `begin`, and its checksum covers it up to `end`.
+void EndRecord(size_t begin, size_t end, uint64_t version_hash, std::string* image);
 
 // Reads the head and finds the parts; kCorrupt when they are not there. Does not check the
 // checksum.
