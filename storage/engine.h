@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "storage/key.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -70,6 +71,7 @@ class StorageEngine {
   // Records with first <= position <= last in order, until visit returns false. Either both are
   // hints or neither is. Their checksums are not looked at: who uses what they say asks ReadOutline
   // (storage/record.h). The pieces of a large record may be on the disk: see Fetch.
+  // An image is valid only during its visit.
   using Visitor = std::function<bool(const Position&, std::string_view image)>;
   virtual Result<void> Scan(const Position& first, const Position& last,
                             const Visitor& visit) const = 0;
@@ -98,6 +100,15 @@ class StorageEngine {
   // True while Full() and tombstones must be refused, too: they would only pile up in memory. Drops
   // still go.
   virtual bool TakesNothing() const { return false; }
+
+  // --- for engines that evict ---
+  // A client reads the record, or is about to replace it.
+  virtual void Touch(const Position&) {}
+  virtual KeyUse UseOf(const Position&) { return {}; }
+  // The record that was just put has an expiry.
+  virtual void NoteExpiry(const Position&) {}
+  // The record that the caller must drop next. Nothing while there is room.
+  virtual std::optional<Position> NextVictim() { return std::nullopt; }
 
   // --- for large images ---
   // Get, but such an image may be left unread on the disk. Nobody knows yet whether the rest is

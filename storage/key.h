@@ -26,4 +26,13 @@ struct KeyName {
   bool operator==(const KeyName&) const = default;
 };
 
+// Which keys a cache may evict. Each includes those before it.
+enum class Evicts : uint8_t { kNothing, kExpiring, kAll };
+
+// What OBJECT IDLETIME and OBJECT FREQ show.
+struct KeyUse {
+  uint32_t idle_s = 0;
+  uint8_t frequency = 0;
+};
+
 }  // namespace cartwheel

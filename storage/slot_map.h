@@ -55,6 +55,7 @@ class SlotMap {
   }
 
   size_t size() const { return size_; }
+  size_t SizeOf(uint16_t slot) const { return slots_[slot].size(); }
   bool empty() const { return size_ == 0; }
 
   // Walks in order from a position to the end of a slot. Valid until the map changes.

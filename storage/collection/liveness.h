@@ -36,6 +36,11 @@ inline bool IsAlive(const Object& object, const View& view) {
 // When the last element ends, 0: never. EXPIREs that did not know of each other leave the latest
 // one, and an expiry beats none.
 int64_t KeyExpiryOf(const Elements& elements);
+// The same of a collection, or of a string's newest version.
+inline int64_t KeyExpiryOf(const Object& object) {
+  if (object.elements) return KeyExpiryOf(*object.elements);
+  return object.siblings.empty() ? 0 : object.siblings.front().expires_at_ms;
+}
 
 // Whether DropEnded may find something.
 bool SomeMayHaveEnded(const View& view, const Elements& elements);

@@ -8,8 +8,16 @@ namespace {
 // A B-tree node is two thirds full on average when keys come in random order; measured, see the
 // test CountsWhatTheAllocatorHolds.
 constexpr uint64_t kMapBytesPerRecord = 48;
+constexpr size_t kSpareBuffers = 64;
 
 }  // namespace
+
+// The tables are made now, so that they count among what an empty node needs.
+MemoryEngine::MemoryEngine(MemoryOptions options) : options_(options) {
+  leaves_.SetSum(0, 0);
+  leaves_.SetRecords(0, 0);
+  leaves_.SetCount(0, 0, 0);
+}
 
 MemoryEngine::Map::Place MemoryEngine::Locate(const Position& position) {
   if (!memo_.has_value() || memo_->position != position) {
@@ -19,33 +27,62 @@ MemoryEngine::Map::Place MemoryEngine::Locate(const Position& position) {
 }
 
 Result<std::optional<Found>> MemoryEngine::Get(const Position& position) {
-  const Image* image = records_.At(Locate(position), position);
-  if (image == nullptr) return std::nullopt;
-  return Found{.image = image->view(), .sequence = 0};
+  const HeldRecord* record = Find(position);
+  if (record == nullptr) return std::nullopt;
+  if (!record->Is(HeldRecord::kPacked)) return Found{.image = record->bytes(), .sequence = 0};
+  if (memo_->image.empty()) {
+    if (unpacked_used_ == unpacked_.size()) unpacked_.emplace_back();
+    memo_->image = packer_.ImageOf(*record, &unpacked_[unpacked_used_++]);
+  }
+  return Found{.image = memo_->image, .sequence = 0};
 }
 
-uint64_t MemoryEngine::Store(const Position& position, Image&& image) {
+Result<void> MemoryEngine::Flush() {
+  if (unpacked_.size() > kSpareBuffers) unpacked_.resize(kSpareBuffers);
+  unpacked_used_ = 0;
+  memo_.reset();
+  return {};
+}
+
+void MemoryEngine::Retire(const Position& position, const HeldRecord& record,
+                          const RecordHead& next) {
+  std::string buffer;
+  const std::string_view known = std::exchange(memo_->image, {});
+  leaves_.Replace(position, HeadOf(known.empty() ? packer_.ImageOf(record, &buffer) : known), next);
+  // The image has ended with its record, so its buffer is free.
+  if (!known.empty()) --unpacked_used_;
+  image_bytes_ -= record.held();
+  evictor_.Count(position.slot, record, -1);
+  if (oversized_ == position) oversized_.reset();
+}
+
+uint64_t MemoryEngine::Store(const Position& position, const RecordHead& head,
+                             HeldRecord&& record) {
   const auto place = Locate(position);
-  const RecordHead after = HeadOf(image.view());
-  image_bytes_ += image.held();
-  if (Image* old = records_.At(place, position); old != nullptr) {
-    leaves_.Replace(position, HeadOf(old->view()), after);
-    image_bytes_ -= old->held();
-    *old = std::move(image);
+  const size_t held = record.held();
+  if (!IsHint(position) && head.db < options_.evictable_dbs) record.Set(HeldRecord::kOfClient);
+  if (!head.has_value) record.Set(HeldRecord::kDead);
+  image_bytes_ += held;
+  evictor_.Count(position.slot, record, 1);
+  HeldRecord* const old = records_.At(place, position);
+  record.set_use(old == nullptr || old->Is(HeldRecord::kDead) ? evictor_.FirstUse() : old->use());
+  if (old != nullptr) {
+    Retire(position, *old, head);
+    *old = std::move(record);
   } else {
-    leaves_.Replace(position, {}, after);
-    memo_ = Memo{position, records_.Insert(place, position, std::move(image))};
+    leaves_.Replace(position, {}, head);
+    memo_ = Memo{position, records_.Insert(place, position, std::move(record))};
     hints_ += IsHint(position) ? 1 : 0;
   }
+  if (options_.max_bytes != 0 && held >= options_.max_bytes) oversized_ = position;
   leaves_.Refine(*this);
   return ++applied_;
 }
 
 uint64_t MemoryEngine::Drop(const Position& position) {
   const auto place = Locate(position);
-  if (const Image* old = records_.At(place, position); old != nullptr) {
-    leaves_.Replace(position, HeadOf(old->view()), {});
-    image_bytes_ -= old->held();
+  if (const HeldRecord* old = records_.At(place, position); old != nullptr) {
+    Retire(position, *old, {});
     records_.Erase(place, position);
     hints_ -= IsHint(position) ? 1 : 0;
     memo_.reset();
@@ -55,15 +92,39 @@ uint64_t MemoryEngine::Drop(const Position& position) {
 
 Result<void> MemoryEngine::Scan(const Position& first, const Position& last,
                                 const Visitor& visit) const {
+  std::string buffer;
   for (auto cursor = records_.Seek(first, last.slot); cursor.valid(); cursor.Next()) {
     const Position position = cursor.position();
-    if (position > last || !visit(position, cursor.value().view())) break;
+    if (position > last || !visit(position, packer_.ImageOf(cursor.value(), &buffer))) break;
   }
   return {};
 }
 
-bool MemoryEngine::Full() const {
-  return options_.max_bytes != 0 && memory_bytes() >= options_.max_bytes;
+bool MemoryEngine::Full() const { return IsOver() && !CanEvict(); }
+
+void MemoryEngine::Touch(const Position& position) {
+  if (HeldRecord* record = Find(position)) record->set_use(evictor_.NextUse(record->use()));
+}
+
+KeyUse MemoryEngine::UseOf(const Position& position) {
+  const HeldRecord* record = Find(position);
+  return record == nullptr ? KeyUse() : evictor_.Describe(record->use());
+}
+
+void MemoryEngine::NoteExpiry(const Position& position) {
+  HeldRecord* record = Find(position);
+  CHECK(record != nullptr);
+  evictor_.Count(position.slot, *record, -1);
+  record->Set(HeldRecord::kExpires);
+  evictor_.Count(position.slot, *record, 1);
+}
+
+std::optional<Position> MemoryEngine::NextVictim() {
+  if (!IsOver() || !CanEvict()) return std::nullopt;
+  // All other keys would go for it in vain.
+  const HeldRecord* oversized = oversized_ ? Find(*oversized_) : nullptr;
+  if (oversized != nullptr && evictor_.MayEvict(*oversized)) return oversized_;
+  return evictor_.Choose();
 }
 
 uint64_t MemoryEngine::memory_bytes() const {

@@ -1,37 +1,43 @@
-// MemoryEngine: records in an ordered map, nothing on a disk: a cache, and the engine of most
-// simulations. Applied is stored. Bounded by max_bytes: when it is full new values are refused
-// (noeviction), tombstones and drops still go. One thread.
+// MemoryEngine: records in an ordered map, nothing on a disk. Applied is stored. Past max_bytes it
+// names victims for its caller to evict. If the policy leaves none, new values are refused;
+// tombstones and drops still go. One thread.
 #pragma once
 
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "storage/engine.h"
-#include "storage/image.h"
 #include "storage/leaf_table.h"
+#include "storage/memory/evictor.h"
+#include "storage/memory/held_record.h"
 #include "storage/slot_map.h"
 
 namespace cartwheel {
 
 struct MemoryOptions {
-  uint64_t max_bytes = 0;  // of records as really held; 0: no bound
+  uint64_t max_bytes = 0;               // of records as really held; 0: no bound
+  uint32_t evictable_dbs = UINT32_MAX;  // the databases from this one on are never evicted
 };
 
 class MemoryEngine final : public StorageEngine {
  public:
-  explicit MemoryEngine(MemoryOptions options = {}) : options_(options) {}
+  explicit MemoryEngine(MemoryOptions options = {});
+  MemoryEngine(const MemoryEngine&) = delete;
+  MemoryEngine& operator=(const MemoryEngine&) = delete;
 
   Result<std::optional<Found>> Get(const Position& position) override;
   uint64_t Put(const Position& position, std::string_view image) override {
-    return Store(position, Image(image));
+    return Store(position, HeadOf(image), packer_.Pack(image));
   }
   uint64_t PutLarge(const Position& position, std::string&& image) override {
-    return Store(position, Image::Adopt(std::move(image)));
+    const RecordHead head = HeadOf(image);
+    return Store(position, head, HeldRecord::Adopt(std::move(image)));
   }
   uint64_t Drop(const Position& position) override;
-  Result<void> Flush() override { return {}; }
+  Result<void> Flush() override;
   Sequences sequences() const override { return {applied_, applied_, applied_}; }
   void SyncSoon(uint64_t) override {}
   Result<void> Scan(const Position& first, const Position& last,
@@ -48,20 +54,38 @@ class MemoryEngine final : public StorageEngine {
   uint64_t ValueCount(uint32_t db, uint16_t slot) const override { return leaves_.count(db, slot); }
   bool Full() const override;
   EngineStats stats() const override;
+  void Touch(const Position& position) override;
+  KeyUse UseOf(const Position& position) override;
+  void NoteExpiry(const Position& position) override;
+  std::optional<Position> NextVictim() override;
+
+  bool CanEvict() const { return evictor_.HasCandidates(); }
+  void Configure(const EvictionSettings& settings) { evictor_.Configure(settings); }
+  // Uses are noted with this time.
+  void set_time(int64_t mono_us) { evictor_.set_time(mono_us); }
   void set_max_bytes(uint64_t bytes) { options_.max_bytes = bytes; }
 
  private:
-  using Map = SlotMap<Image>;
+  using Map = SlotMap<HeldRecord>;
 
   // The place of the position: its record, or the one before which it would stand. A write that
   // follows a read of the same position does not search again.
   Map::Place Locate(const Position& position);
-  uint64_t Store(const Position& position, Image&& image);
+  HeldRecord* Find(const Position& position) { return records_.At(Locate(position), position); }
+  uint64_t Store(const Position& position, const RecordHead& head, HeldRecord&& record);
+  // The record goes, and one with this head takes its place.
+  void Retire(const Position& position, const HeldRecord& record, const RecordHead& next);
+  bool IsOver() const { return options_.max_bytes != 0 && memory_bytes() >= options_.max_bytes; }
   uint64_t memory_bytes() const;
 
   MemoryOptions options_;
   Map records_;
   LeafTable leaves_;
+  RecordPacker packer_;
+  Evictor evictor_{&records_, &packer_};
+  std::optional<Position> oversized_;  // a record that alone is past the bound
+  std::deque<std::string> unpacked_;   // what Get has returned in this turn, and spare buffers
+  size_t unpacked_used_ = 0;
   uint64_t applied_ = 0;
   uint64_t image_bytes_ = 0;
   uint64_t hints_ = 0;  // of the records
@@ -69,6 +93,7 @@ class MemoryEngine final : public StorageEngine {
   struct Memo {
     Position position;
     Map::Place place;
+    std::string_view image = {};  // if Get has returned it in this turn
   };
   std::optional<Memo> memo_;  // forgotten whenever the map changes shape
 };

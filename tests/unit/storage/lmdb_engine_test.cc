@@ -374,7 +374,7 @@ TEST(EngineMemory, CountsWhatTheAllocatorHolds) {
     ObjectBuffer buffer;
     MemoryEngine engine;
     const auto empty = mallinfo2().uordblks + mallinfo2().hblkhd;
-    ASSERT_LT(empty - before, 3u << 20);
+    ASSERT_LT(empty - before, 4u << 20);
     for (int i = 0; i < records; ++i) {
       const std::string key = std::to_string(i);
       const Position at = TestPosition(key);
@@ -389,8 +389,7 @@ TEST(EngineMemory, CountsWhatTheAllocatorHolds) {
       const std::string key = std::to_string(i);
       engine.Put(TestPosition(key), TestRecord(key, 1, std::string(i % 50, 'v')));
     }
-    const auto held = mallinfo2().uordblks + mallinfo2().hblkhd - between - (2 << 20) -
-                      2 * kSlotCount * sizeof(uint64_t);
+    const auto held = mallinfo2().uordblks + mallinfo2().hblkhd - between;
     EXPECT_NEAR(static_cast<double>(engine.stats().memory_bytes), static_cast<double>(held),
                 0.15 * static_cast<double>(held));
   }

@@ -1,0 +1,122 @@
+#include "storage/memory/evictor.h"
+
+#include <algorithm>
+
+#include "storage/collection/liveness.h"
+#include "storage/object_outline.h"
+#include "storage/record.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kPoolCandidates = 32;
+// In a slot with more records a draw begins at a random hash, and not at the first record.
+constexpr size_t kFewRecords = 16;
+// A deleted or expired key that nobody has asked for since then goes before all values.
+constexpr uint32_t kDeadSeconds = 10;
+
+}  // namespace
+
+void Evictor::Configure(const EvictionSettings& settings) {
+  settings_ = settings;
+  pool_.clear();
+}
+
+uint8_t Evictor::FrequencyOf(UseNote use) const {
+  if (settings_.lfu_decay_minutes == 0) return use.frequency;
+  const uint64_t periods = (tick_ - use.tick) / kTicksPerSecond / 60 / settings_.lfu_decay_minutes;
+  return static_cast<uint8_t>(use.frequency - std::min<uint64_t>(use.frequency, periods));
+}
+
+// An approximate counter (Morris 1978): each step takes more uses than the one before.
+UseNote Evictor::NextUse(UseNote use) {
+  if (settings_.policy.order != EvictionOrder::kLeastFrequent) return {tick_, use.frequency};
+  uint8_t frequency = FrequencyOf(use);
+  // The rest of a period counts by chance, so that the frequency of a key in steady use falls, too.
+  const uint64_t period = uint64_t{settings_.lfu_decay_minutes} * 60 * kTicksPerSecond;
+  if (period != 0 && frequency > 0 && random_.Chance((tick_ - use.tick) % period, period))
+    --frequency;
+  const uint64_t steps = frequency - std::min(frequency, kFirstFrequency);
+  if (frequency < UINT8_MAX && random_.Chance(1, steps * settings_.lfu_log_factor + 1)) ++frequency;
+  return {tick_, frequency};
+}
+
+KeyUse Evictor::Describe(UseNote use) const {
+  return {.idle_s = (tick_ - use.tick) / kTicksPerSecond, .frequency = FrequencyOf(use)};
+}
+
+void Evictor::Count(uint16_t slot, const HeldRecord& record, int change) {
+  if (!record.Is(HeldRecord::kOfClient)) return;
+  const auto count = [&](Census* in) {
+    in->all += change;
+    in->groups[slot / kGroupSlots] += change;
+    in->slots[slot] += change;
+  };
+  count(&of_clients_);
+  if (record.Is(HeldRecord::kExpires)) count(&expiring_);
+}
+
+bool Evictor::MayEvict(const HeldRecord& record) const {
+  return record.Is(HeldRecord::kOfClient) &&
+         (settings_.policy.evicts == Evicts::kAll || record.Is(HeldRecord::kExpires));
+}
+
+bool Evictor::HasCandidates() const {
+  return settings_.policy.evicts != Evicts::kNothing && census().all > 0;
+}
+
+uint64_t Evictor::ScoreOf(const HeldRecord& record) {
+  const uint32_t idle = tick_ - record.use().tick;
+  if (record.Is(HeldRecord::kDead) && idle >= kDeadSeconds * kTicksPerSecond) return UINT64_MAX;
+  if (settings_.policy.order == EvictionOrder::kLeastFrequent) {
+    return (uint64_t{UINT8_MAX} - FrequencyOf(record.use())) << 32 | idle;
+  }
+  if (settings_.policy.order != EvictionOrder::kSoonestExpiry) return idle;
+  const auto parsed = ParseRecord(packer_->ImageOf(record, &image_));
+  Object object;
+  if (!parsed || !DecodeOutline(parsed->outline, &object)) return UINT64_MAX;
+  return UINT64_MAX - static_cast<uint64_t>(KeyExpiryOf(object));
+}
+
+// Each candidate has about the same chance, however the keys are spread over the slots.
+Evictor::Candidate Evictor::Draw() {
+  const Census& counts = census();
+  uint64_t rank = random_.Below(counts.all);
+  size_t group = 0;
+  while (rank >= counts.groups[group]) rank -= counts.groups[group++];
+  auto slot = static_cast<uint16_t>(group * kGroupSlots);
+  while (rank >= counts.slots[slot]) rank -= counts.slots[slot++];
+
+  const bool has_others = records_->SizeOf(slot) != counts.slots[slot];
+  Position from{slot, 0, 0};
+  if (records_->SizeOf(slot) > kFewRecords) {
+    from.high = random_.Next();
+    // The steps even out the gaps between hashes. Among other records each step costs a load.
+    rank %= has_others ? 2 : kFewRecords;
+  }
+  for (auto cursor = records_->Seek(from, slot);; cursor.Next()) {
+    if (!cursor.valid()) cursor = records_->Seek({slot, 0, 0}, slot);
+    const HeldRecord& record = cursor.value();
+    if (has_others && !MayEvict(record)) continue;
+    if (rank-- == 0) return {cursor.position(), record.use(), ScoreOf(record)};
+  }
+}
+
+Position Evictor::Choose() {
+  if (settings_.policy.order == EvictionOrder::kRandom) return Draw().position;
+  while (true) {
+    for (uint32_t i = 0; i < settings_.samples; ++i) {
+      const Candidate drawn = Draw();
+      pool_.insert(std::ranges::lower_bound(pool_, drawn.score, {}, &Candidate::score), drawn);
+      if (pool_.size() > kPoolCandidates) pool_.erase(pool_.begin());
+    }
+    while (!pool_.empty()) {
+      const Candidate best = pool_.back();
+      pool_.pop_back();
+      const HeldRecord* const record = records_->Find(best.position);
+      if (record != nullptr && MayEvict(*record) && record->use() == best.use) return best.position;
+    }
+  }
+}
+
+}  // namespace cartwheel

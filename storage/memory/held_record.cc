@@ -1,0 +1,145 @@
+#include "storage/memory/held_record.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "base/allocated.h"
+#include "base/coding.h"
+#include "storage/record.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kFrequencyAt = 4;
+constexpr size_t kFlagsAt = 5;
+constexpr size_t kLengthAt = 6;
+
+constexpr int kRecordFlagBits = 2;
+constexpr size_t kMostNodes = 64;
+// Between the actor and the sibling's counter: no cloud, one sibling, of the first actor.
+constexpr std::string_view kOneSibling{"\0\1\0", 3};
+
+std::string_view PayloadOf(const char* block) {
+  const char* at = block + kLengthAt;
+  size_t length = 0;
+  for (int shift = 0;; shift += 7) {
+    const auto byte = static_cast<uint8_t>(*at++);
+    length |= size_t{byte & 0x7fU} << shift;
+    if (byte < 0x80) return {at, length};
+  }
+}
+
+size_t BlockBytes(size_t payload) { return kLengthAt + VarintLength(payload) + payload; }
+
+// Returns nullptr if the block holds the bytes itself.
+std::string* AdoptedBy(const char* block) {
+  void* adopted = nullptr;
+  if ((block[kFlagsAt] & HeldRecord::kAdopted) != 0) {
+    std::memcpy(&adopted, PayloadOf(block).data(), sizeof(adopted));
+  }
+  return static_cast<std::string*>(adopted);
+}
+
+}  // namespace
+
+HeldRecord::HeldRecord(std::string_view bytes, uint8_t flags)
+    : block_(std::allocator<char>().allocate(BlockBytes(bytes.size()))) {
+  std::string head(kLengthAt, 0);
+  head[kFlagsAt] = static_cast<char>(flags);
+  PutVarint(&head, bytes.size());
+  std::copy(bytes.begin(), bytes.end(), std::copy(head.begin(), head.end(), block_.get()));
+}
+
+HeldRecord HeldRecord::Adopt(std::string&& image) {
+  const void* const adopted = std::make_unique<std::string>(std::move(image)).release();
+  return HeldRecord({reinterpret_cast<const char*>(&adopted), sizeof(adopted)}, kAdopted);
+}
+
+void HeldRecord::Free::operator()(char* block) const {
+  delete AdoptedBy(block);
+  std::allocator<char>().deallocate(block, BlockBytes(PayloadOf(block).size()));
+}
+
+std::string_view HeldRecord::bytes() const {
+  const std::string* const adopted = AdoptedBy(block_.get());
+  return adopted != nullptr ? *adopted : PayloadOf(block_.get());
+}
+
+size_t HeldRecord::held() const {
+  const std::string* const adopted = AdoptedBy(block_.get());
+  return AllocatedFor(adopted != nullptr ? adopted->capacity() : BlockBytes(bytes().size()));
+}
+
+bool HeldRecord::Is(Flag flag) const { return (block_.get()[kFlagsAt] & flag) != 0; }
+
+void HeldRecord::Set(Flag flag) {
+  block_.get()[kFlagsAt] = static_cast<char>(block_.get()[kFlagsAt] | flag);
+}
+
+UseNote HeldRecord::use() const {
+  return {GetFixed32(block_.get()), static_cast<uint8_t>(block_.get()[kFrequencyAt])};
+}
+
+void HeldRecord::set_use(UseNote use) {
+  std::memcpy(block_.get(), &use.tick, sizeof(use.tick));
+  block_.get()[kFrequencyAt] = static_cast<char>(use.frequency);
+}
+
+HeldRecord RecordPacker::Pack(std::string_view image) {
+  return TryPack(image) ? HeldRecord(packed_, HeldRecord::kPacked) : HeldRecord(image);
+}
+
+bool RecordPacker::TryPack(std::string_view image) {
+  if (image.size() > kMostBytes) return false;
+  const auto record = ReadIntact(image);
+  if (!record) return false;
+  Reader object(record->object);
+  if (object.Byte() != 1) return false;
+  const uint64_t node = object.Fixed64();
+  const uint64_t birth = object.Fixed64();
+  const uint64_t counter = object.Varint();
+  if (object.Raw(kOneSibling.size()) != kOneSibling || object.Varint() != counter) return false;
+  if (!object.ok() || (record->mark != 0 && record->mark != birth)) return false;
+  const auto index = static_cast<size_t>(std::ranges::find(nodes_, node) - nodes_.begin());
+  if (index == kMostNodes) return false;
+  if (index == nodes_.size()) nodes_.push_back(node);
+
+  packed_.clear();
+  PutFixed64(&packed_, record->version_hash);
+  packed_.push_back(static_cast<char>(index << kRecordFlagBits | record->flags()));
+  PutFixed64(&packed_, birth);
+  PutVarint(&packed_, counter);
+  PutVarint(&packed_, record->db);
+  PutBytes(&packed_, record->key);
+  packed_.append(object.rest());
+  return true;
+}
+
+std::string_view RecordPacker::ImageOf(const HeldRecord& record, std::string* buffer) const {
+  if (!record.Is(HeldRecord::kPacked)) return record.bytes();
+  Reader packed(record.bytes());
+  RecordView head;
+  head.version_hash = packed.Fixed64();
+  const uint8_t node = packed.Byte();
+  const uint64_t birth = packed.Fixed64();
+  const uint64_t counter = packed.Varint();
+  head.mark = (node & kRecordHasMark) != 0 ? birth : 0;
+  head.has_value = (node & kRecordHasValue) != 0;
+  head.db = static_cast<uint32_t>(packed.Varint());
+  head.key = packed.Bytes();
+
+  buffer->clear();
+  BeginRecord(head, false, buffer);
+  buffer->push_back(1);
+  PutFixed64(buffer, nodes_[node >> kRecordFlagBits]);
+  PutFixed64(buffer, birth);
+  PutVarint(buffer, counter);
+  buffer->append(kOneSibling);
+  PutVarint(buffer, counter);
+  buffer->append(packed.rest());
+  EndRecord(0, buffer->size(), head.version_hash, buffer);
+  return *buffer;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,113 @@
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "storage/memory/memory_engine.h"
+#include "storage/record.h"
+
+namespace cartwheel {
+namespace {
+
+Object ValueOfNode(uint64_t node, size_t bytes, int64_t expires_at_ms = 0) {
+  return DeltaOf({}, {.dot = {{node, 7}, 1},
+                      .time = 5,
+                      .operation = 9,
+                      .expires_at_ms = expires_at_ms,
+                      .bytes = std::string(bytes, 'v')});
+}
+
+TEST(RecordPacker, GivesBackEveryImageAsItCame) {
+  RecordPacker packer;
+  std::string buffer;
+  for (uint64_t node = 1; node < 100; ++node) {
+    Object object = ValueOfNode(node, node * 3);
+    if (node % 7 == 0) MergeInto(&object, ValueOfNode(node + 1, 1));
+    for (const uint64_t mark : {0, 7, 8}) {
+      const std::string image = EncodeRecord({}, 300, "key", object, mark);
+      EXPECT_EQ(packer.ImageOf(packer.Pack(image), &buffer), image);
+    }
+  }
+}
+
+TEST(RecordPacker, NeedsFortyBytesBesideAShortKeyAndValue) {
+  const std::string image = EncodeRecord({}, 0, std::string(16, 'k'), ValueOfNode(1, 16), 7);
+  EXPECT_LE(RecordPacker().Pack(image).bytes().size(), 16U + 16 + 40);
+}
+
+class Eviction : public testing::Test {
+ protected:
+  // Database 1 stays together. Database 2 is never evicted.
+  static Position At(int key, uint32_t db = 0) {
+    return PositionOf(db, std::to_string(key), {Partitioner::kSlot, {1, 1}});
+  }
+  void Put(int key, int64_t expires_at_ms = 0, uint32_t db = 0, size_t bytes = 10) {
+    const Object object = ValueOfNode(1, bytes, expires_at_ms);
+    engine_.Put(At(key, db), EncodeRecord(At(key, db), db, std::to_string(key), object, 0));
+    if (expires_at_ms != 0) engine_.NoteExpiry(At(key, db));
+  }
+  void ShrinkTo(uint64_t percent) {
+    engine_.set_max_bytes(engine_.stats().memory_bytes * percent / 100);
+    while (const auto victim = engine_.NextVictim()) engine_.Drop(*victim);
+  }
+  int Held(int first, int end, uint32_t db = 0) {
+    int held = 0;
+    for (int key = first; key < end; ++key) held += engine_.Get(At(key, db))->has_value() ? 1 : 0;
+    return held;
+  }
+
+  MemoryEngine engine_{{.evictable_dbs = 2}};
+};
+
+TEST_F(Eviction, LruKeepsTheKeysThatWereUsedLast) {
+  engine_.Configure({{Evicts::kAll, EvictionOrder::kLeastRecent}});
+  for (int key = 0; key < 1000; ++key) Put(key);
+  engine_.set_time(3'000'000);
+  EXPECT_EQ(engine_.UseOf(At(0)).idle_s, 3U);
+  for (int key = 0; key < 200; ++key) engine_.Touch(At(key));
+  ShrinkTo(50);
+  EXPECT_GT(Held(0, 200), 195);
+  EXPECT_FALSE(engine_.Full());
+}
+
+TEST_F(Eviction, LfuKeepsTheKeysThatWereUsedOftenAndForgetsInTime) {
+  engine_.Configure({.policy = {Evicts::kAll, EvictionOrder::kLeastFrequent}, .lfu_log_factor = 0});
+  for (int key = 0; key < 200; ++key) Put(key);
+  for (int use = 0; use < 2000; ++use) engine_.Touch(At(use % 200));
+  engine_.set_time(120'000'000);
+  EXPECT_EQ(engine_.UseOf(At(0)).frequency, 5 + 10 - 2);
+  for (int key = 200; key < 1000; ++key) Put(key);
+  ShrinkTo(50);
+  EXPECT_GT(Held(0, 200), 195);
+}
+
+TEST_F(Eviction, TtlTakesTheSoonestExpiryAndNoKeyWithout) {
+  engine_.Configure({{Evicts::kExpiring, EvictionOrder::kSoonestExpiry}});
+  for (int key = 0; key < 1000; ++key) Put(key, key < 200 ? 0 : key, 1);
+  ShrinkTo(70);
+  EXPECT_GT(Held(800, 1000, 1), 195);
+  ShrinkTo(1);
+  EXPECT_EQ(Held(0, 200, 1), 200);
+  EXPECT_EQ(Held(200, 1000, 1), 0);
+  EXPECT_TRUE(engine_.Full());
+}
+
+TEST_F(Eviction, RandomTreatsOneLargeSlotAsManySmallOnes) {
+  engine_.Configure({{Evicts::kAll, EvictionOrder::kRandom}});
+  for (int key = 0; key < 3000; ++key) Put(key / 3, 0, key % 3);
+  ShrinkTo(67);
+  EXPECT_NEAR(Held(0, 1000, 0), 500, 60);
+  EXPECT_NEAR(Held(0, 1000, 1), 500, 60);
+  EXPECT_EQ(Held(0, 1000, 2), 1000);
+}
+
+TEST_F(Eviction, ARecordThatCannotFitGoesAlone) {
+  engine_.Configure({{Evicts::kAll, EvictionOrder::kLeastRecent}});
+  engine_.set_max_bytes(100'000);
+  for (int key = 0; key < 100; ++key) Put(key);
+  engine_.set_time(1'000'000);
+  Put(100, 0, 0, 200'000);
+  EXPECT_EQ(engine_.NextVictim(), At(100));
+}
+
+}  // namespace
+}  // namespace cartwheel
