@@ -67,6 +67,8 @@ enum CommandFlag : uint32_t {
   kRunsScript = 1 << 30,
   // Ours: "@dangerous", which admin commands are anyway.
   kDangerous = 1 << 28,
+  // Ours: does not count as a use of its keys, for eviction.
+  kPeeks = 1 << 23,
 };
 
 // What is done to keys, as COMMAND's key specifications say it.

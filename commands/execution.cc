@@ -184,6 +184,11 @@ size_t Execution::StoredBytes(const KeyName& key) {
   return bytes;
 }
 
+KeyUse Execution::UseOf(const KeyName& key) {
+  const Workspace::Entry* entry = Find(key);
+  return entry == nullptr ? KeyUse() : entry->use;
+}
+
 void Execution::Note(uint32_t event_class, std::string_view name, const KeyName& key) {
   if (!setting_.wants_events || !refusal_.empty()) return;
   outcome_->events.push_back({key.Copy(), std::string(name), event_class});

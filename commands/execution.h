@@ -63,6 +63,8 @@ struct ProgramSettings {
   // XTRIM with ~ removes so many entries at a time.
   uint64_t stream_node_max_entries = 100;
   int64_t busy_reply_threshold_ms = 5000;
+  bool notes_uses = false;   // the engine knows when a key was used
+  bool counts_uses = false;  // and how often: the policy is an LFU one
   // A program may do so much work in one piece (base/work_meter.h). A longer one runs in slices.
   uint64_t inline_work = 5'000'000;
   uint64_t slice_work = 1'000'000;
@@ -184,6 +186,7 @@ class Execution {
   void Remove(const KeyName& key);
   // The bytes of the stored object, with all its versions.
   size_t StoredBytes(const KeyName& key);
+  KeyUse UseOf(const KeyName& key);
   // For subscribers to keyspace events. A key that is new is told of by itself, and so is one that
   // goes with its last element.
   void Note(uint32_t event_class, std::string_view name, const KeyName& key);

@@ -83,31 +83,37 @@ void References(Execution& x) {
   x.reply().Integer(shared ? kSharedCount : 1);
 }
 
+void RefuseUnderPolicy(Execution& x, const std::string& what) {
+  x.Error("ERR An LFU maxmemory policy is " + what +
+          " not tracked. Please note that when switching between policies at runtime LRU and LFU "
+          "data will take some time to adjust.");
+}
+
 void Frequency(Execution& x) {
   if (!x.Exists(x.Key(2))) return x.reply().Null();
-  x.Error(
-      "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that "
-      "when switching between policies at runtime LRU and LFU data will take some time to adjust.");
+  if (x.settings().counts_uses) return x.reply().Integer(x.UseOf(x.Key(2)).frequency);
+  RefuseUnderPolicy(x, "not selected, access frequency");
 }
 
 void IdleTime(Execution& x) {
   if (!x.Exists(x.Key(2))) return x.reply().Null();
+  if (x.settings().counts_uses) return RefuseUnderPolicy(x, "selected, idle time");
+  if (x.settings().notes_uses) return x.reply().Integer(x.UseOf(x.Key(2)).idle_s);
   x.Error("ERR no access is noted on this server, idle time not tracked");
 }
 
 constexpr KeyRange kSecondArgument = {2, 2, 1, kKeyRead};
 
 constexpr CommandRow kObjectTable[] = {
-    {"object|encoding", 3, kReadonly, kSecondArgument, Encoding, "2.2.3",
+    {"object|encoding", 3, kReadonly | kPeeks, kSecondArgument, Encoding, "2.2.3",
      "How Redis would keep the value.", "key",
      "by the value alone: short strings are embstr after APPEND, too, and a collection that has "
      "become small is as one that was never large"},
-    {"object|freq", 3, kReadonly, kSecondArgument, Frequency, "4.0.0",
-     "An error: accesses are not counted.", "key",
-     "always the error of Redis without an LFU policy"},
-    {"object|idletime", 3, kReadonly, kSecondArgument, IdleTime, "2.2.3",
-     "An error: accesses are not noted.", "key", "an error: no access is noted"},
-    {"object|refcount", 3, kReadonly, kSecondArgument, References, "2.2.3",
+    {"object|freq", 3, kReadonly | kPeeks, kSecondArgument, Frequency, "4.0.0",
+     "How often a key is used, under an LFU policy.", "key"},
+    {"object|idletime", 3, kReadonly | kPeeks, kSecondArgument, IdleTime, "2.2.3",
+     "Seconds since a key was used.", "key", "an error with the lmdb engine"},
+    {"object|refcount", 3, kReadonly | kPeeks, kSecondArgument, References, "2.2.3",
      "How many share the value in Redis: 1, or 2147483647 for small numbers.", "key"},
 };
 

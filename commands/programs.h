@@ -85,7 +85,7 @@ void MemoryUsage(Execution& x);
 inline constexpr CommandRow kMemoryUsage = {
     "memory|usage",
     -3,
-    kReadonly,
+    kReadonly | kPeeks,
     KeyRange{2, 2, 1, kKeyRead},
     MemoryUsage,
     "4.0.0",

@@ -47,6 +47,7 @@ class Workspace {
     uint64_t program = 0;                         // the last one that has written it
     size_t number = 0;                            // among all entries
     size_t undo = 0;                              // the place of what stood there before that
+    KeyUse use = {};                              // before these programs
 
     // The type of what lives there now.
     KeyType type() const;
