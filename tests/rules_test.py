@@ -39,12 +39,13 @@ BELOW = {
     "replica": ("api",),
     "context": ("api", "ring", "messages", "replica"),
     "membership": ("api", "ring", "messages"),
-    "requests": ("api", "ring", "messages", "replica", "context"),
+    "cache": ("api", "ring", "messages", "replica", "context"),
+    "requests": ("api", "ring", "messages", "replica", "context", "cache"),
     "repair": ("api", "ring", "messages", "replica", "context"),
     "rebalance": ("api", "ring", "messages", "replica", "context", "membership", "requests",
                   "repair"),
     "node": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair",
-             "rebalance"),
+             "rebalance", "cache"),
 }
 ROOMS = {f"cluster/{room}" for room in BELOW}
 for room, below in BELOW.items():

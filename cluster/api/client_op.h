@@ -30,6 +30,7 @@ struct ReadOperation {
   Key key;
   uint8_t r = 0;
   bool explain = false;
+  bool peeks = false;  // the read is no use of the key, and its answer tells of the uses
 };
 
 // A write that needs no read. Without a context it is a plain SET: it replaces all that the minting
@@ -145,6 +146,7 @@ struct ReplicaAnswer {
 struct ReadAnswer {
   Object object;                        // empty context: nothing there
   std::vector<ReplicaAnswer> replicas;  // with explain only
+  KeyUse use = {};                      // with peeks only
 };
 struct PutAnswer {
   CausalContext context;  // the given context plus the new dot; empty for a plain write

@@ -26,6 +26,7 @@ void Effects::Clear() {
   log.clear();
   published.clear();
   expired.clear();
+  evicted.clear();
   changed = {};
   memory_wanted.clear();
   asleep.clear();

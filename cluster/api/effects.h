@@ -93,6 +93,7 @@ struct Effects {
   std::vector<LogLine> log;
   std::vector<Published> published;
   std::vector<Key> expired;  // keys whose last value this node's sweep has emptied
+  std::vector<Key> evicted;  // by this node, to make room
   ChangedKeys changed;
   std::vector<MemoryWanted> memory_wanted;
   std::vector<uint64_t> asleep;     // operations that have begun to wait for keys

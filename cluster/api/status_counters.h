@@ -59,6 +59,9 @@ struct StatusCounters {
   uint64_t anti_entropy_rounds = 0;
   uint64_t anti_entropy_keys_repaired = 0;
   uint64_t anti_entropy_bytes_sent = 0;
+  // A cache.
+  uint64_t keys_brought_back = 0;  // from other replicas, by reads and programs
+  uint64_t miss_notes_taken = 0;   // each has emptied a cell (cluster/replica/floors.h)
   // A ring in motion.
   uint64_t transfer_keys = 0;  // fetched
   uint64_t transfer_bytes_received = 0;

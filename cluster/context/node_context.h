@@ -97,6 +97,10 @@ struct NodeContext {
   bool notes_changed = false;
   std::vector<Key> changed;
   bool wrote_left_over = false;  // since the last check
+  // Of a cache (cluster/cache/cache_watch.h). Until then this node vouches for versions.
+  int64_t informed_until_us = 0;
+  // From then on, no write that an earlier run has acknowledged is still on its way.
+  int64_t settled_us = 0;
 
   NodeId self() const { return options.id; }
   uint64_t epoch() const { return state->epoch; }
@@ -173,6 +177,16 @@ struct NodeContext {
   bool IsBehind(uint16_t slot) const {
     return catch_up.IsBehind(ring->Replicas(slot), WWithoutRemoved(slot));
   }
+  // Whether this node is a cache, and must allow for what other nodes hold.
+  bool SharesCache() const { return replica.is_cache() && state->members.size() > 1; }
+  // This node vouches for the key's versions from that hybrid time on. `hash` is that of its copy.
+  uint64_t FloorOf(const Position& position, uint64_t hash, const Now& now) const {
+    if (!SharesCache()) return 0;
+    if (now.mono_us >= informed_until_us) return UINT64_MAX;
+    return hash != 0 ? 0 : replica.FloorAt(position);
+  }
+  // After so long a write has reached its replicas, or they get a note of it.
+  int64_t SettleMs() const { return 4 * options.replica_timeout_ms; }
   bool MintsPlain(uint16_t slot) const {
     return catch_up.MintsPlain(ring->Replicas(slot), WWithoutRemoved(slot), liveness);
   }

@@ -9,6 +9,10 @@ using namespace coding;
 
 // Beside a ReadResponse's status.
 constexpr uint64_t kBehind = 4;
+constexpr uint64_t kOfCache = 8;  // the floor and the use follow
+// Flags of a ReadRequest.
+constexpr uint64_t kReadsKept = 1;
+constexpr uint64_t kOnlyPeeks = 2;
 // Flags of a MintRequest.
 constexpr uint64_t kPlain = 1;
 constexpr uint64_t kMayPass = 2;
@@ -20,13 +24,15 @@ constexpr uint64_t kCompared = 4;
 
 void Encode(const ReadRequest& m, std::string* out) {
   AppendFrame(Head(m.kType).Number(m.request).Number(m.epoch).Number(m.have).Number(m.db).Number(
-                  m.fallback ? 1 : 0),
+                  (m.fallback ? kReadsKept : 0) | (m.peeks ? kOnlyPeeks : 0)),
               {m.key}, out);
 }
 void Encode(const ReadResponse& m, std::string* out) {
-  const auto status = static_cast<uint64_t>(m.status);
-  const Head head =
+  const bool of_cache = m.floor != 0 || m.use.idle_s != 0 || m.use.frequency != 0;
+  const auto status = static_cast<uint64_t>(m.status) | (of_cache ? kOfCache : 0);
+  Head head =
       Head(m.kType).Number(m.request).Number(status | (m.behind ? kBehind : 0)).Number(m.placement);
+  if (of_cache) head.Number(m.floor).Number(m.use.idle_s).Number(m.use.frequency);
   if (m.status == ReadStatus::kObject) {
     AppendFrame(head, {m.object}, out);
   } else {
@@ -137,7 +143,9 @@ bool Decode(Fields fields, ReadRequest* m) {
   m->epoch = in.Number();
   m->have = in.Number();
   m->db = in.Small<uint32_t>(kMaxDb);
-  m->fallback = in.Flag();
+  const uint64_t flags = in.Number();
+  m->fallback = (flags & kReadsKept) != 0;
+  m->peeks = (flags & kOnlyPeeks) != 0;
   m->key = in.Key();
   return in.ok();
 }
@@ -146,8 +154,12 @@ bool Decode(Fields fields, ReadResponse* m) {
   m->request = in.Number();
   const uint64_t status = in.Number();
   m->behind = (status & kBehind) != 0;
-  m->status = static_cast<ReadStatus>(status & ~kBehind);
+  m->status = static_cast<ReadStatus>(status & ~(kBehind | kOfCache));
   m->placement = in.Number();
+  if ((status & kOfCache) != 0) {
+    m->floor = in.Number();
+    m->use = {in.Small<uint32_t>(UINT32_MAX), in.Small<uint8_t>(UINT8_MAX)};
+  }
   if (m->status > ReadStatus::kFailed) return false;
   if (m->status == ReadStatus::kObject) m->object = in.Field();
   return in.ok();

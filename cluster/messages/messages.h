@@ -16,6 +16,7 @@
 
 #include "base/status.h"
 #include "cluster/api/types.h"
+#include "cluster/messages/cache_messages.h"
 #include "cluster/messages/change_messages.h"
 #include "cluster/messages/program_messages.h"
 #include "cluster/messages/script_messages.h"
@@ -35,6 +36,7 @@ struct ReadRequest {
   bool fallback = false;
   uint32_t db = 0;
   std::string_view key;
+  bool peeks = false;  // ReadOperation::peeks
 };
 enum class ReadStatus : uint8_t { kObject = 0, kSame = 1, kNothing = 2, kFailed = 3 };
 struct ReadResponse {
@@ -45,6 +47,8 @@ struct ReadResponse {
       false;  // may lack what was acknowledged: does not count (cluster/context/catch_up.h)
   uint64_t placement = 0;   // that the answering node knows
   std::string_view object;  // with kObject, encoded
+  uint64_t floor = 0;       // NodeContext::FloorOf
+  KeyUse use = {};          // if the read peeks
 };
 
 // Read repair of a replica that a read did not ask: tells it what version `holder`, another
@@ -388,7 +392,8 @@ using DataMessage =
                  Pong, HoldsRequest, HoldsResponse, LeavesRequest, LeavesResponse, ReapRequest,
                  ReapResponse, ReapCommit, TreeRequest, TreeResponse, FetchRequest, TransferRequest,
                  TransferResponse, MotionReport, Publish, InquiryRequest, InquiryResponse,
-                 ScriptsRequest, ScriptsResponse, FollowRequest, ChangeReport>;
+                 ScriptsRequest, ScriptsResponse, FollowRequest, ChangeReport, MissesRequest,
+                 MissesResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -15,6 +15,7 @@ constexpr uint64_t kChanged = 2;
 constexpr uint64_t kFailed = 1;
 constexpr uint64_t kRoundBehind = 2;
 constexpr uint64_t kKnowsAll = 4;
+constexpr uint64_t kHasFloors = 8;
 
 // { db:varint key:bytes name:bytes class:varint }
 std::string EncodeEvents(const std::vector<KeyspaceEvent>& events) {
@@ -139,14 +140,15 @@ void Encode(const ConfirmRequest& m, std::string* out) {
       {m.keys, m.names}, out);
 }
 void Encode(const ConfirmResponse& m, std::string* out) {
-  AppendFrame(Head(m.kType)
-                  .Number(m.request)
-                  .Number((m.failed ? kFailed : 0) | (m.behind ? kRoundBehind : 0) |
-                          (m.knows_all ? kKnowsAll : 0))
-                  .Number(m.placement)
-                  .Number(Unsigned(m.denied_for_us))
-                  .Number(m.slot_sum),
-              {m.objects, m.denied}, out);
+  const Head head = Head(m.kType)
+                        .Number(m.request)
+                        .Number((m.failed ? kFailed : 0) | (m.behind ? kRoundBehind : 0) |
+                                (m.knows_all ? kKnowsAll : 0) | (m.floors.empty() ? 0 : kHasFloors))
+                        .Number(m.placement)
+                        .Number(Unsigned(m.denied_for_us))
+                        .Number(m.slot_sum);
+  if (m.floors.empty()) return AppendFrame(head, {m.objects, m.denied}, out);
+  AppendFrame(head, {m.objects, m.denied, m.floors}, out);
 }
 void Encode(const WritesRequest& m, std::string* out) {
   AppendFrame(Head(m.kType)
@@ -254,6 +256,7 @@ bool Decode(Fields fields, ConfirmResponse* m) {
   m->slot_sum = in.Number();
   m->objects = in.Field();
   m->denied = in.Field();
+  if ((flags & kHasFloors) != 0) m->floors = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, WritesRequest* m) {

@@ -113,6 +113,7 @@ struct ConfirmResponse {
   std::string_view denied = {};  // the names of programs that must not run
   int64_t denied_for_us = 0;     // Witness::DeniedForUs
   uint64_t slot_sum = 0;         // of all keys in that slot
+  std::string_view floors = {};  // of a cache: NodeContext::FloorOf of each key, as varints
 };
 
 // "Merge these objects into your copies", all of them at once: what programs have written.

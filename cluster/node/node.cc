@@ -71,6 +71,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   parts->last_step_us = now.mono_us;
   parts->probe_us = now.mono_us;
   parts->context.witness = Witness(now.mono_us);
+  parts->cache.SetEvicts(parts->context.options.evicts, now, !control.empty());
   parts->NoteData();
   parts->membership.Start(now, effects);
   parts->Finish(turn);
@@ -138,6 +139,8 @@ void Node::EndTurn(const Now& now, Effects* effects) {
   parts_->reporter.Flush(turn);
 }
 
+void Node::MakeRoom(const Now& now, Effects* effects) { parts_->Finish({now, effects}); }
+
 bool Node::MayEnd() const { return !ready() || parts_->duty.HasLeft(); }
 
 std::string Node::Opening(const Now& now) const {
@@ -153,13 +156,13 @@ int64_t Node::NextDeadline() const {
     if (!parts_->OnlyCoordinates()) return always;
     return std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline()});
   }
-  int64_t next =
-      std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
-                parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
-                parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
-                parts_->motion.NextDeadline(), parts_->duty.NextDeadline(),
-                parts_->expiry.NextDeadline(), parts_->flushes.NextDeadline(),
-                parts_->scrub.NextDeadline(), parts_->follower.NextDeadline(), parts_->probe_us});
+  int64_t next = std::min(
+      {always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
+       parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
+       parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
+       parts_->motion.NextDeadline(), parts_->duty.NextDeadline(), parts_->expiry.NextDeadline(),
+       parts_->flushes.NextDeadline(), parts_->scrub.NextDeadline(),
+       parts_->follower.NextDeadline(), parts_->cache.NextDeadline(), parts_->probe_us});
   return next;
 }
 
@@ -191,6 +194,7 @@ void Node::SetFollowing(bool following) {
 bool Node::FollowsAll() const { return !ready() || parts_->follower.FollowsAll(); }
 void Node::SetReplicaTimeout(int64_t ms) { parts_->context.options.replica_timeout_ms = ms; }
 void Node::SetActiveExpire(bool active) { parts_->expiry.set_active(active); }
+void Node::SetEvicts(Evicts evicts, const Now& now) { parts_->cache.SetEvicts(evicts, now); }
 void Node::SetHedgeDelay(int64_t ms) { parts_->context.options.hedge_delay_ms = ms; }
 void Node::SetProgramSettings(const ProgramSettings& settings) {
   parts_->context.options.programs = settings;

@@ -67,6 +67,8 @@ class Node {
   void LookAhead(uint32_t db, std::span<const std::string_view> keys) const;
   // To be called before the effects of some steps are carried out, where options.has_turns.
   void EndTurn(const Now& now, Effects* effects);
+  // Evicts keys until the engine has room. Every Step ends with this, too.
+  void MakeRoom(const Now& now, Effects* effects);
   // After Ending: no peer waits for this node.
   bool MayEnd() const;
   // The frame that goes first on every connection this node dials, made when the other side has
@@ -110,6 +112,7 @@ class Node {
   void SetActiveExpire(bool active);
   // Settings that CONFIG SET changes.
   void SetReplicaTimeout(int64_t ms);
+  void SetEvicts(Evicts evicts, const Now& now);
   void SetHedgeDelay(int64_t ms);
   // Runs the scripts of this node's programs.
   ScriptEngine* scripts() const;

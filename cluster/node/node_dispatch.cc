@@ -148,6 +148,7 @@ void Node::Parts::Dispatch(const Turn& turn, const Tick&) {
   transfer.Tick(turn);
   motion.Tick(turn);
   follower.Tick(turn);
+  cache.Tick(turn);
   std::vector<EndedKey> ended;
   expiry.Tick(turn.now, &turn.effects->expired, &ended);
   for (const EndedKey& key : ended) coordinator.DeleteEnded(turn, key);

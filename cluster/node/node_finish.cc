@@ -18,6 +18,13 @@ void Node::Parts::AdoptState(const Turn& turn) {
   if (!membership.ready() && !OnlyCoordinates()) return;
   if (state.ring_id == adopted_ring && state.epoch == adopted_epoch) return;
   const bool moved = state.ring_id != adopted_ring || state.placement_version != adopted_placement;
+  if (moved && context.replica.is_cache()) {
+    // A slot may come back: before its left-overs are gone, or in placements that this node skips.
+    // From a ring at rest that takes more than the three placements of one motion.
+    const uint64_t harmless = context.ring && context.ring->in_motion() ? 1 : 3;
+    const bool skips = state.placement_version > adopted_placement + harmless;
+    cache.OnPlacementChanged(turn.now, context.ring && (skips || handoff.LeftOverSlots() > 0));
+  }
   adopted_ring = state.ring_id;
   adopted_epoch = state.epoch;
   context.state = &state;
@@ -110,6 +117,7 @@ void Node::Parts::Finish(const Turn& turn) {
   NoticeComplete(turn);
   if (membership.ready()) duty.Finish(turn);
   if (Serves()) coordinator.FinishWaits(turn);
+  if (context.replica.is_cache()) context.replica.MakeRoom(&turn.effects->evicted);
   if (context.replica.notes_changes()) PassOnChanges(turn);
   Births* births = context.replica.births();
   if (births->NeedsMore(turn.now.wall_ms)) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/cache/cache_watch.h"
 #include "cluster/context/node_context.h"
 #include "cluster/membership/membership.h"
 #include "cluster/messages/messages.h"
@@ -46,6 +47,7 @@ struct Node::Parts {
         motion(&context, &membership, &transfer, &coordinator),
         reporter(&context),
         follower(&context),
+        cache(&context),
         expiry(&context.replica),
         flushes(&context.replica),
         scrub(&context.replica, &context.counters) {}
@@ -70,6 +72,10 @@ struct Node::Parts {
   }
   void On(const Turn& turn, NodeId from, const ChangeReport& m) {
     follower.OnReport(turn, from, m);
+  }
+  void On(const Turn& turn, NodeId from, const MissesRequest& m) { cache.OnRequest(turn, from, m); }
+  void On(const Turn& turn, NodeId from, const MissesResponse& m) {
+    cache.OnResponse(turn, from, m);
   }
   void On(const Turn& turn, NodeId from, const ReadRequest& m) { service.OnRead(turn, from, m); }
   void On(const Turn& turn, NodeId, const CompareRequest& m) { service.OnCompare(turn, m); }
@@ -223,6 +229,7 @@ struct Node::Parts {
   Motion motion;
   ChangeReporter reporter;
   ChangeFollower follower;
+  CacheWatch cache;
   ExpirySweep expiry;
   FlushSweep flushes;
   Scrub scrub;

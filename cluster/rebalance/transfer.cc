@@ -111,8 +111,11 @@ void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& r
   const StorageEngine& engine = *context_->replica.engine();
   const Position from = request.from;
   const uint64_t most_bytes = std::min<uint64_t>(request.most_bytes, most_here);
+  // A cache gives only the keys that must stay. The others count a little, so that a step is short.
+  constexpr uint64_t kSkippedBytes = 32;
+  uint64_t skipped_bytes = 0;
   const StorageEngine::Visitor append = [&](const Position& position, std::string_view image) {
-    if (objects->size() >= most_bytes) {
+    if (objects->size() + skipped_bytes >= most_bytes) {
       response->more = true;
       response->next = position;
       return false;
@@ -120,7 +123,11 @@ void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& r
     // What is damaged is as good as not there: others have it.
     const auto record = engine.Fetch(image) ? ReadIntact(image) : std::nullopt;
     response->behind = response->behind || !record;
-    if (record) AppendObject(*record, objects);
+    if (record && context_->replica.MayEvict(*record)) {
+      skipped_bytes += kSkippedBytes;
+    } else if (record) {
+      AppendObject(*record, objects);
+    }
     return true;
   };
   // Returns whether the answer takes more.

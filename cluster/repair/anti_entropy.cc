@@ -99,8 +99,9 @@ void AntiEntropy::OnFetchRequest(const Turn& turn, NodeId from, const FetchReque
     return;
   }
   NoteGuest(turn, from);
-  std::erase_if(*positions,
-                [&](const Position& position) { return !context_->Holds(position.slot, from); });
+  std::erase_if(*positions, [&](const Position& position) {
+    return !context_->Holds(position.slot, from) || context_->replica.HoldsEvictable(position);
+  });
   // A peer compares with one node at a time: what it asked for before it wants no more.
   for (auto it = fetches_.begin(); it != fetches_.end();) {
     if (it->second.from != from) {
@@ -285,6 +286,10 @@ void AntiEntropy::Conclude(const Turn& turn) {
   const Comparison::State state = comparison_->state();
   if (state == Comparison::State::kDone && comparison_->complete()) NoteEqual(turn, peer);
   comparison_.reset();
+  if (context_->replica.is_cache() && state == Comparison::State::kDone) {
+    const int64_t took_us = turn.now.mono_us - began_us_;
+    round_us_ = std::max(round_us_, turn.now.mono_us + kCacheRestFactor * took_us);
+  }
   counters.anti_entropy_keys_repaired += keys;
   if (state == Comparison::State::kDone) {
     missed_.OnCompared(peer);
@@ -371,7 +376,8 @@ void AntiEntropy::BeginDue(const Turn& turn) {
 }
 
 void AntiEntropy::Begin(const Turn& turn, NodeId peer, bool parted) {
-  comparison_.emplace(context_, &sender_, peer, parted);
+  comparison_.emplace(context_, &sender_, peer, parted && !context_->replica.is_cache());
+  began_us_ = turn.now.mono_us;
   comparison_->Begin(turn);
 }
 

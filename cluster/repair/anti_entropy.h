@@ -74,6 +74,8 @@ class AntiEntropy {
 
   // A round with a peer that is equal costs a few bytes and the sums of all common partitions.
   static constexpr int64_t kGossipIntervalsBetween = 3;
+  // The sums of caches always differ. A cache rests so many times as long as it has compared.
+  static constexpr int64_t kCacheRestFactor = 20;
   static constexpr uint64_t kJitterUs = 100'000;
   static constexpr int64_t kHintsPauseUs = 300'000;
   static constexpr int64_t kGuestStaysUs = 2'000'000;  // after it last asked
@@ -104,6 +106,7 @@ class AntiEntropy {
   ObjectSender sender_;
   MissedWrites missed_;
   std::optional<Comparison> comparison_;
+  int64_t began_us_ = 0;                  // the comparison
   bool for_repair_ = false;               // the comparison
   std::vector<uint64_t> repair_clients_;  // who wait for the next run
   std::optional<RepairRun> repair_;

@@ -106,7 +106,7 @@ void Comparison::OnTreeResponse(const Turn& turn, const TreeResponse& response) 
   if (response.status == TreeStatus::kBusy) return End(State::kBusy);
   if (phase_ == Phase::kRepairing) {
     // All was given that can be.
-    complete_ = complete_ && fetching_.empty();
+    complete_ = complete_ && (fetching_.empty() || context_->replica.is_cache());
     fetching_.clear();
     return GoOn(turn);
   }
@@ -227,8 +227,19 @@ bool Comparison::CompareLeaves(const TreeResponse& response, LeafQueue* queue) {
   return group == groups->end() || stop.has_value();
 }
 
+// An evicted key is no difference. Only the node that has a key knows whether it may be evicted.
+bool Comparison::MattersToCache(const Position& position, bool peer_has) const {
+  if (!peer_has) return !context_->replica.HoldsEvictable(position);
+  return !context_->catch_up.HasCompared(peer_) || context_->replica.RecordAt(position);
+}
+
 void Comparison::Meet(const Bucket& leaf, const Position& position,
                       std::optional<uint64_t> theirs) {
+  if (context_->replica.is_cache()) {
+    if (!MattersToCache(position, theirs.has_value())) return;
+    // A cache answers no fetch of a key that it may evict. So the two nodes exchange their copies.
+    if (context_->replica.RecordAt(position)) theirs.reset();
+  }
   if (phase_ == Phase::kLooking) {
     std::deque<uint64_t>& leaves = confirm_.leaves;
     if (leaves.empty() || leaves.back() != leaf.number()) leaves.push_back(leaf.number());

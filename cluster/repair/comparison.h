@@ -97,6 +97,7 @@ class Comparison {
   void TakeMissed(const Turn& turn, const TreeResponse& response);
   // A position of the leaf differs; `theirs`: the hash of what the peer has there.
   void Meet(const Bucket& leaf, const Position& position, std::optional<uint64_t> theirs);
+  bool MattersToCache(const Position& position, bool peer_has) const;
   void SortSuspects();
   void Repair(const Turn& turn);
   bool FetchNext(const Turn& turn);

@@ -119,6 +119,7 @@ void ObjectSender::SendNext(const Turn& turn, uint64_t number, Job* job) {
   turn.Request(job->to,
                MergeRequest{.request = ++last_request_,
                             .epoch = context_->epoch(),
+                            .exchange = context_->replica.is_cache(),
                             .compared = true,
                             .stamp = context_->StampOf(turn.now),
                             .db = record->db,

@@ -72,6 +72,10 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
     return Damaged();
   }
   if (record->db != key.db || record->key != key.bytes) return tl::unexpected(Collision(key));
+  if (floors_.has_stale() && IsStale(place, *record)) {
+    Evict(place);
+    return std::nullopt;
+  }
   *head = {record->version_hash, (*found)->sequence, (*found)->image.size()};
   return *record;
 }
@@ -245,6 +249,13 @@ void Replica::NoteMany(const KeyRef& key, const Object& next) {
 
 uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
                         const VersionHead& before) {
+  if (key.hint_for != 0 && Caches(key.db)) {
+    if (MayEvict(key.db, object)) {
+      GiveUp(key, object.LatestTime(), before.hash);
+      return 0;
+    }
+    miss_notes_.Add(key.hint_for, Floors::CellOf(key.position), object.LatestTime());
+  }
   image_.clear();
   AppendRecord(hash, key.db, key.bytes, object, mark, &image_);
   expiring_stored_ += Expires(object) ? 1 : 0;
@@ -255,12 +266,17 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
   if (notes_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
     changes_.push_back({{key.db, std::string(key.bytes)}, hash});
   }
-  if (image_.size() <= kKeptImageBytes) return engine_->Put(place, image_);
-  return engine_->PutLarge(place, std::exchange(image_, std::string()));
+  const uint64_t sequence = image_.size() <= kKeptImageBytes
+                                ? engine_->Put(place, image_)
+                                : engine_->PutLarge(place, std::exchange(image_, std::string()));
+  if (KeyExpiryOf(object) != 0) engine_->NoteExpiry(place);
+  return sequence;
 }
 
 Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View& view) {
   if (Refuses(version.kind == Kind::kValue)) return Full();
+  version.plain = version.plain || Caches(key.db);
+  Touch(key);
   StoredVersion current;
   const Replacing by{.all = version.plain, .context = &version.context};
   // Over a damaged copy as over none.
@@ -299,6 +315,10 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   for (const Sibling& old : current.object.siblings) {
     // Later than what it covers, even where a clock ran ahead that we do not follow.
     if (version.context.Contains(old.dot)) sibling.time = LaterThan(old.time, sibling.time);
+  }
+  if (is_cache()) {
+    const uint64_t latest = std::max(current.object.LatestTime(), FloorAt(key.position));
+    sibling.time = LaterThan(latest, sibling.time);
   }
   sibling.operation = version.operation;
   sibling.expires_at_ms = version.expires_at_ms;
@@ -447,6 +467,10 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
     // What was flushed everywhere need not come back as a record.
     if (AllFlushed(incoming, view.flushed_before)) return VersionHead{};
   }
+  if (Caches(key.db)) {
+    current.mark = mark;
+    return KeepLatest(key, std::move(current), std::move(incoming));
+  }
   MergeInto(&current.object, std::move(incoming));
   const uint64_t hash = VersionHash(key.position, current.object);
   if (hash == current.hash && mark == current.mark) {
@@ -456,6 +480,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
     return Error(ErrorCode::kTooMany, "the versions of the key are too large together");
   }
   DropDeadBytes(&current.object, view);
+  Touch(key);
   const uint64_t sequence = Store(key, current.object, hash, mark, current);
   return VersionHead{hash, sequence, 0};
 }

@@ -20,7 +20,9 @@
 #include "cluster/api/status_counters.h"
 #include "cluster/api/types.h"
 #include "cluster/replica/births.h"
+#include "cluster/replica/floors.h"
 #include "cluster/replica/hint_index.h"
+#include "cluster/replica/miss_notes.h"
 #include "cluster/replica/reaped_versions.h"
 #include "cluster/replica/values_since_flush.h"
 #include "storage/engine.h"
@@ -228,6 +230,38 @@ class Replica {
   void set_notes_changes(bool notes) { notes_changes_ = notes; }
   std::vector<KeyChange> TakeChanges() { return std::exchange(changes_, {}); }
 
+  // --- as a cache (replica_cache.cc) ---
+  // Never narrows: the rules must outlast the evictions that were done.
+  void SetEvicts(Evicts evicts);
+  Evicts evicts() const { return evicts_; }
+  bool is_cache() const { return evicts_ != Evicts::kNothing; }
+  // Whether the rules of a cache hold in the database. Scripts and libraries are never evicted.
+  bool Caches(uint32_t db) const { return is_cache() && db < kSelectableDatabases; }
+  bool MayEvict(uint32_t db, const Object& object) const;
+  bool MayEvict(const RecordView& record) const;
+  std::optional<RecordView> RecordAt(const Position& position) const;
+  bool HoldsEvictable(const Position& position) const;
+  // A client uses the key.
+  void Touch(const KeyRef& key) { engine_->Touch(key.place()); }
+  // Returns the uses before this read. The read is a use itself, unless it peeks.
+  KeyUse Use(const KeyRef& key, bool peeks) {
+    const KeyUse use = engine_->UseOf(key.position);
+    if (!peeks) Touch(key);
+    return use;
+  }
+  // Drops the copy, and raises its floor. Adds the key to `evicted` if it had a value.
+  void Evict(const Position& position, std::vector<Key>* evicted = nullptr);
+  // Evicts until the engine has room.
+  void MakeRoom(std::vector<Key>* evicted);
+  // Stores the version whatever the floor is, unless the key has one.
+  void BringBack(const KeyRef& key, const Object& object);
+  // Evicts the stale versions among `budget` records from *from on; false when the end was reached.
+  bool SweepStale(uint32_t budget, Position* from);
+  // What is minted for the key must be later than this hybrid time.
+  uint64_t FloorAt(const Position& position) const { return is_cache() ? floors_.At(position) : 0; }
+  Floors* floors() { return &floors_; }
+  MissNotes* miss_notes() { return &miss_notes_; }
+
   // The versions that Merge does not take again.
   ReapedVersions* reaped() { return &reaped_; }
   const HintIndex& hints() const { return hints_; }
@@ -255,6 +289,11 @@ class Replica {
   void CountHint(const Position& place, size_t bytes_before, size_t bytes_after);
   bool PastBounds(const Object& next, size_t siblings_before, size_t bytes_before) const;
   void NoteMany(const KeyRef& key, const Object& next);
+  bool IsStale(const Position& place, const RecordView& record) const;
+  // The merge of a cache: the later of two versions replaces the other whole.
+  VersionHead KeepLatest(const KeyRef& key, StoredVersion&& current, Object&& incoming);
+  // Accepts a write of that time without storing it. Drops the copy with the hash `replaced`.
+  void GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced);
 
   NodeId self_;
   StorageEngine* engine_;
@@ -263,6 +302,9 @@ class Replica {
   ReplicaLimits limits_;
   StatusCounters* counters_;
   HintIndex hints_;
+  Evicts evicts_ = Evicts::kNothing;
+  Floors floors_;
+  MissNotes miss_notes_{births_.era()};
   ReapedVersions reaped_;
   ValuesSinceFlush since_flush_;
   uint64_t expiring_stored_ = 0;

@@ -45,6 +45,7 @@ void Coordinator::Operation::Clear() {
   if (call.capacity() > kKeptDeltaBytes) call.shrink_to_fit();
   if (what == What::kProgram) return;
   read.Begin(position, 0, 0);
+  read.use.reset();
   replicas.clear();
   if (what == What::kRead) return;  // and never wrote
   write.Begin(0);
@@ -81,6 +82,8 @@ Coordinator::Operation* Coordinator::AllocateAt(const Turn& turn, What what,
   op->serial = ++last_serial_;
   op->started_us = turn.now.mono_us;
   op->position = position;
+  if (context_->SharesCache() && what != What::kProgram)
+    op->cache = std::make_unique<CacheOp>(context_);
   op->final_us = turn.now.mono_us + 2 * StepUs(*op);
   Schedule(*op);
   context_->counters.operations_in_flight = ++in_flight_;
@@ -95,6 +98,10 @@ Coordinator::Operation* Coordinator::Find(uint64_t id) {
 }
 
 void Coordinator::Free(Operation* op) {
+  if (op->cache) {
+    op->cache->EndWriting([op](NodeId node) { return op->write.HasStored(node); });
+    op->cache.reset();
+  }
   op->phase = Phase::kFree;
   op->Clear();
   due_us_[IndexOf(op->id)] = kNever;

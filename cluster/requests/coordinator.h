@@ -20,6 +20,7 @@
 
 #include "base/check.h"
 #include "cluster/api/client_op.h"
+#include "cluster/cache/cache_op.h"
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/requests/compared_versions.h"
@@ -186,6 +187,7 @@ class Coordinator {
     ReadOp read;
     std::vector<ReplicaAnswer> replicas;  // with explain
     WriteOp write;
+    std::unique_ptr<CacheOp> cache;  // if NodeContext::SharesCache
     NewVersion version;
     std::unique_ptr<Round> round;  // kept for the next one
     CausalContext put_context;     // what a put answers with
@@ -255,12 +257,14 @@ class Coordinator {
   void HedgeRead(const Turn& turn, Operation* op);
   bool AskNextReplica(const Turn& turn, Operation* op);
   void SendRead(const Turn& turn, const Operation& op, const Asked& asked) const;
+  void SendQuestion(const Turn& turn, const Operation& op, NodeId node) const;
   bool ReadsAgain(const Turn& turn, Operation* op);
   void ReadLocally(const Turn& turn, Operation* op);
   void CountBehind(Operation* op);
   void ReadKept(const Turn& turn, Operation* op);
   void AddReply(const Turn& turn, Operation* op, NodeId node, bool behind, uint64_t hash,
                 Object&& object);
+  bool SeeksVouchers(const Turn& turn, Operation* op);
   void CheckRead(const Turn& turn, Operation* op);
   void FinishRead(const Turn& turn, Operation* op);
   void AnswerRead(const Turn& turn, Operation* op);
@@ -373,7 +377,6 @@ class Coordinator {
   void Split(const Turn& turn, Operation* op);
   void NoteKeys(const Turn& turn, Operation* op);
   Result<VersionHead> HeadHere(const KeyRef& key, const Operation& op);
-  void SendQuestion(const Turn& turn, const Operation& op, NodeId node) const;
   void SayUnderWay(const Turn& turn, const Round& round, size_t bytes);
   bool RunInline(const Turn& turn, Round* round, Round::Entry* entry);
   void RunRound(const Turn& turn, Operation* op);

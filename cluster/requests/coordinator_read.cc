@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/coding.h"
 #include "cluster/requests/coordinator.h"
 #include "storage/collection/merge.h"
 #include "storage/shown.h"
@@ -21,6 +22,7 @@ void Coordinator::Start(const Turn& turn, uint64_t client, ReadOperation&& opera
   op->client = client;
   op->r = operation.r != 0 ? std::min(operation.r, context_->ring->n()) : context_->ring->r();
   op->explain = operation.explain;
+  if (operation.peeks) op->read.use = {.idle_s = UINT32_MAX};
   BeginReading(turn, op);
 }
 
@@ -34,11 +36,16 @@ bool Coordinator::TryReadAlone(const Turn& turn, uint64_t client, const ReadOper
   StoredVersion version;
   const size_t most = context_->options.large_value_bytes;
   if (!context_->replica.Load(key, &version, {}, most) || version.record_bytes > most) return false;
+  // In a cache another replica may have what this one has evicted.
+  const bool is_only_miss = version.hash == 0 && context_->ring->n() == 1;
+  if (!is_only_miss && context_->FloorOf(key.position, version.hash, turn.now) != 0) return false;
+  const KeyUse use = context_->replica.Use(key, operation.peeks);
   UniteCounters(&version.object, context_->ViewOf(key.db, turn.now));
   const size_t siblings = version.object.siblings.size();
   if (siblings > 0) ++context_->counters.reads_by_siblings[std::min<size_t>(siblings, 4) - 1];
   turn.effects->answers.push_back(
-      {client, version.sequence, ReadAnswer{std::move(version.object), {}}});
+      {client, version.sequence, ReadAnswer{std::move(version.object), {}, use}});
+  if (context_->ring->n() == 1 || (operation.peeks && context_->replica.is_cache())) return true;
   CompareUnasked(turn, key, version.hash, context_->self(), nullptr);
   return true;
 }
@@ -65,7 +72,14 @@ void Coordinator::BeginReading(const Turn& turn, Operation* op) {
   const auto of_these = [op](size_t nodes) {
     return static_cast<uint8_t>(std::min<size_t>(op->r, nodes));
   };
-  op->read.Begin(op->position, of_these(readers), of_these(replicas.size()));
+  const bool is_cached =
+      op->cache && (op->what == What::kRound || context_->replica.Caches(op->key.db));
+  op->read.Begin(op->position, of_these(readers), of_these(replicas.size()),
+                 is_cached ? context_->replica.evicts() : Evicts::kNothing);
+  if (op->cache) {
+    const size_t keys = op->what == What::kRound ? op->round->places.size() : 1;
+    op->cache->BeginReading(keys, std::max<size_t>(1, of_these(replicas.size())), turn.now);
+  }
   op->hedge_us = turn.now.mono_us + context_->options.hedge_delay_ms * 1000;
   Schedule(*op);
   const size_t want =
@@ -121,7 +135,24 @@ void Coordinator::SendRead(const Turn& turn, const Operation& op, const Asked& a
                                        .have = asked.have,
                                        .fallback = !Replicates(op, asked.node),
                                        .db = op.key.db,
-                                       .key = op.key.bytes});
+                                       .key = op.key.bytes,
+                                       .peeks = op.read.use.has_value()});
+}
+
+void Coordinator::SendQuestion(const Turn& turn, const Operation& op, NodeId node) const {
+  std::string keys;
+  size_t index = 0;
+  for (const Workspace::Entry& entry : op.round->workspace.entries()) {
+    PutVarint(&keys, entry.key.db);
+    PutBytes(&keys, entry.key.bytes);
+    PutFixed64(&keys, op.round->have[index++]);
+  }
+  turn.Request(node, ConfirmRequest{.request = op.id,
+                                    .epoch = context_->epoch(),
+                                    .fallback = !Replicates(op, node),
+                                    .keys = keys,
+                                    .names = op.round->Names(),
+                                    .slot = op.round->slots[0]});
 }
 
 // When nobody is left to ask, those who gave no answer are asked once more after replica-timeout: a
@@ -149,6 +180,10 @@ void Coordinator::ReadLocally(const Turn& turn, Operation* op) {
     // the round runs, and refuses the programs that name it.
     const bool is_alone = context_->ring->Replicas(op->position.slot).size() == 1;
     if (!op->round->has_copies && !is_alone) return MarkFailed(op, context_->self());
+    for (size_t key = 0; op->cache && key < op->round->have.size(); ++key) {
+      op->cache->AddFloor(
+          key, context_->FloorOf(op->round->places[key], op->round->have[key], turn.now));
+    }
     return AddReply(turn, op, context_->self(), behind, 1, Object());
   }
   StoredVersion version;
@@ -167,6 +202,8 @@ void Coordinator::ReadLocally(const Turn& turn, Operation* op) {
   }
   op->after = std::max(op->after, version.sequence);
   AllowTransfer(op, version.record_bytes);
+  if (op->cache) op->cache->AddFloor(0, context_->FloorOf(op->position, version.hash, turn.now));
+  if (version.hash != 0) op->read.AddUse(context_->replica.Use(Ref(*op), op->read.use.has_value()));
   AddReply(turn, op, context_->self(), behind, version.hash, std::move(version.object));
 }
 
@@ -229,7 +266,35 @@ void Coordinator::OnReadResponse(const Turn& turn, NodeId from, const ReadRespon
       break;
     }
   }
+  if (op->what != What::kRound && op->read.HasReplied(from)) {
+    if (op->cache && Replicates(*op, from)) op->cache->AddFloor(0, response.floor);
+    if (response.status != ReadStatus::kNothing) op->read.AddUse(response.use);
+  }
   CheckRead(turn, op);
+}
+
+// Before a cache answers with a miss, it hears all prompt replicas. Returns true while it waits.
+bool Coordinator::SeeksVouchers(const Turn& turn, Operation* op) {
+  if (op->cache->IsDecided() || op->timeout_us == kNever) return false;
+  if (op->what != What::kRound && op->read.merged_hash() != 0 &&
+      op->cache->Counts(0, op->key.db, op->read.merged())) {
+    return false;
+  }
+  bool waits = false;
+  for (const NodeId node : context_->ring->Replicas(op->position.slot)) {
+    if (node == context_->self() || !context_->liveness.IsPrompt(node)) continue;
+    if (op->read.HasReplied(node) || HasFailed(*op, node)) continue;
+    waits = true;
+    if (WasAsked(*op, node)) continue;
+    op->asked.push_back({.node = node, .have = op->read.merged_hash()});
+    SendRead(turn, *op, op->asked.back());
+  }
+  if (waits && op->hedge_us == kNever) {
+    // A replica that stalls is noticed when this time comes.
+    op->hedge_us = turn.now.mono_us + (context_->options.hedge_delay_ms + 1) * 1000;
+    Schedule(*op);
+  }
+  return waits;
 }
 
 void Coordinator::CheckRead(const Turn& turn, Operation* op) {
@@ -244,6 +309,7 @@ void Coordinator::CheckRead(const Turn& turn, Operation* op) {
          op->asked.size() - settled() + op->read.answered() < op->read.needed() &&
          AskNextReplica(turn, op)) {
   }
+  if (op->cache && op->read.Enough() && SeeksVouchers(turn, op)) return;
   const bool all_settled = settled() >= op->asked.size();
   if (op->read.Enough() && (all_settled || !op->explain)) return FinishRead(turn, op);
   if (!all_settled) return;
@@ -263,6 +329,10 @@ void Coordinator::CountBehind(Operation* op) {
 
 void Coordinator::FinishRead(const Turn& turn, Operation* op) {
   context_->counters.sloppy_reads += op->read.AllReplicas() ? 0 : 1;
+  if (op->cache && op->what != What::kRound &&
+      !op->cache->Counts(0, op->key.db, op->read.merged())) {
+    op->read.ClearMerged();
+  }
   switch (op->what) {
     case What::kDelete: DeleteAfterRead(turn, op); break;
     case What::kRound: RunRound(turn, op); break;
@@ -284,7 +354,8 @@ void Coordinator::AnswerRead(const Turn& turn, Operation* op) {
                    replica.object.siblings.size() == siblings && replica.different_elements == 0;
   }
   op->sloppy = !op->read.AllReplicas();
-  ReadAnswer answer{op->read.TakeMerged(), std::move(op->replicas)};
+  ReadAnswer answer{op->read.TakeMerged(), std::move(op->replicas),
+                    op->read.use.value_or(KeyUse())};
   UniteTwins(&answer.object);
   UniteCounters(&answer.object, ViewOf(turn, *op));
   const size_t shown = answer.object.siblings.size();
@@ -298,12 +369,19 @@ void Coordinator::AnswerRead(const Turn& turn, Operation* op) {
 // differs.
 void Coordinator::RepairReplied(const Turn& turn, Operation* op) {
   const uint64_t hash = op->read.merged_hash();
+  if (op->cache && (hash == 0 || op->read.use)) return;
+  const bool evictable = op->cache && context_->replica.MayEvict(op->key.db, op->read.merged());
   std::string object;
   NodeId holder = 0;
   for (const ReadOp::Replied& replied : op->read.replied()) {
     if (replied.fallback) continue;
     if (holder == 0 || replied.node == context_->self()) holder = replied.node;
     if (replied.hash == hash) continue;
+    if (evictable && replied.hash == 0) {
+      if (replied.node == context_->self())
+        op->cache->BringBack(Ref(*op), op->read.merged(), turn.now);
+      continue;
+    }
     ++context_->counters.read_repairs;
     if (replied.node == context_->self()) {
       // The answer rests on what the others have stored: it does not wait for this.

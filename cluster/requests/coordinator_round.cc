@@ -14,16 +14,6 @@ namespace {
 // A round repairs a collection up to this size. Anti-entropy repairs larger ones.
 constexpr size_t kMostRepairedBytes = 1 << 20;
 
-// A DEL looks at no value and makes none.
-bool OnlyRemoves(const Round& round) {
-  return std::all_of(round.entries.begin(), round.entries.end(), [](const Round::Entry& entry) {
-    const auto& commands = entry.call.commands;
-    return std::all_of(commands.begin(), commands.end(), [](const ProgramCall::Command& command) {
-      return (command.row->keys[0].flags & kKeyRemove) != 0;
-    });
-  });
-}
-
 bool WroteSeveralKeys(Workspace* workspace) {
   size_t keys = 0;
   workspace->ForEachWritten([&](const Workspace::Entry*) { ++keys; });
@@ -47,7 +37,9 @@ void Coordinator::NoteKeys(const Turn& turn, Operation* op) {
   round.have.clear();
   round.has_copies = round.knows_all = true;
   round.slot_sum.reset();
-  if (round.slots.size() == 1 && op->hint_for == 0 && Replicates(*op, context_->self()))
+  // In a cache equal sums do not show what a replica has evicted.
+  if (!op->cache && round.slots.size() == 1 && op->hint_for == 0 &&
+      Replicates(*op, context_->self()))
     round.slot_sum = context_->SumOfSlot(round.slots[0]);
   const auto note = [&](const KeyName& key) {
     if (round.workspace.Find(key) != nullptr) return;
@@ -91,22 +83,6 @@ Result<VersionHead> Coordinator::HeadHere(const KeyRef& key, const Operation& op
   return kept;
 }
 
-void Coordinator::SendQuestion(const Turn& turn, const Operation& op, NodeId node) const {
-  std::string keys;
-  size_t index = 0;
-  for (const Workspace::Entry& entry : op.round->workspace.entries()) {
-    PutVarint(&keys, entry.key.db);
-    PutBytes(&keys, entry.key.bytes);
-    PutFixed64(&keys, op.round->have[index++]);
-  }
-  turn.Request(node, ConfirmRequest{.request = op.id,
-                                    .epoch = context_->epoch(),
-                                    .fallback = !Replicates(op, node),
-                                    .keys = keys,
-                                    .names = op.round->Names(),
-                                    .slot = op.round->slots[0]});
-}
-
 // Merges the newer versions of another replica into this node's copy. The programs run on the
 // result.
 void Coordinator::OnConfirmResponse(const Turn& turn, NodeId from,
@@ -137,6 +113,11 @@ void Coordinator::OnConfirmResponse(const Turn& turn, NodeId from,
     const KeyRef key{op->round->places[index], name.db, name.bytes, op->hint_for};
     op->round->largest = std::max(op->round->largest, bytes.size());
     AllowTransfer(op, bytes.size());
+    if (op->cache && op->round->have[index] == 0 && op->hint_for == 0 &&
+        context_->replica.MayEvict(key.db, object)) {
+      op->cache->Offer(index, std::move(object));
+      continue;
+    }
     const uint64_t theirs = VersionHash(key.position, object);
     const auto mine = context_->MergeAt(key, std::move(object), turn.now);
     merged = mine.has_value();
@@ -145,6 +126,7 @@ void Coordinator::OnConfirmResponse(const Turn& turn, NodeId from,
   if (merged && op->round->knows_all && !response.knows_all)
     op->round->lacked.assign(entries.size(), true);
   if (merged) {
+    if (op->cache && Replicates(*op, from)) op->cache->AddFloors(response.floors);
     AddReply(turn, op, from, response.behind, response.knows_all ? 1 : 0, Object());
   } else {
     MarkFailed(op, from);
@@ -221,10 +203,12 @@ bool Coordinator::LoadKeys(const Turn& turn, Operation* op, std::vector<StoredVe
   const auto replicas = context_->ring->Replicas(op->position.slot);
   context_->replica.engine()->LookAhead(round.places);
   versions->reserve(round.places.size());
+  const bool peeks = round.AllHave(kPeeks);
   size_t index = 0;
   for (Workspace::Entry& entry : round.workspace.entries()) {
     StoredVersion& version = versions->emplace_back();
     const KeyRef key{round.places[index], entry.key.db, entry.key.bytes};
+    if (op->cache && op->cache->Decide(index, key, turn.now)) round.have[index] = 0;
     const auto loaded = op->hint_for == 0
                             ? context_->replica.LoadInPlace(key, &version, &entry.in_place)
                             : context_->replica.LoadKept(key, replicas, &version);
@@ -257,6 +241,7 @@ bool Coordinator::LoadKeys(const Turn& turn, Operation* op, std::vector<StoredVe
     ++index;
     op->after = std::max(op->after, version.sequence);
     entry.object = std::move(version.object);
+    entry.use = context_->replica.Use(key, peeks);
     entry.view = context_->ViewOf(entry.key.db, turn.now);  // FLUSHDB may have come since
     UniteCounters(&entry.object, entry.view);
   }
@@ -279,6 +264,7 @@ bool Coordinator::LoadLate(const Turn& turn, Operation* op, const KeyName& name,
     return false;
   // All writes of the round have one time, which must be later than what they replace.
   if (round.time != 0 && round.time <= version.object.LatestTime()) return false;
+  context_->replica.Touch(key);
   const View view = context_->ViewOf(name.db, turn.now);
   UniteCounters(&version.object, view);
   round.workspace.Add(name, view, std::exchange(version.object, {}));
@@ -332,7 +318,7 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
     for (const Workspace::Entry& entry : round.workspace.entries()) {
       keys.push_back({round.places[keys.size()], entry.key.db, entry.key.bytes});
     }
-    return WarmUp(turn, op, OnlyRemoves(round) ? 0 : round.largest, keys);
+    return WarmUp(turn, op, round.OnlyRemoves() ? 0 : round.largest, keys);
   }
   std::vector<StoredVersion> versions;
   if (!LoadKeys(turn, op, &versions)) return;
@@ -418,6 +404,8 @@ uint64_t Coordinator::TimeOf(const Turn& turn, Round* round) {
   for (const Workspace::Entry& entry : round->workspace.entries()) {
     covered = std::max(covered, entry.object.LatestTime());
   }
+  for (const Position& place : round->places)
+    covered = std::max(covered, context_->replica.FloorAt(place));
   round->time = context_->replica.TimeAbove(covered, turn.now.wall_ms);
   return round->time;
 }
@@ -427,11 +415,20 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
                              std::vector<StoredVersion>* versions) {
   Round& round = *op->round;
   const uint64_t operation = context_->NewOperation();
+  // In a cache a missing key gets a tombstone: a replica may hold what a program would have
+  // changed.
+  const bool buries = op->cache && !round.AllHave(kReadonly);
+  const bool buries_dead = buries && round.RemovesAny();
   for (Workspace::Entry& entry : round.workspace.entries()) {
     StoredVersion& version = (*versions)[entry.number];
     const bool has_events = entry.events && !entry.events->empty();
     if (entry.events) version.mark = entry.events->next.actor.birth;
-    if (entry.changed ? entry.versions.empty() && entry.object.context.empty() : !has_events) {
+    const bool is_missing =
+        buries_dead ? entry.type() == KeyType::kNone : entry.object.context.empty();
+    if (buries && is_missing && !has_events && context_->replica.Caches(entry.key.db)) {
+      entry.changed = true;
+    } else if (entry.changed ? entry.versions.empty() && entry.object.context.empty()
+                             : !has_events) {
       continue;
     }
     version.object = std::move(entry.object);
@@ -445,11 +442,14 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
       // New elements may rest on events that only this node has. Those must not be lost with it.
       const bool sends_all = round.IsLacked(entry.number) && HoldsValue(entry.events->delta) &&
                              ByteSize(version.object) <= kMostRepairedBytes;
-      if (sends_all) entry.events->delta = version.object;
+      // A cache drops a copy that a delta does not fit.
+      const bool must_stay = op->cache && !context_->replica.MayEvict(key.db, version.object);
+      if (sends_all || must_stay) entry.events->delta = version.object;
       minted = {.delta = std::move(entry.events->delta),
                 .sequence = context_->RewriteAt(key, std::move(version), turn.now)};
     }
     op->after = std::max(op->after, minted.sequence);
+    if (op->cache) op->cache->NoteWritten(key.position, round.time);
     PutVarint(&round.writes, entry.key.db);
     PutBytes(&round.writes, entry.key.bytes);
     PutAppended(&round.writes, [&](std::string* out) { EncodeObject(minted.delta, out); });

@@ -8,7 +8,6 @@
 #include "cluster/requests/coordinator_slices.h"
 
 namespace cartwheel {
-namespace {}  // namespace
 
 void Coordinator::Start(const Turn& turn, uint64_t client, PutOperation&& operation) {
   ++context_->counters.writes;
@@ -63,7 +62,9 @@ void Coordinator::Start(const Turn& turn, uint64_t client, DeleteOperation&& ope
 }
 
 void Coordinator::DeleteAfterRead(const Turn& turn, Operation* op) {
-  if (!IsAlive(op->read.merged(), ViewOf(turn, *op))) {
+  op->read.found = IsAlive(op->read.merged(), ViewOf(turn, *op));
+  // In a cache a miss does not prove that no replica has the key.
+  if (!op->read.found && !op->cache) {
     Reply(turn, op, op->after, DeleteAnswer{false});
     Free(op);
     return;
@@ -264,6 +265,7 @@ void Coordinator::OnMinted(const Turn& turn, Operation* op, Minted&& minted, con
     const Sibling* put = minted.delta.Find(op->version.operation);
     if (put != nullptr) op->put_context.Add(put->dot);
   }
+  if (op->cache) op->cache->NoteWritten(op->position, minted.delta.LatestTime());
   op->delta.clear();
   EncodeObject(minted.delta, &op->delta);
   if (minter.node == context_->self()) minted.delta = Object();  // stored here already
@@ -456,6 +458,7 @@ bool Coordinator::HopesForQuorum(const Operation& op) const {
 
 void Coordinator::CheckWrite(const Turn& turn, Operation* op) {
   if (IsHeld(*op)) return;
+  if (op->cache && op->cache->IsOverdue(turn.now)) op->sloppy = true;
   if (op->what == What::kRound) return CheckRound(turn, op);
   if (!op->answered && HasQuorum(*op)) {
     const auto replicas = context_->ring->Replicas(op->position.slot);
@@ -470,7 +473,7 @@ void Coordinator::CheckWrite(const Turn& turn, Operation* op) {
       case What::kPut:
         Reply(turn, op, after, PutAnswer{std::move(op->put_context), op->fresh});
         break;
-      case What::kDelete: Reply(turn, op, after, DeleteAnswer{true}); break;
+      case What::kDelete: Reply(turn, op, after, DeleteAnswer{op->read.found}); break;
       case What::kRead:
       case What::kProgram:
       case What::kRound: CHECK(false);

@@ -79,7 +79,10 @@ void HomeDuty::Tick(const Turn& turn) {
   const int64_t now_us = turn.now.mono_us;
   if (now_us < next_us_) return;
   if (state_ == State::kOff) {
-    if (HasHeardAll()) {
+    // Until then the home of a cache could bring no key back.
+    const bool is_settled =
+        now_us >= context_->settled_us || !context_->SharesCache() || context_->ring->n() == 1;
+    if (is_settled && HasHeardAll()) {
       state_ = State::kComes;
       deadline_us_ = now_us + context_->ReplicaTimeoutUs() / 2;
       coordinator_->Hold(turn);

@@ -5,23 +5,37 @@
 
 namespace cartwheel {
 
-void ReadOp::Begin(const Position& position, uint8_t needed, uint8_t of_replicas) {
+void ReadOp::Begin(const Position& position, uint8_t needed, uint8_t of_replicas, Evicts evicts) {
   position_ = position;
   needed_ = needed;
   of_replicas_ = of_replicas;
+  evicts_ = evicts;
   behind_count_ = false;
+  replied_.clear();
+  ClearMerged();
+}
+
+void ReadOp::ClearMerged() {
   merged_hash_ = 0;
   merged_.context.Clear();
   merged_.siblings.clear();
   merged_.elements = {};
-  replied_.clear();
+}
+
+void ReadOp::AddUse(const KeyUse& noted) {
+  if (!use) return;
+  use = {std::min(use->idle_s, noted.idle_s), std::max(use->frequency, noted.frequency)};
 }
 
 void ReadOp::Add(const Replied& replied, Object&& object) {
   replied_.push_back(replied);
   const uint64_t hash = replied.hash;
   if (hash == 0 || hash == merged_hash_) return;
-  if (merged_hash_ == 0) {
+  const bool keeps_latest = evicts_ != Evicts::kNothing;
+  if (keeps_latest &&
+      std::pair(object.LatestTime(), hash) < std::pair(merged_.LatestTime(), merged_hash_))
+    return;
+  if (merged_hash_ == 0 || keeps_latest) {
     merged_ = std::move(object);
     merged_hash_ = hash;
     return;
@@ -33,7 +47,8 @@ void ReadOp::Add(const Replied& replied, Object&& object) {
 uint8_t ReadOp::answered() const {
   uint8_t all = 0;
   uint8_t with_version = 0;
-  bool replica = false;
+  // If any key may be evicted, a miss needs no proof.
+  bool replica = evicts_ == Evicts::kAll;
   for (const Replied& replied : replied_) {
     if (replied.behind && !behind_count_) continue;
     ++all;

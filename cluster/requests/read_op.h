@@ -6,6 +6,7 @@
 #include <absl/container/inlined_vector.h>
 
 #include <cstdint>
+#include <optional>
 
 #include "cluster/api/types.h"
 #include "storage/object.h"
@@ -22,8 +23,10 @@ class ReadOp {
   };
 
   // Of the answers that are needed so many can be those of replicas: all, but for a key of which
-  // fewer serve than R (Coordinator::BeginReading).
-  void Begin(const Position& position, uint8_t needed, uint8_t of_replicas);
+  // fewer serve than R (Coordinator::BeginReading). In a cache the latest version replaces all
+  // others.
+  void Begin(const Position& position, uint8_t needed, uint8_t of_replicas,
+             Evicts evicts = Evicts::kNothing);
 
   // A node's copy: an object with its hash, or hash 0 and an empty object.
   void Add(const Replied& replied, Object&& object);
@@ -45,14 +48,23 @@ class ReadOp {
   // The merge of all answers and its hash, 0 when there is nothing.
   const Object& merged() const { return merged_; }
   Object&& TakeMerged() { return std::move(merged_); }
+  // The key counts as a miss.
+  void ClearMerged();
   uint64_t merged_hash() const { return merged_hash_; }
 
   const absl::InlinedVector<Replied, 3>& replied() const { return replied_; }
+
+  // Kept for a DEL: a value lived in the merge.
+  bool found = false;
+  // Set if the read peeks: the latest and the most uses that a replica has noted.
+  std::optional<KeyUse> use;
+  void AddUse(const KeyUse& noted);
 
  private:
   Position position_;
   uint8_t needed_ = 1;
   uint8_t of_replicas_ = 1;
+  Evicts evicts_ = Evicts::kNothing;
   bool behind_count_ = false;
   Object merged_;
   uint64_t merged_hash_ = 0;

@@ -63,6 +63,12 @@ void ReplicaService::OnRead(const Turn& turn, NodeId from, const ReadRequest& re
     response.status = ReadStatus::kObject;
     response.object = object;
   }
+  if (head) response.floor = context_->FloorOf(key.position, head->hash, turn.now);
+  if (request.peeks) {
+    response.use = context_->replica.engine()->UseOf(key.position);
+  } else {
+    context_->replica.Touch(key);
+  }
   turn.Respond(from, response, head ? head->sequence : 0);
 }
 
@@ -98,6 +104,10 @@ void ReplicaService::OnCompare(const Turn& turn, const CompareRequest& request) 
   if (!head && head.error().code != ErrorCode::kDamaged) return;
   // A damaged copy is as good as none: the holder sends its own.
   const VersionHead mine = head.value_or(VersionHead{});
+  if (context_->replica.Caches(key.db)) {
+    if (mine.hash == 0) return;    // an evicted key is no difference
+    context_->replica.Touch(key);  // a hot key stays on the replicas that nobody reads
+  }
   if (mine.hash == request.have) return;
   std::string nothing;
   if (mine.hash == 0) EncodeObject(Object(), &nothing);
@@ -236,6 +246,7 @@ void ReplicaService::OnConfirm(const Turn& turn, NodeId from, const ConfirmReque
   }
   context_->replica.engine()->LookAhead(places);
   uint64_t after = 0;
+  std::string floors;
   std::string objects;
   for (size_t index = 0; index < keys.size() && !response.failed; ++index) {
     const KeyRef& key = keys[index];
@@ -257,6 +268,9 @@ void ReplicaService::OnConfirm(const Turn& turn, NodeId from, const ConfirmReque
       response.behind = response.behind || context_->IsBehind(slot);
     }
     if (response.failed) break;
+    if (context_->replica.is_cache())
+      PutVarint(&floors, context_->FloorOf(key.position, head->hash, turn.now));
+    context_->replica.Touch(key);
     response.knows_all = response.knows_all && head->hash != 0;
     if (head->hash == 0 || head->hash == have) continue;
     after = std::max(after, head->sequence);
@@ -264,6 +278,7 @@ void ReplicaService::OnConfirm(const Turn& turn, NodeId from, const ConfirmReque
     PutBytes(&objects, object);
   }
   response.objects = objects;
+  response.floors = floors;
   const std::string denied = context_->witness.Note(request.names, turn.now.mono_us);
   response.denied = denied;
   response.denied_for_us = context_->witness.DeniedForUs(turn.now.mono_us);

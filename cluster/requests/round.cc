@@ -1,12 +1,32 @@
 #include "cluster/requests/round.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "base/check.h"
 #include "cluster/context/witness.h"
 #include "cluster/messages/messages.h"
 
 namespace cartwheel {
+namespace {
+
+template <typename Is>
+bool AllRowsAre(const Round& round, const Is& is) {
+  return std::ranges::all_of(round.entries, [&](const Round::Entry& entry) {
+    return std::ranges::all_of(entry.call.commands, is, &ProgramCall::Command::row);
+  });
+}
+
+bool RemovesKeys(const CommandRow* row) { return (row->keys[0].flags & kKeyRemove) != 0; }
+
+}  // namespace
+
+bool Round::OnlyRemoves() const { return AllRowsAre(*this, RemovesKeys); }
+bool Round::RemovesAny() const { return !AllRowsAre(*this, std::not_fn(RemovesKeys)); }
+
+bool Round::AllHave(CommandFlag flag) const {
+  return AllRowsAre(*this, [flag](const CommandRow* row) { return (row->flags & flag) != 0; });
+}
 
 bool Round::Entry::OnlyInserts() const {
   return std::all_of(call.commands.begin(), call.commands.end(),

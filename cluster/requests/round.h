@@ -100,6 +100,11 @@ struct Round {
 
   bool IsLong() const { return !entries.empty() && entries.front().is_long; }
   bool IsLacked(size_t key) const { return key < lacked.size() && lacked[key]; }
+  // A DEL looks at no value and makes none.
+  bool OnlyRemoves() const;
+  bool RemovesAny() const;
+  // Whether all commands of all programs have the flag.
+  bool AllHave(CommandFlag flag) const;
   // Takes over a program from another place, as its last one.
   Entry& Add(Entry&& entry);
   // Pushes overtake the clients before them that may wait. Those then need not wait at all.

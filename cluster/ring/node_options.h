@@ -40,6 +40,7 @@ struct NodeOptions {
   int64_t hints_max_age_ms = 10'800'000;
   int64_t tombstone_min_age_ms = 600'000;
   ProgramSettings programs;
+  Evicts evicts = Evicts::kNothing;
   uint64_t repair_rate_bytes = 16ULL << 20;    // per second, for anti-entropy and for hints
   uint64_t transfer_rate_bytes = 64ULL << 20;  // per second, for partitions that move
   uint64_t seed = 0;                           // of the node's own generator

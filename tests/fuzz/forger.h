@@ -92,6 +92,8 @@ class Forger {
   void Fill(Publish* m);
   void Fill(FollowRequest* m);
   void Fill(ChangeReport* m);
+  void Fill(MissesRequest* m);
+  void Fill(MissesResponse* m);
 
   void Fill(Digest* m);
   void Fill(StatePush* m);

@@ -207,6 +207,8 @@ void Forger::Fill(Ping* m) { *m = {Number(), Epoch(), SentNow(), Chance(1, 8)}; 
 void Forger::Fill(Pong* m) { *m = {Number(), Number(), SentNow(), Chance(1, 8)}; }
 void Forger::Fill(Publish* m) { *m = {Epoch(), Flag(), Bytes(), Bytes()}; }
 
+void Forger::Fill(MissesRequest* m) { *m = {Epoch(), SentNow(), Number()}; }
+void Forger::Fill(MissesResponse* m) { *m = {SentNow(), Number(), Bytes()}; }
 void Forger::Fill(FollowRequest* m) { *m = {Epoch()}; }
 
 void Forger::Fill(ChangeReport* m) {

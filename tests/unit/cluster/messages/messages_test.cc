@@ -51,6 +51,10 @@ std::vector<DataMessage> Samples() {
                      {std::string_view("\0b", 2), KeyType::kNone, ""}};
   return {
       FollowRequest{4},
+      MissesRequest{4, {5, 6}, 7},
+      MissesResponse{{5, 6}, 7, "notes"},
+      ReadResponse{1, ReadStatus::kNothing, false, 2, {}, UINT64_MAX, {3, 4}},
+      ConfirmResponse{.objects = "objects", .floors = "floors"},
       ChangeReport{UINT64_MAX, 4, "changes"},
       Publish{4, true, "channel", std::string_view("\0m", 2)},
       ReadRequest{1, 2, UINT64_MAX, true, 15, "key"},

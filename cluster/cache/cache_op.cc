@@ -1,0 +1,96 @@
+#include "cluster/cache/cache_op.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coding.h"
+#include "cluster/replica/ends.h"
+
+namespace cartwheel {
+
+void CacheOp::BeginReading(size_t keys, size_t needed, const Now& now) {
+  floors_.clear();
+  floors_.resize(keys);
+  offered_.clear();
+  needed_ = needed;
+  began_ms_ = now.wall_ms;
+}
+
+void CacheOp::AddFloors(std::string_view floors) {
+  Reader in(floors);
+  // A peer that evicts nothing sends none, which reads as 0.
+  for (auto& of_key : floors_) of_key.push_back(in.Varint());
+}
+
+bool CacheOp::HasVouchers(size_t key, uint64_t time) const {
+  const auto vouches = [time](uint64_t floor) { return floor <= time; };
+  return static_cast<size_t>(std::ranges::count_if(floors_[key], vouches)) >= needed_;
+}
+
+bool CacheOp::IsDecided() const {
+  for (size_t key = 0; key < floors_.size(); ++key) {
+    if (!HasVouchers(key, 0)) return false;
+  }
+  return true;
+}
+
+bool CacheOp::Counts(size_t key, uint32_t db, const Object& version) const {
+  return !context_->replica.MayEvict(db, version) || HasVouchers(key, version.LatestTime());
+}
+
+void CacheOp::BringBack(const KeyRef& key, const Object& version, const Now& now) const {
+  Replica& replica = context_->replica;
+  if (AllFlushed(version, context_->ViewOf(key.db, now).flushed_before)) return;
+  if (version.LatestTime() >= replica.FloorAt(key.position) ||
+      replica.floors()->WasSettled(key.position, began_ms_, context_->SettleMs())) {
+    replica.BringBack(key, version);
+  }
+  // This node may hold an earlier version.
+  (void)context_->MergeAt(key, Object(version), now);
+}
+
+void CacheOp::Offer(size_t key, Object&& version) {
+  Object& latest = offered_[key];
+  if (version.LatestTime() >= latest.LatestTime()) latest = std::move(version);
+}
+
+bool CacheOp::Decide(size_t number, const KeyRef& key, const Now& now) {
+  if (auto offer = offered_.extract(number); offer && Counts(number, key.db, offer.mapped())) {
+    BringBack(key, offer.mapped(), now);
+  }
+  // A fallback has at most a left-over, which no write reaches.
+  const bool is_holder = context_->Holds(key.position.slot, context_->self());
+  if (is_holder && HasVouchers(number, 0)) return false;
+  Replica& replica = context_->replica;
+  StoredVersion own;
+  if (!replica.Load(key, &own, {.all = true}) || own.hash == 0) return false;
+  if (is_holder ? Counts(number, key.db, own.object) : !replica.MayEvict(key.db, own.object)) {
+    return false;
+  }
+  replica.Evict(key.position);
+  return true;
+}
+
+void CacheOp::NoteWritten(const Position& position, uint64_t time) {
+  written_.push_back(position);
+  written_time_ = std::max(written_time_, time);
+}
+
+bool CacheOp::IsOverdue(const Now& now) {
+  // The rest of the time allows for clocks that differ.
+  const int64_t most_ms = context_->SettleMs() * 3 / 4;
+  overdue_ = now.wall_ms - HybridClock::ToWall(written_time_) > most_ms;
+  return overdue_;
+}
+
+void CacheOp::EndWriting(const std::function<bool(NodeId)>& has_stored) const {
+  Replica& replica = context_->replica;
+  for (const Position& position : written_) {
+    const uint32_t cell = Floors::CellOf(position);
+    for (const NodeId node : context_->HoldersOf(position.slot)) {
+      if (overdue_ || !has_stored(node)) replica.miss_notes()->Add(node, cell, written_time_);
+    }
+  }
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,150 @@
+#include "cluster/cache/cache_watch.h"
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "base/coding.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr int64_t kQuestionsPerLease = 5;
+constexpr uint32_t kSweptRecords = 1000;
+constexpr int64_t kSweepPauseUs = 2000;
+
+}  // namespace
+
+void CacheWatch::SetEvicts(Evicts evicts, const Now& now, bool returns) {
+  Replica& replica = context_->replica;
+  const bool begins = !replica.is_cache() && evicts != Evicts::kNothing;
+  replica.SetEvicts(evicts);
+  if (!begins) return;
+  context_->informed_until_us = now.mono_us + LeaseUs();
+  if (!returns) return;
+  context_->settled_us = now.mono_us + (context_->SettleMs() + 1) * 1000;
+  const uint64_t time = context_->clock.Tick(now.wall_ms);
+  for (uint32_t cell = 0; cell < Floors::kCells; ++cell) replica.floors()->NoteEvicted(cell, time);
+}
+
+// The floors know nothing of the slots that this node gains.
+void CacheWatch::OnPlacementChanged(const Now& now, bool distrusts) {
+  Floors* const floors = context_->replica.floors();
+  const uint64_t time = context_->clock.Tick(now.wall_ms);
+  for (uint32_t cell = 0; cell < Floors::kCells; ++cell) {
+    distrusts ? floors->NoteMissed(cell, time, now.wall_ms)
+              : floors->Raise(cell, time, now.wall_ms);
+  }
+  ask_us_ = 0;
+}
+
+void CacheWatch::OnRequest(const Turn& turn, NodeId from, const MissesRequest& request) {
+  if (!context_->replica.is_cache() && !std::exchange(warned_, true)) {
+    turn.effects->log.push_back(
+        {LogLevel::kWarning,
+         "node " + FormatNodeId(from) +
+             " evicts keys, and this node does not: give all nodes the same maxmemory-policy"});
+  }
+  MissNotes* const kept = context_->replica.miss_notes();
+  std::string notes;
+  kept->After(from, request.taken);
+  // The asker also gets the notes for others: this node may die, or may not reach them.
+  for (const auto& [node, by_cell] : kept->all()) {
+    if (node == context_->self()) continue;
+    for (const auto& [cell, note] : by_cell) {
+      if (node != from && note.own_number <= request.taken) continue;
+      PutFixed64(&notes, node);
+      PutVarint(&notes, cell);
+      PutFixed64(&notes, note.time);
+    }
+  }
+  turn.Respond(from, MissesResponse{request.stamp, kept->last_number(), notes});
+}
+
+void CacheWatch::OnResponse(const Turn& turn, NodeId from, const MissesResponse& response) {
+  const auto peer = peers_.find(from);
+  const Stamp now = context_->StampOf(turn.now);
+  if (peer == peers_.end() || response.asked.run != now.run || response.asked > now) return;
+  for (Reader in(response.notes); !in.done();) {
+    const NodeId node = in.Fixed64();
+    const uint64_t cell = in.Varint();
+    const uint64_t time = in.Fixed64();
+    if (!in.ok() || cell >= Floors::kCells || time > kLatestTime) {
+      ++context_->counters.messages_bad;
+      return;
+    }
+    if (node != context_->self()) {
+      if (peers_.contains(node))
+        context_->replica.miss_notes()->Add(node, static_cast<uint32_t>(cell), time, true);
+      continue;
+    }
+    ++context_->counters.miss_notes_taken;
+    context_->replica.floors()->NoteMissed(static_cast<uint32_t>(cell), time, turn.now.wall_ms);
+  }
+  peer->second = {response.number,
+                  std::max(peer->second.until_us, response.asked.sent_us + LeaseUs())};
+  Renew(turn.now.mono_us);
+}
+
+void CacheWatch::Renew(int64_t now_us) {
+  std::vector<int64_t> leases = {now_us + LeaseUs()};  // this node's own
+  for (const auto& [id, peer] : peers_) leases.push_back(peer.until_us);
+  std::ranges::sort(leases, std::greater());
+  if (now_us >= half_until_us_) half_since_us_ = now_us;
+  half_until_us_ = leases[(leases.size() - 1) / 2];
+  // After a lapse, the peer that answers last may be the one that has the notes.
+  const bool has_waited = leases.back() > now_us || now_us >= half_since_us_ + LeaseUs();
+  if (has_waited || now_us < context_->informed_until_us) {
+    context_->informed_until_us = std::max(context_->informed_until_us, half_until_us_);
+  }
+}
+
+void CacheWatch::Ask(const Turn& turn) {
+  std::erase_if(peers_, [this](const auto& entry) {
+    const bool has_left = context_->state->Find(entry.first) == nullptr;
+    if (has_left) context_->replica.miss_notes()->Forget(entry.first);
+    return has_left;
+  });
+  // A coordinator may miss its own write.
+  MissNotes* const notes = context_->replica.miss_notes();
+  for (const auto& [cell, note] : notes->After(context_->self(), 0)) {
+    context_->replica.floors()->NoteMissed(cell, note.time, turn.now.wall_ms);
+  }
+  notes->Forget(context_->self());
+  for (const Member& member : context_->state->members) {
+    if (member.id == context_->self()) continue;
+    turn.Request(member.id, MissesRequest{context_->epoch(), context_->StampOf(turn.now),
+                                          peers_[member.id].taken});
+  }
+  Renew(turn.now.mono_us);
+}
+
+// Reads drop a stale version when they meet it. The sweep frees the rest.
+void CacheWatch::Sweep() {
+  Floors* const floors = context_->replica.floors();
+  if (sweep_from_ == Position()) swept_misses_ = floors->misses();
+  if (context_->replica.SweepStale(kSweptRecords, &sweep_from_)) return;
+  sweep_from_ = Position();
+  if (floors->misses() == swept_misses_) floors->ClearStale();
+}
+
+void CacheWatch::Tick(const Turn& turn) {
+  const int64_t now_us = turn.now.mono_us;
+  if (now_us < NextDeadline()) return;
+  if (now_us >= ask_us_) {
+    ask_us_ = now_us + LeaseUs() / kQuestionsPerLease;
+    Ask(turn);
+  }
+  if (context_->replica.floors()->has_stale() && now_us >= sweep_us_) {
+    sweep_us_ = now_us + kSweepPauseUs;
+    Sweep();
+  }
+}
+
+int64_t CacheWatch::NextDeadline() const {
+  if (!context_->replica.is_cache()) return INT64_MAX;
+  return context_->replica.floors()->has_stale() ? std::min(ask_us_, sweep_us_) : ask_us_;
+}
+
+}  // namespace cartwheel

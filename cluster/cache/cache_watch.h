@@ -1,0 +1,52 @@
+// CacheWatch: keeps a node of a cache from showing what was overwritten behind its back. The node
+// asks its peers for the writes that it has missed, and drops the versions that those may have
+// replaced. It vouches for versions only while half of the ring answers. Dynamo has no such part:
+// see docs/decisions/0023-a-cache.md.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "cluster/context/node_context.h"
+
+namespace cartwheel {
+
+class CacheWatch {
+ public:
+  explicit CacheWatch(NodeContext* context) : context_(context) {}
+
+  // `returns`: an earlier run of this node may have acknowledged writes.
+  void SetEvicts(Evicts evicts, const Now& now, bool returns = false);
+  // `distrusts`: this node may hold copies of slots whose writes did not come here.
+  void OnPlacementChanged(const Now& now, bool distrusts);
+
+  void OnRequest(const Turn& turn, NodeId from, const MissesRequest& request);
+  void OnResponse(const Turn& turn, NodeId from, const MissesResponse& response);
+
+  void Tick(const Turn& turn);
+  int64_t NextDeadline() const;  // in mono_us
+
+ private:
+  struct Peer {
+    uint64_t taken = 0;
+    int64_t until_us = 0;  // its last answer counts until then
+  };
+
+  int64_t LeaseUs() const { return 2 * context_->ReplicaTimeoutUs(); }
+  void Ask(const Turn& turn);
+  void Renew(int64_t now_us);
+  void Sweep();
+
+  NodeContext* context_;
+  std::map<NodeId, Peer> peers_;
+  int64_t ask_us_ = 0;
+  int64_t half_until_us_ = 0;  // the answers of half of the ring count until then
+  int64_t half_since_us_ = 0;  // and have done so since then
+  int64_t sweep_us_ = 0;
+  Position sweep_from_;
+  uint64_t swept_misses_ = 0;  // Floors::misses when the sweep began
+  bool warned_ = false;
+};
+
+}  // namespace cartwheel

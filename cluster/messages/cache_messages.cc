@@ -1,0 +1,33 @@
+#include "cluster/messages/cache_messages.h"
+
+#include "cluster/messages/message_coding.h"
+
+namespace cartwheel {
+
+void Encode(const MissesRequest& m, std::string* out) {
+  coding::Head head(m.kType);
+  head.Number(m.epoch).Number(m.stamp.run).Number(coding::Unsigned(m.stamp.sent_us));
+  AppendFrame(head.Number(m.taken), {}, out);
+}
+void Encode(const MissesResponse& m, std::string* out) {
+  coding::Head head(m.kType);
+  head.Number(m.asked.run).Number(coding::Unsigned(m.asked.sent_us));
+  AppendFrame(head.Number(m.number), {m.notes}, out);
+}
+
+bool Decode(Fields fields, MissesRequest* m) {
+  coding::Parts in(fields);
+  m->epoch = in.Number();
+  m->stamp = in.ReadStamp();
+  m->taken = in.Number();
+  return in.ok();
+}
+bool Decode(Fields fields, MissesResponse* m) {
+  coding::Parts in(fields);
+  m->asked = in.ReadStamp();
+  m->number = in.Number();
+  m->notes = in.Field();
+  return in.ok();
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,32 @@
+// The messages by which a node of a cache learns of the writes that it has missed
+// (cluster/cache/cache_watch.h).
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "cluster/messages/transit.h"
+
+namespace cartwheel {
+
+struct MissesRequest {
+  static constexpr uint8_t kType = 110;
+  uint64_t epoch = 0;
+  Stamp stamp;
+  uint64_t taken = 0;  // the last MissesResponse::number
+};
+struct MissesResponse {
+  static constexpr uint8_t kType = 111;
+  Stamp asked;             // MissesRequest::stamp
+  uint64_t number = 0;     // of the last note
+  std::string_view notes;  // { node:fixed64 cell:varint time:fixed64 }
+};
+
+void Encode(const MissesRequest& message, std::string* out);
+void Encode(const MissesResponse& message, std::string* out);
+bool Decode(std::span<const std::string_view> fields, MissesRequest* message);
+bool Decode(std::span<const std::string_view> fields, MissesResponse* message);
+
+}  // namespace cartwheel

@@ -1,0 +1,68 @@
+// Floors: what a cache remembers of the versions that it does not hold. Keys share a cell by their
+// hash. A cell's floor is a hybrid time: every version that this node has evicted or missed there
+// is at most that late. See docs/decisions/0023-a-cache.md. Plain data of the Replica.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+#include "cluster/api/hybrid_clock.h"
+#include "storage/position.h"
+
+namespace cartwheel {
+
+class Floors {
+ public:
+  static constexpr uint32_t kCells = 8192;
+  static uint32_t CellOf(const Position& position) { return position.low % kCells; }
+
+  // Must come before all else.
+  void Allocate() { cells_.resize(kCells); }
+
+  uint64_t At(const Position& position) const { return cells_[CellOf(position)].floor; }
+  // This node has acknowledged a version of that time, and does not hold it.
+  void NoteEvicted(uint32_t cell, uint64_t time) {
+    cells_[cell].floor = std::max(cells_[cell].floor, time);
+    cells_[cell].evicted = std::max(cells_[cell].evicted, time);
+  }
+  // This node learns now that versions up to that time may have passed it by.
+  void Raise(uint32_t cell, uint64_t time, int64_t wall_ms) {
+    cells_[cell].floor = std::max(cells_[cell].floor, time);
+    cells_[cell].raised_ms = wall_ms;
+  }
+  // Whether a read that began then has met all writes under the floor at the other replicas. A
+  // write may be on its way to them for `settle_ms`.
+  bool WasSettled(const Position& position, int64_t began_ms, int64_t settle_ms) const {
+    const Cell& cell = cells_[CellOf(position)];
+    return began_ms > std::max(cell.raised_ms, HybridClock::ToWall(cell.evicted) + settle_ms);
+  }
+
+  // Like Raise. Besides, the earlier versions that this node holds in the cell are stale.
+  void NoteMissed(uint32_t cell, uint64_t time, int64_t wall_ms) {
+    Raise(cell, time, wall_ms);
+    stale_before_.resize(kCells);
+    stale_before_[cell] = std::max(stale_before_[cell], time);
+    ++misses_;
+  }
+  bool has_stale() const { return !stale_before_.empty(); }
+  // Only if has_stale.
+  uint64_t StaleBefore(const Position& position) const { return stale_before_[CellOf(position)]; }
+  // How often NoteMissed was called.
+  uint64_t misses() const { return misses_; }
+  // A sweep has dropped all stale versions.
+  void ClearStale() { stale_before_.clear(); }
+
+ private:
+  struct Cell {
+    uint64_t floor = 0;
+    uint64_t evicted = 0;
+    int64_t raised_ms = 0;
+  };
+
+  std::vector<Cell> cells_;
+  std::vector<uint64_t> stale_before_;
+  uint64_t misses_ = 0;
+};
+
+}  // namespace cartwheel
