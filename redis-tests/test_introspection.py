@@ -531,8 +531,8 @@ class ConfigSet(unittest.TestCase):
 
     def test_maxmemory_bounds_the_memory_engine_and_no_other(self):
         with Cluster(1, engine="memory") as cluster, cluster.nodes[0].connect() as client:
-            client.call("SET", "a", "b")
-            client.call("CONFIG", "SET", "maxmemory", "1")
+            client.call("SET", "a", "b" * 10_000_000)
+            client.call("CONFIG", "SET", "maxmemory", "8mb")
             self.assertTrue(str(client.ask("SET", "a", "c")).startswith("OOM"))
             client.call("CONFIG", "SET", "maxmemory", "1gb")
             self.assertEqual(client.call("CONFIG", "GET", "maxmemory"),

@@ -41,7 +41,6 @@ struct EngineStats {
   uint64_t checkpoints = 0;
   uint64_t log_bytes_written = 0;
   uint64_t syncs = 0;
-  uint64_t evictions = 0;
   uint64_t log_cut = 0;          // 1: the start cut an unsynced tail off the log
   uint64_t damaged_skipped = 0;  // damaged places of the log that the start skipped (--recover)
 };

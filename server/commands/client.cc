@@ -38,8 +38,7 @@ std::string Describe(const Session& session, const Server& server) {
                                 ? session.input_allocated_bytes - session.input_bytes
                                 : 0;
   const Transaction& transaction = session.transaction;
-  const size_t total = session.input_allocated_bytes + session.output_bytes + session.kept_bytes +
-                       transaction.bytes + sizeof(Session);
+  const size_t total = session.BufferBytes() + sizeof(Session);
   const int64_t queued = transaction.open ? static_cast<int64_t>(transaction.queue.size()) : -1;
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
@@ -157,8 +156,7 @@ constexpr CommandRow kClientTable[] = {
     {"client|list", -2, kOverClients, kNoKeys, ClientList, "2.4.0", "Connections, a line for each.",
      "[TYPE (NORMAL | MASTER | REPLICA | PUBSUB)] [ID client-id ...]"},
     {"client|no-evict", 3, kOverClients, kNoKeys, ClientNoEvict, "7.0.0",
-     "Keeps this client from being evicted.", "enabled:(ON | OFF)",
-     "accepted; no client is evicted here"},
+     "Keeps this client from being evicted.", "enabled:(ON | OFF)"},
     {"client|no-touch", 3, kAboutClients, kNoKeys, ClientNoTouch, "7.2.0",
      "Keeps this client's reads from counting as use of a key.", "enabled:(ON | OFF)",
      "accepted; reads do not count as use here"},

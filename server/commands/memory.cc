@@ -32,6 +32,9 @@ void MemoryDoctor(Call& call) {
                 ? "maxmemory is reached: new values are refused.\n"
                 : "The disk is full: new values are refused.\n";
   }
+  if (Share(call.server().ClientBytes(), options.maxmemory.bytes) > 0.25) {
+    text += "Clients' buffers take over a quarter of maxmemory: maxmemory-clients bounds them.\n";
+  }
   if (text.empty()) text = "Nothing stands out.\n";
   call.Reply().Verbatim("txt", text);
 }
@@ -49,16 +52,15 @@ void MemoryPurge(Call& call) {
 
 void MemoryStats(Call& call) {
   const Server& server = call.server();
-  const ProcessMemory memory = MeasureMemory();
+  const ProcessMemory memory = MeasureMemory(server.options.engine == EngineKind::kMemory);
   const EngineStats engine = server.engine->stats();
-  uint64_t clients = 0;
-  for (const auto& [id, session] : server.sessions) {
-    clients += session->input_allocated_bytes + session->output_bytes + session->kept_bytes;
-  }
   const std::pair<std::string_view, uint64_t> counts[] = {
       {"peak.allocated", std::max(memory.peak_resident, memory.allocated)},
       {"total.allocated", memory.allocated},
-      {"clients.normal", clients},
+      {"startup.allocated", server.startup_bytes},
+      {"clients.normal", server.ClientBytes()},
+      {"cluster.links", server.LinkBytes()},
+      {"overhead.total", memory.allocated - std::min(memory.allocated, engine.memory_bytes)},
       {"keys.count", engine.records},
       {"keys.bytes-per-key", engine.records == 0 ? 0 : engine.memory_bytes / engine.records},
       {"dataset.bytes", engine.memory_bytes},

@@ -33,6 +33,9 @@ class Clients {
   // CLIENT KILL; false when there is none.
   bool CloseNow(uint64_t id);
 
+  // maxmemory-clients: closes the clients with the largest buffers. Returns true if it closed any.
+  bool EvictLargest();
+
   // Once a second: `timeout`, `auth-timeout`, the soft output limit, and a line on wrong passwords.
   void Sweep();
   // Begins no more commands. Each client closes after its last reply.
@@ -60,8 +63,9 @@ class Clients {
   std::vector<Client*> run_out_;  // gone, and done with their EXEC
   std::vector<Client*> working_;  // the list that is being processed
   uint64_t turn_ = 0;
-  int64_t turn_us_ = 0;  // when the turn began
-  size_t share_ = 0;     // commands for each client
+  int64_t turn_us_ = 0;   // when the turn began
+  size_t share_ = 0;      // commands for each client
+  int64_t evict_us_ = 0;  // when the buffers are added up next
   uint64_t next_id_ = 1;
   size_t served_ = 0;
   bool finishing_ = false;

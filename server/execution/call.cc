@@ -156,7 +156,7 @@ void Call::ReplyFailure(const Answer& answer) {
     case ErrorCode::kFull:
       // In Redis's words, for the clients that know them.
       return server_->options.engine == EngineKind::kMemory
-                 ? Error("OOM " + status->message)
+                 ? Error("OOM command not allowed when used memory > 'maxmemory'.")
                  : Error("MISCONF Errors writing to the disk: No space left on device: " +
                          status->message);
     case ErrorCode::kInvalid:

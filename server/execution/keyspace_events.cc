@@ -80,4 +80,9 @@ void NoteExpired(Server* server, const Key& key) {
   if (KeyspaceEventsWanted(*server)) PublishEvent(server, key, "expired", kNotifyExpired);
 }
 
+void NoteEvicted(Server* server, const Key& key) {
+  ++server->counters.evicted_keys;
+  if (KeyspaceEventsWanted(*server)) PublishEvent(server, key, "evicted", kNotifyEvicted);
+}
+
 }  // namespace cartwheel

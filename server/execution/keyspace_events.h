@@ -31,6 +31,8 @@ void NoteAnswer(Server* server, const ExpectedEvent& event, const Answer& answer
 // Publishes an event that a program has noted.
 void PublishEvent(Server* server, const KeyspaceEvent& event);
 void NoteExpired(Server* server, const Key& key);
+// This node has evicted its copy of the key.
+void NoteEvicted(Server* server, const Key& key);
 
 // Whether there is anybody to tell at all.
 bool KeyspaceEventsWanted(const Server& server);

@@ -89,7 +89,7 @@ bool Pipeline::Full() const {
 void Pipeline::Process() {
   CHECK(!processing_);
   processing_ = true;
-  parser_.set_max_bulk_bytes(server_->options.proto_max_bulk_bytes);
+  parser_.set_max_bulk_bytes(server_->options.MostValueBytes());
   parser_.set_authenticated(!server_->NeedsAuth(session_));
   stamp_us_ = MonotonicUs();
   stalled_ = true;
@@ -127,7 +127,11 @@ bool Pipeline::NextCommand() {
         stalled_ = false;
         waits_since_us_ = 0;
         return false;
-      case RequestParser::Outcome::kTooLarge: ReplyError("ERR " + parser_.error()); break;
+      case RequestParser::Outcome::kTooLarge:
+        ReplyError(server_->options.MostValueBytes() == server_->options.maxmemory.bytes
+                       ? "OOM the command is larger than 'maxmemory'"
+                       : "ERR " + parser_.error());
+        break;
       case RequestParser::Outcome::kError:
         ReplyError("ERR " + parser_.error());
         closing_ = true;

@@ -30,6 +30,10 @@ struct ScatteredState : LocalRunState {
 
 void ReadKeys(Call& call);
 
+ReadOperation ReadOf(const Call& call, Key key) {
+  return {.key = std::move(key), .r = call.r(), .peeks = (call.command().flags & kPeeks) != 0};
+}
+
 void ReplyFromHome(Call& call, Answer& answer) {
   if (std::holds_alternative<Scattered>(answer.result) && call.state != nullptr) {
     return ReadKeys(call);
@@ -93,7 +97,8 @@ void WriteKeys(Call& call, Workspace* workspace) {
       made_here.AddRun({Workspace::kNobody, 1, entry.events->next.counter - 1});
       read.Subtract(made_here);
     }
-    if (!read.empty()) {
+    // In a cache a miss does not prove that no replica has the key.
+    if (!read.empty() || call.server().options.maxmemory_policy.evicts != Evicts::kNothing) {
       state.removals.push_back({entry.key,
                                 std::move(read),
                                 Kind::kTombstone,
@@ -134,8 +139,9 @@ void RunOnRead(Call& call) {
   Workspace workspace;
   for (size_t i = 0; i < state.keys.size(); ++i) {
     const Key& key = state.keys[i];
-    workspace.Add(key, call.server().node->ViewOf(key.db, call.now()),
-                  std::move(std::get<ReadAnswer>(call.answers()[i].result).object));
+    auto& read = std::get<ReadAnswer>(call.answers()[i].result);
+    workspace.Add(key, call.server().node->ViewOf(key.db, call.now()), std::move(read.object));
+    workspace.entries().back().use = read.use;
   }
   RunLocally(call, state.program, std::move(workspace), FinishScattered);
 }
@@ -143,7 +149,7 @@ void RunOnRead(Call& call) {
 void ReadKeys(Call& call) {
   auto& state = call.StateAs<ScatteredState>();
   if (++state.runs > kMostRuns) return call.Error("ERR the command names ever more keys");
-  for (const Key& key : state.keys) call.Join(ReadOperation{key, call.r(), false}, RunOnRead);
+  for (const Key& key : state.keys) call.Join(ReadOf(call, key), RunOnRead);
 }
 
 std::unique_ptr<ScatteredState> MakeState(std::string bytes) {
@@ -175,6 +181,7 @@ void RunOnOneKey(Call& call, Answer& answer) {
   Workspace& shared = call.server().read_space;
   program.ForEachKey([&](const KeyName& key) {
     shared.Add(key, call.server().node->ViewOf(key.db, call.now()), std::move(read->object));
+    shared.entries().back().use = read->use;
   });
   ProgramOutcome outcome;
   RunAtOnce(call, program, &shared, &outcome);
@@ -239,7 +246,7 @@ void RunProgram(Call& call) {
   const bool one_slot = NeedsOneSlot(command, call.args());
   if (reads && keys == 1 && !one_slot) {
     EncodeCall(program, &call.scratch);
-    return call.Start(ReadOperation{first->Copy(), call.r(), false}, RunOnOneKey);
+    return call.Start(ReadOf(call, first->Copy()), RunOnOneKey);
   }
   std::string bytes;
   EncodeCall(program, &bytes);

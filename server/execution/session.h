@@ -69,6 +69,10 @@ struct Session {
   size_t input_allocated_bytes = 0;  // what the input buffer holds in memory
   size_t output_bytes = 0;           // not yet written
   size_t kept_bytes = 0;             // besides: given to the socket, which has not taken them yet
+
+  size_t BufferBytes() const {
+    return input_allocated_bytes + output_bytes + kept_bytes + transaction.bytes;
+  }
 };
 
 }  // namespace cartwheel

@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "commands/notification.h"
+#include "server/process/process_memory.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -59,6 +60,16 @@ constexpr Names<LogLevel, 4> kLevels = {{{"debug", LogLevel::kDebug},
                                          {"notice", LogLevel::kNotice},
                                          {"warning", LogLevel::kWarning}}};
 
+constexpr Names<EvictionPolicy, 8> kEvictionPolicies = {
+    {{"volatile-lru", {Evicts::kExpiring, EvictionOrder::kLeastRecent}},
+     {"volatile-lfu", {Evicts::kExpiring, EvictionOrder::kLeastFrequent}},
+     {"volatile-random", {Evicts::kExpiring, EvictionOrder::kRandom}},
+     {"volatile-ttl", {Evicts::kExpiring, EvictionOrder::kSoonestExpiry}},
+     {"allkeys-lru", {Evicts::kAll, EvictionOrder::kLeastRecent}},
+     {"allkeys-lfu", {Evicts::kAll, EvictionOrder::kLeastFrequent}},
+     {"allkeys-random", {Evicts::kAll, EvictionOrder::kRandom}},
+     {"noeviction", {}}}};
+
 constexpr Names<DebugCommand, 3> kDebugCommandNames = {
     {{"no", DebugCommand::kNo}, {"yes", DebugCommand::kYes}, {"local", DebugCommand::kLocal}}};
 
@@ -80,6 +91,18 @@ std::string PrintName(const Names<T, kCount>& names, T value) {
   for (const auto& [name, meaning] : names) {
     if (meaning == value) return std::string(name);
   }
+  return {};
+}
+
+std::string ReadShare(Words words, std::string_view malformed, MemoryShare* share) {
+  if (words.size() != 1) return std::string(kWrongCount);
+  const std::string_view text = words[0];
+  const bool in_percent = text.ends_with('%');
+  const auto number =
+      in_percent ? ParseUnsigned(text.substr(0, text.size() - 1)) : ParseBytes(text);
+  if (!number) return std::string(malformed);
+  if (in_percent && *number > 100) return "percentage argument must be less or equal to 100";
+  *share = in_percent ? MemoryShare{.percent = *number} : MemoryShare{.bytes = *number};
   return {};
 }
 
@@ -264,13 +287,24 @@ std::string PrintOutputLimits(const Options& options) {
          print("pubsub", limits.pubsub);
 }
 
-// One policy so far: nothing is kept.
-std::string ReadMaxMemoryPolicy(Options*, Words words) {
-  constexpr Names<bool, 1> kMaxMemoryPolicies = {{{"noeviction", true}}};
-  bool none = true;
-  return ReadName(kMaxMemoryPolicies, words, &none);
+std::string ReadMaxMemory(Options* options, Words words) {
+  MemoryShare& share = options->maxmemory;
+  std::string obstacle = ReadShare(words, kNoMemoryValue, &share);
+  if (obstacle.empty() && share.percent != 0)
+    share.bytes = UsableMemoryBytes() / 100 * share.percent;
+  return obstacle;
 }
-std::string PrintMaxMemoryPolicy(const Options&) { return "noeviction"; }
+std::string ReadMaxMemoryClients(Options* options, Words words) {
+  return ReadShare(words, "argument must be a memory or percent value",
+                   &options->maxmemory_clients);
+}
+
+std::string ReadMaxMemoryPolicy(Options* options, Words words) {
+  return ReadName(kEvictionPolicies, words, &options->maxmemory_policy);
+}
+std::string PrintMaxMemoryPolicy(const Options& options) {
+  return PrintName(kEvictionPolicies, options.maxmemory_policy);
+}
 
 std::string ReadDebugCommand(Options* options, Words words) {
   return ReadName(kDebugCommandNames, words, &options->debug_command);

@@ -93,6 +93,12 @@ std::string PrintText(const Options& options) {
   return options.*kMember;
 }
 
+template <auto kMember>
+std::string PrintShare(const Options& options) {
+  const MemoryShare& share = options.*kMember;
+  return share.percent != 0 ? std::to_string(share.percent) + "%" : std::to_string(share.bytes);
+}
+
 std::string ReadClusterSecret(Options* options, Words words);
 std::string ReadBind(Options* options, Words words);
 std::string PrintBind(const Options& options);
@@ -117,6 +123,8 @@ std::string ReadLogLevel(Options* options, Words words);
 std::string PrintLogLevel(const Options& options);
 std::string ReadOutputLimits(Options* options, Words words);
 std::string PrintOutputLimits(const Options& options);
+std::string ReadMaxMemory(Options* options, Words words);
+std::string ReadMaxMemoryClients(Options* options, Words words);
 std::string ReadMaxMemoryPolicy(Options* options, Words words);
 std::string PrintMaxMemoryPolicy(const Options& options);
 std::string ReadDebugCommand(Options* options, Words words);

@@ -41,10 +41,21 @@ constexpr OptionRow kTable[] = {
     {"dir", "./data", "this node's data; one process per directory", false,
      ReadText<&Options::dir, 4096, false>, PrintText<&Options::dir>},
     {"engine", "lmdb", "lmdb (durable) or memory (a cache)", false, ReadEngine, PrintEngine},
-    {"maxmemory", "0", "bound of the memory engine in bytes (100mb, 1gb); 0: none", true,
-     ReadBytes<&Options::maxmemory_bytes, 0>, PrintInteger<&Options::maxmemory_bytes>},
-    {"maxmemory-policy", "noeviction", "noeviction: past maxmemory new values are refused", true,
-     ReadMaxMemoryPolicy, PrintMaxMemoryPolicy},
+    {"maxmemory", "0",
+     "bound of a node with the memory engine (1gb, or 50% of the machine); 0: none", true,
+     ReadMaxMemory, PrintShare<&Options::maxmemory>},
+    {"maxmemory-policy", "noeviction",
+     "what goes at maxmemory: allkeys- or volatile-lru, -lfu, -random; volatile-ttl; noeviction",
+     true, ReadMaxMemoryPolicy, PrintMaxMemoryPolicy},
+    {"maxmemory-samples", "5", "keys that are looked at for each eviction", true,
+     ReadInteger<&Options::maxmemory_samples, 1, 64>, PrintInteger<&Options::maxmemory_samples>},
+    {"maxmemory-clients", "0", "bound of all clients' buffers (100mb, or 5% of maxmemory); 0: none",
+     true, ReadMaxMemoryClients, PrintShare<&Options::maxmemory_clients>},
+    {"lfu-log-factor", "10", "the higher, the more uses it takes to raise a key's frequency", true,
+     ReadInteger<&Options::lfu_log_factor, 0, INT32_MAX>, PrintInteger<&Options::lfu_log_factor>},
+    {"lfu-decay-time", "1", "minutes in which a key's frequency falls by one; 0: never", true,
+     ReadInteger<&Options::lfu_decay_minutes, 0, INT32_MAX>,
+     PrintInteger<&Options::lfu_decay_minutes>},
     {"fsync", "everysec", "always, everysec or no: when a write counts as stored", false, ReadFsync,
      PrintFsync},
     {"seeds", "", "host:busport[,...]: nodes of the ring to join", false, ReadSeeds, PrintSeeds},
@@ -359,9 +370,13 @@ Result<void> CheckOptions(const Options& options) {
   if (options.replace != 0 && options.seeds.empty()) {
     return wrong("replace", FormatNodeId(options.replace), "it needs seeds");
   }
-  if (options.maxmemory_bytes != 0 && options.engine == EngineKind::kLmdb) {
-    return wrong("maxmemory", options.maxmemory_bytes,
+  if (options.maxmemory.bytes != 0 && options.engine == EngineKind::kLmdb) {
+    return wrong("maxmemory", options.maxmemory.bytes,
                  "it bounds the memory engine, and this node's is lmdb");
+  }
+  if (options.maxmemory_policy.evicts != Evicts::kNothing && options.engine == EngineKind::kLmdb) {
+    return wrong("maxmemory-policy", PrintMaxMemoryPolicy(options),
+                 "only the memory engine evicts, and this node's is lmdb");
   }
   if (options.bus_port == 0 && options.port > 65535 - 10000) {
     return wrong("bus-port", "", "port + 10000 is past 65535, so it must be given");

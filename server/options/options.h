@@ -3,6 +3,7 @@
 // flags, CONFIG GET and CONFIG SET all read the same rows. An option exists only when it works.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -16,6 +17,7 @@
 #include "cluster/ring/placement.h"
 #include "commands/execution.h"
 #include "storage/lmdb/log_syncer.h"
+#include "storage/memory/eviction_policy.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -39,6 +41,12 @@ struct OutputLimits {
   OutputLimit pubsub = {32 << 20, 8 << 20, 60};
 };
 
+// A size that may be given in percent of another.
+struct MemoryShare {
+  uint64_t bytes = 0;    // 0: no bound
+  uint64_t percent = 0;  // 0: it was given in bytes
+};
+
 struct Options {
   uint16_t port = 6379;
   std::vector<std::string> bind = {"127.0.0.1"};
@@ -48,7 +56,12 @@ struct Options {
   uint16_t announce_bus_port = 0;
   std::string dir = "./data";
   EngineKind engine = EngineKind::kLmdb;
-  uint64_t maxmemory_bytes = 0;
+  MemoryShare maxmemory;  // its bytes are always set
+  EvictionPolicy maxmemory_policy;
+  uint32_t maxmemory_samples = 5;
+  uint32_t lfu_log_factor = 10;
+  uint32_t lfu_decay_minutes = 1;
+  MemoryShare maxmemory_clients;
   FsyncPolicy fsync = FsyncPolicy::kEverySecond;
   std::vector<Address> seeds;
   bool bootstrap = false;
@@ -113,7 +126,7 @@ struct Options {
 
   bool Given(std::string_view name) const;
   ProgramSettings ForPrograms() const {
-    return {.max_value_bytes = proto_max_bulk_bytes,
+    return {.max_value_bytes = MostValueBytes(),
             .max_key_bytes = object_max_bytes,
             .hll_sparse_max_bytes = hll_sparse_max_bytes,
             .siblings_max = siblings_max,
@@ -124,7 +137,17 @@ struct Options {
             .zset_max_listpack_entries = zset_max_listpack_entries,
             .zset_max_listpack_value = zset_max_listpack_value,
             .stream_node_max_entries = stream_node_max_entries,
-            .busy_reply_threshold_ms = busy_reply_threshold_ms};
+            .busy_reply_threshold_ms = busy_reply_threshold_ms,
+            .notes_uses = engine == EngineKind::kMemory,
+            .counts_uses = maxmemory_policy.order == EvictionOrder::kLeastFrequent};
+  }
+  uint64_t MostValueBytes() const {
+    return maxmemory.bytes == 0 ? proto_max_bulk_bytes
+                                : std::min(proto_max_bulk_bytes, maxmemory.bytes);
+  }
+  // Of all clients' buffers together; 0: no bound.
+  uint64_t MostClientBytes() const {
+    return maxmemory_clients.bytes + maxmemory.bytes / 100 * maxmemory_clients.percent;
   }
 };
 

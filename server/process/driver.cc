@@ -40,6 +40,7 @@ void Driver::RefreshTime() {
   const Now own{static_cast<int64_t>(uv_hrtime() / 1000),
                 int64_t{wall.tv_sec} * 1000 + wall.tv_nsec / 1000000};
   server_.now = node_ == nullptr ? own : node_->Corrected(own);
+  if (memory_engine_ != nullptr) memory_engine_->set_time(own.mono_us);
 }
 
 void Driver::WarmUpNext() {
@@ -69,13 +70,14 @@ bool Driver::HasWork() const {
          !effects_.asleep.empty() || !effects_.outbox.sends.empty() ||
          !effects_.sends_to_address.empty() || !effects_.log.empty() ||
          !effects_.memory_wanted.empty() || !effects_.published.empty() ||
-         !effects_.expired.empty() || !effects_.changed.empty() || effects_.stop ||
-         effects_.departed;
+         !effects_.expired.empty() || !effects_.evicted.empty() || !effects_.changed.empty() ||
+         effects_.stop || effects_.departed;
 }
 
 void Driver::EndTurn() {
   RefreshTime();
   clients_->BeginTurn();
+  std::optional<bool> has_room;
   do {
     do {
       do {
@@ -84,14 +86,22 @@ void Driver::EndTurn() {
       if (node_ != nullptr) node_->EndTurn(server_.now, &effects_);
     } while (!effects_.answers.empty() || !effects_.asleep.empty());
     CarryOut();
+    if (!has_room.has_value()) has_room = HoldMemory();
   } while (HasWork());
   ArmTimer();
-  if (clients_->AnySpent()) {
+  if (clients_->AnySpent() || !*has_room) {
     uv_idle_start(&no_sleep_, [](uv_idle_t*) {});
   } else {
     uv_idle_stop(&no_sleep_);
   }
   if (stopping_) GoOnStopping();
+}
+
+bool Driver::HoldMemory() {
+  // A closed client's buffers are free in the next turn. No key should go for them.
+  if (clients_->EvictLargest()) return false;
+  return !memory_bound_ || memory_bound_->Hold(server_.now.mono_us,
+                                               [this] { node_->MakeRoom(server_.now, &effects_); });
 }
 
 // The contract of cluster/api/effects.h.
@@ -116,6 +126,7 @@ void Driver::CarryOut() {
   effects_.published.clear();
   for (const Key& key : effects_.expired) NoteExpired(&server_, key);
   effects_.expired.clear();
+  for (const Key& key : std::exchange(effects_.evicted, {})) NoteEvicted(&server_, key);
   clients_->Flush(reached.stored);
 
   for (const LogLine& line : effects_.log) {

@@ -20,6 +20,7 @@
 #include "server/connections/clients.h"
 #include "server/connections/conversations.h"
 #include "server/connections/listener.h"
+#include "server/memory/memory_bound.h"
 #include "server/options/options.h"
 #include "server/process/data_directory.h"
 #include "server/process/fault_log.h"
@@ -76,6 +77,8 @@ class Driver {
   bool HasWork() const;
   void EndTurn();
   void CarryOut();
+  // Returns false if the next turn must go on with it.
+  bool HoldMemory();
   void ReleaseSends(const Sequences& reached);
   void Leave(const Send& send, SharedFrame frame);
   void ReleaseSyncs(const Sequences& reached);
@@ -108,7 +111,8 @@ class Driver {
   bool unix_bound_ = false;  // its file is ours to remove
   std::optional<DataDirectory> directory_;
   std::unique_ptr<StorageEngine> engine_;
-  MemoryEngine* memory_engine_ = nullptr;  // the same, where it is one
+  MemoryEngine* memory_engine_ = nullptr;    // the same, where it is one
+  std::optional<MemoryBound> memory_bound_;  // of that engine
   std::string may_have_lost_;  // why acknowledged writes may be missing, empty: none are
   std::unique_ptr<Node> node_;
   std::unique_ptr<Bus> bus_;

@@ -13,6 +13,7 @@
 #include "server/process/driver.h"
 #include "server/process/file_limit.h"
 #include "server/process/log.h"
+#include "server/process/process_memory.h"
 #include "server/process/random_bytes.h"
 #include "server/process/version.h"
 #include "storage/lmdb/lmdb_engine.h"
@@ -110,7 +111,8 @@ Result<void> Driver::OpenEngine() {
   directory_.emplace(std::move(*directory));
 
   if (options.engine == EngineKind::kMemory) {
-    auto engine = std::make_unique<MemoryEngine>(MemoryOptions{options.maxmemory_bytes});
+    auto engine =
+        std::make_unique<MemoryEngine>(MemoryOptions{.evictable_dbs = kSelectableDatabases});
     memory_engine_ = engine.get();
     engine_ = std::move(engine);
     if (!directory_->control().empty()) may_have_lost_ = "the memory engine keeps nothing";
@@ -206,6 +208,7 @@ NodeOptions Driver::MakeNodeOptions() const {
   node.transfer_rate_bytes = options.transfer_rate_bytes;
   node.repair_rate_bytes = options.repair_rate_bytes;
   node.programs = options.ForPrograms();
+  node.evicts = options.maxmemory_policy.evicts;
   node.has_turns = true;
   node.seed = RandomNumber();
   const std::string key = RandomBytes(node.context_key.size());
@@ -220,7 +223,9 @@ Result<void> Driver::StartNode() {
       Node::Start(MakeNodeOptions(), engine_.get(), directory_->control(), server_.now, &effects_);
   if (!node) return tl::unexpected(std::move(node.error()));
   node_ = std::move(*node);
-  return {};
+  server_.startup_bytes = MeasureMemory(memory_engine_ != nullptr).allocated;
+  if (memory_engine_ == nullptr) return {};
+  return memory_bound_.emplace(memory_engine_).Configure(server_.options);
 }
 
 Hello Driver::MakeHello() const {
@@ -354,9 +359,13 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
                              "clients, try with {}",
                              served));
   }
-  if (memory_engine_ != nullptr) memory_engine_->set_max_bytes(changed.maxmemory_bytes);
+  if (auto bound = memory_bound_ ? memory_bound_->Configure(changed) : Result<void>(); !bound) {
+    *name = "maxmemory";
+    return bound;
+  }
   server_.options = std::move(changed);
   node_->SetReplicaTimeout(server_.options.replica_timeout_ms);
+  node_->SetEvicts(server_.options.maxmemory_policy.evicts, server_.now);
   node_->SetHedgeDelay(server_.options.hedge_delay_ms);
   node_->SetProgramSettings(server_.options.ForPrograms());
   node_->SetTransferRate(server_.options.transfer_rate_bytes);

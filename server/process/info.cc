@@ -103,31 +103,33 @@ void ClientsSection(const Server& server, std::string* out) {
 }
 
 void MemorySection(const Server& server, std::string* out) {
-  const ProcessMemory memory = MeasureMemory();
+  const ProcessMemory memory = MeasureMemory(server.options.engine == EngineKind::kMemory);
   const uint64_t dataset = server.engine->stats().memory_bytes;
   const uint64_t peak = std::max(memory.peak_resident, memory.allocated);
-  uint64_t clients = 0;
-  for (const auto& [id, session] : server.sessions) {
-    clients += session->input_allocated_bytes + session->output_bytes + session->kept_bytes;
-  }
   Bytes(out, "used_memory", memory.allocated);
   Bytes(out, "used_memory_rss", memory.resident);
   Bytes(out, "used_memory_peak", peak);
   Field(out, "used_memory_peak_perc", Percent(memory.allocated, peak));
   Field(out, "used_memory_overhead", memory.allocated - std::min(dataset, memory.allocated));
+  Field(out, "used_memory_startup", server.startup_bytes);
   Field(out, "used_memory_dataset", dataset);
   Field(out, "used_memory_dataset_perc", Percent(dataset, memory.allocated));
   Field(out, "allocator_allocated", memory.allocated);
   Field(out, "allocator_active", memory.active);
   Field(out, "allocator_resident", memory.mapped_resident);
   Bytes(out, "total_system_memory", SystemMemoryBytes());
-  Bytes(out, "maxmemory", server.options.maxmemory_bytes);
-  Field(out, "maxmemory_policy", "noeviction");
+  Bytes(out, "maxmemory", server.options.maxmemory.bytes);
+  Field(out, "maxmemory_policy", FindOption("maxmemory-policy")->print(server.options));
   Field(out, "allocator_frag_ratio", Ratio(memory.active, memory.allocated));
   Field(out, "allocator_rss_ratio", Ratio(memory.mapped_resident, memory.active));
   Field(out, "rss_overhead_ratio", Ratio(memory.resident, memory.mapped_resident));
   Field(out, "mem_fragmentation_ratio", Ratio(memory.resident, memory.allocated));
-  Field(out, "mem_clients_normal", clients);
+  Field(out, "mem_fragmentation_bytes", static_cast<int64_t>(memory.resident - memory.allocated));
+  Resting(out, {"mem_not_counted_for_evict", "mem_replication_backlog",
+                "mem_total_replication_buffers", "mem_clients_slaves"});
+  Field(out, "mem_clients_normal", server.ClientBytes());
+  Field(out, "mem_cluster_links", server.LinkBytes());
+  Resting(out, {"mem_aof_buffer"});
   Field(out, "mem_allocator", AllocatorName());
   const uint64_t flushed = server.node->ViewOf(kScriptsDb, server.now).flushed_before;
   Field(out, "number_of_cached_scripts", server.stored_scripts.CountSince(flushed));
@@ -172,7 +174,8 @@ void StatsSection(const Server& server, std::string* out) {
   Field(out, "rejected_connections", counters.connections_rejected);
   Resting(out, {"sync_full", "sync_partial_ok", "sync_partial_err"});
   Field(out, "expired_keys", counters.expired_keys);
-  Field(out, "evicted_keys", server.engine->stats().evictions);
+  Field(out, "evicted_keys", counters.evicted_keys);
+  Field(out, "evicted_clients", counters.evicted_clients);
   Field(out, "keyspace_hits", counters.keyspace_hits);
   Field(out, "keyspace_misses", counters.keyspace_misses);
   Field(out, "pubsub_channels", server.pubsub.Count(Subscription::kChannel));

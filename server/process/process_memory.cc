@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
+#include <fstream>
 #include <string_view>
 
 // jemalloc's, where the process is linked with it.
@@ -36,9 +38,23 @@ uint64_t Statistic(const char* name, uint64_t otherwise) {
   return value;
 }
 
+const uint64_t* ThreadCounter(const char* name) {
+  void* counter = nullptr;
+  size_t bytes = sizeof(counter);
+  if (mallctl != nullptr) mallctl(name, &counter, &bytes, nullptr, 0);
+  return static_cast<const uint64_t*>(counter);
+}
+
 }  // namespace
 
-ProcessMemory MeasureMemory() {
+std::optional<uint64_t> AllocatedByLoop() {
+  static const uint64_t* const allocated = ThreadCounter("thread.allocatedp");
+  static const uint64_t* const freed = ThreadCounter("thread.deallocatedp");
+  if (allocated == nullptr || freed == nullptr) return std::nullopt;
+  return *allocated - std::min(*allocated, *freed);
+}
+
+ProcessMemory MeasureMemory(bool loop_only) {
   // jemalloc's numbers stand still until its epoch is moved on.
   uint64_t epoch = 1;
   if (mallctl != nullptr) mallctl("epoch", nullptr, nullptr, &epoch, sizeof(epoch));
@@ -49,6 +65,7 @@ ProcessMemory MeasureMemory() {
   memory.peak_resident =
       std::max<uint64_t>(static_cast<uint64_t>(usage.ru_maxrss) * 1024, memory.resident);
   memory.allocated = Statistic("stats.allocated", memory.resident);
+  if (loop_only) memory.allocated = AllocatedByLoop().value_or(memory.allocated);
   memory.active = Statistic("stats.active", memory.resident);
   memory.mapped_resident = Statistic("stats.resident", memory.resident);
   return memory;
@@ -57,6 +74,24 @@ ProcessMemory MeasureMemory() {
 uint64_t SystemMemoryBytes() {
   return static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) *
          static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+uint64_t UsableMemoryBytes() {
+  uint64_t least = SystemMemoryBytes();
+  std::ifstream groups("/proc/self/cgroup");
+  for (std::string line; std::getline(groups, line);) {
+    const bool is_unified = line.starts_with("0::/");
+    if (!is_unified && line.find(":memory:/") == std::string::npos) continue;
+    const std::filesystem::path root = is_unified ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory";
+    // The limits of the groups above hold, too.
+    for (std::filesystem::path group = line.substr(line.find('/') + 1);;
+         group = group.parent_path()) {
+      std::ifstream file(root / group / (is_unified ? "memory.max" : "memory.limit_in_bytes"));
+      if (uint64_t limit = 0; file >> limit) least = std::min(least, limit);
+      if (!group.has_relative_path()) break;
+    }
+  }
+  return least;
 }
 
 std::string AllocatorName() {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace cartwheel {
@@ -16,8 +17,14 @@ struct ProcessMemory {
   uint64_t mapped_resident = 0;
 };
 
-ProcessMemory MeasureMemory();
+// `loop_only`: `allocated` is AllocatedByLoop, which `maxmemory` bounds.
+ProcessMemory MeasureMemory(bool loop_only = false);
+// What the loop's thread has allocated and not freed. It is exact, and costs no time. Nothing
+// without jemalloc. Only that thread may call this.
+std::optional<uint64_t> AllocatedByLoop();
 uint64_t SystemMemoryBytes();
+// The machine's memory, or the limit of this process's control group if that is lower.
+uint64_t UsableMemoryBytes();
 
 // "jemalloc-5.3.0" or "libc".
 std::string AllocatorName();

@@ -44,6 +44,8 @@ struct ServerCounters {
   uint64_t input_bytes = 0;
   uint64_t output_bytes = 0;
   uint64_t expired_keys = 0;  // of which this node held a copy
+  uint64_t evicted_keys = 0;  // likewise
+  uint64_t evicted_clients = 0;
   uint64_t output_limit_closes = 0;
   uint64_t wrong_passwords = 0;
   uint64_t passwords_not_read = 0;  // their addresses had sent too many wrong ones
@@ -95,7 +97,8 @@ struct Server {
   StorageEngine* engine = nullptr;  // likewise
   Now now;                          // of this loop turn
   Now started;
-  std::string run_id;  // 40 hex digits, new at every start
+  uint64_t startup_bytes = 0;  // allocated before the first client came
+  std::string run_id;          // 40 hex digits, new at every start
   ServerCounters counters;
   CommandStats stats;
   Rates rates;
@@ -117,6 +120,19 @@ struct Server {
   // As in Redis a password that is taken away lets everybody in, and a new one those who were in.
   bool NeedsAuth(const Session& session) const {
     return !session.authenticated && !options.requirepass.empty();
+  }
+
+  // The buffers of all clients, and of all links on the bus.
+  uint64_t ClientBytes() const {
+    uint64_t bytes = 0;
+    for (const auto& [id, session] : sessions) bytes += session->BufferBytes();
+    return bytes;
+  }
+  uint64_t LinkBytes() const {
+    uint64_t bytes = 0;
+    if (!list_links) return bytes;
+    for (const LinkInfo& link : list_links()) bytes += link.send_buffer_bytes;
+    return bytes;
   }
 
   // Hands an operation to the core. Its answer goes to CallPool::Deliver, at the earliest when

@@ -41,6 +41,8 @@ std::vector<StatusEntry> CountersOf(const Server& server) {
           {"reads-behind", counters.reads_behind},
           {"mints-passed-on", counters.mints_passed_on},
           {"sloppy-writes", counters.sloppy_writes},
+          {"keys-brought-back", counters.keys_brought_back},
+          {"miss-notes-taken", counters.miss_notes_taken},
           {"ring-phase", static_cast<uint64_t>(server.node->state().phase)},
           {"placement-version", server.node->state().placement_version},
           {"transfers", counters.transfers},

@@ -1,0 +1,118 @@
+#!/usr/bin/python3
+"""The memory engine as a cache: the bound, what its users look at, and bad input."""
+
+import contextlib
+import subprocess
+import tempfile
+import unittest
+
+from cluster import BINARY, Cluster, encoded, free_ports, wait_until
+
+VALUE = b"v" * 20_000
+BOUND = 12 << 20
+CACHE = {"engine": "memory", "maxmemory": BOUND, "maxmemory-policy": "allkeys-lru"}
+
+
+def info(client, field):
+    return int(client.call("INFO").decode().split("\n%s:" % field)[1].split()[0])
+
+
+def overfill(client, *options):
+    for key in range(1000):
+        client.call("SET", key, VALUE, *options)
+
+
+class OneNode(unittest.TestCase):
+
+    def setUp(self):
+        self.node = self.enterContext(Cluster(1, **CACHE)).nodes[0]
+        self.client = self.enterContext(self.node.connect())
+
+    def configure(self, *words):
+        self.client.call("CONFIG", "SET", *words)
+
+    def test_evicted_keys_are_counted_and_told_and_scripts_stay(self):
+        script = self.client.call("SCRIPT", "LOAD", "return 1")
+        self.configure("notify-keyspace-events", "Ee")
+        listener = self.enterContext(self.node.connect())
+        listener.call("SUBSCRIBE", "__keyevent@0__:evicted")
+        overfill(self.client)
+        self.assertIsNone(self.client.call("GET", listener.read()[1][2]))
+        self.assertLess(info(self.client, "used_memory_dataset"), BOUND)
+        self.configure("maxmemory", 0)
+        self.assertEqual(info(self.client, "evicted_keys") + self.client.call("DBSIZE"), 1000)
+        self.assertEqual(self.client.call("SCRIPT", "EXISTS", script), [1])
+
+    def test_a_lower_bound_is_reached_without_writes(self):
+        self.configure("maxmemory", "50%")
+        overfill(self.client)
+        self.assertEqual(self.client.call("DBSIZE"), 1000)
+        self.configure("maxmemory", BOUND)
+        wait_until(lambda: info(self.client, "used_memory_dataset") < BOUND, "the bound holds")
+
+    def test_volatile_policies_evict_only_keys_that_expire(self):
+        self.client.call("HSET", "stays", "a", 1)
+        self.client.call("HSET", "goes", "a", 1)
+        self.client.call("EXPIRE", "goes", 1000)
+        for order in ("lru", "lfu", "random", "ttl"):
+            self.configure("maxmemory-policy", "volatile-" + order)
+            overfill(self.client, "EX", 1000)
+        with self.assertRaisesRegex(Exception, "^OOM"):
+            overfill(self.client)
+        self.assertEqual([self.client.call("EXISTS", key) for key in ("stays", "goes")], [1, 0])
+
+    def test_clients_with_large_buffers_are_closed_unless_they_ask_to_stay(self):
+        self.configure("maxmemory-clients", "5%")
+        self.client.call("CLIENT", "NO-EVICT", "ON")
+        large = encoded("SET", "large", b"v" * 2_000_000)
+        self.client.send_bytes(large)
+        self.assertEqual(self.client.read()[1], "OK")
+        with self.node.connect() as other:
+            with contextlib.suppress(ConnectionError):
+                other.send_bytes(large[:-10])
+            wait_until(lambda: info(self.client, "evicted_clients") == 1, "the client is closed")
+
+    def test_bad_input_gets_an_error_and_costs_no_key(self):
+        self.client.call("SET", "a", "b")
+        for words, error in [(("CONFIG", "SET", "maxmemory", "100kb"), "an empty node needs"),
+                             (("CONFIG", "SET", "maxmemory", "101%"), "less or equal to 100"),
+                             (("CONFIG", "SET", "maxmemory-policy", "lru"), "one of the following"),
+                             (("SET", "large", b"v" * 3 * BOUND), "larger than 'maxmemory'"),
+                             (("SETRANGE", "large", BOUND, "v"), "exceeds maximum allowed size")]:
+            self.assertIn(error, str(self.client.ask(*words)))
+        self.assertEqual(self.client.call("GET", "a"), b"b")
+
+
+class Start(unittest.TestCase):
+
+    def test_options_that_cannot_work_are_refused(self):
+        for options, error in [("--engine memory --maxmemory 100kb", "an empty node needs"),
+                               ("--maxmemory-policy allkeys-lru", "only the memory engine")]:
+            ports = "--port %d --bus-port %d " % tuple(free_ports(2))
+            with tempfile.TemporaryDirectory() as directory:
+                done = subprocess.run([BINARY, "--dir", directory, *(ports + options).split()],
+                                      capture_output=True, text=True, timeout=60, check=False)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn(error, done.stderr)
+
+
+class Ring(unittest.TestCase):
+
+    def test_every_node_tells_the_uses_of_a_key(self):
+        options = {**CACHE, "n": 1, "lfu-log-factor": 0, "lfu-decay-time": 0,
+                   "replica-timeout": 5000}
+        cluster = self.enterContext(Cluster(2, **options))
+        clients = [self.enterContext(node.connect()) for node in cluster.nodes]
+        clients[0].call("SET", "a", "b")
+        for client in clients:
+            wait_until(lambda c=client: c.call("TTL", "a") and c.call("OBJECT", "IDLETIME", "a"),
+                       "the key is idle")
+            client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu")
+        for client in clients:
+            client.call("GET", "a")
+            client.call("APPEND", "a", "c")
+        self.assertEqual([client.call("OBJECT", "FREQ", "a") for client in clients], [9, 9])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,80 @@
+#include "server/memory/memory_bound.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "server/process/clocks.h"
+#include "server/process/process_memory.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr uint64_t kLeastBound = 1 << 20;
+// A lower bound is reached in steps, so that clients are served meanwhile.
+constexpr uint64_t kEvictionStepBytes = 32 << 10;
+constexpr int64_t kEvictionSliceUs = 1000;
+
+constexpr int64_t kLookAtPagesUs = 50'000;
+// The allocator may hold so much beside `maxmemory`: in partly used pages, and in all.
+uint64_t UsualWaste(uint64_t max_bytes) { return max_bytes / 20 + (12 << 20); }
+uint64_t MostWaste(uint64_t max_bytes) { return max_bytes / 14 + (24 << 20); }
+
+uint64_t Excess(uint64_t bytes, uint64_t over) { return bytes - std::min(bytes, over); }
+
+}  // namespace
+
+MemoryBound::MemoryBound(MemoryEngine* engine)
+    : engine_(engine), least_bytes_(std::max(kLeastBound, AllocatedByLoop().value_or(0))) {}
+
+Result<void> MemoryBound::Configure(const Options& options) {
+  const uint64_t max_bytes = options.maxmemory.bytes;
+  if (max_bytes != 0 && max_bytes < least_bytes_) {
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("option 'maxmemory': bad value '{}': an empty node needs {}",
+                             max_bytes, HumanBytes(least_bytes_)));
+  }
+  max_bytes_ = max_bytes;
+  evicts_ = options.maxmemory_policy.evicts;
+  wasted_bytes_ = 0;
+  engine_->Configure({options.maxmemory_policy, options.maxmemory_samples, options.lfu_log_factor,
+                      options.lfu_decay_minutes});
+  const uint64_t held = evicts_ == Evicts::kNothing ? 0 : engine_->stats().memory_bytes;
+  engine_->set_max_bytes(max_bytes == 0 ? 0 : std::max(Room(), held));
+  return {};
+}
+
+uint64_t MemoryBound::Room() const {
+  const uint64_t records = engine_->stats().memory_bytes;
+  const uint64_t used = AllocatedByLoop().value_or(least_bytes_ + records) + wasted_bytes_;
+  return std::max<uint64_t>(Excess(max_bytes_ + records, used), 1);
+}
+
+void MemoryBound::LookAtPages() {
+  if (!AllocatedByLoop()) return;
+  const ProcessMemory memory = MeasureMemory();
+  if (memory.mapped_resident > max_bytes_ + MostWaste(max_bytes_)) PurgeAllocator();
+  // Keys that must stay could pin their pages for ever, and all writes would be refused.
+  if (evicts_ != Evicts::kAll) return;
+  wasted_bytes_ = Excess(memory.active, memory.allocated + UsualWaste(max_bytes_));
+}
+
+bool MemoryBound::Hold(int64_t now_us, const std::function<void()>& evict) {
+  if (max_bytes_ == 0) return true;
+  if (now_us >= look_us_) {
+    look_us_ = now_us + kLookAtPagesUs;
+    LookAtPages();
+  }
+  const uint64_t room = Room();
+  const int64_t until_us = MonotonicUs() + kEvictionSliceUs;
+  while (engine_->stats().memory_bytes > room && engine_->CanEvict()) {
+    engine_->set_max_bytes(
+        std::max(room, Excess(engine_->stats().memory_bytes, kEvictionStepBytes)));
+    evict();
+    if (MonotonicUs() >= until_us) return false;
+  }
+  engine_->set_max_bytes(room);
+  return true;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,38 @@
+// MemoryBound: holds a process with the memory engine to `maxmemory`. The engine counts only its
+// records. This class measures all else, and gives the engine what is left. The loop's thread only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include "base/status.h"
+#include "server/options/options.h"
+#include "storage/memory/memory_engine.h"
+
+namespace cartwheel {
+
+class MemoryBound {
+ public:
+  // To be made when the node has started, and is still empty.
+  explicit MemoryBound(MemoryEngine* engine);
+
+  // Fails, and changes nothing, if `maxmemory` is below what the empty node needs.
+  Result<void> Configure(const Options& options);
+  // Once in each turn. `evict` must make the node evict down to the engine's bound. Returns false
+  // if there is more to evict in the next turn.
+  bool Hold(int64_t now_us, const std::function<void()>& evict);
+
+ private:
+  // What the engine's records may take now.
+  uint64_t Room() const;
+  void LookAtPages();
+
+  MemoryEngine* engine_;
+  uint64_t least_bytes_;
+  uint64_t max_bytes_ = 0;
+  Evicts evicts_ = Evicts::kNothing;
+  uint64_t wasted_bytes_ = 0;  // in pages that are partly used, past what is usual
+  int64_t look_us_ = 0;
+};
+
+}  // namespace cartwheel
