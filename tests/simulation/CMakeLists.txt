@@ -1,6 +1,6 @@
 # The simulator (docs/testing.md, "The simulator"): a library, the program
 # cartwheel-sim in the build root, the tests of its own parts, and runs of it as tests.
-file(GLOB simulation_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
+file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(FILTER simulation_sources EXCLUDE REGEX "(main|_test)\\.cc$")
 add_library(simulation STATIC ${simulation_sources})
 target_link_libraries(simulation PUBLIC cluster absl::btree absl::flat_hash_map absl::flat_hash_set)
@@ -12,7 +12,7 @@ if(NOT SANITIZE)
 endif()
 set_target_properties(cartwheel-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
-file(GLOB simulation_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
+file(GLOB_RECURSE simulation_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
 add_executable(unit_simulation ${simulation_tests})
 target_link_libraries(unit_simulation simulation GTest::gtest_main)
 add_test(NAME unit_simulation COMMAND unit_simulation)
@@ -39,6 +39,12 @@ set(simulation_tests simulation simulation_second_half simulation_three_nodes si
 foreach(mutant ack-before-stored newest-sibling-wins sibling-lost control-forgotten
         nothing-repaired half-a-batch not-confirmed nobody-called)
   add_test(NAME simulation_finds_${mutant} COMMAND cartwheel-sim --mutant ${mutant} --seeds 50)
+  list(APPEND simulation_tests simulation_finds_${mutant})
+endforeach()
+add_test(NAME simulation_cache COMMAND cartwheel-sim --cache --seeds ${simulation_seeds} --seconds 60)
+list(APPEND simulation_tests simulation_cache)
+foreach(mutant eviction-unnoted tombstone-forgotten misses-untold)
+  add_test(NAME simulation_finds_${mutant} COMMAND cartwheel-sim --cache --mutant ${mutant} --seeds 300)
   list(APPEND simulation_tests simulation_finds_${mutant})
 endforeach()
 # It shows only where two sides have written the same keys.

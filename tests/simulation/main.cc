@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/decimal.h"
+#include "tests/simulation/cache/cache_simulation.h"
 #include "tests/simulation/simulation.h"
 
 namespace cartwheel::sim {
@@ -21,12 +22,13 @@ struct Arguments {
   std::string faults = "all";
   std::string mutant;
   uint64_t matrix_seeds = 0;  // of each cell
+  bool cache = false;
 };
 
 constexpr std::string_view kUsage =
     "cartwheel-sim [--seed S] [--seeds COUNT] [--failures 10] [--nodes BY-SEED] [--seconds 120]\n"
     "              [--ops-per-second 50] [--faults all|none|KIND,KIND] [--mutant NAME]\n"
-    "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--trace]\n";
+    "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--trace]\n";
 
 struct MutantName {
   Mutant mutant;
@@ -40,7 +42,10 @@ constexpr MutantName kMutants[] = {{Mutant::kAckBeforeStored, "ack-before-stored
                                    {Mutant::kTimesApart, "times-apart"},
                                    {Mutant::kHalfABatch, "half-a-batch"},
                                    {Mutant::kNotConfirmed, "not-confirmed"},
-                                   {Mutant::kNobodyCalled, "nobody-called"}};
+                                   {Mutant::kNobodyCalled, "nobody-called"},
+                                   {Mutant::kEvictionUnnoted, "eviction-unnoted"},
+                                   {Mutant::kTombstoneForgotten, "tombstone-forgotten"},
+                                   {Mutant::kMissesUntold, "misses-untold"}};
 
 [[noreturn]] void Refuse(const char* what, std::string_view argument) {
   std::fprintf(stderr, "%s: %.*s\n%.*s", what, static_cast<int>(argument.size()), argument.data(),
@@ -107,6 +112,10 @@ Arguments Parse(int argc, char** argv) {
       arguments.one.trace = [](const std::string& line) { std::puts(line.c_str()); };
       continue;
     }
+    if (flag == "--cache") {
+      arguments.cache = true;
+      continue;
+    }
     if (i + 1 == argc) Refuse("no value for", flag);
     const std::string_view value = argv[++i];
     const auto parsed = ParseUnsigned(value);
@@ -140,6 +149,10 @@ Arguments Parse(int argc, char** argv) {
       Refuse("unknown flag, or a value out of range", flag);
     }
   }
+  if (arguments.cache &&
+      (arguments.faults != "all" || arguments.one.cell || arguments.matrix_seeds > 0)) {
+    Refuse("the seed alone chooses the faults with", "--cache");
+  }
   return arguments;
 }
 
@@ -160,6 +173,7 @@ std::string Replay(const Arguments& arguments, uint64_t seed) {
                      std::to_string(one.seconds) + " --ops-per-second " +
                      std::to_string(one.ops_per_second) + " --faults " + arguments.faults;
   if (!arguments.mutant.empty()) line += " --mutant " + arguments.mutant;
+  if (arguments.cache) line += " --cache";
   if (one.cell) line += " --cell " + NameOf(*one.cell);
   return line;
 }
@@ -239,6 +253,7 @@ void PrintTotals(const Totals& totals, double seconds) {
 
 // A kind that was asked for and never struck in so many seeds is not tested.
 bool AllStruck(const Arguments& arguments, const Totals& totals) {
+  if (arguments.cache) return true;
   if (totals.seeds < 100 || arguments.matrix_seeds > 0 || arguments.one.cell) return true;
   for (size_t i = 0; i < kFaultKinds; ++i) {
     const auto kind = static_cast<FaultKind>(i);
@@ -254,7 +269,7 @@ bool AllStruck(const Arguments& arguments, const Totals& totals) {
 bool Play(const Arguments& arguments, uint64_t seed, Totals* totals) {
   SimulationOptions options = arguments.one;
   options.seed = seed;
-  const SimulationResult result = Simulate(options);
+  const SimulationResult result = arguments.cache ? SimulateCache(options) : Simulate(options);
   Add(result, totals);
   if (!result.failure) return true;
   ++totals->failed;

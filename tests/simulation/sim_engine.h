@@ -51,6 +51,7 @@ class SimEngine : public StorageEngine {
   uint64_t ValueCount(uint32_t db, uint16_t slot) const override;
   bool Full() const override { return full_; }
   EngineStats stats() const override;
+  std::optional<Position> NextVictim() override { return std::exchange(victim_, std::nullopt); }
 
   SyncPolicy policy() const { return policy_; }
   uint64_t written() const { return written_; }
@@ -62,6 +63,7 @@ class SimEngine : public StorageEngine {
   // The disk changes a byte of a record that is synced; `choice` says which. Nothing when there is
   // none.
   std::optional<Position> Flip(uint64_t choice);
+  void set_victim(const Position& position) { victim_ = position; }
   void set_full(bool full) { full_ = full; }
   // The disk is copied as it is.
   void Copy() { copy_ = contents_; }
@@ -122,6 +124,7 @@ class SimEngine : public StorageEngine {
   uint64_t synced_ = 0;
   uint64_t wanted_ = 0;  // by SyncSoon
   uint64_t syncs_ = 0;
+  std::optional<Position> victim_;
   bool full_ = false;
   bool dropped_damaged_ = false;
   PutObserver observer_;

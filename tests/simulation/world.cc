@@ -65,6 +65,7 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     o.transfer_rate_bytes = options.transfer_rate_bytes;
     o.large_value_bytes = options.large_value_bytes;
     o.programs = options.programs;
+    o.evicts = options.evicts;
     o.has_turns = true;
     n.engine.set_put_observer([this, i](const Position& position, std::string_view image) {
       observer_->OnPut(i, position, image);

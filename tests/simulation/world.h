@@ -38,6 +38,10 @@ enum class Mutant : uint8_t {
   kHalfABatch,         // a replica stores a part of a program's writes, now and then
   kNotConfirmed,       // programs run on what their home has, whatever the others know
   kNobodyCalled,       // clients that wait for keys do not hear that there is something
+  // Of a cache.
+  kEvictionUnnoted,     // a value is evicted, and its floor stays
+  kTombstoneForgotten,  // the same with a tombstone
+  kMissesUntold,        // a node does not learn of the writes that it has missed
 };
 
 // With these a script of 25,000 steps is long, and so costs little processor time.
@@ -58,6 +62,7 @@ struct WorldOptions {
   ProgramSettings programs;
   bool anti_entropy = true;  // false: nobody is asked to compare, for what is told of the rest
   bool expects_forgeries = false;  // a node that refuses a cluster state is right
+  Evicts evicts = Evicts::kNothing;
   Mutant mutant = Mutant::kNone;
 };
 
@@ -149,6 +154,8 @@ class World {
   std::optional<Position> FlipRecord(int node);
   // The node's disk has no room for new values, or has it again.
   void SetFull(int node, bool full);
+  // The node evicts a record that it holds, unless it stands still.
+  void Evict(int node, const Position& position);
   void Pause(int node, int64_t until_us);
   void ResumeAll();
   void SetSlow(int node, int64_t each_turn_us);

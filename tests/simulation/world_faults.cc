@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "storage/record.h"
 #include "tests/simulation/world.h"
 
 namespace cartwheel::sim {
@@ -74,6 +75,22 @@ uint64_t World::PopsRepeated() const {
 void World::SetFull(int node, bool full) {
   Trace("node " + std::to_string(node + 1) + (full ? " has no room" : " has room again"));
   at(node).engine.set_full(full);
+}
+
+void World::Evict(int node, const Position& position) {
+  SimNode& n = at(node);
+  if (n.node == nullptr || StandsStill(n)) return;
+  const auto record = ParseRecord(n.engine.Written(position));
+  Trace("node " + std::to_string(node + 1) + " evicts " + std::string(record->key));
+  if (options_.mutant ==
+      (record->has_value ? Mutant::kEvictionUnnoted : Mutant::kTombstoneForgotten)) {
+    n.engine.Drop(position);
+  } else {
+    n.engine.set_victim(position);
+  }
+  effects_.Clear();
+  n.node->MakeRoom(NowOf(node), &effects_);
+  EndTurn(node);
 }
 
 void World::Pause(int node, int64_t until_us) {

@@ -79,6 +79,12 @@ std::string World::Spoilt(std::span<const std::string_view> fields) {
     if (in.ok()) writes.writes.remove_suffix(in.rest().size());
     Encode(writes, &frame);
   }
+  if (MissesResponse misses; options_.mutant == Mutant::kMissesUntold &&
+                             FrameType(fields) == MissesResponse::kType &&
+                             Decode(fields, &misses)) {
+    misses.notes = {};
+    Encode(misses, &frame);
+  }
   return frame;
 }
 

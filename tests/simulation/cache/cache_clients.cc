@@ -1,0 +1,106 @@
+#include "tests/simulation/cache/cache_clients.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "tests/simulation/programs.h"
+
+namespace cartwheel::sim {
+
+void CacheClients::Act(int node) {
+  constexpr uint64_t kKeysOfAType = 12;
+  // A string, a counter or a hash. Keys with high numbers are cold.
+  const char type = all_expire_ ? 's' : "ssch"[random_.Below(4)];
+  const Key key{0, type + std::to_string(random_.Below(1 + random_.Below(kKeysOfAType)))};
+  ClientOp op{++counts_.operations, ReadOperation{key}};
+  Asked asked{key.bytes, world_->now_us()};
+  if (random_.Chance(1, 4)) {
+    auto& writes = histories_[key.bytes].writes;
+    asked.write = writes.size();
+    writes.push_back({.began_us = asked.began_us});
+    op.operation = MakeWrite(node, key, &asked, &writes.back().left);
+  } else if (random_.Chance(1, 4)) {
+    op.operation = MakeProgram(key, {type == 'h' ? "hkeys" : "get", key.bytes});
+  }
+  asked_[op.id] = asked;
+  world_->Submit(node, std::move(op));
+}
+
+CacheClients::Operation CacheClients::MakeWrite(int node, const Key& key, Asked* asked,
+                                                std::string* left) {
+  if (random_.Chance(1, 8)) return DeleteOperation{key};
+  if (random_.Chance(1, 10)) return MakeProgram(key, {"del", key.bytes});
+  const std::string unique = "v" + std::to_string(counts_.operations);
+  asked->tells_value = key.bytes[0] != 's';
+  if (key.bytes[0] == 'c') {
+    return MakeProgram(key, {"incrby", key.bytes, std::to_string(random_.Next() >> 16)});
+  }
+  if (key.bytes[0] == 'h') {
+    return MakeTransaction(key, {{"hset", key.bytes, unique, "1"}, {"hkeys", key.bytes}});
+  }
+  *left = unique;
+  const int64_t long_ms = all_expire_ ? 3'600'000 : 0;
+  const int64_t ttl_ms = random_.Chance(1, 5) ? 300 : long_ms;
+  return PutOperation{key, std::nullopt, Kind::kValue, unique,
+                      ttl_ms == 0 ? 0 : world_->NowOf(node).wall_ms + ttl_ms};
+}
+
+// A string's value, or a hash's fields. Empty for a miss.
+std::string CacheClients::ShownBy(int node, const Asked& asked, const Answer& answer) const {
+  std::vector<std::string> parts;
+  if (const auto* read = std::get_if<ReadAnswer>(&answer.result)) {
+    const Sibling* const value = read->object.Newest({world_->NowOf(node).wall_ms, 0});
+    if (!read->object.elements) return value != nullptr ? value->bytes : "";
+    read->object.elements->ForEach([&](ElementKind, const ElementKey& key, const Element& element) {
+      if (!element.entries.empty()) parts.emplace_back(key.rest);
+    });
+  } else {
+    parts = TextsOf(std::get<ProgramAnswer>(answer.result).outcome.reply);
+    if (asked.write && asked.key[0] == 'h') parts.erase(parts.begin());  // HSET's reply
+    std::erase(parts, "(nil)");
+  }
+  std::ranges::sort(parts);
+  return fmt::format("{}", fmt::join(parts, " "));
+}
+
+void CacheClients::OnAnswer(int node, const Answer& answer) {
+  const auto entry = asked_.extract(answer.id);
+  if (!entry) return;
+  const Asked& asked = entry.mapped();
+  const auto& result = answer.result;
+  if (!std::holds_alternative<ReadAnswer>(result) && !std::holds_alternative<PutAnswer>(result) &&
+      !std::holds_alternative<DeleteAnswer>(result) &&
+      !std::holds_alternative<ProgramAnswer>(result)) {
+    ++(asked.write ? counts_.unknown_writes : counts_.failed_reads);
+    return;
+  }
+  counts_.sloppy += answer.sloppy ? 1 : 0;
+  CacheHistory& history = histories_[asked.key];
+  if (!asked.write) {
+    ++counts_.reads;
+    std::string shown = ShownBy(node, asked, answer);
+    if (!shown.empty()) history.hits.push_back({asked.began_us, node, std::move(shown)});
+    return;
+  }
+  ++counts_.acknowledged_writes;
+  CacheHistory::Write& write = history.writes[*asked.write];
+  write.acknowledged_us = world_->now_us();
+  write.binds_us = answer.sloppy ? sloppy_binds_us(node) : world_->now_us();
+  if (asked.tells_value) write.left = ShownBy(node, asked, answer);
+}
+
+std::optional<std::string> CacheClients::Violation() const {
+  uint64_t hits = 0;
+  for (const auto& [key, history] : histories_) {
+    if (const auto violation = history.Violation()) return "key " + key + ": " + *violation;
+    hits += history.hits.size();
+  }
+  // A cache that always misses would keep all other rules.
+  if (hits < counts_.reads / 20) return fmt::format("only {} of {} reads hit", hits, counts_.reads);
+  return std::nullopt;
+}
+
+}  // namespace cartwheel::sim

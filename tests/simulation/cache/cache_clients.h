@@ -1,0 +1,55 @@
+// CacheClients: the clients of a simulated cache. They use strings, counters and hashes, and keep a
+// history of each key. Every write leaves a value that no other write leaves.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "tests/simulation/cache/cache_history.h"
+#include "tests/simulation/checker.h"
+#include "tests/simulation/world.h"
+
+namespace cartwheel::sim {
+
+class CacheClients : public WorldObserver {
+ public:
+  // With `all_expire` there are only strings, and each has an expiry.
+  CacheClients(World* world, uint64_t seed, bool all_expire)
+      : world_(world), random_(seed), all_expire_(all_expire) {}
+
+  // One operation on some key.
+  void Act(int node);
+  // From when on a write binds that the node acknowledges now with the help of a fallback.
+  std::function<int64_t(int node)> sloppy_binds_us;
+
+  std::optional<std::string> Violation() const;
+  const Checker::Counts& counts() const { return counts_; }
+
+ private:
+  struct Asked {
+    std::string key;
+    int64_t began_us = 0;
+    std::optional<size_t> write = {};  // in the key's history
+    bool tells_value = false;          // its reply has the value that it leaves
+  };
+  using Operation = decltype(ClientOp::operation);
+
+  Operation MakeWrite(int node, const Key& key, Asked* asked, std::string* left);
+  std::string ShownBy(int node, const Asked& asked, const Answer& answer) const;
+
+  void OnAnswer(int node, const Answer& answer) override;
+  void OnNodeDown(int) override {}
+  void OnPut(int, const Position&, std::string_view) override { ++counts_.versions; }
+  void OnDrop(int, const Position&, std::string_view) override { ++counts_.dropped; }
+  void OnStep(int, const CausalContext*) override {}
+
+  World* world_;
+  Random random_;
+  bool all_expire_;
+  std::map<uint64_t, Asked> asked_;
+  std::map<std::string, CacheHistory> histories_;
+  Checker::Counts counts_;
+};
+
+}  // namespace cartwheel::sim

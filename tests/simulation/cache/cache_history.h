@@ -1,0 +1,35 @@
+// CacheHistory: what the clients of a simulated cache were told of one key, and whether that may
+// be. A read may always miss. It must not show a version that an acknowledged write has replaced,
+// nor one that no write has left: half a hash, or the sum of two counters.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace cartwheel::sim {
+
+struct CacheHistory {
+  static constexpr int64_t kNever = INT64_MAX / 2;
+
+  struct Write {
+    int64_t began_us = 0;
+    int64_t acknowledged_us = kNever;
+    int64_t binds_us = kNever;  // from then on no read may show what it has replaced
+    std::string left = {};      // the key's value after it; empty: none, or not known
+  };
+  struct Read {
+    int64_t began_us = 0;
+    int node = 0;
+    std::string shown;
+  };
+
+  // The first read that breaks the rules.
+  std::optional<std::string> Violation() const;
+
+  std::vector<Write> writes;
+  std::vector<Read> hits;
+};
+
+}  // namespace cartwheel::sim

@@ -1,0 +1,102 @@
+// What a cache must keep. The seeds check only what it must not show.
+#include <gtest/gtest.h>
+
+#include "tests/simulation/programs.h"
+#include "tests/simulation/small_world.h"
+
+namespace cartwheel::sim {
+namespace {
+
+// Three nodes with N, R, W = 2, 1, 2, and one key.
+class SmallCache : public SmallWorld {
+ public:
+  explicit SmallCache(Evicts evicts = Evicts::kAll) : SmallWorld(Shape(evicts)) {}
+
+  std::string Do(const std::vector<std::string_view>& words) {
+    const Answer answer = Ask(second, {0, MakeProgram(key, words)});
+    return TextOf(std::get<ProgramAnswer>(answer.result).outcome.reply);
+  }
+  bool Holds(int node) const { return !world.engine(node).Written(place).empty(); }
+  void Restart(int node) {
+    world.Crash(node, Loss::kAll);
+    world.Start(node);
+  }
+
+  const Key key{0, "k"};
+  const Position place = world.node(0).Place(key);
+  const int home = world.IndexOf(world.node(0).ring().Replicas(place.slot)[0]);
+  const int second = world.IndexOf(world.node(0).ring().Replicas(place.slot)[1]);
+
+ private:
+  static WorldOptions Shape(Evicts evicts) {
+    WorldOptions options;
+    options.nodes = 3;
+    options.settings.n = options.settings.w = 2;
+    options.settings.r = 1;
+    options.evicts = evicts;
+    return options;
+  }
+};
+
+TEST(CacheRing, AReadBringsAnEvictedKeyBackAndRepairDoesNot) {
+  SmallCache cache;
+  cache.Set(0, "k", "v");
+  cache.world.Evict(cache.home, cache.place);
+  cache.Run(20'000);
+  EXPECT_FALSE(cache.Holds(cache.home));
+  EXPECT_EQ(cache.Get(cache.home, "k"), "v");
+  EXPECT_TRUE(cache.Holds(cache.home));
+}
+
+TEST(CacheRing, AHomeGoesOnWithTheHashThatAnotherReplicaHolds) {
+  SmallCache cache;
+  cache.Do({"hset", "k", "a", "1"});
+  cache.Run(3000);
+  cache.world.Evict(cache.home, cache.place);
+  cache.Do({"hset", "k", "b", "2"});
+  EXPECT_EQ(cache.Do({"hlen", "k"}), "2");
+  EXPECT_TRUE(cache.Holds(cache.second));
+}
+
+TEST(CacheRing, ADeltaForAnEvictedHashIsNotStored) {
+  SmallCache cache;
+  cache.Do({"hset", "k", "a", "1"});
+  cache.world.Evict(cache.second, cache.place);
+  EXPECT_EQ(cache.Do({"hset", "k", "b", "2"}), "1");
+  EXPECT_FALSE(cache.Holds(cache.second));
+}
+
+TEST(CacheRing, ABusyCounterAndABusyHashOutlastARestartOfTheirHome) {
+  for (const bool is_hash : {false, true}) {
+    SmallCache cache;
+    for (int count = 1; count < 50; ++count) {
+      ASSERT_EQ(is_hash ? cache.Do({"hincrby", "k", "f", "1"}) : cache.Do({"incr", "k"}),
+                std::to_string(count));
+      if (count == 5) cache.Restart(cache.home);
+      cache.Run(100);
+    }
+  }
+}
+
+TEST(CacheRing, RepairBringsBackAKeyThatMustStay) {
+  SmallCache cache(Evicts::kExpiring);
+  cache.Set(0, "k", "v");
+  cache.Restart(cache.home);
+  cache.Run(5000);
+  EXPECT_TRUE(cache.Holds(cache.home));
+  EXPECT_FALSE(cache.world.MayHaveLost(cache.home));
+}
+
+TEST(CacheRing, RepairBringsANewerVersionWhenTheNoteIsLost) {
+  SmallCache cache;
+  const int fallback = 3 - cache.home - cache.second;
+  cache.Set(0, "k", "old");
+  cache.world.network().Swallow(fallback, cache.second, true);
+  ASSERT_TRUE(cache.Set(fallback, "k", "new"));
+  cache.world.Crash(fallback, Loss::kAll);
+  cache.Run(10'000);
+  EXPECT_TRUE(cache.world.engine(cache.second).Written(cache.place).ends_with("new"));
+}
+
+}  // namespace
+}  // namespace cartwheel::sim

@@ -1,0 +1,180 @@
+#include "tests/simulation/cache/cache_simulation.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "storage/collection/liveness.h"
+#include "storage/record.h"
+#include "tests/simulation/cache/cache_clients.h"
+
+namespace cartwheel::sim {
+namespace {
+
+class CacheRun {
+ public:
+  explicit CacheRun(const SimulationOptions& options)
+      : options_(options), random_(options.seed), shape_(DrawWorld()) {}
+
+  SimulationResult Play();
+
+ private:
+  static constexpr int64_t kUs = 1'000'000;  // in a second
+  // docs/cache.md promises this.
+  static constexpr int64_t kSloppyBindsUs = 2 * kUs;
+
+  bool IsOrderly() const { return options_.seed % 2 == 0; }
+  int64_t Within(int64_t us) { return static_cast<int64_t>(random_.Below(us)); }
+  int AnyNode() { return static_cast<int>(random_.Below(world_.size())); }
+  WorldOptions DrawWorld();
+  std::vector<Position> EvictableAt(int node) const;
+  void EvictOne(int node);
+  // Returns when the fault is over.
+  int64_t Strike(int node);
+  void CutUntil(int from, int to, int64_t until_us, FaultKind kind);
+  void ChangeRing(int node);
+  std::optional<std::string> CheckRepair();
+
+  const SimulationOptions& options_;
+  Random random_;
+  WorldOptions shape_;
+  CacheClients clients_{&world_, random_.Next(), shape_.evicts == Evicts::kExpiring};
+  World world_{shape_, &clients_};
+  int struck_ = -1;
+  int64_t healed_us_ = 0;
+  bool has_leaver_ = false;
+};
+
+WorldOptions CacheRun::DrawWorld() {
+  constexpr QuorumSettings kQuorums[] = {{2, 1, 2}, {2, 1, 2}, {3, 2, 2}, {3, 2, 2}, {1, 1, 1}};
+  const QuorumSettings& quorum = kQuorums[random_.Below(std::size(kQuorums))];
+  WorldOptions world;
+  world.seed = random_.Next();
+  world.nodes = options_.nodes != 0 ? options_.nodes : 3 + static_cast<int>(random_.Below(3));
+  world.spares = 1;
+  world.settings.n = quorum.n;
+  world.settings.r = quorum.r;
+  world.settings.w = quorum.w;
+  world.settings.partitions = 16;
+  world.tombstone_min_age_ms = random_.Chance(1, 2) ? 10'000 : 600'000;
+  world.evicts = random_.Chance(1, 5) ? Evicts::kExpiring : Evicts::kAll;
+  world.mutant = options_.mutant;
+  return world;
+}
+
+std::vector<Position> CacheRun::EvictableAt(int node) const {
+  std::vector<Position> found;
+  const auto visit = [&](const Position& position, std::string_view image) {
+    if (shape_.evicts == Evicts::kAll ||
+        KeyExpiryOf(*DecodeObject(ParseRecord(image)->object)) != 0) {
+      found.push_back(position);
+    }
+    return true;
+  };
+  CHECK(world_.engine(node).Scan({}, kLastPosition, visit).has_value());
+  return found;
+}
+
+void CacheRun::EvictOne(int node) {
+  const std::vector<Position> held = EvictableAt(node);
+  if (!held.empty()) world_.Evict(node, held[random_.Below(held.size())]);
+}
+
+void CacheRun::CutUntil(int from, int to, int64_t until_us, FaultKind kind) {
+  if (from == to) return;
+  world_.network().Cut(from, to, kind);
+  world_.Call(until_us, [=, this] { world_.network().Mend(from, to); });
+}
+
+void CacheRun::ChangeRing(int node) {
+  const int spare = world_.founders();
+  if (world_.IsOut(spare) && !world_.IsGone(spare)) {
+    world_.hits().Count(FaultKind::kJoin);
+    world_.Start(spare);
+  } else if (!std::exchange(has_leaver_, true)) {
+    world_.hits().Count(FaultKind::kLeave);
+    world_.Submit(node, {kNobody, LeaveOperation{}});
+  }
+}
+
+int64_t CacheRun::Strike(int node) {
+  if (!world_.IsUp(node)) return world_.now_us();
+  const int64_t until_us = world_.now_us() + 10'000 + Within(random_.Chance(1, 2) ? kUs : 8 * kUs);
+  switch (random_.Below(IsOrderly() ? 3 : 8)) {
+    case 0:
+      world_.hits().Count(FaultKind::kWipedData);
+      world_.Crash(node, Loss::kAll);
+      world_.Call(until_us, [=, this] { world_.Start(node); });
+      break;
+    case 1: world_.Pause(node, until_us); break;
+    case 2:
+      for (int peer = 0; peer < world_.size(); ++peer) {
+        CutUntil(node, peer, until_us, FaultKind::kTwoWayCut);
+        CutUntil(peer, node, until_us, FaultKind::kTwoWayCut);
+      }
+      return until_us + 10 * kUs;  // a broken connection may be noticed so late
+    case 3: CutUntil(node, AnyNode(), until_us, FaultKind::kOneWayCut); break;
+    case 4: world_.network().Clog(node, AnyNode(), until_us); break;
+    case 5: world_.network().Break(world_.now_us(), node); break;
+    case 6:
+      world_.network().weather() = {
+          .delay_ppm = 20'000, .max_delay_us = 300'000, .loss_ppm = 20'000, .reorder_ppm = 20'000};
+      world_.Call(until_us, [this] { world_.network().weather() = {}; });
+      break;
+    default: ChangeRing(node);
+  }
+  return until_us;
+}
+
+// An evicted key is no difference: without clients nothing brings it back.
+std::optional<std::string> CacheRun::CheckRepair() {
+  world_.RunUntil(world_.now_us() + 15 * kUs);
+  const std::vector<Position> held = EvictableAt(0);
+  for (const Position& position : held) world_.Evict(0, position);
+  for (int node = 0; node < world_.size(); ++node)
+    world_.Submit(node, {kNobody, RepairOperation{}});
+  world_.RunUntil(world_.now_us() + 5 * kUs);
+  for (const Position& position : EvictableAt(0)) {
+    if (std::ranges::binary_search(held, position)) return "repair has brought an evicted key back";
+  }
+  return std::nullopt;
+}
+
+SimulationResult CacheRun::Play() {
+  if (options_.trace) {
+    world_.set_trace([this](const std::string& line) {
+      options_.trace(std::to_string(world_.now_us()) + " " + line);
+    });
+  }
+  clients_.sloppy_binds_us = [this](int node) {
+    if (!IsOrderly()) return CacheHistory::kNever;
+    // A node that is cut off cannot hand its notes over.
+    return std::max(world_.now_us(), node == struck_ ? healed_us_ : 0) + kSloppyBindsUs;
+  };
+  for (int node = 0; node < world_.founders(); ++node) world_.Start(node);
+  world_.RunUntil(10 * kUs);
+  const int64_t end_us = world_.now_us() + options_.seconds * kUs;
+  const uint64_t operations_per_eviction = 3 + random_.Below(20);
+  int64_t strike_us = world_.now_us() + 3 * kUs;
+  while (world_.now_us() < end_us && !world_.broken()) {
+    if (world_.now_us() >= strike_us) {
+      struck_ = AnyNode();
+      healed_us_ = Strike(struck_);
+      strike_us = (IsOrderly() ? healed_us_ + 3 * kUs : world_.now_us()) + Within(4 * kUs);
+    }
+    if (const int node = AnyNode(); world_.IsUp(node)) clients_.Act(node);
+    if (random_.Chance(1, operations_per_eviction)) EvictOne(AnyNode());
+    world_.RunUntil(world_.now_us() + 1 + Within(2 * kUs / options_.ops_per_second));
+  }
+  std::optional<std::string> failure = IsOrderly() ? CheckRepair() : std::nullopt;
+  if (!failure) failure = world_.broken() ? world_.broken() : clients_.Violation();
+  return {failure,         world_.trace_hash(), world_.now_us(),
+          world_.events(), world_.hits(),       clients_.counts()};
+}
+
+}  // namespace
+
+SimulationResult SimulateCache(const SimulationOptions& options) {
+  return CacheRun(options).Play();
+}
+
+}  // namespace cartwheel::sim

@@ -1,0 +1,13 @@
+// One seed of a cache: nodes evict keys at random while clients work and faults strike. An even
+// seed has one fault at a time, and its sloppy writes must bind soon. An odd seed has many faults
+// at once and changes of the ring, and only the writes that W replicas have acknowledged bind.
+#pragma once
+
+#include "tests/simulation/simulation.h"
+
+namespace cartwheel::sim {
+
+// The seed alone chooses the faults.
+SimulationResult SimulateCache(const SimulationOptions& options);
+
+}  // namespace cartwheel::sim
