@@ -1,5 +1,6 @@
-// ReplyParser: parses RESP2 or RESP3 replies incrementally, for commands/put_back.cc, the load
-// generator and the tests. It drops attributes (|), and rejects streamed strings and aggregates
+// ReplyParser: parses RESP2 or RESP3 replies incrementally, for commands/collections/put_back.cc,
+// the load generator and the tests. It drops attributes (|), and rejects streamed strings and
+// aggregates
 // ($?, *?). Used by one thread.
 #pragma once
 

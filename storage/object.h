@@ -17,7 +17,7 @@
 #include "base/status.h"
 #include "storage/causal_context.h"
 #include "storage/collection/elements.h"
-#include "storage/counter.h"
+#include "storage/counter/counter.h"
 #include "storage/position.h"
 
 namespace cartwheel {

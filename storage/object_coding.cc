@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "storage/counter_coding.h"
+#include "storage/counter/counter_coding.h"
 #include "storage/object.h"
 #include "storage/object_outline.h"
 

@@ -1,8 +1,8 @@
 // Shown: what clients see of the siblings that are stored. Siblings that count on from one base are
-// one number to them (storage/counter.h). All others are versions of their own.
+// one number to them (storage/counter/counter.h). All others are versions of their own.
 #pragma once
 
-#include "storage/counter.h"
+#include "storage/counter/counter.h"
 #include "storage/object.h"
 
 namespace cartwheel {

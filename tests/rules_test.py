@@ -124,7 +124,7 @@ def strip(text):
 
 
 def folder_of(path):
-    """The entry of MAY_INCLUDE (or of OURS) that a path such as storage/lmdb/log.h belongs to."""
+    """The entry of MAY_INCLUDE (or of OURS) that a path such as storage/lmdb/log/log.h belongs to."""
     for folder in sorted(OURS, key=len, reverse=True):
         if path == folder or path.startswith(folder + "/"):
             return folder
@@ -281,8 +281,8 @@ TWICE = ("namespace cartwheel {\nnamespace {\n\nvoid F() {\n}\nconstexpr int kTw
 PLANTS = [
     ("base/a.cc", '#include "storage/engine.h"\n', "may not include storage/"),
     ("protocol/a.h", '#include "cluster/node/node.h"\n', "may not include cluster/"),
-    ("storage/a.cc", '#include "storage/lmdb/log.h"\n', "may not include storage/lmdb"),
-    ("storage/memory/a.cc", '#include "storage/lmdb/log.h"\n', "may not include storage/lmdb"),
+    ("storage/a.cc", '#include "storage/lmdb/log/log.h"\n', "may not include storage/lmdb"),
+    ("storage/memory/a.cc", '#include "storage/lmdb/log/log.h"\n', "may not include storage/lmdb"),
     ("cluster/node/a.cc", '#include "server/loop.h"\n', "may not include server/"),
     ("cluster/node/a.cc", '#include "storage/memory/engine.h"\n', "may not include storage/memory"),
     ("server/a.cc", '#include "tests/fake.h"\n', "may not include tests/"),
@@ -331,7 +331,7 @@ PLANTS = [
     ("storage/b.cc", TWICE.replace("kTwice", "kOnce").replace("F()", "G()"), None),
     ("cluster/node/a.cc", '#include <absl/container/flat_hash_map.h>\n\n#include "cluster/node/node.h"\n'
      '#include "storage/engine.h"\n#include "protocol/request_parser.h"\n', None),
-    ("server/a.cc", '#include <uv.h>\n#include <chrono>\n#include "storage/lmdb/log.h"\n', None),
+    ("server/a.cc", '#include <uv.h>\n#include <chrono>\n#include "storage/lmdb/log/log.h"\n', None),
     ("storage/lmdb/a.cc", "#include <lmdb.h>\n#include <thread>\nvoid F() { std::mutex m; }", None),
     ("cluster/node/a.cc", "// std::thread and time(nullptr)\n/* rand() */\nconst char* kText = \"getenv(\";\n",
      None),

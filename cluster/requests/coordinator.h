@@ -24,13 +24,13 @@
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/requests/compared_versions.h"
-#include "cluster/requests/gate.h"
 #include "cluster/requests/inquiry.h"
-#include "cluster/requests/lost_pops.h"
 #include "cluster/requests/read_op.h"
 #include "cluster/requests/round.h"
-#include "cluster/requests/sleepers.h"
-#include "cluster/requests/waiting_room.h"
+#include "cluster/requests/waiting/gate.h"
+#include "cluster/requests/waiting/lost_pops.h"
+#include "cluster/requests/waiting/sleepers.h"
+#include "cluster/requests/waiting/waiting_room.h"
 #include "cluster/requests/write_op.h"
 
 namespace cartwheel {

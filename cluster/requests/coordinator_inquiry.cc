@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "cluster/requests/coordinator.h"
-#include "commands/put_back.h"
+#include "commands/collections/put_back.h"
 
 namespace cartwheel {
 

@@ -12,9 +12,9 @@
 #include "base/text.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
-#include "server/execution/command_stats.h"
 #include "server/options/config_file.h"
 #include "server/options/secrets.h"
+#include "server/statistics/command_stats.h"
 
 namespace cartwheel {
 namespace {

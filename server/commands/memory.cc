@@ -9,7 +9,7 @@
 #include "commands/programs.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
-#include "server/process/process_memory.h"
+#include "server/memory/process_memory.h"
 
 namespace cartwheel {
 namespace {

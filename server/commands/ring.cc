@@ -10,7 +10,7 @@
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
 #include "server/execution/ring_view.h"
-#include "server/process/status_list.h"
+#include "server/statistics/status_list.h"
 
 namespace cartwheel {
 namespace {

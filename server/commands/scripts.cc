@@ -1,4 +1,4 @@
-// EVAL, EVALSHA and SCRIPT. A script runs at the home of its keys (commands/scripts.cc).
+// EVAL, EVALSHA and SCRIPT. A script runs at the home of its keys (commands/scripting/scripts.cc).
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -12,7 +12,7 @@
 #include "server/execution/command.h"
 #include "server/execution/programs.h"
 #include "server/execution/replies.h"
-#include "server/execution/ring_scripts.h"
+#include "server/scripts/ring_scripts.h"
 
 namespace cartwheel {
 namespace {

@@ -11,8 +11,8 @@
 #include "server/execution/pipeline.h"
 #include "server/execution/replies.h"
 #include "server/process/clocks.h"
-#include "server/process/info.h"
 #include "server/process/version.h"
+#include "server/statistics/info.h"
 
 namespace cartwheel {
 namespace {

@@ -14,7 +14,7 @@
 #include "server/execution/pipeline.h"
 #include "server/execution/programs.h"
 #include "server/execution/replies.h"
-#include "server/execution/ring_scripts.h"
+#include "server/scripts/ring_scripts.h"
 
 namespace cartwheel {
 namespace {

@@ -19,7 +19,7 @@
 #include "cluster/messages/hello.h"
 #include "protocol/request_parser.h"
 #include "server/connections/stream_writer.h"
-#include "server/process/warm_up.h"
+#include "server/memory/warm_up.h"
 
 namespace cartwheel {
 

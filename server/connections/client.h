@@ -11,7 +11,7 @@
 
 #include "server/connections/stream_writer.h"
 #include "server/execution/pipeline.h"
-#include "server/process/warm_up.h"
+#include "server/memory/warm_up.h"
 
 namespace cartwheel {
 

@@ -2,9 +2,9 @@
 
 #include "base/check.h"
 #include "server/execution/command.h"
-#include "server/execution/command_stats.h"
 #include "server/execution/pipeline.h"
 #include "server/process/clocks.h"
+#include "server/statistics/command_stats.h"
 
 namespace cartwheel {
 namespace {

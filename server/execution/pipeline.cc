@@ -10,12 +10,12 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "protocol/skim.h"
-#include "server/execution/command_stats.h"
 #include "server/execution/programs.h"
-#include "server/execution/ring_scripts.h"
-#include "server/execution/shown_words.h"
 #include "server/options/secrets.h"
 #include "server/process/clocks.h"
+#include "server/scripts/ring_scripts.h"
+#include "server/statistics/command_stats.h"
+#include "server/statistics/shown_words.h"
 
 namespace cartwheel {
 namespace {

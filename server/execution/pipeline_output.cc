@@ -2,10 +2,10 @@
 #include <utility>
 
 #include "base/check.h"
-#include "server/execution/command_stats.h"
 #include "server/execution/pipeline.h"
-#include "server/execution/shown_words.h"
 #include "server/process/clocks.h"
+#include "server/statistics/command_stats.h"
+#include "server/statistics/shown_words.h"
 
 namespace cartwheel {
 namespace {

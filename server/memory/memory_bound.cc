@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "server/memory/process_memory.h"
 #include "server/process/clocks.h"
-#include "server/process/process_memory.h"
 
 namespace cartwheel {
 namespace {

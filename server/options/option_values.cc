@@ -9,7 +9,7 @@
 
 #include "base/text.h"
 #include "commands/notification.h"
-#include "server/process/process_memory.h"
+#include "server/memory/process_memory.h"
 #include "storage/position.h"
 
 namespace cartwheel {

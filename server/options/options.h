@@ -16,7 +16,7 @@
 #include "cluster/api/types.h"
 #include "cluster/ring/placement.h"
 #include "commands/execution.h"
-#include "storage/lmdb/log_syncer.h"
+#include "storage/lmdb/log/log_syncer.h"
 #include "storage/memory/eviction_policy.h"
 #include "storage/position.h"
 

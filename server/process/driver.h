@@ -21,11 +21,11 @@
 #include "server/connections/conversations.h"
 #include "server/connections/listener.h"
 #include "server/memory/memory_bound.h"
+#include "server/memory/warm_up.h"
 #include "server/options/options.h"
 #include "server/process/data_directory.h"
-#include "server/process/fault_log.h"
 #include "server/process/server.h"
-#include "server/process/warm_up.h"
+#include "server/statistics/fault_log.h"
 #include "storage/engine.h"
 #include "storage/memory/memory_engine.h"
 

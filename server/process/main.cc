@@ -4,9 +4,9 @@
 #include <cstdio>
 #include <span>
 
+#include "server/memory/large_blocks.h"
 #include "server/options/options.h"
 #include "server/process/driver.h"
-#include "server/process/large_blocks.h"
 #include "server/process/version.h"
 
 namespace {

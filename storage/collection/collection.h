@@ -16,8 +16,8 @@
 #include <string_view>
 
 #include "base/work_meter.h"
-#include "storage/amount.h"
 #include "storage/collection/events.h"
+#include "storage/counter/amount.h"
 #include "storage/object.h"
 
 namespace cartwheel {

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
-#include "storage/counter_coding.h"
+#include "storage/counter/counter_coding.h"
 #include "storage/object.h"
 
 namespace cartwheel {

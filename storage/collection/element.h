@@ -12,7 +12,7 @@
 #include "base/boxed.h"
 #include "storage/causal_context.h"
 #include "storage/collection/element_table.h"
-#include "storage/counter.h"
+#include "storage/counter/counter.h"
 
 namespace cartwheel {
 
@@ -37,8 +37,8 @@ struct Entry {
   std::string_view value = {};  // somebody else's bytes
   Boxed<Counter> counter = {};
 
-  // What a number grew from (storage/counter.h). Only programs write elements, and no program runs
-  // twice. So the dot of a plain write names it, as an operation does for a string.
+  // What a number grew from (storage/counter/counter.h). Only programs write elements, and no
+  // program runs twice. So the dot of a plain write names it, as an operation does for a string.
   uint64_t base() const;
   bool NewerThan(const Entry& other) const {
     return time != other.time ? time > other.time : dot > other.dot;

@@ -42,7 +42,7 @@ void CoverReplaced(CausalContext seen, uint64_t time, Object* next);
 // same for any number of elements.
 void ReplaceAll(Sibling&& sibling, Object* object, Events* events);
 // DEL. If the key has ended, `ended_ms` says when: a later number must not add up with one that
-// ended (storage/counter.h).
+// ended (storage/counter/counter.h).
 void DeleteAll(int64_t ended_ms, Object* object, Events* events);
 
 // Removes the last element that this replica has, and the key with it. Unlike DEL it spares

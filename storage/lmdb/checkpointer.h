@@ -21,8 +21,8 @@
 
 #include "base/status.h"
 #include "storage/lmdb/disk_reserve.h"
-#include "storage/lmdb/log.h"
-#include "storage/lmdb/log_syncer.h"
+#include "storage/lmdb/log/log.h"
+#include "storage/lmdb/log/log_syncer.h"
 #include "storage/lmdb/object_buffer.h"
 #include "storage/lmdb/tree.h"
 

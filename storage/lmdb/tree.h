@@ -21,7 +21,7 @@
 #include "base/status.h"
 #include "storage/leaf_table.h"
 #include "storage/lmdb/leaf_row.h"
-#include "storage/lmdb/log_replay.h"
+#include "storage/lmdb/log/log_replay.h"
 #include "storage/lmdb/object_buffer.h"
 #include "storage/position.h"
 

@@ -12,8 +12,8 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "storage/file.h"
-#include "storage/lmdb/log_format.h"
-#include "storage/lmdb/log_replay.h"
+#include "storage/lmdb/log/log_format.h"
+#include "storage/lmdb/log/log_replay.h"
 
 namespace {
 

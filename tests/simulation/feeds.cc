@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "commands/stream_group.h"
+#include "commands/streams/stream_group.h"
 #include "storage/record.h"
 #include "tests/simulation/programs.h"
 #include "tests/times.h"

@@ -1,5 +1,5 @@
 // What INCR and its like leave for other nodes, so that numbers add up when two sides of a
-// partition meet (storage/counter.h).
+// partition meet (storage/counter/counter.h).
 #include <gtest/gtest.h>
 
 #include <string>

@@ -12,7 +12,7 @@
 
 #include "base/random.h"
 #include "storage/lmdb/lmdb_engine.h"
-#include "storage/lmdb/log.h"
+#include "storage/lmdb/log/log.h"
 #include "tests/unit/storage/engine_harness.h"
 #include "tests/unit/storage/faulty_file_system.h"
 #include "tests/unit/storage/records.h"

@@ -1,6 +1,6 @@
 // Images that go into the log in parts: others do not wait for them, and a crash between two parts
 // leaves what was there before.
-#include "storage/lmdb/large_writes.h"
+#include "storage/lmdb/log/large_writes.h"
 
 #include "tests/unit/storage/faulty_file_system.h"
 #include "tests/unit/storage/lmdb_engine_fixture.h"

@@ -1,4 +1,4 @@
-#include "storage/lmdb/log.h"
+#include "storage/lmdb/log/log.h"
 
 #include <gtest/gtest.h>
 

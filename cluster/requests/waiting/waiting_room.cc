@@ -1,0 +1,107 @@
+#include "cluster/requests/waiting/waiting_room.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cartwheel {
+
+void WaitingRoom::Enter(Ticket ticket) {
+  Leave(ticket.id);
+  places_ += ticket.keys.size();
+  for (const Key& key : ticket.keys) {
+    lines_[LineName{ticket.type, key}].waiting.insert({ticket.since, ticket.id});
+  }
+  const TicketId id = ticket.id;
+  tickets_[id] = {.ticket = std::move(ticket)};
+}
+
+void WaitingRoom::EraseIfEmpty(const LineView& name) {
+  const auto line = lines_.find(name);
+  if (line != lines_.end() && line->second.waiting.empty() && line->second.called == 0) {
+    lines_.erase(line);
+  }
+}
+
+// A key may come several times.
+void WaitingRoom::LeaveLines(const Ticket& ticket) {
+  for (const Key& key : ticket.keys) {
+    const auto line = lines_.find(LineView{ticket.type, key});
+    if (line != lines_.end()) line->second.waiting.erase({ticket.since, ticket.id});
+  }
+}
+
+void WaitingRoom::Leave(const TicketId& id) {
+  const auto found = tickets_.find(id);
+  if (found == tickets_.end()) return;
+  const Entry entry = std::move(found->second);
+  tickets_.erase(found);
+  const Ticket& ticket = entry.ticket;
+  places_ -= ticket.keys.size();
+  if (entry.called) {
+    --lines_.find(LineView{ticket.type, ticket.keys[entry.called_for]})->second.called;
+  } else {
+    LeaveLines(ticket);
+  }
+  for (const Key& key : ticket.keys) EraseIfEmpty({ticket.type, key});
+}
+
+const Ticket* WaitingRoom::Find(const TicketId& id) const {
+  const auto found = tickets_.find(id);
+  return found == tickets_.end() ? nullptr : &found->second.ticket;
+}
+
+bool WaitingRoom::IsCalled(const TicketId& id) const {
+  const auto found = tickets_.find(id);
+  return found != tickets_.end() && found->second.called;
+}
+
+std::vector<Key> WaitingRoom::AwaitedKeys(KeyType type) const {
+  std::vector<Key> keys;
+  for (const auto& [id, entry] : tickets_) {
+    const Ticket& ticket = entry.ticket;
+    if (ticket.type == type) keys.insert(keys.end(), ticket.keys.begin(), ticket.keys.end());
+  }
+  std::sort(keys.begin(), keys.end());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return keys;
+}
+
+bool WaitingRoom::Awaits(const KeyName& key, KeyType type) const {
+  return lines_.contains(LineView{type, key});
+}
+
+std::vector<TicketId> WaitingRoom::Call(const KeyName& key, KeyType type, size_t count) {
+  std::vector<TicketId> called;
+  const auto line = lines_.find(LineView{type, key});
+  if (line == lines_.end()) return called;
+  while (line->second.called < count && !line->second.waiting.empty()) {
+    const TicketId id = line->second.waiting.begin()->id;
+    Entry& entry = tickets_.at(id);
+    LeaveLines(entry.ticket);
+    entry.called = true;
+    while (KeyName(entry.ticket.keys[entry.called_for]) != key) ++entry.called_for;
+    ++line->second.called;
+    called.push_back(id);
+  }
+  return called;
+}
+
+std::vector<TicketId> WaitingRoom::TicketsOf(NodeId node) const {
+  std::vector<TicketId> ids;
+  for (auto at = tickets_.lower_bound({node, 0}); at != tickets_.end(); ++at) {
+    if (at->first.node != node) break;
+    ids.push_back(at->first);
+  }
+  return ids;
+}
+
+uint64_t WaitingRoom::SumOf(NodeId node) const {
+  uint64_t sum = 0;
+  for (auto at = tickets_.lower_bound({node, 0}); at != tickets_.end(); ++at) {
+    if (at->first.node != node) break;
+    if (!at->second.called) sum += TicketSum(at->first.number);
+  }
+  return sum;
+}
+
+}  // namespace cartwheel

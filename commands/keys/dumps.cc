@@ -1,0 +1,131 @@
+// DUMP and RESTORE: values in Redis's own format (values/rdb/dumped_value.h). Of several versions
+// only the one that clients see is dumped.
+#include <utility>
+
+#include "commands/execution.h"
+#include "commands/key_options.h"
+#include "commands/programs.h"
+#include "commands/streams/stream_dumps.h"
+#include "values/rdb/dump_writer.h"
+#include "values/rdb/dumped_value.h"
+
+namespace cartwheel {
+namespace {
+
+// Of a dump with short elements.
+constexpr uint64_t kDumpedByteWork = 8;
+
+uint8_t DumpedTypeOf(ElementKind kind) {
+  switch (kind) {
+    case ElementKind::kHash: return kDumpedHash;
+    case ElementKind::kSet: return kDumpedSet;
+    case ElementKind::kList: return kDumpedList;
+    default: return kDumpedSortedSet;
+  }
+}
+
+std::string DumpElements(Collection* elements, WorkMeter* meter) {
+  if (elements->kind() == ElementKind::kStream) return DumpOfStream(elements);
+  DumpWriter out(DumpedTypeOf(elements->kind()), meter);
+  out.Count(elements->Count());
+  for (auto at = elements->First(); !at.AtEnd(); at.Next()) {
+    out.String(elements->kind() == ElementKind::kList ? at.value() : at.name());
+    if (elements->kind() == ElementKind::kHash) out.String(at.value());
+    if (elements->kind() == ElementKind::kSortedSet) out.Score(at.score());
+  }
+  return out.Finish();
+}
+
+void Dump(Execution& x) {
+  const KeyName key = x.Key(1);
+  const KeyType type = x.Peek(key);
+  if (!x.Affords(x.StoredBytes(key) * kDumpedByteWork)) return;
+  if (type != KeyType::kNone && type != KeyType::kString) {
+    return x.reply().Bulk(DumpElements(&x.Open(key, static_cast<ElementKind>(type)), x.meter()));
+  }
+  const auto value = x.Get(key);
+  if (!value) return x.reply().Null();
+  DumpWriter out(kDumpedString, x.meter());
+  out.Reserve(value->bytes.size());
+  out.String(value->bytes);
+  x.reply().Bulk(out.Finish());
+}
+
+std::string_view ErrorOf(const Status& status) {
+  switch (status.code) {
+    case ErrorCode::kCorrupt: return "ERR DUMP payload version or checksum are wrong";
+    case ErrorCode::kTooMany: return kKeyTooLarge;
+    default: return "ERR Bad data format";
+  }
+}
+
+void PutElements(const DumpedValue& value, int64_t expires_at_ms, Collection* elements) {
+  if (expires_at_ms != 0) elements->SetExpiry(expires_at_ms);
+  value.ForEach([&](const DumpedValue::Element& element) {
+    if (elements->kind() == ElementKind::kSortedSet) {
+      elements->PutScore(element.name, element.score);
+    } else if (elements->kind() == ElementKind::kList) {
+      elements->PushBack(element.name);
+    } else {
+      elements->Put(element.name, element.value);
+    }
+  });
+}
+
+void PutDumped(Execution& x, DumpedValue* value, int64_t expires_at_ms) {
+  const KeyName key = x.Key(1);
+  switch (value->type()) {
+    case DumpedValue::Type::kString: return x.Put(key, std::move(value->text()), expires_at_ms);
+    case DumpedValue::Type::kList:
+      return PutElements(*value, expires_at_ms, &x.Renew(key, ElementKind::kList));
+    case DumpedValue::Type::kHash:
+      return PutElements(*value, expires_at_ms, &x.Renew(key, ElementKind::kHash));
+    case DumpedValue::Type::kSet:
+      return PutElements(*value, expires_at_ms, &x.Renew(key, ElementKind::kSet));
+    case DumpedValue::Type::kStream:
+      return RestoreStream(value->stream(), expires_at_ms, &x.Renew(key, ElementKind::kStream));
+    case DumpedValue::Type::kSortedSet:
+      return PutElements(*value, expires_at_ms, &x.Renew(key, ElementKind::kSortedSet));
+  }
+}
+
+// RESTORE key ttl dump [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]: of the last two
+// nothing is kept. Redis looks for the key before it reads what is to be restored.
+void Restore(Execution& x) {
+  const auto options = ParseRestoreOptions(x.words().subspan(4));
+  if (!options) return x.Error(options.error().message);
+  const KeyName key = x.Key(1);
+  const bool taken = x.Exists(key);
+  if (taken && !options->replace) return x.Error("BUSYKEY Target key name already exists.");
+  const auto expires_at_ms = RestoreTime(x.word(2), options->absolute_ttl, x.now_ms());
+  if (!expires_at_ms) return x.Error(expires_at_ms.error().message);
+  if (!x.Affords(x.word(3).size() * kDumpedByteWork)) return;
+  auto value = DumpedValue::Read(x.word(3), x.settings().max_key_bytes, x.meter());
+  if (!value) return x.Error(ErrorOf(value.error()));
+  if (value->text().size() > x.settings().max_value_bytes) return x.Error(kValueTooLong);
+  if (!x.Affords(value->elements() * kWriteElementWork)) return;
+  x.reply().Ok();
+  if (taken) x.Remove(key);
+  // What is over by now is not written.
+  if (*expires_at_ms != 0 && *expires_at_ms <= x.now_ms()) {
+    if (taken) x.Note(kNotifyGeneric, "del", key);
+    return;
+  }
+  PutDumped(x, &*value, *expires_at_ms);
+  x.Note(kNotifyGeneric, "restore", key);
+}
+
+constexpr CommandRow kDumpPrograms[] = {
+    {"dump", 2, kReadonly, OneKey(kReadsKey), Dump, "2.6.0",
+     "The value of a key as bytes for RESTORE, here or in Redis.", "key"},
+    {"restore", -4, kValueWrite | kDangerous, OneKey(kKeyOverwrite | kKeyUpdate), Restore, "2.6.0",
+     "Makes a key of what DUMP gave, here or in Redis.",
+     "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
+     "IDLETIME and FREQ are read and not kept; no modules' types"},
+};
+
+}  // namespace
+
+CommandFamily DumpPrograms() { return {"generic", kDumpPrograms}; }
+
+}  // namespace cartwheel

@@ -1,0 +1,254 @@
+#include "commands/streams/stream.h"
+
+#include <algorithm>
+
+#include "base/coding.h"
+
+namespace cartwheel {
+namespace {
+
+void PutStreamId(std::string* out, StreamId id) {
+  PutVarint(out, id.ms);
+  PutVarint(out, id.sequence);
+}
+
+StreamId StreamIdFrom(Reader* in) {
+  const uint64_t ms = in->Varint();
+  return {ms, in->Varint()};
+}
+
+void JoinAdder(const StreamHead::Adder& adder, StreamHead* head) {
+  for (StreamHead::Adder& known : head->adders) {
+    if (known.actor != adder.actor) continue;
+    known.since = std::min(known.since, adder.since);
+    known.count = std::max(known.count, adder.count);
+    return;
+  }
+  head->adders.push_back(adder);
+}
+
+void JoinHead(std::string_view value, StreamHead* head) {
+  Reader in(value);
+  head->last = std::max(head->last, StreamIdFrom(&in));
+  head->max_deleted = std::max(head->max_deleted, StreamIdFrom(&in));
+  while (in.ok() && !in.done()) {
+    StreamHead::Adder adder;
+    adder.actor.node = in.Fixed64();
+    adder.actor.birth = in.Fixed64();
+    adder.since = StreamIdFrom(&in);
+    adder.count = in.Varint();
+    JoinAdder(adder, head);
+  }
+}
+
+void WriteEntry(ReplyWriter reply, StreamId id, std::string_view value) {
+  size_t texts = 0;
+  for (Reader in(value); !in.done(); ++texts) {
+    in.Bytes();
+    if (!in.ok()) break;
+  }
+  reply.Array(2);
+  reply.Bulk(FormatStreamId(id));
+  reply.Array(texts);
+  Reader in(value);
+  for (; texts > 0; --texts) reply.Bulk(in.Bytes());
+}
+
+// One end of a range.
+struct RangeEnd {
+  StreamId id;
+  bool open = false;
+};
+
+std::optional<RangeEnd> ParseRangeEnd(std::string_view word, uint64_t sequence) {
+  if (word == "-") return RangeEnd{{}, false};
+  if (word == "+") return RangeEnd{kLastStreamId, false};
+  const bool open = word.size() > 1 && word.front() == '(';
+  const auto id = ParseStreamId(open ? word.substr(1) : word, sequence);
+  if (!id) return std::nullopt;
+  return RangeEnd{*id, open};
+}
+
+}  // namespace
+
+// --- the head
+
+const StreamHead::Adder* StreamHead::Find(const Actor& actor) const {
+  for (const Adder& adder : adders) {
+    if (adder.actor == actor) return &adder;
+  }
+  return nullptr;
+}
+
+uint64_t StreamHead::Added() const {
+  uint64_t sum = 0;
+  for (const Adder& adder : adders) sum += adder.count;
+  return sum;
+}
+
+void StreamHead::SetAdded(const Actor& actor, uint64_t count) {
+  if (Find(actor) == nullptr) adders.push_back({actor, last});
+  for (Adder& adder : adders) adder.count = adder.actor == actor ? count : 0;
+}
+
+void StreamHead::Grow(const Actor& actor, StreamId id) {
+  if (Find(actor) == nullptr) adders.push_back({actor, last});
+  for (Adder& adder : adders) adder.count += adder.actor == actor ? 1 : 0;
+  last = id;
+}
+
+StreamHead Stream::ReadHead() {
+  StreamHead head;
+  for (const Entry& version : elements_->VersionsOf(StreamHeadName())) {
+    JoinHead(version.value, &head);
+  }
+  head.last = std::max(head.last, LastId());
+  return head;
+}
+
+void Stream::PutHead(const StreamHead& head) {
+  std::string value;
+  PutStreamId(&value, head.last);
+  PutStreamId(&value, head.max_deleted);
+  for (const StreamHead::Adder& adder : head.adders) {
+    PutFixed64(&value, adder.actor.node);
+    PutFixed64(&value, adder.actor.birth);
+    PutStreamId(&value, adder.since);
+    PutVarint(&value, adder.count);
+  }
+  elements_->Put(StreamHeadName(), value);
+}
+
+// --- entries
+
+StreamId Stream::FirstId() {
+  auto at = At(kStreamEntries);
+  return at.AtEnd() ? StreamId() : PlaceIn(at.name()).id;
+}
+
+StreamId Stream::LastId() {
+  auto at = elements_->AtIdentifier(EndOf(kStreamEntries));
+  if (!at.Back() || !at.name().starts_with(kStreamEntries)) return {};
+  return PlaceIn(at.name()).id;
+}
+
+void Stream::Add(StreamId id, std::span<const std::string_view> fields) {
+  std::string value;
+  for (const std::string_view text : fields) PutBytes(&value, text);
+  elements_->Put(StreamEntryName({id, FoldedActor(elements_->minter())}), value);
+}
+
+Dot Stream::DotOf(const StreamPlace& place) {
+  const auto versions = elements_->VersionsOf(StreamEntryName(place));
+  return versions.empty() ? Dot() : versions.front().dot;
+}
+
+std::vector<StreamPlace> Stream::PlacesOf(StreamId id) {
+  std::vector<StreamPlace> places;
+  for (auto at = elements_->AtIdentifier(StreamEntryName({id, 0})); !at.AtEnd(); at.Next()) {
+    const StreamPlace place = PlaceIn(at.name());
+    if (place.id != id) break;
+    places.push_back(place);
+  }
+  return places;
+}
+
+void Stream::RemoveFirst(uint64_t count) {
+  std::vector<std::string> names;
+  for (auto at = At(kStreamEntries); !at.AtEnd() && names.size() < count; at.Next()) {
+    names.emplace_back(at.name());
+  }
+  for (const std::string& name : names) elements_->Remove(name);
+}
+
+std::vector<StreamPlace> Stream::Write(ReplyWriter reply, const StreamRange& range, uint64_t count,
+                                       bool backwards) {
+  std::vector<StreamPlace> places;
+  const auto visit = [&](Cursor& at) {
+    const std::string_view name = at.name();
+    if (!name.starts_with(kStreamEntries)) return false;
+    const StreamPlace place = PlaceIn(name);
+    if (backwards ? place.id < range.from : place.id > range.to) return false;
+    if (count > 0 && places.size() >= count && place.id != places.back().id) return false;
+    WriteEntry(reply, place.id, at.value());
+    places.push_back(place);
+    return true;
+  };
+  if (backwards) {
+    const auto behind = IdAfter(range.to);
+    auto at =
+        elements_->AtIdentifier(behind ? StreamEntryName({*behind, 0}) : EndOf(kStreamEntries));
+    while (at.Back() && visit(at)) continue;
+  } else {
+    auto at = elements_->AtIdentifier(StreamEntryName({range.from, 0}));
+    for (; !at.AtEnd() && visit(at); at.Next()) continue;
+  }
+  return places;
+}
+
+void Stream::WriteArray(ReplyWriter reply, const StreamRange& range, uint64_t count,
+                        bool backwards) {
+  std::string entries;
+  reply.Array(Write(ReplyWriter(&entries, reply.version()), range, count, backwards).size());
+  reply.out()->append(entries);
+}
+
+void Stream::WriteOne(ReplyWriter reply, const StreamPlace& place) {
+  WriteEntry(reply, place.id, elements_->Get(StreamEntryName(place)).value_or(std::string_view()));
+}
+
+// --- elements by a prefix of their names
+
+uint64_t Stream::CountOf(std::string_view prefix) {
+  return elements_->AtIdentifier(EndOf(prefix)).rank() - At(prefix).rank();
+}
+
+std::vector<std::string> Stream::NamesOf(std::string_view prefix) {
+  std::vector<std::string> names;
+  ForEachIn(this, prefix, [&](Cursor& at) {
+    names.emplace_back(at.name());
+    return true;
+  });
+  return names;
+}
+
+void Stream::RemoveAll(std::string_view prefix) {
+  for (const std::string& name : NamesOf(prefix)) elements_->Remove(name);
+}
+
+// --- words
+
+Stream OpenStream(Execution& x, const KeyName& key) {
+  return Stream(&x.Open(key, ElementKind::kStream));
+}
+
+std::optional<StreamId> ReadStreamId(Execution& x, std::string_view word) {
+  const auto id = ParseStreamId(word);
+  if (!id) x.Error(kInvalidStreamId);
+  return id;
+}
+
+std::optional<StreamRange> ReadStreamRange(Execution& x, std::string_view from,
+                                           std::string_view to) {
+  const auto fail = [&x](std::string_view line) {
+    x.Error(line);
+    return std::nullopt;
+  };
+  const auto first = ParseRangeEnd(from, 0);
+  if (!first) return fail(kInvalidStreamId);
+  const auto begin = first->open ? IdAfter(first->id) : first->id;
+  if (!begin) return fail("ERR invalid start ID for the interval");
+  const auto last = ParseRangeEnd(to, UINT64_MAX);
+  if (!last) return fail(kInvalidStreamId);
+  const auto end = last->open ? IdBefore(last->id) : last->id;
+  if (!end) return fail("ERR invalid end ID for the interval");
+  return StreamRange{*begin, *end};
+}
+
+std::optional<int64_t> IntegerOrError(Execution& x, std::string_view word, std::string_view error) {
+  const auto number = ParseInteger(word);
+  if (!number) x.Error(error);
+  return number;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,114 @@
+// Stream: the entries of a stream and its head, as commands see them. The groups are in
+// commands/streams/stream_group.h, and the names of the elements in
+// commands/streams/stream_names.h.
+//
+// A stream that has lost all entries still exists: its head is an element, too.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "commands/execution.h"
+#include "commands/programs.h"
+#include "commands/streams/stream_names.h"
+#include "values/stream_id.h"
+
+namespace cartwheel {
+
+inline constexpr std::string_view kInvalidStreamId =
+    "ERR Invalid stream ID specified as stream command argument";
+
+// What a stream remembers beside its entries.
+struct StreamHead {
+  StreamId last;         // no entry gets this id or an earlier one
+  StreamId max_deleted;  // the latest entry that XDEL removed
+  // A node that has added entries, and how many. The counts of two sides of a partition add up.
+  struct Adder {
+    Actor actor;
+    StreamId since;  // all its entries have later ids
+    uint64_t count = 0;
+  };
+  std::vector<Adder> adders;
+
+  const Adder* Find(const Actor& actor) const;
+  uint64_t Added() const;
+  void SetAdded(const Actor& actor, uint64_t count);
+  // Gives an id to one more entry.
+  void Grow(const Actor& actor, StreamId id);
+};
+
+struct StreamRange {
+  StreamId from;
+  StreamId to = kLastStreamId;
+};
+
+class Stream {
+ public:
+  using Cursor = Collection::Cursor;
+  explicit Stream(Collection* elements) : elements_(elements) {}
+
+  bool exists() const { return elements_->Count() > 0; }
+  Collection& elements() { return *elements_; }
+
+  // --- the head
+  // On two sides of a partition it may have been written twice. This is what both sides know.
+  StreamHead ReadHead();
+  void PutHead(const StreamHead& head);
+
+  // --- entries. A value holds the fields and their values, each with its length.
+  uint64_t Length() { return CountOf(kStreamEntries); }
+  // 0-0 if there are no entries.
+  StreamId FirstId();
+  StreamId LastId();
+  void Add(StreamId id, std::span<const std::string_view> fields);
+  bool Has(const StreamPlace& place) { return elements_->Has(StreamEntryName(place)); }
+  // The event that added the entry; 0 if there is none.
+  Dot DotOf(const StreamPlace& place);
+  // Two sides of a partition may give one id to two entries.
+  std::vector<StreamPlace> PlacesOf(StreamId id);
+  void Remove(const StreamPlace& place) { elements_->Remove(StreamEntryName(place)); }
+  void RemoveFirst(uint64_t count);
+
+  // Writes up to `count` entries, 0: all. Those of one id come together: a client that asks for all
+  // behind that id must not miss one. Returns where they stand.
+  std::vector<StreamPlace> Write(ReplyWriter reply, const StreamRange& range, uint64_t count,
+                                 bool backwards = false);
+  void WriteOne(ReplyWriter reply, const StreamPlace& place);
+  // The same as an array.
+  void WriteArray(ReplyWriter reply, const StreamRange& range, uint64_t count,
+                  bool backwards = false);
+
+  // --- elements by a prefix of their names
+  Cursor At(std::string_view prefix) { return elements_->AtIdentifier(BeginOf(prefix)); }
+  uint64_t CountOf(std::string_view prefix);
+  std::vector<std::string> NamesOf(std::string_view prefix);
+  void RemoveAll(std::string_view prefix);
+
+ private:
+  Collection* elements_;
+};
+
+// Calls visit(cursor) for the elements whose names begin so, while it returns true.
+template <typename Visit>
+void ForEachIn(Stream* stream, std::string_view prefix, const Visit& visit) {
+  for (auto at = stream->At(prefix); !at.AtEnd() && at.name().starts_with(prefix); at.Next()) {
+    if (!visit(at)) return;
+  }
+}
+
+Stream OpenStream(Execution& x, const KeyName& key);
+
+// Words of a command. An error is the reply, and nothing is returned.
+std::optional<StreamId> ReadStreamId(Execution& x, std::string_view word);
+// "-", "+", "5-1" and "(5-1", which leaves the id out.
+std::optional<StreamRange> ReadStreamRange(Execution& x, std::string_view from,
+                                           std::string_view to);
+std::optional<int64_t> IntegerOrError(Execution& x, std::string_view word,
+                                      std::string_view error = kNotAnInteger);
+
+}  // namespace cartwheel

@@ -1,0 +1,92 @@
+#include "commands/streams/stream_dumps.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "commands/streams/stream.h"
+#include "commands/streams/stream_group.h"
+#include "commands/streams/stream_lag.h"
+#include "values/rdb/dump_writer.h"
+
+namespace cartwheel {
+namespace {
+
+DumpedStream::Group DumpedGroup(const Stream& stream, std::string name) {
+  StreamGroup group(stream, name);
+  DumpedStream::Group dumped;
+  dumped.name = std::move(name);
+  dumped.last = group.last();
+  dumped.entries_read = group.entries_read();
+  std::vector<std::string> consumers = group.Consumers();
+  group.ForEachPending(std::nullopt, {}, [&](const StreamPlace& place, const PendingEntry& entry) {
+    // Redis has one pending entry for an id.
+    if (!dumped.pending.empty() && dumped.pending.back().id == place.id) return true;
+    auto owner = std::find(consumers.begin(), consumers.end(), entry.consumer);
+    if (owner == consumers.end()) owner = consumers.insert(owner, entry.consumer);
+    dumped.pending.push_back({place.id, entry.delivered_ms, entry.deliveries,
+                              static_cast<size_t>(owner - consumers.begin())});
+    return true;
+  });
+  for (std::string& consumer : consumers) {
+    const int64_t seen_ms = group.SeenAt(consumer);
+    dumped.consumers.push_back({std::move(consumer), seen_ms});
+  }
+  return dumped;
+}
+
+void RestoreGroup(const DumpedStream& dumped, const DumpedStream::Group& from, Stream* stream) {
+  StreamGroup group(*stream, from.name);
+  group.Set(from.last,
+            dumped.knows_reads ? from.entries_read : StreamLag(stream).CountTo(from.last));
+  for (const DumpedStream::Consumer& consumer : from.consumers) {
+    group.PutConsumer(consumer.name, consumer.seen_ms);
+  }
+  for (const DumpedStream::Pending& pending : from.pending) {
+    const PendingEntry entry{from.consumers[pending.consumer].name, pending.delivered_ms,
+                             pending.deliveries};
+    std::vector<StreamPlace> places = stream->PlacesOf(pending.id);
+    if (places.empty()) places.push_back({pending.id, 0});  // deleted meanwhile
+    for (const StreamPlace& place : places) group.PutPending(place, entry);
+  }
+}
+
+}  // namespace
+
+std::string DumpOfStream(Collection* elements) {
+  Stream stream(elements);
+  const StreamHead head = stream.ReadHead();
+  DumpedStream dumped;
+  dumped.last = head.last;
+  dumped.max_deleted = head.max_deleted;
+  dumped.added = head.Added();
+  ForEachIn(&stream, kStreamEntries, [&](Stream::Cursor& at) {
+    const StreamId id = PlaceIn(at.name()).id;
+    dumped.entries.push_back({id, std::string(at.value())});
+    return true;
+  });
+  for (std::string& group : GroupsOf(&stream)) {
+    dumped.groups.push_back(DumpedGroup(stream, std::move(group)));
+  }
+  DumpWriter out(kDumpedStream);
+  WriteStream(dumped, &out);
+  return out.Finish();
+}
+
+void RestoreStream(const DumpedStream& dumped, int64_t expires_at_ms, Collection* elements) {
+  if (expires_at_ms != 0) elements->SetExpiry(expires_at_ms);
+  Stream stream(elements);
+  const Actor& minter = elements->minter();
+  stream.PutHead({dumped.last, dumped.max_deleted, {{minter, {}, dumped.added}}});
+  uint32_t who = FoldedActor(minter);
+  StreamId last;
+  for (const DumpedStream::Entry& entry : dumped.entries) {
+    // Two entries may have one id.
+    if (entry.id == last) ++who;
+    last = entry.id;
+    elements->Put(StreamEntryName({entry.id, who}), entry.texts);
+  }
+  for (const DumpedStream::Group& group : dumped.groups) RestoreGroup(dumped, group, &stream);
+}
+
+}  // namespace cartwheel

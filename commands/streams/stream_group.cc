@@ -1,0 +1,275 @@
+#include "commands/streams/stream_group.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coding.h"
+#include "base/text.h"
+
+namespace cartwheel {
+namespace {
+
+void PutDot(std::string* out, const Dot& dot) {
+  PutFixed64(out, dot.actor.node);
+  PutFixed64(out, dot.actor.birth);
+  PutVarint(out, dot.counter);
+}
+
+Dot DotFrom(Reader* in) {
+  Dot dot;
+  dot.actor.node = in->Fixed64();
+  dot.actor.birth = in->Fixed64();
+  dot.counter = in->Varint();
+  return dot;
+}
+
+PendingEntry PendingFrom(std::string_view value) {
+  Reader in(value);
+  PendingEntry entry;
+  entry.consumer = in.Bytes();
+  entry.delivered_ms = static_cast<int64_t>(in.Varint());
+  entry.deliveries = in.Varint();
+  entry.dot = DotFrom(&in);
+  return entry;
+}
+
+}  // namespace
+
+StreamGroup::StreamGroup(const Stream& stream, std::string_view name)
+    : stream_(stream), names_(name) {
+  for (const Entry& version : stream_.elements().VersionsOf(names_.Itself())) {
+    progress_.Join(version.value);
+    exists_ = true;
+  }
+}
+
+// --- how far it is
+
+// Writes the head, too: a node that knows how far the group is must give greater ids.
+void StreamGroup::Save() {
+  stream_.PutHead(stream_.ReadHead());
+  stream_.elements().Put(names_.Itself(), progress_.Encode());
+  exists_ = true;
+}
+
+void StreamGroup::Set(StreamId last, std::optional<uint64_t> entries_read) {
+  stream_.RemoveAll(names_.Late());
+  progress_.Clear();
+  Advance(last, entries_read);
+}
+
+void StreamGroup::Advance(StreamId last, std::optional<uint64_t> entries_read) {
+  const Collection& elements = stream_.elements();
+  progress_.Advance({last, elements.minter(), elements.seen()}, entries_read);
+  Save();
+}
+
+// Walks back from where the group is, to where the first of the strangers began. The ids that an
+// actor gives grow. So once the group knows all that one did, it has got its earlier entries, too.
+std::vector<std::pair<StreamPlace, Dot>> StreamGroup::FindLate() {
+  std::vector<std::pair<StreamPlace, Dot>> late;
+  const std::vector<Actor> strangers = progress_.Strangers(stream_.elements().seen());
+  if (strangers.empty()) return late;
+  std::vector<StreamHead::Adder> adders = stream_.ReadHead().adders;
+  std::erase_if(adders, [&](const StreamHead::Adder& adder) {
+    return adder.since >= last() ||
+           std::find(strangers.begin(), strangers.end(), adder.actor) == strangers.end();
+  });
+  const auto behind = IdAfter(last());
+  auto at = stream_.elements().AtIdentifier(behind ? StreamEntryName({*behind, 0})
+                                                   : EndOf(kStreamEntries));
+  while (!adders.empty() && at.Back() && at.name().starts_with(kStreamEntries)) {
+    const StreamPlace place = PlaceIn(at.name());
+    std::erase_if(adders, [&](const StreamHead::Adder& adder) { return place.id <= adder.since; });
+    const Dot dot = at.dot();
+    const auto stranger =
+        std::find_if(adders.begin(), adders.end(),
+                     [&](const StreamHead::Adder& adder) { return adder.actor == dot.actor; });
+    if (stranger == adders.end()) continue;
+    if (!progress_.HasGot(place.id, dot)) late.emplace_back(place, dot);
+    if (progress_.HasGotAllTo(place.id, dot)) adders.erase(stranger);
+  }
+  return late;
+}
+
+bool StreamGroup::HasNew() {
+  return stream_.LastId() > last() || LateCount() > 0 || !FindLate().empty();
+}
+
+bool StreamGroup::HasDelivered(const StreamPlace& place) {
+  return progress_.HasGot(place.id, stream_.DotOf(place)) &&
+         !stream_.elements().Has(names_.Late(place));
+}
+
+void StreamGroup::CatchUp() {
+  const auto late = FindLate();
+  for (const auto& [place, dot] : late) PutLate(place, dot);
+  if (!late.empty()) Advance(last(), entries_read());
+}
+
+void StreamGroup::PutLate(const StreamPlace& place, const Dot& dot) {
+  std::string value;
+  PutDot(&value, dot);
+  stream_.elements().Put(names_.Late(place), value);
+}
+
+void StreamGroup::Postpone(const StreamPlace& place, const Dot& dot) {
+  PutLate(place, dot);
+  RemovePending(place);
+}
+
+// An entry that was lost with its node never comes.
+uint64_t StreamGroup::LateCount() {
+  uint64_t count = 0;
+  ForEachIn(&stream_, names_.Late(), [&](Stream::Cursor& at) {
+    count += stream_.Has(PlaceIn(at.name())) ? 1 : 0;
+    return true;
+  });
+  return count;
+}
+
+std::vector<StreamPlace> StreamGroup::TakeLate(uint64_t most) {
+  std::vector<StreamPlace> places;
+  std::vector<std::string> done;
+  ForEachIn(&stream_, names_.Late(), [&](Stream::Cursor& at) {
+    if (places.size() == most) return false;
+    const StreamPlace place = PlaceIn(at.name());
+    Reader value(at.value());
+    const Dot dot = DotFrom(&value);
+    if (stream_.Has(place)) {
+      places.push_back(place);
+    } else if (!IsGone(place, dot)) {
+      return true;
+    }
+    done.emplace_back(at.name());
+    return true;
+  });
+  for (const std::string& name : done) stream_.elements().Remove(name);
+  return places;
+}
+
+// --- consumers
+
+std::vector<std::string> StreamGroup::Consumers() {
+  std::vector<std::string> consumers;
+  ForEachIn(&stream_, names_.Consumers(), [&](Stream::Cursor& at) {
+    consumers.push_back(names_.ConsumerIn(at.name()));
+    return true;
+  });
+  return consumers;
+}
+
+bool StreamGroup::HasConsumer(std::string_view consumer) {
+  return stream_.elements().Has(names_.Consumer(consumer));
+}
+
+int64_t StreamGroup::SeenAt(std::string_view consumer) {
+  const auto value = stream_.elements().Get(names_.Consumer(consumer));
+  return value ? static_cast<int64_t>(Reader(*value).Varint()) : 0;
+}
+
+void StreamGroup::PutConsumer(std::string_view consumer, int64_t seen_ms) {
+  std::string value;
+  PutVarint(&value, static_cast<uint64_t>(seen_ms));
+  stream_.elements().Put(names_.Consumer(consumer), value);
+}
+
+bool StreamGroup::Greet(std::string_view consumer, int64_t now_ms) {
+  const bool is_new = !HasConsumer(consumer);
+  PutConsumer(consumer, now_ms);
+  return is_new;
+}
+
+uint64_t StreamGroup::RemoveConsumer(std::string_view consumer) {
+  std::vector<StreamPlace> places;
+  ForEachPending(consumer, {}, [&](const StreamPlace& place, const PendingEntry&) {
+    places.push_back(place);
+    return true;
+  });
+  for (const StreamPlace& place : places) RemovePending(place);
+  stream_.RemoveAll(names_.PendingOf(consumer));
+  stream_.elements().Remove(names_.Consumer(consumer));
+  return places.size();
+}
+
+// --- pending entries
+
+std::optional<PendingEntry> StreamGroup::Pending(const StreamPlace& place) {
+  const auto value = stream_.elements().Get(names_.Pending(place));
+  if (!value) return std::nullopt;
+  return PendingFrom(*value);
+}
+
+// Two sides of a partition may have given the entry to two consumers.
+void StreamGroup::RemoveFromConsumers(const StreamPlace& place,
+                                      std::optional<std::string_view> but) {
+  std::vector<std::string> consumers;
+  for (const Entry& version : stream_.elements().VersionsOf(names_.Pending(place))) {
+    consumers.push_back(PendingFrom(version.value).consumer);
+  }
+  for (const std::string& consumer : consumers) {
+    if (consumer != but) stream_.elements().Remove(names_.PendingOf(consumer, place));
+  }
+}
+
+bool StreamGroup::IsGone(const StreamPlace& place, const Dot& dot) {
+  if (stream_.Has(place)) return false;
+  return dot.counter == 0 || stream_.elements().seen().Contains(dot);
+}
+
+// Both elements are always written together. So neither can survive an XACK elsewhere alone.
+void StreamGroup::PutPending(const StreamPlace& place, const PendingEntry& entry) {
+  RemoveFromConsumers(place, entry.consumer);
+  std::string value;
+  PutBytes(&value, entry.consumer);
+  PutVarint(&value, static_cast<uint64_t>(entry.delivered_ms));
+  PutVarint(&value, entry.deliveries);
+  PutDot(&value, entry.dot.counter != 0 ? entry.dot : stream_.DotOf(place));
+  stream_.elements().Put(names_.Pending(place), value);
+  stream_.elements().Put(names_.PendingOf(entry.consumer, place));
+}
+
+bool StreamGroup::RemovePending(const StreamPlace& place) {
+  RemoveFromConsumers(place);
+  return stream_.elements().Remove(names_.Pending(place));
+}
+
+std::vector<StreamPlace> StreamGroup::PendingAt(StreamId id) {
+  std::vector<StreamPlace> places;
+  ForEachPending(std::nullopt, {id, id}, [&](const StreamPlace& place, const PendingEntry&) {
+    places.push_back(place);
+    return true;
+  });
+  return places;
+}
+
+std::vector<std::string> GroupsOf(Stream* stream) {
+  std::vector<std::string> groups;
+  auto at = stream->At(kStreamGroups);
+  while (!at.AtEnd() && at.name().starts_with(kStreamGroups)) {
+    std::string group = GroupNames::GroupIn(at.name());
+    const GroupNames names(group);
+    if (at.name() == names.Itself()) groups.push_back(std::move(group));
+    at = stream->elements().AtIdentifier(EndOf(names.All()));
+  }
+  return groups;
+}
+
+void RefuseGroup(Execution& x) {
+  x.Error(fmt::format("NOGROUP No such key '{}' or consumer group '{}'", x.word(1), x.word(2)));
+}
+
+void RefuseNamedGroup(Execution& x) {
+  x.Error(
+      fmt::format("NOGROUP No such consumer group '{}' for key name '{}'", x.word(3), x.word(2)));
+}
+
+void RefuseSubcommand(Execution& x) {
+  const std::string_view container = x.name().substr(0, x.name().find('|'));
+  x.Error(fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'. Try {} HELP.",
+                      Shown(x.word(1)), UpperCase(container)));
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,120 @@
+// StreamGroup: a consumer group of a stream. It knows up to which id its consumers have got the
+// entries, and which of them wait for an XACK.
+//
+// Entries may come from the other side of a partition with ids that the group has passed already.
+// It delivers these as well (commands/streams/stream_progress.h): each entry at least once, and
+// none again after its XACK.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "commands/streams/stream.h"
+#include "commands/streams/stream_progress.h"
+
+namespace cartwheel {
+
+// An entry that a consumer has got and not acknowledged.
+struct PendingEntry {
+  std::string consumer;
+  int64_t delivered_ms = 0;
+  uint64_t deliveries = 0;
+  Dot dot = {};  // of the entry; 0 if it was deleted
+};
+
+class StreamGroup {
+ public:
+  StreamGroup(const Stream& stream, std::string_view name);
+
+  bool exists() const { return exists_; }
+  const GroupNames& names() const { return names_; }
+  Stream& stream() { return stream_; }
+
+  // --- how far it is
+  // The greatest id that was delivered, or that the group was told to begin behind.
+  StreamId last() const { return progress_.last(); }
+  // How many entries of all that were ever added its consumers have got. Nothing when that is not
+  // known.
+  std::optional<uint64_t> entries_read() const { return progress_.entries_read(); }
+  // Creates the group, or lets it go on elsewhere.
+  void Set(StreamId last, std::optional<uint64_t> entries_read);
+  // Whether there is an entry to deliver.
+  bool HasNew();
+  bool HasDelivered(const StreamPlace& place);
+  // Finds what came from elsewhere behind the group's back. Call it before Advance.
+  void CatchUp();
+  // The group has got all entries up to that id.
+  void Advance(StreamId last, std::optional<uint64_t> entries_read);
+  // Takes up to so many entries that are to be delivered although later ones were.
+  std::vector<StreamPlace> TakeLate(uint64_t most);
+  uint64_t LateCount();
+  // The entry is pending, and has not come to this node yet. The group delivers it anew when it
+  // comes.
+  void Postpone(const StreamPlace& place, const Dot& dot);
+  void Destroy() { stream_.RemoveAll(names_.All()); }
+
+  // --- consumers
+  std::vector<std::string> Consumers();
+  bool HasConsumer(std::string_view consumer);
+  int64_t SeenAt(std::string_view consumer);
+  void PutConsumer(std::string_view consumer, int64_t seen_ms);
+  // The consumer is at work now. True if it is new.
+  bool Greet(std::string_view consumer, int64_t now_ms);
+  // Returns how many entries were pending.
+  uint64_t RemoveConsumer(std::string_view consumer);
+
+  // --- pending entries
+  std::optional<PendingEntry> Pending(const StreamPlace& place);
+  void PutPending(const StreamPlace& place, const PendingEntry& entry);
+  // Whether the entry was deleted. A node may know that an entry is pending before the entry itself
+  // has come from the other side of a partition.
+  bool IsGone(const StreamPlace& place, const Dot& dot);
+  // False if it was not pending.
+  bool RemovePending(const StreamPlace& place);
+  // The pending entries of this id.
+  std::vector<StreamPlace> PendingAt(StreamId id);
+  // Calls visit(place, entry) for those of a range, while it returns true; of one consumer, or all.
+  template <typename Visit>
+  void ForEachPending(std::optional<std::string_view> consumer, const StreamRange& range,
+                      const Visit& visit) {
+    const std::string prefix = consumer ? names_.PendingOf(*consumer) : names_.Pending();
+    const std::string first =
+        consumer ? names_.PendingOf(*consumer, {range.from, 0}) : names_.Pending({range.from, 0});
+    auto at = stream_.elements().AtIdentifier(first);
+    for (; !at.AtEnd() && at.name().starts_with(prefix); at.Next()) {
+      const StreamPlace place = PlaceIn(at.name());
+      if (place.id > range.to) return;
+      const auto entry = Pending(place);
+      // Another side of a partition may have given it to another consumer.
+      if (!entry || (consumer && entry->consumer != *consumer)) continue;
+      if (!visit(place, *entry)) return;
+    }
+  }
+
+ private:
+  void Save();
+  void PutLate(const StreamPlace& place, const Dot& dot);
+  std::vector<std::pair<StreamPlace, Dot>> FindLate();
+  void RemoveFromConsumers(const StreamPlace& place, std::optional<std::string_view> but = {});
+
+  Stream stream_;
+  GroupNames names_;
+  StreamProgress progress_;
+  bool exists_ = false;
+};
+
+// All groups of a stream by their names.
+std::vector<std::string> GroupsOf(Stream* stream);
+
+// The group of a command that names its key and then the group does not exist.
+void RefuseGroup(Execution& x);
+// The same for a subcommand.
+void RefuseNamedGroup(Execution& x);
+// A subcommand's words are wrong.
+void RefuseSubcommand(Execution& x);
+
+}  // namespace cartwheel

@@ -1,0 +1,219 @@
+// XINFO: what a stream, its groups and their consumers are like.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "commands/execution.h"
+#include "commands/programs.h"
+#include "commands/streams/stream.h"
+#include "commands/streams/stream_group.h"
+#include "commands/streams/stream_lag.h"
+
+namespace cartwheel {
+namespace {
+
+// Replies of names and values, one after another.
+class Facts {
+ public:
+  explicit Facts(Execution& x) : x_(x) {}
+
+  ReplyWriter Of(std::string_view name) {
+    x_.reply().Bulk(name);
+    return x_.reply();
+  }
+  void Add(std::string_view name, uint64_t number) {
+    Of(name).Integer(static_cast<int64_t>(number));
+  }
+  void Add(std::string_view name, StreamId id) { Of(name).Bulk(FormatStreamId(id)); }
+  void Add(std::string_view name, std::string_view text) { Of(name).Bulk(text); }
+  void AddMaybe(std::string_view name, std::optional<int64_t> number) {
+    if (number) {
+      Of(name).Integer(*number);
+    } else {
+      Of(name).Null();
+    }
+  }
+
+ private:
+  Execution& x_;
+};
+
+std::optional<int64_t> EntriesReadOf(const StreamGroup& group) {
+  if (!group.entries_read()) return std::nullopt;
+  return static_cast<int64_t>(*group.entries_read());
+}
+
+// Where the stream must exist. An error is the reply, and nothing is returned.
+std::optional<Stream> ExistingStream(Execution& x) {
+  const Stream stream = OpenStream(x, x.Key(2));
+  if (stream.exists()) return stream;
+  x.Error("ERR no such key");
+  return std::nullopt;
+}
+
+// What XINFO STREAM says with FULL and without. Redis keeps entries in the nodes of a radix tree.
+void ReplyOutline(Execution& x, Stream* stream) {
+  Facts facts(x);
+  const StreamHead head = stream->ReadHead();
+  const uint64_t length = stream->Length();
+  const uint64_t node = std::max<uint64_t>(x.settings().stream_node_max_entries, 1);
+  const uint64_t nodes = length / node + (length % node != 0 ? 1 : 0);
+  facts.Add("length", length);
+  facts.Add("radix-tree-keys", nodes);
+  facts.Add("radix-tree-nodes", nodes + 1);
+  facts.Add("last-generated-id", head.last);
+  facts.Add("max-deleted-entry-id", head.max_deleted);
+  facts.Add("entries-added", head.Added());
+  facts.Add("recorded-first-entry-id", stream->FirstId());
+}
+
+void ReplyEdge(Execution& x, Stream* stream, bool last) {
+  if (stream->Length() == 0) return x.reply().Null();
+  const StreamId id = last ? stream->LastId() : stream->FirstId();
+  const std::vector<StreamPlace> places = stream->PlacesOf(id);
+  stream->WriteOne(x.reply(), last ? places.back() : places.front());
+}
+
+// Writes the pending entries of a group, or of one consumer. Then it leaves out the consumer's
+// name.
+void ReplyPendingOf(Execution& x, StreamGroup* group, std::optional<std::string_view> consumer,
+                    uint64_t most) {
+  uint64_t count = 0;
+  std::string entries;
+  ReplyWriter out(&entries, x.reply().version());
+  group->ForEachPending(consumer, {}, [&](const StreamPlace& place, const PendingEntry& entry) {
+    out.Array(consumer ? 3 : 4);
+    out.Bulk(FormatStreamId(place.id));
+    if (!consumer) out.Bulk(entry.consumer);
+    out.Integer(entry.delivered_ms);
+    out.Integer(static_cast<int64_t>(entry.deliveries));
+    return ++count != most;
+  });
+  x.reply().Array(count);
+  x.reply().out()->append(entries);
+}
+
+void ReplyFullConsumer(Execution& x, StreamGroup* group, std::string_view consumer, uint64_t most) {
+  Facts facts(x);
+  x.reply().Map(4);
+  facts.Add("name", consumer);
+  facts.Add("seen-time", static_cast<uint64_t>(group->SeenAt(consumer)));
+  facts.Add("pel-count", group->stream().CountOf(group->names().PendingOf(consumer)));
+  facts.Of("pending");
+  ReplyPendingOf(x, group, consumer, most);
+}
+
+// How far a group is, and how many entries the stream has beyond.
+void ReplyProgress(Execution& x, StreamGroup* group) {
+  Facts facts(x);
+  auto lag = StreamLag(&group->stream()).Of(group->last(), group->entries_read());
+  const auto late = static_cast<int64_t>(group->LateCount());
+  if (lag && late > 0) lag = std::max(*lag, late);
+  facts.Add("last-delivered-id", group->last());
+  facts.AddMaybe("entries-read", EntriesReadOf(*group));
+  facts.AddMaybe("lag", lag);
+}
+
+void ReplyFullGroup(Execution& x, const Stream& stream, std::string_view name, uint64_t most) {
+  StreamGroup group(stream, name);
+  Facts facts(x);
+  x.reply().Map(7);
+  facts.Add("name", name);
+  ReplyProgress(x, &group);
+  facts.Add("pel-count", group.stream().CountOf(group.names().Pending()));
+  facts.Of("pending");
+  ReplyPendingOf(x, &group, std::nullopt, most);
+  const std::vector<std::string> consumers = group.Consumers();
+  facts.Of("consumers").Array(consumers.size());
+  for (const std::string& consumer : consumers) ReplyFullConsumer(x, &group, consumer, most);
+}
+
+// key [FULL [COUNT count]]
+void InfoStream(Execution& x) {
+  auto stream = ExistingStream(x);
+  if (!stream) return;
+  const bool full = x.word_count() > 3;
+  uint64_t most = 10;
+  if (full) {
+    const bool counts = x.word_count() == 6 && EqualsIgnoreCase(x.word(4), "COUNT");
+    if (!EqualsIgnoreCase(x.word(3), "FULL") || (x.word_count() != 4 && !counts)) {
+      return RefuseSubcommand(x);
+    }
+    const auto count = counts ? IntegerOrError(x, x.word(5)) : 10;
+    if (!count) return;
+    if (*count >= 0) most = static_cast<uint64_t>(*count);
+  }
+  Facts facts(x);
+  x.reply().Map(full ? 9 : 10);
+  ReplyOutline(x, &*stream);
+  const std::vector<std::string> groups = GroupsOf(&*stream);
+  if (full) {
+    stream->WriteArray(facts.Of("entries"), {}, most);
+    facts.Of("groups").Array(groups.size());
+    for (const std::string& group : groups) ReplyFullGroup(x, *stream, group, most);
+    return;
+  }
+  facts.Add("groups", groups.size());
+  facts.Of("first-entry");
+  ReplyEdge(x, &*stream, false);
+  facts.Of("last-entry");
+  ReplyEdge(x, &*stream, true);
+}
+
+void InfoGroups(Execution& x) {
+  auto stream = ExistingStream(x);
+  if (!stream) return;
+  const std::vector<std::string> groups = GroupsOf(&*stream);
+  x.reply().Array(groups.size());
+  for (const std::string& name : groups) {
+    StreamGroup group(*stream, name);
+    Facts facts(x);
+    x.reply().Map(6);
+    facts.Add("name", name);
+    facts.Add("consumers", stream->CountOf(group.names().Consumers()));
+    facts.Add("pending", stream->CountOf(group.names().Pending()));
+    ReplyProgress(x, &group);
+  }
+}
+
+// key group
+void InfoConsumers(Execution& x) {
+  auto stream = ExistingStream(x);
+  if (!stream) return;
+  StreamGroup group(*stream, x.word(3));
+  if (!group.exists()) return RefuseNamedGroup(x);
+  const std::vector<std::string> consumers = group.Consumers();
+  x.reply().Array(consumers.size());
+  for (const std::string& consumer : consumers) {
+    Facts facts(x);
+    x.reply().Map(3);
+    facts.Add("name", consumer);
+    facts.Add("pending", stream->CountOf(group.names().PendingOf(consumer)));
+    const int64_t idle_ms = x.now_ms() - group.SeenAt(consumer);
+    facts.AddMaybe("idle", std::max<int64_t>(idle_ms, 0));
+  }
+}
+
+constexpr KeyRange kShownKey = {2, 2, 1, kReadsKey};
+
+constexpr CommandRow kInfoTable[] = {
+    {"xinfo|consumers", 4, kReadonly, kShownKey, InfoConsumers, "5.0.0",
+     "The consumers of a group.", "key groupname"},
+    {"xinfo|groups", 3, kReadonly, kShownKey, InfoGroups, "5.0.0", "The groups of a stream.",
+     "key"},
+    {"xinfo|stream", -3, kReadonly, kShownKey, InfoStream, "5.0.0",
+     "What a stream is like; FULL: with its entries and groups.", "key [FULL full:([COUNT count])]",
+     "radix-tree-keys and -nodes are estimates"},
+};
+
+constexpr CommandRow kStreamInfoPrograms[] = {
+    {"xinfo", -2, 0, kNoKeys, nullptr, "5.0.0", "What streams and their groups are like.", "", "",
+     kInfoTable},
+};
+
+}  // namespace
+
+CommandFamily StreamInfoPrograms() { return {"stream", kStreamInfoPrograms}; }
+
+}  // namespace cartwheel

@@ -1,0 +1,37 @@
+#include "commands/streams/stream_lag.h"
+
+namespace cartwheel {
+
+StreamLag::StreamLag(Stream* stream) : length_(stream->Length()), first_(stream->FirstId()) {
+  const StreamHead head = stream->ReadHead();
+  last_ = head.last;
+  max_deleted_ = head.max_deleted;
+  added_ = head.Added();
+}
+
+bool StreamLag::HasGapsFrom(StreamId id) const {
+  return length_ > 0 && max_deleted_ != StreamId() && max_deleted_ >= first_ && max_deleted_ >= id;
+}
+
+std::optional<uint64_t> StreamLag::CountTo(StreamId id) const {
+  if (added_ == 0) return 0;
+  if (id == last_ || (length_ == 0 && id < last_)) return added_;
+  if (id > last_ || id > first_ || (max_deleted_ != StreamId() && max_deleted_ >= first_)) {
+    return std::nullopt;
+  }
+  return added_ - length_ + (id == first_ ? 1 : 0);
+}
+
+std::optional<uint64_t> StreamLag::Next(std::optional<uint64_t> entries_read, StreamId id) const {
+  if (entries_read && !HasGapsFrom(id)) return *entries_read + 1;
+  return added_ > 0 ? CountTo(id) : entries_read;
+}
+
+std::optional<int64_t> StreamLag::Of(StreamId last, std::optional<uint64_t> entries_read) const {
+  if (added_ == 0) return 0;
+  const auto read = entries_read && !HasGapsFrom(last) ? entries_read : CountTo(last);
+  if (!read) return std::nullopt;
+  return static_cast<int64_t>(added_ - *read);
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,35 @@
+// StreamLag: how far a group is behind its stream, as Redis 7.0 estimates it. Redis counts what was
+// ever added and what a group has read. After an XDEL in between it does not know.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "commands/streams/stream.h"
+
+namespace cartwheel {
+
+class StreamLag {
+ public:
+  explicit StreamLag(Stream* stream);
+
+  uint64_t added() const { return added_; }
+  // How many entries were ever added up to an id.
+  std::optional<uint64_t> CountTo(StreamId id) const;
+  // What a group has read once it gets the next entry, which has this id.
+  std::optional<uint64_t> Next(std::optional<uint64_t> entries_read, StreamId id) const;
+  // How many entries a group has still to get.
+  std::optional<int64_t> Of(StreamId last, std::optional<uint64_t> entries_read) const;
+
+ private:
+  // Whether an XDEL may have removed something at the id or behind it.
+  bool HasGapsFrom(StreamId id) const;
+
+  uint64_t length_;
+  StreamId first_;
+  StreamId last_;
+  StreamId max_deleted_;
+  uint64_t added_;
+};
+
+}  // namespace cartwheel

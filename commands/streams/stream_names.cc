@@ -1,0 +1,118 @@
+#include "commands/streams/stream_names.h"
+
+#include <algorithm>
+
+#include "base/coding.h"
+#include "base/hash.h"
+
+namespace cartwheel {
+namespace {
+
+// No name of an element is shorter.
+constexpr size_t kLeastBytes = 8;
+constexpr size_t kPlaceBytes = 20;
+constexpr char kEscaped = '\xff';
+constexpr char kTextEnd = '\x01';
+
+void AppendText(std::string* out, std::string_view text) {
+  for (const char byte : text) {
+    out->push_back(byte);
+    if (byte == '\0') out->push_back(kEscaped);
+  }
+  out->push_back('\0');
+  out->push_back(kTextEnd);
+}
+
+std::string UnescapedAt(std::string_view name, size_t begin) {
+  std::string text;
+  for (size_t i = begin; i < name.size(); ++i) {
+    text.push_back(name[i]);
+    if (name[i] != '\0') continue;
+    ++i;
+    if (i < name.size() && name[i] == kEscaped) continue;
+    text.pop_back();
+    break;
+  }
+  return text;
+}
+
+void AppendPlace(std::string* out, const StreamPlace& place) {
+  PutFixed64(out, __builtin_bswap64(place.id.ms));
+  PutFixed64(out, __builtin_bswap64(place.id.sequence));
+  PutFixed32(out, __builtin_bswap32(place.who));
+}
+
+std::string WithPlace(std::string prefix, const StreamPlace& place) {
+  AppendPlace(&prefix, place);
+  return prefix;
+}
+
+std::string Ending(std::string name) { return name.append(4, '\0'); }
+
+}  // namespace
+
+uint32_t FoldedActor(const Actor& actor) {
+  return static_cast<uint32_t>(
+      Hash64(std::string_view(reinterpret_cast<const char*>(&actor), sizeof(actor))));
+}
+
+std::string StreamHeadName() { return BeginOf("\x01"); }
+
+std::string StreamEntryName(const StreamPlace& place) {
+  return WithPlace(std::string(kStreamEntries), place);
+}
+
+StreamPlace PlaceIn(std::string_view name) {
+  if (name.size() < kPlaceBytes) return {};
+  const char* const place = name.data() + name.size() - kPlaceBytes;
+  return {{__builtin_bswap64(GetFixed64(place)), __builtin_bswap64(GetFixed64(place + 8))},
+          __builtin_bswap32(GetFixed32(place + 16))};
+}
+
+std::string BeginOf(std::string_view prefix) {
+  std::string name(prefix);
+  name.resize(std::max(name.size(), kLeastBytes));
+  return name;
+}
+
+std::string EndOf(std::string_view prefix) {
+  std::string name(prefix);
+  ++name.back();  // a small number, or the end of a text
+  return BeginOf(name);
+}
+
+GroupNames::GroupNames(std::string_view group) : all_(kStreamGroups) { AppendText(&all_, group); }
+
+std::string GroupNames::Itself() const { return Ending(all_ + '\0'); }
+
+std::string GroupNames::Consumer(std::string_view consumer) const {
+  std::string name = Consumers();
+  AppendText(&name, consumer);
+  return Ending(std::move(name));
+}
+
+std::string GroupNames::Pending(const StreamPlace& place) const {
+  return WithPlace(Pending(), place);
+}
+
+std::string GroupNames::PendingOf(std::string_view consumer) const {
+  std::string prefix = all_ + '\x03';
+  AppendText(&prefix, consumer);
+  return prefix;
+}
+
+std::string GroupNames::PendingOf(std::string_view consumer, const StreamPlace& place) const {
+  return WithPlace(PendingOf(consumer), place);
+}
+
+std::string GroupNames::Late(const StreamPlace& place) const { return WithPlace(Late(), place); }
+
+std::string GroupNames::GroupIn(std::string_view name) {
+  return UnescapedAt(name, kStreamGroups.size());
+}
+
+std::string GroupNames::ConsumerIn(std::string_view name) const {
+  return UnescapedAt(name, all_.size() + 1);
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,83 @@
+#include "commands/streams/stream_progress.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coding.h"
+#include "storage/collection/element.h"
+
+namespace cartwheel {
+
+void StreamProgress::Join(std::string_view value) {
+  Reader in(value);
+  const uint64_t read = in.Varint();
+  entries_read_.reset();
+  if (++versions_ == 1 && read > 0) entries_read_ = read - 1;
+  ActorIndex actors;
+  if (!actors.Decode(&in)) return;
+  while (in.ok() && !in.done()) {
+    Reach reach;
+    reach.last.ms = in.Varint();
+    reach.last.sequence = in.Varint();
+    const uint64_t writer = in.Varint();
+    if (writer >= actors.size() || !DecodeRuns(&in, actors, &reach.seen)) break;
+    reach.writer = actors[writer];
+    reaches_.push_back(std::move(reach));
+  }
+  std::stable_sort(reaches_.begin(), reaches_.end(),
+                   [](const Reach& a, const Reach& b) { return a.last > b.last; });
+}
+
+std::string StreamProgress::Encode() const {
+  ActorIndex actors;
+  std::string reaches;
+  for (const Reach& reach : reaches_) {
+    PutVarint(&reaches, reach.last.ms);
+    PutVarint(&reaches, reach.last.sequence);
+    PutVarint(&reaches, actors.Note(reach.writer));
+    EncodeRuns(reach.seen, &actors, &reaches);
+  }
+  std::string value;
+  PutVarint(&value, entries_read_ ? *entries_read_ + 1 : 0);
+  actors.Encode(&value);
+  return value + reaches;
+}
+
+// A node that lacks events cannot speak for one that had them. So what that one said stays.
+void StreamProgress::Advance(Reach reach, std::optional<uint64_t> entries_read) {
+  std::erase_if(reaches_, [&](const Reach& old) {
+    return old.last <= reach.last && reach.seen.Covers(old.seen);
+  });
+  const auto behind = std::find_if(reaches_.begin(), reaches_.end(),
+                                   [&](const Reach& old) { return old.last <= reach.last; });
+  reaches_.insert(behind, std::move(reach));
+  entries_read_ = entries_read;
+}
+
+std::vector<Actor> StreamProgress::Strangers(const CausalContext& seen) const {
+  CausalContext news = seen;
+  for (const Reach& reach : reaches_) {
+    if (reach.last == last()) news.Subtract(reach.seen);
+  }
+  std::vector<Actor> actors;
+  for (const auto& entry : news.vector()) actors.push_back(entry.actor);
+  for (const DotRun& run : news.cloud()) actors.push_back(run.actor);
+  std::erase_if(actors, [this](const Actor& actor) {
+    return std::any_of(reaches_.begin(), reaches_.end(), [&](const Reach& reach) {
+      return reach.last == last() && reach.writer == actor;
+    });
+  });
+  return actors;
+}
+
+bool StreamProgress::HasGot(StreamId id, const Dot& dot) const {
+  return std::any_of(reaches_.begin(), reaches_.end(),
+                     [&](const Reach& reach) { return id <= reach.last && reach.Knows(dot); });
+}
+
+bool StreamProgress::HasGotAllTo(StreamId id, const Dot& dot) const {
+  return std::any_of(reaches_.begin(), reaches_.end(),
+                     [&](const Reach& reach) { return id <= reach.last && reach.KnowsAllTo(dot); });
+}
+
+}  // namespace cartwheel

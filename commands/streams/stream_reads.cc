@@ -1,0 +1,331 @@
+// XREAD and XREADGROUP: entries of several streams, for one client or shared by a group.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/text.h"
+#include "commands/execution.h"
+#include "commands/programs.h"
+#include "commands/streams/stream.h"
+#include "commands/streams/stream_group.h"
+#include "commands/streams/stream_lag.h"
+#include "commands/timeout.h"
+
+namespace cartwheel {
+namespace {
+
+struct ReadOptions {
+  uint64_t count = 0;               // of each stream; 0: all
+  std::optional<int64_t> block_ms;  // 0: for ever
+  std::string_view group;           // of XREADGROUP
+  std::string_view consumer;
+  bool acknowledges = false;  // NOACK
+  size_t first = 0;           // where the keys begin
+  size_t streams = 0;
+};
+
+class ReadOptionsParser {
+ public:
+  explicit ReadOptionsParser(Execution& x, bool groups) : x_(x), groups_(groups) {}
+
+  std::optional<ReadOptions> Parse() { return ParseAll() ? std::optional(options_) : std::nullopt; }
+
+ private:
+  bool ParseAll() {
+    size_t index = 1;
+    while (index < x_.word_count() && options_.first == 0) {
+      if (!ParseOption(&index)) return false;
+    }
+    if (options_.first == 0) return Fail("ERR syntax error");
+    return !groups_ || has_group_ || Fail("ERR Missing GROUP option for XREADGROUP");
+  }
+
+  bool Fail(std::string_view line) {
+    x_.Error(line);
+    return false;
+  }
+
+  bool ParseOption(size_t* index) {
+    const std::string_view word = x_.word((*index)++);
+    const size_t left = x_.word_count() - *index;
+    if (EqualsIgnoreCase(word, "BLOCK") && left > 0) {
+      if (x_.from_script()) {
+        return Fail(
+            fmt::format("ERR {} command is not allowed with BLOCK option from scripts", x_.name()));
+      }
+      options_.block_ms = ReadTimeoutMs(x_, (*index)++);
+      return options_.block_ms.has_value();
+    }
+    if (EqualsIgnoreCase(word, "COUNT") && left > 0) {
+      const auto count = IntegerOrError(x_, x_.word((*index)++));
+      options_.count = static_cast<uint64_t>(std::max<int64_t>(count.value_or(0), 0));
+      return count.has_value();
+    }
+    if (EqualsIgnoreCase(word, "STREAMS") && left > 0) {
+      options_.first = *index;
+      options_.streams = left / 2;
+      if (left % 2 == 0) return true;
+      return Fail(
+          "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
+          "specified.");
+    }
+    if (EqualsIgnoreCase(word, "GROUP") && left >= 2) {
+      if (!groups_) return Fail(kGroupsOnly[0]);
+      has_group_ = true;
+      options_.group = x_.word((*index)++);
+      options_.consumer = x_.word((*index)++);
+      return true;
+    }
+    if (!EqualsIgnoreCase(word, "NOACK")) return Fail("ERR syntax error");
+    options_.acknowledges = true;
+    return groups_ || Fail(kGroupsOnly[1]);
+  }
+
+  static constexpr std::string_view kGroupsOnly[] = {
+      "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.",
+      "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead."};
+
+  Execution& x_;
+  const bool groups_;
+  bool has_group_ = false;
+  ReadOptions options_;
+};
+
+// What was found in the streams, to be written once it is known in how many.
+class StreamReplies {
+ public:
+  explicit StreamReplies(Execution& x) : x_(x) {}
+
+  // The entries of a stream follow.
+  ReplyWriter Begin(std::string_view key) {
+    const ReplyWriter out(&found_, x_.reply().version());
+    if (out.version() == Resp::k2) ReplyWriter(out).Array(2);
+    ReplyWriter(out).Bulk(key);
+    ++streams_;
+    return out;
+  }
+
+  bool empty() const { return streams_ == 0; }
+  void Finish() {
+    if (x_.reply().version() == Resp::k2) {
+      x_.reply().Array(streams_);
+    } else {
+      x_.reply().Map(streams_);
+    }
+    x_.reply().out()->append(found_);
+  }
+
+ private:
+  Execution& x_;
+  std::string found_;
+  size_t streams_ = 0;
+};
+
+// There is nothing to read: the client waits, if it wants to and may. "$" stands for an id of now.
+void WaitForEntries(Execution& x, const ReadOptions& options,
+                    std::vector<std::pair<size_t, std::string>> ids = {}) {
+  if (!options.block_ms || !x.may_wait()) return x.reply().NullArray();
+  // All who wait get an entry, and a group may end meanwhile: any change of a key may matter.
+  Waiting waiting{
+      .type = KeyType::kNone, .keys = {}, .timeout_ms = *options.block_ms, .words = std::move(ids)};
+  for (size_t i = 0; i < options.streams; ++i) {
+    waiting.keys.push_back(x.Key(options.first + i).Copy());
+  }
+  x.Wait(std::move(waiting));
+}
+
+// [COUNT count] [BLOCK ms] STREAMS key ... id ...
+void XRead(Execution& x) {
+  const auto options = ReadOptionsParser(x, false).Parse();
+  if (!options) return;
+  std::vector<std::pair<std::optional<Stream>, StreamId>> wanted;
+  std::vector<std::pair<size_t, std::string>> ids;
+  for (size_t i = options->first; i < options->first + options->streams; ++i) {
+    std::optional<Stream> stream;
+    // A client that waits does not mind what else the key holds meanwhile.
+    if (!x.has_waited() || x.Peek(x.Key(i)) == KeyType::kStream) stream = OpenStream(x, x.Key(i));
+    const size_t place = i + options->streams;
+    const std::string_view word = x.word(place);
+    if (word == ">") {
+      return x.Error(
+          "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
+          "<consumer> option.");
+    }
+    const auto last = word == "$" && stream ? stream->ReadHead().last : ReadStreamId(x, word);
+    if (!last) return;
+    wanted.emplace_back(stream, *last);
+    if (word == "$") ids.emplace_back(place, FormatStreamId(*last));
+  }
+  StreamReplies replies(x);
+  for (size_t i = 0; i < wanted.size(); ++i) {
+    auto& [stream, last] = wanted[i];
+    if (!stream || stream->LastId() <= last) continue;
+    stream->WriteArray(replies.Begin(x.word(options->first + i)), {*IdAfter(last)}, options->count);
+  }
+  if (replies.empty()) return WaitForEntries(x, *options, std::move(ids));
+  replies.Finish();
+}
+
+// One stream of an XREADGROUP.
+class GroupRead {
+ public:
+  GroupRead(Execution& x, const ReadOptions& options, size_t key, StreamGroup group)
+      : x_(x), options_(options), key_(key), group_(std::move(group)) {}
+
+  // Entries that the consumer has got before, behind an id.
+  void Repeat(StreamId last, StreamReplies* replies) {
+    Greet();
+    std::string entries;
+    ReplyWriter out(&entries, x_.reply().version());
+    std::vector<std::pair<StreamPlace, PendingEntry>> repeated;
+    size_t count = 0;
+    StreamId written = last;
+    const auto from = IdAfter(last).value_or(StreamId());
+    const auto repeat = [&](const StreamPlace& place, const PendingEntry& entry) {
+      if (options_.count > 0 && count >= options_.count && place.id != written) return false;
+      if (group_.stream().Has(place)) {
+        group_.stream().WriteOne(out, place);
+        repeated.emplace_back(place, entry);
+      } else if (group_.IsGone(place, entry.dot)) {
+        out.Array(2);
+        out.Bulk(FormatStreamId(place.id));
+        out.NullArray();
+      } else {
+        return true;
+      }
+      written = place.id;
+      ++count;
+      return true;
+    };
+    group_.ForEachPending(options_.consumer, {from}, repeat);
+    ReplyWriter reply = replies->Begin(x_.word(key_));
+    reply.Array(count);
+    reply.out()->append(entries);
+    for (auto& [place, entry] : repeated) {
+      entry.delivered_ms = x_.now_ms();
+      ++entry.deliveries;
+      group_.PutPending(place, entry);
+    }
+  }
+
+  // Entries that no consumer has got, if the group has some: those that came late, and then those
+  // behind the last one.
+  void Deliver(StreamReplies* replies) {
+    group_.CatchUp();
+    const uint64_t most = options_.count == 0 ? UINT64_MAX : options_.count;
+    std::vector<StreamPlace> places = group_.TakeLate(most);
+    const bool has_next = places.size() < most && group_.stream().LastId() > group_.last();
+    Greet();
+    std::string entries;
+    const ReplyWriter out(&entries, x_.reply().version());
+    for (const StreamPlace& place : places) group_.stream().WriteOne(out, place);
+    if (has_next) {
+      const uint64_t left = options_.count == 0 ? 0 : most - places.size();
+      const auto next = group_.stream().Write(out, {*IdAfter(group_.last())}, left);
+      Advance(next);
+      places.insert(places.end(), next.begin(), next.end());
+    }
+    ReplyWriter reply = replies->Begin(x_.word(key_));
+    reply.Array(places.size());
+    reply.out()->append(entries);
+    if (options_.acknowledges) return;
+    for (const StreamPlace& place : places) {
+      group_.PutPending(place, {std::string(options_.consumer), x_.now_ms(), 1});
+    }
+  }
+
+ private:
+  void Greet() {
+    if (group_.Greet(options_.consumer, x_.now_ms())) {
+      x_.Note(kNotifyStream, "xgroup-createconsumer", x_.Key(key_));
+    }
+  }
+
+  void Advance(const std::vector<StreamPlace>& places) {
+    const StreamLag lag(&group_.stream());
+    std::optional<uint64_t> read = group_.entries_read();
+    for (const StreamPlace& place : places) read = lag.Next(read, place.id);
+    group_.Advance(places.back().id, read);
+  }
+
+  Execution& x_;
+  const ReadOptions& options_;
+  const size_t key_;
+  StreamGroup group_;
+};
+
+// To look at. A command that opens a stream to change it would wake up those who wait for it.
+StreamGroup ReadGroup(Execution& x, const KeyName& key, std::string_view group) {
+  return {Stream(&x.Read(key, ElementKind::kStream)), group};
+}
+
+// The group is not there, or is gone since the client began to wait.
+void RefuseReader(Execution& x, const KeyName& key, std::string_view group) {
+  if (!x.has_waited()) {
+    return x.Error(fmt::format(
+        "NOGROUP No such key '{}' or consumer group '{}' in XREADGROUP with GROUP option",
+        key.bytes, group));
+  }
+  x.Error(x.Peek(key) == KeyType::kStream
+              ? "NOGROUP the consumer group this client was blocked on no longer exists"
+              : "UNBLOCKED the stream key no longer exists");
+}
+
+// GROUP group consumer [COUNT count] [BLOCK ms] [NOACK] STREAMS key ... id ...
+void XReadGroup(Execution& x) {
+  const auto options = ReadOptionsParser(x, true).Parse();
+  if (!options) return;
+  std::vector<StreamId> wanted;
+  for (size_t i = options->first; i < options->first + options->streams; ++i) {
+    const KeyName key = x.Key(i);
+    const bool is_gone = x.has_waited() && x.Peek(key) != KeyType::kStream;
+    if (is_gone || !ReadGroup(x, key, options->group).exists()) {
+      return RefuseReader(x, key, options->group);
+    }
+    const std::string_view word = x.word(i + options->streams);
+    if (word == "$") {
+      return x.Error(
+          "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
+          "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
+          "ID would just return an empty result set.");
+    }
+    const auto last = word == ">" ? kLastStreamId : ReadStreamId(x, word);
+    if (!last) return;
+    wanted.push_back(*last);
+  }
+  StreamReplies replies(x);
+  for (size_t i = 0; i < wanted.size(); ++i) {
+    const size_t key = options->first + i;
+    const bool is_new = wanted[i] == kLastStreamId;
+    if (is_new && !ReadGroup(x, x.Key(key), options->group).HasNew()) continue;
+    GroupRead read(x, *options, key, StreamGroup(OpenStream(x, x.Key(key)), options->group));
+    if (is_new) {
+      read.Deliver(&replies);
+    } else {
+      read.Repeat(wanted[i], &replies);
+    }
+  }
+  if (replies.empty()) return WaitForEntries(x, *options);
+  replies.Finish();
+}
+
+constexpr CommandRow kStreamReadPrograms[] = {
+    {"xread", -4, kReadonly | kBlocking | kBarrier | kMovableKeys, StreamKeys(1, kReadsKey), XRead,
+     "5.0.0", "The entries of streams behind the ids that the client names.",
+     "[COUNT count] [BLOCK milliseconds] STREAMS streams:(key:key#0 ... id ...)"},
+    {"xreadgroup", -7, kWrite | kBlocking | kBarrier | kMovableKeys | kOneSlot,
+     StreamKeys(4, kReadsKey), XReadGroup, "5.0.0",
+     "Entries of streams that no other consumer of the group has got.",
+     "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] "
+     "STREAMS streams:(key:key#0 ... id ...)",
+     kDeliversAgain},
+};
+
+}  // namespace
+
+CommandFamily StreamReadPrograms() { return {"stream", kStreamReadPrograms}; }
+
+}  // namespace cartwheel

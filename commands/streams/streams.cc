@@ -1,0 +1,245 @@
+// Commands on the entries of streams. XREAD is in stream_reads.cc.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "commands/execution.h"
+#include "commands/programs.h"
+#include "commands/streams/stream.h"
+#include "commands/streams/stream_group.h"
+#include "commands/streams/stream_trim.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr std::string_view kIdTooSmall =
+    "ERR The ID specified in XADD is equal or smaller than the target stream top item";
+
+// The id that XADD names: whole, or a time whose next number is wanted, or nothing.
+struct WantedId {
+  std::optional<StreamId> id;
+  std::optional<uint64_t> ms;
+};
+
+std::optional<WantedId> ParseWantedId(std::string_view word) {
+  if (word == "*") return WantedId();
+  if (const auto ms = ParseOpenStreamId(word)) return WantedId{std::nullopt, ms};
+  if (const auto id = ParseStreamId(word)) return WantedId{id, std::nullopt};
+  return std::nullopt;
+}
+
+// Ids grow, also when the clock goes back. Nothing if there is none.
+std::optional<StreamId> NextIdFor(const WantedId& wanted, StreamId last, int64_t now_ms) {
+  const auto now = static_cast<uint64_t>(now_ms);
+  if (!wanted.id && !wanted.ms) return now > last.ms ? StreamId{now, 0} : IdAfter(last);
+  if (wanted.ms == last.ms) {
+    return last.sequence == UINT64_MAX ? std::nullopt : IdAfter(last);
+  }
+  const StreamId id = wanted.ms ? StreamId{*wanted.ms, 0} : *wanted.id;
+  return id > last ? std::optional(id) : std::nullopt;
+}
+
+// key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] id|* field value ...
+void XAdd(Execution& x) {
+  const auto options = ReadTrimOptions(x, true);
+  if (!options) return;
+  const size_t place = options->next;
+  const auto wanted = place < x.word_count() ? ParseWantedId(x.word(place)) : WantedId();
+  if (!wanted) return x.Error(kInvalidStreamId);
+  if (place + 3 > x.word_count() || (x.word_count() - place) % 2 == 0) {
+    return x.Error(fmt::format("ERR wrong number of arguments for '{}' command", x.name()));
+  }
+  if (wanted->id == StreamId()) {
+    return x.Error("ERR The ID specified in XADD must be greater than 0-0");
+  }
+  Stream stream = OpenStream(x, x.Key(1));
+  if (options->must_exist && !stream.exists()) return x.reply().Null();
+  StreamHead head = stream.ReadHead();
+  if (head.last == kLastStreamId) {
+    return x.Error("ERR The stream has exhausted the last possible ID, unable to add more items");
+  }
+  const auto id = NextIdFor(*wanted, head.last, x.now_ms());
+  if (!id) return x.Error(kIdTooSmall);
+  head.Grow(stream.elements().minter(), *id);
+  stream.Add(*id, x.words().subspan(place + 1));
+  stream.PutHead(head);
+  x.reply().Bulk(FormatStreamId(*id));
+  x.Note(kNotifyStream, "xadd", x.Key(1));
+  const uint64_t removed = TrimStream(options->trim, x.settings().stream_node_max_entries, &stream);
+  if (removed > 0) x.Note(kNotifyStream, "xtrim", x.Key(1));
+}
+
+void XTrim(Execution& x) {
+  const auto options = ReadTrimOptions(x, false);
+  if (!options) return;
+  Stream stream = OpenStream(x, x.Key(1));
+  const uint64_t removed = TrimStream(options->trim, x.settings().stream_node_max_entries, &stream);
+  if (removed > 0) x.Note(kNotifyStream, "xtrim", x.Key(1));
+  x.reply().Integer(static_cast<int64_t>(removed));
+}
+
+// key id ...
+// How many deliveries and XACKs the entry still awaits, in all groups.
+size_t StepsLeft(Stream* stream, const StreamPlace& place) {
+  size_t steps = 0;
+  for (const std::string& name : GroupsOf(stream)) {
+    StreamGroup group(*stream, name);
+    steps += group.HasDelivered(place) ? size_t{group.Pending(place).has_value()} : 2;
+  }
+  return steps;
+}
+
+// Two homes may have given one id. A worker that deletes its finished job must spare the other one.
+size_t RemoveEntries(Stream* stream, StreamId id) {
+  std::vector<StreamPlace> places = stream->PlacesOf(id);
+  if (places.size() > 1) {
+    const auto steps = [stream](const StreamPlace& place) { return StepsLeft(stream, place); };
+    const size_t fewest = steps(std::ranges::min(places, {}, steps));
+    std::erase_if(places, [&](const StreamPlace& place) { return steps(place) > fewest; });
+  }
+  for (const StreamPlace& place : places) stream->Remove(place);
+  return places.size();
+}
+
+void XDel(Execution& x) {
+  Stream stream = OpenStream(x, x.Key(1));
+  if (!stream.exists()) return x.reply().Integer(0);
+  std::vector<StreamId> ids;
+  for (const std::string_view word : x.words().subspan(2)) {
+    const auto id = ReadStreamId(x, word);
+    if (!id) return;
+    ids.push_back(*id);
+  }
+  StreamHead head = stream.ReadHead();
+  size_t removed = 0;
+  for (const StreamId id : ids) {
+    const size_t entries = RemoveEntries(&stream, id);
+    if (entries > 0) head.max_deleted = std::max(head.max_deleted, id);
+    removed += entries;
+  }
+  if (removed > 0) {
+    stream.PutHead(head);
+    x.Note(kNotifyStream, "xdel", x.Key(1));
+  }
+  x.reply().Integer(static_cast<int64_t>(removed));
+}
+
+void XLen(Execution& x) {
+  x.reply().Integer(static_cast<int64_t>(OpenStream(x, x.Key(1)).Length()));
+}
+
+// key first last [COUNT count]; backwards the last one comes first.
+void ReplyEntries(Execution& x, bool backwards) {
+  const auto range = ReadStreamRange(x, x.word(backwards ? 3 : 2), x.word(backwards ? 2 : 3));
+  if (!range) return;
+  std::optional<uint64_t> count;
+  for (size_t index = 4; index < x.word_count(); index += 2) {
+    if (!EqualsIgnoreCase(x.word(index), "COUNT") || index + 1 == x.word_count()) {
+      return x.Error("ERR syntax error");
+    }
+    const auto number = IntegerOrError(x, x.word(index + 1));
+    if (!number) return;
+    count = static_cast<uint64_t>(std::max<int64_t>(*number, 0));
+  }
+  Stream stream = OpenStream(x, x.Key(1));
+  if (!stream.exists()) return x.reply().Array(0);
+  if (count == uint64_t{0}) return x.reply().NullArray();
+  stream.WriteArray(x.reply(), *range, count.value_or(0), backwards);
+}
+void XRange(Execution& x) { ReplyEntries(x, false); }
+void XRevRange(Execution& x) { ReplyEntries(x, true); }
+
+struct SetIdOptions {
+  std::optional<uint64_t> added;
+  StreamId max_deleted;
+};
+
+// [ENTRIESADDED count] [MAXDELETEDID id]. An error is the reply, and nothing is returned.
+std::optional<SetIdOptions> ReadSetIdOptions(Execution& x, StreamId last) {
+  const auto fail = [&x](std::string_view line) {
+    x.Error(line);
+    return std::nullopt;
+  };
+  SetIdOptions options;
+  for (size_t index = 3; index < x.word_count(); index += 2) {
+    const bool has_value = index + 1 < x.word_count();
+    if (EqualsIgnoreCase(x.word(index), "ENTRIESADDED") && has_value) {
+      const auto added = IntegerOrError(x, x.word(index + 1));
+      if (!added) return std::nullopt;
+      if (*added < 0) return fail("ERR entries_added must be positive");
+      options.added = static_cast<uint64_t>(*added);
+    } else if (EqualsIgnoreCase(x.word(index), "MAXDELETEDID") && has_value) {
+      const auto id = ReadStreamId(x, x.word(index + 1));
+      if (!id) return std::nullopt;
+      if (last < *id) {
+        return fail(
+            "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
+      }
+      options.max_deleted = *id;
+    } else {
+      return fail("ERR syntax error");
+    }
+  }
+  return options;
+}
+
+// key last-id [ENTRIESADDED count] [MAXDELETEDID id]
+void XSetId(Execution& x) {
+  const auto last = ReadStreamId(x, x.word(2));
+  if (!last) return;
+  const auto options = ReadSetIdOptions(x, *last);
+  if (!options) return;
+  Stream stream = OpenStream(x, x.Key(1));
+  if (!stream.exists()) return x.Error("ERR no such key");
+  const uint64_t length = stream.Length();
+  if (length > 0 && *last < stream.LastId()) {
+    return x.Error("ERR The ID specified in XSETID is smaller than the target stream top item");
+  }
+  if (options->added && length > *options->added) {
+    return x.Error(
+        "ERR The entries_added specified in XSETID is smaller than the target stream length");
+  }
+  StreamHead head = stream.ReadHead();
+  head.last = *last;
+  if (options->added) head.SetAdded(stream.elements().minter(), *options->added);
+  if (options->max_deleted != StreamId()) head.max_deleted = options->max_deleted;
+  stream.PutHead(head);
+  x.Note(kNotifyStream, "xsetid", x.Key(1));
+  x.reply().Ok();
+}
+
+constexpr uint32_t kUpdatesKey = kKeyReadWrite | kKeyUpdate;
+constexpr uint32_t kThinsKey = kKeyReadWrite | kKeyDelete;
+
+constexpr CommandRow kStreamPrograms[] = {
+    {"xadd", -5, kValueWrite | kFast, OneKey(kUpdatesKey), XAdd, "5.0.0",
+     "Puts an entry behind all others.",
+     "key [NOMKSTREAM] "
+     "trim:[strategy:(MAXLEN | MINID) operator:[equal='=' | approximately='~'] threshold "
+     "[LIMIT count]] id_or_auto:(auto_id='*' | id) (field value) ...",
+     kTwoWithOneId},
+    {"xdel", -3, kFastWrite, OneKey(kThinsKey), XDel, "5.0.0", "Removes entries.", "key id ..."},
+    {"xlen", 2, kFastRead, OneKey(kKeyRead), XLen, "5.0.0", "How many entries a stream has.",
+     "key"},
+    {"xrange", -4, kReadonly, OneKey(kReadsKey), XRange, "5.0.0", "The entries between two ids.",
+     "key start:string end:string [COUNT count]"},
+    {"xrevrange", -4, kReadonly, OneKey(kReadsKey), XRevRange, "5.0.0",
+     "The entries between two ids, the last one first.",
+     "key end:string start:string [COUNT count]"},
+    {"xsetid", -3, kValueWrite | kFast, OneKey(kUpdatesKey), XSetId, "5.0.0",
+     "Says which id was the last one.",
+     "key last-id [ENTRIESADDED entries_added:integer] "
+     "[MAXDELETEDID max_deleted_entry_id]"},
+    {"xtrim", -4, kWrite, OneKey(kThinsKey), XTrim, "5.0.0", "Removes the first entries.",
+     "key trim:(strategy:(MAXLEN | MINID) operator:[equal='=' | approximately='~'] threshold "
+     "[LIMIT count])"},
+};
+
+}  // namespace
+
+CommandFamily StreamPrograms() { return {"stream", kStreamPrograms}; }
+
+}  // namespace cartwheel

@@ -1,0 +1,216 @@
+// Commands on the bits of string values: SETBIT, GETBIT, BITCOUNT, BITPOS, BITOP.
+#include "values/bits.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/decimal.h"
+#include "base/text.h"
+#include "commands/argument_errors.h"
+#include "commands/execution.h"
+#include "commands/programs.h"
+#include "commands/strings/bit_offset.h"
+#include "values/index_range.h"
+
+namespace cartwheel {
+namespace {
+
+// The part of a value that BITCOUNT and BITPOS look at.
+struct BitSpan {
+  int64_t first = 0;
+  int64_t last = -1;
+  bool last_given = false;
+  bool in_bits = false;  // first and last; else in bytes
+  bool nothing = false;
+};
+
+Result<bool> ParseUnit(std::string_view word) {
+  if (EqualsIgnoreCase(word, "BIT")) return true;
+  if (EqualsIgnoreCase(word, "BYTE")) return false;
+  return SyntaxError();
+}
+
+// [start end [BYTE | BIT]] of BITCOUNT.
+Result<BitSpan> ParseCountSpan(std::span<const std::string_view> words) {
+  BitSpan span;
+  if (words.empty()) return span;
+  if (words.size() != 2 && words.size() != 3) return SyntaxError();
+  const auto first = ParseInteger(words[0]);
+  const auto last = ParseInteger(words[1]);
+  if (!first || !last) return NotAnInteger();
+  span.first = *first;
+  span.last = *last;
+  // Before the unit is looked at, as in Redis.
+  span.nothing = IsReversed(*first, *last);
+  if (words.size() == 2 || span.nothing) return span;
+  const auto unit = ParseUnit(words[2]);
+  if (!unit) return tl::unexpected(unit.error());
+  span.in_bits = *unit;
+  return span;
+}
+
+// [start [end [BYTE | BIT]]] of BITPOS, which reads the unit before the end.
+Result<BitSpan> ParsePositionSpan(std::span<const std::string_view> words) {
+  BitSpan span;
+  if (words.empty()) return span;
+  if (words.size() > 3) return SyntaxError();
+  const auto first = ParseInteger(words[0]);
+  if (!first) return NotAnInteger();
+  span.first = *first;
+  if (words.size() == 3) {
+    const auto unit = ParseUnit(words[2]);
+    if (!unit) return tl::unexpected(unit.error());
+    span.in_bits = *unit;
+  }
+  if (words.size() == 1) return span;
+  const auto last = ParseInteger(words[1]);
+  if (!last) return NotAnInteger();
+  span.last = *last;
+  span.last_given = true;
+  return span;
+}
+
+// In bits.
+IndexRange RangeOf(const BitSpan& span, std::string_view bytes) {
+  if (span.nothing) return {};
+  if (span.in_bits) return CutRange(span.first, span.last, bytes.size() * 8);
+  const IndexRange range = CutRange(span.first, span.last, bytes.size());
+  return {range.begin * 8, range.end * 8};
+}
+
+// Calls visit(begin, end) for pieces of a range of bits, until it returns false or the meter says
+// no.
+template <typename Visit>
+void VisitBits(Execution& x, const IndexRange& range, Visit visit) {
+  constexpr uint64_t kPieceBits = 1 << 21;
+  for (uint64_t begin = range.begin; begin < range.end && x.Affords(0); begin += kPieceBits) {
+    const uint64_t end = std::min<uint64_t>(range.end, begin + kPieceBits);
+    if (!visit(begin, end)) return;
+    x.meter()->Spend((end - begin) / 8);
+  }
+}
+
+// A key without a value has its answer whatever the span says.
+void BitCount(Execution& x) {
+  const auto span = ParseCountSpan(x.words().subspan(2));
+  const auto value = x.Get(x.Key(1));
+  if (!value) return x.reply().Integer(0);
+  if (!span) return x.Error(span.error().message);
+  const IndexRange range = RangeOf(*span, value->bytes);
+  if (!x.Affords(range.size() / 8)) return;
+  uint64_t count = 0;
+  VisitBits(x, range, [&](uint64_t begin, uint64_t end) {
+    count += CountBits(value->bytes, begin, end);
+    return true;
+  });
+  x.reply().Integer(static_cast<int64_t>(count));
+}
+
+void BitPos(Execution& x) {
+  const auto bit = ParseInteger(x.word(2));
+  if (!bit) return x.Error(kNotAnInteger);
+  if (*bit != 0 && *bit != 1) return x.Error("ERR The bit argument must be 1 or 0.");
+  const auto span = ParsePositionSpan(x.words().subspan(3));
+  const auto value = x.Get(x.Key(1));
+  if (!value) return x.reply().Integer(*bit == 1 ? -1 : 0);
+  if (!span) return x.Error(span.error().message);
+  const IndexRange range = RangeOf(*span, value->bytes);
+  if (range.empty()) return x.reply().Integer(-1);
+  std::optional<uint64_t> found;
+  VisitBits(x, range, [&](uint64_t begin, uint64_t end) {
+    found = FindBit(value->bytes.substr(0, (end + 7) / 8), *bit == 1, begin, end);
+    return !found;
+  });
+  if (found) return x.reply().Integer(static_cast<int64_t>(*found));
+  // Behind the value all is zero, unless the caller said where to end.
+  const bool behind = *bit == 0 && !span->last_given;
+  x.reply().Integer(behind ? static_cast<int64_t>(range.end) : -1);
+}
+
+void GetBit(Execution& x) {
+  const auto offset = ParseBitOffset(x.word(2), x.settings().max_value_bytes);
+  if (!offset) return x.Error(kBadBitOffset);
+  const auto value = x.Get(x.Key(1));
+  x.reply().Integer(value && BitAt(value->bytes, *offset) ? 1 : 0);
+}
+
+void SetBit(Execution& x) {
+  const auto offset = ParseBitOffset(x.word(2), x.settings().max_value_bytes);
+  if (!offset) return x.Error(kBadBitOffset);
+  if (x.word(3) != "0" && x.word(3) != "1") {
+    return x.Error("ERR bit is not an integer or out of range");
+  }
+  const bool bit = x.word(3) == "1";
+  const auto old = x.Get(x.Key(1));
+  const std::string_view bytes = old ? old->bytes : std::string_view();
+  const bool was = BitAt(bytes, *offset);
+  x.reply().Integer(was ? 1 : 0);
+  const size_t least = *offset / 8 + 1;
+  if (bit == was && bytes.size() >= least) return;
+  std::string changed;
+  changed.reserve(std::max(bytes.size(), least));
+  changed.append(bytes);
+  if (changed.size() < least) changed.resize(least);
+  PutBit(&changed, *offset, bit);
+  x.Put(x.Key(1), std::move(changed), old ? old->expires_at_ms : 0);
+  x.Note(kNotifyString, "setbit", x.Key(1));
+}
+
+std::optional<Bitwise> ParseBitwise(std::string_view word) {
+  constexpr std::pair<std::string_view, Bitwise> kNames[] = {
+      {"AND", Bitwise::kAnd}, {"OR", Bitwise::kOr}, {"XOR", Bitwise::kXor}, {"NOT", Bitwise::kNot}};
+  for (const auto& [name, operation] : kNames) {
+    if (EqualsIgnoreCase(word, name)) return operation;
+  }
+  return std::nullopt;
+}
+
+void BitOp(Execution& x) {
+  const auto operation = ParseBitwise(x.word(1));
+  if (!operation) return x.Error("ERR syntax error");
+  if (*operation == Bitwise::kNot && x.word_count() != 4) {
+    return x.Error("ERR BITOP NOT must be called with a single source key.");
+  }
+  std::vector<std::string_view> sources;
+  uint64_t bytes = 0;
+  for (size_t index = 3; index < x.word_count(); ++index) {
+    const auto value = x.Get(x.Key(index));
+    sources.push_back(value ? value->bytes : std::string_view());
+    bytes += sources.back().size();
+  }
+  if (!x.Affords(bytes)) return;
+  std::string result = Combine(*operation, sources, x.meter());
+  const KeyName destination = x.Key(2);
+  x.reply().Integer(static_cast<int64_t>(result.size()));
+  if (!result.empty()) {
+    x.Put(destination, std::move(result));
+    return x.Note(kNotifyString, "set", destination);
+  }
+  if (!x.Exists(destination)) return;
+  x.Remove(destination);
+  x.Note(kNotifyGeneric, "del", destination);
+}
+
+constexpr CommandRow kBitPrograms[] = {
+    {"bitcount", -2, kReadonly, OneKey(kReadsKey), BitCount, "2.6.0",
+     "Counts the bits of a value that are set.", "key index:[start end index_unit:[BYTE | BIT]]"},
+    {"bitop", -4, kValueWrite,
+     KeyRanges(KeyRange{2, 2, 1, kKeyOverwrite | kKeyUpdate}, KeyRange{3, -1, 1, kReadsKey}), BitOp,
+     "2.6.0", "Combines the bits of values into another key.", "operation destkey key ...",
+     kManySlots},
+    {"bitpos", -3, kReadonly, OneKey(kReadsKey), BitPos, "2.8.7",
+     "Finds the first bit of a value that is set, or is not.",
+     "key bit index:[start end_index:[end index_unit:[BYTE | BIT]]]"},
+    {"getbit", 3, kFastRead, OneKey(kReadsKey), GetBit, "2.2.0", "Reads a bit of a value.",
+     "key offset"},
+    {"setbit", 4, kValueWrite, OneKey(kChangesKey), SetBit, "2.2.0", "Writes a bit of a value.",
+     "key offset value:integer", kConcurrentUpdates},
+};
+
+}  // namespace
+
+CommandFamily BitPrograms() { return {"bitmap", kBitPrograms}; }
+
+}  // namespace cartwheel

@@ -1,0 +1,146 @@
+// Commands on HyperLogLogs: PFADD, PFCOUNT, PFMERGE, PFDEBUG, PFSELFTEST. All of them take the
+// versions of a key together (commands/strings/hyperloglog_union.h).
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/text.h"
+#include "commands/execution.h"
+#include "commands/programs.h"
+#include "commands/strings/hyperloglog_union.h"
+#include "values/hyperloglog_check.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr std::string_view kNoKey = "ERR The specified key does not exist";
+
+// Adds a key to the union. Nothing when it holds something else: the error is written.
+std::optional<HyperLogLogRead> Read(Execution& x, const KeyName& key, HyperLogLogUnion* all) {
+  HyperLogLogRead read = AddVersions(x.GetVersions(key), all);
+  if (read.error.empty()) return read;
+  x.Error(read.error);
+  return std::nullopt;
+}
+
+// With the expiry that the value had.
+void Write(Execution& x, const KeyName& key, const HyperLogLogUnion& all,
+           const HyperLogLogRead& old) {
+  const uint64_t count = StaleCount(old.newest ? RawCount(old.newest->bytes) : 0);
+  x.Put(key, EncodeHyperLogLog(all.registers, all.dense, x.settings().hll_sparse_max_bytes, count),
+        old.newest ? old.newest->expires_at_ms : 0);
+  x.Note(kNotifyString, "pfadd", key);
+}
+
+void PfAdd(Execution& x) {
+  HyperLogLogUnion all;
+  const auto old = Read(x, x.Key(1), &all);
+  if (!old) return;
+  bool changed = !old->newest;
+  for (const std::string_view element : x.words().subspan(2)) {
+    changed = Raise(&all.registers, MarkOf(element)) || changed;
+  }
+  if (changed) Write(x, x.Key(1), all, *old);
+  x.reply().Integer(changed ? 1 : 0);
+}
+
+// The count is kept with the value, so that the next one is quick.
+void CountOne(Execution& x) {
+  const KeyName key = x.Key(1);
+  const auto value = x.Get(key);
+  if (!value) return x.reply().Integer(0);
+  if (IsHyperLogLog(value->bytes) && x.GetVersions(key).size() == 1) {
+    const auto kept = KeptCount(value->bytes);
+    if (kept) return x.reply().Integer(static_cast<int64_t>(*kept));
+  }
+  HyperLogLogUnion all;
+  const auto old = Read(x, key, &all);
+  if (!old) return;
+  // A peer may send versions of which none is the one to show.
+  if (!old->newest) return x.reply().Integer(0);
+  const uint64_t count = EstimateCount(all.registers);
+  x.reply().Integer(static_cast<int64_t>(count));
+  std::string bytes(old->newest->bytes);
+  if (old->several) bytes = EncodeHyperLogLog(all.registers, all.dense, UINT64_MAX, 0);
+  KeepCount(&bytes, count);
+  x.Put(key, std::move(bytes), old->newest->expires_at_ms);
+}
+
+void PfCount(Execution& x) {
+  if (x.word_count() == 2) return CountOne(x);
+  HyperLogLogUnion all;
+  for (size_t index = 1; index < x.word_count(); ++index) {
+    x.Get(x.Key(index));  // counts the hit or miss
+    if (!Read(x, x.Key(index), &all)) return;
+  }
+  x.reply().Integer(static_cast<int64_t>(EstimateCount(all.registers)));
+}
+
+void PfMerge(Execution& x) {
+  HyperLogLogUnion all;
+  const auto old = Read(x, x.Key(1), &all);
+  if (!old) return;
+  for (size_t index = 2; index < x.word_count(); ++index) {
+    if (!Read(x, x.Key(index), &all)) return;
+  }
+  Write(x, x.Key(1), all, *old);
+  x.reply().Ok();
+}
+
+void PfDebug(Execution& x) {
+  const std::string_view subcommand = x.word(1);
+  HyperLogLogUnion all;
+  const auto read = Read(x, x.Key(2), &all);
+  if (!read) return;
+  if (!read->newest) return x.Error(kNoKey);
+  const std::string_view value = read->newest->bytes;
+  if (EqualsIgnoreCase(subcommand, "TODENSE")) {
+    if (IsDense(value)) return x.reply().Integer(0);
+    x.Put(x.Key(2), EncodeHyperLogLog(all.registers, true, 0, RawCount(value)),
+          read->newest->expires_at_ms);
+    return x.reply().Integer(1);
+  }
+  if (EqualsIgnoreCase(subcommand, "GETREG")) {
+    ReplyWriter reply = x.reply();
+    reply.Array(all.registers.size());
+    for (const uint8_t rank : all.registers) reply.Integer(rank);
+  } else if (EqualsIgnoreCase(subcommand, "ENCODING")) {
+    x.reply().Simple(IsDense(value) ? "dense" : "sparse");
+  } else if (!EqualsIgnoreCase(subcommand, "DECODE")) {
+    x.Error("ERR Unknown PFDEBUG subcommand '" + std::string(subcommand) + "'");
+  } else if (IsDense(value)) {
+    x.Error("ERR HLL encoding is not sparse");
+  } else {
+    x.reply().Bulk(DescribeRuns(value));
+  }
+}
+
+void PfSelfTest(Execution& x) {
+  const std::string failure = CheckHyperLogLog();
+  if (failure.empty()) return x.reply().Ok();
+  x.Error("ERR TESTFAILED " + failure);
+}
+
+constexpr CommandRow kHyperLogLogPrograms[] = {
+    {"pfadd", -2, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyInsert), PfAdd, "2.8.9",
+     "Adds elements to a HyperLogLog.", "key [element ...]",
+     "takes all concurrent versions together"},
+    {"pfcount", -2, kReadonly | kMayReplicate, AllKeys(kKeyReadWrite | kKeyAccess), PfCount,
+     "2.8.9", "Estimates how many different elements HyperLogLogs were given.", "key ...",
+     "takes all concurrent versions together"},
+    {"pfdebug", 3, kValueWrite | kAdmin, KeyRange{2, 2, 1, kKeyReadWrite | kKeyAccess}, PfDebug,
+     "2.8.9", "Shows what a HyperLogLog is made of.", "subcommand key",
+     "GETREG leaves the encoding as it is."},
+    {"pfmerge", -2, kValueWrite,
+     KeyRanges(KeyRange{1, 1, 1, kKeyReadWrite | kKeyAccess | kKeyInsert},
+               KeyRange{2, -1, 1, kReadsKey}),
+     PfMerge, "2.8.9", "Adds HyperLogLogs to another one.", "destkey [sourcekey ...]", kManySlots},
+    {"pfselftest", 1, kAdmin, kNoKeys, PfSelfTest, "2.8.9",
+     "Tests the HyperLogLogs of this server."},
+};
+
+}  // namespace
+
+CommandFamily HyperLogLogPrograms() { return {"hyperloglog", kHyperLogLogPrograms}; }
+
+}  // namespace cartwheel

@@ -1,0 +1,30 @@
+#include "server/scripts/function_catalog.h"
+
+#include <utility>
+
+#include "base/text.h"
+#include "commands/scripting/script_engine.h"
+
+namespace cartwheel {
+
+void FunctionCatalog::Take(Texts&& texts, const Now& now, ScriptEngine* engine) {
+  fresh_until_ms_ = now.mono_ms() + kFreshForMs;
+  if (texts == texts_) return;
+  texts_ = std::move(texts);
+  by_function_.clear();
+  for (const auto& [name, text] : texts_) {
+    const auto library = engine->LoadLibrary(text);
+    if (!library) continue;  // of a newer version
+    // Two sides of a partition may have given a name to two functions. The first library counts.
+    for (const auto& function : (*library)->functions) {
+      by_function_.emplace(LowerCase(function.name), &text);
+    }
+  }
+}
+
+const std::string* FunctionCatalog::LibraryOf(std::string_view function) const {
+  const auto found = by_function_.find(LowerCase(function));
+  return found == by_function_.end() ? nullptr : found->second;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,82 @@
+#include "server/scripts/ring_scripts.h"
+
+#include "base/text.h"
+#include "server/process/server.h"
+#include "storage/collection/collection.h"
+
+namespace cartwheel {
+namespace {
+
+StoredScripts& Stored(Call& call) {
+  StoredScripts& stored = call.server().stored_scripts;
+  stored.NoteFlush(call.server().node->ViewOf(kScriptsDb, call.now()).flushed_before);
+  return stored;
+}
+
+}  // namespace
+
+bool IsStored(Call& call, const Script& script) { return Stored(call).Contains(script.sha); }
+void NoteStored(Call& call, const Script& script) { Stored(call).Add(script.sha); }
+
+PutOperation StoreOf(Call& call, const Script& script) {
+  return {Key{kScriptsDb, script.sha}, std::nullopt, Kind::kValue, script.text, 0, call.w()};
+}
+
+ReadOperation SearchFor(Call& call, std::string_view sha) {
+  return {Key{kScriptsDb, LowerCase(sha)}, call.r(), false};
+}
+
+const Sibling* FoundText(Call& call, const Answer& answer) {
+  const auto* const read = std::get_if<ReadAnswer>(&answer.result);
+  if (read == nullptr) return nullptr;
+  return read->object.Newest(call.server().node->ViewOf(kScriptsDb, call.now()));
+}
+
+bool OnlyReads(const Server& server, const Command& command, std::string_view name) {
+  ScriptEngine& engine = *server.node->scripts();
+  if (command.name.starts_with("fcall")) {
+    const std::string* const text = server.functions.LibraryOf(name);
+    const auto library = text != nullptr ? engine.LoadLibrary(*text) : nullptr;
+    return library && *library != nullptr && (*library)->Find(name)->only_reads();
+  }
+  if (command.name.starts_with("evalsha")) {
+    const Script* const script = engine.Find(name);
+    return script != nullptr && script->only_reads;
+  }
+  const auto script = engine.Load(name);
+  return script && (*script)->only_reads;
+}
+
+Key LibrariesKey() { return {kLibrariesDb, "libraries"}; }
+
+void KillScripts(Call& call) {
+  constexpr int64_t kAskAgainUs = 20'000;
+  if (call.counter == 0) call.counter = call.now().mono_us;
+  const bool of_functions = call.command().name.starts_with("function");
+  const ScriptsOperation kill{of_functions ? ScriptKind::kFunction : ScriptKind::kScript};
+  call.Start(kill, [](Call& asked, Answer& answer) {
+    const auto* const scripts = asked.Expect<ScriptsAnswer>(answer);
+    if (scripts == nullptr) return;
+    if (scripts->killed) return asked.Reply().Ok();
+    const RunningScript& oldest = scripts->oldest;
+    if (oldest.is_busy) return asked.Error(std::string("BUSY ").append(BusyText(oldest.kind)));
+    // The command does not wait for scripts that began well after it.
+    const int64_t waited_us = asked.now().mono_us - asked.counter;
+    if (oldest.kind != ScriptKind::kNone && oldest.duration_us + kAskAgainUs >= waited_us / 2) {
+      return asked.Later(kAskAgainUs, KillScripts);
+    }
+    asked.Error("NOTBUSY No scripts in execution right now.");
+  });
+}
+
+ReadOperation SearchForLibraries(Call& call) { return {LibrariesKey(), call.r(), false}; }
+
+FunctionCatalog::Texts FoundLibraries(Call& call, ReadAnswer* read) {
+  const View view = call.server().node->ViewOf(kLibrariesDb, call.now());
+  FunctionCatalog::Texts texts;
+  Collection libraries(ElementKind::kHash, view, &read->object);
+  for (auto at = libraries.First(); !at.AtEnd(); at.Next()) texts.emplace(at.name(), at.value());
+  return texts;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,80 @@
+#include "storage/lmdb/log/large_writes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/coding.h"
+
+namespace cartwheel {
+
+void LargeWrites::Add(const Position& position, std::string_view image) {
+  waiting_.push_back({position, image, 0, NextSequence()});
+  ++given_;
+}
+
+void LargeWrites::Replaced(const Position& position) {
+  for (Waiting& waiting : waiting_) {
+    if (waiting.position == position) waiting.image = {};
+  }
+}
+
+// Whoever waits for what was replaced waits for what has replaced it, which may be large as well.
+void LargeWrites::FinishDone(uint64_t log_sequence) {
+  for (auto waiting = waiting_.rbegin(); waiting != waiting_.rend(); ++waiting) {
+    const auto replaces = [&](const Waiting& later) {
+      return later.position == waiting->position && !later.done;
+    };
+    if (waiting->image.empty() && std::none_of(waiting_.rbegin(), waiting, replaces)) {
+      waiting->done = true;
+    }
+  }
+  while (!waiting_.empty() && waiting_.front().done) {
+    steps_.push_back({log_sequence, waiting_.front().sequence});
+    waiting_.pop_front();
+  }
+}
+
+void LargeWrites::AppendPart(Log* log) {
+  FinishDone(log->last_sequence());
+  const auto next = std::find_if(waiting_.begin(), waiting_.end(), [](const Waiting& waiting) {
+    return !waiting.done && !waiting.image.empty();
+  });
+  if (next == waiting_.end()) return;
+  const std::string_view bytes = next->image.substr(next->offset, part_bytes_);
+  part_.resize(kPositionBytes);
+  EncodePosition(next->position, part_.data());
+  PutFixed64(&part_, next->image.size());
+  PutFixed64(&part_, next->offset);
+  part_.append(bytes);
+  const uint64_t log_sequence = log->Append(kPartPosition, part_);
+  logged_bytes_ += kLogHeadBytes + part_.size();
+  next->offset += bytes.size();
+  next->done = next->offset == next->image.size();
+  if (next->done) FinishDone(log_sequence);
+  if (waiting_.empty()) std::string().swap(part_);
+}
+
+uint64_t LargeWrites::SequenceOf(uint64_t log_sequence) const {
+  const auto step = std::find_if(steps_.rbegin(), steps_.rend(), [log_sequence](const Step& s) {
+    return s.log_sequence <= log_sequence;
+  });
+  return step == steps_.rend() ? 0 : step->sequence + (log_sequence - step->log_sequence);
+}
+
+std::optional<LargeImageReader::Whole> LargeImageReader::Add(std::string_view part) {
+  Reader reader(part);
+  const std::string_view position = reader.Raw(kPositionBytes);
+  const uint64_t size = reader.Fixed64();
+  const uint64_t offset = reader.Fixed64();
+  if (!reader.ok()) return std::nullopt;
+  const Position at = DecodePosition(position.data());
+  if (offset == 0) image_.clear();
+  if (offset != image_.size() || (offset != 0 && at != position_)) return std::nullopt;
+  position_ = at;
+  image_.append(reader.rest());
+  if (image_.size() != size || at.slot >= kEngineSlots) return std::nullopt;
+  return Whole{position_, image_};
+}
+
+}  // namespace cartwheel

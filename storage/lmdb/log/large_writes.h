@@ -1,0 +1,96 @@
+// LargeWrites: how images of many MiB get into the log. They go in parts, one a turn, so that no
+// write of the meantime waits for all of them. Until its last part is in the log such a write
+// counts as not stored, though later ones do. What depends on it knows that by its sequence, which
+// is above all that others get before it is done. A crash that cuts it short leaves the position as
+// it was.
+//
+//   part := position:18 bytes size:fixed64 offset:fixed64 bytes      the image of a log record
+//   whose
+//                                                                    position is kPartPosition
+//
+// The loop's thread.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "storage/lmdb/log/log.h"
+#include "storage/position.h"
+
+namespace cartwheel {
+
+class LargeWrites {
+ public:
+  // Sequences count from the log's last one at the start.
+  LargeWrites(uint64_t last_log_sequence, size_t part_bytes)
+      : part_bytes_(part_bytes), steps_{{last_log_sequence, 0}} {}
+
+  bool empty() const { return waiting_.empty(); }
+  // The sequence of the next large write.
+  uint64_t NextSequence() const { return (given_ + 1) * kStep; }
+  // The image stays where it is until it is in the log or replaced.
+  void Add(const Position& position, std::string_view image);
+  // Another image stands there now: its write is in the log's batch, or added next.
+  void Replaced(const Position& position);
+  // Appends the next part.
+  void AppendPart(Log* log);
+  // Bytes of parts in the log's present segment.
+  uint64_t logged_bytes() const { return logged_bytes_; }
+  void SegmentEnded() { logged_bytes_ = 0; }
+
+  // The sequence that a record of the log stands for; 0 for those of earlier runs.
+  uint64_t SequenceOf(uint64_t log_sequence) const;
+  // The highest that was given, when the log's last record is this one.
+  uint64_t Applied(uint64_t log_sequence) const {
+    return empty() ? SequenceOf(log_sequence) : given_ * kStep;
+  }
+
+ private:
+  // More than a run ever writes small images between two large ones.
+  static constexpr uint64_t kStep = uint64_t{1} << 40;
+
+  struct Waiting {
+    Position position;
+    std::string_view image;  // empty: it was replaced
+    uint64_t offset;
+    uint64_t sequence;
+    bool done = false;  // it, or what has replaced it, is in the log
+  };
+  // From this record of the log on, sequences go on from that one.
+  struct Step {
+    uint64_t log_sequence;
+    uint64_t sequence;
+  };
+  void FinishDone(uint64_t log_sequence);
+
+  const size_t part_bytes_;
+  std::deque<Waiting> waiting_;  // in order
+  std::vector<Step> steps_;
+  uint64_t given_ = 0;  // large writes so far
+  uint64_t logged_bytes_ = 0;
+  std::string part_;
+};
+
+inline constexpr Position kPartPosition{kPartSlot, 0, 0};
+
+// Puts parts together again when the log is replayed.
+class LargeImageReader {
+ public:
+  struct Whole {
+    Position position;
+    std::string_view image;  // until the next call
+  };
+  // What is whole with this part. A part that does not follow the last one begins anew, or is the
+  // rest of something damaged.
+  std::optional<Whole> Add(std::string_view part);
+
+ private:
+  Position position_;
+  std::string image_;
+};
+
+}  // namespace cartwheel
