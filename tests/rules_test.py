@@ -14,8 +14,10 @@
    the line or the one above says so.
 4. A library, or a test program, compiles several files as one, so what its files name in unnamed
    namespaces differs from file to file.
+5. No folder of the source has more than 30 files, and no file more than 500 lines.
 """
 
+import collections
 import pathlib
 import re
 import sys
@@ -100,6 +102,8 @@ ALLOWED = {("base/check.cc", "logging"), ("base/fiber.cc", "sys/mman.h")}
 
 HASHED = r"\b(?:absl\s*::\s*|std\s*::\s*)?(?:flat_hash_|node_hash_|unordered_)(?:multi)?(?:map|set)\b"
 EXCUSE = "order stays inside:"
+MOST_FILES = 30
+MOST_LINES = 500
 
 # What stands at the left margin and defines a type, a constant or a function.
 OWN_NAME = re.compile(r"(?!TEST|return\b|namespace\b|template\b|using namespace\b)"
@@ -247,10 +251,20 @@ def shared_name_findings(codes):
                 yield path, line, f"{name} is also in {owner}, which is compiled with this file"
 
 
+def size_findings(files):
+    counts = collections.Counter(path.rpartition("/")[0] for path in files)
+    for folder, count in counts.items():
+        if count > MOST_FILES:
+            yield folder, 0, f"more than {MOST_FILES} files in one folder"
+    for path, (raw, _) in files.items():
+        if raw.count("\n") > MOST_LINES:
+            yield path, MOST_LINES + 1, f"more than {MOST_LINES} lines in one file"
+
+
 def find_all(root):
     """[(path, line, what)] over the tree."""
     files = dict(read_all(root, sorted({folder.split("/")[0] for folder in MAY_INCLUDE})))
-    findings = []
+    findings = list(size_findings(files))
     for path, (raw, code) in files.items():
         folder = folder_of(path)
         found = list(include_findings(path, folder, code))
@@ -279,6 +293,7 @@ def find_all(root):
 TWICE = ("namespace cartwheel {\nnamespace {\n\nvoid F() {\n}\nconstexpr int kTwice = 1;\n\n"
          "}  // namespace\n}\n")
 PLANTS = [
+    ("base/a.cc", "\n" * 501, "more than 500 lines"),
     ("base/a.cc", '#include "storage/engine.h"\n', "may not include storage/"),
     ("protocol/a.h", '#include "cluster/node/node.h"\n', "may not include cluster/"),
     ("storage/a.cc", '#include "storage/lmdb/log/log.h"\n', "may not include storage/lmdb"),
