@@ -30,7 +30,6 @@ void Effects::Clear() {
   changed = {};
   memory_wanted.clear();
   asleep.clear();
-  ring_changed = false;
   stop.reset();
   departed = false;
 }

@@ -97,7 +97,6 @@ struct Effects {
   ChangedKeys changed;
   std::vector<MemoryWanted> memory_wanted;
   std::vector<uint64_t> asleep;     // operations that have begun to wait for keys
-  bool ring_changed = false;        // Node::state() has changed
   std::optional<std::string> stop;  // why this node must exit with 1, such as its removal
   bool departed = false;            // this node has left the ring, and must exit with 0
 

@@ -239,7 +239,6 @@ void Membership::Adopt(Step step, ClusterState state) {
   }
   SetState(std::move(state));
   dirty_ = true;
-  step.effects->ring_changed = true;
   for (const auto& [db, time] : state_.flushed_before) {
     if (clock_->last() <= time) clock_->TickAbove(time, step.now.wall_ms);
   }

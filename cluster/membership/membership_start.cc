@@ -342,7 +342,6 @@ void Membership::Yield(Step step, const Address& peer, uint64_t ring) {
   wishes_.clear();
   register_.Close();
   SetState({});
-  step.effects->ring_changed = true;
   target_ = Target{peer, ring, true};
   dirty_ = true;
   next_request_us_ = step.now.mono_us;

@@ -350,7 +350,6 @@ void Encode(const Publish& message, std::string* out);
 using Fields = std::span<const std::string_view>;
 // The type of a frame, 0 when it has none.
 uint8_t FrameType(Fields fields);
-inline constexpr uint8_t kFirstDataType = 10;
 inline constexpr bool IsControlType(uint8_t type) { return type >= 30 && type < 50; }
 
 // Reads a frame of the message's type; its views point into `fields` then. False when the frame is

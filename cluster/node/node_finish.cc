@@ -34,7 +34,6 @@ void Node::Parts::AdoptState(const Turn& turn) {
   flushes.SetFlushes(state.flushed_before, state.settings.keys);
   coordinator.NoteFlushes();
   follower.AnnounceAll(turn);  // a flush, other replicas, or another R
-  turn.effects->ring_changed = true;
 }
 
 void Node::Parts::MovePlacement(const Turn& turn, uint64_t before) {

@@ -108,7 +108,6 @@ class Coordinator {
   void Forgive(int64_t us);
   // When the next Tick is due, in mono_us; INT64_MAX when nothing is in flight.
   int64_t NextDeadline() const;
-  size_t in_flight() const { return in_flight_; }
 
  private:
   class Slices;

@@ -133,7 +133,6 @@ void Driver::CarryOut() {
     LogText(line.level, line.peer == 0 ? line.text : line.text + bus_->WhereIs(line.peer));
   }
   effects_.log.clear();
-  effects_.ring_changed = false;
   if (effects_.stop) {
     const std::string why = *std::exchange(effects_.stop, std::nullopt);
     std::fprintf(stderr, "cartwheel: %s\n", why.c_str());
