@@ -42,9 +42,9 @@ class Frame {
 constexpr size_t kMostLineBytes = 1000;
 
 // A frame being read.
-class Parts {
+class ControlReader {
  public:
-  explicit Parts(std::span<const std::string_view> fields)
+  explicit ControlReader(std::span<const std::string_view> fields)
       : head_(fields[0].substr(1)), fields_(fields) {}
 
   uint64_t Number() { return head_.Varint(); }
@@ -91,7 +91,7 @@ std::string EncodeOne(const Digest& m) {
       .Fixed(m.parent)
       .Finish({});
 }
-void DecodeOne(Parts* in, Digest* m) {
+void DecodeOne(ControlReader* in, Digest* m) {
   m->ring = in->Fixed();
   m->epoch = in->Number();
   m->hash = in->Fixed();
@@ -102,7 +102,7 @@ void DecodeOne(Parts* in, Digest* m) {
 std::string EncodeOne(const StatePush& m) {
   return Frame(m.kType).Number(m.response).Number(m.acknowledge).Fixed(m.nonce).Finish({m.state});
 }
-void DecodeOne(Parts* in, StatePush* m) {
+void DecodeOne(ControlReader* in, StatePush* m) {
   m->response = in->Flag();
   m->acknowledge = in->Flag();
   m->nonce = in->Fixed();
@@ -112,7 +112,7 @@ void DecodeOne(Parts* in, StatePush* m) {
 std::string EncodeOne(const StateAsk& m) {
   return Frame(m.kType).Number(m.response).Fixed(m.nonce).Finish({});
 }
-void DecodeOne(Parts* in, StateAsk* m) {
+void DecodeOne(ControlReader* in, StateAsk* m) {
   m->response = in->Flag();
   m->nonce = in->Fixed();
 }
@@ -120,7 +120,7 @@ void DecodeOne(Parts* in, StateAsk* m) {
 std::string EncodeOne(const Prepare& m) {
   return Frame(m.kType).Fixed(m.name).Number(m.epoch).Add(m.ballot).Finish({});
 }
-void DecodeOne(Parts* in, Prepare* m) {
+void DecodeOne(ControlReader* in, Prepare* m) {
   m->name = in->Fixed();
   m->epoch = in->Number();
   m->ballot = in->ReadBallot();
@@ -137,7 +137,7 @@ std::string EncodeOne(const Promise& m) {
       .Number(m.clock)
       .Finish({m.value});
 }
-void DecodeOne(Parts* in, Promise* m) {
+void DecodeOne(ControlReader* in, Promise* m) {
   m->name = in->Fixed();
   m->epoch = in->Number();
   m->ballot = in->ReadBallot();
@@ -151,7 +151,7 @@ void DecodeOne(Parts* in, Promise* m) {
 std::string EncodeOne(const Accept& m) {
   return Frame(m.kType).Fixed(m.name).Number(m.epoch).Add(m.ballot).Finish({m.value});
 }
-void DecodeOne(Parts* in, Accept* m) {
+void DecodeOne(ControlReader* in, Accept* m) {
   m->name = in->Fixed();
   m->epoch = in->Number();
   m->ballot = in->ReadBallot();
@@ -167,7 +167,7 @@ std::string EncodeOne(const Accepted& m) {
       .Add(m.promised)
       .Finish({});
 }
-void DecodeOne(Parts* in, Accepted* m) {
+void DecodeOne(ControlReader* in, Accepted* m) {
   m->name = in->Fixed();
   m->epoch = in->Number();
   m->ballot = in->ReadBallot();
@@ -186,7 +186,7 @@ std::string EncodeOne(const SeedProbe& m) {
       .Fixed(m.replaces)
       .Finish({m.asked, m.host});
 }
-void DecodeOne(Parts* in, SeedProbe* m) {
+void DecodeOne(ControlReader* in, SeedProbe* m) {
   m->node = in->Fixed();
   m->bus_port = in->Port();
   m->ring = in->Fixed();
@@ -217,7 +217,7 @@ std::string EncodeOne(const SeedAnswer& m) {
       .Number(m.refused_for_good)
       .Finish({m.asked, m.refusal, settings.keys.together.ToString()});
 }
-void DecodeOne(Parts* in, SeedAnswer* m) {
+void DecodeOne(ControlReader* in, SeedAnswer* m) {
   m->ring = in->Fixed();
   m->epoch = in->Number();
   m->members = in->Number();
@@ -244,7 +244,7 @@ std::string EncodeOne(const JoinRequest& m) {
   EncodeMember(m.member, &member);
   return Frame(m.kType).Fixed(m.ring).Fixed(m.replaces).Finish({member});
 }
-void DecodeOne(Parts* in, JoinRequest* m) {
+void DecodeOne(ControlReader* in, JoinRequest* m) {
   m->ring = in->Fixed();
   m->replaces = in->Fixed();
   Reader member(in->Field());
@@ -256,7 +256,7 @@ void DecodeOne(Parts* in, JoinRequest* m) {
 std::string EncodeOne(const JoinAnswer& m) {
   return Frame(m.kType).Number(static_cast<uint64_t>(m.status)).Finish({m.text, m.state});
 }
-void DecodeOne(Parts* in, JoinAnswer* m) {
+void DecodeOne(ControlReader* in, JoinAnswer* m) {
   const uint64_t status = in->Number();
   in->Require(status <= static_cast<uint64_t>(JoinStatus::kOtherRing));
   m->status = static_cast<JoinStatus>(status);
@@ -267,7 +267,7 @@ void DecodeOne(Parts* in, JoinAnswer* m) {
 std::string EncodeOne(const HearAsk& m) {
   return Frame(m.kType).Fixed(m.request).Finish({m.nodes});
 }
-void DecodeOne(Parts* in, HearAsk* m) {
+void DecodeOne(ControlReader* in, HearAsk* m) {
   m->request = in->Fixed();
   m->nodes = in->Field();
   in->Require(m->nodes.size() <= kMaxMembers * sizeof(NodeId));
@@ -276,14 +276,14 @@ void DecodeOne(Parts* in, HearAsk* m) {
 std::string EncodeOne(const HearAnswer& m) {
   return Frame(m.kType).Fixed(m.request).Fixed(m.heard).Finish({});
 }
-void DecodeOne(Parts* in, HearAnswer* m) {
+void DecodeOne(ControlReader* in, HearAnswer* m) {
   m->request = in->Fixed();
   m->heard = in->Fixed();
 }
 
 // Decodes the frame as the message with this type. Returns nothing for an unknown type.
 template <size_t kIndex = 0>
-std::optional<ControlMessage> DecodeAs(uint8_t type, Parts* in) {
+std::optional<ControlMessage> DecodeAs(uint8_t type, ControlReader* in) {
   if constexpr (kIndex == std::variant_size_v<ControlMessage>) {
     return std::nullopt;
   } else {
@@ -303,7 +303,7 @@ std::string EncodeControl(const ControlMessage& message) {
 
 Result<ControlMessage> DecodeControl(std::span<const std::string_view> fields) {
   if (fields.empty() || fields[0].empty()) return Error(ErrorCode::kInvalid, "empty frame");
-  Parts in(fields);
+  ControlReader in(fields);
   std::optional<ControlMessage> message = DecodeAs(static_cast<uint8_t>(fields[0][0]), &in);
   if (!message) return Error(ErrorCode::kInvalid, "unknown control message");
   if (!in.good()) return Error(ErrorCode::kInvalid, "malformed control message");

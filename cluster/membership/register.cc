@@ -59,7 +59,7 @@ bool DecodeAcceptor(Reader* in, AcceptorState* acceptor) {
 
 void Register::Open(uint64_t name, uint64_t epoch, std::vector<NodeId> members) {
   members_ = std::move(members);
-  phase_ = Phase::kIdle;
+  phase_ = BallotPhase::kIdle;
   attempts_ = 0;
   finish_at_us_ = INT64_MAX;
   if (acceptor_.name == name && acceptor_.epoch == epoch) return;
@@ -70,7 +70,7 @@ void Register::Open(uint64_t name, uint64_t epoch, std::vector<NodeId> members) 
 
 void Register::Close() {
   members_.clear();
-  phase_ = Phase::kIdle;
+  phase_ = BallotPhase::kIdle;
   finish_at_us_ = INT64_MAX;
   acceptor_ = {};
   dirty_ = true;
@@ -101,7 +101,7 @@ void Register::Propose(At at, Change change, Output* out) {
 void Register::BeginBallot(At at, Output* out) {
   highest_counter_ = std::max(highest_counter_, acceptor_.promised.counter) + 1;
   ballot_ = {highest_counter_, self_};
-  phase_ = Phase::kPreparing;
+  phase_ = BallotPhase::kPreparing;
   deadline_us_ = at.mono_us + timeout_us_;
   granted_.clear();
   refused_.clear();
@@ -133,12 +133,12 @@ void Register::BeginAccepting(At at, Output* out) {
   if (own_) {
     std::optional<std::string> value = change_(highest_clock_);
     if (!value) {
-      phase_ = Phase::kIdle;
+      phase_ = BallotPhase::kIdle;
       return;
     }
     value_ = *std::move(value);
   }
-  phase_ = Phase::kAccepting;
+  phase_ = BallotPhase::kAccepting;
   deadline_us_ = at.mono_us + timeout_us_;
   granted_.clear();
   refused_.clear();
@@ -152,7 +152,7 @@ void Register::BeginAccepting(At at, Output* out) {
 
 void Register::CountAccepted(NodeId from, Output* out) {
   if (!AddOnce(from, &granted_) || granted_.size() != majority()) return;
-  phase_ = Phase::kIdle;
+  phase_ = BallotPhase::kIdle;
   out->decision = Decision{value_, own_};
 }
 
@@ -165,7 +165,7 @@ void Register::CountRefusal(At at, NodeId from, Ballot promised) {
 void Register::BackOff(At at) {
   const int64_t bound = std::min(kMaxBackOffUs, kFirstBackOffUs << std::min(attempts_, 10U));
   attempts_ += 1;
-  phase_ = Phase::kWaiting;
+  phase_ = BallotPhase::kWaiting;
   deadline_us_ =
       at.mono_us + 1 + static_cast<int64_t>(random_->Below(static_cast<uint64_t>(bound)));
 }
@@ -188,7 +188,7 @@ void Register::Receive(At at, NodeId from, const Prepare& message, Output* out) 
 void Register::Receive(At at, NodeId from, const Promise& message, Output* out) {
   if (!Concerns(from, message.name, message.epoch, std::max(message.promised, message.accepted)))
     return;
-  if (phase_ != Phase::kPreparing || message.ballot != ballot_) return;
+  if (phase_ != BallotPhase::kPreparing || message.ballot != ballot_) return;
   if (message.granted) {
     CountPromise(at, from, message, out);
   } else {
@@ -213,7 +213,7 @@ void Register::Receive(At at, NodeId from, const Accept& message, Output* out) {
 
 void Register::Receive(At at, NodeId from, const Accepted& message, Output* out) {
   if (!Concerns(from, message.name, message.epoch, message.promised)) return;
-  if (phase_ != Phase::kAccepting || message.ballot != ballot_) return;
+  if (phase_ != BallotPhase::kAccepting || message.ballot != ballot_) return;
   if (message.granted) {
     CountAccepted(from, out);
   } else {
@@ -223,7 +223,7 @@ void Register::Receive(At at, NodeId from, const Accepted& message, Output* out)
 
 void Register::Tick(At at, Output* out) {
   if (members_.empty()) return;
-  if (phase_ == Phase::kIdle && acceptor_.accepted.counter != 0) {
+  if (phase_ == BallotPhase::kIdle && acceptor_.accepted.counter != 0) {
     if (finish_at_us_ == INT64_MAX) finish_at_us_ = at.mono_us + kFinishAfterUs;  // a restart
     if (at.mono_us < finish_at_us_) return;
     finish_at_us_ = INT64_MAX;
@@ -231,8 +231,8 @@ void Register::Tick(At at, Output* out) {
         at, [](uint64_t) { return std::nullopt; }, out);
     return;
   }
-  if (phase_ == Phase::kIdle || at.mono_us < deadline_us_) return;
-  if (phase_ == Phase::kWaiting) {
+  if (phase_ == BallotPhase::kIdle || at.mono_us < deadline_us_) return;
+  if (phase_ == BallotPhase::kWaiting) {
     BeginBallot(at, out);
   } else {
     BackOff(at);
@@ -241,7 +241,7 @@ void Register::Tick(At at, Output* out) {
 
 int64_t Register::NextDeadline() const {
   if (members_.empty()) return INT64_MAX;
-  if (phase_ != Phase::kIdle) return deadline_us_;
+  if (phase_ != BallotPhase::kIdle) return deadline_us_;
   return acceptor_.accepted.counter != 0 ? finish_at_us_ : INT64_MAX;
 }
 

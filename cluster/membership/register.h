@@ -85,14 +85,14 @@ class Register {
 
   uint64_t name() const { return acceptor_.name; }
   uint64_t epoch() const { return acceptor_.epoch; }
-  bool proposing() const { return phase_ != Phase::kIdle; }
+  bool proposing() const { return phase_ != BallotPhase::kIdle; }
   // How many members have answered the proposal under way, and how many must.
   size_t answered() const { return granted_.size(); }
   size_t majority() const { return members_.size() / 2 + 1; }
 
   // Retries until a value is decided here, or the owner calls Open.
   void Propose(At at, Change change, Output* out);
-  void Cancel() { phase_ = Phase::kIdle; }
+  void Cancel() { phase_ = BallotPhase::kIdle; }
 
   // These ignore strangers, other registers, other epochs, and ballots that leap too far.
   void Receive(At at, NodeId from, const Prepare& message, Output* out);
@@ -104,7 +104,7 @@ class Register {
   int64_t NextDeadline() const;
 
  private:
-  enum class Phase { kIdle, kPreparing, kAccepting, kWaiting };
+  enum class BallotPhase { kIdle, kPreparing, kAccepting, kWaiting };
 
   bool Concerns(NodeId from, uint64_t name, uint64_t epoch, const Ballot& ballot) const;
   void BeginBallot(At at, Output* out);
@@ -125,7 +125,7 @@ class Register {
   int64_t finish_at_us_ = INT64_MAX;
 
   std::vector<NodeId> members_;  // of the open epoch; none: closed
-  Phase phase_ = Phase::kIdle;
+  BallotPhase phase_ = BallotPhase::kIdle;
   Change change_;
   Ballot ballot_;
   uint64_t highest_counter_ = 0;  // the highest seen in the open epoch

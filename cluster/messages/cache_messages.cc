@@ -16,14 +16,14 @@ void Encode(const MissesResponse& m, std::string* out) {
 }
 
 bool Decode(Fields fields, MissesRequest* m) {
-  coding::Parts in(fields);
+  coding::FrameReader in(fields);
   m->epoch = in.Number();
   m->stamp = in.ReadStamp();
   m->taken = in.Number();
   return in.ok();
 }
 bool Decode(Fields fields, MissesResponse* m) {
-  coding::Parts in(fields);
+  coding::FrameReader in(fields);
   m->asked = in.ReadStamp();
   m->number = in.Number();
   m->notes = in.Field();

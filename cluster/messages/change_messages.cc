@@ -15,13 +15,13 @@ void Encode(const ChangeReport& m, std::string* out) {
 }
 
 bool Decode(Fields fields, FollowRequest* m) {
-  coding::Parts in(fields);
+  coding::FrameReader in(fields);
   m->epoch = in.Number();
   return in.ok();
 }
 
 bool Decode(Fields fields, ChangeReport* m) {
-  coding::Parts in(fields);
+  coding::FrameReader in(fields);
   m->number = in.Number();
   m->known_epoch = in.Number();
   m->changes = in.Field();

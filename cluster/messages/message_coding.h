@@ -74,9 +74,9 @@ inline constexpr uint64_t kLongestRunUs = uint64_t{1} << 60;
 inline uint64_t Unsigned(int64_t value) { return static_cast<uint64_t>(value); }
 
 // Reads a frame's parts in order; ok() tells at the end whether all were there and in range.
-class Parts {
+class FrameReader {
  public:
-  explicit Parts(Fields fields) : head_(fields[0].substr(1)), fields_(fields) {}
+  explicit FrameReader(Fields fields) : head_(fields[0].substr(1)), fields_(fields) {}
 
   uint64_t Number() { return head_.Varint(); }
   int64_t Signed() { return static_cast<int64_t>(Number()); }

@@ -138,7 +138,7 @@ uint8_t FrameType(Fields fields) {
 }
 
 bool Decode(Fields fields, ReadRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->have = in.Number();
@@ -150,7 +150,7 @@ bool Decode(Fields fields, ReadRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, ReadResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   const uint64_t status = in.Number();
   m->behind = (status & kBehind) != 0;
@@ -165,7 +165,7 @@ bool Decode(Fields fields, ReadResponse* m) {
   return in.ok();
 }
 bool Decode(Fields fields, CompareRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->epoch = in.Number();
   m->have = in.Number();
   m->holder = in.Number();
@@ -174,7 +174,7 @@ bool Decode(Fields fields, CompareRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, MintRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->operation = in.Number();
@@ -195,7 +195,7 @@ bool Decode(Fields fields, MintRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, MintResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->status = in.Small<MintStatus>(static_cast<uint64_t>(MintStatus::kBusy));
   m->fresh = in.Flag();
@@ -205,7 +205,7 @@ bool Decode(Fields fields, MintResponse* m) {
   return in.ok();
 }
 bool Decode(Fields fields, MergeRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   const uint64_t flags = in.Number();
@@ -220,14 +220,14 @@ bool Decode(Fields fields, MergeRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, MergeResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->stored = in.Flag();
   m->placement = in.Number();
   return in.ok();
 }
 bool Decode(Fields fields, ScanRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->db = in.Small<uint32_t>(kMaxDb);
@@ -237,7 +237,7 @@ bool Decode(Fields fields, ScanRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, ScanResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->failed = in.Flag();
   m->next = in.Small<uint64_t>(kCursorEnd);
@@ -254,7 +254,7 @@ bool Decode(Fields fields, ScanResponse* m) {
   return in.ok();
 }
 bool Decode(Fields fields, CountRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->db = in.Small<uint32_t>(kMaxDb);
@@ -262,14 +262,14 @@ bool Decode(Fields fields, CountRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, CountResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->placement = in.Number();
   m->counts = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, Ping* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->stamp = in.ReadStamp();
@@ -277,7 +277,7 @@ bool Decode(Fields fields, Ping* m) {
   return in.ok();
 }
 bool Decode(Fields fields, Pong* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->wall_ms = in.Number();
   m->stamp = in.ReadStamp();
@@ -285,7 +285,7 @@ bool Decode(Fields fields, Pong* m) {
   return in.ok();
 }
 bool Decode(Fields fields, Publish* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->epoch = in.Number();
   m->sharded = in.Flag();
   m->channel = in.Field();

@@ -194,7 +194,7 @@ void Encode(const TicketsResponse& m, std::string* out) {
 }
 
 bool Decode(Fields fields, ProgramRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->slot = in.Small<uint16_t>(kSlotCount - 1);
   m->request = in.Number();
   m->epoch = in.Number();
@@ -213,7 +213,7 @@ bool Decode(Fields fields, ProgramRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, ProgramResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->status = in.Small<ProgramStatus>(static_cast<uint64_t>(ProgramStatus::kBusy));
   m->which = in.Small<char>(127);
@@ -235,7 +235,7 @@ bool Decode(Fields fields, ProgramResponse* m) {
          DecodePublished(in.Field(), &m->outcome.published) && in.ok();
 }
 bool Decode(Fields fields, ConfirmRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->fallback = in.Flag();
@@ -245,7 +245,7 @@ bool Decode(Fields fields, ConfirmRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, ConfirmResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   const uint64_t flags = in.Number();
   m->failed = (flags & kFailed) != 0;
@@ -260,7 +260,7 @@ bool Decode(Fields fields, ConfirmResponse* m) {
   return in.ok();
 }
 bool Decode(Fields fields, WritesRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->hint_for = in.Number();
@@ -270,13 +270,13 @@ bool Decode(Fields fields, WritesRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, InquiryRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->epoch = in.Number();
   m->names = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, InquiryResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->placement = in.Number();
   m->noted_for_us = in.Small<int64_t>(kLongestRunUs);
   m->denied = in.Field();
@@ -284,33 +284,33 @@ bool Decode(Fields fields, InquiryResponse* m) {
   return in.ok();
 }
 bool Decode(Fields fields, DutyNotice* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->epoch = in.Number();
   m->off_duty = in.Flag();
   m->stamp = in.ReadStamp();
   return in.ok();
 }
 bool Decode(Fields fields, DutyHeard* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->epoch = in.Number();
   m->stamp = in.ReadStamp();
   return in.ok();
 }
 
 bool Decode(Fields fields, TicketCall* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->epoch = in.Number();
   m->ticket = in.Number();
   return in.ok();
 }
 bool Decode(Fields fields, TicketReturn* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->epoch = in.Number();
   m->ticket = in.Number();
   return in.ok();
 }
 bool Decode(Fields fields, TicketsRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->epoch = in.Number();
   m->listed = in.Flag();
   m->sum = in.Number();
@@ -318,7 +318,7 @@ bool Decode(Fields fields, TicketsRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, TicketsResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->same = in.Flag();
   m->missing = in.Field();
   return in.ok();

@@ -74,7 +74,7 @@ void Encode(const MotionReport& m, std::string* out) {
 }
 
 bool Decode(Fields fields, HoldsRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->db = in.Small<uint32_t>(kMaxDb);
@@ -83,48 +83,48 @@ bool Decode(Fields fields, HoldsRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, HoldsResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->holds = in.Flag();
   m->placement = in.Number();
   return in.ok();
 }
 bool Decode(Fields fields, LeavesRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->leaves = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, LeavesResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->placement = in.Number();
   m->same = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, ReapRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->entries = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, ReapResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->votes = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, ReapCommit* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->epoch = in.Number();
   m->stamp = in.ReadStamp();
   m->entries = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, TreeRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->level = in.Small<TreeLevel>(static_cast<uint64_t>(TreeLevel::kMissed));
@@ -137,7 +137,7 @@ bool Decode(Fields fields, TreeRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, TreeResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->status = in.Small<TreeStatus>(static_cast<uint64_t>(TreeStatus::kBusy));
   m->more = in.Number() != 0;
@@ -146,7 +146,7 @@ bool Decode(Fields fields, TreeResponse* m) {
   return in.ok();
 }
 bool Decode(Fields fields, FetchRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->placement = in.Number();
@@ -154,7 +154,7 @@ bool Decode(Fields fields, FetchRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, TransferRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->placement = in.Number();
@@ -164,7 +164,7 @@ bool Decode(Fields fields, TransferRequest* m) {
   return in.ok();
 }
 bool Decode(Fields fields, TransferResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->status = in.Small<TransferStatus>(static_cast<uint64_t>(TransferStatus::kLater));
   const uint64_t flags = in.Number();
@@ -175,7 +175,7 @@ bool Decode(Fields fields, TransferResponse* m) {
   return in.ok();
 }
 bool Decode(Fields fields, MotionReport* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->epoch = in.Number();
   m->placement = in.Number();
   return in.ok();

@@ -28,14 +28,14 @@ void Encode(const ScriptsResponse& m, std::string* out) {
 }
 
 bool Decode(Fields fields, ScriptsRequest* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->epoch = in.Number();
   m->kill = in.Small<ScriptKind>(kLastScriptKind);
   return in.ok();
 }
 bool Decode(Fields fields, ScriptsResponse* m) {
-  Parts in(fields);
+  FrameReader in(fields);
   m->request = in.Number();
   m->killed = in.Flag();
   m->oldest.kind = in.Small<ScriptKind>(kLastScriptKind);

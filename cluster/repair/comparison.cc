@@ -25,20 +25,20 @@ void Comparison::End(State state) {
 }
 
 void Comparison::GoOn(const Turn& turn) {
-  if (phase_ == Phase::kMissed) {
+  if (phase_ == ComparePhase::kMissed) {
     if (AskNext(turn)) return;
-    phase_ = Phase::kLooking;
+    phase_ = ComparePhase::kLooking;
     pending_[0].push_back(0);
   }
-  if (phase_ == Phase::kLooking) {
+  if (phase_ == ComparePhase::kLooking) {
     if (suspects_.size() < kMaxSuspects && AskNext(turn)) return;
     if (suspects_.empty()) return End(State::kDone);
     SortSuspects();
-    phase_ = Phase::kWaiting;
+    phase_ = ComparePhase::kWaiting;
     due_us_ = turn.now.mono_us + std::max(kMinPauseUs, 2 * slowest_us_);
     return;
   }
-  if (phase_ == Phase::kConfirming) {
+  if (phase_ == ComparePhase::kConfirming) {
     if (AskNext(turn)) return;
     return Repair(turn);
   }
@@ -47,7 +47,7 @@ void Comparison::GoOn(const Turn& turn) {
   due_us_ = kNever;  // the sender knows when to give up
   if (sending_) return;
   suspects_.clear();
-  phase_ = Phase::kLooking;
+  phase_ = ComparePhase::kLooking;
   GoOn(turn);
 }
 
@@ -55,11 +55,11 @@ void Comparison::GoOn(const Turn& turn) {
 bool Comparison::AskNext(const Turn& turn) {
   const LeafQueue& leaves = *LeavesInHand();
   if (!leaves.leaves.empty()) {
-    const TreeLevel level = phase_ == Phase::kMissed ? TreeLevel::kMissed : TreeLevel::kLeaf;
+    const TreeLevel level = phase_ == ComparePhase::kMissed ? TreeLevel::kMissed : TreeLevel::kLeaf;
     Ask(turn, level, leaves.leaves, kMaxLeaves, leaves.from);
     return true;
   }
-  if (phase_ == Phase::kConfirming) return false;
+  if (phase_ == ComparePhase::kConfirming) return false;
   const uint32_t slots_of_one = kSlotCount / context_->ring->partition_count();
   const size_t at_most[] = {1, std::max<size_t>(1, kMaxSlotsBelow / slots_of_one), kMaxSlots,
                             kMaxBuckets};
@@ -93,7 +93,7 @@ void Comparison::Ask(const Turn& turn, TreeLevel level, const std::deque<uint64_
                                   .level = level,
                                   .catching_up = !context_->catch_up.HasCompared(peer_),
                                   .placement = context_->placement(),
-                                  .brief = phase_ == Phase::kMissed,
+                                  .brief = phase_ == ComparePhase::kMissed,
                                   .from = from,
                                   .entries = entries});
   context_->counters.anti_entropy_bytes_sent += turn.effects->outbox.frames.size() - frames_before;
@@ -104,7 +104,7 @@ void Comparison::OnTreeResponse(const Turn& turn, const TreeResponse& response) 
   waits_for_answer_ = false;
   if (response.status == TreeStatus::kRefused) return End(State::kRefused);
   if (response.status == TreeStatus::kBusy) return End(State::kBusy);
-  if (phase_ == Phase::kRepairing) {
+  if (phase_ == ComparePhase::kRepairing) {
     // All was given that can be.
     complete_ = complete_ && (fetching_.empty() || context_->replica.is_cache());
     fetching_.clear();
@@ -126,7 +126,7 @@ bool Comparison::CompareInner(const TreeResponse& response) {
   if (!groups) return false;
   const MerkleTree tree = Tree();
   const bool above_buckets = asked_level_ < TreeLevel::kSlot;
-  const bool brief = phase_ == Phase::kMissed;  // what that hides, the comparison finds
+  const bool brief = phase_ == ComparePhase::kMissed;  // what that hides, the comparison finds
   std::vector<uint64_t> found;
   for (const TreeGroup& group : *groups) {
     if (!std::binary_search(asked_.begin(), asked_.end(), group.index)) return false;
@@ -152,7 +152,7 @@ bool Comparison::CompareInner(const TreeResponse& response) {
 }
 
 bool Comparison::IsLeaf(const MerkleTree& tree, const Bucket& bucket, uint64_t theirs) const {
-  if (phase_ == Phase::kMissed) {
+  if (phase_ == ComparePhase::kMissed) {
     return bucket.depth() >= LeafDepth(*context_->replica.engine(), bucket.slot());
   }
   return bucket.depth() == Bucket::kMostDepth || theirs == 0 || tree.HoldsFew(bucket);
@@ -240,7 +240,7 @@ void Comparison::Meet(const Bucket& leaf, const Position& position,
     // A cache answers no fetch of a key that it may evict. So the two nodes exchange their copies.
     if (context_->replica.RecordAt(position)) theirs.reset();
   }
-  if (phase_ == Phase::kLooking) {
+  if (phase_ == ComparePhase::kLooking) {
     std::deque<uint64_t>& leaves = confirm_.leaves;
     if (leaves.empty() || leaves.back() != leaf.number()) leaves.push_back(leaf.number());
     suspects_.push_back(position);
@@ -261,7 +261,7 @@ void Comparison::SortSuspects() {
 }
 
 void Comparison::Repair(const Turn& turn) {
-  phase_ = Phase::kRepairing;
+  phase_ = ComparePhase::kRepairing;
   confirm_.from = {};
   GoOn(turn);
 }
@@ -305,14 +305,15 @@ void Comparison::OnSent(const Turn& turn, const ObjectSender::Ended& sent) {
   sending_.reset();
   keys_repaired_ += sent.stored;
   if (sent.failed) return End(State::kFailed);
-  if (phase_ == Phase::kRepairing && !waits_for_answer_) GoOn(turn);
+  if (phase_ == ComparePhase::kRepairing && !waits_for_answer_) GoOn(turn);
 }
 
 void Comparison::Tick(const Turn& turn) {
   if (state_ != State::kRunning || turn.now.mono_us < due_us_) return;
-  const bool pauses = phase_ == Phase::kWaiting || (phase_ == Phase::kMissed && !waits_for_answer_);
+  const bool pauses =
+      phase_ == ComparePhase::kWaiting || (phase_ == ComparePhase::kMissed && !waits_for_answer_);
   if (!pauses) return End(State::kFailed);
-  if (phase_ == Phase::kWaiting) phase_ = Phase::kConfirming;
+  if (phase_ == ComparePhase::kWaiting) phase_ = ComparePhase::kConfirming;
   GoOn(turn);
 }
 

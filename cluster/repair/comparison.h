@@ -42,7 +42,7 @@ class Comparison {
       : context_(context),
         sender_(sender),
         peer_(peer),
-        phase_(parted ? Phase::kMissed : Phase::kLooking),
+        phase_(parted ? ComparePhase::kMissed : ComparePhase::kLooking),
         last_request_(context->random.Below(uint64_t{1} << 62)) {}
 
   void Begin(const Turn& turn);
@@ -66,7 +66,7 @@ class Comparison {
   uint64_t keys_repaired() const { return keys_repaired_; }
 
  private:
-  enum class Phase : uint8_t { kMissed, kLooking, kWaiting, kConfirming, kRepairing };
+  enum class ComparePhase : uint8_t { kMissed, kLooking, kWaiting, kConfirming, kRepairing };
   // Leaves to ask about, in order.
   struct LeafQueue {
     std::deque<uint64_t> leaves;  // numbers of buckets
@@ -83,7 +83,7 @@ class Comparison {
 
   MerkleTree Tree() const;
   int64_t PatienceUs() const { return 2 * context_->options.replica_timeout_ms * 1000; }
-  LeafQueue* LeavesInHand() { return phase_ == Phase::kConfirming ? &confirm_ : &look_; }
+  LeafQueue* LeavesInHand() { return phase_ == ComparePhase::kConfirming ? &confirm_ : &look_; }
 
   void GoOn(const Turn& turn);
   bool AskNext(const Turn& turn);
@@ -106,7 +106,7 @@ class Comparison {
   ObjectSender* sender_;
   NodeId peer_;
   State state_ = State::kRunning;
-  Phase phase_;
+  ComparePhase phase_;
 
   uint64_t last_request_;
   bool waits_for_answer_ = false;

@@ -94,7 +94,7 @@ Coordinator::Operation* Coordinator::Find(uint64_t id) {
   const size_t index = IndexOf(id);
   if (index >= operations_.size()) return nullptr;
   Operation* op = operations_[index].get();
-  return op->id == id && op->phase != Phase::kFree ? op : nullptr;
+  return op->id == id && op->stage != Stage::kFree ? op : nullptr;
 }
 
 void Coordinator::Free(Operation* op) {
@@ -102,15 +102,15 @@ void Coordinator::Free(Operation* op) {
     op->cache->EndWriting([op](NodeId node) { return op->write.HasStored(node); });
     op->cache.reset();
   }
-  op->phase = Phase::kFree;
+  op->stage = Stage::kFree;
   op->Clear();
   due_us_[IndexOf(op->id)] = kNever;
   free_.push_back(static_cast<uint32_t>(IndexOf(op->id)));
   context_->counters.operations_in_flight = --in_flight_;
 }
 
-void Coordinator::EnterStep(const Turn& turn, Operation* op, Phase phase) {
-  op->phase = phase;
+void Coordinator::EnterStep(const Turn& turn, Operation* op, Stage stage) {
+  op->stage = stage;
   op->asked.clear();
   op->failed.clear();
   op->hedge_us = kNever;
@@ -145,7 +145,7 @@ void Coordinator::Schedule(const Operation& op) {
 // stand still until the system has found so much, and until the disk has read it.
 void Coordinator::WarmUp(const Turn& turn, Operation* op, size_t bytes,
                          std::span<const KeyRef> keys) {
-  op->phase = Phase::kWarming;
+  op->stage = Stage::kWarming;
   op->hedge_us = op->timeout_us = kNever;
   Schedule(*op);
   MemoryWanted wanted{.id = op->id, .bytes = bytes};
@@ -158,7 +158,7 @@ void Coordinator::WarmUp(const Turn& turn, Operation* op, size_t bytes,
 
 void Coordinator::OnMemoryReady(const Turn& turn, uint64_t id) {
   Operation* op = Find(id);
-  if (op == nullptr || op->phase != Phase::kWarming) return;
+  if (op == nullptr || op->stage != Stage::kWarming) return;
   op->warm = true;
   op->what == What::kRound ? RunRound(turn, op) : BeginReading(turn, op);
 }
@@ -222,32 +222,32 @@ void Coordinator::OnPeerLost(const Turn& turn, NodeId peer) {
     const bool waits = std::any_of(op->asked.begin(), op->asked.end(),
                                    [&](const Asked& asked) { return asked.node == peer; });
     if (!waits) continue;
-    switch (op->phase) {
-      case Phase::kReading:
+    switch (op->stage) {
+      case Stage::kReading:
         if (!op->read.HasReplied(peer)) {
           for (Asked& asked : op->asked) asked.lost = asked.lost || asked.node == peer;
           MarkFailed(op, peer);
           CheckRead(turn, op);
         }
         break;
-      case Phase::kMinting:
+      case Stage::kMinting:
         if (op->asked.back().node == peer && !HasFailed(*op, peer)) {
           op->version.NoteUnanswered();
           TryNextMinter(turn, op);
         }
         break;
-      case Phase::kStoring:
+      case Stage::kStoring:
         for (size_t at = 0; at < op->asked.size(); ++at) {
           if (op->asked[at].node == peer) ReplaceLate(turn, op, at);
         }
         CheckWrite(turn, op);
         break;
-      case Phase::kFree:
-      case Phase::kForwarded:
-      case Phase::kCollecting:
-      case Phase::kWarming:
-      case Phase::kSliced:
-      case Phase::kAnswering: break;
+      case Stage::kFree:
+      case Stage::kForwarded:
+      case Stage::kCollecting:
+      case Stage::kWarming:
+      case Stage::kSliced:
+      case Stage::kAnswering: break;
     }
   }
 }
@@ -263,9 +263,9 @@ void Coordinator::OnPlacementChanged(const Turn& turn) {
   for (size_t i = 0; i < operations_.size(); ++i) {
     Operation* op = operations_[i].get();
     // Its home may refuse it now. Later programs of the slot must not overtake it.
-    if (op->phase == Phase::kForwarded && !op->parked && op->peer == 0 && op->placement != 0)
+    if (op->stage == Stage::kForwarded && !op->parked && op->peer == 0 && op->placement != 0)
       lanes_.at(op->position.slot).home = 0;
-    if (op->what != What::kRound || op->phase == Phase::kFree) continue;
+    if (op->what != What::kRound || op->stage == Stage::kFree) continue;
     op->round->settled = false;
     if (op->round->slots.size() > 1 && HasNotRun(*op)) Split(turn, op);
   }
@@ -274,15 +274,15 @@ void Coordinator::OnPlacementChanged(const Turn& turn) {
     Operation* op = operations_[i].get();
     if (IsForAnother(*op)) {
       RefuseRound(turn, op, {.status = ProgramStatus::kElsewhere, .outcome = {}});
-    } else if (op->phase == Phase::kReading || op->phase == Phase::kWarming) {
+    } else if (op->stage == Stage::kReading || op->stage == Stage::kWarming) {
       Renumber(op);
       BeginReading(turn, op);
-    } else if (op->phase == Phase::kCollecting) {
+    } else if (op->stage == Stage::kCollecting) {
       AskNext(turn, op->position.slot);
-    } else if (op->phase == Phase::kStoring) {
+    } else if (op->stage == Stage::kStoring) {
       StoreOnOthers(turn, op);
       CheckWrite(turn, op);
-    } else if (op->phase == Phase::kForwarded && op->parked) {
+    } else if (op->stage == Stage::kForwarded && op->parked) {
       op->hedge_us = turn.now.mono_us;
       Schedule(*op);
     }
@@ -294,8 +294,8 @@ void Coordinator::MarkFailed(Operation* op, NodeId node) {
 }
 
 void Coordinator::OnTimeout(const Turn& turn, Operation* op) {
-  switch (op->phase) {
-    case Phase::kReading:
+  switch (op->stage) {
+    case Stage::kReading:
       for (Asked& asked : op->asked) {
         if (op->read.HasReplied(asked.node) || HasFailed(*op, asked.node)) continue;
         context_->liveness.Suspect(asked.node);
@@ -305,7 +305,7 @@ void Coordinator::OnTimeout(const Turn& turn, Operation* op) {
       if (!op->read.Enough()) CountBehind(op);
       CheckRead(turn, op);
       break;
-    case Phase::kMinting:
+    case Stage::kMinting:
       // Who has refused, or whose link was lost, may be well by now.
       if (!HasFailed(*op, op->asked.back().node)) {
         op->version.NoteUnanswered();
@@ -313,7 +313,7 @@ void Coordinator::OnTimeout(const Turn& turn, Operation* op) {
       }
       TryNextMinter(turn, op);
       break;
-    case Phase::kStoring:
+    case Stage::kStoring:
       for (size_t at = 0, count = op->asked.size(); at < count; ++at) {
         const NodeId node = op->asked[at].node;
         if (!op->write.HasStored(node) && !HasFailed(*op, node)) context_->liveness.Suspect(node);
@@ -322,15 +322,15 @@ void Coordinator::OnTimeout(const Turn& turn, Operation* op) {
       StoreAgain(turn, op);
       CheckWrite(turn, op);
       break;
-    case Phase::kForwarded:
+    case Stage::kForwarded:
       context_->liveness.Suspect(op->asked.back().node);
       Inquire(turn, op->asked.back().node, false);
       break;
-    case Phase::kCollecting:
-    case Phase::kWarming:
-    case Phase::kSliced:
-    case Phase::kAnswering:
-    case Phase::kFree: break;
+    case Stage::kCollecting:
+    case Stage::kWarming:
+    case Stage::kSliced:
+    case Stage::kAnswering:
+    case Stage::kFree: break;
   }
 }
 
@@ -339,20 +339,20 @@ void Coordinator::OnFinal(const Turn& turn, Operation* op) {
     op->round->calls = 0;
     return Settle(turn, op);
   }
-  switch (op->phase) {
-    case Phase::kCollecting:
-    case Phase::kWarming:
-    case Phase::kSliced:
-    case Phase::kReading: FinishNoQuorum(turn, op, 'R'); break;
-    case Phase::kMinting:
-    case Phase::kStoring:
-    case Phase::kAnswering: FinishNoQuorum(turn, op, 'W'); break;
-    case Phase::kForwarded:
+  switch (op->stage) {
+    case Stage::kCollecting:
+    case Stage::kWarming:
+    case Stage::kSliced:
+    case Stage::kReading: FinishNoQuorum(turn, op, 'R'); break;
+    case Stage::kMinting:
+    case Stage::kStoring:
+    case Stage::kAnswering: FinishNoQuorum(turn, op, 'W'); break;
+    case Stage::kForwarded:
       if (op->parked) return FinishNoQuorum(turn, op, 'R');  // all have refused it
       NoteLost(turn, *op);
       FinishProgram(turn, op, 0, Unknown{});
       break;
-    case Phase::kFree: break;
+    case Stage::kFree: break;
   }
 }
 
@@ -360,14 +360,14 @@ void Coordinator::OnFinal(const Turn& turn, Operation* op) {
 void Coordinator::OnDue(const Turn& turn, Operation* op) {
   const int64_t now_us = turn.now.mono_us;
   if (op->final_us <= now_us) return OnFinal(turn, op);
-  if (op->phase == Phase::kSliced) return Slices(this, turn, op).OnDue();
+  if (op->stage == Stage::kSliced) return Slices(this, turn, op).OnDue();
   if (op->timeout_us <= now_us) {
     op->timeout_us = kNever;
     Schedule(*op);
     return OnTimeout(turn, op);
   }
   const int64_t late_us = now_us - std::exchange(op->hedge_us, kNever);
-  if (op->phase == Phase::kForwarded) {
+  if (op->stage == Stage::kForwarded) {
     Schedule(*op);
     const auto lane = lanes_.find(op->position.slot);
     if (lane != lanes_.end()) lane->second.refused = false;
@@ -380,13 +380,13 @@ void Coordinator::OnDue(const Turn& turn, Operation* op) {
     return;
   }
   if (late_us <= kLateForDoubtUs) {
-    const bool reads = op->phase == Phase::kReading;
+    const bool reads = op->stage == Stage::kReading;
     for (const Asked& asked : op->asked) {
       const bool owes = !HasFailed(*op, asked.node) && !(reads && op->read.HasReplied(asked.node));
       if (owes && asked.node != context_->self()) Doubt(turn, asked.node);
     }
   }
-  op->phase == Phase::kMinting ? HedgeMint(turn, op) : HedgeRead(turn, op);
+  op->stage == Stage::kMinting ? HedgeMint(turn, op) : HedgeRead(turn, op);
 }
 
 void Coordinator::Doubt(const Turn& turn, NodeId node) {
@@ -431,7 +431,7 @@ void Coordinator::Forgive(int64_t us) {
   }
   next_due_us_ = kNever;
   for (const auto& op : operations_) {
-    if (op->phase == Phase::kFree) continue;
+    if (op->stage == Stage::kFree) continue;
     op->forgiven_us += us;
     for (int64_t* deadline_us : {&op->hedge_us, &op->timeout_us, &op->final_us, &op->again_us}) {
       if (*deadline_us != kNever) *deadline_us += us;

@@ -111,7 +111,7 @@ class Coordinator {
 
  private:
   class Slices;
-  enum class Phase : uint8_t {
+  enum class Stage : uint8_t {
     kFree,
     kCollecting,  // a round that waits until the one before it has run
     kReading,
@@ -141,7 +141,7 @@ class Coordinator {
   // One operation in flight.
   struct Operation {
     uint64_t id = 0;  // generation << kIndexBits | index: also the request id on the bus
-    Phase phase = Phase::kFree;
+    Stage stage = Stage::kFree;
     What what = What::kRead;
     bool answered = false;
     bool explain = false;
@@ -216,7 +216,7 @@ class Coordinator {
   // It met somebody who knows a later placement, and goes on once this node knows that as well:
   // its quorum is judged by it.
   bool IsHeld(const Operation& op) const { return op.placement > context_->placement(); }
-  void EnterStep(const Turn& turn, Operation* op, Phase phase);
+  void EnterStep(const Turn& turn, Operation* op, Stage stage);
   // Its deadlines have changed.
   void Schedule(const Operation& op);
   KeyRef Ref(const Operation& op) const {
@@ -402,8 +402,8 @@ class Coordinator {
   bool IsHandingOver(uint16_t slot) const;
   // A round that has written nothing.
   static bool HasNotRun(const Operation& op) {
-    return op.phase == Phase::kReading || op.phase == Phase::kWarming ||
-           op.phase == Phase::kCollecting || op.phase == Phase::kSliced;
+    return op.stage == Stage::kReading || op.stage == Stage::kWarming ||
+           op.stage == Stage::kCollecting || op.stage == Stage::kSliced;
   }
   bool IsForAnother(const Operation& op) const;
 

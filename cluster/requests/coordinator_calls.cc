@@ -144,7 +144,7 @@ void Coordinator::OpenGate(const Turn& turn, uint16_t slot) {
       Line& line = lines_[slot];
       const auto next =
           std::find_if(line.rounds.begin(), line.rounds.end(), [&](const Operation* round) {
-            return round->phase == Phase::kCollecting && !round->round->goes_first;
+            return round->stage == Stage::kCollecting && !round->round->goes_first;
           });
       const auto place = static_cast<size_t>(next - line.rounds.begin());
       op = AddRound(turn, slot, called.r, called.w);

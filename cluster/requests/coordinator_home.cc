@@ -17,8 +17,8 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
   if (!RememberProgram(from, request.request)) return;
   const bool hands_over = IsHandingOver(slot);
   const auto list = context_->ring->PreferenceList(slot);
-  const bool moves = context_->ring->phase() == cartwheel::Phase::kSwitch &&
-                     !context_->ring->OtherReplicas(slot).empty();
+  const bool moves =
+      context_->ring->phase() == Phase::kSwitch && !context_->ring->OtherReplicas(slot).empty();
   const NodeId first = context_->HomeOf(slot);
   if (!hands_over && (std::find(list.begin(), list.end(), context_->self()) == list.end() ||
                       (moves && first != context_->self()))) {
@@ -50,7 +50,7 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
   const int64_t sent_us = turn.now.mono_us - waited_us - request.age_us;
   if (!hands_over && (!is_home || holds_)) {
     Operation* op = AllocateAt(turn, What::kProgram, {slot, 0, 0});
-    op->phase = Phase::kForwarded;
+    op->stage = Stage::kForwarded;
     op->peer = from;
     op->client = request.request;
     op->r = r;
@@ -92,7 +92,7 @@ void Coordinator::RunHere(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w,
     const bool idle =
         op == nullptr && before.asking == nullptr && !gates_.contains(slot) &&
         std::none_of(before.rounds.begin(), before.rounds.end(),
-                     [](const Operation* round) { return round->phase == Phase::kCollecting; });
+                     [](const Operation* round) { return round->stage == Stage::kCollecting; });
     op = idle && context_->options.has_turns ? GatheringFor(turn, slot, r, w)
                                              : AddRound(turn, slot, r, w);
     Line& line = lines_[slot];
@@ -175,7 +175,7 @@ void Coordinator::EndTurn(const Turn& turn) {
 Coordinator::Operation* Coordinator::AddRound(const Turn& turn, uint16_t slot, uint8_t r,
                                               uint8_t w) {
   Operation* op = AllocateAt(turn, What::kRound, {slot, 0, 0});
-  op->phase = Phase::kCollecting;
+  op->stage = Stage::kCollecting;
   op->r = r;
   op->w = w;
   if (!context_->Holds(slot, context_->self())) {
@@ -225,7 +225,7 @@ void Coordinator::Absorb(Operation* op) {
     const bool is_alike = next->r == op->r && next->w == op->w && later.slots == round.slots;
     const bool is_plain =
         !later.goes_first && later.late.empty() && later.largest <= kMostSharedBytes;
-    if (!is_alike || !is_plain || later.IsLong() || next->phase != Phase::kCollecting) return;
+    if (!is_alike || !is_plain || later.IsLong() || next->stage != Stage::kCollecting) return;
     if (round.entries.size() + later.entries.size() > kMostInRound) return;
     for (Round::Entry& entry : later.entries) round.Add(std::move(entry));
     round.number = std::min(round.number, later.number);
@@ -245,12 +245,12 @@ void Coordinator::AskNext(const Turn& turn, uint16_t slot) {
   if (Operation* const op = line.asking; op != nullptr) {
     if (op->round->is_bound && !FollowsUnstored(*op, &Round::binds)) {
       op->round->is_bound = false;
-      if (op->phase == Phase::kReading) CheckRead(turn, op);
+      if (op->stage == Stage::kReading) CheckRead(turn, op);
     }
     return;
   }
   const auto next = std::find_if(line.rounds.begin(), line.rounds.end(), [](const Operation* op) {
-    return op->phase == Phase::kCollecting;
+    return op->stage == Stage::kCollecting;
   });
   if (next != line.rounds.end() && !(*next)->round->gathers && MayAsk(**next)) Ask(turn, *next);
 }
@@ -392,7 +392,7 @@ std::vector<uint64_t> Coordinator::LeaveLines(Operation* op) {
 template <typename Is>
 bool Coordinator::HasRoundUpTo(uint64_t last, const Is& is) const {
   return std::any_of(operations_.begin(), operations_.end(), [&](const auto& op) {
-    return op->what == What::kRound && op->phase != Phase::kFree && !op->answered &&
+    return op->what == What::kRound && op->stage != Stage::kFree && !op->answered &&
            op->round->number <= last &&
            std::any_of(op->round->slots.begin(), op->round->slots.end(), is);
   });

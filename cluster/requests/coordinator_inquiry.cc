@@ -12,7 +12,7 @@ namespace cartwheel {
 void Coordinator::Inquire(const Turn& turn, NodeId home, bool is_lost) {
   std::vector<Operation*> sent;
   for (const auto& op : operations_) {
-    if (op->phase != Phase::kForwarded || op->parked || op->asked.empty()) continue;
+    if (op->stage != Stage::kForwarded || op->parked || op->asked.empty()) continue;
     if (op->asked.back().node == home && !op->asked.back().lost) sent.push_back(op.get());
   }
   if (sent.empty()) return;

@@ -61,7 +61,7 @@ void Coordinator::PassOn(const Turn& turn, Operation* op) {
     if (node != context_->self()) return context_->liveness.IsAlive(node);
     return op->when_full || !context_->replica.engine()->Full();
   };
-  op->phase = Phase::kForwarded;
+  op->stage = Stage::kForwarded;
   const auto list = context_->ring->PreferenceList(slot);
   auto able = std::find_if(list.begin(), list.end(), [&](NodeId node) {
     return may_act(node) && !context_->IsOffDuty(node);
@@ -187,7 +187,7 @@ void Coordinator::GoOn(const Turn& turn) {
   }
   for (size_t i = 0, count = operations_.size(); i < count; ++i) {
     const Operation& op = *operations_[i];
-    if (op.phase == Phase::kForwarded && op.parked) ResumeLane(turn, op.position.slot);
+    if (op.stage == Stage::kForwarded && op.parked) ResumeLane(turn, op.position.slot);
   }
 }
 
@@ -201,14 +201,14 @@ void Coordinator::PassOnHeld(const Turn& turn, Operation* op) {
 
 bool Coordinator::ServesPeers() const {
   return std::any_of(operations_.begin(), operations_.end(), [](const auto& op) {
-    return op->phase == Phase::kForwarded && op->peer != 0;
+    return op->stage == Stage::kForwarded && op->peer != 0;
   });
 }
 
 void Coordinator::OnProgramResponse(const Turn& turn, NodeId from, ProgramResponse response,
                                     uint64_t after) {
   Operation* op = Find(response.request);
-  if (op == nullptr || op->phase != Phase::kForwarded || op->parked) return;
+  if (op == nullptr || op->stage != Stage::kForwarded || op->parked) return;
   if (op->asked.empty() || op->asked.back().node != from) return;
   if (response.status == ProgramStatus::kUnderWay) {
     AllowTransfer(op, response.bytes);

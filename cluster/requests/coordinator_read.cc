@@ -51,7 +51,7 @@ bool Coordinator::TryReadAlone(const Turn& turn, uint64_t client, const ReadOper
 }
 
 void Coordinator::BeginReading(const Turn& turn, Operation* op) {
-  EnterStep(turn, op, Phase::kReading);
+  EnterStep(turn, op, Stage::kReading);
   if (op->what == What::kRound) {
     NoteKeys(turn, op);
     if (IsUneven(*op->round)) {
@@ -85,7 +85,7 @@ void Coordinator::BeginReading(const Turn& turn, Operation* op) {
   const size_t want =
       op->explain ? context_->ring->PreferenceList(op->position.slot).size() : op->read.needed();
   while (op->asked.size() - op->failed.size() < want && AskNextReplica(turn, op)) {
-    if (op->phase == Phase::kWarming) return;  // and begins anew
+    if (op->stage == Stage::kWarming) return;  // and begins anew
   }
   CheckRead(turn, op);
 }
@@ -243,7 +243,7 @@ void Coordinator::AddReply(const Turn& turn, Operation* op, NodeId node, bool be
 
 void Coordinator::OnReadResponse(const Turn& turn, NodeId from, const ReadResponse& response) {
   Operation* op = Find(response.request);
-  if (op == nullptr || op->phase != Phase::kReading || op->read.HasReplied(from)) return;
+  if (op == nullptr || op->stage != Stage::kReading || op->read.HasReplied(from)) return;
   const auto asked = std::find_if(op->asked.begin(), op->asked.end(),
                                   [&](const Asked& a) { return a.node == from; });
   if (asked == op->asked.end()) return;

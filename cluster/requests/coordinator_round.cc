@@ -88,7 +88,7 @@ Result<VersionHead> Coordinator::HeadHere(const KeyRef& key, const Operation& op
 void Coordinator::OnConfirmResponse(const Turn& turn, NodeId from,
                                     const ConfirmResponse& response) {
   Operation* op = Find(response.request);
-  if (op == nullptr || op->phase != Phase::kReading || op->read.HasReplied(from)) return;
+  if (op == nullptr || op->stage != Stage::kReading || op->read.HasReplied(from)) return;
   const bool asked = std::any_of(op->asked.begin(), op->asked.end(),
                                  [&](const Asked& a) { return a.node == from; });
   if (!asked || op->what != What::kRound) return;
@@ -454,7 +454,7 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
     PutBytes(&round.writes, entry.key.bytes);
     PutAppended(&round.writes, [&](std::string* out) { EncodeObject(minted.delta, out); });
   }
-  EnterStep(turn, op, round.writes.empty() ? Phase::kAnswering : Phase::kStoring);
+  EnterStep(turn, op, round.writes.empty() ? Stage::kAnswering : Stage::kStoring);
   if (round.writes.empty()) {
     Settle(turn, op);
   } else {

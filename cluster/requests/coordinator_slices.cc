@@ -72,7 +72,7 @@ void Coordinator::Slices::BeginRun(std::vector<Round::Sliced::Input> inputs) {
 }
 
 void Coordinator::Slices::LookAgainIn(int64_t us) {
-  op_->phase = Phase::kSliced;
+  op_->stage = Stage::kSliced;
   op_->timeout_us = kNever;
   op_->hedge_us = turn_.now.mono_us + us;
   coordinator_->Schedule(*op_);
@@ -94,7 +94,7 @@ void Coordinator::Slices::Prolong() {
 
 void Coordinator::Slices::OnDue() {
   if (op_->what != What::kRound) {
-    coordinator_->EnterStep(turn_, op_, Phase::kMinting);
+    coordinator_->EnterStep(turn_, op_, Stage::kMinting);
     return coordinator_->TryNextMinter(turn_, op_);
   }
   if (RefuseIfKilled()) return;
@@ -143,7 +143,7 @@ void Coordinator::Slices::KeepAlive(size_t bytes) {
 void Coordinator::Slices::RefuseLaterRounds(ScriptKind busy) {
   std::vector<uint64_t> later;
   for (const Operation* const other : coordinator_->lines_.at(op_->position.slot).rounds) {
-    if (other->phase == Phase::kCollecting && other->round->slots.size() == 1) {
+    if (other->stage == Stage::kCollecting && other->round->slots.size() == 1) {
       later.push_back(other->id);
     }
   }

@@ -21,7 +21,7 @@ class Coordinator::Slices {
   bool TakeResults(const std::vector<StoredVersion>& versions);
   // The minter of this write runs a long program in the write's slot.
   void HoldWrite();
-  // The operation is in Phase::kSliced, and its time has come.
+  // The operation is in Stage::kSliced, and its time has come.
   void OnDue();
   // The operation's home or minter is at work: the deadlines count from now.
   void Prolong();

@@ -77,7 +77,7 @@ void Coordinator::DeleteAfterRead(const Turn& turn, Operation* op) {
 }
 
 void Coordinator::BeginMinting(const Turn& turn, Operation* op) {
-  EnterStep(turn, op, Phase::kMinting);
+  EnterStep(turn, op, Stage::kMinting);
   op->write.Begin(op->w);
   op->version.operation = context_->NewOperation();
   TryNextMinter(turn, op);
@@ -207,7 +207,7 @@ void Coordinator::MintAgain(const Turn& turn, Operation* op) {
 
 void Coordinator::OnMintResponse(const Turn& turn, NodeId from, const MintResponse& response) {
   Operation* op = Find(response.request);
-  if (op == nullptr || op->phase != Phase::kMinting) return;
+  if (op == nullptr || op->stage != Stage::kMinting) return;
   op->placement = std::max(op->placement, response.placement);
   switch (response.status) {
     case MintStatus::kMinted: break;
@@ -255,7 +255,7 @@ void Coordinator::OnMintResponse(const Turn& turn, NodeId from, const MintRespon
 
 void Coordinator::OnMinted(const Turn& turn, Operation* op, Minted&& minted, const Asked& asked) {
   const Asked minter = asked;  // which the next step forgets
-  EnterStep(turn, op, Phase::kStoring);
+  EnterStep(turn, op, Stage::kStoring);
   op->after = minted.sequence;
   op->fresh = minted.fresh;
   op->write.Stored(minter.node, minter.hint_for);
@@ -402,7 +402,7 @@ void Coordinator::ReplaceLate(const Turn& turn, Operation* op, size_t asked) {
 
 void Coordinator::OnMergeResponse(const Turn& turn, NodeId from, const MergeResponse& response) {
   Operation* op = Find(response.request);
-  if (op == nullptr || op->phase != Phase::kStoring) return;
+  if (op == nullptr || op->stage != Stage::kStoring) return;
   const auto asked = std::find_if(op->asked.begin(), op->asked.end(),
                                   [&](const Asked& a) { return a.node == from; });
   if (asked == op->asked.end()) return;

@@ -41,7 +41,7 @@ Checkpointer::~Checkpointer() {
   thread_.join();
 }
 
-Checkpointer::Phase Checkpointer::phase() {
+Checkpointer::JobPhase Checkpointer::phase() {
   const std::lock_guard<std::mutex> lock(mutex_);
   return phase_;
 }
@@ -67,10 +67,10 @@ void Checkpointer::Grown() {
 void Checkpointer::Start(CheckpointJob job) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    CHECK(phase_ == Phase::kIdle);
+    CHECK(phase_ == JobPhase::kIdle);
     job_ = std::move(job);
     progress_ = 0;
-    phase_ = Phase::kWriting;
+    phase_ = JobPhase::kWriting;
   }
   changed_.notify_all();
 }
@@ -78,9 +78,9 @@ void Checkpointer::Start(CheckpointJob job) {
 void Checkpointer::CleanUp(std::shared_ptr<const ObjectBuffer> buffer) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    CHECK(phase_ == Phase::kWritten);
+    CHECK(phase_ == JobPhase::kWritten);
     retired_ = std::move(buffer);
-    phase_ = Phase::kCleaning;
+    phase_ = JobPhase::kCleaning;
   }
   changed_.notify_all();
 }
@@ -90,12 +90,12 @@ std::optional<Segment> Checkpointer::TakeSpare() {
   return std::exchange(spare_, std::nullopt);
 }
 
-void Checkpointer::WaitForChange(Phase seen, std::chrono::microseconds limit) {
+void Checkpointer::WaitForChange(JobPhase seen, std::chrono::microseconds limit) {
   std::unique_lock<std::mutex> lock(mutex_);
   changed_.wait_for(lock, limit, [&] { return phase_ != seen || !state_ || wants_growth_; });
 }
 
-void Checkpointer::SetPhase(Phase phase) {
+void Checkpointer::SetPhase(JobPhase phase) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     phase_ = phase;
@@ -110,7 +110,7 @@ void Checkpointer::Run() {
   for (;;) {
     std::unique_lock<std::mutex> lock(mutex_);
     const auto has_work = [this] {
-      return stop_ || phase_ == Phase::kWriting || phase_ == Phase::kCleaning;
+      return stop_ || phase_ == JobPhase::kWriting || phase_ == JobPhase::kCleaning;
     };
     if (!reserve_->made()) {
       changed_.wait_for(lock, kRoomInterval, has_work);
@@ -118,19 +118,19 @@ void Checkpointer::Run() {
       changed_.wait(lock, has_work);
     }
     if (stop_) return;
-    const Phase phase = phase_;
+    const JobPhase phase = phase_;
     lock.unlock();
 
     Result<void> done;
-    if (phase == Phase::kWriting) {
+    if (phase == JobPhase::kWriting) {
       done = WriteBuffer(&mark);
-    } else if (phase == Phase::kCleaning) {
+    } else if (phase == JobPhase::kCleaning) {
       done = RemoveSegments(mark);
     }
     if (done && !reserve_->made()) done = reserve_->Restore(tree_->FreeBytes());
     if (!done) return Fail(std::move(done));
-    if (phase == Phase::kWriting) SetPhase(Phase::kWritten);
-    if (phase == Phase::kCleaning) SetPhase(Phase::kIdle);
+    if (phase == JobPhase::kWriting) SetPhase(JobPhase::kWritten);
+    if (phase == JobPhase::kCleaning) SetPhase(JobPhase::kIdle);
   }
 }
 

@@ -52,8 +52,8 @@ class Checkpointer {
   Checkpointer(const Checkpointer&) = delete;
   Checkpointer& operator=(const Checkpointer&) = delete;
 
-  enum class Phase : uint8_t { kIdle, kWriting, kWritten, kCleaning };
-  Phase phase();
+  enum class JobPhase : uint8_t { kIdle, kWriting, kWritten, kCleaning };
+  JobPhase phase();
   Result<void> state();
   bool wants_growth();
   void Grown();
@@ -63,7 +63,7 @@ class Checkpointer {
   void CleanUp(std::shared_ptr<const ObjectBuffer> buffer);
   std::optional<Segment> TakeSpare();
   // Waits until the phase, the state or wants_growth changes, at most so long.
-  void WaitForChange(Phase seen, std::chrono::microseconds limit);
+  void WaitForChange(JobPhase seen, std::chrono::microseconds limit);
 
   // Entries of the present buffer that are in the tree.
   uint64_t progress() const { return progress_.load(std::memory_order_relaxed); }
@@ -79,7 +79,7 @@ class Checkpointer {
   Result<void> RemoveSegments(const LogMark& mark);
   Result<void> WaitForGrowth();
   Result<void> WaitForRoom();
-  void SetPhase(Phase phase);
+  void SetPhase(JobPhase phase);
 
   const CheckpointerOptions options_;
   Tree* const tree_;
@@ -90,7 +90,7 @@ class Checkpointer {
 
   std::mutex mutex_;  // over all below
   std::condition_variable changed_;
-  Phase phase_ = Phase::kIdle;
+  JobPhase phase_ = JobPhase::kIdle;
   CheckpointJob job_;
   std::shared_ptr<const ObjectBuffer> retired_;
   std::optional<Segment> spare_;

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/lmdb/tree_parts.h"
+#include "storage/lmdb/tree_handles.h"
 
 namespace cartwheel {
 namespace {

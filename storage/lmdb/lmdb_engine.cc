@@ -280,7 +280,7 @@ Result<void> LmdbEngine::Pace() {
   const auto delay =
       std::min(std::chrono::duration_cast<std::chrono::microseconds>(due - spent), kLongestDelay);
   if (delay.count() <= 0) return {};
-  checkpointer_->WaitForChange(Checkpointer::Phase::kWriting, delay);
+  checkpointer_->WaitForChange(Checkpointer::JobPhase::kWriting, delay);
   return ServeCheckpointer();
 }
 
@@ -294,7 +294,7 @@ Result<void> LmdbEngine::ServeCheckpointer() {
     checkpointer_->Grown();
   }
   switch (checkpointer_->phase()) {
-    case Checkpointer::Phase::kWritten:
+    case Checkpointer::JobPhase::kWritten:
       checkpointed_ = frozen_last_;
       if (auto spare = checkpointer_->TakeSpare(); spare.has_value()) {
         log_->SetSpare(std::move(*spare));
@@ -305,9 +305,9 @@ Result<void> LmdbEngine::ServeCheckpointer() {
       checkpointer_->CleanUp(std::exchange(frozen_, nullptr));
       cleaning_ = true;
       break;
-    case Checkpointer::Phase::kIdle: cleaning_ = false; break;
-    case Checkpointer::Phase::kWriting:
-    case Checkpointer::Phase::kCleaning: break;
+    case Checkpointer::JobPhase::kIdle: cleaning_ = false; break;
+    case Checkpointer::JobPhase::kWriting:
+    case Checkpointer::JobPhase::kCleaning: break;
   }
   return {};
 }
@@ -321,7 +321,7 @@ Result<bool> LmdbEngine::FinishCheckpoint(Clock::duration patience) {
     const auto phase = checkpointer_->phase();
     if (std::exchange(progress, checkpointer_->progress()) != progress) moved = Clock::now();
     if (reserve_->full() && Clock::now() - moved >= patience) return false;
-    if (phase != Checkpointer::Phase::kIdle && phase != Checkpointer::Phase::kWritten) {
+    if (phase != Checkpointer::JobPhase::kIdle && phase != Checkpointer::JobPhase::kWritten) {
       checkpointer_->WaitForChange(phase, kLongestDelay);
     }
   }

@@ -11,7 +11,7 @@
 #include "storage/lmdb/leaf_row.h"
 #include "storage/lmdb/page_guard.h"
 #include "storage/lmdb/posix_file.h"
-#include "storage/lmdb/tree_parts.h"
+#include "storage/lmdb/tree_handles.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -113,11 +113,11 @@ int ComparePositions(const MDB_val* a, const MDB_val* b) {
 
 }  // namespace
 
-tl::unexpected<Status> Tree::Parts::Fail(const char* action, int error) const {
+tl::unexpected<Status> Tree::Handles::Fail(const char* action, int error) const {
   return TreeError(path, action, error);
 }
 
-Result<void> Tree::Parts::OpenEnvironment(uint64_t map_bytes) {
+Result<void> Tree::Handles::OpenEnvironment(uint64_t map_bytes) {
   struct stat info;
   const bool exists = ::stat(path.c_str(), &info) == 0;
   made_new = !exists;
@@ -146,7 +146,7 @@ Result<void> Tree::Parts::OpenEnvironment(uint64_t map_bytes) {
   return {};
 }
 
-Result<void> Tree::Parts::OpenDatabases() {
+Result<void> Tree::Handles::OpenDatabases() {
   MDB_txn* txn = nullptr;
   int error = mdb_txn_begin(env, nullptr, 0, &txn);
   if (error != 0) return Fail("cannot open", error);
@@ -180,33 +180,33 @@ Result<void> Tree::Parts::OpenDatabases() {
   return {};
 }
 
-Tree::Tree(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
+Tree::Tree(std::unique_ptr<Handles> handles) : handles_(std::move(handles)) {}
 Tree::~Tree() = default;
 
 Result<std::unique_ptr<Tree>> Tree::Open(const std::string& path, uint64_t map_bytes) {
-  auto parts = std::make_unique<Parts>();
-  parts->path = path;
-  if (auto done = parts->OpenEnvironment(map_bytes); !done) return tl::unexpected(done.error());
-  if (auto done = parts->OpenDatabases(); !done) return tl::unexpected(done.error());
-  return std::unique_ptr<Tree>(new Tree(std::move(parts)));
+  auto handles = std::make_unique<Handles>();
+  handles->path = path;
+  if (auto done = handles->OpenEnvironment(map_bytes); !done) return tl::unexpected(done.error());
+  if (auto done = handles->OpenDatabases(); !done) return tl::unexpected(done.error());
+  return std::unique_ptr<Tree>(new Tree(std::move(handles)));
 }
 
-bool Tree::made_new() const { return parts_->made_new; }
+bool Tree::made_new() const { return handles_->made_new; }
 
 Result<void> Tree::BeginRead() {
-  if (parts_->reading) return {};
-  const int error = parts_->read == nullptr
-                        ? mdb_txn_begin(parts_->env, nullptr, MDB_RDONLY, &parts_->read)
-                        : mdb_txn_renew(parts_->read);
-  if (error != 0) return parts_->Fail("cannot begin to read", error);
-  parts_->reading = true;
+  if (handles_->reading) return {};
+  const int error = handles_->read == nullptr
+                        ? mdb_txn_begin(handles_->env, nullptr, MDB_RDONLY, &handles_->read)
+                        : mdb_txn_renew(handles_->read);
+  if (error != 0) return handles_->Fail("cannot begin to read", error);
+  handles_->reading = true;
   return {};
 }
 
 void Tree::EndTurn() {
-  if (!parts_->reading) return;
-  mdb_txn_reset(parts_->read);
-  parts_->reading = false;
+  if (!handles_->reading) return;
+  mdb_txn_reset(handles_->read);
+  handles_->reading = false;
 }
 
 Result<std::optional<std::string_view>> Tree::Get(const Position& position, size_t wanted) {
@@ -215,7 +215,7 @@ Result<std::optional<std::string_view>> Tree::Get(const Position& position, size
   MDB_val key = encoded.value();
   MDB_val value;
   const int error = Guarded([&] {
-    const int found = mdb_get(parts_->read, parts_->DatabaseOf(position), &key, &value);
+    const int found = mdb_get(handles_->read, handles_->DatabaseOf(position), &key, &value);
     if (found != 0) return found;
     const std::string_view image = ViewOf(value);
     if (wanted < image.size() && HasOutline(image)) {
@@ -226,7 +226,7 @@ Result<std::optional<std::string_view>> Tree::Get(const Position& position, size
     return 0;
   });
   if (error == MDB_NOTFOUND) return std::nullopt;
-  if (error != 0) return parts_->Fail("cannot read", error);
+  if (error != 0) return handles_->Fail("cannot read", error);
   return ViewOf(value);
 }
 
@@ -235,11 +235,11 @@ bool Tree::Fetch(std::string_view bytes) {
 }
 
 Result<void> Tree::Grow() {
-  CHECK(!parts_->reading);
+  CHECK(!handles_->reading);
   MDB_envinfo info;
-  mdb_env_info(parts_->env, &info);
-  const int error = mdb_env_set_mapsize(parts_->env, info.me_mapsize * 2);
-  if (error != 0) return parts_->Fail("cannot grow the map", error);
+  mdb_env_info(handles_->env, &info);
+  const int error = mdb_env_set_mapsize(handles_->env, info.me_mapsize * 2);
+  if (error != 0) return handles_->Fail("cannot grow the map", error);
   return {};
 }
 
@@ -247,10 +247,10 @@ Result<LogMark> Tree::LoadMark() {
   if (auto done = BeginRead(); !done) return tl::unexpected(done.error());
   MDB_val key = ValueOf(kMarkKey);
   MDB_val value;
-  const int error = Guarded([&] { return mdb_get(parts_->read, parts_->meta, &key, &value); });
+  const int error = Guarded([&] { return mdb_get(handles_->read, handles_->meta, &key, &value); });
   if (error == MDB_NOTFOUND) return LogMark{};
-  if (error != 0) return parts_->Fail("cannot read", error);
-  if (value.mv_size != 16) return parts_->Fail("cannot read its mark", MDB_CORRUPTED);
+  if (error != 0) return handles_->Fail("cannot read", error);
+  if (value.mv_size != 16) return handles_->Fail("cannot read its mark", MDB_CORRUPTED);
   const char* bytes = ViewOf(value).data();
   return LogMark{GetFixed64(bytes), GetFixed64(bytes + 8)};
 }
@@ -258,8 +258,8 @@ Result<LogMark> Tree::LoadMark() {
 Result<void> Tree::LoadLeaves(LeafTable* leaves) {
   if (auto done = BeginRead(); !done) return done;
   MDB_cursor* cursor = nullptr;
-  int error = mdb_cursor_open(parts_->read, parts_->leaves, &cursor);
-  if (error != 0) return parts_->Fail("cannot read", error);
+  int error = mdb_cursor_open(handles_->read, handles_->leaves, &cursor);
+  if (error != 0) return handles_->Fail("cannot read", error);
   MDB_val key;
   MDB_val value;
   const auto next = [&] {
@@ -273,30 +273,30 @@ Result<void> Tree::LoadLeaves(LeafTable* leaves) {
     break;
   }
   mdb_cursor_close(cursor);
-  if (error != MDB_NOTFOUND) return parts_->Fail("cannot read the leaf sums", error);
+  if (error != MDB_NOTFOUND) return handles_->Fail("cannot read the leaf sums", error);
   return {};
 }
 
 Result<uint64_t> Tree::CountRecords() {
   if (auto done = BeginRead(); !done) return tl::unexpected(done.error());
   MDB_stat stat;
-  const int error = mdb_stat(parts_->read, parts_->data, &stat);
-  if (error != 0) return parts_->Fail("cannot read", error);
+  const int error = mdb_stat(handles_->read, handles_->data, &stat);
+  if (error != 0) return handles_->Fail("cannot read", error);
   return stat.ms_entries;
 }
 
 uint64_t Tree::disk_bytes() const {
   MDB_envinfo info;
   MDB_stat stat;
-  mdb_env_info(parts_->env, &info);
-  mdb_env_stat(parts_->env, &stat);
+  mdb_env_info(handles_->env, &info);
+  mdb_env_stat(handles_->env, &stat);
   return (info.me_last_pgno + 1) * stat.ms_psize;
 }
 
 uint64_t Tree::FreeBytes() const {
   constexpr MDB_dbi kFreePages = 0;  // LMDB's own: transaction -> count, pages
   MDB_txn* txn = nullptr;
-  if (mdb_txn_begin(parts_->env, nullptr, MDB_RDONLY, &txn) != 0) return 0;
+  if (mdb_txn_begin(handles_->env, nullptr, MDB_RDONLY, &txn) != 0) return 0;
   MDB_cursor* cursor = nullptr;
   uint64_t pages = 0;
   MDB_val key;
@@ -312,16 +312,16 @@ uint64_t Tree::FreeBytes() const {
   if (cursor != nullptr) mdb_cursor_close(cursor);
   mdb_txn_abort(txn);
   MDB_stat stat;
-  mdb_env_stat(parts_->env, &stat);
+  mdb_env_stat(handles_->env, &stat);
   return pages * stat.ms_psize;
 }
 
 Result<std::unique_ptr<Tree::Cursor>> Tree::Seek(const Position& first) {
   if (auto done = BeginRead(); !done) return tl::unexpected(done.error());
   MDB_cursor* opened = nullptr;
-  const int error = mdb_cursor_open(parts_->read, parts_->DatabaseOf(first), &opened);
-  if (error != 0) return parts_->Fail("cannot read", error);
-  std::unique_ptr<Cursor> cursor(new Cursor(parts_->path, opened));
+  const int error = mdb_cursor_open(handles_->read, handles_->DatabaseOf(first), &opened);
+  if (error != 0) return handles_->Fail("cannot read", error);
+  std::unique_ptr<Cursor> cursor(new Cursor(handles_->path, opened));
   PositionKey key(first);
   if (auto done = cursor->Move(MDB_SET_RANGE, {key.bytes, kPositionBytes}); !done) {
     return tl::unexpected(done.error());

@@ -91,11 +91,11 @@ class Tree {
   Result<Outcome> WriteBatch(const Batch& batch, const std::function<void()>& before_commit);
 
  private:
-  struct Parts;
-  explicit Tree(std::unique_ptr<Parts> parts);
+  struct Handles;
+  explicit Tree(std::unique_ptr<Handles> handles);
   Result<void> BeginRead();
 
-  std::unique_ptr<Parts> parts_;
+  std::unique_ptr<Handles> handles_;
 };
 
 }  // namespace cartwheel

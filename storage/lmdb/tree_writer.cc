@@ -10,7 +10,7 @@
 #include "base/coding.h"
 #include "storage/lmdb/leaf_writer.h"
 #include "storage/lmdb/page_guard.h"
-#include "storage/lmdb/tree_parts.h"
+#include "storage/lmdb/tree_handles.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -111,19 +111,19 @@ int Writer::WriteMark(const LogMark& mark) {
 
 Result<Tree::Outcome> Tree::WriteBatch(const Batch& batch,
                                        const std::function<void()>& before_commit) {
-  int error = parts_->TryToWrite(batch, before_commit);
+  int error = handles_->TryToWrite(batch, before_commit);
   for (int tries = 1; error == EIO && tries < kMostTries; ++tries) {
-    if (IsDiskFull(parts_->env)) return Outcome::kDiskFull;
+    if (IsDiskFull(handles_->env)) return Outcome::kDiskFull;
     // There may have been no room a moment ago. All pages of the transaction are written again.
-    error = parts_->TryToWrite(batch, before_commit);
+    error = handles_->TryToWrite(batch, before_commit);
   }
   if (error == MDB_MAP_FULL) return Outcome::kMapFull;
   if (error == ENOSPC || error == EDQUOT) return Outcome::kDiskFull;
-  if (error != 0) return parts_->Fail("cannot write a checkpoint", error);
+  if (error != 0) return handles_->Fail("cannot write a checkpoint", error);
   return Outcome::kDone;
 }
 
-int Tree::Parts::TryToWrite(const Batch& batch, const std::function<void()>& before_commit) {
+int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& before_commit) {
   Writer writer(env, {data, hints, leaves, meta});
   int error = 0;
   const bool whole = PageGuard::Run([&] {

@@ -31,7 +31,7 @@ struct PositionKey {
   MDB_val value() { return {kPositionBytes, bytes}; }
 };
 
-struct Tree::Parts {
+struct Tree::Handles {
   std::string path;
   MDB_env* env = nullptr;
   MDB_dbi data = 0;
@@ -42,7 +42,7 @@ struct Tree::Parts {
   bool reading = false;
   bool made_new = false;
 
-  ~Parts() {
+  ~Handles() {
     if (read != nullptr) mdb_txn_abort(read);
     if (env != nullptr) mdb_env_close(env);
   }
