@@ -95,8 +95,10 @@ void SMove(Execution& x) {
   if (!x.HasRoomFor(x.StoredBytes(destination) + member.size())) return;
   TakeMembers(x, {std::string(member)}, "srem");
   Collection& set = x.Open(destination, ElementKind::kSet);
-  if (!set.Has(member)) x.Note(kNotifySet, "sadd", destination);
-  set.Put(member);
+  if (!set.Has(member)) {
+    set.Put(member);
+    x.Note(kNotifySet, "sadd", destination);
+  }
   x.reply().Integer(1);
 }
 
