@@ -31,7 +31,7 @@ constexpr int kSpare = 3;
 constexpr size_t kStepBytes = 3;
 
 // The first byte of a step; what is below is the number of a message type, several times over.
-constexpr uint8_t kClient = 4 * Forger::kTypes;
+constexpr uint8_t kClient = 3 * Forger::kTypes;
 constexpr uint8_t kTamper = 235;
 constexpr uint8_t kWait = 244;
 constexpr uint8_t kBreakLinks = 251;
