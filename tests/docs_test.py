@@ -10,9 +10,9 @@ import sys
 
 
 def commands(root):
-    families = [*sorted((root / "commands").glob("*.cc")), *sorted((root / "server/commands").glob("*.cc"))]
+    families = [*sorted((root / "commands").rglob("*.cc")), *sorted((root / "server/commands").glob("*.cc"))]
     return [name for family in families
-            for name in re.findall(r'^    \{"([a-z._]+)",', family.read_text(encoding="utf-8"), re.M)]
+            for name in re.findall(r'^    \{"([a-z._]+)",\s+-?\d', family.read_text(encoding="utf-8"), re.M)]
 
 
 def missing_commands(root):
