@@ -143,6 +143,11 @@ void Collection::Write(std::string_view name, std::optional<Entry> entry) {
 void Collection::Put(std::string_view name, std::string_view value) {
   const std::string own_name(name);
   Begin();
+  if (kind_ == ElementKind::kSet && !events_->empty()) {
+    // Within one round, one event for a member is enough.
+    const Element old = ElementOf(own_name);
+    if (!old.entries.empty() && events_->delta.context.Contains(old.entries.front().dot)) return;
+  }
   Entry entry;
   entry.value = value;
   Write(own_name, std::move(entry));
