@@ -20,7 +20,7 @@ constexpr int64_t kFarMs = 100'000'000;
 // line. So this bound only finds programs that hang.
 constexpr int64_t kScriptsUs = 20 * kDeadlineUs;
 
-// Runs commands of three words each, of which the last may be empty. It declares no key, and it
+// Runs commands of three words each. The last word may be empty. It declares no key, and it
 // becomes long at about the third command.
 constexpr char kGroupScript[] = R"lua(
 local replies = {}
