@@ -42,6 +42,12 @@ endif()
 if(FUZZERS)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
+# We throw nothing. Calls into shared libraries need no stub, since all are bound at the start.
+add_compile_options(-fno-exceptions -fno-plt)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  # g++ clears and copies small structs with `rep`, which takes long to begin.
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-mstringop-strategy=libcall>)
+endif()
 include_directories(${CMAKE_SOURCE_DIR})
 
 # Most of a file's time goes into what it includes, so a few files of a library are compiled as one.
@@ -63,17 +69,32 @@ pkg_check_modules(LUAJIT REQUIRED IMPORTED_TARGET luajit)
 find_library(LUA_CJSON lua5.1-cjson REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
+# The libraries' headers are read once for all targets. Without a unity build they are not, so that
+# each file must include what it needs.
+set(common_headers <algorithm> <array> <chrono> <deque> <functional> <map> <memory> <optional> <set>
+    <span> <string> <variant> <vector> <absl/container/btree_map.h> <absl/container/btree_set.h>
+    <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h>
+    <absl/container/inlined_vector.h> <fmt/format.h> <tl/expected.hpp>)
+function(precompiled_headers name)
+  file(CONFIGURE OUTPUT ${name}.cc CONTENT "")
+  add_library(${name} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
+  target_link_libraries(${name} PRIVATE fmt::fmt)
+  target_precompile_headers(${name} PRIVATE ${common_headers} ${ARGN})
+endfunction()
+function(use_headers target headers)
+  if(CMAKE_UNITY_BUILD)
+    target_precompile_headers(${target} REUSE_FROM ${headers})
+  endif()
+endfunction()
+precompiled_headers(headers)
+
 # One static library per folder: a dependency that points up the house does not link.
 function(cartwheel_library name folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${folder}/*.cc)
-  list(FILTER sources EXCLUDE REGEX "/${folder}/(lmdb|memory)/")  # an engine is a library of its own
-  if(NOT sources)
-    add_library(${name} INTERFACE)
-    target_link_libraries(${name} INTERFACE ${ARGN})
-    return()
-  endif()
+  list(FILTER sources EXCLUDE REGEX "/${folder}/(lmdb|memory|scripting)/")  # targets of their own
   add_library(${name} STATIC ${sources})
   target_link_libraries(${name} PUBLIC ${ARGN})
+  use_headers(${name} headers)
 endfunction()
 
 cartwheel_library(base base PkgConfig::XXHASH OpenSSL::Crypto fmt::fmt)
@@ -84,6 +105,12 @@ cartwheel_library(storage_memory storage/memory storage)
 cartwheel_library(storage_lmdb storage/lmdb storage PkgConfig::LMDB Threads::Threads)
 cartwheel_library(commands commands storage values protocol absl::flat_hash_map PkgConfig::LUAJIT
                   ${LUA_CJSON})
+# An error in Lua unwinds these frames.
+file(GLOB scripting_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/commands/scripting/*.cc)
+add_library(scripting OBJECT ${scripting_sources})
+target_compile_options(scripting PRIVATE -fexceptions)
+target_link_libraries(scripting PRIVATE fmt::fmt PkgConfig::LUAJIT)
+target_sources(commands PRIVATE $<TARGET_OBJECTS:scripting>)
 cartwheel_library(cluster_api cluster/api commands)
 cartwheel_library(cluster_ring cluster/ring cluster_api)
 cartwheel_library(cluster_messages cluster/messages cluster_api)
@@ -104,6 +131,9 @@ target_link_libraries(server PUBLIC cluster storage_memory storage_lmdb PkgConfi
                                     spdlog::spdlog Threads::Threads)
 # What most of its files read first, read once.
 target_precompile_headers(server PRIVATE server/execution/command.h)
+# spdlog throws.
+set_source_files_properties(server/process/log.cc PROPERTIES COMPILE_OPTIONS -fexceptions
+                            SKIP_PRECOMPILE_HEADERS ON)
 add_executable(cartwheel server/process/main.cc)
 target_link_libraries(cartwheel server)
 if(NOT SANITIZE)
@@ -114,6 +144,16 @@ endif()
 option(TESTS "build the tests, the simulator, the benchmarks and the examples" ON)
 if(TESTS)
   enable_testing()
+  find_package(GTest REQUIRED)
+  # Optimising a test takes far longer than running it.
+  precompiled_headers(test_headers <gtest/gtest.h>)
+  target_compile_options(test_headers PRIVATE -Og)
+  target_link_libraries(test_headers PRIVATE GTest::gtest)
+  function(use_googletest target)
+    target_link_libraries(${target} GTest::gtest_main fmt::fmt)
+    target_compile_options(${target} PRIVATE -Og)
+    use_headers(${target} test_headers)
+  endfunction()
   add_subdirectory(tests)
   add_subdirectory(bench)
   add_subdirectory(examples)

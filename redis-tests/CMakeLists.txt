@@ -26,9 +26,9 @@ target_link_libraries(chaos_client chaos PkgConfig::HIREDIS Threads::Threads)
 add_executable(fault_proxy fault_proxy.cc proxy_link.cc)
 target_link_libraries(fault_proxy cluster PkgConfig::UV)
 
-find_package(GTest REQUIRED)
 add_executable(unit_chaos history_checker_test.cc quorum_watch_test.cc)
-target_link_libraries(unit_chaos chaos GTest::gtest_main)
+target_link_libraries(unit_chaos chaos)
+use_googletest(unit_chaos)
 add_test(NAME unit_chaos COMMAND unit_chaos)
 set_tests_properties(unit_chaos PROPERTIES LABELS unit TIMEOUT 60 PROCESSORS 2)
 

@@ -1,5 +1,3 @@
-find_package(GTest REQUIRED)
-
 # Labels: unit, script, rules, simulation, process, fuzz; "threads" besides for what TSan should see,
 # and "soak" for what `make test` leaves out.
 # scripts/run-tests runs two tests for each processor, as those of processes mostly wait. A test that
@@ -10,7 +8,8 @@ function(unit_test folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${folder}/*.cc)
   if(sources)
     add_executable(unit_${folder} ${sources})
-    target_link_libraries(unit_${folder} ${ARGN} GTest::gtest_main)
+    target_link_libraries(unit_${folder} ${ARGN})
+    use_googletest(unit_${folder})
     add_test(NAME unit_${folder} COMMAND unit_${folder})
     set_tests_properties(unit_${folder} PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)
   endif()
@@ -28,12 +27,6 @@ foreach(test unit_storage unit_server)
     set_tests_properties(${test} PROPERTIES LABELS "unit;threads")
   endif()
 endforeach()
-
-# What most of their files read first, read once: it takes more than half of their time.
-target_precompile_headers(unit_cluster PRIVATE <gtest/gtest.h>
-  ${CMAKE_SOURCE_DIR}/cluster/requests/coordinator.h)
-target_precompile_headers(unit_server PRIVATE <gtest/gtest.h>
-  ${CMAKE_SOURCE_DIR}/server/execution/command.h)
 
 # Who may include whom, and what the core may not do.
 set(rules ${CMAKE_CURRENT_SOURCE_DIR}/rules_test.py)

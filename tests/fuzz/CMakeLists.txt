@@ -46,6 +46,7 @@ foreach(source ${fuzz_sources})
   # What it includes: fuzzing a parser should not build the server.
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
   target_link_libraries(${target} base)
+  use_headers(${target} headers)
   if(name STREQUAL "bus")
     target_link_libraries(${target} simulation)
   endif()

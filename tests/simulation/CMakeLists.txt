@@ -4,9 +4,11 @@ file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DI
 list(FILTER simulation_sources EXCLUDE REGEX "(main|_test)\\.cc$")
 add_library(simulation STATIC ${simulation_sources})
 target_link_libraries(simulation PUBLIC cluster absl::btree absl::flat_hash_map absl::flat_hash_set)
+use_headers(simulation headers)
 
 add_executable(cartwheel-sim main.cc)
 target_link_libraries(cartwheel-sim simulation)
+use_headers(cartwheel-sim headers)
 if(NOT SANITIZE)
   target_link_libraries(cartwheel-sim PkgConfig::JEMALLOC)
 endif()
@@ -14,7 +16,8 @@ set_target_properties(cartwheel-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_
 
 file(GLOB_RECURSE simulation_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
 add_executable(unit_simulation ${simulation_tests})
-target_link_libraries(unit_simulation simulation GTest::gtest_main)
+target_link_libraries(unit_simulation simulation)
+use_googletest(unit_simulation)
 add_test(NAME unit_simulation COMMAND unit_simulation)
 set_tests_properties(unit_simulation PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)
 
