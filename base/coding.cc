@@ -2,6 +2,24 @@
 
 namespace cartwheel {
 
+void Writer::Raw(std::string_view bytes) {
+  if (bytes.size() <= sizeof(buffer_)) {
+    const size_t at = MakeRoom(bytes.size());
+    size_ = at + bytes.copy(buffer_ + at, bytes.size());
+    return;
+  }
+  // Later fields must not make the string move a large one.
+  constexpr size_t kLargeField = 64 << 10;
+  if (bytes.size() >= kLargeField) out_->reserve(out_->size() + bytes.size() + kLargeField);
+  Flush();
+  out_->append(bytes);
+}
+
+void Writer::Flush() {
+  out_->append(buffer_, size_);
+  size_ = 0;
+}
+
 uint64_t Reader::LongVarint() {
   uint64_t value = 0;
   const std::string_view bytes = rest_.substr(0, 10);

@@ -65,6 +65,51 @@ inline uint64_t GetFixed64(const char* bytes) {
   return value;
 }
 
+// Appends many small fields to a string, faster than the Put functions do. It collects them on the
+// stack. They are in the string after Flush, or when the writer ends.
+class Writer {
+ public:
+  explicit Writer(std::string* out) : out_(out) {}
+  Writer(const Writer&) = delete;
+  ~Writer() { Flush(); }
+
+  void Byte(uint8_t value) { Fixed(value); }
+  void Fixed32(uint32_t value) { Fixed(value); }
+  void Fixed64(uint64_t value) { Fixed(value); }
+  [[gnu::always_inline]] void Varint(uint64_t value) {
+    size_t at = MakeRoom(kMostVarintBytes);
+    for (; value >= 0x80; value >>= 7) buffer_[at++] = static_cast<char>(value | 0x80);
+    buffer_[at] = static_cast<char>(value);
+    size_ = at + 1;
+  }
+  void Bytes(std::string_view bytes) {
+    Varint(bytes.size());
+    Raw(bytes);
+  }
+  void Raw(std::string_view bytes);
+  void Flush();
+
+ private:
+  static constexpr size_t kMostVarintBytes = 10;
+
+  // Returns where the bytes go.
+  [[gnu::always_inline]] size_t MakeRoom(size_t bytes) {
+    if (size_ <= sizeof(buffer_) - bytes) return size_;
+    Flush();
+    return 0;
+  }
+  template <typename Integer>
+  [[gnu::always_inline]] void Fixed(Integer value) {
+    const size_t at = MakeRoom(sizeof(value));
+    std::memcpy(buffer_ + at, &value, sizeof(value));
+    size_ = at + sizeof(value);
+  }
+
+  std::string* out_;
+  size_t size_ = 0;
+  char buffer_[256];
+};
+
 class Reader {
  public:
   explicit Reader(std::string_view bytes) : rest_(bytes) {}
@@ -88,7 +133,7 @@ class Reader {
     rest_.remove_prefix(8);
     return value;
   }
-  uint64_t Varint() {
+  [[gnu::always_inline]] uint64_t Varint() {
     if (!rest_.empty() && static_cast<uint8_t>(rest_[0]) < 0x80) return Byte();
     return LongVarint();
   }

@@ -3,6 +3,8 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+// Most inputs are so short that a call into the library takes as long as the hash.
+#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include "base/check.h"

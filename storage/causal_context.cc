@@ -24,14 +24,21 @@ std::string ToString(const Dot& dot) {
   return std::string(text, static_cast<size_t>(length));
 }
 
-std::optional<CausalContext> CausalContext::FromParts(absl::InlinedVector<Entry, 1> vector,
-                                                      std::vector<DotRun> cloud) {
-  for (size_t i = 0; i < vector.size(); ++i) {
-    if (vector[i].counter == 0 || vector[i].counter > kMaxCounter) return std::nullopt;
-    if (i > 0 && vector[i].actor <= vector[i - 1].actor) return std::nullopt;
+bool CausalContext::AssignVector(std::span<const Entry> vector) {
+  Clear();
+  if (vector.size() > 1) vector_.reserve(vector.size());
+  for (const Entry& entry : vector) {
+    if (entry.counter == 0 || entry.counter > kMaxCounter) return false;
+    if (!vector_.empty() && entry.actor <= vector_.back().actor) return false;
+    vector_.push_back(entry);
   }
+  return true;
+}
+
+std::optional<CausalContext> CausalContext::FromParts(const absl::InlinedVector<Entry, 1>& vector,
+                                                      std::vector<DotRun> cloud) {
   CausalContext context;
-  context.vector_ = std::move(vector);
+  if (!context.AssignVector(vector)) return std::nullopt;
   for (size_t i = 0; i < cloud.size(); ++i) {
     const DotRun& run = cloud[i];
     if (run.last > kMaxCounter || run.first > run.last) return std::nullopt;

@@ -10,6 +10,7 @@
 #include <compare>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -58,8 +59,11 @@ class CausalContext {
   // From a vector and a cloud that came from outside; nothing unless they are in the one form that
   // this class keeps: sorted, unique, no counter of 0 or above kMaxCounter, no run that touches
   // another one or belongs into the vector.
-  static std::optional<CausalContext> FromParts(absl::InlinedVector<Entry, 1> vector,
+  static std::optional<CausalContext> FromParts(const absl::InlinedVector<Entry, 1>& vector,
                                                 std::vector<DotRun> cloud);
+
+  // The same in place, without a cloud. After false the context is unspecified.
+  bool AssignVector(std::span<const Entry> vector);
 
   bool empty() const { return vector_.empty() && cloud_.empty(); }
   bool Contains(const Dot& dot) const;

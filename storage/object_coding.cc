@@ -46,19 +46,52 @@ uint64_t IndexOf(const Actors& actors, const Actor& actor) {
   return index;
 }
 
-void WriteContext(const CausalContext& context, const Actors& actors, std::string* out) {
-  PutVarint(out, actors.size());
+void WriteContext(const CausalContext& context, const Actors& actors, Writer* out) {
+  out->Varint(actors.size());
   for (const auto& entry : actors) {
-    PutFixed64(out, entry.actor.node);
-    PutFixed64(out, entry.actor.birth);
-    PutVarint(out, entry.counter);
+    out->Fixed64(entry.actor.node);
+    out->Fixed64(entry.actor.birth);
+    out->Varint(entry.counter);
   }
-  PutVarint(out, context.cloud().size());
+  out->Varint(context.cloud().size());
   for (const DotRun& run : context.cloud()) {
-    PutVarint(out, IndexOf(actors, run.actor));
-    PutVarint(out, run.first);
-    PutVarint(out, run.last - run.first);
+    out->Varint(IndexOf(actors, run.actor));
+    out->Varint(run.first);
+    out->Varint(run.last - run.first);
   }
+}
+
+void WriteReplaces(const std::vector<Replaced>& replaces, Writer* out) {
+  out->Varint(replaces.size());
+  for (const Replaced& replaced : replaces) {
+    out->Fixed64(replaced.operation);
+    out->Byte(replaced.attempt);
+  }
+}
+
+void WriteObject(const Object& object, std::string* text) {
+  Writer out(text);
+  const Actors actors = ActorsOf(object.context);
+  WriteContext(object.context, actors, &out);
+  out.Varint(object.siblings.size());
+  for (const Sibling& sibling : object.siblings) {
+    out.Varint(IndexOf(actors, sibling.dot.actor));
+    out.Varint(sibling.dot.counter);
+    out.Fixed64(sibling.time);
+    out.Fixed64(sibling.operation);
+    out.Varint(static_cast<uint64_t>(sibling.expires_at_ms));
+    const uint8_t retried = sibling.attempt != 0 ? kRetried : 0;
+    const uint8_t replaces = sibling.replaces.empty() ? 0 : kReplaces;
+    const uint8_t counts = sibling.counter ? kCounts : 0;
+    out.Byte(static_cast<uint8_t>(sibling.kind) | retried | replaces | counts);
+    out.Bytes(sibling.bytes);
+    if (sibling.attempt != 0) out.Byte(sibling.attempt);
+    if (!sibling.replaces.empty()) WriteReplaces(sibling.replaces, &out);
+    if (sibling.counter) WriteCounter(*sibling.counter, actors, &out);
+  }
+  if (!object.elements) return;
+  out.Flush();
+  object.elements->Encode(text);
 }
 
 // Reads {actor:varint counter:varint}.
@@ -72,7 +105,6 @@ std::optional<Dot> ReadDot(Reader* reader, const Actors& actors) {
 bool ReadActors(Reader* reader, Actors* actors) {
   const auto count = ReadCount(reader, kLeastActorBytes);
   if (!count) return false;
-  actors->reserve(*count);
   for (size_t i = 0; i < *count; ++i) {
     const uint64_t node = reader->Fixed64();
     const uint64_t birth = reader->Fixed64();
@@ -82,16 +114,17 @@ bool ReadActors(Reader* reader, Actors* actors) {
   return reader->ok();
 }
 
-std::optional<CausalContext> ReadContext(Reader* reader, Actors* actors) {
-  if (!ReadActors(reader, actors)) return std::nullopt;
+bool ReadContext(Reader* reader, Actors* actors, CausalContext* context) {
+  if (!ReadActors(reader, actors)) return false;
   const auto count = ReadCount(reader, kLeastRunBytes);
-  if (!count) return std::nullopt;
+  if (!count) return false;
+  if (*count == 0) return context->AssignVector(*actors);
   std::vector<DotRun> cloud;
   cloud.reserve(*count);
   for (size_t i = 0; i < *count; ++i) {
     const auto first = ReadDot(reader, *actors);
     const uint64_t more = reader->Varint();
-    if (!first || more > CausalContext::kMaxCounter) return std::nullopt;
+    if (!first || more > CausalContext::kMaxCounter) return false;
     cloud.push_back({first->actor, first->counter, first->counter + more});
   }
   absl::InlinedVector<CausalContext::Entry, 1> vector;
@@ -103,10 +136,12 @@ std::optional<CausalContext> ReadContext(Reader* reader, Actors* actors) {
     if (entry.counter > 0) {
       vector.push_back(entry);
     } else if (run == cloud.end() || run->actor != entry.actor) {
-      return std::nullopt;
+      return false;
     }
   }
-  return CausalContext::FromParts(std::move(vector), std::move(cloud));
+  auto whole = CausalContext::FromParts(vector, std::move(cloud));
+  if (whole) *context = *std::move(whole);
+  return whole.has_value();
 }
 
 bool ReadReplaces(Reader* reader, std::vector<Replaced>* replaces) {
@@ -169,50 +204,29 @@ bool AreSiblings(const Object& object) {
 }  // namespace
 
 void EncodeContext(const CausalContext& context, std::string* out) {
-  WriteContext(context, ActorsOf(context), out);
+  Writer writer(out);
+  WriteContext(context, ActorsOf(context), &writer);
 }
 
 Result<CausalContext> DecodeContext(std::string_view bytes) {
   Reader reader(bytes);
   Actors actors;
-  auto context = ReadContext(&reader, &actors);
-  if (!context || !reader.done()) return Error(ErrorCode::kInvalid, "malformed causal context");
-  return *std::move(context);
+  CausalContext context;
+  if (ReadContext(&reader, &actors, &context) && reader.done()) return context;
+  return Error(ErrorCode::kInvalid, "malformed causal context");
 }
 
 void EncodeObject(const Object& object, std::string* out) {
   if (const size_t size = ByteSize(object); size >= kLargeObject) {
     constexpr size_t kReplacesBytes = 9 * kMostReplaced;
-    out->reserve(out->size() + size + object.siblings.size() * kReplacesBytes);
+    out->reserve(out->size() + size + object.siblings.size() * kReplacesBytes + kLargeObject);
   }
-  const Actors actors = ActorsOf(object.context);
-  WriteContext(object.context, actors, out);
-  PutVarint(out, object.siblings.size());
-  for (const Sibling& sibling : object.siblings) {
-    PutVarint(out, IndexOf(actors, sibling.dot.actor));
-    PutVarint(out, sibling.dot.counter);
-    PutFixed64(out, sibling.time);
-    PutFixed64(out, sibling.operation);
-    PutVarint(out, static_cast<uint64_t>(sibling.expires_at_ms));
-    const uint8_t retried = sibling.attempt != 0 ? kRetried : 0;
-    const uint8_t replaces = sibling.replaces.empty() ? 0 : kReplaces;
-    const uint8_t counts = sibling.counter ? kCounts : 0;
-    out->push_back(
-        static_cast<char>(static_cast<uint8_t>(sibling.kind) | retried | replaces | counts));
-    PutBytes(out, sibling.bytes);
-    if (sibling.attempt != 0) out->push_back(static_cast<char>(sibling.attempt));
-    if (!sibling.replaces.empty()) EncodeReplaces(sibling.replaces, out);
-    if (sibling.counter) WriteCounter(*sibling.counter, actors, out);
-  }
-  if (object.elements) object.elements->Encode(out);
+  WriteObject(object, out);
 }
 
 void EncodeReplaces(const std::vector<Replaced>& replaces, std::string* out) {
-  PutVarint(out, replaces.size());
-  for (const Replaced& replaced : replaces) {
-    PutFixed64(out, replaced.operation);
-    out->push_back(static_cast<char>(replaced.attempt));
-  }
+  Writer writer(out);
+  WriteReplaces(replaces, &writer);
 }
 
 bool DecodeReplaces(std::string_view bytes, std::vector<Replaced>* replaces) {
@@ -225,13 +239,11 @@ namespace {
 bool Decode(std::string_view bytes, std::string_view* outline, bool intact, Object* object) {
   Reader reader(bytes);
   Actors actors;
-  auto context = ReadContext(&reader, &actors);
-  if (!context) return false;
+  if (!ReadContext(&reader, &actors, &object->context)) return false;
   const auto count = ReadCount(&reader, kLeastSiblingBytes);
   if (!count) return false;
-  object->context = *std::move(context);
-  object->siblings.clear();
-  object->siblings.reserve(*count);
+  if (!object->siblings.empty()) object->siblings.clear();
+  if (*count > 1) object->siblings.reserve(*count);
   for (size_t i = 0; i < *count; ++i) {
     if (!ReadSibling(&reader, actors, outline, &object->siblings.emplace_back())) return false;
   }

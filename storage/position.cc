@@ -1,7 +1,7 @@
 #include "storage/position.h"
 
 #include <algorithm>
-#include <string>
+#include <charconv>
 
 #include "base/hash.h"
 
@@ -40,12 +40,12 @@ uint16_t HashSlot(std::string_view key, Partitioner partitioner) {
 
 std::optional<uint16_t> KeyPlacement::SlotOfAll(uint32_t db) const {
   if (!together.Contains(db)) return std::nullopt;
-  return HashSlot("db" + std::to_string(db), Partitioner::kSlot);
+  char name[12] = "db";
+  return Crc16({name, std::to_chars(name + 2, std::end(name), db).ptr}) & (kSlotCount - 1);
 }
 
 uint16_t KeyPlacement::SlotOf(uint32_t db, std::string_view key) const {
-  const std::optional<uint16_t> shared = SlotOfAll(db);
-  return shared ? *shared : HashSlot(key, partitioner);
+  return together.Contains(db) ? *SlotOfAll(db) : HashSlot(key, partitioner);
 }
 
 Position PositionOf(uint32_t db, std::string_view key, const KeyPlacement& placement) {

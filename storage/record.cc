@@ -76,13 +76,14 @@ void AppendRecord(uint64_t version_hash, uint32_t db, std::string_view key, cons
 }
 
 void BeginRecord(const RecordView& head, bool has_outline, std::string* image) {
-  image->push_back(static_cast<char>(kRecordVersion));
-  PutFixed64(image, head.version_hash);
-  PutFixed32(image, 0);
-  image->push_back(static_cast<char>(head.flags() | (has_outline ? kRecordHasOutline : 0)));
-  if (head.mark != 0) PutFixed64(image, head.mark);
-  PutVarint(image, head.db);
-  PutBytes(image, head.key);
+  Writer out(image);
+  out.Byte(kRecordVersion);
+  out.Fixed64(head.version_hash);
+  out.Fixed32(0);
+  out.Byte(head.flags() | (has_outline ? kRecordHasOutline : 0));
+  if (head.mark != 0) out.Fixed64(head.mark);
+  out.Varint(head.db);
+  out.Bytes(head.key);
 }
 
 void EndRecord(size_t begin, size_t end, uint64_t version_hash, std::string* image) {

@@ -13,7 +13,7 @@ void Join(const Boxed<Counter>& other, Sibling* number) {
   // An emptied number has no value. Its parts count again if a sibling turns up that lives on.
   const auto value = ParseAmount(number->bytes);
   Counter joined = number->counter ? *number->counter : Counter{.base = number->base()};
-  const std::vector<CounterPart> own = joined.parts;
+  const CounterParts own = joined.parts;
   joined.Join(other->parts);
   if (value && joined.parts != own)
     number->bytes = FormatAmount(Counted(*value, own, joined.parts));

@@ -2,7 +2,6 @@
 // cluster/messages/repair_messages.cc.
 #pragma once
 
-#include <charconv>
 #include <cstdint>
 #include <initializer_list>
 #include <string>
@@ -21,11 +20,10 @@ class Head {
 
   Head& Number(uint64_t value) {
     CHECK(size_ + 10 <= sizeof(bytes_));
-    while (value >= 0x80) {
-      bytes_[size_++] = static_cast<char>(value | 0x80);
-      value >>= 7;
-    }
-    bytes_[size_++] = static_cast<char>(value);
+    size_t at = size_;
+    for (; value >= 0x80; value >>= 7) bytes_[at++] = static_cast<char>(value | 0x80);
+    bytes_[at] = static_cast<char>(value);
+    size_ = at + 1;
     return *this;
   }
 
@@ -40,31 +38,8 @@ class Head {
   size_t size_ = 0;
 };
 
-inline void AppendHeader(char kind, size_t number, std::string* out) {
-  char text[24];
-  text[0] = kind;
-  char* end = std::to_chars(text + 1, text + sizeof(text), number).ptr;
-  *end++ = '\r';
-  *end++ = '\n';
-  out->append(text, static_cast<size_t>(end - text));
-}
-
-// From this size on room is made for a field's end as well: the string would grow by moving it.
-inline constexpr size_t kLargeField = 64 << 10;
-
-inline void AppendField(std::string_view field, std::string* out) {
-  if (field.size() >= kLargeField) out->reserve(out->size() + field.size() + kLargeField);
-  AppendHeader('$', field.size(), out);
-  out->append(field);
-  out->append("\r\n", 2);
-}
-
-inline void AppendFrame(const Head& head, std::initializer_list<std::string_view> fields,
-                        std::string* out) {
-  AppendHeader('*', 1 + fields.size(), out);
-  AppendField(head.view(), out);
-  for (const std::string_view field : fields) AppendField(field, out);
-}
+void AppendFrame(const Head& head, std::initializer_list<std::string_view> fields,
+                 std::string* out);
 
 inline constexpr uint64_t kMaxDb = kMaxDatabases - 1;
 // No monotonic clock shows more: 36,000 years.

@@ -28,7 +28,7 @@ CausalContext PrunedContext(const Object& object) {
   for (const DotRun& run : object.context.cloud()) {
     if (is_of(run.actor)) cloud.push_back(run);
   }
-  auto pruned = CausalContext::FromParts(std::move(entries), std::move(cloud));
+  auto pruned = CausalContext::FromParts(entries, std::move(cloud));
   CHECK(pruned.has_value());
   return *std::move(pruned);
 }

@@ -141,12 +141,13 @@ void Coordinator::SendRead(const Turn& turn, const Operation& op, const Asked& a
 
 void Coordinator::SendQuestion(const Turn& turn, const Operation& op, NodeId node) const {
   std::string keys;
-  size_t index = 0;
+  Writer out(&keys);
   for (const Workspace::Entry& entry : op.round->workspace.entries()) {
-    PutVarint(&keys, entry.key.db);
-    PutBytes(&keys, entry.key.bytes);
-    PutFixed64(&keys, op.round->have[index++]);
+    out.Varint(entry.key.db);
+    out.Bytes(entry.key.bytes);
+    out.Fixed64(op.round->have[entry.number]);
   }
+  out.Flush();
   turn.Request(node, ConfirmRequest{.request = op.id,
                                     .epoch = context_->epoch(),
                                     .fallback = !Replicates(op, node),

@@ -184,24 +184,25 @@ bool DecodeRuns(Reader* reader, const ActorIndex& actors, CausalContext* context
       return false;
     }
   }
-  auto made = CausalContext::FromParts(std::move(vector), std::move(cloud));
+  auto made = CausalContext::FromParts(vector, std::move(cloud));
   if (!reader->ok() || !made) return false;
   *context = *std::move(made);
   return true;
 }
 
 void EncodeElement(const Element& element, ActorIndex* actors, std::string* out) {
-  PutVarint(out, element.entries.size() * 2 + (element.cover.empty() ? 0 : 1));
+  Writer writer(out);
+  writer.Varint(element.entries.size() * 2 + (element.cover.empty() ? 0 : 1));
   for (const Entry& entry : element.entries) {
-    out->push_back(static_cast<char>((entry.expires_at_ms != 0 ? kExpires : 0) |
-                                     (entry.counter ? kHasCounter : 0)));
-    PutVarint(out, actors->Note(entry.dot.actor));
-    PutVarint(out, entry.dot.counter);
-    PutFixed64(out, entry.time);
-    if (entry.expires_at_ms != 0) PutVarint(out, static_cast<uint64_t>(entry.expires_at_ms));
-    if (entry.counter) WriteCounter(*entry.counter, {}, out);
-    PutBytes(out, entry.value);
+    writer.Byte((entry.expires_at_ms != 0 ? kExpires : 0) | (entry.counter ? kHasCounter : 0));
+    writer.Varint(actors->Note(entry.dot.actor));
+    writer.Varint(entry.dot.counter);
+    writer.Fixed64(entry.time);
+    if (entry.expires_at_ms != 0) writer.Varint(static_cast<uint64_t>(entry.expires_at_ms));
+    if (entry.counter) WriteCounter(*entry.counter, {}, &writer);
+    writer.Bytes(entry.value);
   }
+  writer.Flush();
   if (!element.cover.empty()) EncodeRuns(element.cover, actors, out);
 }
 

@@ -10,13 +10,13 @@ constexpr Amount kLimit = Amount{1} << 126;
 
 Amount Sum(Amount a, Amount b) { return std::clamp(a + b, -kLimit, kLimit); }
 
-Amount SumOf(const std::vector<CounterPart>& parts) {
+Amount SumOf(const CounterParts& parts) {
   Amount sum = 0;
   for (const CounterPart& part : parts) sum = Sum(sum, part.sum);
   return sum;
 }
 
-std::vector<CounterPart>::iterator PlaceOf(const Dot& name, std::vector<CounterPart>* parts) {
+CounterParts::iterator PlaceOf(const Dot& name, CounterParts* parts) {
   return std::lower_bound(parts->begin(), parts->end(), name,
                           [](const CounterPart& part, const Dot& dot) { return part.first < dot; });
 }
@@ -26,7 +26,7 @@ bool IsLater(const CounterPart& a, const CounterPart& b) {
 }
 
 // The part in which the actor counts on. It has several if numbers met that began apart.
-CounterPart* LatestOf(const Actor& actor, std::vector<CounterPart>* parts) {
+CounterPart* LatestOf(const Actor& actor, CounterParts* parts) {
   CounterPart* latest = nullptr;
   for (CounterPart& part : *parts) {
     if (part.first.actor != actor || part.latest == 0) continue;
@@ -47,7 +47,7 @@ void Counter::Add(const Dot& dot, Amount amount) {
   }
 }
 
-void Counter::Join(const std::vector<CounterPart>& others) {
+void Counter::Join(const CounterParts& others) {
   for (const CounterPart& other : others) {
     const auto mine = PlaceOf(other.first, &parts);
     if (mine == parts.end() || mine->first != other.first) {
@@ -66,8 +66,7 @@ void Counter::AddUp() {
   parts = {{named->first, 0, sum}};
 }
 
-Amount Counted(Amount value, const std::vector<CounterPart>& own,
-               const std::vector<CounterPart>& joined) {
+Amount Counted(Amount value, const CounterParts& own, const CounterParts& joined) {
   const Amount counted = Sum(Sum(value, -SumOf(own)), SumOf(joined));
   return std::clamp(counted, kLeastAmount, kMostAmount);
 }

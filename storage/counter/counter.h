@@ -7,8 +7,9 @@
 // contains the other (docs/decisions/0016-counters-add-up.md).
 #pragma once
 
+#include <absl/container/inlined_vector.h>
+
 #include <cstdint>
-#include <vector>
 
 #include "storage/causal_context.h"
 #include "storage/counter/amount.h"
@@ -23,16 +24,18 @@ struct CounterPart {
   bool operator==(const CounterPart&) const = default;
 };
 
+using CounterParts = absl::InlinedVector<CounterPart, 1>;
+
 struct Counter {
   // The operation of the plain write that the number grew from. If it grew from nothing: the expiry
   // that ended what had been there, the time of the last flush, or 0.
   uint64_t base = 0;
-  std::vector<CounterPart> parts = {};  // sorted by name
+  CounterParts parts = {};  // sorted by name
 
   // Notes an INCR.
   void Add(const Dot& dot, Amount amount);
   // Takes what another counter of the same base has more.
-  void Join(const std::vector<CounterPart>& others);
+  void Join(const CounterParts& others);
   // Makes one part of all. Right only if every replica holds these parts or later states of them:
   // the new part has the name of an old one and counts as its earliest state. So where a counter
   // that still has the old parts turns up, they all take the place of the new one.
@@ -42,7 +45,6 @@ struct Counter {
 };
 
 // `value` with all that `joined` has more than `own`. Stays in range.
-Amount Counted(Amount value, const std::vector<CounterPart>& own,
-               const std::vector<CounterPart>& joined);
+Amount Counted(Amount value, const CounterParts& own, const CounterParts& joined);
 
 }  // namespace cartwheel

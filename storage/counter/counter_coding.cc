@@ -7,9 +7,9 @@ namespace {
 
 constexpr size_t kLeastPartBytes = 5;
 
-void PutSigned(std::string* out, int64_t value) {
+void PutSigned(Writer* out, int64_t value) {
   const auto bits = static_cast<uint64_t>(value);
-  PutVarint(out, bits << 1 ^ (value < 0 ? UINT64_MAX : 0));
+  out->Varint(bits << 1 ^ (value < 0 ? UINT64_MAX : 0));
 }
 
 int64_t ReadSigned(Reader* reader) {
@@ -52,25 +52,18 @@ uint64_t FindActor(const Actors& actors, const Actor& actor) {
   return found ? static_cast<uint64_t>(entry - actors.begin()) : actors.size();
 }
 
-std::optional<size_t> ReadCount(Reader* reader, size_t least_bytes) {
-  const uint64_t count = reader->Varint();
-  const size_t left = reader->rest().size();
-  if (!reader->ok() || count > left || count * least_bytes > left) return std::nullopt;
-  return static_cast<size_t>(count);
-}
-
-void WriteCounter(const Counter& counter, const Actors& actors, std::string* out) {
-  PutFixed64(out, counter.base);
-  PutVarint(out, counter.parts.size());
+void WriteCounter(const Counter& counter, const Actors& actors, Writer* out) {
+  out->Fixed64(counter.base);
+  out->Varint(counter.parts.size());
   for (const CounterPart& part : counter.parts) {
     const uint64_t index = FindActor(actors, part.first.actor);
-    PutVarint(out, index);
+    out->Varint(index);
     if (index == actors.size()) {
-      PutFixed64(out, part.first.actor.node);
-      PutFixed64(out, part.first.actor.birth);
+      out->Fixed64(part.first.actor.node);
+      out->Fixed64(part.first.actor.birth);
     }
-    PutVarint(out, part.first.counter);
-    PutVarint(out, part.latest == 0 ? 0 : part.latest - part.first.counter + 1);
+    out->Varint(part.first.counter);
+    out->Varint(part.latest == 0 ? 0 : part.latest - part.first.counter + 1);
     PutSigned(out, static_cast<int64_t>(part.sum / kAmountOfOne));
     PutSigned(out, static_cast<int64_t>(part.sum % kAmountOfOne));
   }

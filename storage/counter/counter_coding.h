@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string>
 
 #include "base/coding.h"
 #include "storage/causal_context.h"
@@ -22,9 +21,14 @@ using Actors = absl::InlinedVector<CausalContext::Entry, 4>;
 uint64_t FindActor(const Actors& actors, const Actor& actor);
 
 // A list's length, or nothing if that many elements cannot follow.
-std::optional<size_t> ReadCount(Reader* reader, size_t least_bytes);
+[[gnu::always_inline]] inline std::optional<size_t> ReadCount(Reader* reader, size_t least_bytes) {
+  const uint64_t count = reader->Varint();
+  const size_t left = reader->rest().size();
+  if (!reader->ok() || count > left || count * least_bytes > left) return std::nullopt;
+  return static_cast<size_t>(count);
+}
 
-void WriteCounter(const Counter& counter, const Actors& actors, std::string* out);
+void WriteCounter(const Counter& counter, const Actors& actors, Writer* out);
 // Nothing for what WriteCounter would not have written.
 std::optional<Counter> ReadCounter(Reader* reader, const Actors& actors);
 

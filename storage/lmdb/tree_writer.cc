@@ -38,7 +38,7 @@ bool IsDiskFull(MDB_env* env) {
 
 // One write transaction of a checkpoint. Errors are LMDB's codes; the destructor aborts what was
 // not committed.
-class Writer {
+class BatchWriter {
  public:
   struct Databases {
     MDB_dbi data;
@@ -46,10 +46,10 @@ class Writer {
     MDB_dbi leaves;
     MDB_dbi meta;
   };
-  Writer(MDB_env* env, const Databases& databases) : env_(env), databases_(databases) {}
-  Writer(const Writer&) = delete;
-  Writer& operator=(const Writer&) = delete;
-  ~Writer() {
+  BatchWriter(MDB_env* env, const Databases& databases) : env_(env), databases_(databases) {}
+  BatchWriter(const BatchWriter&) = delete;
+  BatchWriter& operator=(const BatchWriter&) = delete;
+  ~BatchWriter() {
     if (txn_ != nullptr) mdb_txn_abort(txn_);  // closes the cursors, too
   }
 
@@ -79,7 +79,7 @@ class Writer {
   std::optional<LeafWriter> leaves_;
 };
 
-int Writer::Write(const Position& position, const Image& image) {
+int BatchWriter::Write(const Position& position, const Image& image) {
   const bool hint = IsHint(position);
   PositionKey encoded(position);
   MDB_val key = encoded.value();
@@ -98,7 +98,7 @@ int Writer::Write(const Position& position, const Image& image) {
   return mdb_cursor_put(cursor, &key, &value, 0);
 }
 
-int Writer::WriteMark(const LogMark& mark) {
+int BatchWriter::WriteMark(const LogMark& mark) {
   std::string encoded;
   PutFixed64(&encoded, mark.sequence);
   PutFixed64(&encoded, mark.segment);
@@ -124,7 +124,7 @@ Result<Tree::Outcome> Tree::WriteBatch(const Batch& batch,
 }
 
 int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& before_commit) {
-  Writer writer(env, {data, hints, leaves, meta});
+  BatchWriter writer(env, {data, hints, leaves, meta});
   int error = 0;
   const bool whole = PageGuard::Run([&] {
     error = writer.Begin(batch.leaves);

@@ -102,7 +102,7 @@ TEST(CausalContext, JoinsItself) {
 TEST(CausalContext, TakesNoPartsThatAreNotInTheOneForm) {
   const auto taken = [](absl::InlinedVector<CausalContext::Entry, 1> vector,
                         std::vector<DotRun> cloud) {
-    return CausalContext::FromParts(std::move(vector), std::move(cloud)).has_value();
+    return CausalContext::FromParts(vector, std::move(cloud)).has_value();
   };
   EXPECT_TRUE(taken({}, {}));
   EXPECT_TRUE(taken({{kX, 1}, {kY, 2}}, {{kX, 3, 4}, {kY, 9, 9}}));

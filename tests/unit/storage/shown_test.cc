@@ -177,7 +177,7 @@ TEST(CounterCoding, RefusesPartsThatNobodyWrites) {
     change(&other.siblings[0].counter->parts);
     return DecodeObject(BytesOf(other)).has_value();
   };
-  using PartList = std::vector<CounterPart>;
+  using PartList = CounterParts;
   EXPECT_TRUE(taken([](PartList*) {}));
   EXPECT_FALSE(taken([](PartList* parts) { std::swap((*parts)[0], (*parts)[1]); })) << "unsorted";
   EXPECT_FALSE(taken([](PartList* parts) { (*parts)[1] = (*parts)[0]; })) << "a part twice";

@@ -141,7 +141,7 @@ class Ring {
     }
   }
   void AddUp(Counter* counter) const {
-    const std::vector<CounterPart> before = counter->parts;
+    const CounterParts before = counter->parts;
     counter->AddUp();
     if (IsBroken("unmarked") && counter->parts != before) {
       counter->parts[0].latest = counter->parts[0].first.counter;

@@ -15,8 +15,7 @@ TEST(Counter, AnActorAddsUpItsIncrsInOnePart) {
   counter.Add({kA, 3}, AmountOf(1));
   counter.Add({kB, 8}, AmountOf(10));
   counter.Add({kA, 4}, AmountOf(2));
-  EXPECT_EQ(counter.parts,
-            (std::vector<CounterPart>{{{kA, 3}, 4, AmountOf(3)}, {{kB, 8}, 8, AmountOf(10)}}));
+  EXPECT_EQ(counter.parts, (CounterParts{{{kA, 3}, 4, AmountOf(3)}, {{kB, 8}, 8, AmountOf(10)}}));
 }
 
 TEST(Counter, APartThatIsFullGetsASuccessor) {
@@ -36,8 +35,7 @@ TEST(Counter, OfTwoStatesOfAPartTheLaterCounts) {
   theirs.Add({kB, 1}, AmountOf(5));
   Counter both = mine;
   both.Join(theirs.parts);
-  EXPECT_EQ(both.parts,
-            (std::vector<CounterPart>{{{kA, 1}, 2, AmountOf(2)}, {{kB, 1}, 1, AmountOf(5)}}));
+  EXPECT_EQ(both.parts, (CounterParts{{{kA, 1}, 2, AmountOf(2)}, {{kB, 1}, 1, AmountOf(5)}}));
   theirs.Join(mine.parts);
   EXPECT_EQ(theirs, both);
 }
