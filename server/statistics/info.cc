@@ -28,7 +28,7 @@ void Field(std::string* out, std::string_view name, const Value& value) {
   fmt::format_to(std::back_inserter(*out), "{}:{}\r\n", name, value);
 }
 
-void Bytes(std::string* out, std::string_view name, uint64_t bytes) {
+void ByteCount(std::string* out, std::string_view name, uint64_t bytes) {
   Field(out, name, bytes);
   Field(out, std::string(name) + "_human", HumanBytes(bytes));
 }
@@ -106,9 +106,9 @@ void MemorySection(const Server& server, std::string* out) {
   const ProcessMemory memory = MeasureMemory(server.options.engine == EngineKind::kMemory);
   const uint64_t dataset = server.engine->stats().memory_bytes;
   const uint64_t peak = std::max(memory.peak_resident, memory.allocated);
-  Bytes(out, "used_memory", memory.allocated);
-  Bytes(out, "used_memory_rss", memory.resident);
-  Bytes(out, "used_memory_peak", peak);
+  ByteCount(out, "used_memory", memory.allocated);
+  ByteCount(out, "used_memory_rss", memory.resident);
+  ByteCount(out, "used_memory_peak", peak);
   Field(out, "used_memory_peak_perc", Percent(memory.allocated, peak));
   Field(out, "used_memory_overhead", memory.allocated - std::min(dataset, memory.allocated));
   Field(out, "used_memory_startup", server.startup_bytes);
@@ -117,8 +117,8 @@ void MemorySection(const Server& server, std::string* out) {
   Field(out, "allocator_allocated", memory.allocated);
   Field(out, "allocator_active", memory.active);
   Field(out, "allocator_resident", memory.mapped_resident);
-  Bytes(out, "total_system_memory", SystemMemoryBytes());
-  Bytes(out, "maxmemory", server.options.maxmemory.bytes);
+  ByteCount(out, "total_system_memory", SystemMemoryBytes());
+  ByteCount(out, "maxmemory", server.options.maxmemory.bytes);
   Field(out, "maxmemory_policy", FindOption("maxmemory-policy")->print(server.options));
   Field(out, "allocator_frag_ratio", Ratio(memory.active, memory.allocated));
   Field(out, "allocator_rss_ratio", Ratio(memory.mapped_resident, memory.active));
