@@ -44,7 +44,7 @@ Object StringAsLargeAs(const Object& object) {
   Object string;
   Sibling sibling;
   sibling.dot = NewEvents(1).next;
-  sibling.bytes.assign(BytesOf(object).size(), 'v');
+  sibling.bytes = std::string(BytesOf(object).size(), 'v');
   PutInto(&string, {}, sibling);
   return string;
 }

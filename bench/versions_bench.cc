@@ -18,7 +18,7 @@ Sibling NewSibling(uint64_t node, uint64_t counter, size_t bytes) {
   sibling.dot = {{0x9e3779b97f4a7c15ULL * node, 0x018c3f2a1b4d0000ULL}, counter};
   sibling.time = 0x018c3f2a1b4d0000ULL + counter;
   sibling.operation = counter;
-  sibling.bytes.assign(bytes, 'v');
+  sibling.bytes = std::string(bytes, 'v');
   return sibling;
 }
 

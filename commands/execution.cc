@@ -21,16 +21,12 @@ std::optional<Execution::Value> NewestValue(const Workspace::Entry& entry) {
   }
   const Sibling* newest = entry.object.Newest(entry.view);
   if (newest == nullptr) return std::nullopt;
-  return Execution::Value{entry.BytesOf(*newest), newest->expires_at_ms};
+  return Execution::Value{newest->bytes, newest->expires_at_ms};
 }
 
 // The live versions as they go on under another expiry or in a sum.
 Versions KeptVersions(const Workspace::Entry& entry) {
-  if (!entry.changed) {
-    Versions versions = CopiesOf(entry.object, entry.view);
-    if (!entry.in_place.empty() && !versions.empty()) versions[0].bytes = entry.in_place;
-    return versions;
-  }
+  if (!entry.changed) return CopiesOf(entry.object, entry.view);
   Versions versions = entry.versions;
   std::erase_if(versions,
                 [&](const SiblingCopy& version) { return !version.LiveAt(entry.view.wall_ms); });
@@ -178,7 +174,7 @@ void Execution::Remove(const KeyName& key) { Write(key, {}); }
 size_t Execution::StoredBytes(const KeyName& key) {
   const Workspace::Entry* entry = Find(key);
   if (entry == nullptr) return 0;
-  if (!entry->changed) return ByteSize(entry->object) + entry->in_place.size();
+  if (!entry->changed) return ByteSize(entry->object);
   size_t bytes = 0;
   for (const SiblingCopy& version : entry->versions) bytes += version.bytes.size();
   return bytes;
@@ -316,7 +312,7 @@ std::vector<Execution::Value> Execution::GetVersions(const KeyName& key) {
   }
   for (const Sibling& sibling : entry->object.siblings) {
     if (!IsShown(entry->object, sibling, entry->view)) continue;
-    values.push_back({entry->BytesOf(sibling), sibling.expires_at_ms});
+    values.push_back({sibling.bytes, sibling.expires_at_ms});
   }
   return values;
 }
@@ -333,10 +329,30 @@ void Execution::Write(const KeyName& key, Versions&& versions) {
   workspace_->Write(entry, std::move(versions));
 }
 
-void Execution::Put(const KeyName& key, std::string bytes, int64_t expires_at_ms) {
+void Execution::Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms) {
   Versions versions;
   versions.push_back({expires_at_ms, std::move(bytes)});
   Write(key, std::move(versions));
+}
+
+// Slices cost a second confirmation, which only a very large copy is worth.
+bool Execution::AffordsCopy(size_t bytes) { return bytes < 16 * Bytes::kLarge || Affords(bytes); }
+
+std::optional<std::string> Execution::Overlay(std::string_view value, size_t offset,
+                                              std::string_view part) {
+  const size_t end = offset + part.size();
+  if (!AffordsCopy(std::max(value.size(), end))) return std::nullopt;
+  std::string copy;
+  copy.reserve(std::max(value.size(), end));
+  AppendMetered(meter(), value.substr(0, offset), &copy);
+  ForEachPiece(meter(), offset - copy.size(), [&](size_t, size_t count) { copy.append(count, 0); });
+  AppendMetered(meter(), part, &copy);
+  if (end < value.size()) AppendMetered(meter(), value.substr(end), &copy);
+  return copy;
+}
+
+void Execution::ReplyString(std::string_view value) {
+  if (AffordsCopy(value.size())) reply().Bulk(value, meter());
 }
 
 void Execution::PutVersions(const KeyName& key, Versions versions) {

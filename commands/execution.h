@@ -126,6 +126,7 @@ class Execution {
     bool from_script = false;
     bool may_wait = false;
     bool has_waited = false;
+    const Bytes* source = nullptr;  // may contain the words
   };
 
   Execution(const CommandRow& row, std::span<const std::string_view> words, uint32_t db,
@@ -146,6 +147,10 @@ class Execution {
   std::string_view name() const { return row_.name; }
   std::span<const std::string_view> words() const { return words_; }
   std::string_view word(size_t index) const { return words_[index]; }
+  // A word that becomes a value.
+  Bytes KeepWord(size_t index) const {
+    return setting_.source != nullptr ? setting_.source->Keep(word(index)) : Bytes(word(index));
+  }
   size_t word_count() const { return words_.size(); }
   uint32_t db() const { return db_; }
   KeyName Key(size_t index) const { return {db_, words_[index]}; }
@@ -213,8 +218,13 @@ class Execution {
   std::optional<Value> GetIfString(const KeyName& key);
   // All live versions, newest first.
   std::vector<Value> GetVersions(const KeyName& key);
+  // Copies the value, with `part` from `offset` on. Zeros fill a gap. Nothing if Affords says no.
+  std::optional<std::string> Overlay(std::string_view value, size_t offset,
+                                     std::string_view part = {});
+  // Replies with a value of any size. Asks Affords by itself.
+  void ReplyString(std::string_view value);
   // These replace all that the key holds.
-  void Put(const KeyName& key, std::string bytes, int64_t expires_at_ms = 0);
+  void Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms = 0);
   void PutVersions(const KeyName& key, Versions versions);
   // Puts a number that is `amount` more than what Get shows, and keeps the expiry. What two sides
   // of a partition add to a number adds up. Without an amount the sum is a plain value.
@@ -275,6 +285,7 @@ class Execution {
 
   // nullptr: the program goes on as if the key had no value.
   Workspace::Entry* Find(const KeyName& key);
+  bool AffordsCopy(size_t bytes);
   bool only_reads() const { return (row_.flags & kReadonly) != 0; }
   void CountRead(const KeyName& key, bool exists);
   Workspace::Entry* FindOfKind(const KeyName& key, ElementKind kind);

@@ -11,7 +11,7 @@
 namespace cartwheel {
 
 void OverwriteKey(Execution& x) {
-  auto versions = DecodeCopies(x.word(2));
+  auto versions = DecodeCopies(x.KeepWord(2));
   if (!versions) return x.Error("ERR malformed versions");
   // Some may have expired on their way.
   std::erase_if(*versions, [&](const SiblingCopy& copy) { return !copy.LiveAt(x.now_ms()); });

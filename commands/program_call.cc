@@ -45,6 +45,14 @@ bool MayFail(const ProgramCall& call) {
          (row.flags & (kMovableKeys | kAllKeys)) != 0;
 }
 
+void WriteWords(uint32_t db, const CommandRow& row, std::span<const std::string_view> words,
+                Writer* out) {
+  out->Varint(db);
+  out->Varint(words.size());
+  out->Bytes(row.name);
+  for (const std::string_view word : words.subspan(1)) out->Bytes(word);
+}
+
 bool DecodeCommand(Reader* in, ProgramCall::Command* command) {
   const uint64_t db = in->Varint();
   uint64_t count = in->Varint();
@@ -90,26 +98,33 @@ void EncodeCall(const ProgramCall& call, std::string* out) {
   const int flags = (call.resp == Resp::k3 ? kResp3 : 0) | (call.wants_events ? kWantsEvents : 0) |
                     (call.transaction ? kTransaction : 0) | (needs_room ? kNeedsRoom : 0) |
                     (call.may_wait ? kMayWait : 0) | (call.has_waited ? kHasWaited : 0);
-  out->push_back(static_cast<char>(flags));
-  PutVarint(out, call.watched.size());
+  Writer writer(out);
+  writer.Byte(static_cast<uint8_t>(flags));
+  writer.Varint(call.watched.size());
   for (const ProgramCall::Watched& watched : call.watched) {
-    PutVarint(out, watched.key.db);
-    PutBytes(out, watched.key.bytes);
-    PutFixed64(out, watched.version);
+    writer.Varint(watched.key.db);
+    writer.Bytes(watched.key.bytes);
+    writer.Fixed64(watched.version);
   }
-  PutVarint(out, call.commands.size());
+  writer.Varint(call.commands.size());
   for (const ProgramCall::Command& command : call.commands) {
-    PutVarint(out, command.db);
-    PutVarint(out, command.words.size());
-    PutBytes(out, command.row->name);
-    for (size_t i = 1; i < command.words.size(); ++i) PutBytes(out, command.words[i]);
+    WriteWords(command.db, *command.row, command.words, &writer);
   }
+}
+
+void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out) {
+  EncodeCall(call, out);
+  out->pop_back();  // the length of the empty word
+  PutVarint(out, last.size());
+  last.AppendTo(out);
 }
 
 bool MayWait(std::string_view call) { return (Reader(call).Byte() & kMayWait) != 0; }
 
-void NoteHasWaited(std::string* call) {
-  if (!call->empty()) call->front() = static_cast<char>(call->front() | kHasWaited);
+std::string CallAfterWait(std::string_view call) {
+  std::string again(call);
+  if (!again.empty()) again.front() = static_cast<char>(again.front() | kHasWaited);
+  return again;
 }
 
 std::string ReplyOfTimeout(std::string_view call) {
@@ -190,7 +205,8 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
                                    .resp = call.resp,
                                    .wants_events = call.wants_events,
                                    .may_wait = call.may_wait,
-                                   .has_waited = call.has_waited};
+                                   .has_waited = call.has_waited,
+                                   .source = &call.source};
   workspace->Begin(MayFail(call));
   const bool changed = std::any_of(
       call.watched.begin(), call.watched.end(),

@@ -38,6 +38,7 @@ struct ProgramCall {
   bool has_waited = false;  // Execution::has_waited
   std::vector<Watched> watched;
   absl::InlinedVector<Command, 1> commands;
+  Bytes source;  // of a large call: its encoding, which the words point into
 
   // All keys that the words name. A key may come several times.
   template <typename Visit>
@@ -52,6 +53,8 @@ struct ProgramCall {
 };
 
 void EncodeCall(const ProgramCall& call, std::string* out);
+// The same for a call whose last word is empty. `last` takes its place.
+void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out);
 // Whether a command of the encoded call may write a value: a full node refuses those.
 bool NeedsRoom(std::string_view call);
 // Whether its client may wait.
@@ -60,7 +63,7 @@ bool MayWait(std::string_view call);
 std::string ReplyOfTimeout(std::string_view call);
 // The call as it runs again, after its client has waited.
 std::string CallAfterWait(ProgramCall call, const Waiting& waiting);
-void NoteHasWaited(std::string* call);
+std::string CallAfterWait(std::string_view call);
 // The views point into `bytes`. False, with an empty call, for what EncodeCall would not have
 // written, or when this node does not know a command.
 bool DecodeCall(std::string_view bytes, ProgramCall* call);

@@ -47,7 +47,11 @@ SlicedCall::SlicedCall(const ProgramCall& call, const ProgramSettings& settings,
       now_ms_(now_ms),
       workspace_(std::move(workspace)),
       script_(FirstScriptOf(call)) {
-  EncodeCall(call, &bytes_);
+  if (call.source.empty()) {
+    EncodeCall(call, &bytes_);
+  } else {
+    call_ = call;
+  }
   workspace_.Detach();
 }
 
@@ -75,7 +79,7 @@ void SlicedCall::Kill(std::string_view reason) {
 
 void SlicedCall::Run() {
   if (!kill_reason_.empty()) return;
-  CHECK(DecodeCall(bytes_, &call_));
+  CHECK(!call_.source.empty() || DecodeCall(bytes_, &call_));
   if (engine_) CopyScripts(*settings_.scripts);
   settings_.scripts = engine_.get();
   *workspace_.meter() = WorkMeter(settings_.slice_work, &*fiber_);

@@ -45,7 +45,7 @@ class SlicedCall {
   void CopyScripts(const ScriptEngine& from);
 
   std::string bytes_;
-  ProgramCall call_;  // its views point into `bytes_`
+  ProgramCall call_;  // its views point into `bytes_`, or into its source
   ProgramSettings settings_;
   int64_t now_ms_;
   Workspace workspace_;

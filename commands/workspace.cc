@@ -47,10 +47,7 @@ void Workspace::Clear() {
 }
 
 void Workspace::Detach() {
-  for (Entry& entry : entries_) {
-    entry.collection.reset();
-    if (!entry.in_place.empty()) entry.object.siblings[0].bytes = std::exchange(entry.in_place, {});
-  }
+  for (Entry& entry : entries_) entry.collection.reset();
 }
 
 Workspace::Entry* Workspace::Find(const KeyName& key) {

@@ -35,9 +35,6 @@ class Workspace {
     Key key;
     View view;      // from where its liveness is judged
     Object object;  // as it is stored, but with each number as one version
-    // The bytes of the object's only version, when they are large and not in it. Valid while
-    // programs run.
-    std::string_view in_place = {};
     // When a program has written the key: what stands there now, newest first. Empty: nothing.
     bool changed = false;
     Versions versions = {};
@@ -51,9 +48,6 @@ class Workspace {
 
     // The type of what lives there now.
     KeyType type() const;
-    std::string_view BytesOf(const Sibling& sibling) const {
-      return in_place.empty() ? sibling.bytes : in_place;
-    }
   };
 
   // Adds a key that is not there yet.
@@ -66,8 +60,7 @@ class Workspace {
   std::deque<Entry>& entries() { return entries_; }
   // For the next run.
   void Clear();
-  // Copies the bytes that are in place, and closes the collections. After that the workspace may
-  // move, and may outlast the turn.
+  // Closes the collections. After that the workspace may move.
   void Detach();
 
   // Counts the work of the running program. Its caller sets the budget.

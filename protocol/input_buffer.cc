@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
+#include <utility>
 
 #include "base/check.h"
 
@@ -46,6 +47,15 @@ void InputBuffer::Commit(size_t bytes) {
 void InputBuffer::Consume(size_t bytes) {
   CHECK(bytes <= size());
   begin_ += bytes;
+}
+
+Bytes InputBuffer::TakeConsumed() {
+  const std::string_view rest(data(), size());
+  Bytes consumed(std::move(memory_), begin_);
+  begin_ = end_ = 0;
+  Resize(rest.size() + read_bytes_);
+  end_ = rest.copy(memory_.get(), rest.size());
+  return consumed;
 }
 
 void InputBuffer::Release() {

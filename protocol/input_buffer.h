@@ -8,6 +8,8 @@
 #include <memory>
 #include <span>
 
+#include "base/bytes.h"
+
 namespace cartwheel {
 
 class InputBuffer {
@@ -22,6 +24,9 @@ class InputBuffer {
   void Commit(size_t bytes);
   // The bytes stay in place until Prepare or Release.
   void Consume(size_t bytes);
+  // Gives the consumed bytes away, where they are. The others move to new memory.
+  Bytes TakeConsumed();
+  size_t consumed() const { return begin_; }
   // Gives the memory back if nothing is pending.
   void Release();
 

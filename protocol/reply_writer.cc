@@ -62,6 +62,14 @@ void ReplyWriter::Integer(int64_t value) { AppendNumberLine(':', value, out_); }
 
 void ReplyWriter::Bulk(std::string_view bytes) { AppendBulk(bytes, out_); }
 
+void ReplyWriter::Bulk(std::string_view bytes, WorkMeter* meter) {
+  if (bytes.size() < kLargeBulk) return Bulk(bytes);
+  out_->reserve(out_->size() + bytes.size() + kLargeBulk);
+  AppendLength('$', bytes.size(), out_);
+  AppendMetered(meter, bytes, out_);
+  out_->append("\r\n");
+}
+
 void ReplyWriter::Encoded(std::string&& reply) {
   if (out_->empty() && reply.size() >= kLargeBulk) {
     out_->swap(reply);

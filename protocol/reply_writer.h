@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/work_meter.h"
+
 namespace cartwheel {
 
 enum class Resp : uint8_t { k2 = 2, k3 = 3 };
@@ -24,6 +26,8 @@ class ReplyWriter {
   void Error(std::string_view line);
   void Integer(int64_t value);
   void Bulk(std::string_view bytes);
+  // The meter may pause during the copy.
+  void Bulk(std::string_view bytes, WorkMeter* meter);
   // A reply that is encoded already. A large one is not copied into an empty output.
   void Encoded(std::string&& reply);
   void Verbatim(std::string_view format, std::string_view text);  // RESP2: a bulk

@@ -47,6 +47,10 @@ class RequestParser {
   std::span<const std::string_view> arguments() const { return arguments_; }
   // After kCommand: the bytes behind that command.
   std::string_view rest() const { return {input_.data(), input_.size()}; }
+  // After kCommand: whether the command is worth sharing.
+  bool HoldsLarge() const { return input_.consumed() >= 8 * Bytes::kLarge + input_.size(); }
+  // Then this gives away the memory of the commands so far. Their bytes last as long as the result.
+  Bytes TakeLarge() { return input_.TakeConsumed(); }
   const std::string& error() const { return error_; }
 
   void set_authenticated(bool authenticated) { limits_.authenticated = authenticated; }

@@ -114,6 +114,8 @@ class LargeClient:
         line = self.connection.read_line()
         if line[:1] == b"-":
             raise ReplyError(line[1:].decode())
+        if line[:1] == b"*":
+            return [self.reply() for _ in range(int(line[1:]))]
         if line[:1] != b"$" or line == b"$-1":
             return line.decode()
         length = int(line[1:])
@@ -139,7 +141,7 @@ def measured(megabytes):
         ("BITCOUNT", ("BITCOUNT", "big"), 0),
         ("SETRANGE", ("SETRANGE", "big", size // 2, "changed"), 0),
         ("EXPIRE", ("EXPIRE", "big", 1000), 0),
-        ("APPEND", ("APPEND", "{bits}short", "x"), 0),
+        ("APPEND", ("APPEND", "bits", ""), 0),
         ("BITOP", ("BITOP", "NOT", "{big}not", "big"), 0),
         ("COPY", ("COPY", "big", "copy"), 0),
         ("RENAME", ("RENAME", "copy", "renamed"), 0),
@@ -198,6 +200,22 @@ class LargeValues(unittest.TestCase):
                     self.assertLess(max(waits), allowed, (name, waits))
                     self.assertEqual(sum(watchers.errors), 0, name)
                 self.assertEqual(client.run("GET", "bits"), 256 << 20)
+
+    def test_a_large_value_stays_whole_through_any_node_and_on_the_disk(self):
+        value = os.urandom(1_000_003) * 68  # over 64 MiB, and no two pieces are alike
+        changed = value[:5] + b"changed" + value[12:]
+        with Cluster(2, n=1, r=1, w=1) as cluster:
+            for node in cluster.nodes:
+                with node.connect(timeout=120) as client:
+                    client.call("SET", "big", value)
+                    self.assertEqual(client.call("SETRANGE", "big", 5, "changed"), len(value))
+            for node in cluster.nodes:
+                node.stop()
+                node.start()
+            cluster.wait_ready()
+            for node in cluster.nodes:
+                with node.connect(timeout=120) as client:
+                    self.assertTrue(client.call("GET", "big") == changed)
 
 
 if __name__ == "__main__":

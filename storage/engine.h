@@ -17,6 +17,7 @@
 #include "base/status.h"
 #include "storage/key.h"
 #include "storage/position.h"
+#include "storage/record.h"
 
 namespace cartwheel {
 
@@ -115,10 +116,14 @@ class StorageEngine {
   virtual Result<std::optional<Found>> Peek(const Position& position) { return Get(position); }
   // Reads these bytes of an image from the disk. Returns false if the disk cannot give them.
   virtual bool Fetch(std::string_view) const { return true; }
-  // Put without a copy.
-  virtual uint64_t PutLarge(const Position& position, std::string&& image) {
-    return Put(position, image);
+  // Put without a copy. The engine may finish the draft over the next turns.
+  virtual uint64_t PutLarge(const Position& position, RecordDraft&& draft) {
+    return Put(position, draft.Finish());
   }
+  // Does a few milliseconds of the work that Get would do. Returns true when none is left.
+  virtual bool Prepare(const Position&) { return true; }
+  // After Get: the image, if it can outlast the turn without a copy. Otherwise nothing.
+  virtual Bytes Share(const Position&) { return {}; }
 };
 
 }  // namespace cartwheel

@@ -1,6 +1,6 @@
 // Image: the bytes of one record as an engine holds them in memory: one heap block of exactly the
 // needed size with its length in front, so that a map entry spends 8 bytes on it. A large image may
-// stay in the string in which it was made. An Image without a block is empty and stands for
+// be shared instead. An Image without a block is empty and stands for
 // "dropped". Not shared between threads while it is written.
 #pragma once
 
@@ -8,11 +8,11 @@
 #include <cstring>
 #include <memory>
 #include <new>
-#include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/allocated.h"
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/prefetch.h"
 
@@ -24,20 +24,19 @@ class Image {
 
   explicit Image(std::string_view bytes) {
     if (bytes.empty()) return;
-    CHECK(bytes.size() < kInString);
+    CHECK(bytes.size() < kAdopted);
     const auto length = static_cast<uint32_t>(bytes.size());
     block_.reset(static_cast<char*>(::operator new(sizeof(length) + length)));
     std::memcpy(block_.get(), &length, sizeof(length));
     std::memcpy(block_.get() + sizeof(length), bytes.data(), length);
   }
 
-  // Takes the string over.
-  static Image Adopt(std::string&& bytes) {
-    CHECK(bytes.size() < kInString);
+  static Image Adopt(Bytes bytes) {
+    CHECK(bytes.size() < kAdopted);
     Image image;
-    image.block_.reset(static_cast<char*>(::operator new(kStringAt + sizeof(std::string))));
-    std::memcpy(image.block_.get(), &kInString, sizeof(kInString));
-    new (image.block_.get() + kStringAt) std::string(std::move(bytes));
+    image.block_.reset(static_cast<char*>(::operator new(kAdoptedAt + sizeof(Bytes))));
+    std::memcpy(image.block_.get(), &kAdopted, sizeof(kAdopted));
+    new (image.block_.get() + kAdoptedAt) Bytes(std::move(bytes));
     return image;
   }
 
@@ -46,8 +45,13 @@ class Image {
   std::string_view view() const {
     if (block_ == nullptr) return {};
     const uint32_t length = LengthIn(block_.get());
-    if (length == kInString) return *StringIn(block_.get());
+    if (length == kAdopted) return *AdoptedIn(block_.get());
     return {block_.get() + sizeof(length), length};
+  }
+
+  // Nothing unless it was adopted.
+  Bytes Share() const {
+    return !empty() && LengthIn(block_.get()) == kAdopted ? *AdoptedIn(block_.get()) : Bytes();
   }
 
   // Begins to load the first bytes, which an image's reader looks at in any case.
@@ -61,35 +65,34 @@ class Image {
   // What the allocator really holds for it, its own header included.
   size_t held() const {
     if (block_ == nullptr) return 0;
-    const size_t adopted =
-        LengthIn(block_.get()) == kInString ? StringIn(block_.get())->capacity() : 0;
+    const size_t adopted = LengthIn(block_.get()) == kAdopted ? AdoptedIn(block_.get())->size() : 0;
     return AllocatedFor(SizeOf(block_.get())) + adopted;
   }
 
  private:
-  // The length of an image whose bytes are in a string at kStringAt.
-  static constexpr uint32_t kInString = UINT32_MAX;
-  static constexpr size_t kStringAt = alignof(std::string);
+  // The length of an image whose bytes are a Bytes at kAdoptedAt.
+  static constexpr uint32_t kAdopted = UINT32_MAX;
+  static constexpr size_t kAdoptedAt = alignof(Bytes);
 
   static uint32_t LengthIn(const char* block) {
     uint32_t length = 0;
     std::memcpy(&length, block, sizeof(length));
     return length;
   }
-  static std::string* StringIn(char* block) {
-    return std::launder(reinterpret_cast<std::string*>(block + kStringAt));
+  static Bytes* AdoptedIn(char* block) {
+    return std::launder(reinterpret_cast<Bytes*>(block + kAdoptedAt));
   }
 
   static size_t SizeOf(const char* block) {
     const uint32_t length = LengthIn(block);
-    return length == kInString ? kStringAt + sizeof(std::string) : sizeof(length) + length;
+    return length == kAdopted ? kAdoptedAt + sizeof(Bytes) : sizeof(length) + length;
   }
 
   struct Free {
     // The allocator is told the size: otherwise it looks it up, in memory that no cache has.
     void operator()(char* block) const {
       const size_t size = SizeOf(block);
-      if (LengthIn(block) == kInString) std::destroy_at(StringIn(block));
+      if (LengthIn(block) == kAdopted) std::destroy_at(AdoptedIn(block));
       std::allocator<char>().deallocate(block, size);
     }
   };

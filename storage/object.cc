@@ -103,7 +103,7 @@ void MergeCovered(Object* winner, Object* covered) {
     siblings[i].attempt = std::max(siblings[i].attempt, copy->attempt);
     if (IsBetterCopy(*copy, siblings[i])) {
       siblings[i].kind = copy->kind;
-      siblings[i].bytes.swap(copy->bytes);
+      siblings[i].bytes = copy->bytes;
     }
     // One replica may have added up the parts of a counter. The parts themselves win.
     if (PartsIn(*copy) > PartsIn(siblings[i])) siblings[i].counter = std::move(copy->counter);
@@ -259,7 +259,7 @@ void DropDeadBytes(Object* object, const View& view) {
     if (object->IsLive(sibling, view)) continue;
     // A node whose clock is behind must not show the emptied value as a live one.
     sibling.kind = Kind::kTombstone;
-    std::string().swap(sibling.bytes);
+    sibling.bytes.clear();
   }
 }
 
@@ -269,7 +269,7 @@ Object WithoutBytes(const Object& object) {
   copy.siblings.reserve(object.siblings.size());
   for (const Sibling& sibling : object.siblings) {
     copy.siblings.push_back({sibling.dot, sibling.time, sibling.operation, sibling.expires_at_ms,
-                             sibling.kind, sibling.attempt, std::string(), sibling.replaces});
+                             sibling.kind, sibling.attempt, Bytes(), sibling.replaces});
     if (sibling.counter) copy.siblings.back().counter = Counter{.base = sibling.counter->base};
   }
   return copy;

@@ -14,6 +14,8 @@
 #include <vector>
 
 #include "base/boxed.h"
+#include "base/bytes.h"
+#include "base/rope.h"
 #include "base/status.h"
 #include "storage/causal_context.h"
 #include "storage/collection/elements.h"
@@ -53,7 +55,7 @@ struct Sibling {
   // The nodes that were asked to mint the operation before the answer was this one, and gave none:
   // each may have minted it, earlier. In two copies of one sibling the greater holds.
   uint8_t attempt = 0;
-  std::string bytes;
+  Bytes bytes;
   // The retried siblings that this one replaced, itself or with what it replaced, the latest last.
   // What earlier attempts minted was replaced as well. Fixed with the dot.
   std::vector<Replaced> replaces = {};
@@ -181,11 +183,13 @@ size_t ByteSize(const Object& object);
 void EncodeContext(const CausalContext& context, std::string* out);
 Result<CausalContext> DecodeContext(std::string_view bytes);
 void EncodeObject(const Object& object, std::string* out);
+void EncodeObject(const Object& object, Rope* out);
 Result<Object> DecodeObject(std::string_view bytes);
 // The same into an object that is there already; false, with anything in it, when malformed.
-bool DecodeObject(std::string_view bytes, Object* object);
+// If `source` contains the bytes, large values share it.
+bool DecodeObject(std::string_view bytes, Object* object, const Bytes& source = {});
 // For the object of an intact record: does not look at the single elements of a collection.
-bool DecodeIntactObject(std::string_view bytes, Object* object);
+bool DecodeIntactObject(std::string_view bytes, Object* object, const Bytes& source = {});
 void EncodeReplaces(const std::vector<Replaced>& replaces, std::string* out);
 bool DecodeReplaces(std::string_view bytes, std::vector<Replaced>* replaces);
 

@@ -69,7 +69,8 @@ void WriteReplaces(const std::vector<Replaced>& replaces, Writer* out) {
   }
 }
 
-void WriteObject(const Object& object, std::string* text) {
+// With a rope, `text` is its tail.
+void WriteObject(const Object& object, std::string* text, Rope* rope) {
   Writer out(text);
   const Actors actors = ActorsOf(object.context);
   WriteContext(object.context, actors, &out);
@@ -84,7 +85,13 @@ void WriteObject(const Object& object, std::string* text) {
     const uint8_t replaces = sibling.replaces.empty() ? 0 : kReplaces;
     const uint8_t counts = sibling.counter ? kCounts : 0;
     out.Byte(static_cast<uint8_t>(sibling.kind) | retried | replaces | counts);
-    out.Bytes(sibling.bytes);
+    out.Varint(sibling.bytes.size());
+    if (rope != nullptr && sibling.bytes.is_large()) {
+      out.Flush();
+      rope->Append(sibling.bytes);
+    } else {
+      out.Raw(sibling.bytes);
+    }
     if (sibling.attempt != 0) out.Byte(sibling.attempt);
     if (!sibling.replaces.empty()) WriteReplaces(sibling.replaces, &out);
     if (sibling.counter) WriteCounter(*sibling.counter, actors, &out);
@@ -155,9 +162,8 @@ bool ReadReplaces(Reader* reader, std::vector<Replaced>* replaces) {
   return reader->ok();
 }
 
-// `outline`: gets the value's bytes instead of the sibling.
-bool ReadSibling(Reader* reader, const Actors& actors, std::string_view* outline,
-                 Sibling* sibling) {
+// Without a source the sibling gets no bytes.
+bool ReadSibling(Reader* reader, const Actors& actors, const Bytes* source, Sibling* sibling) {
   const auto dot = ReadDot(reader, actors);
   if (!dot) return false;
   sibling->dot = *dot;
@@ -170,11 +176,7 @@ bool ReadSibling(Reader* reader, const Actors& actors, std::string_view* outline
   if (sibling->time > kLatestTime) return false;
   if (!reader->ok() || kind_alone > static_cast<uint8_t>(Kind::kTombstone)) return false;
   sibling->kind = static_cast<Kind>(kind_alone);
-  if (outline != nullptr) {
-    *outline = bytes;
-  } else {
-    sibling->bytes = bytes;
-  }
+  if (source != nullptr) sibling->bytes = source->Keep(bytes);
   if ((kind & kRetried) != 0) {
     sibling->attempt = reader->Byte();
     if (sibling->attempt == 0) return false;
@@ -221,8 +223,10 @@ void EncodeObject(const Object& object, std::string* out) {
     constexpr size_t kReplacesBytes = 9 * kMostReplaced;
     out->reserve(out->size() + size + object.siblings.size() * kReplacesBytes + kLargeObject);
   }
-  WriteObject(object, out);
+  WriteObject(object, out, nullptr);
 }
+
+void EncodeObject(const Object& object, Rope* out) { WriteObject(object, out->tail(), out); }
 
 void EncodeReplaces(const std::vector<Replaced>& replaces, std::string* out) {
   Writer writer(out);
@@ -236,7 +240,7 @@ bool DecodeReplaces(std::string_view bytes, std::vector<Replaced>* replaces) {
 
 namespace {
 
-bool Decode(std::string_view bytes, std::string_view* outline, bool intact, Object* object) {
+bool Decode(std::string_view bytes, const Bytes* source, bool intact, Object* object) {
   Reader reader(bytes);
   Actors actors;
   if (!ReadContext(&reader, &actors, &object->context)) return false;
@@ -245,7 +249,7 @@ bool Decode(std::string_view bytes, std::string_view* outline, bool intact, Obje
   if (!object->siblings.empty()) object->siblings.clear();
   if (*count > 1) object->siblings.reserve(*count);
   for (size_t i = 0; i < *count; ++i) {
-    if (!ReadSibling(&reader, actors, outline, &object->siblings.emplace_back())) return false;
+    if (!ReadSibling(&reader, actors, source, &object->siblings.emplace_back())) return false;
   }
   object->elements = {};
   if (!reader.done()) {
@@ -260,17 +264,16 @@ bool Decode(std::string_view bytes, std::string_view* outline, bool intact, Obje
 
 }  // namespace
 
-bool DecodeObject(std::string_view bytes, Object* object) {
-  return Decode(bytes, nullptr, false, object);
+bool DecodeObject(std::string_view bytes, Object* object, const Bytes& source) {
+  return Decode(bytes, &source, false, object);
 }
 
-bool DecodeIntactObject(std::string_view bytes, Object* object) {
+bool DecodeIntactObject(std::string_view bytes, Object* object, const Bytes& source) {
+  return Decode(bytes, &source, true, object);
+}
+
+bool DecodeOutline(std::string_view bytes, Object* object) {
   return Decode(bytes, nullptr, true, object);
-}
-
-bool DecodeOutline(std::string_view bytes, Object* object, std::string_view* value) {
-  std::string_view ignored;
-  return Decode(bytes, value != nullptr ? value : &ignored, true, object);
 }
 
 Result<Object> DecodeObject(std::string_view bytes) {

@@ -9,7 +9,6 @@
 namespace cartwheel {
 
 // Like DecodeObject, but every sibling's `bytes` stay empty. Never for what is stored or sent.
-// `value`, when given, gets the bytes of the last sibling, where they stand.
-bool DecodeOutline(std::string_view bytes, Object* object, std::string_view* value = nullptr);
+bool DecodeOutline(std::string_view bytes, Object* object);
 
 }  // namespace cartwheel

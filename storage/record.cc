@@ -18,6 +18,11 @@ uint32_t ChecksumOf(std::string_view bytes, uint64_t seed) {
   return static_cast<uint32_t>(Hash64(bytes, seed));
 }
 
+void PutChecksum(std::string_view bytes, uint64_t seed, char* out) {
+  const uint32_t checksum = ChecksumOf(bytes, seed);
+  std::memcpy(out, &checksum, sizeof(checksum));
+}
+
 size_t StringBytes(const Object& object) {
   size_t bytes = 0;
   for (const Sibling& sibling : object.siblings) bytes += sibling.bytes.size();
@@ -32,24 +37,6 @@ std::string OutlineOf(const Object& object) {
   std::string bytes;
   EncodeObject(outline, &bytes);
   return bytes;
-}
-
-// Appends outline, sums and object. Returns where the object begins.
-size_t AppendInPieces(const Object& object, uint64_t version_hash, std::string* image) {
-  PutBytes(image, OutlineOf(object));
-  const size_t pieces = (StringBytes(object) + kPieceBytes - 1) / kPieceBytes;
-  const std::string room(pieces * sizeof(uint32_t), '\0');
-  PutBytes(image, room);
-  const size_t object_at = image->size();
-  EncodeObject(object, image);
-  RecordView record;
-  record.object = std::string_view(*image).substr(object_at);
-  record.sums = room;
-  for (size_t i = 0; i < pieces; ++i) {
-    const uint32_t sum = ChecksumOf(record.Piece(i), version_hash);
-    std::memcpy(image->data() + object_at - room.size() + i * sizeof(sum), &sum, sizeof(sum));
-  }
-  return object_at;
 }
 
 }  // namespace
@@ -67,12 +54,49 @@ bool RecordView::IsPieceIntact(size_t index) const {
 
 void AppendRecord(uint64_t version_hash, uint32_t db, std::string_view key, const Object& object,
                   uint64_t mark, std::string* image) {
-  const bool is_large = !object.elements && StringBytes(object) >= kLargeObjectBytes;
+  if (NeedsPieces(object)) {
+    image->append(RecordDraft(version_hash, db, key, object, mark).Finish().view());
+    return;
+  }
   const size_t begin = image->size();
-  BeginRecord({version_hash, mark, HoldsValue(object), db, key, {}, {}, {}}, is_large, image);
-  if (!is_large) EncodeObject(object, image);
-  const size_t end = is_large ? AppendInPieces(object, version_hash, image) : image->size();
-  EndRecord(begin, end, version_hash, image);
+  BeginRecord({version_hash, mark, HoldsValue(object), db, key, {}, {}, {}}, false, image);
+  EncodeObject(object, image);
+  EndRecord(begin, image->size(), version_hash, image);
+}
+
+bool NeedsPieces(const Object& object) {
+  return !object.elements && StringBytes(object) >= kLargeObjectBytes;
+}
+
+RecordDraft::RecordDraft(uint64_t version_hash, uint32_t db, std::string_view key,
+                         const Object& object, uint64_t mark) {
+  std::string head;
+  BeginRecord({version_hash, mark, HoldsValue(object), db, key, {}, {}, {}}, true, &head);
+  PutBytes(&head, OutlineOf(object));
+  const size_t pieces = (StringBytes(object) + kPieceBytes - 1) / kPieceBytes;
+  PutBytes(&head, std::string(pieces * sizeof(uint32_t), '\0'));
+  EndRecord(0, head.size(), version_hash, &head);
+  EncodeObject(object, &object_);
+  image_ = Bytes::Unfilled(head.size() + object_.size(), &room_);
+  head.copy(room_, head.size());
+  record_ = *ParseRecord(image_);
+}
+
+void RecordDraft::Fill(size_t bytes) {
+  if (done()) return;
+  for (size_t filled = 0; filled < bytes && !done(); filled += kPieceBytes, ++next_piece_) {
+    const std::string_view piece = record_.Piece(next_piece_);
+    object_.CopyTo(next_piece_ * kPieceBytes, piece.size(), Writable(piece));
+    PutChecksum(piece, record_.version_hash,
+                Writable(record_.sums) + next_piece_ * sizeof(uint32_t));
+  }
+  PutChecksum({image_.data() + kHeadBytes, record_.object.data()}, record_.version_hash,
+              room_ + kChecksumAt);
+  if (done()) object_.Clear();
+}
+
+void RecordDraft::FillThrough(std::string_view part) {
+  while (!done() && record_.Piece(next_piece_).data() < part.data() + part.size()) Fill(1);
 }
 
 void BeginRecord(const RecordView& head, bool has_outline, std::string* image) {
@@ -87,9 +111,8 @@ void BeginRecord(const RecordView& head, bool has_outline, std::string* image) {
 }
 
 void EndRecord(size_t begin, size_t end, uint64_t version_hash, std::string* image) {
-  const uint32_t checksum =
-      ChecksumOf(std::string_view(image->data(), end).substr(begin + kHeadBytes), version_hash);
-  std::memcpy(image->data() + begin + kChecksumAt, &checksum, sizeof(checksum));
+  char* const record = image->data() + begin;
+  PutChecksum({record + kHeadBytes, image->data() + end}, version_hash, record + kChecksumAt);
 }
 
 std::string EncodeRecord(const Position& position, uint32_t db, std::string_view key,

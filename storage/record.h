@@ -16,6 +16,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/status.h"
 #include "storage/object.h"
@@ -64,6 +65,39 @@ std::string EncodeRecord(const Position& position, uint32_t db, std::string_view
 void BeginRecord(const RecordView& head, bool has_outline, std::string* image);
 // The record starts at `begin`, and its checksum covers it up to `end`.
 void EndRecord(size_t begin, size_t end, uint64_t version_hash, std::string* image);
+
+// Whether the object's record has an outline and pieces.
+bool NeedsPieces(const Object& object);
+
+// A large record that is made a piece at a time. Its head and outline are always valid.
+class RecordDraft {
+ public:
+  // A record that is complete.
+  explicit RecordDraft(Bytes image) : image_(std::move(image)) {}
+  // For an object that NeedsPieces.
+  RecordDraft(uint64_t version_hash, uint32_t db, std::string_view key, const Object& object,
+              uint64_t mark);
+
+  const Bytes& image() const { return image_; }
+  bool done() const { return next_piece_ == record_.CountPieces(); }
+  // Fills at least so many more bytes, or the rest.
+  void Fill(size_t bytes);
+  // Fills the image up to the end of this part of it.
+  void FillThrough(std::string_view part);
+  const Bytes& Finish() {
+    Fill(image_.size());
+    return image_;
+  }
+
+ private:
+  char* Writable(std::string_view part) const { return room_ + (part.data() - room_); }
+
+  Bytes image_;
+  char* room_ = nullptr;  // of image_
+  RecordView record_;
+  Rope object_;
+  size_t next_piece_ = 0;
+};
 
 // Reads the head and finds the parts; kCorrupt when they are not there. Does not check the
 // checksum.

@@ -10,7 +10,6 @@ namespace cartwheel {
 namespace {
 
 constexpr size_t kLeastCopyBytes = 2;
-constexpr size_t kMostHeadBytes = 20;  // two numbers, of a copy or of the whole
 
 tl::unexpected<Status> Malformed() {
   return Error(ErrorCode::kInvalid, "malformed copies of siblings");
@@ -27,20 +26,18 @@ std::vector<SiblingCopy> CopiesOf(const Object& object, const View& view) {
   return copies;
 }
 
-std::string EncodeCopies(std::span<const SiblingCopy> copies) {
-  std::string out;
-  size_t bytes = kMostHeadBytes;
-  for (const SiblingCopy& copy : copies) bytes += kMostHeadBytes + copy.bytes.size();
-  out.reserve(bytes);
-  PutVarint(&out, copies.size());
+Rope EncodeCopies(std::span<const SiblingCopy> copies) {
+  Rope out;
+  PutVarint(out.tail(), copies.size());
   for (const SiblingCopy& copy : copies) {
-    PutVarint(&out, static_cast<uint64_t>(copy.expires_at_ms));
-    PutBytes(&out, copy.bytes);
+    PutVarint(out.tail(), static_cast<uint64_t>(copy.expires_at_ms));
+    PutVarint(out.tail(), copy.bytes.size());
+    out.Append(copy.bytes);
   }
   return out;
 }
 
-Result<std::vector<SiblingCopy>> DecodeCopies(std::string_view bytes) {
+Result<std::vector<SiblingCopy>> DecodeCopies(const Bytes& bytes) {
   Reader reader(bytes);
   const uint64_t count = reader.Varint();
   const uint64_t most = std::min(kMostCopies, reader.rest().size() / kLeastCopyBytes);
@@ -50,7 +47,7 @@ Result<std::vector<SiblingCopy>> DecodeCopies(std::string_view bytes) {
     const uint64_t expires_at_ms = reader.Varint();
     if (expires_at_ms > INT64_MAX) return Malformed();
     copy.expires_at_ms = static_cast<int64_t>(expires_at_ms);
-    copy.bytes = reader.Bytes();
+    copy.bytes = bytes.Keep(reader.Bytes());
   }
   if (!reader.done()) return Malformed();
   return copies;

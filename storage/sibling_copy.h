@@ -22,7 +22,7 @@ inline constexpr uint64_t kMostCopies = 1'000'000;
 
 struct SiblingCopy {
   int64_t expires_at_ms = 0;  // wall clock, 0: never
-  std::string bytes;
+  Bytes bytes;
   // Of a number that goes on under the same key: what it grew from, and what INCRs have added
   // since. Encoded copies have none, so a number begins anew where they arrive.
   Boxed<Counter> counter = {};
@@ -35,8 +35,8 @@ struct SiblingCopy {
 // The live versions of an object as clients see them, twins as one; newest first.
 std::vector<SiblingCopy> CopiesOf(const Object& object, const View& view);
 
-std::string EncodeCopies(std::span<const SiblingCopy> copies);
+Rope EncodeCopies(std::span<const SiblingCopy> copies);
 // kInvalid for what EncodeCopies would not have written.
-Result<std::vector<SiblingCopy>> DecodeCopies(std::string_view bytes);
+Result<std::vector<SiblingCopy>> DecodeCopies(const Bytes& bytes);
 
 }  // namespace cartwheel

@@ -39,7 +39,7 @@ struct PutOperation {
   Key key;
   std::optional<CausalContext> context;
   Kind kind = Kind::kValue;
-  std::string bytes;
+  Bytes bytes;
   int64_t expires_at_ms = 0;
   uint8_t w = 0;
   // The retried siblings that the context's reader saw (storage/object.h). The write also replaces
@@ -58,8 +58,8 @@ struct DeleteOperation {
 // A command that reads before it writes, or uses several keys atomically. It runs at the home of
 // its slot.
 struct ProgramOperation {
-  Key key;           // any of its keys, which all share a slot
-  std::string call;  // a ProgramCall, encoded
+  Key key;     // any of its keys, which all share a slot
+  Bytes call;  // a ProgramCall, encoded
   uint8_t r = 0;
   uint8_t w = 0;
   // For a call that may wait: the same call for its keys in other slots. The coordinator tries them

@@ -8,14 +8,22 @@ constexpr size_t kKeptFrameBytes = 1 << 20;
 }  // namespace
 
 void Outbox::Add(NodeId to, bool response, uint64_t after, std::string_view frame) {
-  sends.push_back({to, after, response, false, frames.size(), frame.size()});
+  sends.push_back({to, after, response, false, false, frames.size(), frame.size()});
   frames.append(frame);
 }
 
 void Outbox::Clear() {
   sends.clear();
   frames.clear();
+  large_frames.clear();
   if (frames.capacity() > kKeptFrameBytes) frames.shrink_to_fit();
+}
+
+void MemoryWanted::Add(StorageEngine* engine, const Position& place) {
+  const auto found = engine->Peek(place);
+  if (!found || !found->has_value()) return;
+  stored.push_back((*found)->image);
+  places.push_back(place);
 }
 
 void Effects::Clear() {

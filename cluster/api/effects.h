@@ -12,6 +12,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/check.h"
+#include "base/rope.h"
 #include "cluster/api/client_op.h"
 #include "cluster/api/types.h"
 #include "storage/engine.h"
@@ -23,6 +25,7 @@ struct Send {
   uint64_t after = 0;
   bool response = false;  // use the request's connection instead of our own link
   bool synced = false;    // `after` must be on the disk, whatever the fsync policy
+  bool large = false;     // `begin` is an index into Outbox::large_frames
   size_t begin = 0;       // the offset of the frame in Outbox::frames
   size_t bytes = 0;
 };
@@ -35,9 +38,14 @@ inline bool MayLeave(uint64_t after, bool synced, const Sequences& reached) {
 struct Outbox {
   std::vector<Send> sends;
   std::string frames;
+  std::vector<Rope> large_frames;  // those that share large values
 
   void Add(NodeId to, bool response, uint64_t after, std::string_view frame);
+  std::string CopyFrame(const Send& send) const {
+    return send.large ? large_frames[send.begin].Flatten() : std::string(FrameOf(send));
+  }
   std::string_view FrameOf(const Send& send) const {
+    CHECK(!send.large);
     return std::string_view(frames).substr(send.begin, send.bytes);
   }
   // Keeps a bounded amount of memory for reuse.
@@ -74,6 +82,9 @@ struct MemoryWanted {
   uint64_t id = 0;
   size_t bytes = 0;
   std::vector<std::string_view> stored = {};
+  std::vector<Position> places = {};  // of the same values, for StorageEngine::Prepare
+
+  void Add(StorageEngine* engine, const Position& place);
 };
 
 // Keys that have changed anywhere in the ring, in any database (Node::SetFollowing). The driver

@@ -1,5 +1,4 @@
 // NodeContext: the state that the parts of one node share. Node owns it, and the parts point to it.
-// A Turn adds the time and the effects of one Step.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -19,6 +18,7 @@
 #include "cluster/context/liveness.h"
 #include "cluster/context/load_gauge.h"
 #include "cluster/context/ring_clock.h"
+#include "cluster/context/turn.h"
 #include "cluster/context/witness.h"
 #include "cluster/messages/messages.h"
 #include "cluster/messages/transit.h"
@@ -29,37 +29,6 @@
 #include "commands/slicer.h"
 
 namespace cartwheel {
-
-struct Turn {
-  Now now;
-  Effects* effects;
-
-  // Sends a request once the engine has stored `after`.
-  template <typename Message>
-  void Request(NodeId to, const Message& message, uint64_t after = 0) const {
-    Add(to, {.after = after}, message);
-  }
-  template <typename Message>
-  void Respond(NodeId to, const Message& message, uint64_t after = 0) const {
-    Add(to, {.after = after, .response = true}, message);
-  }
-  // Sends a response once the engine has synced `after`.
-  template <typename Message>
-  void RespondSynced(NodeId to, const Message& message, uint64_t after) const {
-    Add(to, {.after = after, .response = true, .synced = true}, message);
-  }
-
- private:
-  template <typename Message>
-  void Add(NodeId to, Send send, const Message& message) const {
-    Outbox& outbox = effects->outbox;
-    send.to = to;
-    send.begin = outbox.frames.size();
-    Encode(message, &outbox.frames);
-    send.bytes = outbox.frames.size() - send.begin;
-    outbox.sends.push_back(send);
-  }
-};
 
 using NodeList = absl::InlinedVector<NodeId, 8>;
 

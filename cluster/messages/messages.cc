@@ -39,6 +39,9 @@ void Encode(const ReadResponse& m, std::string* out) {
     AppendFrame(head, {}, out);
   }
 }
+void Encode(const LargeAnswer& m, std::string* out) {
+  AppendFrame(Head(m.kType).Number(m.request).Number(m.bytes), {}, out);
+}
 void Encode(const CompareRequest& m, std::string* out) {
   AppendFrame(Head(m.kType).Number(m.epoch).Number(m.have).Number(m.holder).Number(m.db), {m.key},
               out);
@@ -132,6 +135,16 @@ void Encode(const Publish& m, std::string* out) {
   AppendFrame(Head(m.kType).Number(m.epoch).Number(m.sharded ? 1 : 0), {m.channel, m.message}, out);
 }
 
+void FillBody(const Rope& body, Rope* frame) {
+  constexpr std::string_view kEmpty = "$0\r\n\r\n";
+  std::string* const tail = frame->tail();
+  CHECK(tail->ends_with(kEmpty));
+  tail->resize(tail->size() - kEmpty.size());
+  tail->append("$").append(std::to_string(body.size())).append("\r\n");
+  frame->Append(body);
+  tail->append("\r\n");
+}
+
 uint8_t FrameType(Fields fields) {
   if (fields.empty() || fields[0].empty()) return 0;
   return static_cast<uint8_t>(fields[0][0]);
@@ -162,6 +175,12 @@ bool Decode(Fields fields, ReadResponse* m) {
   }
   if (m->status > ReadStatus::kFailed) return false;
   if (m->status == ReadStatus::kObject) m->object = in.Field();
+  return in.ok();
+}
+bool Decode(Fields fields, LargeAnswer* m) {
+  FrameReader in(fields);
+  m->request = in.Number();
+  m->bytes = in.Small<uint32_t>(UINT32_MAX);
   return in.ok();
 }
 bool Decode(Fields fields, CompareRequest* m) {

@@ -45,10 +45,19 @@ struct ReadResponse {
   ReadStatus status = ReadStatus::kNothing;
   bool behind =
       false;  // may lack what was acknowledged: does not count (cluster/context/catch_up.h)
-  uint64_t placement = 0;   // that the answering node knows
-  std::string_view object;  // with kObject, encoded
-  uint64_t floor = 0;       // NodeContext::FloorOf
-  KeyUse use = {};          // if the read peeks
+  uint64_t placement = 0;        // that the answering node knows
+  std::string_view object = {};  // with kObject, encoded
+  uint64_t floor = 0;            // NodeContext::FloorOf
+  KeyUse use = {};               // if the read peeks
+
+  std::string_view& body() { return object; }
+};
+
+// The answer to a ReadRequest or a ConfirmRequest is large, and takes longer.
+struct LargeAnswer {
+  static constexpr uint8_t kType = 112;
+  uint64_t request = 0;
+  uint32_t bytes = 0;
 };
 
 // Read repair of a replica that a read did not ask: tells it what version `holder`, another
@@ -82,7 +91,9 @@ struct MintRequest {
   std::string_view key;
   std::string_view context;   // encoded
   std::string_view replaces;  // what the context covers of retried operations, encoded; or empty
-  std::string_view bytes;
+  std::string_view bytes = {};
+
+  std::string_view& body() { return bytes; }
 };
 enum class MintStatus : uint8_t {
   kMinted = 0,
@@ -117,7 +128,9 @@ struct MergeRequest {
   Stamp stamp;
   uint32_t db = 0;
   std::string_view key;
-  std::string_view object;
+  std::string_view object = {};
+
+  std::string_view& body() { return object; }
 };
 struct MergeResponse {
   static constexpr uint8_t kType = 17;
@@ -320,6 +333,7 @@ struct Publish {
 // Appends the message as a whole frame.
 void Encode(const ReadRequest& message, std::string* out);
 void Encode(const ReadResponse& message, std::string* out);
+void Encode(const LargeAnswer& message, std::string* out);
 void Encode(const CompareRequest& message, std::string* out);
 void Encode(const MintRequest& message, std::string* out);
 void Encode(const MintResponse& message, std::string* out);
@@ -346,6 +360,10 @@ void Encode(const TransferResponse& message, std::string* out);
 void Encode(const MotionReport& message, std::string* out);
 void Encode(const Publish& message, std::string* out);
 
+// A message's body() is the field that may hold large values. It is the last one of its frame.
+// Puts the body into a frame that was encoded with an empty one.
+void FillBody(const Rope& body, Rope* frame);
+
 // The fields of a frame that came.
 using Fields = std::span<const std::string_view>;
 // The type of a frame, 0 when it has none.
@@ -356,6 +374,7 @@ inline constexpr bool IsControlType(uint8_t type) { return type >= 30 && type < 
 // malformed.
 bool Decode(Fields fields, ReadRequest* message);
 bool Decode(Fields fields, ReadResponse* message);
+bool Decode(Fields fields, LargeAnswer* message);
 bool Decode(Fields fields, CompareRequest* message);
 bool Decode(Fields fields, MintRequest* message);
 bool Decode(Fields fields, MintResponse* message);
@@ -392,7 +411,7 @@ using DataMessage =
                  ReapResponse, ReapCommit, TreeRequest, TreeResponse, FetchRequest, TransferRequest,
                  TransferResponse, MotionReport, Publish, InquiryRequest, InquiryResponse,
                  ScriptsRequest, ScriptsResponse, FollowRequest, ChangeReport, MissesRequest,
-                 MissesResponse>;
+                 MissesResponse, LargeAnswer>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

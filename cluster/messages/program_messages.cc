@@ -15,7 +15,6 @@ constexpr uint64_t kChanged = 2;
 constexpr uint64_t kFailed = 1;
 constexpr uint64_t kRoundBehind = 2;
 constexpr uint64_t kKnowsAll = 4;
-constexpr uint64_t kHasFloors = 8;
 
 // { db:varint key:bytes name:bytes class:varint }
 std::string EncodeEvents(const std::vector<KeyspaceEvent>& events) {
@@ -130,8 +129,8 @@ void Encode(const ProgramResponse& m, std::string* out) {
                   .Number(m.home)
                   .Number(m.since)
                   .Number(m.timeout_ms),
-              {m.outcome.reply, EncodeEvents(m.outcome.events), EncodeNumbers(m.outcome.ends),
-               EncodePublished(m.outcome.published)},
+              {EncodeEvents(m.outcome.events), EncodeNumbers(m.outcome.ends),
+               EncodePublished(m.outcome.published), m.outcome.reply},
               out);
 }
 void Encode(const ConfirmRequest& m, std::string* out) {
@@ -143,12 +142,11 @@ void Encode(const ConfirmResponse& m, std::string* out) {
   const Head head = Head(m.kType)
                         .Number(m.request)
                         .Number((m.failed ? kFailed : 0) | (m.behind ? kRoundBehind : 0) |
-                                (m.knows_all ? kKnowsAll : 0) | (m.floors.empty() ? 0 : kHasFloors))
+                                (m.knows_all ? kKnowsAll : 0))
                         .Number(m.placement)
                         .Number(Unsigned(m.denied_for_us))
                         .Number(m.slot_sum);
-  if (m.floors.empty()) return AppendFrame(head, {m.objects, m.denied}, out);
-  AppendFrame(head, {m.objects, m.denied, m.floors}, out);
+  AppendFrame(head, {m.denied, m.floors, m.objects}, out);
 }
 void Encode(const WritesRequest& m, std::string* out) {
   AppendFrame(Head(m.kType)
@@ -157,7 +155,7 @@ void Encode(const WritesRequest& m, std::string* out) {
                   .Number(m.hint_for)
                   .Number(m.stamp.run)
                   .Number(Unsigned(m.stamp.sent_us)),
-              {m.writes, m.receipts}, out);
+              {m.receipts, m.writes}, out);
 }
 void Encode(const InquiryRequest& m, std::string* out) {
   AppendFrame(Head(m.kType).Number(m.epoch), {m.names}, out);
@@ -229,10 +227,11 @@ bool Decode(Fields fields, ProgramResponse* m) {
   m->home = in.Number();
   m->since = in.Number();
   m->timeout_ms = in.Number();
+  const bool sound = DecodeEvents(in.Field(), &m->outcome.events) &&
+                     DecodeNumbers(in.Field(), &m->outcome.ends) &&
+                     DecodePublished(in.Field(), &m->outcome.published);
   m->outcome.reply = in.Field();
-  return DecodeEvents(in.Field(), &m->outcome.events) &&
-         DecodeNumbers(in.Field(), &m->outcome.ends) &&
-         DecodePublished(in.Field(), &m->outcome.published) && in.ok();
+  return sound && in.ok();
 }
 bool Decode(Fields fields, ConfirmRequest* m) {
   FrameReader in(fields);
@@ -254,9 +253,9 @@ bool Decode(Fields fields, ConfirmResponse* m) {
   m->placement = in.Number();
   m->denied_for_us = in.Small<int64_t>(kLongestRunUs);
   m->slot_sum = in.Number();
-  m->objects = in.Field();
   m->denied = in.Field();
-  if ((flags & kHasFloors) != 0) m->floors = in.Field();
+  m->floors = in.Field();
+  m->objects = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, WritesRequest* m) {
@@ -265,8 +264,8 @@ bool Decode(Fields fields, WritesRequest* m) {
   m->epoch = in.Number();
   m->hint_for = in.Number();
   m->stamp = in.ReadStamp();
-  m->writes = in.Field();
   m->receipts = in.Field();
+  m->writes = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, InquiryRequest* m) {

@@ -25,13 +25,15 @@ struct ProgramRequest {
   uint8_t passed = 0;      // so many nodes have passed it on
   bool when_full = false;  // all nodes are full, and it needs no room: run it all the same
   Stamp stamp;
-  std::string_view call;  // a ProgramCall, encoded
-  TicketId ticket = {};   // of its client, if that may wait
-  uint64_t since = 0;     // since when it has waited; 0: not yet
-  uint64_t name = 0;      // for witnesses; a new one each time that its coordinator sends it
-  int64_t age_us = 0;     // since then, if another node passes it on
+  std::string_view call = {};  // a ProgramCall, encoded
+  TicketId ticket = {};        // of its client, if that may wait
+  uint64_t since = 0;          // since when it has waited; 0: not yet
+  uint64_t name = 0;           // for witnesses; a new one each time that its coordinator sends it
+  int64_t age_us = 0;          // since then, if another node passes it on
   // Its coordinator's, unless the ring was in motion. Another placement would have other witnesses.
   uint64_t placement = 0;
+
+  std::string_view& body() { return call; }
 };
 enum class ProgramStatus : uint8_t {
   kDone = 0,
@@ -61,6 +63,8 @@ struct ProgramResponse {
   NodeId home = 0;          // that keeps the ticket
   uint64_t since = 0;       // a hybrid time
   uint64_t timeout_ms = 0;  // Waiting::timeout_ms
+
+  std::string& body() { return outcome.reply; }
 };
 
 // A home tells the node that a client has asked: "One of its keys may have something. Send the
@@ -106,14 +110,16 @@ struct ConfirmResponse {
   static constexpr uint8_t kType = 64;
   uint64_t request = 0;
   bool failed = false;
-  bool behind = false;           // may lack what was acknowledged: does not count
-  bool knows_all = false;        // something is here of every key
-  uint64_t placement = 0;        // that the answering node knows
-  std::string_view objects;      // { index:varint object:bytes }, of the keys that differ
-  std::string_view denied = {};  // the names of programs that must not run
-  int64_t denied_for_us = 0;     // Witness::DeniedForUs
-  uint64_t slot_sum = 0;         // of all keys in that slot
-  std::string_view floors = {};  // of a cache: NodeContext::FloorOf of each key, as varints
+  bool behind = false;            // may lack what was acknowledged: does not count
+  bool knows_all = false;         // something is here of every key
+  uint64_t placement = 0;         // that the answering node knows
+  std::string_view objects = {};  // { index:varint object:bytes }, of the keys that differ
+  std::string_view denied = {};   // the names of programs that must not run
+  int64_t denied_for_us = 0;      // Witness::DeniedForUs
+  uint64_t slot_sum = 0;          // of all keys in that slot
+  std::string_view floors = {};   // of a cache: NodeContext::FloorOf of each key, as varints
+
+  std::string_view& body() { return objects; }
 };
 
 // "Merge these objects into your copies", all of them at once: what programs have written.
@@ -123,8 +129,10 @@ struct WritesRequest {
   uint64_t epoch = 0;
   NodeId hint_for = 0;  // as in MergeRequest
   Stamp stamp;
-  std::string_view writes;         // { db:varint key:bytes length:fixed32 object }
+  std::string_view writes = {};    // { db:varint key:bytes length:fixed32 object }
   std::string_view receipts = {};  // for Witness::Keep
+
+  std::string_view& body() { return writes; }
 };
 
 // "The home of these programs is silent. What have you seen of them?" (cluster/context/witness.h)

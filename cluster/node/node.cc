@@ -84,7 +84,8 @@ Node::~Node() = default;
 
 template <typename Input>
 void Node::StepInput(const Now& now, Input&& input, Effects* effects) {
-  const Turn turn{now, effects};
+  Turn turn{now, effects};
+  if constexpr (std::is_same_v<Input, const FrameReceived&>) turn.source = input.source;
   parts_->NoticePause(turn);
   parts_->Dispatch(turn, std::forward<Input>(input));
   parts_->Finish(turn);

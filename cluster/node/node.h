@@ -29,6 +29,7 @@ namespace cartwheel {
 struct FrameReceived {
   NodeId from = 0;
   std::span<const std::string_view> fields;
+  Bytes source = {};  // of a large frame: contains the fields, and may be kept
 };
 struct Tick {};
 // The process is to end: the node hands its slots over (Node::MayEnd).

@@ -164,7 +164,9 @@ void Node::Parts::Dispatch(const Turn& turn, const Ending&) {
 }
 
 void Node::Parts::Dispatch(const Turn& turn, const MemoryReady& ready) {
-  if (membership.ready()) coordinator.OnMemoryReady(turn, ready.id);
+  if (!membership.ready()) return;
+  service.OnMemoryReady(turn, ready.id);
+  coordinator.OnMemoryReady(turn, ready.id);
 }
 
 void Node::Parts::Dispatch(const Turn&, const LinkUp&) { coordinator.ForgetCompared(); }

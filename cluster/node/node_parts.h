@@ -78,6 +78,9 @@ struct Node::Parts {
     cache.OnResponse(turn, from, m);
   }
   void On(const Turn& turn, NodeId from, const ReadRequest& m) { service.OnRead(turn, from, m); }
+  void On(const Turn& turn, NodeId from, const LargeAnswer& m) {
+    coordinator.OnLargeAnswer(turn, from, m);
+  }
   void On(const Turn& turn, NodeId, const CompareRequest& m) { service.OnCompare(turn, m); }
   void On(const Turn& turn, NodeId from, const MintRequest& m) { service.OnMint(turn, from, m); }
   void On(const Turn& turn, NodeId from, const MergeRequest& m) {

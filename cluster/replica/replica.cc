@@ -80,17 +80,18 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
   return *record;
 }
 
-Result<VersionHead> Replica::Head(const KeyRef& key, std::string_view* object) {
+Result<VersionHead> Replica::Head(const KeyRef& key, std::string_view* object, size_t most) {
   VersionHead head;
-  const auto record = Find(key, &head, object != nullptr ? kAnySize : 0);
+  const auto record = Find(key, &head, object != nullptr ? most : 0);
   if (!record) return tl::unexpected(record.error());
   if (!record->has_value()) return head;
-  if (object != nullptr) *object = (*record)->object;
+  if (object != nullptr && head.record_bytes <= most) *object = (*record)->object;
   return head;
 }
 
 Result<void> Replica::Decode(const KeyRef& key, const RecordView& record, StoredVersion* version) {
-  if (!DecodeIntactObject(record.object, &version->object)) {
+  const Bytes source = record.CountPieces() > 0 ? engine_->Share(key.place()) : Bytes();
+  if (!DecodeIntactObject(record.object, &version->object, source)) {
     SetAside(key.place());
     *version = {};
     return Damaged();
@@ -99,20 +100,9 @@ Result<void> Replica::Decode(const KeyRef& key, const RecordView& record, Stored
   return {};
 }
 
-Result<void> Replica::LoadInPlace(const KeyRef& key, StoredVersion* version,
-                                  std::string_view* in_place) {
-  const auto record = Find(key, version);
-  if (!record) return tl::unexpected(record.error());
-  if (!record->has_value()) return {};
-  const bool alone = (*record)->object.size() >= kLargeObjectBytes &&
-                     DecodeOutline((*record)->object, &version->object, in_place) &&
-                     version->object.siblings.size() == 1 && !version->object.siblings[0].counter;
-  if (!alone) {
-    *in_place = {};
-    return Decode(key, **record, version);
-  }
-  version->mark = (*record)->mark;
-  return {};
+void Replica::AppendStored(const KeyRef& key, std::string_view object, Rope* out) {
+  if (object.size() >= Bytes::kLarge) return out->Append(engine_->Share(key.place()).Keep(object));
+  out->tail()->append(object);
 }
 
 Result<void> Replica::Load(const KeyRef& key, StoredVersion* version, const Replacing& by,
@@ -256,19 +246,25 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
     }
     miss_notes_.Add(key.hint_for, Floors::CellOf(key.position), object.LatestTime());
   }
-  image_.clear();
-  AppendRecord(hash, key.db, key.bytes, object, mark, &image_);
+  Boxed<RecordDraft> large;
+  if (NeedsPieces(object)) {
+    large = RecordDraft(hash, key.db, key.bytes, object, mark);
+  } else {
+    image_.clear();
+    AppendRecord(hash, key.db, key.bytes, object, mark, &image_);
+    if (image_.size() > kKeptImageBytes) large = RecordDraft(std::exchange(image_, {}));
+  }
   expiring_stored_ += Expires(object) ? 1 : 0;
   const Position place = key.place();
-  if (key.hint_for != 0) CountHint(place, before.record_bytes, image_.size());
+  if (key.hint_for != 0)
+    CountHint(place, before.record_bytes, large ? large->image().size() : image_.size());
   CountSinceFlush(key, &object);
   if (!missing_.empty()) missing_.erase(place);
   if (notes_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
     changes_.push_back({{key.db, std::string(key.bytes)}, hash});
   }
-  const uint64_t sequence = image_.size() <= kKeptImageBytes
-                                ? engine_->Put(place, image_)
-                                : engine_->PutLarge(place, std::exchange(image_, std::string()));
+  const uint64_t sequence =
+      large ? engine_->PutLarge(place, std::move(*large)) : engine_->Put(place, image_);
   if (KeyExpiryOf(object) != 0) engine_->NoteExpiry(place);
   return sequence;
 }

@@ -73,7 +73,7 @@ struct NewVersion {
   bool plain = false;  // the context is joined with all that this replica holds
   Kind kind = Kind::kValue;
   int64_t expires_at_ms = 0;
-  std::string bytes;
+  Bytes bytes;
 
   // Somebody was asked and may have minted it.
   void NoteUnanswered() { attempt = std::max(attempt, static_cast<uint8_t>(attempt + 1)); }
@@ -86,7 +86,6 @@ struct NewVersion {
     kind = Kind::kValue;
     expires_at_ms = 0;
     bytes.clear();
-    bytes.shrink_to_fit();
   }
 };
 
@@ -142,13 +141,13 @@ class Replica {
   // over `most` bytes only the head is read: there is no object then.
   Result<void> Load(const KeyRef& key, StoredVersion* version, const Replacing& by = {},
                     size_t most = kAnySize);
-  // The same for a program. If a large value is the only version, its bytes stay where they are:
-  // `in_place` shows them until the key is written, or the turn ends.
-  Result<void> LoadInPlace(const KeyRef& key, StoredVersion* version, std::string_view* in_place);
   // The same without decoding; `object`, when given, gets the encoded object (a view that holds
   // until the key is written, or the turn ends). Without it nobody looks whether a large record is
-  // damaged.
-  Result<VersionHead> Head(const KeyRef& key, std::string_view* object = nullptr);
+  // damaged. A record over `most` bytes leaves `object` alone.
+  Result<VersionHead> Head(const KeyRef& key, std::string_view* object = nullptr,
+                           size_t most = kAnySize);
+  // Appends the object that Head has just given. A large one is shared if the engine allows it.
+  void AppendStored(const KeyRef& key, std::string_view object, Rope* out);
   // All that this node has of a key that is not its own: what it keeps for `nodes`, and a copy of
   // its own from when the ring was another one. The hash is that of the merge. Does not ask
   // key.hint_for.

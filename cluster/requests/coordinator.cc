@@ -8,7 +8,6 @@
 namespace cartwheel {
 namespace {
 
-constexpr size_t kKeptDeltaBytes = 4096;
 // A tick that comes later than this after it was due: this node is slow, not its peers.
 constexpr int64_t kLateUs = 20'000;
 // A tick that comes later than this suspects nobody of a stall: answers may wait in the sockets.
@@ -42,7 +41,6 @@ void Coordinator::Operation::Clear() {
   asked.clear();
   failed.clear();
   call.clear();
-  if (call.capacity() > kKeptDeltaBytes) call.shrink_to_fit();
   if (what == What::kProgram) return;
   read.Begin(position, 0, 0);
   read.use.reset();
@@ -52,8 +50,7 @@ void Coordinator::Operation::Clear() {
   version.Clear();
   if (what == What::kRound) round->Clear();
   put_context.Clear();
-  delta.clear();
-  if (delta.capacity() > kKeptDeltaBytes) delta.shrink_to_fit();
+  delta.Clear();
 }
 
 Coordinator::Operation* Coordinator::Allocate(const Turn& turn, What what, Key key) {
@@ -149,10 +146,7 @@ void Coordinator::WarmUp(const Turn& turn, Operation* op, size_t bytes,
   op->hedge_us = op->timeout_us = kNever;
   Schedule(*op);
   MemoryWanted wanted{.id = op->id, .bytes = bytes};
-  for (const KeyRef& key : keys) {
-    const auto found = context_->replica.engine()->Peek(key.place());
-    if (found && found->has_value()) wanted.stored.push_back((*found)->image);
-  }
+  for (const KeyRef& key : keys) wanted.Add(context_->replica.engine(), key.place());
   turn.effects->memory_wanted.push_back(std::move(wanted));
 }
 

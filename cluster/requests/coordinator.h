@@ -48,6 +48,7 @@ class Coordinator {
 
   void OnProgramRequest(const Turn& turn, NodeId from, const ProgramRequest& request);
   void OnReadResponse(const Turn& turn, NodeId from, const ReadResponse& response);
+  void OnLargeAnswer(const Turn& turn, NodeId from, const LargeAnswer& answer);
   void OnMintResponse(const Turn& turn, NodeId from, const MintResponse& response);
   void OnMergeResponse(const Turn& turn, NodeId from, const MergeResponse& response);
   void OnConfirmResponse(const Turn& turn, NodeId from, const ConfirmResponse& response);
@@ -72,8 +73,7 @@ class Coordinator {
   // The process ends, and so do all waits.
   void EndWaits(const Turn& turn);
 
-  // If the node has turns (NodeOptions::has_turns): begins the rounds that were collected in this
-  // one.
+  // With NodeOptions::has_turns: begins the rounds that this turn has collected.
   void EndTurn(const Turn& turn);
   bool HasCollected() const { return !gathering_.empty(); }
   void OnMemoryReady(const Turn& turn, uint64_t id);
@@ -182,7 +182,7 @@ class Coordinator {
     absl::InlinedVector<NodeId, 4> failed;
     TicketId ticket;  // of a program whose client may wait
     uint64_t since = 0;
-    std::string call;  // of a program: no use is made of what follows
+    Bytes call;  // of a program: no use is made of what follows
     ReadOp read;
     std::vector<ReplicaAnswer> replicas;  // with explain
     WriteOp write;
@@ -190,7 +190,7 @@ class Coordinator {
     NewVersion version;
     std::unique_ptr<Round> round;  // kept for the next one
     CausalContext put_context;     // what a put answers with
-    std::string delta;             // what the minter made, encoded
+    Rope delta;                    // what the minter made, encoded
 
     // When it is done: lets go of what it held, in place.
     void Clear();

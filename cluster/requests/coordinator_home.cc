@@ -57,7 +57,7 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
     op->w = w;
     op->passed = static_cast<uint8_t>(std::min(request.passed + 1, kMostPassed));
     op->when_full = request.when_full;
-    op->call = request.call;
+    op->call = turn.source.Keep(request.call);
     op->ticket = request.ticket;
     op->since = request.since;
     op->name = request.name;
@@ -70,7 +70,7 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
     return;
   }
   RunHere(turn, slot, r, w,
-          {from, request.request, std::string(request.call), request.when_full, request.ticket,
+          {from, request.request, turn.source.Keep(request.call), request.when_full, request.ticket,
            request.since, request.name, sent_us, request.placement});
 }
 
@@ -78,7 +78,9 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
 void Coordinator::Respond(const Turn& turn, NodeId to, ProgramResponse&& response, uint64_t after) {
   if (to == context_->self()) return OnProgramResponse(turn, to, std::move(response), after);
   response.placement = context_->placement();
-  turn.Respond(to, response, after);
+  if (response.body().size() < Bytes::kLarge) return turn.Respond(to, response, after);
+  const Bytes reply = std::exchange(response.body(), {});
+  turn.RespondWith(to, std::move(response), reply, after);
 }
 
 // Joins the program to the slot's open round, or to one that begins at the end of this turn.

@@ -129,20 +129,21 @@ void Coordinator::SendProgram(const Turn& turn, Operation* op, NodeId node) {
   if (op->peer == 0) op->placement = context_->ring->in_motion() ? 0 : context_->placement();
   op->timeout_us = turn.now.mono_us + StepUs(*op);
   Schedule(*op);
-  turn.Request(node, ProgramRequest{.request = op->id,
-                                    .epoch = context_->epoch(),
-                                    .slot = slot,
-                                    .r = op->r,
-                                    .w = op->w,
-                                    .passed = op->passed,
-                                    .when_full = op->when_full,
-                                    .stamp = context_->StampOf(turn.now),
-                                    .call = op->call,
-                                    .ticket = op->ticket,
-                                    .since = op->since,
-                                    .name = op->name,
-                                    .age_us = op->peer == 0 ? 0 : turn.now.mono_us - op->started_us,
-                                    .placement = op->placement});
+  turn.RequestWith(node,
+                   ProgramRequest{.request = op->id,
+                                  .epoch = context_->epoch(),
+                                  .slot = slot,
+                                  .r = op->r,
+                                  .w = op->w,
+                                  .passed = op->passed,
+                                  .when_full = op->when_full,
+                                  .stamp = context_->StampOf(turn.now),
+                                  .ticket = op->ticket,
+                                  .since = op->since,
+                                  .name = op->name,
+                                  .age_us = op->peer == 0 ? 0 : turn.now.mono_us - op->started_us,
+                                  .placement = op->placement},
+                   op->call);
 }
 
 void Coordinator::LeaveLane(const Turn& turn, uint16_t slot) {

@@ -242,6 +242,16 @@ void Coordinator::AddReply(const Turn& turn, Operation* op, NodeId node, bool be
   op->read.Add({node, hash, fallback, behind}, std::move(object));
 }
 
+// Other replicas would need as long, so the operation stops hedging.
+void Coordinator::OnLargeAnswer(const Turn& turn, NodeId from, const LargeAnswer& answer) {
+  Operation* op = Find(answer.request);
+  if (op == nullptr || op->stage != Stage::kReading || !WasAsked(*op, from)) return;
+  if (NodeContext::TransferUs(answer.bytes) <= op->transfer_us) return;
+  op->hedge_us = kNever;
+  AllowTransfer(op, answer.bytes);
+  if (op->what == What::kRound) SayUnderWay(turn, *op->round, answer.bytes);
+}
+
 void Coordinator::OnReadResponse(const Turn& turn, NodeId from, const ReadResponse& response) {
   Operation* op = Find(response.request);
   if (op == nullptr || op->stage != Stage::kReading || op->read.HasReplied(from)) return;
@@ -257,7 +267,7 @@ void Coordinator::OnReadResponse(const Turn& turn, NodeId from, const ReadRespon
     case ReadStatus::kFailed: MarkFailed(op, from); break;
     case ReadStatus::kObject: {
       Object object;
-      if (!DecodeObject(response.object, &object)) {
+      if (!DecodeObject(response.object, &object, turn.source)) {
         ++context_->counters.messages_bad;
         MarkFailed(op, from);
         break;
@@ -372,7 +382,7 @@ void Coordinator::RepairReplied(const Turn& turn, Operation* op) {
   const uint64_t hash = op->read.merged_hash();
   if (op->cache && (hash == 0 || op->read.use)) return;
   const bool evictable = op->cache && context_->replica.MayEvict(op->key.db, op->read.merged());
-  std::string object;
+  Rope object;
   NodeId holder = 0;
   for (const ReadOp::Replied& replied : op->read.replied()) {
     if (replied.fallback) continue;
@@ -390,12 +400,13 @@ void Coordinator::RepairReplied(const Turn& turn, Operation* op) {
       continue;
     }
     if (object.empty()) EncodeObject(op->read.merged(), &object);
-    turn.Request(replied.node, MergeRequest{.request = 0,
-                                            .epoch = context_->epoch(),
-                                            .stamp = context_->StampOf(turn.now),
-                                            .db = op->key.db,
-                                            .key = op->key.bytes,
-                                            .object = object});
+    turn.RequestWith(replied.node,
+                     MergeRequest{.request = 0,
+                                  .epoch = context_->epoch(),
+                                  .stamp = context_->StampOf(turn.now),
+                                  .db = op->key.db,
+                                  .key = op->key.bytes},
+                     object);
   }
   if (holder != 0) CompareUnasked(turn, Ref(*op), hash, holder, op);
 }

@@ -104,7 +104,7 @@ void Coordinator::OnConfirmResponse(const Turn& turn, NodeId from,
     const uint64_t index = in.Varint();
     const std::string_view bytes = in.Bytes();
     Object object;
-    if (!in.ok() || index >= entries.size() || !DecodeObject(bytes, &object)) {
+    if (!in.ok() || index >= entries.size() || !DecodeObject(bytes, &object, turn.source)) {
       ++context_->counters.messages_bad;
       merged = false;
       break;
@@ -209,9 +209,8 @@ bool Coordinator::LoadKeys(const Turn& turn, Operation* op, std::vector<StoredVe
     StoredVersion& version = versions->emplace_back();
     const KeyRef key{round.places[index], entry.key.db, entry.key.bytes};
     if (op->cache && op->cache->Decide(index, key, turn.now)) round.have[index] = 0;
-    const auto loaded = op->hint_for == 0
-                            ? context_->replica.LoadInPlace(key, &version, &entry.in_place)
-                            : context_->replica.LoadKept(key, replicas, &version);
+    const auto loaded = op->hint_for == 0 ? context_->replica.Load(key, &version)
+                                          : context_->replica.LoadKept(key, replicas, &version);
     if (!loaded && loaded.error().code == ErrorCode::kDamaged && round.has_copies) {
       // Damage in a large record shows only now. The other replicas have the value.
       Renumber(op);
@@ -380,6 +379,7 @@ void Coordinator::RunLater(const Turn& turn, Operation* op, size_t first) {
                                round.entries.end(), {}, &Round::Entry::joined_us);
   next->started_us = std::max(op->started_us, oldest->joined_us);
   next->final_us = op->final_us + (next->started_us - op->started_us);
+  next->transfer_us = op->transfer_us;
   Schedule(*next);
   next->round->number = round.number;  // it was begun then
   next->round->largest = round.largest;
@@ -450,9 +450,7 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
     }
     op->after = std::max(op->after, minted.sequence);
     if (op->cache) op->cache->NoteWritten(key.position, round.time);
-    PutVarint(&round.writes, entry.key.db);
-    PutBytes(&round.writes, entry.key.bytes);
-    PutAppended(&round.writes, [&](std::string* out) { EncodeObject(minted.delta, out); });
+    round.AddWrite(entry.key, minted.delta);
   }
   EnterStep(turn, op, round.writes.empty() ? Stage::kAnswering : Stage::kStoring);
   if (round.writes.empty()) {

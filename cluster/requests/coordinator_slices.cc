@@ -161,6 +161,7 @@ void Coordinator::Slices::ConfirmAgain() {
     }
     op_->round->late.push_back(std::move(key));
   }
+  op_->warm = false;  // a checkpoint may have moved its values to the disk
   coordinator_->Renumber(op_);
   coordinator_->BeginReading(turn_, op_);
 }

@@ -83,7 +83,7 @@ void Coordinator::FallAsleep(const Turn& turn, Operation* op, const ProgramRespo
   place->home = response.home;
   place->since = response.since;
   if (response.outcome.reply.empty()) {
-    NoteHasWaited(&place->call);
+    place->call = CallAfterWait(place->call);
   } else {
     place->call = response.outcome.reply;
   }

@@ -117,22 +117,23 @@ void Coordinator::TryNextMinter(const Turn& turn, Operation* op) {
     EncodeContext(op->version.context, &given);
     std::string replaces;
     if (!op->version.replaces.empty()) EncodeReplaces(op->version.replaces, &replaces);
-    turn.Request(node, MintRequest{.request = op->id,
-                                   .epoch = context_->epoch(),
-                                   .operation = op->version.operation,
-                                   .plain = op->version.plain,
-                                   .may_pass = may_pass,
-                                   .attempt = op->version.attempt,
-                                   .kind = op->version.kind,
-                                   .expires_at_ms = op->version.expires_at_ms,
-                                   .patience_us = patience_us,
-                                   .hint_for = hint_for,
-                                   .db = op->key.db,
-                                   .stamp = context_->StampOf(turn.now),
-                                   .key = op->key.bytes,
-                                   .context = given,
-                                   .replaces = replaces,
-                                   .bytes = op->version.bytes});
+    turn.RequestWith(node,
+                     MintRequest{.request = op->id,
+                                 .epoch = context_->epoch(),
+                                 .operation = op->version.operation,
+                                 .plain = op->version.plain,
+                                 .may_pass = may_pass,
+                                 .attempt = op->version.attempt,
+                                 .kind = op->version.kind,
+                                 .expires_at_ms = op->version.expires_at_ms,
+                                 .patience_us = patience_us,
+                                 .hint_for = hint_for,
+                                 .db = op->key.db,
+                                 .stamp = context_->StampOf(turn.now),
+                                 .key = op->key.bytes,
+                                 .context = given,
+                                 .replaces = replaces},
+                     op->version.bytes);
     return;
   }
   const Slicer::Hold hold = context_->HoldOf(op->position.slot, op->version.attempt, turn.now);
@@ -266,7 +267,7 @@ void Coordinator::OnMinted(const Turn& turn, Operation* op, Minted&& minted, con
     if (put != nullptr) op->put_context.Add(put->dot);
   }
   if (op->cache) op->cache->NoteWritten(op->position, minted.delta.LatestTime());
-  op->delta.clear();
+  op->delta.Clear();
   EncodeObject(minted.delta, &op->delta);
   if (minter.node == context_->self()) minted.delta = Object();  // stored here already
   Spread(turn, op, minter, std::move(minted.delta));
@@ -307,20 +308,22 @@ void Coordinator::SendDelta(const Turn& turn, Operation* op, NodeId to, NodeId h
 
 void Coordinator::RequestMerge(const Turn& turn, const Operation& op, const Asked& asked) const {
   if (op.what == What::kRound) {
-    return turn.Request(asked.node, WritesRequest{.request = op.id,
-                                                  .epoch = context_->epoch(),
-                                                  .hint_for = asked.hint_for,
-                                                  .stamp = context_->StampOf(turn.now),
-                                                  .writes = op.round->writes,
-                                                  .receipts = op.round->receipts});
+    return turn.RequestWith(asked.node,
+                            WritesRequest{.request = op.id,
+                                          .epoch = context_->epoch(),
+                                          .hint_for = asked.hint_for,
+                                          .stamp = context_->StampOf(turn.now),
+                                          .receipts = op.round->receipts},
+                            op.round->writes);
   }
-  turn.Request(asked.node, MergeRequest{.request = op.id,
-                                        .epoch = context_->epoch(),
-                                        .hint_for = asked.hint_for,
-                                        .stamp = context_->StampOf(turn.now),
-                                        .db = op.key.db,
-                                        .key = op.key.bytes,
-                                        .object = op.delta});
+  turn.RequestWith(asked.node,
+                   MergeRequest{.request = op.id,
+                                .epoch = context_->epoch(),
+                                .hint_for = asked.hint_for,
+                                .stamp = context_->StampOf(turn.now),
+                                .db = op.key.db,
+                                .key = op.key.bytes},
+                   op.delta);
 }
 
 // After replica-timeout, when those who may still answer are too few for W: everybody who has not
@@ -350,7 +353,7 @@ void Coordinator::StoreOnOthers(const Turn& turn, Operation* op) {
       SendDelta(turn, op, node, 0);
     } else if (!HasFailed(*op, node)) {
       Object delta;
-      CHECK(DecodeObject(op->delta, &delta));
+      CHECK(DecodeObject(op->delta.Flatten(), &delta));
       StoreHere(turn, op, 0, std::move(delta));
     }
   }
@@ -382,7 +385,7 @@ bool Coordinator::GiveToFallback(const Turn& turn, Operation* op, NodeId hint_fo
     if (taken || !context_->liveness.IsAlive(node)) continue;
     if (node == context_->self()) {
       Object delta;
-      CHECK(DecodeObject(op->delta, &delta));
+      CHECK(DecodeObject(op->delta.Flatten(), &delta));
       if (StoreHere(turn, op, hint_for, std::move(delta))) return true;
       continue;
     }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "cluster/requests/local_keys.h"
 
 namespace cartwheel {
 

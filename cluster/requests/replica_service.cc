@@ -6,10 +6,7 @@
 
 #include "base/coding.h"
 #include "cluster/requests/inquiry.h"
-#include "storage/collection/liveness.h"
-#include "storage/collection/merge.h"
-#include "storage/object_outline.h"
-#include "storage/record.h"
+#include "cluster/requests/local_keys.h"
 
 namespace cartwheel {
 namespace {
@@ -34,22 +31,41 @@ MintStatus MintStatusOf(const Status& status) {
 }
 
 // The head of a copy, and its bytes unless the asker has the same version. Those may be many.
-Result<VersionHead> HeadFor(Replica* replica, const KeyRef& key, uint64_t have,
+Result<VersionHead> HeadFor(Replica* replica, const KeyRef& key, uint64_t have, size_t most,
                             std::string_view* object) {
   if (have != 0) {
     auto head = replica->Head(key);
     if (!head || head->hash == have) return head;
   }
-  return replica->Head(key, object);
+  return replica->Head(key, object, most);
 }
 
 }  // namespace
 
-void ReplicaService::OnRead(const Turn& turn, NodeId from, const ReadRequest& request) {
+void ReplicaService::Postpone(const Turn& turn, std::span<const Position> places, NodeId asker,
+                              uint64_t request, Job job) {
+  constexpr size_t kMostPostponed = 1024;  // more requests are dropped, as a link may do
+  if (postponed_.size() >= kMostPostponed) return;
+  MemoryWanted wanted{.id = ++last_postponed_};
+  for (const Position& place : places) wanted.Add(context_->replica.engine(), place);
+  size_t bytes = 0;
+  for (const std::string_view image : wanted.stored) bytes += image.size();
+  const LargeAnswer notice{request, static_cast<uint32_t>(std::min<size_t>(bytes, UINT32_MAX))};
+  if (request != 0) turn.Respond(asker, notice);
+  postponed_.emplace(wanted.id, std::move(job));
+  turn.effects->memory_wanted.push_back(std::move(wanted));
+}
+
+void ReplicaService::OnMemoryReady(const Turn& turn, uint64_t id) {
+  if (auto job = postponed_.extract(id)) job.mapped()(turn);
+}
+
+void ReplicaService::Read(const Turn& turn, NodeId from, const ReadRequest& request, size_t most) {
   if (request.fallback) return OnReadKept(turn, from, request);
   const KeyRef key = context_->Locate(request.db, request.key);
   std::string_view object;
-  const auto head = HeadFor(&context_->replica, key, request.have, &object);
+  const auto head = HeadFor(&context_->replica, key, request.have, most, &object);
+  Rope body;
   ReadResponse response{.request = request.request,
                         .status = ReadStatus::kNothing,
                         .behind = context_->IsBehind(key.position.slot),
@@ -59,9 +75,15 @@ void ReplicaService::OnRead(const Turn& turn, NodeId from, const ReadRequest& re
     response.status = ReadStatus::kFailed;
   } else if (head->hash == request.have && head->hash != 0) {
     response.status = ReadStatus::kSame;
+  } else if (head->record_bytes > most) {
+    auto job = [this, from, again = request, name = Bytes(request.key)](const Turn& later) mutable {
+      again.key = name;
+      Read(later, from, again, kAnySize);
+    };
+    return Postpone(turn, {&key.position, 1}, from, request.request, std::move(job));
   } else if (head->hash != 0) {
     response.status = ReadStatus::kObject;
-    response.object = object;
+    context_->replica.AppendStored(key, object, &body);
   }
   if (head) response.floor = context_->FloorOf(key.position, head->hash, turn.now);
   if (request.peeks) {
@@ -69,7 +91,7 @@ void ReplicaService::OnRead(const Turn& turn, NodeId from, const ReadRequest& re
   } else {
     context_->replica.Touch(key);
   }
-  turn.Respond(from, response, head ? head->sequence : 0);
+  turn.RespondWith(from, response, body, head ? head->sequence : 0);
 }
 
 void ReplicaService::OnReadKept(const Turn& turn, NodeId from, const ReadRequest& request) {
@@ -82,7 +104,7 @@ void ReplicaService::OnReadKept(const Turn& turn, NodeId from, const ReadRequest
                         .behind = false,
                         .placement = context_->placement(),
                         .object = {}};
-  std::string object;
+  Rope object;
   if (!loaded) {
     response.status = ReadStatus::kFailed;
   } else if (kept.hash == request.have && kept.hash != 0) {
@@ -90,15 +112,13 @@ void ReplicaService::OnReadKept(const Turn& turn, NodeId from, const ReadRequest
   } else if (kept.hash != 0) {
     response.status = ReadStatus::kObject;
     EncodeObject(kept.object, &object);
-    response.object = object;
   }
-  turn.Respond(from, response, kept.sequence);
+  turn.RespondWith(from, response, object, kept.sequence);
 }
 
 void ReplicaService::OnCompare(const Turn& turn, const CompareRequest& request) {
   const KeyRef key = context_->Locate(request.db, request.key);
-  std::string_view object;
-  const auto head = HeadFor(&context_->replica, key, request.have, &object);
+  const auto head = context_->replica.Head(key);
   if (request.holder == context_->self()) return;
   if (context_->state->Find(request.holder) == nullptr) return;  // strangers get no copy
   if (!head && head.error().code != ErrorCode::kDamaged) return;
@@ -109,18 +129,32 @@ void ReplicaService::OnCompare(const Turn& turn, const CompareRequest& request) 
     context_->replica.Touch(key);  // a hot key stays on the replicas that nobody reads
   }
   if (mine.hash == request.have) return;
-  std::string nothing;
-  if (mine.hash == 0) EncodeObject(Object(), &nothing);
+  SendCopy(turn, request.holder, {request.db, request.key}, true, most_at_once());
+}
+
+// Read repair. In an exchange, a node without a copy sends an empty object.
+void ReplicaService::SendCopy(const Turn& turn, NodeId to, const KeyName& name, bool exchange,
+                              size_t most) {
+  const KeyRef key = context_->Locate(name.db, name.bytes);
+  std::string_view object;
+  const VersionHead head = context_->replica.Head(key, &object, most).value_or(VersionHead{});
+  if (head.hash == 0 && !exchange) return;
+  if (head.record_bytes > most) {
+    return Postpone(turn, {&key.position, 1}, to, 0,
+                    [this, to, own = name.Copy(), exchange](const Turn& later) {
+                      SendCopy(later, to, own, exchange, kAnySize);
+                    });
+  }
+  Rope body;
+  head.hash == 0 ? EncodeObject(Object(), &body)
+                 : context_->replica.AppendStored(key, object, &body);
   ++context_->counters.read_repairs;
-  turn.Request(request.holder,
-               MergeRequest{.request = 0,
-                            .epoch = context_->epoch(),
-                            .exchange = true,
-                            .stamp = context_->StampOf(turn.now),
-                            .db = request.db,
-                            .key = request.key,
-                            .object = mine.hash == 0 ? nothing : object},
-               mine.sequence);
+  const MergeRequest request{.epoch = context_->epoch(),
+                             .exchange = exchange,
+                             .stamp = context_->StampOf(turn.now),
+                             .db = key.db,
+                             .key = key.bytes};
+  turn.RequestWith(to, request, body, head.sequence);
 }
 
 void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& request) {
@@ -163,7 +197,7 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
                      .plain = request.plain,
                      .kind = request.kind,
                      .expires_at_ms = request.expires_at_ms,
-                     .bytes = std::string(request.bytes)};
+                     .bytes = turn.source.Keep(request.bytes)};
   key.hint_for = request.hint_for;
   auto minted = context_->MintAt(key, std::move(version), turn.now);
   if (!minted) {
@@ -183,7 +217,7 @@ bool ReplicaService::OnMerge(const Turn& turn, NodeId from, const MergeRequest& 
   KeyRef key = context_->Locate(request.db, request.key);
   key.hint_for = request.hint_for;
   Object object;
-  if (!DecodeObject(request.object, &object)) {
+  if (!DecodeObject(request.object, &object, turn.source)) {
     ++context_->counters.messages_bad;
     return false;
   }
@@ -207,22 +241,12 @@ bool ReplicaService::OnMerge(const Turn& turn, NodeId from, const MergeRequest& 
   }
   if (!merged) return false;
   if (!request.exchange || merged->hash == incoming_hash || merged->hash == 0) return true;
-  std::string_view mine;
-  const auto head = context_->replica.Head(key, &mine);
-  if (!head || head->hash == 0) return true;
-  ++context_->counters.read_repairs;
-  turn.Request(from,
-               MergeRequest{.request = 0,
-                            .epoch = context_->epoch(),
-                            .stamp = context_->StampOf(turn.now),
-                            .db = request.db,
-                            .key = request.key,
-                            .object = mine},
-               head->sequence);
+  SendCopy(turn, from, {request.db, request.key}, false, most_at_once());
   return true;
 }
 
-void ReplicaService::OnConfirm(const Turn& turn, NodeId from, const ConfirmRequest& request) {
+void ReplicaService::Confirm(const Turn& turn, NodeId from, const ConfirmRequest& request,
+                             size_t most) {
   ConfirmResponse response{.request = request.request, .objects = {}};
   response.placement = context_->placement();
   response.knows_all = true;
@@ -247,23 +271,24 @@ void ReplicaService::OnConfirm(const Turn& turn, NodeId from, const ConfirmReque
   context_->replica.engine()->LookAhead(places);
   uint64_t after = 0;
   std::string floors;
-  std::string objects;
+  Rope objects;
+  std::vector<Position> large;
   for (size_t index = 0; index < keys.size() && !response.failed; ++index) {
     const KeyRef& key = keys[index];
     const uint64_t have = haves[index];
     const uint16_t slot = key.position.slot;
-    StoredVersion kept;
     std::string encoded;
     std::string_view object;
     Result<VersionHead> head = VersionHead{};
     if (request.fallback) {
+      StoredVersion kept;
       const auto loaded = context_->replica.LoadKept(key, context_->ring->Replicas(slot), &kept);
       response.failed = !loaded;
       head = kept;
       if (kept.hash != 0 && kept.hash != have) EncodeObject(kept.object, &encoded);
       object = encoded;
     } else {
-      head = HeadFor(&context_->replica, key, have, &object);
+      head = HeadFor(&context_->replica, key, have, most, &object);
       response.failed = !head;
       response.behind = response.behind || context_->IsBehind(slot);
     }
@@ -274,15 +299,25 @@ void ReplicaService::OnConfirm(const Turn& turn, NodeId from, const ConfirmReque
     response.knows_all = response.knows_all && head->hash != 0;
     if (head->hash == 0 || head->hash == have) continue;
     after = std::max(after, head->sequence);
-    PutVarint(&objects, index);
-    PutBytes(&objects, object);
+    if (object.empty()) large.push_back(key.position);
+    PutVarint(objects.tail(), index);
+    PutVarint(objects.tail(), object.size());
+    context_->replica.AppendStored(key, object, &objects);
   }
-  response.objects = objects;
+  if (!large.empty()) {
+    auto job = [this, from, again = request, asked = Bytes(request.keys),
+                names = Bytes(request.names)](const Turn& later) mutable {
+      again.keys = asked;
+      again.names = names;
+      Confirm(later, from, again, kAnySize);
+    };
+    return Postpone(turn, large, from, request.request, std::move(job));
+  }
   response.floors = floors;
   const std::string denied = context_->witness.Note(request.names, turn.now.mono_us);
   response.denied = denied;
   response.denied_for_us = context_->witness.DeniedForUs(turn.now.mono_us);
-  turn.Respond(from, response, after);
+  turn.RespondWith(from, response, objects, after);
 }
 
 void ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest& request) {
@@ -301,8 +336,8 @@ void ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
     KeyRef key = context_->Locate(static_cast<uint32_t>(db), name);
     key.hint_for = request.hint_for;
     Object object;
-    stored =
-        NodeContext::MayName(db, name) && DecodeObject(in.Raw(in.Fixed32()), &object) && in.ok();
+    stored = NodeContext::MayName(db, name) &&
+             DecodeObject(in.Raw(in.Fixed32()), &object, turn.source) && in.ok();
     if (!stored) ++context_->counters.messages_bad;
     has_value = has_value || HoldsValue(object);
     writes.emplace_back(key, std::move(object));
@@ -403,48 +438,6 @@ void ReplicaService::OnCount(const Turn& turn, NodeId from, const CountRequest& 
   turn.Respond(
       from, CountResponse{
                 .request = request.request, .placement = context_->placement(), .counts = counts});
-}
-
-LocalPage ScanLocally(const StorageEngine& engine, uint32_t db, uint64_t cursor, uint16_t last_slot,
-                      uint32_t count, const View& view) {
-  // Dead records and those of other dbs cost time as well: a page looks at no more than this.
-  const uint64_t look_at_most = uint64_t{count} * 10 + 1000;
-  LocalPage page;
-  page.next = CursorAfterSlot(last_slot);
-  uint64_t looked = 0;
-  uint32_t alive = 0;
-  uint64_t last_cursor = kCursorEnd;
-  const Position last{last_slot, UINT64_MAX, UINT64_MAX};
-  const auto scanned =
-      engine.Scan(FromCursor(cursor), last, [&](const Position& position, std::string_view image) {
-        const uint64_t at = ToCursor(position);
-        // A page never ends inside a cursor's prefix.
-        if ((alive >= count || looked >= look_at_most) && at != last_cursor) {
-          page.next = at;
-          return false;
-        }
-        last_cursor = at;
-        ++looked;
-        const auto record = ReadOutline(image);
-        if (!record || record->db != db) return true;
-        Object object;
-        if (!DecodeOutline(record->outline, &object)) return true;
-        const KeyType type = TypeOf(object, view);
-        if (type != KeyType::kNone) ++alive;
-        if (object.elements) object = {.context = SeenIn(object), .siblings = {}};
-        page.entries.push_back({std::string(record->key), type, std::move(object)});
-        return true;
-      });
-  page.failed = !scanned.has_value();
-  return page;
-}
-
-uint64_t CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uint32_t partition) {
-  uint64_t keys = 0;
-  for (uint32_t slot = ring.FirstSlot(partition); slot <= ring.LastSlot(partition); ++slot) {
-    keys += replica.ValueCount(db, static_cast<uint16_t>(slot));
-  }
-  return keys;
 }
 
 }  // namespace cartwheel

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/context/witness.h"
 #include "cluster/messages/messages.h"
+#include "storage/record.h"
 
 namespace cartwheel {
 namespace {
@@ -62,6 +63,18 @@ void Round::PutPushesFirst() {
     Add(std::move(entry));
   }
   add_yielded();
+}
+
+void Round::AddWrite(const Key& key, const Object& delta) {
+  PutVarint(writes.tail(), key.db);
+  PutBytes(writes.tail(), key.bytes);
+  if (!NeedsPieces(delta)) {
+    return PutAppended(writes.tail(), [&](std::string* out) { EncodeObject(delta, out); });
+  }
+  Rope encoded;
+  EncodeObject(delta, &encoded);
+  PutFixed32(writes.tail(), static_cast<uint32_t>(encoded.size()));
+  writes.Append(encoded);
 }
 
 std::string Round::Names() const {

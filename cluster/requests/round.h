@@ -25,7 +25,7 @@ struct Round {
   struct Entry {
     NodeId from = 0;  // the node that asked; this one for its own clients
     uint64_t request = 0;
-    std::string bytes = {};  // the call, encoded
+    Bytes bytes = {};        // the call, encoded
     bool when_full = false;  // ProgramRequest::when_full
     TicketId ticket = {};    // of its client, if that may wait
     uint64_t since = 0;      // since when the client has waited; 0: not yet
@@ -44,7 +44,8 @@ struct Round {
 
     // After `bytes` has changed or moved.
     bool Decode() {
-      call = {};
+      if (!call.commands.empty() || !call.watched.empty()) call = {};
+      if (bytes.is_large()) call.source = bytes;
       return DecodeCall(bytes, &call);
     }
     // LPUSH and the like: they take nothing.
@@ -91,7 +92,7 @@ struct Round {
   bool is_bound = false;  // it is confirmed, and waits for such a round
   bool doomed = false;    // it has read what an earlier round failed to store
   uint64_t time = 0;      // hybrid, of all that it writes; 0: not known yet
-  std::string writes;     // WritesRequest::writes
+  Rope writes;            // WritesRequest::writes
   std::string receipts;   // WritesRequest::receipts
   Sliced sliced;
   // This node's sum of the slot when it asked, if all answers had the same. That confirms every
@@ -109,6 +110,8 @@ struct Round {
   Entry& Add(Entry&& entry);
   // Pushes overtake the clients before them that may wait. Those then need not wait at all.
   void PutPushesFirst();
+
+  void AddWrite(const Key& key, const Object& delta);
 
   // For witnesses (cluster/context/witness.h).
   std::string Names() const;
@@ -134,8 +137,7 @@ struct Round {
     calls = 0;
     ran = stored = binds = is_bound = doomed = false;
     time = 0;
-    writes.clear();
-    if (writes.capacity() > kKeptBytes) writes.shrink_to_fit();
+    writes.Clear();
     receipts.clear();
     if (receipts.capacity() > kKeptBytes) receipts.shrink_to_fit();
   }

@@ -48,7 +48,7 @@ void Dump(Execution& x) {
   DumpWriter out(kDumpedString, x.meter());
   out.Reserve(value->bytes.size());
   out.String(value->bytes);
-  x.reply().Bulk(out.Finish());
+  x.ReplyString(out.Finish());
 }
 
 std::string_view ErrorOf(const Status& status) {

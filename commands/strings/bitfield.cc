@@ -85,10 +85,9 @@ void BitField(Execution& x) {
   if (reach > most + 8) return x.Error(kValueTooLong);
   const auto old = x.Get(x.Key(1));
   const std::string_view before = old ? old->bytes : std::string_view();
-  std::string bytes;
-  bytes.reserve(std::max<size_t>(before.size(), reach));
-  bytes.append(before);
-  if (bytes.size() < reach) bytes.resize(reach);
+  auto copy = x.Overlay(before, reach);
+  if (!copy) return;
+  std::string& bytes = *copy;
   ReplyWriter reply = x.reply();
   reply.Array(steps->size());
   for (const FieldStep& step : *steps) {

@@ -149,12 +149,10 @@ void SetBit(Execution& x) {
   x.reply().Integer(was ? 1 : 0);
   const size_t least = *offset / 8 + 1;
   if (bit == was && bytes.size() >= least) return;
-  std::string changed;
-  changed.reserve(std::max(bytes.size(), least));
-  changed.append(bytes);
-  if (changed.size() < least) changed.resize(least);
-  PutBit(&changed, *offset, bit);
-  x.Put(x.Key(1), std::move(changed), old ? old->expires_at_ms : 0);
+  auto changed = x.Overlay(bytes, least);
+  if (!changed) return;
+  PutBit(&*changed, *offset, bit);
+  x.Put(x.Key(1), *std::move(changed), old ? old->expires_at_ms : 0);
   x.Note(kNotifyString, "setbit", x.Key(1));
 }
 

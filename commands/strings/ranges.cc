@@ -23,7 +23,7 @@ void GetRange(Execution& x) {
   const auto value = x.Get(x.Key(1));
   if (!value || IsReversed(*first, *last)) return x.reply().Bulk("");
   const IndexRange range = CutRange(*first, *last, value->bytes.size());
-  x.reply().Bulk(value->bytes.substr(range.begin, range.end - range.begin));
+  x.ReplyString(value->bytes.substr(range.begin, range.end - range.begin));
 }
 
 void SetRange(Execution& x) {
@@ -37,13 +37,10 @@ void SetRange(Execution& x) {
   const auto begin = static_cast<uint64_t>(*offset);
   const uint64_t most = x.settings().max_value_bytes;
   if (part.size() > most || begin > most - part.size()) return x.Error(kValueTooLong);
-  std::string changed;
-  changed.reserve(std::max<size_t>(bytes.size(), begin + part.size()));
-  changed.append(bytes);
-  if (changed.size() < begin + part.size()) changed.resize(begin + part.size());
-  changed.replace(begin, part.size(), part);
-  const auto length = static_cast<int64_t>(changed.size());
-  x.Put(x.Key(1), std::move(changed), old ? old->expires_at_ms : 0);
+  auto changed = x.Overlay(bytes, begin, part);
+  if (!changed) return;
+  const auto length = static_cast<int64_t>(changed->size());
+  x.Put(x.Key(1), *std::move(changed), old ? old->expires_at_ms : 0);
   x.Note(kNotifyString, "setrange", x.Key(1));
   x.reply().Integer(length);
 }

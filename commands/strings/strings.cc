@@ -13,7 +13,7 @@ namespace {
 
 void ReplyValue(Execution& x, const std::optional<Execution::Value>& value) {
   if (value) {
-    x.reply().Bulk(value->bytes);
+    x.ReplyString(value->bytes);
   } else {
     x.reply().Null();
   }
@@ -21,7 +21,7 @@ void ReplyValue(Execution& x, const std::optional<Execution::Value>& value) {
 
 // Writes a word as the value of a key.
 void SetValue(Execution& x, const KeyName& key, size_t value, int64_t expires_at_ms = 0) {
-  x.Put(key, std::string(x.word(value)), expires_at_ms);
+  x.Put(key, x.KeepWord(value), expires_at_ms);
   x.Note(kNotifyString, "set", key);
 }
 
@@ -96,7 +96,7 @@ void GetEx(Execution& x) {
     if (!time) return x.Error(time.error().message);
     expires_at_ms = *time;
   }
-  x.reply().Bulk(old->bytes);
+  x.ReplyString(old->bytes);
   const bool persists = (options->flags & kPersistTtl) != 0 && old->expires_at_ms != 0;
   if (!options->expiry.given && !persists) return;
   x.SetExpiry(key, expires_at_ms);
@@ -134,13 +134,12 @@ void MSetNx(Execution& x) {
 void Append(Execution& x) {
   const KeyName key = x.Key(1);
   const auto old = x.Get(key);
-  const size_t length = (old ? old->bytes.size() : 0) + x.word(2).size();
+  const std::string_view before = old ? old->bytes : std::string_view();
+  const size_t length = before.size() + x.word(2).size();
   if (length > x.settings().max_value_bytes) return x.Error(kValueTooLong);
-  std::string bytes;
-  bytes.reserve(length);
-  if (old) bytes.append(old->bytes);
-  bytes.append(x.word(2));
-  x.Put(key, std::move(bytes), old ? old->expires_at_ms : 0);
+  auto bytes = x.Overlay(before, before.size(), x.word(2));
+  if (!bytes) return;
+  x.Put(key, *std::move(bytes), old ? old->expires_at_ms : 0);
   x.Note(kNotifyString, "append", key);
   x.reply().Integer(static_cast<int64_t>(length));
 }

@@ -31,7 +31,7 @@ void ReplyValue(Call& call, Answer& answer) {
 void Get(Call& call) { call.Start(ReadOperation{call.KeyAt(1), call.r(), false}, ReplyValue); }
 
 void StartSet(Call& call, size_t value, int64_t expires_at_ms) {
-  call.Start(PutOperation{call.KeyAt(1), std::nullopt, Kind::kValue, call.CopyOf(value),
+  call.Start(PutOperation{call.KeyAt(1), std::nullopt, Kind::kValue, call.ValueAt(value),
                           expires_at_ms, call.w()},
              ReplyPutOk);
 }
@@ -103,8 +103,8 @@ void MSet(Call& call) {
   for (size_t pair = call.arg_count() / 2; pair > 0; --pair) {
     const size_t index = 2 * pair - 1;
     if (!seen.insert(call.arg(index)).second) continue;
-    call.Join(PutOperation{call.KeyAt(index), std::nullopt, Kind::kValue, call.CopyOf(index + 1), 0,
-                           call.w()},
+    call.Join(PutOperation{call.KeyAt(index), std::nullopt, Kind::kValue, call.ValueAt(index + 1),
+                           0, call.w()},
               ReplyAllPut);
   }
 }

@@ -195,7 +195,7 @@ void StartPut(Call& call, Kind kind, size_t options) {
   const uint8_t w = words->quorum != 0 ? words->quorum : call.w();
   call.scratch = call.CopyOf(1);
   call.Start(PutOperation{call.KeyAt(1), *std::move(context), kind,
-                          kind == Kind::kValue ? call.CopyOf(3) : std::string(), expires_at_ms, w},
+                          kind == Kind::kValue ? call.ValueAt(3) : Bytes(), expires_at_ms, w},
              ReplyNewContext);
 }
 

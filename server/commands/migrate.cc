@@ -130,7 +130,9 @@ ProgramOperation DeleteUnlessChanged(Call& call, const Migration::Sent& sent) {
   program.watched.push_back({sent.key, sent.version});
   program.commands.push_back({sent.key.db, FindProgram("del"), {"del", sent.key.bytes}});
   ProgramOperation operation{sent.key, {}, call.r(), call.w()};
-  EncodeCall(program, &operation.call);
+  std::string bytes;
+  EncodeCall(program, &bytes);
+  operation.call = std::move(bytes);
   return operation;
 }
 

@@ -26,10 +26,11 @@ Bus::Bus(uv_loop_t* loop, Server* server, BusEvents events)
   link_events_.secret = server->options.cluster_secret;
   link_events_.opening = events_.opening;
   link_events_.up = [this](BusLink* link) { OnUp(link); };
-  link_events_.frame = [this](BusLink* link, std::span<const std::string_view> fields) {
+  link_events_.frame = [this](BusLink* link, std::span<const std::string_view> fields,
+                              const Bytes& source) {
     ++server_->bus.frames_in;
     if (link->is_twin || !OpensInTime(link)) return;
-    events_.frame(link->peer(), fields);
+    events_.frame(link->peer(), fields, source);
   };
   link_events_.coming = events_.coming;
   link_events_.activity = [this](BusLink* link) {
@@ -89,7 +90,7 @@ void Bus::Send(NodeId to, bool response, std::string_view frame) {
   found->second->Send(frame);
 }
 
-void Bus::SendLarge(NodeId to, SharedFrame frame) {
+void Bus::SendLarge(NodeId to, Rope frame) {
   SendOn(
       &large_by_node_[to], [&] { return events_.address_of(to); }, std::move(frame));
 }

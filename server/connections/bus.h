@@ -26,7 +26,7 @@ struct BusEvents {
   std::function<Hello()> hello;
   std::function<std::string()> opening;                      // cluster/node/node.h
   std::function<std::optional<Address>(NodeId)> address_of;  // a member's bus
-  std::function<void(NodeId, std::span<const std::string_view>)> frame;
+  std::function<void(NodeId, std::span<const std::string_view>, const Bytes& source)> frame;
   std::function<void(std::span<const FrameFields>)> coming;  // announces a batch of frames
   std::function<void(NodeId)> link_up;                       // one that this node dialled
   std::function<void(NodeId)> link_lost;                     // likewise, or it could not be dialled
@@ -50,7 +50,7 @@ class Bus {
   static constexpr size_t kLargeFrame = 4 << 20;
 
   void Send(NodeId to, bool response, std::string_view frame);
-  void SendLarge(NodeId to, SharedFrame frame);
+  void SendLarge(NodeId to, Rope frame);
   void SendTo(const Address& to, std::string_view frame);
   // Writes what was sent in this turn: one write per link.
   void Flush();

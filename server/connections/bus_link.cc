@@ -155,6 +155,7 @@ void BusLink::OnRead(ssize_t count) {
   events_->activity(this);
   while (!closed()) {
     const RequestParser::Outcome outcome = parser_.Next();
+    Bytes source;
     if (outcome == RequestParser::Outcome::kCommand) {
       const auto fields = parser_.arguments();
       if (!up()) {
@@ -162,19 +163,21 @@ void BusLink::OnRead(ssize_t count) {
         continue;
       }
       frames_.emplace_back(fields.begin(), fields.end());
-      if (frames_.size() < kMostAtOnce) continue;
+      if (parser_.HoldsLarge()) source = parser_.TakeLarge();
+      if (frames_.size() < kMostAtOnce && source.empty()) continue;
     }
-    HandOver();
+    HandOver(source);
+    warmed_up_ = warmed_up_ && source.empty();
     if (closed() || outcome == RequestParser::Outcome::kCommand) continue;
     if (outcome == RequestParser::Outcome::kNeedMore) return WarmUpForLarge();
     Close(parser_.error());
   }
 }
 
-void BusLink::HandOver() {
+void BusLink::HandOver(const Bytes& source) {
   if (frames_.size() > 1) events_->coming(frames_);
   for (const FrameFields& fields : frames_) {
-    if (!closed()) events_->frame(this, fields);
+    if (!closed()) events_->frame(this, fields, source);
   }
   frames_.clear();
 }
@@ -212,12 +215,12 @@ void BusLink::Send(std::string_view frame) {
   output_.append(frame);
 }
 
-void BusLink::Send(SharedFrame frame) {
+void BusLink::Send(Rope frame) {
   if (closed()) return;
-  if (shared_bytes_ + writer_.kept_bytes() + frame.bytes.size() > kMaxSharedBytes) {
+  if (shared_bytes_ + writer_.kept_bytes() + frame.size() > kMaxSharedBytes) {
     return Close("it does not read: its queue is full");
   }
-  shared_bytes_ += frame.bytes.size();
+  shared_bytes_ += frame.size();
   shared_.push_back(std::move(frame));
 }
 
@@ -250,11 +253,11 @@ void BusLink::Flush() {
 // Starts writing the first shared frame. The next one follows when it has left.
 void BusLink::FlushShared() {
   if (shared_.empty()) return;
-  SharedFrame frame = std::move(shared_.front());
+  Rope frame = std::move(shared_.front());
   shared_.pop_front();
-  shared_bytes_ -= frame.bytes.size();
-  bytes_out_ += frame.bytes.size();
-  const int error = writer_.Keep(std::move(frame.owner), frame.bytes);
+  shared_bytes_ -= frame.size();
+  bytes_out_ += frame.size();
+  const int error = writer_.Keep(std::move(frame));
   if (error != 0) Close(uv_strerror(error));
 }
 

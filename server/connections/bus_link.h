@@ -31,19 +31,14 @@ struct BusLinkEvents {
   std::string secret;
   std::function<std::string()> opening;  // the first frame on a link that was dialled
   std::function<void(BusLink*)> up;      // the handshake is done, peer() is known
-  std::function<void(BusLink*, std::span<const std::string_view> fields)> frame;
+  std::function<void(BusLink*, std::span<const std::string_view> fields, const Bytes& source)>
+      frame;
   std::function<void(std::span<const FrameFields>)> coming;  // these frames follow now
   // Bytes were read or written, so the driver must end the turn.
   std::function<void(BusLink*)> activity;
   // It failed or was lost, and why. `released` follows.
   std::function<void(BusLink*, std::string_view reason)> down;
   std::function<void(BusLink*)> released;  // the loop has let go of it: it may be destroyed
-};
-
-// A frame in a buffer that several links may share.
-struct SharedFrame {
-  std::shared_ptr<const std::string> owner;
-  std::string_view bytes;
 };
 
 class BusLink {
@@ -64,7 +59,7 @@ class BusLink {
   // Queues a frame; the link fails when too much is queued.
   void Send(std::string_view frame);
   // The same without a copy.
-  void Send(SharedFrame frame);
+  void Send(Rope frame);
   void Flush();
   void Close(std::string_view reason);
   // Prompts a silent peer. If we dialled a client port, it answers, and the log can name the
@@ -98,7 +93,7 @@ class BusLink {
   void Begin();
   void StartReading();
   void OnRead(ssize_t count);
-  void HandOver();
+  void HandOver(const Bytes& source);
   void WarmUpForLarge();
   void OnHandshake(std::span<const std::string_view> fields);
   void FlushShared();
@@ -129,7 +124,7 @@ class BusLink {
   StreamWriter writer_;
   std::string greeting_;  // the handshake's output, which may leave before the link is up
   std::string output_;
-  std::deque<SharedFrame> shared_;  // behind `output_`
+  std::deque<Rope> shared_;  // behind `output_`
   size_t shared_bytes_ = 0;
   uint64_t bytes_in_ = 0;
   uint64_t bytes_out_ = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <climits>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 
@@ -39,27 +40,27 @@ ssize_t StreamWriter::TryWrite(std::string_view bytes) {
 }
 
 int StreamWriter::Keep(std::string bytes, size_t offset) {
-  auto owner = std::make_shared<const std::string>(std::move(bytes));
-  const std::string_view rest = std::string_view(*owner).substr(offset);
-  return Keep(std::move(owner), rest);
+  const Bytes all = std::move(bytes);
+  return Keep(Rope(all.Keep(all.view().substr(offset))));
 }
 
-int StreamWriter::Keep(std::shared_ptr<const std::string> owner, std::string_view rest) {
-  CHECK(!busy_ && !rest.empty());
-  kept_ = std::move(owner);
-  rest_ = rest;
-  const uv_buf_t buffer = BufferOf(rest_.data(), rest_.size());
-  const int error = uv_write(&request_, stream_, &buffer, 1, [](uv_write_t* request, int status) {
+int StreamWriter::Keep(Rope bytes) {
+  CHECK(!busy_ && !bytes.empty());
+  kept_ = std::move(bytes);
+  std::vector<uv_buf_t> buffers;
+  kept_.ForEach([&](std::string_view rest) {
+    for (; !rest.empty(); rest.remove_prefix(buffers.back().len)) {
+      buffers.push_back(BufferOf(rest.data(), rest.size()));
+    }
+  });
+  const auto done = [](uv_write_t* request, int status) {
     auto* self = static_cast<StreamWriter*>(request->data);
     self->busy_ = false;
-    self->rest_.remove_prefix(std::min(self->rest_.size(), kPieceBytes));
-    if (status == 0 && !self->rest_.empty()) {
-      status = self->Keep(std::move(self->kept_), self->rest_);
-      if (status == 0) return;
-    }
-    self->kept_.reset();
+    self->kept_.Clear();
     self->done_(status);
-  });
+  };
+  const int error =
+      uv_write(&request_, stream_, buffers.data(), static_cast<unsigned>(buffers.size()), done);
   busy_ = error == 0;
   return error;
 }

@@ -5,9 +5,10 @@
 #include <uv.h>
 
 #include <functional>
-#include <memory>
 #include <string>
 #include <string_view>
+
+#include "base/rope.h"
 
 namespace cartwheel {
 
@@ -22,16 +23,14 @@ class StreamWriter {
   ssize_t TryWrite(std::string_view bytes);
   // Keeps `bytes` from `offset` on until they are written. A libuv error, or 0.
   int Keep(std::string bytes, size_t offset);
-  // The same for a part of a shared buffer.
-  int Keep(std::shared_ptr<const std::string> owner, std::string_view rest);
-  size_t kept_bytes() const { return busy_ ? rest_.size() : 0; }
+  int Keep(Rope bytes);
+  size_t kept_bytes() const { return kept_.size(); }
 
  private:
   uv_stream_t* stream_;
   std::function<void(int)> done_;
   uv_write_t request_{};
-  std::shared_ptr<const std::string> kept_;
-  std::string_view rest_;  // a view into kept_
+  Rope kept_;
   bool busy_ = false;
 };
 

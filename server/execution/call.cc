@@ -23,6 +23,8 @@ void Call::Start(Operation operation, Continuation then) {
   Submit(std::move(operation));
 }
 
+Bytes Call::ValueAt(size_t index) const { return pipeline_->source().Keep(arg(index)); }
+
 void Call::AwaitSync(Continuation then) { server_->await_sync(Await(then)); }
 
 uint64_t Call::Await(Continuation then) {

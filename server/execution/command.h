@@ -57,7 +57,8 @@ class Call {
   const Command& command() const { return *command_; }
   uint32_t db() const { return db_; }  // the one selected when the call began
   Key KeyAt(size_t index) const { return Key{db_, std::string(arg(index))}; }
-  // The argument as a string of its own: the one copy a value makes.
+  // An argument that becomes a value. A large one shares the connection's buffer.
+  Bytes ValueAt(size_t index) const;
   std::string CopyOf(size_t index) const { return std::string(arg(index)); }
 
   Session& session() const { return *session_; }

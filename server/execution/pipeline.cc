@@ -118,11 +118,15 @@ bool Pipeline::NextCommand() {
     words_ = replay_words_;
     return true;
   }
+  source_.clear();
   if (closing_) return false;
   while (MayBegin()) {
     session_.input_bytes = parser_.pending_bytes();
     switch (parser_.Next()) {
-      case RequestParser::Outcome::kCommand: words_ = parser_.arguments(); return true;
+      case RequestParser::Outcome::kCommand:
+        words_ = parser_.arguments();
+        if (parser_.HoldsLarge()) source_ = parser_.TakeLarge();
+        return true;
       case RequestParser::Outcome::kNeedMore:
         stalled_ = false;
         waits_since_us_ = 0;

@@ -67,6 +67,8 @@ class Pipeline {
   void Grant(size_t commands) { granted_ = commands; }
   // Runs commands as far as input, order, bounds and what was granted allow.
   void Process();
+  // Contains the words of the present command, if that is large.
+  const Bytes& source() const { return source_; }
   // What was granted is used up, and there may be more to do.
   bool Spent() const { return granted_ == 0 && stalled_ && !blocked_ && GoesOn(); }
   // The client is gone in the middle of an EXEC: what that has yet to run runs, unheard.
@@ -169,6 +171,7 @@ class Pipeline {
   std::function<void()> wake_;
   Session session_;
   RequestParser parser_;
+  Bytes source_;
   // The command that is to be dispatched: the parser's, or the first of those that EXEC runs.
   std::span<const std::string_view> words_;
   std::deque<QueuedCommand> replay_;

@@ -66,13 +66,13 @@ void RemoveWhenWritten(Call& call) {
 ProgramOperation Overwrite(Call& call, Workspace::Entry& entry) {
   const bool changes = !entry.changed;
   const CommandRow& row = changes ? kChangeElements : kOverwrite;
-  const std::string what =
-      changes ? EncodeChanges(entry.events->delta, static_cast<ElementKind>(entry.type()))
+  const Rope what =
+      changes ? Rope(EncodeChanges(entry.events->delta, static_cast<ElementKind>(entry.type())))
               : EncodeCopies(std::exchange(entry.versions, {}));
   ProgramCall program;
-  program.commands.push_back({entry.key.db, &row, {row.name, entry.key.bytes, what}});
+  program.commands.push_back({entry.key.db, &row, {row.name, entry.key.bytes, {}}});
   std::string bytes;
-  EncodeCall(program, &bytes);
+  EncodeCall(program, what, &bytes);
   return {entry.key, std::move(bytes), call.r(), call.w()};
 }
 
@@ -82,7 +82,7 @@ void WriteKeys(Call& call, Workspace* workspace) {
   std::vector<ProgramOperation> writes;
   for (Workspace::Entry& entry : workspace->entries()) {
     // What was read may be large, and only its context counts from here on.
-    for (Sibling& sibling : entry.object.siblings) std::string().swap(sibling.bytes);
+    for (Sibling& sibling : entry.object.siblings) sibling.bytes.clear();
   }
   for (Workspace::Entry& entry : workspace->entries()) {
     if (!entry.changed && (!entry.events || entry.events->empty())) continue;

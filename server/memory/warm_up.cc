@@ -10,8 +10,6 @@
 namespace cartwheel {
 namespace {
 
-// Of the value's size, at the same time: the value, its record, and a message with it.
-constexpr size_t kBlocks = 3;
 // A record and a message are larger than their value, and the allocator's next size may be needed.
 constexpr size_t kBesides = 64 << 10;
 
@@ -36,7 +34,8 @@ void WarmUp::Begin(size_t bytes, std::function<void()> done, std::vector<std::st
   const auto warm = [](uv_work_t* request) {
     const Work& work = *static_cast<Work*>(request->data);
     for (const std::string_view value : work.stored) PageGuard::ReadAhead(value);
-    WarmLargeBlocks(work.bytes + kBesides, kBlocks);
+    // One block for a new record or a reply, and one for the copy from the disk.
+    WarmLargeBlocks(work.bytes + kBesides, work.stored.empty() ? 1 : 2);
   };
   const auto finish = [](uv_work_t* request, int) {
     const std::unique_ptr<Work> work(static_cast<Work*>(request->data));

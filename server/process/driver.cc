@@ -22,6 +22,9 @@ constexpr int64_t kSweepUs = 1'000'000;
 // Frames that wait for the engine to store what they tell of.
 constexpr size_t kMaxWaitingBytes = 64 << 20;
 
+// A large frame shares its values with the engine. It must not push out all small ones.
+size_t CountedBytes(const Send& send) { return send.large ? Bytes::kLarge : send.bytes; }
+
 }  // namespace
 
 int Driver::Run() {
@@ -44,15 +47,24 @@ void Driver::RefreshTime() {
 }
 
 void Driver::WarmUpNext() {
-  if (memory_wanted_.empty() || warm_up_->busy()) return;
-  const MemoryWanted wanted = std::move(memory_wanted_.front());
+  if (memory_wanted_.empty() || std::exchange(prepares_, true)) return;
+  const MemoryWanted& wanted = memory_wanted_.front();
+  warm_up_->Begin(
+      wanted.bytes, [this] { PrepareValues(); }, wanted.stored);
+}
+
+// Takes one slice a turn.
+void Driver::PrepareValues() {
+  RefreshTime();
+  std::vector<Position>& places = memory_wanted_.front().places;
+  while (!places.empty() && engine_->Prepare(places.back())) places.pop_back();
+  if (!places.empty()) {
+    server_.timers.Add(server_.now.mono_us + 1, [this] { PrepareValues(); });
+    return;
+  }
+  Step(MemoryReady{memory_wanted_.front().id});
   memory_wanted_.pop_front();
-  const auto ready = [this, id = wanted.id] {
-    RefreshTime();
-    Step(MemoryReady{id});
-    WarmUpNext();
-  };
-  warm_up_->Begin(wanted.bytes, ready, wanted.stored);
+  prepares_ = false;
 }
 
 void Driver::Deliver() {
@@ -143,45 +155,43 @@ void Driver::CarryOut() {
   }
 }
 
-// The frame's owner is there when it is large.
-void Driver::Leave(const Send& send, SharedFrame frame) {
-  if (frame.bytes.size() >= Bus::kLargeFrame) {
-    bus_->SendLarge(send.to, std::move(frame));
-  } else {
-    bus_->Send(send.to, send.response, frame.bytes);
-  }
+void Driver::Leave(const Send& send, Rope frame) {
+  if (frame.size() >= Bus::kLargeFrame) return bus_->SendLarge(send.to, std::move(frame));
+  bus_->Send(send.to, send.response, frame.Flatten());
 }
 
 void Driver::ReleaseSends(const Sequences& reached) {
-  const auto own = [](std::string* frames) {
-    const bool large = frames->size() >= Bus::kLargeFrame;
-    return large ? std::make_shared<const std::string>(std::exchange(*frames, {})) : nullptr;
-  };
   std::erase_if(waiting_sends_, [&](WaitingSend& waiting) {
     if (!MayLeave(waiting.send.after, waiting.send.synced, reached)) return false;
-    waiting_bytes_ -= waiting.frame.size();
-    const auto owner = own(&waiting.frame);
-    Leave(waiting.send, {owner, owner != nullptr ? *owner : waiting.frame});
+    waiting_bytes_ -= CountedBytes(waiting.send);
+    Leave(waiting.send, std::move(waiting.frame));
     return true;
   });
   std::swap(outbox_, effects_.outbox);
-  const auto owner = own(&outbox_.frames);
-  const std::string_view frames = owner != nullptr ? *owner : outbox_.frames;
+  Bytes source;
+  if (outbox_.frames.size() >= Bus::kLargeFrame) source = std::exchange(outbox_.frames, {});
+  const std::string_view frames = source.empty() ? outbox_.frames : source.view();
   for (const Send& send : outbox_.sends) {
-    const std::string_view frame = frames.substr(send.begin, send.bytes);
-    if (MayLeave(send.after, send.synced, reached)) {
-      Leave(send, {owner, frame});
+    const bool may_leave = MayLeave(send.after, send.synced, reached);
+    if (may_leave && send.bytes < Bytes::kLarge) {
+      bus_->Send(send.to, send.response, frames.substr(send.begin, send.bytes));
+      continue;
+    }
+    Rope frame = send.large ? outbox_.large_frames[send.begin]
+                            : Rope(source.Keep(frames.substr(send.begin, send.bytes)));
+    if (may_leave) {
+      Leave(send, std::move(frame));
       continue;
     }
     // An engine that is so late makes this node late; to whoever asked the frame is lost.
-    if (waiting_bytes_ > 0 && waiting_bytes_ + frame.size() > kMaxWaitingBytes) {
+    if (waiting_bytes_ > 0 && waiting_bytes_ + CountedBytes(send) > kMaxWaitingBytes) {
       ++server_.bus.frames_dropped;
       ++frames_late_;
       continue;
     }
-    waiting_bytes_ += frame.size();
+    waiting_bytes_ += CountedBytes(send);
     if (send.synced) engine_->SyncSoon(send.after);
-    waiting_sends_.push_back({send, std::string(frame)});
+    waiting_sends_.push_back({send, std::move(frame)});
   }
   outbox_.Clear();
   sends_to_address_.swap(effects_.sends_to_address);

@@ -46,7 +46,7 @@ class Driver {
 
   struct WaitingSend {
     Send send;
-    std::string frame;
+    Rope frame;
   };
 
   struct WaitingSync {
@@ -73,6 +73,7 @@ class Driver {
     node_->Step(server_.now, input, &effects_);
   }
   void WarmUpNext();
+  void PrepareValues();
   void Deliver();
   bool HasWork() const;
   void EndTurn();
@@ -80,7 +81,7 @@ class Driver {
   // Returns false if the next turn must go on with it.
   bool HoldMemory();
   void ReleaseSends(const Sequences& reached);
-  void Leave(const Send& send, SharedFrame frame);
+  void Leave(const Send& send, Rope frame);
   void ReleaseSyncs(const Sequences& reached);
   void ArmTimer();
   void Sweep();
@@ -130,6 +131,7 @@ class Driver {
   uint64_t frames_late_ = 0;  // dropped, as the disk was too late with what they tell
   std::vector<WaitingSync> waiting_syncs_;
   std::deque<MemoryWanted> memory_wanted_;  // by operations on large values, one at a time
+  bool prepares_ = false;                   // for the first of them
   std::optional<WarmUp> warm_up_{std::in_place, &loop_};
   int64_t armed_for_us_ = INT64_MAX;
   int64_t swept_at_us_ = 0;

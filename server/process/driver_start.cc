@@ -275,8 +275,9 @@ void Driver::Listen() {
     if (member == nullptr) return std::nullopt;
     return Address{member->host, member->bus_port};
   };
-  events.frame = [this](NodeId from, std::span<const std::string_view> fields) {
-    Step(FrameReceived{from, fields});
+  events.frame = [this](NodeId from, std::span<const std::string_view> fields,
+                        const Bytes& source) {
+    Step(FrameReceived{from, fields, source});
   };
   events.coming = [this](std::span<const FrameFields> frames) { node_->LookAhead(frames); };
   events.link_up = [this](NodeId peer) { Step(LinkUp{peer}); };

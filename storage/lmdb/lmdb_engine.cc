@@ -14,9 +14,9 @@ namespace {
 
 // How long one Flush may hold the loop up so that a checkpoint keeps pace.
 constexpr std::chrono::microseconds kLongestDelay{50'000};
-// Of images that are large the next buffer takes so many bytes besides: the loop does not wait
-// until the last ones are in the tree.
-constexpr uint64_t kMostLargeBytes = uint64_t{1536} << 20;
+// During a checkpoint the next buffer takes so many bytes of large images. From half of that on
+// their writers wait for the checkpoint. At the bound the whole loop waits.
+constexpr uint64_t kMostLargeBytes = uint64_t{3} << 30;
 // Of a large image the head: a key has 64 KiB at most.
 constexpr size_t kPeekedBytes = 128 << 10;
 // So many positions are looked ahead for at once.
@@ -26,17 +26,27 @@ constexpr std::chrono::milliseconds kLogRetry{250};
 
 }  // namespace
 
+const ObjectBuffer::Entry* LmdbEngine::FindBuffered(const Position& position,
+                                                    const ObjectBuffer* settled) const {
+  const ObjectBuffer::Entry* entry = active_->Find(position);
+  if (entry == nullptr && frozen_ != nullptr) entry = frozen_->Find(position);
+  return entry == nullptr && settled != nullptr ? settled->Find(position) : entry;
+}
+
 Result<std::optional<Found>> LmdbEngine::Locate(const Position& position,
                                                 const ObjectBuffer* settled, bool peek) {
   leaves_.Prefetch(position);
-  const ObjectBuffer::Entry* entry = active_->Find(position);
-  if (entry == nullptr && frozen_ != nullptr) entry = frozen_->Find(position);
-  if (entry == nullptr && settled != nullptr) entry = settled->Find(position);
-  if (entry != nullptr) {
+  if (const ObjectBuffer::Entry* const entry = FindBuffered(position, settled)) {
     const std::string_view image = entry->image.view();
     memo_ = Memo{position, HeadOf(image)};
     if (image.empty()) return std::nullopt;
-    return Found{image, entry->sequence};
+    RecordDraft* const draft = DraftOf(image);
+    if (draft != nullptr && !peek) draft->Finish();
+    return Found{.image = image, .sequence = entry->sequence, .unread = draft != nullptr && peek};
+  }
+  if (const Bytes* const copy = reads_.Find(position)) {
+    memo_ = Memo{position, HeadOf(*copy)};
+    return Found{*copy, 0};
   }
   auto stored = tree_->Get(position, peek ? kPeekedBytes : SIZE_MAX);
   if (!stored) return tl::unexpected(stored.error());
@@ -92,7 +102,31 @@ Result<std::optional<Found>> LmdbEngine::Peek(const Position& position) {
   return Locate(position, settled_.get(), true);
 }
 
+bool LmdbEngine::Fetch(std::string_view bytes) const {
+  if (RecordDraft* const draft = DraftOf(bytes)) draft->FillThrough(bytes);
+  return Tree::Fetch(bytes);
+}
+
+bool LmdbEngine::Prepare(const Position& position) {
+  const auto found = Peek(position);
+  if (!found || !found->has_value() || (*found)->damaged) return true;
+  const std::string_view image = (*found)->image;
+  if (RecordDraft* const draft = DraftOf(image)) {
+    draft->Fill(options_.part_bytes);
+    return draft->done();
+  }
+  if (!HasOutline(image) || FindBuffered(position, settled_.get()) != nullptr) return true;
+  return reads_.CopySome(position, image, options_.part_bytes);
+}
+
+Bytes LmdbEngine::Share(const Position& position) {
+  if (const auto* const entry = FindBuffered(position, settled_.get())) return entry->image.Share();
+  const Bytes* const copy = reads_.Find(position);
+  return copy != nullptr ? *copy : Bytes();
+}
+
 void LmdbEngine::Apply(const Position& position, Image&& image, uint64_t sequence) {
+  if (!reads_.empty()) reads_.Forget(position);
   if (!memo_.has_value() || memo_->position != position) {
     // Without the old record the leaf sums would be wrong for good: Flush ends the process.
     // What is set aside is dropped because of what a scan met in the tree.
@@ -128,7 +162,7 @@ void LmdbEngine::Apply(const Position& position, Image&& image, uint64_t sequenc
 }
 
 uint64_t LmdbEngine::Write(const Position& position, std::string_view image) {
-  if (image.size() > options_.part_bytes) return WriteLarge(position, Image(image));
+  if (image.size() > options_.part_bytes) return WriteLarge(position, RecordDraft(image));
   if (!large_->empty()) large_->Replaced(position);
   turn_bytes_ += kLogHeadBytes + image.size();
   const uint64_t sequence = large_->SequenceOf(log_->Append(position, image));
@@ -136,17 +170,17 @@ uint64_t LmdbEngine::Write(const Position& position, std::string_view image) {
   return sequence;
 }
 
-uint64_t LmdbEngine::WriteLarge(const Position& position, Image&& image) {
+uint64_t LmdbEngine::WriteLarge(const Position& position, RecordDraft&& draft) {
   if (!large_->empty()) large_->Replaced(position);
   const uint64_t sequence = large_->NextSequence();
-  Apply(position, std::move(image), sequence);
-  large_->Add(position, active_->Find(position)->image.view());
+  Apply(position, Image::Adopt(draft.image()), sequence);
+  large_->Add(position, std::move(draft));
   return sequence;
 }
 
-uint64_t LmdbEngine::PutLarge(const Position& position, std::string&& image) {
-  if (image.size() <= options_.part_bytes) return Put(position, image);
-  return WriteLarge(position, Image::Adopt(std::move(image)));
+uint64_t LmdbEngine::PutLarge(const Position& position, RecordDraft&& draft) {
+  if (draft.image().size() <= options_.part_bytes) return Put(position, draft.Finish());
+  return WriteLarge(position, std::move(draft));
 }
 
 uint64_t LmdbEngine::Put(const Position& position, std::string_view image) {
@@ -169,6 +203,7 @@ Result<void> LmdbEngine::Flush() {
   if (auto done = Failure(); !done) return done;
   memo_.reset();
   tree_->EndTurn();
+  if (!reads_.empty()) reads_.Trim();
   // Closing is no sign that the caller knows of a loss.
   if (!run_noted_ && !closed_) {
     if (auto done = NoteRun(false); !done) return done;
@@ -183,7 +218,8 @@ Result<void> LmdbEngine::Flush() {
 // On a full disk the batch waits, and with it all that depends on its sequences.
 Result<void> LmdbEngine::WriteLog() {
   if (log_->full() && Clock::now() < log_retry_) return {};
-  if (!large_->empty() && !log_->full()) large_->AppendPart(log_.get());
+  const bool waits = frozen_ != nullptr && active_->large_bytes() >= kMostLargeBytes / 2 && !Full();
+  if (!large_->empty() && !log_->full() && !waits) large_->AppendPart(log_.get());
   if (auto done = log_->Write(); !done) return done;
   if (log_->full()) log_retry_ = Clock::now() + kLogRetry;
   log_->NoteSynced(syncer_->synced());
@@ -195,7 +231,7 @@ Result<void> LmdbEngine::WriteLog() {
     syncer_->SyncSoon(written_);
     sync_soon_ = 0;
   }
-  if (!large_->empty() && !log_->full()) options_.wake();  // for the next part
+  if (!large_->empty() && !log_->full() && !waits) options_.wake();  // for the next part
   return {};
 }
 
@@ -210,7 +246,8 @@ Result<void> LmdbEngine::MoveCheckpoint() {
   if (!rolled_ && (all_written() ? WantsFreeze() : large_->empty() && log_->BatchFitsSpare())) {
     if (auto done = RollLog(); !done) return done;
   }
-  if (rolled_ && all_written()) StartCheckpoint(*std::exchange(rolled_, std::nullopt), true);
+  if (rolled_ && all_written() && large_->empty())
+    StartCheckpoint(*std::exchange(rolled_, std::nullopt), true);
   return {};
 }
 

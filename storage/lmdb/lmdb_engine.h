@@ -21,6 +21,7 @@
 #include "storage/lmdb/checkpointer.h"
 #include "storage/lmdb/directory_lock.h"
 #include "storage/lmdb/disk_reserve.h"
+#include "storage/lmdb/large_reads.h"
 #include "storage/lmdb/last_run.h"
 #include "storage/lmdb/log/large_writes.h"
 #include "storage/lmdb/log/log.h"
@@ -70,8 +71,10 @@ class LmdbEngine final : public StorageEngine {
   Result<std::optional<Found>> Get(const Position& position) override;
   void LookAhead(std::span<const Position> positions) const override;
   Result<std::optional<Found>> Peek(const Position& position) override;
-  bool Fetch(std::string_view bytes) const override { return Tree::Fetch(bytes); }
-  uint64_t PutLarge(const Position& position, std::string&& image) override;
+  bool Fetch(std::string_view bytes) const override;
+  bool Prepare(const Position& position) override;
+  Bytes Share(const Position& position) override;
+  uint64_t PutLarge(const Position& position, RecordDraft&& draft) override;
   uint64_t Put(const Position& position, std::string_view image) override;
   uint64_t Drop(const Position& position) override;
   Result<void> Flush() override;
@@ -111,6 +114,11 @@ class LmdbEngine final : public StorageEngine {
   Result<void> JudgeLastRun();
   Result<void> NoteRun(bool closed);
 
+  const ObjectBuffer::Entry* FindBuffered(const Position& position,
+                                          const ObjectBuffer* settled) const;
+  RecordDraft* DraftOf(std::string_view part) const {
+    return large_ && !large_->empty() ? large_->DraftOf(part) : nullptr;
+  }
   // Finds the newest image; fills memo_, so that a write that follows does not search again.
   // `settled` is looked into before the tree; nullptr: what the tree itself has is wanted. `peek`:
   // only the head of a large image in the tree is read; memo_ stays empty unless it has an outline.
@@ -119,7 +127,7 @@ class LmdbEngine final : public StorageEngine {
   // Puts the image (empty: a drop) under a sequence of the log.
   void Apply(const Position& position, Image&& image, uint64_t sequence);
   uint64_t Write(const Position& position, std::string_view image);
-  uint64_t WriteLarge(const Position& position, Image&& image);
+  uint64_t WriteLarge(const Position& position, RecordDraft&& draft);
 
   Result<void> Failure();
   Result<void> WriteLog();
@@ -141,6 +149,7 @@ class LmdbEngine final : public StorageEngine {
   std::unique_ptr<Log> log_;
   std::optional<LargeWrites> large_;  // set once the log is replayed
   uint64_t sync_soon_ = 0;            // a large write that is to be synced once it is written
+  LargeReads reads_;
   LeafTable leaves_;
   std::shared_ptr<ObjectBuffer> active_ = std::make_shared<ObjectBuffer>();
   std::shared_ptr<const ObjectBuffer> frozen_;   // a checkpoint writes it

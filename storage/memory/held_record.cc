@@ -33,12 +33,12 @@ std::string_view PayloadOf(const char* block) {
 size_t BlockBytes(size_t payload) { return kLengthAt + VarintLength(payload) + payload; }
 
 // Returns nullptr if the block holds the bytes itself.
-std::string* AdoptedBy(const char* block) {
+Bytes* AdoptedBy(const char* block) {
   void* adopted = nullptr;
   if ((block[kFlagsAt] & HeldRecord::kAdopted) != 0) {
     std::memcpy(&adopted, PayloadOf(block).data(), sizeof(adopted));
   }
-  return static_cast<std::string*>(adopted);
+  return static_cast<Bytes*>(adopted);
 }
 
 }  // namespace
@@ -51,8 +51,8 @@ HeldRecord::HeldRecord(std::string_view bytes, uint8_t flags)
   std::copy(bytes.begin(), bytes.end(), std::copy(head.begin(), head.end(), block_.get()));
 }
 
-HeldRecord HeldRecord::Adopt(std::string&& image) {
-  const void* const adopted = std::make_unique<std::string>(std::move(image)).release();
+HeldRecord HeldRecord::Adopt(Bytes image) {
+  const void* const adopted = std::make_unique<Bytes>(std::move(image)).release();
   return HeldRecord({reinterpret_cast<const char*>(&adopted), sizeof(adopted)}, kAdopted);
 }
 
@@ -62,13 +62,15 @@ void HeldRecord::Free::operator()(char* block) const {
 }
 
 std::string_view HeldRecord::bytes() const {
-  const std::string* const adopted = AdoptedBy(block_.get());
-  return adopted != nullptr ? *adopted : PayloadOf(block_.get());
+  const Bytes* const adopted = AdoptedBy(block_.get());
+  return adopted != nullptr ? adopted->view() : PayloadOf(block_.get());
 }
 
+Bytes HeldRecord::Share() const { return Is(kAdopted) ? *AdoptedBy(block_.get()) : Bytes(); }
+
 size_t HeldRecord::held() const {
-  const std::string* const adopted = AdoptedBy(block_.get());
-  return AllocatedFor(adopted != nullptr ? adopted->capacity() : BlockBytes(bytes().size()));
+  const Bytes* const adopted = AdoptedBy(block_.get());
+  return AllocatedFor(adopted != nullptr ? adopted->size() : BlockBytes(bytes().size()));
 }
 
 bool HeldRecord::Is(Flag flag) const { return (block_.get()[kFlagsAt] & flag) != 0; }

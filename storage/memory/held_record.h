@@ -5,7 +5,7 @@
 //   packed := version_hash:fixed64 node:byte birth:fixed64 counter:varint db:varint key:bytes rest
 //
 // `node` is an index into the packer's list (six bits), and the record's flags (two bits). `rest`
-// is the object from the sibling's time on. `pointer` owns the string of a large record.
+// is the object from the sibling's time on. `pointer` owns the Bytes of a large record.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "base/bytes.h"
 
 namespace cartwheel {
 
@@ -34,8 +36,9 @@ class HeldRecord {
   };
 
   explicit HeldRecord(std::string_view bytes, uint8_t flags = 0);
-  // Takes the string over.
-  static HeldRecord Adopt(std::string&& image);
+  static HeldRecord Adopt(Bytes image);
+  // Nothing unless it was adopted.
+  Bytes Share() const;
 
   std::string_view bytes() const;
   // What the allocator holds for it.

@@ -32,9 +32,13 @@ class MemoryEngine final : public StorageEngine {
   uint64_t Put(const Position& position, std::string_view image) override {
     return Store(position, HeadOf(image), packer_.Pack(image));
   }
-  uint64_t PutLarge(const Position& position, std::string&& image) override {
-    const RecordHead head = HeadOf(image);
-    return Store(position, head, HeldRecord::Adopt(std::move(image)));
+  uint64_t PutLarge(const Position& position, RecordDraft&& draft) override {
+    const Bytes& image = draft.Finish();
+    return Store(position, HeadOf(image), HeldRecord::Adopt(image));
+  }
+  Bytes Share(const Position& position) override {
+    const HeldRecord* const record = Find(position);
+    return record == nullptr ? Bytes() : record->Share();
   }
   uint64_t Drop(const Position& position) override;
   Result<void> Flush() override;

@@ -54,6 +54,7 @@ class Forger {
   void Fill(MintResponse* m);
   void Fill(MergeRequest* m);
   void Fill(MergeResponse* m);
+  void Fill(LargeAnswer* m);
   void Fill(CompareRequest* m);
   void Fill(ProgramRequest* m);
   void Fill(ProgramResponse* m);

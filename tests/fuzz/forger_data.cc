@@ -47,6 +47,8 @@ void Forger::Fill(MergeRequest* m) {
   m->object = EncodedObject();
 }
 void Forger::Fill(MergeResponse* m) { *m = {Request(), Flag(), Placement()}; }
+// A larger answer may take longer than a play waits.
+void Forger::Fill(LargeAnswer* m) { *m = {Request(), static_cast<uint32_t>(Number() % (4 << 20))}; }
 void Forger::Fill(CompareRequest* m) { *m = {Epoch(), Number(), Node(), Db(), Key()}; }
 
 void Forger::Fill(ProgramRequest* m) {

@@ -121,7 +121,7 @@ void CheckValues(Workspace* workspace, const ProgramCall::Command& command, bool
   }
   if (command.row->name != "pfadd" || !changed) return;
   HllRegisters registers{};
-  const std::string& bytes = workspace->Find({0, command.words[1]})->versions[0].bytes;
+  const Bytes& bytes = workspace->Find({0, command.words[1]})->versions[0].bytes;
   CHECK(IsHyperLogLog(bytes) && MergeRegisters(bytes, &registers));
 }
 

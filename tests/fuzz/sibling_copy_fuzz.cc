@@ -11,6 +11,6 @@ using namespace cartwheel;
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
-  if (const auto copies = DecodeCopies(input)) CHECK(EncodeCopies(*copies) == input);
+  if (const auto copies = DecodeCopies(input)) CHECK(EncodeCopies(*copies).Flatten() == input);
   return 0;
 }

@@ -295,7 +295,7 @@ class Stage : public WorldObserver {
       if (taken == nullptr) return SayOutcome(answer);
       if (taken->object.Newest({world_->NowOf(node).wall_ms, 0}) != nullptr) return Say("0");
     }
-    answer = Await(node, MakeProgram(to, {"|overwrite", to.bytes, EncodeCopies(copies)}));
+    answer = Await(node, MakeProgram(to, {"|overwrite", to.bytes, EncodeCopies(copies).Flatten()}));
     SayOutcome(answer);
     const bool written = answer && std::holds_alternative<ProgramAnswer>(answer->result);
     if (!written || line.words[0] == "carry") return;
@@ -387,7 +387,7 @@ class Stage : public WorldObserver {
     Keep(asked, object.context);
     if (!asked.siblings) {
       const Sibling* newest = object.Newest({world_->NowOf(asked.node).wall_ms, 0});
-      return newest == nullptr ? "(nil)" : newest->bytes;
+      return newest == nullptr ? "(nil)" : std::string(newest->bytes);
     }
     return object.context.empty() ? "nothing" : world_->describer().Of(object);
   }

@@ -89,7 +89,8 @@ void Checker::Meet(KeyState* state, uint64_t node, const Object& object, const S
     Fail("a dot of another node that it never minted: " + Describe(*state, version));
   }
   if (sibling.kind == Kind::kValue && !KnownValue(*state, sibling.bytes)) {
-    Fail("a value that nobody wrote: " + Describe(*state, version) + " \"" + sibling.bytes + "\"");
+    Fail("a value that nobody wrote: " + Describe(*state, version) + " \"" +
+         std::string(sibling.bytes) + "\"");
   }
   auto& twins = state->by_operation[sibling.operation];
   if (!twins.empty()) ++counts_.twins;
@@ -116,7 +117,8 @@ void Checker::MeetAgain(const KeyState& state, const Sibling& sibling, Version* 
     }
   }
   if (!same) {
-    Fail("one dot, two values: " + Describe(state, *known) + " (\"" + sibling.bytes + "\")");
+    Fail("one dot, two values: " + Describe(state, *known) + " (\"" + std::string(sibling.bytes) +
+         "\")");
   }
 }
 

@@ -243,7 +243,8 @@ TEST_F(CheckerTest, FindsThatOneOfSeveralCopiesIsMissing) {
   for (const int missing : {0, 1}) {
     const std::string name = std::to_string(missing);
     const SiblingCopy both[] = {{0, "a" + name}, {0, "b" + name}};
-    const uint64_t id = Ask({0, MakeProgram(kKey, {"|overwrite", kKey.bytes, EncodeCopies(both)})});
+    const uint64_t id =
+        Ask({0, MakeProgram(kKey, {"|overwrite", kKey.bytes, EncodeCopies(both).Flatten()})});
     Object object;
     PutInto(&object, {}, Version(At(kNode1, missing == 0 ? 1 : 3), "a" + name));
     if (missing == 0) PutInto(&object, {}, Version(At(kNode1, 2), "b" + name));

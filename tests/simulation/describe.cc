@@ -41,7 +41,8 @@ std::string Describer::Of(const CausalContext& context) {
 }
 
 std::string Describer::Of(const Sibling& sibling) {
-  const std::string what = sibling.kind == Kind::kTombstone ? "deleted" : sibling.bytes;
+  const std::string what =
+      sibling.kind == Kind::kTombstone ? "deleted" : std::string(sibling.bytes);
   return what + "(" + Of(sibling.dot) + ")";
 }
 

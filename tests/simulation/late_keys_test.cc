@@ -28,7 +28,9 @@ ProgramOperation CountBalls() {
     call.commands.push_back({db, FindProgram("exists"), {"exists", "ball"}});
   }
   ProgramOperation program{{0, "ball"}, {}};
-  EncodeCall(call, &program.call);
+  std::string encoded;
+  EncodeCall(call, &encoded);
+  program.call = std::move(encoded);
   return program;
 }
 

@@ -20,7 +20,9 @@ inline ProgramOperation MakeProgram(const Key& key, const std::vector<std::strin
   call.commands.push_back({key.db, FindProgram(words[0]), {words.begin(), words.end()}});
   CHECK(call.commands[0].row != nullptr);
   ProgramOperation program{key, {}};
-  EncodeCall(call, &program.call);
+  std::string bytes;
+  EncodeCall(call, &bytes);
+  program.call = std::move(bytes);
   return program;
 }
 
@@ -36,7 +38,9 @@ inline ProgramOperation MakeTransaction(const Key& key,
     CHECK(call.commands.back().row != nullptr);
   }
   ProgramOperation program{key, {}};
-  EncodeCall(call, &program.call);
+  std::string bytes;
+  EncodeCall(call, &bytes);
+  program.call = std::move(bytes);
   return program;
 }
 

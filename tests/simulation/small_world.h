@@ -51,7 +51,7 @@ class SmallWorld : public WorldObserver {
   // GET: the newest version that lives by the node's time; empty when there is none.
   std::string Get(int node, const std::string& key) {
     const Sibling* const newest = Newest(node, key);
-    return newest == nullptr ? "" : newest->bytes;
+    return newest == nullptr ? "" : std::string(newest->bytes);
   }
   // PTTL: -2 when there is nothing, -1 when it does not expire.
   int64_t Ttl(int node, const std::string& key) {

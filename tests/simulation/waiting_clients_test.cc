@@ -23,7 +23,9 @@ class WaitingClients : public testing::Test {
     call.may_wait = true;
     call.commands.push_back({key.db, FindProgram("blpop"), {"blpop", key.bytes, timeout}});
     ProgramOperation program{key, {}};
-    EncodeCall(call, &program.call);
+    std::string encoded;
+    EncodeCall(call, &encoded);
+    program.call = std::move(encoded);
     return program;
   }
 

@@ -185,7 +185,7 @@ ClientOp Workload::SharedOp(int client, size_t key, int node) {
   // Several versions at once, as RENAME and COPY write them.
   std::vector<SiblingCopy> copies(1 + random_.Below(3));
   for (SiblingCopy& copy : copies) copy.bytes = UniqueValue();
-  return {0, MakeProgram(name, {"|overwrite", name.bytes, EncodeCopies(copies)})};
+  return {0, MakeProgram(name, {"|overwrite", name.bytes, EncodeCopies(copies).Flatten()})};
 }
 
 std::optional<ClientOp> Workload::RestingOp(int client, size_t key, int node) {

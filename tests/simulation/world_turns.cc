@@ -44,7 +44,7 @@ void World::EndTurn(int node) {
     const Sequences reached =
         early ? Sequences{UINT64_MAX, UINT64_MAX, UINT64_MAX} : n.engine.sequences();
     for (const Send& send : effects_.outbox.sends) {
-      Packet packet{send.to, send.response, std::string(effects_.outbox.FrameOf(send))};
+      Packet packet{send.to, send.response, effects_.outbox.CopyFrame(send)};
       if (MayLeave(send.after, send.synced, reached)) {
         Dispatch(node, std::move(packet));
         continue;

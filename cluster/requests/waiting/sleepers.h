@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/bytes.h"
 #include "cluster/api/client_op.h"
 #include "cluster/api/types.h"
 
@@ -28,7 +29,7 @@ struct Sleeper {
   // the first that finds something ends the wait.
   struct Place {
     Key key;
-    std::string call;
+    Bytes call;
     State state = State::kUntried;
     bool called_early = false;  // while it was on its way
     NodeId home = 0;            // that keeps the ticket; 0: none

@@ -8,14 +8,23 @@
 
 namespace cartwheel {
 
-void LargeWrites::Add(const Position& position, std::string_view image) {
-  waiting_.push_back({position, image, 0, NextSequence()});
+void LargeWrites::Add(const Position& position, RecordDraft&& draft) {
+  waiting_.push_back(
+      {position, std::make_unique<RecordDraft>(std::move(draft)), 0, NextSequence()});
   ++given_;
+}
+
+RecordDraft* LargeWrites::DraftOf(std::string_view part) const {
+  for (const Waiting& waiting : waiting_) {
+    RecordDraft* const draft = waiting.draft.get();
+    if (draft != nullptr && !draft->done() && draft->image().Contains(part)) return draft;
+  }
+  return nullptr;
 }
 
 void LargeWrites::Replaced(const Position& position) {
   for (Waiting& waiting : waiting_) {
-    if (waiting.position == position) waiting.image = {};
+    if (waiting.position == position) waiting.draft.reset();
   }
 }
 
@@ -25,7 +34,7 @@ void LargeWrites::FinishDone(uint64_t log_sequence) {
     const auto replaces = [&](const Waiting& later) {
       return later.position == waiting->position && !later.done;
     };
-    if (waiting->image.empty() && std::none_of(waiting_.rbegin(), waiting, replaces)) {
+    if (waiting->draft == nullptr && std::none_of(waiting_.rbegin(), waiting, replaces)) {
       waiting->done = true;
     }
   }
@@ -38,19 +47,21 @@ void LargeWrites::FinishDone(uint64_t log_sequence) {
 void LargeWrites::AppendPart(Log* log) {
   FinishDone(log->last_sequence());
   const auto next = std::find_if(waiting_.begin(), waiting_.end(), [](const Waiting& waiting) {
-    return !waiting.done && !waiting.image.empty();
+    return !waiting.done && waiting.draft != nullptr;
   });
   if (next == waiting_.end()) return;
-  const std::string_view bytes = next->image.substr(next->offset, part_bytes_);
+  if (!next->draft->done()) return next->draft->Fill(part_bytes_);
+  const std::string_view image = next->draft->image();
+  const std::string_view bytes = image.substr(next->offset, part_bytes_);
   part_.resize(kPositionBytes);
   EncodePosition(next->position, part_.data());
-  PutFixed64(&part_, next->image.size());
+  PutFixed64(&part_, image.size());
   PutFixed64(&part_, next->offset);
   part_.append(bytes);
   const uint64_t log_sequence = log->Append(kPartPosition, part_);
   logged_bytes_ += kLogHeadBytes + part_.size();
   next->offset += bytes.size();
-  next->done = next->offset == next->image.size();
+  next->done = next->offset == image.size();
   if (next->done) FinishDone(log_sequence);
   if (waiting_.empty()) std::string().swap(part_);
 }

@@ -4,15 +4,16 @@
 // is above all that others get before it is done. A crash that cuts it short leaves the position as
 // it was.
 //
-//   part := position:18 bytes size:fixed64 offset:fixed64 bytes      the image of a log record
-//   whose
-//                                                                    position is kPartPosition
+//   part := position:18 bytes size:fixed64 offset:fixed64 bytes
+//
+// A part is the image of a log record at kPartPosition.
 //
 // The loop's thread.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +21,7 @@
 
 #include "storage/lmdb/log/log.h"
 #include "storage/position.h"
+#include "storage/record.h"
 
 namespace cartwheel {
 
@@ -32,11 +34,12 @@ class LargeWrites {
   bool empty() const { return waiting_.empty(); }
   // The sequence of the next large write.
   uint64_t NextSequence() const { return (given_ + 1) * kStep; }
-  // The image stays where it is until it is in the log or replaced.
-  void Add(const Position& position, std::string_view image);
+  void Add(const Position& position, RecordDraft&& draft);
+  // The unfinished draft that contains these bytes, or nullptr.
+  RecordDraft* DraftOf(std::string_view part) const;
   // Another image stands there now: its write is in the log's batch, or added next.
   void Replaced(const Position& position);
-  // Appends the next part.
+  // Fills a part of the next draft. If that is complete, appends its next part.
   void AppendPart(Log* log);
   // Bytes of parts in the log's present segment.
   uint64_t logged_bytes() const { return logged_bytes_; }
@@ -55,7 +58,7 @@ class LargeWrites {
 
   struct Waiting {
     Position position;
-    std::string_view image;  // empty: it was replaced
+    std::unique_ptr<RecordDraft> draft;  // nullptr: it was replaced
     uint64_t offset;
     uint64_t sequence;
     bool done = false;  // it, or what has replaced it, is in the log

@@ -53,7 +53,7 @@ std::string CacheClients::ShownBy(int node, const Asked& asked, const Answer& an
   std::vector<std::string> parts;
   if (const auto* read = std::get_if<ReadAnswer>(&answer.result)) {
     const Sibling* const value = read->object.Newest({world_->NowOf(node).wall_ms, 0});
-    if (!read->object.elements) return value != nullptr ? value->bytes : "";
+    if (!read->object.elements) return value != nullptr ? std::string(value->bytes) : "";
     read->object.elements->ForEach([&](ElementKind, const ElementKey& key, const Element& element) {
       if (!element.entries.empty()) parts.emplace_back(key.rest);
     });

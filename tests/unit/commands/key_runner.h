@@ -135,7 +135,9 @@ struct Effect {
   std::string reply;
   Written written;
 
-  std::string bytes() const { return written && !written->empty() ? written->front().bytes : ""; }
+  std::string bytes() const {
+    return written && !written->empty() ? std::string(written->front().bytes) : "";
+  }
 };
 inline Effect Apply(const Words& words, const Object& object, const View& view = kView) {
   KeyRunner runner({{"k", object}}, view);

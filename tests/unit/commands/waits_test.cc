@@ -97,7 +97,7 @@ TEST_F(WaitsTest, ACallKnowsThatItsClientHasWaited) {
   std::string bytes;
   EncodeCall(call, &bytes);
   EXPECT_TRUE(MayWait(bytes));
-  NoteHasWaited(&bytes);
+  bytes = CallAfterWait(bytes);
   ProgramCall read;
   ASSERT_TRUE(DecodeCall(bytes, &read));
   EXPECT_TRUE(read.may_wait && read.has_waited);

@@ -21,7 +21,7 @@ inline const Sibling* ShownIn(const Object& object, const View& view, Object* ro
 inline std::string Shown(const Object& object, const View& view) {
   Object room;
   const Sibling* number = ShownIn(object, view, &room);
-  return number != nullptr ? number->bytes : "nothing";
+  return number != nullptr ? std::string(number->bytes) : "nothing";
 }
 
 // A version that replaces all of the object.

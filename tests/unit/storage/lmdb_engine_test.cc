@@ -320,7 +320,7 @@ TEST_F(LmdbEngineTest, PeeksAtALargeRecordWithoutReadingIt) {
   const Position at = TestPosition("key");
   const std::string image = TestRecord("key", 1, std::string(8 << 20, 'v'));
   auto engine = Open(Options());
-  engine->PutLarge(at, std::string(image));
+  engine->PutLarge(at, RecordDraft(image));
   EXPECT_TRUE((*engine->Get(at))->image == image);
   engine.reset();
   engine = Open(Options());
@@ -338,6 +338,39 @@ TEST_F(LmdbEngineTest, PeeksAtALargeRecordWithoutReadingIt) {
   ASSERT_TRUE(engine->Peek(at));
   engine->Drop(at);
   EXPECT_EQ(engine->LeafSum(at.leaf()), 0U);
+}
+
+TEST_F(LmdbEngineTest, MakesAndLoadsALargeRecordInSlices) {
+  const Position at = TestPosition("key");
+  std::string value;
+  for (char piece = 0; piece < 13; ++piece) value.append(1'000'000, piece);
+  const std::string image = TestRecord("key", 1, value);
+  const RecordView record = *ReadIntact(image);
+  const Object object = *DecodeObject(record.object);
+  ASSERT_TRUE(object.siblings[0].bytes == value);
+  auto engine = Open(Options());
+  const auto put = [&] {
+    engine->PutLarge(at, RecordDraft(record.version_hash, record.db, "key", object, record.mark));
+  };
+  put();
+  EXPECT_TRUE((*engine->Get(at))->image == image);
+  put();
+  const Found draft = **engine->Peek(at);
+  ASSERT_TRUE(draft.unread && ReadOutline(draft.image));
+  ASSERT_TRUE(engine->Fetch(ReadOutline(draft.image)->Piece(1)));
+  EXPECT_TRUE(ReadOutline(draft.image)->IsPieceIntact(1));
+  EXPECT_FALSE(RecordIntact(draft.image));
+  engine.reset();
+
+  engine = Open(Options());
+  int slices = 1;
+  for (; !engine->Prepare(at); ++slices) ASSERT_TRUE(engine->Flush());
+  EXPECT_GE(slices, 3);
+  const Bytes shared = engine->Share(at);
+  EXPECT_TRUE(shared.Contains((*engine->Get(at))->image));
+  engine->Drop(at);
+  EXPECT_TRUE(engine->Share(at).empty());
+  EXPECT_TRUE(shared == image);
 }
 
 TEST_F(LmdbEngineTest, FailsForGoodWhenASyncFails) {

@@ -32,7 +32,7 @@ Object Put(Object object, const CausalContext& given, const Sibling& sibling) {
 
 std::vector<std::string> ValuesOf(const Object& object) {
   std::vector<std::string> values;
-  for (const Sibling& sibling : object.siblings) values.push_back(sibling.bytes);
+  for (const Sibling& sibling : object.siblings) values.push_back(std::string(sibling.bytes));
   return values;
 }
 

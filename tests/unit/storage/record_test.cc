@@ -101,7 +101,7 @@ TEST(Record, RefusesADbOfMoreThan32Bits) {
 
 TEST(Record, TheOutlineOfALargeStringDoesNotDependOnItsBytes) {
   Object object = OneValue();
-  object.siblings[0].bytes.assign(3 << 20, 'v');
+  object.siblings[0].bytes = std::string(3 << 20, 'v');
   object.siblings[0].expires_at_ms = 77;
   const std::string image = EncodeRecord({}, 0, "k", object, 0);
   const auto record = ReadIntact(image);

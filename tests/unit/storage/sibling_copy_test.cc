@@ -40,13 +40,13 @@ TEST(SiblingCopyTest, TwinsAreCopiedAsOne) {
 }
 
 TEST(SiblingCopyTest, WhatIsEncodedReadsBack) {
-  EXPECT_EQ(DecodeCopies(EncodeCopies(kTwo)), kTwo);
+  EXPECT_EQ(DecodeCopies(EncodeCopies(kTwo).Flatten()), kTwo);
   const std::vector<SiblingCopy> empty_value = {{INT64_MAX, ""}};
-  EXPECT_EQ(DecodeCopies(EncodeCopies(empty_value)), empty_value);
+  EXPECT_EQ(DecodeCopies(EncodeCopies(empty_value).Flatten()), empty_value);
 }
 
 TEST(SiblingCopyTest, AnythingElseIsRefused) {
-  const std::string whole = EncodeCopies(kTwo);
+  const std::string whole = EncodeCopies(kTwo).Flatten();
   for (size_t bytes = 0; bytes < whole.size(); ++bytes) {
     EXPECT_FALSE(DecodeCopies(whole.substr(0, bytes)).has_value()) << bytes;
   }

@@ -51,6 +51,7 @@ std::vector<DataMessage> Samples() {
                      {std::string_view("\0b", 2), KeyType::kNone, ""}};
   return {
       FollowRequest{4},
+      LargeAnswer{4, UINT32_MAX},
       MissesRequest{4, {5, 6}, 7},
       MissesResponse{{5, 6}, 7, "notes"},
       ReadResponse{1, ReadStatus::kNothing, false, 2, {}, UINT64_MAX, {3, 4}},

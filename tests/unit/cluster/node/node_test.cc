@@ -123,7 +123,9 @@ TEST_F(NodeTest, RunsAProgramThatNamesOneKeyLateAfterAnother) {
       call.commands.push_back({0, FindProgram(*words.begin()), words});
     }
     ProgramOperation program{{0, "k"}, {}};
-    EncodeCall(call, &program.call);
+    std::string encoded;
+    EncodeCall(call, &encoded);
+    program.call = std::move(encoded);
     effects_ = {};
     node_->Step(kNow, ClientOp{1, std::move(program)}, &effects_);
     EXPECT_EQ(effects_.answers.size(), 1u);

@@ -105,7 +105,8 @@ class ReplicaPeers : public PeerNetwork<ReplicaPeer> {
     StoredVersion version;
     EXPECT_TRUE((*this)[id].context.replica.Load(At(key), &version).has_value());
     std::vector<std::string> values;
-    for (const Sibling& sibling : version.object.siblings) values.push_back(sibling.bytes);
+    for (const Sibling& sibling : version.object.siblings)
+      values.push_back(std::string(sibling.bytes));
     std::sort(values.begin(), values.end());
     std::string text;
     for (const std::string& value : values) text += (text.empty() ? "" : " ") + value;

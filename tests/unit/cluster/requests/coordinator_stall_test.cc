@@ -21,7 +21,8 @@ class CoordinatorStallTest : public LoneCoordinator {
     work(Turn{{ms * kMs, ms}, &effects});
     for (Answer& answer : effects.answers) answers_.push_back(std::move(answer));
     for (const Send& send : effects.outbox.sends) {
-      const FrameReader reader(effects.outbox.FrameOf(send));
+      const std::string frame = effects.outbox.CopyFrame(send);
+      const FrameReader reader(frame);
       const uint8_t type = FrameType(reader.fields());
       pings_ += type == Ping::kType ? 1 : 0;
       MintRequest mint;

@@ -24,7 +24,8 @@ class CoordinatorWriteTest : public LoneCoordinator {
       done_ = done_ || std::holds_alternative<PutAnswer>(answer.result);
     }
     for (const Send& send : effects.outbox.sends) {
-      const FrameReader reader(effects.outbox.FrameOf(send));
+      const std::string frame = effects.outbox.CopyFrame(send);
+      const FrameReader reader(frame);
       MergeRequest merge;
       if (FrameType(reader.fields()) != MergeRequest::kType) continue;
       ASSERT_TRUE(Decode(reader.fields(), &merge));

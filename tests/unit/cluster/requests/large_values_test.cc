@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster/requests/coordinator.h"
+#include "cluster/requests/replica_service.h"
 #include "tests/simulation/programs.h"
 #include "tests/unit/cluster/node/ring_of_three.h"
 #include "tests/unit/cluster/replica/rotting_engine.h"
@@ -133,6 +134,30 @@ TEST_F(LargeValuesTest, DamageThatShowsLateSendsTheProgramToTheOtherReplicas) {
   coordinator.OnMemoryReady(Now(), effects_.memory_wanted[0].id);
   EXPECT_TRUE(effects_.answers.empty());
   EXPECT_FALSE(effects_.outbox.sends.empty());
+}
+
+TEST_F(LargeValuesTest, AReplicaAnnouncesALargeAnswerAndThenSharesItsRecord) {
+  ReplicaService service(&context_);
+  service.OnRead(Now(), 2, {.request = 7, .key = std::string(key_.bytes)});
+  ASSERT_EQ(effects_.outbox.sends.size(), 1U);
+  EXPECT_LT(effects_.outbox.sends[0].bytes, 100U);
+  ASSERT_EQ(effects_.memory_wanted.size(), 1U);
+  service.OnMemoryReady(Now(), effects_.memory_wanted[0].id);
+  ASSERT_EQ(effects_.outbox.large_frames.size(), 1U);
+  const Bytes stored = Stored().bytes;
+  bool shares = false;
+  effects_.outbox.large_frames[0].ForEach([&](std::string_view piece) {
+    shares = shares || (piece.size() >= kLarge && stored.Contains(piece.substr(kLarge / 2, 1)));
+  });
+  EXPECT_TRUE(shares);
+}
+
+TEST_F(LargeValuesTest, AProgramThatGoesOnInSlicesKeepsTheTimeForItsValue) {
+  Begin({"setbit", key_.bytes, "200000000", "1"});
+  Turn late = Now();
+  late.now.mono_us += 3 * context_.ReplicaTimeoutUs();
+  coordinator_.OnMemoryReady(late, effects_.memory_wanted[0].id);
+  EXPECT_TRUE(effects_.answers.empty());
 }
 
 }  // namespace

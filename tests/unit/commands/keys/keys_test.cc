@@ -119,15 +119,15 @@ TEST(KeyCopyProgramsTest, AKeyThatHasExpiredIsFree) {
 
 TEST(KeyCopyProgramsTest, OverwriteTakesOnlyCopies) {
   const Versions copies = {{0, "a"}, {kWall + 5, "b"}};
-  Expect(Apply({"|overwrite", "k", EncodeCopies(copies)}, Holding("v")), kOk, copies);
+  Expect(Apply({"|overwrite", "k", EncodeCopies(copies).Flatten()}, Holding("v")), kOk, copies);
   Expect(Apply({"|overwrite", "k", "garbage"}, Holding("v")), ErrorLine("ERR malformed versions"),
          kLeft);
 }
 
 TEST(KeyCopyProgramsTest, OverwriteDropsWhatHasExpiredOnTheWay) {
-  const std::string one = EncodeCopies(Versions{{kWall, "a"}, {kWall + 1, "b"}});
+  const std::string one = EncodeCopies(Versions{{kWall, "a"}, {kWall + 1, "b"}}).Flatten();
   Expect(Apply({"|overwrite", "k", one}, Holding("v")), kOk, One("b", kWall + 1));
-  const std::string none = EncodeCopies(Versions{{kWall, "a"}});
+  const std::string none = EncodeCopies(Versions{{kWall, "a"}}).Flatten();
   Expect(Apply({"|overwrite", "k", none}, Holding("v")), kOk, kRemoved);
 }
 

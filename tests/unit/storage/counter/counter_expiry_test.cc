@@ -82,7 +82,7 @@ class Limiter {
     if (broken_ == "nobase") sibling.counter->base = 0;
     Write(home, sibling);
     requests_.push_back(now_);
-    const std::string answer = sibling.bytes;
+    const std::string answer = std::string(sibling.bytes);
     if (answer == "1") {
       sibling.dot = NextDot(home);
       ++sibling.time;

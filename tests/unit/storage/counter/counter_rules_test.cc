@@ -227,7 +227,7 @@ class Ring {
     Object room;
     const Sibling* shown = ShownIn(copies_[node].object, {}, &room);
     if (shown == nullptr) return {"0", 0};
-    return {shown->bytes, shown->base()};
+    return {std::string(shown->bytes), shown->base()};
   }
   void Check(size_t node) {
     const auto [bytes, base] = Number(node);

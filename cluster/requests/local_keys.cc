@@ -1,0 +1,53 @@
+#include "cluster/requests/local_keys.h"
+
+#include <utility>
+
+#include "storage/collection/merge.h"
+#include "storage/object_outline.h"
+#include "storage/record.h"
+
+namespace cartwheel {
+
+LocalPage ScanLocally(const StorageEngine& engine, uint32_t db, uint64_t cursor, uint16_t last_slot,
+                      uint32_t count, const View& view) {
+  // Dead records and those of other dbs cost time as well: a page looks at no more than this.
+  const uint64_t look_at_most = uint64_t{count} * 10 + 1000;
+  LocalPage page;
+  page.next = CursorAfterSlot(last_slot);
+  uint64_t looked = 0;
+  uint32_t alive = 0;
+  uint64_t last_cursor = kCursorEnd;
+  const Position last{last_slot, UINT64_MAX, UINT64_MAX};
+  const auto scanned =
+      engine.Scan(FromCursor(cursor), last, [&](const Position& position, std::string_view image) {
+        const uint64_t at = ToCursor(position);
+        // A page never ends inside a cursor's prefix.
+        if ((alive >= count || looked >= look_at_most) && at != last_cursor) {
+          page.next = at;
+          return false;
+        }
+        last_cursor = at;
+        ++looked;
+        const auto record = ReadOutline(image);
+        if (!record || record->db != db) return true;
+        Object object;
+        if (!DecodeOutline(record->outline, &object)) return true;
+        const KeyType type = TypeOf(object, view);
+        if (type != KeyType::kNone) ++alive;
+        if (object.elements) object = {.context = SeenIn(object), .siblings = {}};
+        page.entries.push_back({std::string(record->key), type, std::move(object)});
+        return true;
+      });
+  page.failed = !scanned.has_value();
+  return page;
+}
+
+uint64_t CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uint32_t partition) {
+  uint64_t keys = 0;
+  for (uint32_t slot = ring.FirstSlot(partition); slot <= ring.LastSlot(partition); ++slot) {
+    keys += replica.ValueCount(db, static_cast<uint16_t>(slot));
+  }
+  return keys;
+}
+
+}  // namespace cartwheel
