@@ -69,6 +69,8 @@ enum CommandFlag : uint32_t {
   kDangerous = 1 << 28,
   // Ours: does not count as a use of its keys, for eviction.
   kPeeks = 1 << 23,
+  // Ours: adds to its one key, with little work for each word. Several may travel as one call.
+  kBatches = 1 << 22,
 };
 
 // What is done to keys, as COMMAND's key specifications say it.

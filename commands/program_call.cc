@@ -17,6 +17,7 @@ constexpr uint8_t kTransaction = 4;
 constexpr uint8_t kNeedsRoom = 8;
 constexpr uint8_t kMayWait = 16;
 constexpr uint8_t kHasWaited = 32;
+constexpr uint8_t kIsBatch = 64;
 constexpr uint64_t kLiveBit = uint64_t{1} << 63;  // no hybrid time has it
 constexpr std::string_view kWritesTooMuch =
     "ERR a command may write no more than 64 MB, or one value";
@@ -35,7 +36,7 @@ bool HasChanged(const ProgramCall::Watched& watched, Workspace* workspace) {
 
 // Whether the call may fail after it has written something. A command on one key cannot.
 bool MayFail(const ProgramCall& call) {
-  if (call.transaction) return true;
+  if (call.transaction) return !call.is_batch;
   const ProgramCall::Command& command = call.commands[0];
   const CommandRow& row = *command.row;
   if (row.keys[0].with_ids) return command.words.size() - FirstStreamOf(command.words) > 2;
@@ -53,16 +54,28 @@ void WriteWords(uint32_t db, const CommandRow& row, std::span<const std::string_
   for (const std::string_view word : words.subspan(1)) out->Bytes(word);
 }
 
-bool DecodeCommand(Reader* in, ProgramCall::Command* command) {
+// `likely` is the row of the command before, or nullptr.
+bool DecodeCommand(Reader* in, const CommandRow* likely, ProgramCall::Command* command) {
   const uint64_t db = in->Varint();
   uint64_t count = in->Varint();
   if (!in->ok() || db > UINT32_MAX || count == 0 || count > in->rest().size()) return false;
   command->db = static_cast<uint32_t>(db);
-  command->words.reserve(count);
+  if (count > command->words.capacity()) command->words.reserve(count);
   for (; count > 0; --count) command->words.push_back(in->Bytes());
   if (!in->ok()) return false;
-  command->row = FindProgram(command->words[0]);
+  const std::string_view name = command->words[0];
+  command->row = likely != nullptr && likely->name == name ? likely : FindProgram(name);
   return command->row != nullptr && ArityFits(*command->row, command->words.size());
+}
+
+bool IsSoundBatch(const ProgramCall& call) {
+  if (!call.transaction || !call.watched.empty() || call.commands.size() > CallBatch::kMostCommands)
+    return false;
+  return std::ranges::all_of(call.commands, [&](const ProgramCall::Command& command) {
+    const ProgramCall::Command& first = call.commands[0];
+    return CallBatch::IsShort(*command.row, command.words) && command.row == first.row &&
+           command.db == first.db && command.words[1] == first.words[1];
+  });
 }
 
 bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
@@ -71,6 +84,7 @@ bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
   call->resp = (flags & kResp3) != 0 ? Resp::k3 : Resp::k2;
   call->wants_events = (flags & kWantsEvents) != 0;
   call->transaction = (flags & kTransaction) != 0;
+  call->is_batch = (flags & kIsBatch) != 0;
   call->may_wait = (flags & kMayWait) != 0 && !call->transaction;
   call->has_waited = (flags & kHasWaited) != 0;
   for (uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
@@ -81,13 +95,44 @@ bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
   }
   uint64_t count = in.Varint();
   if (!in.ok() || count > in.rest().size()) return false;
-  for (; count > 0; --count) {
-    if (!DecodeCommand(&in, &call->commands.emplace_back())) return false;
+  if (count > 1) call->commands.reserve(std::min(count, CallBatch::kMostCommands));
+  for (const CommandRow* last = nullptr; count > 0; --count) {
+    if (!DecodeCommand(&in, last, &call->commands.emplace_back())) return false;
+    last = call->commands.back().row;
   }
+  if (call->is_batch && !IsSoundBatch(*call)) return false;
   return in.done() && (call->transaction || call->commands.size() == 1);
 }
 
 }  // namespace
+
+bool CallBatch::IsShort(const CommandRow& row, Words words) {
+  constexpr size_t kMostWords = 16;
+  constexpr size_t kMostBytes = 400;
+  if ((row.flags & kBatches) == 0 || words.size() > kMostWords) return false;
+  size_t bytes = 0;
+  for (const std::string_view word : words) bytes += word.size();
+  return bytes <= kMostBytes;
+}
+
+void CallBatch::Add(uint32_t db, const CommandRow& row, Words words, Resp resp) {
+  if (count_++ == 0) {
+    row_ = &row;
+    resp_ = resp;
+    key_.db = db;
+    key_.bytes = words[1];
+    call_.resize(3);  // for the flags, no watched keys, and the count
+  }
+  Writer out(&call_);
+  WriteWords(db, row, words, &out);
+}
+
+Bytes CallBatch::TakeCall() {
+  call_[0] = static_cast<char>(kNeedsRoom | (resp_ == Resp::k3 ? kResp3 : 0) |
+                               (count_ > 1 ? kTransaction | kIsBatch : 0));
+  call_[2] = static_cast<char>(std::exchange(count_, 0));
+  return call_;
+}
 
 bool NeedsRoom(std::string_view call) { return (Reader(call).Byte() & kNeedsRoom) != 0; }
 
@@ -97,7 +142,8 @@ void EncodeCall(const ProgramCall& call, std::string* out) {
       [](const ProgramCall::Command& command) { return (command.row->flags & kDenyOom) != 0; });
   const int flags = (call.resp == Resp::k3 ? kResp3 : 0) | (call.wants_events ? kWantsEvents : 0) |
                     (call.transaction ? kTransaction : 0) | (needs_room ? kNeedsRoom : 0) |
-                    (call.may_wait ? kMayWait : 0) | (call.has_waited ? kHasWaited : 0);
+                    (call.may_wait ? kMayWait : 0) | (call.has_waited ? kHasWaited : 0) |
+                    (call.is_batch ? kIsBatch : 0);
   Writer writer(out);
   writer.Byte(static_cast<uint8_t>(flags));
   writer.Varint(call.watched.size());
@@ -148,6 +194,7 @@ bool DecodeCall(std::string_view bytes, ProgramCall* call) {
 }
 
 uint64_t ReachOf(const ProgramCall& call, const ProgramSettings& settings) {
+  if (call.is_batch) return 0;
   uint64_t most = 0;
   for (const ProgramCall::Command& command : call.commands) {
     most = std::max(most, ReachOf(command.row->name, command.words, settings.max_value_bytes));
@@ -157,13 +204,13 @@ uint64_t ReachOf(const ProgramCall& call, const ProgramSettings& settings) {
 
 uint64_t GrowthOf(std::string_view bytes, const ProgramSettings& settings) {
   Reader in(bytes);
-  const bool transaction = (in.Byte() & kTransaction) != 0;
-  if (MayWait(bytes)) return bytes.size();
-  // Most commands are told apart by one letter.
-  if (!transaction) {
+  const uint8_t flags = in.Byte();
+  if ((flags & (kMayWait | kIsBatch)) != 0) return bytes.size();
+  // Most commands are told apart by their first letters.
+  if ((flags & kTransaction) == 0) {
     for (int number = 0; number < 4; ++number) in.Varint();
     const std::string_view name = in.Bytes();
-    if (!name.starts_with('s') && !name.starts_with('b')) return bytes.size();
+    if (!name.starts_with("set") && !name.starts_with("bit")) return bytes.size();
   }
   ProgramCall call;
   if (!DecodeCall(bytes, &call)) return bytes.size();
@@ -208,6 +255,7 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
                                    .has_waited = call.has_waited,
                                    .source = &call.source};
   workspace->Begin(MayFail(call));
+  if (call.is_batch) *workspace->meter() = {};
   const bool changed = std::any_of(
       call.watched.begin(), call.watched.end(),
       [&](const ProgramCall::Watched& watched) { return HasChanged(watched, workspace); });

@@ -5,7 +5,7 @@
 //   call    := flags:byte watched:count { db:varint key:bytes version:fixed64 }
 //              commands:count { db:varint words:count { bytes } }
 //   flags   := 1: RESP3, 2: events are wanted, 4: an EXEC, 8: it needs room, 16: its client may
-//              wait, 32: its client has waited
+//              wait, 32: its client has waited, 64: a batch, which also has 4
 // The first word of a command is its row's full name.
 #pragma once
 
@@ -34,6 +34,7 @@ struct ProgramCall {
   Resp resp = Resp::k2;
   bool wants_events = false;
   bool transaction = false;
+  bool is_batch = false;    // a transaction that CallBatch has made
   bool may_wait = false;    // Execution::may_wait; not with an EXEC
   bool has_waited = false;  // Execution::has_waited
   std::vector<Watched> watched;
@@ -48,8 +49,34 @@ struct ProgramCall {
       cartwheel::ForEachKey(*command.row, command.words, [&](size_t index) {
         visit(KeyName(command.db, command.words[index]));
       });
+      if (is_batch) return;
     }
   }
+};
+
+// Encodes several runs of one command on one key as one call. They may be of different clients.
+// Each is so short that it never needs slices, and none can take back what another has written.
+class CallBatch {
+ public:
+  static constexpr size_t kMostCommands = 127;  // the count fits one byte
+  using Words = std::span<const std::string_view>;
+
+  static bool IsShort(const CommandRow& row, Words words);
+  // Whether a short command fits those before it.
+  bool Fits(uint32_t db, const CommandRow& row, Words words, Resp resp) const {
+    return count_ < kMostCommands && &row == row_ && resp == resp_ && KeyName(db, words[1]) == key_;
+  }
+  void Add(uint32_t db, const CommandRow& row, Words words, Resp resp);
+  const Key& key() const { return key_; }
+  // Empties the batch. A single command becomes a plain call.
+  Bytes TakeCall();
+
+ private:
+  const CommandRow* row_ = nullptr;
+  Resp resp_ = Resp::k2;
+  Key key_;
+  uint8_t count_ = 0;
+  std::string call_;
 };
 
 void EncodeCall(const ProgramCall& call, std::string* out);

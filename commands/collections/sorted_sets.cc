@@ -121,7 +121,7 @@ constexpr CommandRow kSortedSetPrograms[] = {
      "INCR: what two sides of a partition add is added up when they meet"},
     {"zcard", 2, kFastRead, OneKey(kKeyRead), ZCard, "1.2.0", "How many elements a sorted set has.",
      "key"},
-    {"zincrby", 4, kValueWrite | kFast, OneKey(kChangesKey), ZIncrBy, "1.2.0",
+    {"zincrby", 4, kValueWrite | kFast | kBatches, OneKey(kChangesKey), ZIncrBy, "1.2.0",
      "Adds to the score of an element.", "key increment member", kAddsUp},
     {"zmscore", -3, kFastRead, OneKey(kReadsKey), ZMScore, "6.2.0", "The scores of elements.",
      "key member ..."},

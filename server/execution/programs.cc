@@ -9,6 +9,7 @@
 #include "commands/node_programs.h"
 #include "commands/programs.h"
 #include "commands/sliced_call.h"
+#include "server/execution/batcher.h"
 #include "server/execution/keys_in_turn.h"
 #include "server/process/log.h"
 
@@ -227,6 +228,8 @@ void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, A
 }
 
 void RunProgram(Call& call) {
+  Batcher* const batcher = call.server().batcher;
+  if (batcher != nullptr && batcher->Take(call, ReplyFromHome)) return;
   const Command& command = call.command();
   ProgramCall program;
   program.resp = call.Reply().version();

@@ -72,7 +72,7 @@ void Driver::Deliver() {
     if (!effects_.changed.empty()) server_.tracking.OnChanged(std::exchange(effects_.changed, {}));
     for (const uint64_t id : std::exchange(effects_.asleep, {})) server_.calls.NoteAsleep(id);
     answers_.swap(effects_.answers);
-    for (Answer& answer : answers_) server_.calls.Deliver(std::move(answer));
+    for (Answer& answer : answers_) batcher_.Deliver(std::move(answer));
     answers_.clear();
   }
 }
@@ -95,6 +95,7 @@ void Driver::EndTurn() {
       do {
         Deliver();
       } while (clients_->ProcessWoken());
+      batcher_.Submit();
       if (node_ != nullptr) node_->EndTurn(server_.now, &effects_);
     } while (!effects_.answers.empty() || !effects_.asleep.empty());
     CarryOut();
@@ -266,6 +267,7 @@ void Driver::BeginStop(int exit_status, std::string_view why) {
   LogEvent(LogLevel::kNotice, "stopping: {}", why);
   for (const auto& listener : listeners_) listener->Close();
   clients_->Finish();
+  batcher_.Submit();
   if (node_ != nullptr) Step(Ending{});
 }
 

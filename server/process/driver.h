@@ -20,6 +20,7 @@
 #include "server/connections/clients.h"
 #include "server/connections/conversations.h"
 #include "server/connections/listener.h"
+#include "server/execution/batcher.h"
 #include "server/memory/memory_bound.h"
 #include "server/memory/warm_up.h"
 #include "server/options/options.h"
@@ -97,6 +98,7 @@ class Driver {
 
   CommandLine command_line_;
   Server server_;
+  Batcher batcher_{&server_};
   uv_loop_t loop_{};
   uv_prepare_t prepare_{};
   uv_check_t check_{};

@@ -244,7 +244,9 @@ void Driver::ConnectServer() {
     return FindCommand(words);
   });
   server_.engine = engine_.get();
+  server_.batcher = &batcher_;
   server_.submit = [this](ClientOp&& operation) {
+    batcher_.Submit();
     node_->Step(server_.now, std::move(operation), &effects_);
   };
   server_.deliver = [this] { Deliver(); };

@@ -90,11 +90,14 @@ struct SaveProgress {
   int64_t last_ms = 0;  // what was there at that time is on the disk; 0: none was asked for
 };
 
+class Batcher;
+
 struct Server {
   Options options;
   std::string config_file;
   Node* node = nullptr;             // set before the first client is served
   StorageEngine* engine = nullptr;  // likewise
+  Batcher* batcher = nullptr;       // without one, each program goes by itself
   Now now;                          // of this loop turn
   Now started;
   uint64_t startup_bytes = 0;  // allocated before the first client came

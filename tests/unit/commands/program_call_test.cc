@@ -292,5 +292,23 @@ TEST(ProgramCallTest, ElementsCountTowardsTheBounds) {
   EXPECT_EQ(keys.Run({"scard", "a"}), Number(1));
 }
 
+TEST(ProgramCallTest, ABatchRunsItsCommandsAndHasOneKey) {
+  CallBatch batch;
+  for (const char* amount : {"1", "x", "5"}) {
+    const ProgramCall::Command command = CommandOf({"incrby", "a", amount});
+    batch.Add(0, *command.row, command.words, Resp::k2);
+  }
+  const Bytes bytes = batch.TakeCall();
+  ProgramCall call;
+  ASSERT_TRUE(DecodeCall(bytes, &call) && call.is_batch);
+  KeyRunner runner({{"a", Holding("1")}, {"b", Object()}});
+  EXPECT_EQ(runner.Run(call), Number(2) + ErrorLine(kNotAnInteger) + Number(7));
+  for (const Words& foreign : {Words{"incrby", "b", "1"}, Words{"append", "a", "1"}}) {
+    call.commands[2] = CommandOf(foreign);
+    ProgramCall forged;
+    EXPECT_FALSE(DecodeCall(Encoded(call), &forged));
+  }
+}
+
 }  // namespace
 }  // namespace cartwheel
