@@ -10,4 +10,11 @@ inline void PrefetchLine(const void* address) {
   asm volatile("");
 }
 
+inline constexpr int kCacheLineBytes = 64;
+
+inline void PrefetchRange(const void* begin, const void* end) {
+  for (const auto* at = static_cast<const char*>(begin); at < end; at += kCacheLineBytes)
+    PrefetchLine(at);
+}
+
 }  // namespace cartwheel

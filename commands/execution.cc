@@ -197,7 +197,7 @@ Collection& Execution::OpenNothing(ElementKind kind) {
 }
 
 Collection& Execution::Change(Workspace::Entry* entry, ElementKind kind) {
-  const bool existed = entry->type() != KeyType::kNone;
+  const bool existed = setting_.wants_events && entry->type() != KeyType::kNone;
   Collection& collection = workspace_->Change(entry, kind);
   const uint64_t next = entry->events->next.counter;
   const size_t event = outcome_->events.size();
@@ -320,7 +320,8 @@ std::vector<Execution::Value> Execution::GetVersions(const KeyName& key) {
 void Execution::Write(const KeyName& key, Versions&& versions) {
   Workspace::Entry* entry = Find(key);
   if (entry == nullptr) return;
-  if (!versions.empty() && entry->type() == KeyType::kNone) Note(kNotifyNew, "new", key);
+  if (setting_.wants_events && !versions.empty() && entry->type() == KeyType::kNone)
+    Note(kNotifyNew, "new", key);
   for (const SiblingCopy& version : versions) {
     written_bytes_ += version.bytes.size();
     meter()->Spend(version.bytes.size());

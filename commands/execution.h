@@ -270,8 +270,8 @@ class Execution {
   // A key whose elements the program may have changed.
   struct Opened {
     Workspace::Entry* entry;
-    uint64_t next;  // the counter of its next dot, before
-    bool existed;
+    uint64_t next;      // the counter of its next dot, before
+    bool existed;       // known only if events are wanted
     size_t event;       // where that of a new key belongs: before the first change
     size_t sent_bytes;  // of its events, before
   };

@@ -274,9 +274,9 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
     written_bytes += x.written_bytes();
     if (written_bytes > kMostWrittenBytes) {
       // Much of that may be gone again.
-      const Workspace::Written left = workspace->WrittenNow();
+      const bool leaves_much = workspace->WrittenBytes() > kMostWrittenBytes;
       replaced_bytes += std::exchange(written_bytes, 0);
-      if ((left.bytes > kMostWrittenBytes && left.keys > 1) || replaced_bytes > kMostMovedBytes) {
+      if ((leaves_much && workspace->CountValues() > 1) || replaced_bytes > kMostMovedBytes) {
         refusal = kWritesTooMuch;
       }
     }

@@ -28,15 +28,15 @@ KeyType Workspace::Entry::type() const {
   return lives ? KeyType::kString : KeyType::kNone;
 }
 
-void Workspace::Add(const KeyName& key, const View& view, Object&& object) {
-  entries_.push_back({.key = key.Copy(), .view = view, .object = std::move(object)});
-  entries_.back().number = entries_.size() - 1;
-  if (entries_.size() <= kFew) return;
-  if (by_name_.empty()) {
-    for (Entry& entry : entries_) by_name_.emplace(entry.key, &entry);
-  } else {
-    by_name_.emplace(entries_.back().key, &entries_.back());
-  }
+Workspace::Entry& Workspace::Add(const KeyName& key, const View& view) {
+  Entry& added = entries_.emplace_back();
+  added.key = key.Copy();
+  added.view = view;
+  added.number = entries_.size() - 1;
+  if (added.number > kFew) by_name_.emplace(added.key, &added);
+  if (added.number != kFew) return added;
+  for (Entry& entry : entries_) by_name_.emplace(entry.key, &entry);
+  return added;
 }
 
 void Workspace::Clear() {
@@ -94,16 +94,20 @@ void Workspace::Rollback(size_t mark) {
   }
 }
 
-Workspace::Written Workspace::WrittenNow() const {
-  Written written;
+size_t Workspace::WrittenBytes() const {
+  size_t bytes = 0;
   for (const Undo& undo : undo_) {
     if (undo.program >= begun_) continue;  // noted again after a mark
-    const Entry& entry = *undo.entry;
-    written.keys += entry.type() == KeyType::kNone ? 0 : 1;
-    written.bytes += SentBytes(entry) - std::min(SentBytes(entry), undo.sent_bytes);
-    for (const SiblingCopy& version : entry.versions) written.bytes += version.bytes.size();
+    bytes += std::max(SentBytes(*undo.entry), undo.sent_bytes) - undo.sent_bytes;
+    for (const SiblingCopy& version : undo.entry->versions) bytes += version.bytes.size();
   }
-  return written;
+  return bytes;
+}
+
+size_t Workspace::CountValues() const {
+  return static_cast<size_t>(std::ranges::count_if(undo_, [this](const Undo& undo) {
+    return undo.program < begun_ && undo.entry->type() != KeyType::kNone;
+  }));
 }
 
 // Notes what stands in the entry before this program's first write.

@@ -51,7 +51,10 @@ class Workspace {
   };
 
   // Adds a key that is not there yet.
-  void Add(const KeyName& key, const View& view, Object&& object);
+  Entry& Add(const KeyName& key, const View& view);
+  void Add(const KeyName& key, const View& view, Object&& object) {
+    Add(key, view).object = std::move(object);
+  }
   // nullptr when the key was not added, and the loader does not add it.
   Entry* Find(const KeyName& key);
   // Adds a key that a program names late, or returns false.
@@ -84,11 +87,10 @@ class Workspace {
   void Rollback(size_t mark = 0);
 
   // The values that the running program has left behind so far.
-  struct Written {
-    size_t bytes = 0;
-    size_t keys = 0;  // that have a value
-  };
-  Written WrittenNow() const;
+  size_t WrittenBytes() const;
+  size_t CountValues() const;
+  // It has changed so many keys at most.
+  size_t CountTouched() const { return undo_.size(); }
   // Calls visit(Entry*) for each key that the running program has changed.
   template <typename Visit>
   void ForEachWritten(Visit visit) {

@@ -56,7 +56,6 @@ class Image {
 
   // Begins to load the first bytes, which an image's reader looks at in any case.
   void Prefetch() const {
-    constexpr size_t kCacheLineBytes = 64;
     if (block_ == nullptr) return;
     PrefetchLine(block_.get());
     PrefetchLine(block_.get() + kCacheLineBytes);

@@ -111,6 +111,9 @@ struct NodeContext {
   KeyRef Locate(uint32_t db, std::string_view key) const {
     return {PositionOf(db, key, state->settings.keys), db, key};
   }
+  uint16_t SlotOf(const KeyName& key) const {
+    return state->settings.keys.SlotOf(key.db, key.bytes);
+  }
   // Whether a client could have named the key. Peers may send anything.
   static bool MayName(uint64_t db, std::string_view key) {
     return db < kMaxDatabases && key.size() <= kMaxKeyBytes;

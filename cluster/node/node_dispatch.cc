@@ -105,7 +105,7 @@ void Node::Parts::Dispatch(const Turn& turn, const FrameReceived& frame) {
     }
     return;
   }
-  const Decoding decoding = DecodeData(frame.fields, [&](const auto& message) {
+  const Decoding decoding = DecodeData(frame.fields, [&](auto& message) {
     using Message = std::decay_t<decltype(message)>;
     if constexpr (std::is_same_v<Message, Ping>) {
       context.transit.Waited(frame.from, message.stamp, turn.now.mono_us);

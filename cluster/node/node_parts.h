@@ -136,8 +136,8 @@ struct Node::Parts {
   void On(const Turn& turn, NodeId from, const ConfirmResponse& m) {
     coordinator.OnConfirmResponse(turn, from, m);
   }
-  void On(const Turn& turn, NodeId from, const ProgramResponse& m) {
-    coordinator.OnProgramResponse(turn, from, m);
+  void On(const Turn& turn, NodeId from, ProgramResponse& m) {
+    coordinator.OnProgramResponse(turn, from, std::move(m));
   }
   void On(const Turn& turn, NodeId from, const ScanResponse& m) {
     ranges.OnScanResponse(turn, from, m);

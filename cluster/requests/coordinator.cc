@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/prefetch.h"
 #include "cluster/requests/coordinator_slices.h"
 
 namespace cartwheel {
@@ -53,7 +54,7 @@ void Coordinator::Operation::Clear() {
   delta.Clear();
 }
 
-Coordinator::Operation* Coordinator::Allocate(const Turn& turn, What what, Key key) {
+Coordinator::Operation* Coordinator::Allocate(const Turn& turn, What what, Key&& key) {
   Operation* op = AllocateAt(turn, what, context_->Locate(key.db, key.bytes).position);
   op->key = std::move(key);
   return op;
@@ -74,6 +75,9 @@ Coordinator::Operation* Coordinator::AllocateAt(const Turn& turn, What what,
   const uint32_t index = free_.back();
   free_.pop_back();
   Operation* op = operations_[index].get();
+  // A thousand operations do not fit the cache.
+  if (!free_.empty())
+    PrefetchRange(operations_[free_.back()].get(), &operations_[free_.back()]->read);
   op->id += uint64_t{1} << kIndexBits;
   op->what = what;
   op->serial = ++last_serial_;

@@ -54,7 +54,7 @@ class Coordinator {
   void OnConfirmResponse(const Turn& turn, NodeId from, const ConfirmResponse& response);
   void OnInquiryResponse(const Turn& turn, NodeId from, const InquiryResponse& response);
   // `after`: the storage sequence that the client's answer must wait for.
-  void OnProgramResponse(const Turn& turn, NodeId from, ProgramResponse response,
+  void OnProgramResponse(const Turn& turn, NodeId from, ProgramResponse&& response,
                          uint64_t after = 0);
 
   // Clients that wait for keys.
@@ -176,6 +176,7 @@ class Coordinator {
     bool warm = false;        // there is memory for the large value that it reads or makes
     uint64_t after = 0;       // the storage sequence of what we saw or wrote here
     uint64_t placement = 0;   // the latest that an answer named; or ProgramRequest::placement
+    std::unique_ptr<CacheOp> cache;  // if NodeContext::SharesCache
     Key key;
     Position position;
     absl::InlinedVector<Asked, 4> asked;  // in this step
@@ -186,7 +187,6 @@ class Coordinator {
     ReadOp read;
     std::vector<ReplicaAnswer> replicas;  // with explain
     WriteOp write;
-    std::unique_ptr<CacheOp> cache;  // if NodeContext::SharesCache
     NewVersion version;
     std::unique_ptr<Round> round;  // kept for the next one
     CausalContext put_context;     // what a put answers with
@@ -206,7 +206,7 @@ class Coordinator {
   static constexpr size_t kMaxInFlight = 32768;
 
   // Operations in flight (coordinator.cc).
-  Operation* Allocate(const Turn& turn, What what, Key key);
+  Operation* Allocate(const Turn& turn, What what, Key&& key);
   Operation* AllocateAt(const Turn& turn, What what, const Position& position);
   static size_t IndexOf(uint64_t id) { return id & ((uint64_t{1} << kIndexBits) - 1); }
   Operation* Find(uint64_t id);

@@ -113,7 +113,7 @@ bool Coordinator::Join(const Turn& turn, Operation* op, uint16_t slot, Round::En
   bool understood = added.Decode();
   added.call.ForEachKey([&](const KeyName& key) {
     understood = understood && NodeContext::MayName(key.db, key.bytes);
-    in_slot = in_slot && context_->Locate(key.db, key.bytes).position.slot == slot;
+    in_slot = in_slot && context_->SlotOf(key) == slot;
   });
   if (!understood || !in_slot) {
     const NodeId from = added.from;
@@ -289,7 +289,7 @@ void Coordinator::Split(const Turn& turn, Operation* op) {
                                               ReachOf(moved.call, context_->options.programs)});
     }
     for (Key& key : round.late) {
-      if (context_->Locate(key.db, key.bytes).position.slot == slot) {
+      if (context_->SlotOf(key) == slot) {
         own->round->late.push_back(std::move(key));
       }
     }

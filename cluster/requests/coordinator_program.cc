@@ -16,7 +16,8 @@ void Coordinator::Start(const Turn& turn, uint64_t client, ProgramOperation&& op
 
 Coordinator::Operation* Coordinator::AllocateProgram(const Turn& turn, uint64_t client,
                                                      ProgramOperation&& operation) {
-  Operation* op = Allocate(turn, What::kProgram, std::move(operation.key));
+  Operation* op = AllocateAt(turn, What::kProgram, {context_->SlotOf(operation.key), 0, 0});
+  op->key = std::move(operation.key);
   op->client = client;
   op->r = operation.r != 0 ? std::min(operation.r, context_->ring->n()) : context_->ring->r();
   op->w =
@@ -32,7 +33,7 @@ Coordinator::Operation* Coordinator::AllocateProgram(const Turn& turn, uint64_t 
 void Coordinator::DeleteEnded(const Turn& turn, const EndedKey& ended) {
   constexpr int64_t kPatienceMs = 600'000;
   const Key& key = ended.key;
-  const uint16_t slot = context_->Locate(key.db, key.bytes).position.slot;
+  const uint16_t slot = context_->SlotOf(key);
   if (context_->HomeOf(slot) != context_->self()) return;
   const bool asks_all = turn.now.wall_ms - ended.expired_at_ms < kPatienceMs;
   const auto replicas = context_->ring->Replicas(slot);
@@ -206,7 +207,7 @@ bool Coordinator::ServesPeers() const {
   });
 }
 
-void Coordinator::OnProgramResponse(const Turn& turn, NodeId from, ProgramResponse response,
+void Coordinator::OnProgramResponse(const Turn& turn, NodeId from, ProgramResponse&& response,
                                     uint64_t after) {
   Operation* op = Find(response.request);
   if (op == nullptr || op->stage != Stage::kForwarded || op->parked) return;

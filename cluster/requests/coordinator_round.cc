@@ -15,6 +15,7 @@ namespace {
 constexpr size_t kMostRepairedBytes = 1 << 20;
 
 bool WroteSeveralKeys(Workspace* workspace) {
+  if (workspace->CountTouched() < 2) return false;
   size_t keys = 0;
   workspace->ForEachWritten([&](const Workspace::Entry*) { ++keys; });
   return keys > 1;
@@ -43,7 +44,7 @@ void Coordinator::NoteKeys(const Turn& turn, Operation* op) {
     round.slot_sum = context_->SumOfSlot(round.slots[0]);
   const auto note = [&](const KeyName& key) {
     if (round.workspace.Find(key) != nullptr) return;
-    round.workspace.Add(key, context_->ViewOf(key.db, turn.now), Object());
+    round.workspace.Add(key, context_->ViewOf(key.db, turn.now));
     round.places.push_back(context_->Locate(key.db, key.bytes).position);
   };
   for (const Round::Entry& entry : round.entries) entry.call.ForEachKey(note);
@@ -335,9 +336,9 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
   while (ran < round.entries.size() && written < kMostWrittenBytes) {
     Round::Entry& entry = round.entries[ran];
     if (!entry.is_long && !RunInline(turn, &round, &entry)) break;
-    written += round.workspace.WrittenNow().bytes;
+    written += round.workspace.WrittenBytes();
     round.binds = round.binds || WroteSeveralKeys(&round.workspace);
-    LogScripts(turn, &entry.outcome);
+    if (!entry.outcome.logged.empty()) LogScripts(turn, &entry.outcome);
     ++ran;
     if (entry.ticket.number != 0 || !room_.empty()) NoteRun(turn, op, &entry);
   }
@@ -357,9 +358,8 @@ void Coordinator::RunLater(const Turn& turn, Operation* op, size_t first) {
   Round& round = *op->round;
   const uint16_t slot = round.entries[first].slot;
   std::vector<Key> late = round.workspace.TakeMissing();
-  const bool in_slot = std::all_of(late.begin(), late.end(), [&](const Key& key) {
-    return context_->Locate(key.db, key.bytes).position.slot == slot;
-  });
+  const bool in_slot = std::all_of(late.begin(), late.end(),
+                                   [&](const Key& key) { return context_->SlotOf(key) == slot; });
   if (!in_slot) {
     const NodeId from = round.entries[first].from;
     ProgramResponse refusal{.request = round.entries[first].request, .outcome = {}};

@@ -105,7 +105,7 @@ void Coordinator::Slices::OnDue() {
   if (busy != ScriptKind::kNone) RefuseLaterRounds(busy);
   SlicedCall& call = *op_->round->sliced.call;
   // The rounds behind also wait while the writes travel.
-  const size_t written = call.done() ? call.workspace()->WrittenNow().bytes : 0;
+  const size_t written = call.done() ? call.workspace()->WrittenBytes() : 0;
   for (Operation* const other : coordinator_->lines_.at(slot).rounds) {
     if (!HasNotRun(*other)) continue;
     Slices(coordinator_, turn_, other).KeepAlive(std::max(written, op_->round->largest));
@@ -156,7 +156,7 @@ void Coordinator::Slices::RefuseLaterRounds(ScriptKind busy) {
 
 void Coordinator::Slices::ConfirmAgain() {
   for (Key& key : op_->round->sliced.call->workspace()->TakeMissing()) {
-    if (context_->Locate(key.db, key.bytes).position.slot != op_->position.slot) {
+    if (context_->SlotOf(key) != op_->position.slot) {
       return Refuse(ProgramStatus::kScattered);
     }
     op_->round->late.push_back(std::move(key));

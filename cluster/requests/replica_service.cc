@@ -329,18 +329,21 @@ void ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
   bool has_value = false;
   std::vector<std::pair<KeyRef, Object>> writes;
   std::vector<Position> places;
+  constexpr size_t kUsualWrites = 48;
+  writes.reserve(kUsualWrites);
+  places.reserve(kUsualWrites);
   Reader in(request.writes);
   while (stored && in.ok() && !in.done()) {
     const uint64_t db = in.Varint();
     const std::string_view name = in.Bytes();
     KeyRef key = context_->Locate(static_cast<uint32_t>(db), name);
     key.hint_for = request.hint_for;
-    Object object;
+    auto& [written, object] = writes.emplace_back();
+    written = key;
     stored = NodeContext::MayName(db, name) &&
              DecodeObject(in.Raw(in.Fixed32()), &object, turn.source) && in.ok();
     if (!stored) ++context_->counters.messages_bad;
     has_value = has_value || HoldsValue(object);
-    writes.emplace_back(key, std::move(object));
     places.push_back(key.position);
   }
   context_->replica.engine()->LookAhead(places);

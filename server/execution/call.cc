@@ -15,7 +15,7 @@ constexpr size_t kKeptAnswers = 16;
 
 }  // namespace
 
-void Call::Start(Operation operation, Continuation then) {
+void Call::Start(Operation&& operation, Continuation then) {
   CHECK(joined_ == nullptr);
   if (outstanding_ == 0) BeginGroup();
   then_.push_back(then);
@@ -86,7 +86,7 @@ void Call::KeepJoined(Answer&& answer) {
   answers_[index] = std::move(answer);
 }
 
-void Call::Submit(Operation operation) {
+void Call::Submit(Operation&& operation) {
   server_->calls.NoteStarted();
   if (KeyspaceEventsWanted(*server_)) {
     events_.resize(next_index_);
@@ -183,7 +183,7 @@ void Call::Reset() {
   outstanding_ = 0;
   then_.clear();
   events_.clear();
-  to_submit_.clear();
+  if (!to_submit_.empty()) to_submit_.clear();
   heads_only_ = false;
   joined_bytes_ = 0;
   read_bytes_ = 0;

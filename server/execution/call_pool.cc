@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "server/execution/command.h"
 #include "server/execution/pipeline.h"
 #include "server/process/clocks.h"
@@ -26,6 +27,7 @@ Call* CallPool::Take() {
   }
   Call* call = free_.back();
   free_.pop_back();
+  if (!free_.empty()) PrefetchRange(free_.back(), free_.back() + 1);
   return call;
 }
 

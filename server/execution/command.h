@@ -76,7 +76,7 @@ class Call {
   uint8_t w() const { return session_->w; }
 
   // --- operations of the core ---
-  void Start(Operation operation, Continuation then);
+  void Start(Operation&& operation, Continuation then);
   // Keeps the answer in answers()[index]; not mixed with Start; `done` runs once, when no operation
   // is outstanding.
   // Only so many are under way at a time; the values that they bring may not be too large together.
@@ -145,7 +145,7 @@ class Call {
   void SubmitNext();
   void EndWait(WaitEnd how);
   void WakeUp();
-  void Submit(Operation operation);
+  void Submit(Operation&& operation);
   void Reset();
 
   const uint32_t slot_;

@@ -140,14 +140,19 @@ void Collection::Write(std::string_view name, std::optional<Entry> entry) {
   ChangeElement(kind_, key, std::move(entry), object_, events_);
 }
 
+// Within one round, one event for the same member, or field and value, is enough.
+bool Collection::WasJustPut(std::string_view name, std::string_view value) const {
+  if ((kind_ != ElementKind::kSet && kind_ != ElementKind::kHash) || events_->empty()) return false;
+  const Element old = ElementOf(name);
+  if (old.entries.size() != 1) return false;
+  const Entry& entry = old.entries.front();
+  return entry.value == value && !entry.counter && events_->delta.context.Contains(entry.dot);
+}
+
 void Collection::Put(std::string_view name, std::string_view value) {
   const std::string own_name(name);
   Begin();
-  if (kind_ == ElementKind::kSet && !events_->empty()) {
-    // Within one round, one event for a member is enough.
-    const Element old = ElementOf(own_name);
-    if (!old.entries.empty() && events_->delta.context.Contains(old.entries.front().dot)) return;
-  }
+  if (WasJustPut(own_name, value)) return;
   Entry entry;
   entry.value = value;
   Write(own_name, std::move(entry));

@@ -130,6 +130,7 @@ class Collection {
   bool IsBare(const Cursor& cursor) const;
   bool RanksAreThoseOf(const ElementTable& table) const;
   size_t RankOf(const Cursor& cursor);
+  bool WasJustPut(std::string_view name, std::string_view value) const;
   void Begin();
   void Write(std::string_view name, std::optional<Entry> entry);
   void PutNumber(std::string_view name, std::string_view value, std::string_view sum,

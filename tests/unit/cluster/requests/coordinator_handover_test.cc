@@ -77,8 +77,9 @@ class CoordinatorHandoverTest : public LoneCoordinator {
     response.request = asked.request;
     response.status = status;
     response.placement = context_.placement();
-    Call(2000,
-         [&](const Turn& turn) { coordinator_.OnProgramResponse(turn, asked.node, response); });
+    Call(2000, [&](const Turn& turn) {
+      coordinator_.OnProgramResponse(turn, asked.node, ProgramResponse(response));
+    });
   }
 
   std::string key_ = "0";
