@@ -35,6 +35,16 @@ void* Allocate(extent_hooks_t* hooks, void* address, size_t bytes, size_t alignm
   return block;
 }
 
+void UseHugePages(const std::string& arena) {
+  extent_hooks_t* inner = nullptr;
+  size_t size = sizeof(inner);
+  if (mallctl((arena + ".extent_hooks").c_str(), &inner, &size, nullptr, 0) != 0) return;
+  auto* hooks = new Hooks{*inner, inner};  // the allocator uses them to the end
+  hooks->alloc = Allocate;
+  extent_hooks_t* given = hooks;
+  mallctl((arena + ".extent_hooks").c_str(), nullptr, nullptr, &given, sizeof(given));
+}
+
 }  // namespace
 
 void SetUpLargeBlocks() {
@@ -46,13 +56,7 @@ void SetUpLargeBlocks() {
   std::free(sample);
   if (error != 0) return;
   const std::string name = "arena." + std::to_string(arena);
-  extent_hooks_t* inner = nullptr;
-  size = sizeof(inner);
-  if (mallctl((name + ".extent_hooks").c_str(), &inner, &size, nullptr, 0) != 0) return;
-  auto* hooks = new Hooks{*inner, inner};  // the allocator uses them to the end
-  hooks->alloc = Allocate;
-  extent_hooks_t* given = hooks;
-  mallctl((name + ".extent_hooks").c_str(), nullptr, nullptr, &given, sizeof(given));
+  UseHugePages(name);
   // The allocator's own thread gives back what is not used again, instead of whoever frees it.
   size_t at_once = SIZE_MAX;
   mallctl((name + ".oversize_threshold").c_str(), nullptr, nullptr, &at_once, sizeof(at_once));
@@ -62,6 +66,10 @@ void SetUpLargeBlocks() {
   mallctl("max_background_threads", nullptr, nullptr, &threads, sizeof(threads));
   bool enabled = true;
   mallctl("background_thread", nullptr, nullptr, &enabled, sizeof(enabled));
+}
+
+void SetUpHugeHeap() {
+  if (mallctl != nullptr) UseHugePages("arena.0");
 }
 
 void WarmLargeBlocks(size_t bytes, size_t count) {

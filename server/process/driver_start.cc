@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "commands/scripting/script_engine.h"
 #include "server/execution/command_table.h"
+#include "server/memory/large_blocks.h"
 #include "server/memory/process_memory.h"
 #include "server/process/driver.h"
 #include "server/process/file_limit.h"
@@ -126,6 +127,7 @@ Result<void> Driver::OpenEngine() {
 
 Result<void> Driver::OpenDurable() {
   const Options& options = server_.options;
+  SetUpHugeHeap();  // not for the memory engine, which must hold maxmemory
   LmdbOptions lmdb;
   lmdb.dir = options.dir + "/store";
   lmdb.fsync = options.fsync;
