@@ -1,5 +1,7 @@
 #include "storage/bucket.h"
 
+#include <algorithm>
+
 #include "storage/leaf_table.h"
 
 namespace cartwheel {
@@ -48,6 +50,25 @@ std::array<uint64_t, Bucket::kChildren> SumsBelow(const StorageEngine& engine,
                       sums[child] += HeadOf(image).version_hash;
                       return true;
                     });
+  return sums;
+}
+
+uint64_t CountEmptyLeaves(const StorageEngine& engine, uint16_t slot, int depth, uint64_t first) {
+  constexpr uint32_t kRun = 64;
+  if (depth != Bucket::kFineDepth || first % kRun != 0) return 0;
+  const auto leaf = static_cast<uint32_t>(first);
+  return engine.SumOfFineLeaves(slot, leaf, leaf + kRun) == 0U ? kRun : 0;
+}
+
+std::vector<uint64_t> SumsOfRow(const StorageEngine& engine, uint16_t slot, int depth,
+                                uint64_t first, size_t count) {
+  std::vector<uint64_t> sums(count);
+  for (size_t i = 0; i < count;) {
+    const uint64_t empty = CountEmptyLeaves(engine, slot, depth, first + i);
+    if (empty == 0)
+      sums[i] = SumOf(engine, Bucket({slot, (first + i) << (64 - 4 * depth), 0}, depth));
+    i += std::max<uint64_t>(empty, 1);
+  }
   return sums;
 }
 

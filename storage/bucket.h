@@ -8,6 +8,7 @@
 #include <compare>
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "storage/engine.h"
 #include "storage/position.h"
@@ -55,5 +56,11 @@ uint64_t SumOf(const StorageEngine& engine, const Bucket& bucket);
 // Of its children.
 std::array<uint64_t, Bucket::kChildren> SumsBelow(const StorageEngine& engine,
                                                   const Bucket& bucket);
+
+// The sums of `count` neighbouring buckets of a slot, from number `first` of that depth on.
+std::vector<uint64_t> SumsOfRow(const StorageEngine& engine, uint16_t slot, int depth,
+                                uint64_t first, size_t count);
+// Of the fine leaves from `first` on, how many are known to be empty. It looks only at whole runs.
+uint64_t CountEmptyLeaves(const StorageEngine& engine, uint16_t slot, int depth, uint64_t first);
 
 }  // namespace cartwheel

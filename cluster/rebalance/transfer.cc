@@ -69,10 +69,7 @@ Transfer::SlotSums Transfer::SumsFrom(const Position& from) const {
     slot.first = from.fine_leaf();
     end = std::min(from.fine_leaf() + kMostFineLeaves, kFineLeavesPerSlot);
   }
-  for (uint64_t i = slot.first; i < end; ++i) {
-    const Position first{from.slot, i << (64 - 4 * slot.depth), 0};
-    slot.sums.push_back(SumOf(engine, Bucket(first, slot.depth)));
-  }
+  slot.sums = SumsOfRow(engine, from.slot, slot.depth, slot.first, end - slot.first);
   return slot;
 }
 
@@ -139,7 +136,10 @@ void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& r
   for (const SlotSums& slot : slots) {
     if (slot.depth == 0 && !give({slot.slot, 0, 0}, {slot.last_slot, UINT64_MAX, UINT64_MAX}))
       return;
-    for (size_t i = 0; i < slot.sums.size(); ++i) {
+    for (size_t i = 0, empty_until = 0; i < slot.sums.size(); ++i) {
+      if (i >= empty_until)
+        empty_until = i + CountEmptyLeaves(engine, slot.slot, slot.depth, slot.first + i);
+      if (i < empty_until) continue;
       const uint64_t high = (slot.first + i) << (64 - 4 * slot.depth);
       const Bucket leaf({slot.slot, high, 0}, slot.depth);
       if (leaf.last() < from || SumOf(engine, leaf) == slot.sums[i]) continue;
@@ -277,7 +277,8 @@ void Transfer::Ask(const Turn& turn, NodeId source, Flow* flow) {
       PutVarint(&slots, static_cast<uint64_t>(sums.depth));
       PutVarint(&slots, sums.first);
       PutVarint(&slots, sums.sums.size());
-      for (const uint64_t sum : sums.sums) PutFixed64(&slots, sum);
+      Writer out(&slots);
+      for (const uint64_t sum : sums.sums) out.Fixed64(sum);
       const uint64_t end = sums.first + sums.sums.size();
       if (end < uint64_t{1} << (4 * sums.depth)) {
         flow->until = Position{sums.slot, end << (64 - 4 * sums.depth), 0};

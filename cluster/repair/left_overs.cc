@@ -54,6 +54,10 @@ void LeftOvers::AddLeaves(uint16_t slot) {
   const int depth = LeafDepth(engine, slot);
   const uint64_t count = uint64_t{1} << (4 * depth);
   for (; next_in_slot_ < count && (depth == 1 || leaves_.size() < kMostLeaves); ++next_in_slot_) {
+    if (const uint64_t empty = CountEmptyLeaves(engine, slot, depth, next_in_slot_)) {
+      next_in_slot_ += empty - 1;
+      continue;
+    }
     const Bucket bucket({slot, next_in_slot_ << (64 - 4 * depth), 0}, depth);
     const uint64_t sum = SumOf(engine, bucket);
     if (sum != 0) leaves_.push_back({.bucket = bucket, .sum = sum, .same = {}});
@@ -71,8 +75,13 @@ void LeftOvers::Ask(const Turn& turn) {
   absl::btree_map<NodeId, std::string> questions;
   while (next_slot_ < kSlotCount && leaves_.size() < kMostLeaves) {
     const auto slot = static_cast<uint16_t>(next_slot_);
-    if (context_->Holds(slot, context_->self())) {
-      ++next_slot_;
+    const uint32_t partition = context_->ring->PartitionOf(slot);
+    const uint32_t end = context_->ring->LastSlot(partition) + 1U;
+    const StorageEngine& engine = *context_->replica.engine();
+    if (context_->Holds(slot, context_->self()) ||
+        (slot == context_->ring->FirstSlot(partition) &&
+         engine.SumOfLeaves(slot * kBucketsPerSlot, end * kBucketsPerSlot) == 0)) {
+      next_slot_ = end;
       next_in_slot_ = 0;
       continue;
     }
