@@ -69,7 +69,7 @@ Pipeline::~Pipeline() {
       server_->calls.Return(call);
     } else {
       call->pipeline_ = nullptr;  // returned with its last answer
-      if (call->asleep_) call->EndWait(WaitEnd::kGone);
+      if ((call->command_->flags & kBlocking) != 0) call->EndWait(WaitEnd::kGone);
     }
   }
 }

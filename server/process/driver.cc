@@ -285,6 +285,7 @@ Result<void> Driver::CloseEngine() {
 }
 
 void Driver::CloseConnections() {
+  server_.submit = [](ClientOp&&) {};  // The engine is closed, so the core must not run.
   uv_prepare_stop(&prepare_);
   uv_check_stop(&check_);
   bus_->CloseAll();

@@ -1,0 +1,71 @@
+"""Clients that wait for keys (test_queues.py), when they go away or their home fails."""
+
+import contextlib
+import signal
+import socket
+import time
+import unittest
+
+from cluster import WithThreeNodes, wait_until
+from test_queues import blocked_clients
+
+
+class WaitsUnderFaults(WithThreeNodes):
+    """All keys are in database 1, so they have one home."""
+
+    def setUp(self):
+        self.cluster.wait_ready()
+        wait_until(lambda: not any(map(blocked_clients, self.cluster.nodes)), "nobody waits")
+        self.key = self.id().encode()
+        places = self.connect(self.cluster.nodes[0]).call("DYN.PREFLIST", self.key)
+        by_port = {node.port: node for node in self.cluster.nodes}
+        self.home, self.second, self.third = (by_port[int(place[2])] for place in places)
+        self.other = self.connect(self.third)
+
+    def connect(self, node):
+        connection = node.connect()
+        self.addCleanup(connection.close)
+        connection.call("SELECT", 1)
+        return connection
+
+    def wait(self, node, *words):
+        """Returns a connection whose command waits."""
+        before = blocked_clients(node)
+        connection = self.connect(node)
+        connection.send(*words)
+        wait_until(lambda: blocked_clients(node) == before + 1, "the client waits")
+        return connection
+
+    @contextlib.contextmanager
+    def paused_home(self):
+        self.home.process.send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self.home.process.send_signal(signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def first_try(self):
+        """Yields a connection and its id. Its BLPOP will find an element after the block."""
+        self.other.call("RPUSH", self.key, "a", "b")
+        client = self.connect(self.third)
+        number = client.call("CLIENT", "ID")
+        with self.paused_home():
+            client.send("BLPOP", self.key, 0)
+            wait_until(lambda: b"cmd=blpop" in self.other.call("CLIENT", "LIST", "ID", number))
+            yield client, number
+            self.other.call("PING")
+        self.other.call("LREM", self.key, 0, "nothing")  # runs after the pop
+
+    def expect_list(self, *elements):
+        wait_until(lambda: self.other.call("LRANGE", self.key, 0, -1) == list(elements),
+                   "the list is %r" % (elements,), 5)
+
+    def test_a_client_that_is_killed_during_its_first_try_takes_nothing(self):
+        with self.first_try() as (_, number):
+            self.assertEqual(self.other.call("CLIENT", "KILL", "ID", number), 1)
+        self.expect_list(b"a", b"b")
+
+
+if __name__ == "__main__":
+    unittest.main()
