@@ -66,6 +66,18 @@ class WaitsUnderFaults(WithThreeNodes):
             self.assertEqual(self.other.call("CLIENT", "KILL", "ID", number), 1)
         self.expect_list(b"a", b"b")
 
+    def test_a_client_that_closes_during_its_first_try_takes_nothing(self):
+        with self.first_try() as (client, _):
+            client.close()
+        self.expect_list(b"a", b"b")
+
+    def test_a_client_that_only_closes_its_side_gets_its_element(self):
+        with self.first_try() as (client, _):
+            client.socket.shutdown(socket.SHUT_WR)
+        self.assertEqual(client.read()[1], [self.key, b"a"])
+        self.assertTrue(client.closed_by_server())
+        self.assertEqual(self.other.call("LPOP", self.key, 9), [b"b"])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -99,6 +99,7 @@ void Client::OnRead(ssize_t count) {
   if (count == 0) return;  // nothing there after all
   if (count == UV_EOF) {
     end_of_input_ = true;
+    pipeline_.DoubtClient();
     StopReading();
     return events_->woken(this);
   }
@@ -171,7 +172,8 @@ bool Client::Flush(uint64_t stored) {
     }
   }
   if ((end_of_input_ || pipeline_.closing()) && Quiet()) {
-    Close();
+    // The next sweep looks again.
+    if (!HasUnconfirmedPops() || CheckSentBytes(session().fd) != SentBytes::kUnderWay) Close();
     return true;
   }
   const bool wants_input = pipeline_.WantsInput() && !warm_up_.busy();
@@ -192,6 +194,11 @@ void Client::Finish() {
 
 void Client::Close() {
   if (closing()) return;
+  if (HasUnconfirmedPops() && output_bytes() == 0 &&
+      CheckSentBytes(session().fd) != SentBytes::kRefused) {
+    pipeline_.ConfirmPops();
+  }
+  pipeline_.DoubtClient();
   reading_ = false;
   uv_close(&handle_.any, [](uv_handle_t* handle) {
     auto* self = static_cast<Client*>(handle->data);

@@ -58,6 +58,8 @@ class Client {
   void Forgive(int64_t us) { pipeline_.Forgive(us); }
   // All commands are answered, and all replies are sent.
   bool Quiet() const;
+  // The client closed its side before a pop was answered, and may not have taken the reply.
+  bool HasUnconfirmedPops() const { return pipeline_.HasUnconfirmedPops(); }
   // Begins no more commands, and closes after the last reply.
   void Finish();
   // Tracks whether, and since when, the client must authenticate. Until it does, its buffers are

@@ -231,6 +231,8 @@ void Clients::Sweep() {
     const bool stranger = client->StrangerForUs() >= auth_timeout;
     if (timed_out || stranger || OverLimit(client.get())) {
       client->Close();
+    } else if (client->HasUnconfirmedPops()) {
+      Wake(client.get());
     } else if (idle > kReleaseAfterUs && client->Quiet()) {
       client->ReleaseMemory();
     }

@@ -1,5 +1,8 @@
 #include "server/connections/socket_buffers.h"
 
+#include <linux/sockios.h>
+#include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 namespace cartwheel {
@@ -32,6 +35,14 @@ void FreeSocketBuffers(int fd) {
   SetBoth(fd, kUsualBytes);
   const int none = 0;
   setsockopt(fd, SOL_SOCKET, SO_BUF_LOCK, &none, sizeof(none));
+}
+
+SentBytes CheckSentBytes(int fd) {
+  int unacknowledged = 0;
+  if (ioctl(fd, SIOCOUTQ, &unacknowledged) != 0 || unacknowledged == 0) return SentBytes::kTaken;
+  pollfd state{.fd = fd, .events = 0, .revents = 0};
+  const bool is_broken = poll(&state, 1, 0) == 1;
+  return is_broken ? SentBytes::kRefused : SentBytes::kUnderWay;
 }
 
 }  // namespace cartwheel

@@ -9,4 +9,9 @@ void KeepSocketBuffersSmall(int fd);
 // Lets the kernel choose their sizes again.
 void FreeSocketBuffers(int fd);
 
+// What became of the bytes that were written. A peer that has closed its socket refuses them. A
+// peer that has only closed its side takes them.
+enum class SentBytes { kTaken, kUnderWay, kRefused };
+SentBytes CheckSentBytes(int fd);
+
 }  // namespace cartwheel

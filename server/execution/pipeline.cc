@@ -72,6 +72,7 @@ Pipeline::~Pipeline() {
       if ((call->command_->flags & kBlocking) != 0) call->EndWait(WaitEnd::kGone);
     }
   }
+  PutPopsBack();
 }
 
 bool Pipeline::Full() const {

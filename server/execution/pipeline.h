@@ -74,6 +74,13 @@ class Pipeline {
   // The client is gone in the middle of an EXEC: what that has yet to run runs, unheard.
   bool Replaying() const { return !replay_.empty(); }
   void RunOut();
+  // The client has closed its side, or the connection closes. Replies may not reach it any more.
+  void DoubtClient() { doubts_client_ = true; }
+  // A blocking call has this reply. If the client is in doubt, the destructor puts the popped
+  // elements back, unless ConfirmPops comes first.
+  void NotePop(std::string_view call, std::string_view reply);
+  bool HasUnconfirmedPops() const { return !put_backs_.empty(); }
+  void ConfirmPops() { put_backs_.clear(); }
   // What held its next command up may be over: a pause.
   void Wake() { wake_(); }
 
@@ -166,6 +173,7 @@ class Pipeline {
   void Retire();
   void ReleasePushes();
   void MarkOutput(uint64_t after);
+  void PutPopsBack();
 
   Server* server_;
   std::function<void()> wake_;
@@ -217,6 +225,9 @@ class Pipeline {
   size_t open_arrays_ = 0;
   std::vector<Mark> marks_;
   bool mark_open_ = false;  // the last mark is of this loop turn and may grow
+
+  bool doubts_client_ = false;
+  std::vector<std::string> put_backs_;  // encoded calls that undo the unconfirmed pops
 };
 
 }  // namespace cartwheel

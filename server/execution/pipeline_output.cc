@@ -2,6 +2,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "commands/collections/put_back.h"
+#include "commands/program_call.h"
 #include "server/execution/pipeline.h"
 #include "server/process/clocks.h"
 #include "server/statistics/command_stats.h"
@@ -117,6 +119,22 @@ void Pipeline::ReleasePushesIfBlocked() {
   if (oldest_ == nullptr || !oldest_->asleep_) return;
   ReleasePushes();
   wake_();
+}
+
+void Pipeline::NotePop(std::string_view call, std::string_view reply) {
+  if (!doubts_client_) return;
+  std::string put_back = CallThatPutsBack(call, reply);
+  if (!put_back.empty()) put_backs_.push_back(std::move(put_back));
+}
+
+// The last pop goes back first, so that a list keeps its order.
+void Pipeline::PutPopsBack() {
+  for (; !put_backs_.empty() && server_->node->serves(); put_backs_.pop_back()) {
+    ProgramCall push;
+    CHECK(DecodeCall(put_backs_.back(), &push));
+    const KeyName key(push.commands[0].db, push.commands[0].words[1]);
+    server_->submit(ClientOp{kNobody, ProgramOperation{key.Copy(), put_backs_.back()}});
+  }
 }
 
 void Pipeline::MarkOutput(uint64_t after) {

@@ -11,6 +11,7 @@
 #include "commands/sliced_call.h"
 #include "server/execution/batcher.h"
 #include "server/execution/keys_in_turn.h"
+#include "server/execution/pipeline.h"
 #include "server/process/log.h"
 
 namespace cartwheel {
@@ -39,7 +40,10 @@ void ReplyFromHome(Call& call, Answer& answer) {
   if (std::holds_alternative<Scattered>(answer.result) && call.state != nullptr) {
     return ReadKeys(call);
   }
-  if (auto* program = call.Expect<ProgramAnswer>(answer)) ReplyWith(call, program->outcome);
+  auto* const program = call.Expect<ProgramAnswer>(answer);
+  if (program == nullptr) return;
+  if (!call.scratch.empty()) call.session().pipeline->NotePop(call.scratch, program->outcome.reply);
+  ReplyWith(call, program->outcome);
 }
 
 void StartAtHome(Call& call, const KeyName& key, std::string bytes) {
@@ -258,6 +262,7 @@ void RunProgram(Call& call) {
     scattered.result = Scattered{};
     return call.ReplyFailure(scattered);
   }
+  if (program.may_wait && !reads) call.scratch = bytes;  // for Pipeline::NotePop
   if (program.may_wait && !reads && !ShareSlot(call.server(), program)) {
     return StartInTurn(call, bytes, ReplyFromHome);
   }
