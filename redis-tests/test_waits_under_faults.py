@@ -78,6 +78,14 @@ class WaitsUnderFaults(WithThreeNodes):
         self.assertTrue(client.closed_by_server())
         self.assertEqual(self.other.call("LPOP", self.key, 9), [b"b"])
 
+    def test_a_client_with_much_input_behind_its_wait_takes_nothing(self):
+        client = self.wait(self.third, "BLPOP", self.key, 0)
+        client.send_bytes(b"PING\r\n" * 200_000)
+        client.close()
+        wait_until(lambda: blocked_clients(self.third) == 0, "nobody waits", 5)
+        self.other.call("RPUSH", self.key, "a")
+        self.assertEqual(self.other.call("LPOP", self.key), b"a")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -32,6 +32,7 @@ class Pipeline {
   static constexpr size_t kMaxCallBytes = 16 << 20;
   static constexpr size_t kMaxOutputBytes = 16 << 20;
   static constexpr size_t kMaxHeldInputBytes = 64 << 10;
+  static constexpr size_t kMaxWaiterInputBytes = 16 << 20;  // behind a wait for keys
   static constexpr size_t kMaxBarrierInputBytes = 1 << 10;
   // Of a client that has not authenticated, with what its socket has not taken.
   static constexpr size_t kMaxStrangerOutputBytes = 4 << 10;
@@ -53,10 +54,14 @@ class Pipeline {
   // False while the input may not grow: a command waits in it, or a bound is reached.
   bool WantsInput() const {
     // A command that waits for long does not keep us from noticing that its client is gone.
+    if (session_.waits_for) return !closing_ && parser_.pending_bytes() < kMaxWaiterInputBytes;
     if (HeldUp()) return !closing_ && parser_.pending_bytes() < kMaxHeldInputBytes;
     // Most clients send nothing behind a barrier. To stop reading would cost two system calls.
-    if (barrier_ != nullptr)
-      return !blocked_ && !closing_ && parser_.pending_bytes() < kMaxBarrierInputBytes;
+    if (barrier_ != nullptr) {
+      const bool may_wait = (barrier_->command().flags & kBlocking) != 0;
+      const size_t most = may_wait ? kMaxHeldInputBytes : kMaxBarrierInputBytes;
+      return !blocked_ && !closing_ && parser_.pending_bytes() < most;
+    }
     return !blocked_ && MayBegin();
   }
   // By CLIENT PAUSE or a WAIT: nobody knows for how long.
