@@ -84,7 +84,7 @@ struct KeyspaceEvent {
 // program runs again from its start when one of the keys may have something for it.
 struct Waiting {
   // What a key must have become. kNone: the program runs again at every change of a key, and when
-  // the key is gone.
+  // the key is gone. kStream: it runs again when its group has a new entry, or is gone.
   KeyType type = KeyType::kNone;
   std::vector<Key> keys;
   int64_t timeout_ms = 0;  // from when the client asked; 0: for ever

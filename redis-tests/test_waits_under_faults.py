@@ -86,6 +86,23 @@ class WaitsUnderFaults(WithThreeNodes):
         self.other.call("RPUSH", self.key, "a")
         self.assertEqual(self.other.call("LPOP", self.key), b"a")
 
+    def wait_in_group(self, node, group):
+        return self.wait(node, "XREADGROUP", "GROUP", group, "c", "COUNT", 1, "BLOCK", 5000,
+                         "STREAMS", self.key, ">")
+
+    def test_each_group_serves_its_longest_waiter_first(self):
+        for group in "gh":
+            self.other.call("XGROUP", "CREATE", self.key, group, "$", "MKSTREAM")
+        waiting = [[self.wait_in_group(node, group) for group in "gh"]
+                   for node in 2 * [self.third, self.second, self.home]]
+        add = "for id = ARGV[1], ARGV[2] do redis.call('XADD', KEYS[1], id, 'f', 'v') end"
+        for first, last in (1, 1), (2, 2), (3, 6):
+            self.other.call("EVAL", add, 1, self.key, first, last)
+            for number in range(first, last + 1):
+                for client in waiting[number - 1]:
+                    self.assertEqual(client.read()[1],
+                                     [[self.key, [[b"%d-0" % number, [b"f", b"v"]]]]])
+
 
 if __name__ == "__main__":
     unittest.main()

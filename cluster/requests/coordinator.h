@@ -67,9 +67,7 @@ class Coordinator {
   // Some slots may have other homes now.
   void RenewSoon() { renews_soon_ = true; }
   // Keys may have been flushed: those who wait for any change of a key look.
-  void NoteFlushes() {
-    for (Key& key : room_.AwaitedKeys(KeyType::kNone)) context_->changed.push_back(std::move(key));
-  }
+  void NoteFlushes();
   // The process ends, and so do all waits.
   void EndWaits(const Turn& turn);
 
@@ -413,6 +411,8 @@ class Coordinator {
   void NoteRun(const Turn& turn, Operation* op, Round::Entry* entry);
   void LetWait(const Turn& turn, Round::Entry* entry);
   void CallFor(const Turn& turn, const KeyName& key, KeyType type, size_t count, uint64_t caller);
+  void CallGroups(const Turn& turn, const KeyName& key, Collection* stream);
+  void Summon(const Turn& turn, const std::vector<TicketId>& tickets, bool gated, uint64_t caller);
   void Look(const Turn& turn, const Key& key, bool changed, uint64_t caller);
   bool ComesToCall(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w, Round::Entry* entry);
   void OpenGate(const Turn& turn, uint16_t slot);

@@ -1,17 +1,21 @@
 // Coordinator, the home of clients that wait for keys (docs/architecture.md, "Waiting"): calls them
 // when a key may have something for them, and lets their programs run before others.
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/coding.h"
 #include "cluster/requests/coordinator.h"
+#include "commands/streams/stream_group.h"
 #include "storage/collection/collection.h"
 
 namespace cartwheel {
 
 // Clients were called a moment ago, and the program could take what they were called for.
 bool Coordinator::Overtakes(const Round::Entry& entry) const {
-  return !gates_.empty() && !entry.called && gates_.contains(entry.slot) && !entry.OnlyInserts();
+  if (gates_.empty() || entry.called || !gates_.contains(entry.slot)) return false;
+  const auto is_xadd = [](const auto& command) { return command.row->name == "xadd"; };
+  return !entry.OnlyInserts() && !std::ranges::all_of(entry.call.commands, is_xadd);
 }
 
 // The program has run. Its client may wait from now on, and others may have something to take.
@@ -22,7 +26,14 @@ void Coordinator::NoteRun(const Turn& turn, Operation* op, Round::Entry* entry) 
   Workspace& workspace = op->round->workspace;
   const auto look = [&](Workspace::Entry* key) {
     const KeyType type = key->type();
-    if (type == KeyType::kNone || !room_.Awaits(key->key, type)) return;
+    const bool is_stream = type == KeyType::kStream;
+    // Of several called consumers, only the last one must see whether entries are left.
+    const bool others_follow = is_stream && entry->called && room_.HasCalled(key->key, type);
+    if (room_.Awaits(key->key, KeyType::kStream) && !others_follow) {
+      *workspace.meter() = WorkMeter();  // this is not the program's work
+      CallGroups(turn, key->key, is_stream ? &workspace.Read(key, ElementKind::kStream) : nullptr);
+    }
+    if (is_stream || type == KeyType::kNone || !room_.Awaits(key->key, type)) return;
     const size_t count = workspace.Read(key, static_cast<ElementKind>(type)).Count();
     CallFor(turn, key->key, type, count, op->id);
   };
@@ -47,7 +58,9 @@ void Coordinator::LetWait(const Turn& turn, Round::Entry* entry) {
   }
   if (entry->since == 0) entry->since = context_->replica.TimeAbove(0, turn.now.wall_ms);
   const bool moves = entry->call.commands[0].row->keys[1].first != 0;
-  room_.Enter({entry->ticket, entry->since, waiting.type, waiting.keys, moves});
+  Ticket ticket{entry->ticket, entry->since, waiting.type, waiting.keys, moves};
+  if (waiting.type == KeyType::kStream) ticket.group = GroupNamedIn(entry->call.commands[0].words);
+  room_.Enter(std::move(ticket));
   ProgramResponse response{.request = entry->request,
                            .status = ProgramStatus::kWaits,
                            .outcome = {},
@@ -64,13 +77,33 @@ void Coordinator::LetWait(const Turn& turn, Round::Entry* entry) {
 // (kNone) take nothing away from others: nobody waits for them.
 void Coordinator::CallFor(const Turn& turn, const KeyName& key, KeyType type, size_t count,
                           uint64_t caller) {
-  const std::vector<TicketId> tickets = room_.Call(key, type, count);
+  Summon(turn, room_.Call(key, type, count), type != KeyType::kNone, caller);
+}
+
+// Calls one more consumer of each group that has new entries, and all consumers of a group that is
+// gone. `stream` is nullptr if the key holds no stream.
+void Coordinator::CallGroups(const Turn& turn, const KeyName& key, Collection* stream) {
+  for (const std::string& name : room_.WaitingGroups(key)) {
+    std::optional<StreamGroup> group;
+    if (stream != nullptr) group.emplace(Stream(stream), name);
+    if (!group || !group->exists()) {
+      Summon(turn, room_.CallGroup(key, name, SIZE_MAX), false, 0);
+    } else if (group->HasNew()) {
+      Summon(turn, room_.CallGroup(key, name, 1), true, 0);
+    }
+  }
+}
+
+// Sends the calls for tickets of one slot. `gated`: other programs wait for these clients.
+void Coordinator::Summon(const Turn& turn, const std::vector<TicketId>& tickets, bool gated,
+                         uint64_t caller) {
   if (tickets.empty()) return;
   to_call_.insert(to_call_.end(), tickets.begin(), tickets.end());
-  if (type == KeyType::kNone || holds_) {
+  if (!gated || holds_) {
     for (const TicketId& ticket : tickets) room_.Leave(ticket);
     return;
   }
+  const Key& key = room_.Find(tickets[0])->keys[0];
   Gate& gate = gates_[context_->Locate(key.db, key.bytes).position.slot];
   Operation* const round = Find(caller);
   for (const TicketId& ticket : tickets) {
@@ -87,7 +120,10 @@ void Coordinator::CallFor(const Turn& turn, const KeyName& key, KeyType type, si
 // Looks into the stored key. `changed`: it may be another one since the last look.
 void Coordinator::Look(const Turn& turn, const Key& key, bool changed, uint64_t caller) {
   if (changed) CallFor(turn, key, KeyType::kNone, SIZE_MAX, caller);
-  if (!room_.Awaits(key, KeyType::kList) && !room_.Awaits(key, KeyType::kSortedSet)) return;
+  if (!room_.Awaits(key, KeyType::kList) && !room_.Awaits(key, KeyType::kSortedSet) &&
+      !room_.Awaits(key, KeyType::kStream)) {
+    return;
+  }
   const KeyRef ref = context_->Locate(key.db, key.bytes);
   const uint16_t slot = ref.position.slot;
   StoredVersion version;
@@ -98,9 +134,17 @@ void Coordinator::Look(const Turn& turn, const Key& key, bool changed, uint64_t 
   if (!loaded) return;
   const View view = context_->ViewOf(key.db, turn.now);
   const KeyType type = TypeOf(version.object, view);
+  if (type != KeyType::kStream) CallGroups(turn, key, nullptr);
   if (type == KeyType::kNone || !room_.Awaits(key, type)) return;
-  const Collection elements(static_cast<ElementKind>(type), view, &version.object);
+  Collection elements(static_cast<ElementKind>(type), view, &version.object);
+  if (type == KeyType::kStream) return CallGroups(turn, key, &elements);
   CallFor(turn, key, type, elements.Count(), caller);
+}
+
+void Coordinator::NoteFlushes() {
+  for (const KeyType type : {KeyType::kNone, KeyType::kStream}) {
+    for (Key& key : room_.AwaitedKeys(type)) context_->changed.push_back(std::move(key));
+  }
 }
 
 // True if the program is that of a client that was called: it waits here for the others.

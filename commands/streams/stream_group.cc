@@ -257,6 +257,16 @@ std::vector<std::string> GroupsOf(Stream* stream) {
   return groups;
 }
 
+std::string_view GroupNamedIn(std::span<const std::string_view> words) {
+  std::string_view group;
+  for (size_t index = 1, end = FirstStreamOf(words); index + 2 < end; ++index) {
+    if (!EqualsIgnoreCase(words[index], "GROUP")) continue;
+    group = words[index + 1];
+    index += 2;
+  }
+  return group;
+}
+
 void RefuseGroup(Execution& x) {
   x.Error(fmt::format("NOGROUP No such key '{}' or consumer group '{}'", x.word(1), x.word(2)));
 }

@@ -109,6 +109,8 @@ class StreamGroup {
 
 // All groups of a stream by their names.
 std::vector<std::string> GroupsOf(Stream* stream);
+// The group that a valid XREADGROUP names.
+std::string_view GroupNamedIn(std::span<const std::string_view> words);
 
 // The group of a command that names its key and then the group does not exist.
 void RefuseGroup(Execution& x);

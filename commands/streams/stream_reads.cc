@@ -125,12 +125,11 @@ class StreamReplies {
 };
 
 // There is nothing to read: the client waits, if it wants to and may. "$" stands for an id of now.
-void WaitForEntries(Execution& x, const ReadOptions& options,
+void WaitForEntries(Execution& x, const ReadOptions& options, KeyType type,
                     std::vector<std::pair<size_t, std::string>> ids = {}) {
   if (!options.block_ms || !x.may_wait()) return x.reply().NullArray();
-  // All who wait get an entry, and a group may end meanwhile: any change of a key may matter.
   Waiting waiting{
-      .type = KeyType::kNone, .keys = {}, .timeout_ms = *options.block_ms, .words = std::move(ids)};
+      .type = type, .keys = {}, .timeout_ms = *options.block_ms, .words = std::move(ids)};
   for (size_t i = 0; i < options.streams; ++i) {
     waiting.keys.push_back(x.Key(options.first + i).Copy());
   }
@@ -165,7 +164,7 @@ void XRead(Execution& x) {
     if (!stream || stream->LastId() <= last) continue;
     stream->WriteArray(replies.Begin(x.word(options->first + i)), {*IdAfter(last)}, options->count);
   }
-  if (replies.empty()) return WaitForEntries(x, *options, std::move(ids));
+  if (replies.empty()) return WaitForEntries(x, *options, KeyType::kNone, std::move(ids));
   replies.Finish();
 }
 
@@ -308,7 +307,7 @@ void XReadGroup(Execution& x) {
       read.Repeat(wanted[i], &replies);
     }
   }
-  if (replies.empty()) return WaitForEntries(x, *options);
+  if (replies.empty()) return WaitForEntries(x, *options, KeyType::kStream);
   replies.Finish();
 }
 

@@ -9,7 +9,7 @@ void WaitingRoom::Enter(Ticket ticket) {
   Leave(ticket.id);
   places_ += ticket.keys.size();
   for (const Key& key : ticket.keys) {
-    lines_[LineName{ticket.type, key}].waiting.insert({ticket.since, ticket.id});
+    lines_[LineName{ticket.type, key}].waiting.insert({ticket.group, ticket.since, ticket.id});
   }
   const TicketId id = ticket.id;
   tickets_[id] = {.ticket = std::move(ticket)};
@@ -26,7 +26,7 @@ void WaitingRoom::EraseIfEmpty(const LineView& name) {
 void WaitingRoom::LeaveLines(const Ticket& ticket) {
   for (const Key& key : ticket.keys) {
     const auto line = lines_.find(LineView{ticket.type, key});
-    if (line != lines_.end()) line->second.waiting.erase({ticket.since, ticket.id});
+    if (line != lines_.end()) line->second.waiting.erase({ticket.group, ticket.since, ticket.id});
   }
 }
 
@@ -75,13 +75,45 @@ std::vector<TicketId> WaitingRoom::Call(const KeyName& key, KeyType type, size_t
   const auto line = lines_.find(LineView{type, key});
   if (line == lines_.end()) return called;
   while (line->second.called < count && !line->second.waiting.empty()) {
-    const TicketId id = line->second.waiting.begin()->id;
-    Entry& entry = tickets_.at(id);
-    LeaveLines(entry.ticket);
-    entry.called = true;
-    while (KeyName(entry.ticket.keys[entry.called_for]) != key) ++entry.called_for;
-    ++line->second.called;
-    called.push_back(id);
+    called.push_back(MarkCalled(line->second.waiting.begin()->id, key, &line->second));
+  }
+  return called;
+}
+
+TicketId WaitingRoom::MarkCalled(TicketId id, const KeyName& key, Line* line) {
+  Entry& entry = tickets_.at(id);
+  LeaveLines(entry.ticket);
+  entry.called = true;
+  while (KeyName(entry.ticket.keys[entry.called_for]) != key) ++entry.called_for;
+  ++line->called;
+  return id;
+}
+
+bool WaitingRoom::HasCalled(const KeyName& key, KeyType type) const {
+  const auto line = lines_.find(LineView{type, key});
+  return line != lines_.end() && line->second.called > 0;
+}
+
+std::vector<std::string> WaitingRoom::WaitingGroups(const KeyName& key) const {
+  std::vector<std::string> groups;
+  const auto line = lines_.find(LineView{KeyType::kStream, key});
+  if (line == lines_.end()) return groups;
+  const auto& waiting = line->second.waiting;
+  for (auto at = waiting.begin(); at != waiting.end();
+       at = waiting.lower_bound({at->group + '\0', 0, {}})) {
+    groups.push_back(at->group);
+  }
+  return groups;
+}
+
+std::vector<TicketId> WaitingRoom::CallGroup(const KeyName& key, const std::string& group,
+                                             size_t count) {
+  std::vector<TicketId> called;
+  const auto line = lines_.find(LineView{KeyType::kStream, key});
+  while (line != lines_.end() && called.size() < count) {
+    const auto first = line->second.waiting.lower_bound({group, 0, {}});
+    if (first == line->second.waiting.end() || first->group != group) break;
+    called.push_back(MarkCalled(first->id, key, &line->second));
   }
   return called;
 }

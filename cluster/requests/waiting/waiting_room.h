@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "base/hash.h"
@@ -24,7 +25,8 @@ struct Ticket {
   uint64_t since = 0;             // a hybrid time; the client keeps it when it goes to another home
   KeyType type = KeyType::kNone;  // Waiting::type
   std::vector<Key> keys;
-  bool moves = false;  // BLMOVE: what it takes may be for another client that waits
+  bool moves = false;      // BLMOVE: what it takes may be for another client that waits
+  std::string group = {};  // of XREADGROUP, whose type is kStream
 };
 
 // Nodes compare their tickets by the sum of this.
@@ -56,6 +58,12 @@ class WaitingRoom {
   // The key has `count` elements. Returns the tickets to call now. Clients that were called for the
   // key and have not come yet count, too.
   std::vector<TicketId> Call(const KeyName& key, KeyType type, size_t count);
+  // Whether a client was called for the key, and has not come yet.
+  bool HasCalled(const KeyName& key, KeyType type) const;
+  // The groups whose consumers wait for the stream.
+  std::vector<std::string> WaitingGroups(const KeyName& key) const;
+  // Returns the tickets of up to `count` further consumers of the group.
+  std::vector<TicketId> CallGroup(const KeyName& key, const std::string& group, size_t count);
 
   // Of a node, in order.
   std::vector<TicketId> TicketsOf(NodeId node) const;
@@ -86,6 +94,7 @@ class WaitingRoom {
     }
   };
   struct Place {
+    std::string group;
     uint64_t since;
     TicketId id;
     auto operator<=>(const Place&) const = default;
@@ -101,6 +110,7 @@ class WaitingRoom {
     size_t called_for = 0;  // among its keys
   };
 
+  TicketId MarkCalled(TicketId id, const KeyName& key, Line* line);
   void LeaveLines(const Ticket& ticket);
   void EraseIfEmpty(const LineView& name);
 
