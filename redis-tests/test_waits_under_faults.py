@@ -103,6 +103,13 @@ class WaitsUnderFaults(WithThreeNodes):
                     self.assertEqual(client.read()[1],
                                      [[self.key, [[b"%d-0" % number, [b"f", b"v"]]]]])
 
+    def test_a_program_passes_a_paused_home_through_the_third_node(self):
+        time.sleep(1)  # by then the nodes have measured their links
+        with self.paused_home():
+            self.assertEqual(self.other.call("INCR", self.key), 1)
+        self.cluster.wait_ready()
+        self.assertEqual(self.other.call("INCR", self.key), 2)
+
 
 if __name__ == "__main__":
     unittest.main()

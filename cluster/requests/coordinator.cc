@@ -367,6 +367,10 @@ void Coordinator::OnDue(const Turn& turn, Operation* op) {
   const int64_t late_us = now_us - std::exchange(op->hedge_us, kNever);
   if (op->stage == Stage::kForwarded) {
     Schedule(*op);
+    if (op->peer != 0 && !op->parked) {
+      if (HasSilentHome(*op, now_us)) OnTimeout(turn, op);
+      return;
+    }
     const auto lane = lanes_.find(op->position.slot);
     if (lane != lanes_.end()) lane->second.refused = false;
     return ResumeLane(turn, op->position.slot);

@@ -344,6 +344,8 @@ class Coordinator {
   void Inquire(const Turn& turn, NodeId home, bool is_lost);
   void TickInquiries(const Turn& turn);
   void Conclude(const Turn& turn, const Inquiry& inquiry);
+  void ProbeHome(const Turn& turn, Operation* op);
+  bool HasSilentHome(const Operation& op, int64_t at_us) const;
   void NoteLost(const Turn& turn, const Operation& op);
   bool PutsBackIfGone(const Turn& turn, const Operation& op, std::string_view reply);
 

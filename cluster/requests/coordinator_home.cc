@@ -64,7 +64,10 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
     op->placement = request.placement;
     op->started_us = sent_us;
     AllowTransfer(op, op->call.size());
-    if (!is_home) return SendProgram(turn, op, home);
+    if (!is_home) {
+      SendProgram(turn, op, home);
+      return ProbeHome(turn, op);
+    }
     op->parked = true;
     held_.push_back(op->id);
     return;

@@ -8,6 +8,26 @@
 
 namespace cartwheel {
 
+// This node has passed a program on to a home that the coordinator avoids. The coordinator may have
+// used half of its time there. So a home that is silent here, too, gets only the time for a ping.
+void Coordinator::ProbeHome(const Turn& turn, Operation* op) {
+  // In these cases the coordinator has other reasons to come here.
+  if (context_->ring->in_motion() || context_->IsOffDuty(context_->self())) return;
+  const NodeId home = op->asked.back().node;
+  const int64_t until_us =
+      turn.now.mono_us + std::max(context_->PatienceUs(home), context_->ReplicaTimeoutUs() / 2);
+  if (!HasSilentHome(*op, until_us)) return;
+  Doubt(turn, home);
+  op->hedge_us = until_us;
+  Schedule(*op);
+}
+
+// Whether a peer's program is with a home that has sent nothing for a whole timeout.
+bool Coordinator::HasSilentHome(const Operation& op, int64_t at_us) const {
+  if (op.timeout_us == kNever) return false;  // the witnesses are asked already
+  return at_us - context_->liveness.HeardUs(op.asked.back().node) >= StepUs(op);
+}
+
 // `is_lost`: the link is gone, so the home's own answers will not come.
 void Coordinator::Inquire(const Turn& turn, NodeId home, bool is_lost) {
   std::vector<Operation*> sent;
@@ -102,6 +122,10 @@ void Coordinator::Conclude(const Turn& turn, const Inquiry& inquiry) {
         const Inquiry::Program* const last = last_run[program.slot];
         const bool overtaken = !program.may_wait && last != nullptr && last > &program;
         if (overtaken) response.status = ProgramStatus::kNoQuorum;
+        // A sleeping client has time. Its next try must not end as unknown for lack of it.
+        if (GoesOnWaiting(*op, 'R') && sleepers_.FindClient(op->client)->end == WaitEnd::kNot) {
+          op->final_us = turn.now.mono_us + 2 * StepUs(*op);
+        }
         context_->counters.programs_recovered += overtaken ? 0 : 1;
         break;
       }
