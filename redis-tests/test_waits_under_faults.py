@@ -110,6 +110,23 @@ class WaitsUnderFaults(WithThreeNodes):
         self.cluster.wait_ready()
         self.assertEqual(self.other.call("INCR", self.key), 2)
 
+    def check_order_after(self, end):
+        first = self.wait(self.third, "BLPOP", self.key, 5)
+        later = self.connect(self.second)
+        self.addCleanup(self.home.start)
+        end()
+        later.send("BLPOP", self.key, 5)
+        for _ in range(5):  # meanwhile both nodes notice the new home
+            self.other.call("LPOP", self.key)
+        self.other.call("RPUSH", self.key, "a", "b")
+        self.assertEqual([first.read()[1], later.read()[1]], [[self.key, b"a"], [self.key, b"b"]])
+
+    def test_waiters_keep_their_order_when_the_home_is_killed(self):
+        self.check_order_after(self.home.kill)
+
+    def test_waiters_keep_their_order_when_the_home_stops(self):
+        self.check_order_after(self.home.stop)
+
 
 if __name__ == "__main__":
     unittest.main()

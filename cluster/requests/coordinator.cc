@@ -322,6 +322,7 @@ void Coordinator::OnTimeout(const Turn& turn, Operation* op) {
       break;
     case Stage::kForwarded:
       context_->liveness.Suspect(op->asked.back().node);
+      RenewSoon();
       Inquire(turn, op->asked.back().node, false);
       break;
     case Stage::kCollecting:

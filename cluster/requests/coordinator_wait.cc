@@ -13,9 +13,16 @@ namespace {
 // Nodes compare their tickets so often.
 constexpr int64_t kRenewUs = 1'000'000;
 // A node renews its tickets so long after a change of homes. By then the other nodes have noticed
-// it, too. One that has not could pass a program on to a dead node, and nobody would learn its
-// outcome.
+// it, too. One that has not could pass a program on to a dead node. If witnesses can tell the
+// outcome of that, the node also renews at once.
 constexpr int64_t kRenewSoonUs = 250'000;
+
+// Whether witnesses can prove that a program never ran, if a node passes it on to a dead home.
+bool HasEnoughWitnesses(const NodeContext& context) {
+  const auto is_down = [&](const Member& member) { return !context.liveness.IsAlive(member.id); };
+  return !context.ring->in_motion() &&
+         std::ranges::count_if(context.state->members, is_down) < context.ring->r();
+}
 
 std::string_view ErrorOf(WaitEnd how) {
   return how == WaitEnd::kUnblocked
@@ -260,14 +267,14 @@ void Coordinator::FinishWaits(const Turn& turn) {
       }
     } else if (!to_try_.empty()) {
       for (const uint64_t number : std::exchange(to_try_, {})) TryNext(turn, number);
+    } else if (std::exchange(renews_soon_, false) && !sleepers_.empty()) {
+      if (HasEnoughWitnesses(*context_)) RenewTickets(turn);
+      renew_us_ = std::min(renew_us_, turn.now.mono_us + kRenewSoonUs);
     } else {
       break;
     }
   }
   context_->notes_changed = !room_.empty();
-  if (std::exchange(renews_soon_, false) && !sleepers_.empty()) {
-    renew_us_ = std::min(renew_us_, turn.now.mono_us + kRenewSoonUs);
-  }
 }
 
 }  // namespace cartwheel
