@@ -160,10 +160,14 @@ class ValueWriter {
     }
   }
   void WriteVerbatim() {
-    lua_getfield(lua_, -1, "format");
-    lua_getfield(lua_, -2, "string");
+    lua_pushliteral(lua_, "format");
+    lua_rawget(lua_, -2);
+    lua_pushliteral(lua_, "string");
+    lua_rawget(lua_, -3);
     if (lua_type(lua_, -2) == LUA_TSTRING && lua_type(lua_, -1) == LUA_TSTRING) {
-      reply_.Verbatim(TextAt(lua_, -2).substr(0, 3), TextAt(lua_, -1));
+      std::string format(TextAt(lua_, -2).substr(0, 3));
+      format.resize(3, ' ');
+      reply_.Verbatim(format, TextAt(lua_, -1));
     } else {
       reply_.Null();
     }
