@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "commands/scripting/libraries.h"
+#include "commands/scripting/script_engine.h"
 
 namespace cartwheel {
 namespace {
@@ -82,6 +83,7 @@ void PackValue(lua_State* lua, int depth);
 void PackTable(lua_State* lua, int depth) {
   const int table = lua_gettop(lua);
   const Shape shape = ShapeOf(lua);
+  ScriptEngine::Charge(lua, shape.pairs * kReadElementWork);
   luaL_checkstack(lua, 8, "in function cmsgpack.pack");
   // The parts: the head, then each element.
   luaL_Buffer head;

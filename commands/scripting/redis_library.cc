@@ -2,6 +2,7 @@
 
 #include <absl/container/inlined_vector.h>
 
+#include <cmath>
 #include <cstdio>
 #include <string>
 
@@ -15,6 +16,7 @@ namespace cartwheel {
 namespace {
 
 constexpr int kAllReplicas = 3;  // REPL_ALL
+constexpr uint64_t kHashedByteWork = 2;
 
 // Numbers become text with all of their digits.
 bool MakeWords(lua_State* lua) {
@@ -146,6 +148,7 @@ int RedisLibrary::Sha1(lua_State* lua) {
   if (lua_gettop(lua) != 1) Raise(lua, "ERR wrong number of arguments");
   size_t size = 0;
   const char* const text = luaL_checklstring(lua, 1, &size);
+  ScriptEngine::Charge(lua, size * kHashedByteWork);
   const std::string sha = Sha1Hex({text, size});
   lua_pushlstring(lua, sha.data(), sha.size());
   return 1;
@@ -158,7 +161,7 @@ int RedisLibrary::Log(lua_State* lua) {
     Raise(lua, "ERR First argument must be a number (log level).");
   }
   const lua_Number level = lua_tonumber(lua, 1);
-  if (level < 0 || level > 3) Raise(lua, "ERR Invalid debug level.");
+  if (std::isnan(level) || level < 0 || level > 3) Raise(lua, "ERR Invalid debug level.");
   for (int i = 2; i <= count; ++i) {
     if (lua_isstring(lua, i) == 0)
       lua_pushliteral(lua, "");

@@ -106,6 +106,9 @@ int RedisLibrary::RegisterFunction(lua_State* lua) {
     case 2: ReadPlain(lua, &function); break;
     default: Raise(lua, "ERR wrong number of arguments to redis.register_function");
   }
+  // Find compares the name with all others.
+  const uint64_t work = (library->functions.size() + 1) * (kCompareWork + function.name.size());
+  ScriptEngine::Charge(lua, work + (function.description ? function.description->size() : 0));
   if (!IsFunctionName(function.name)) Raise(lua, kBadFunctionName);
   if (library->Find(function.name) != nullptr) {
     Raise(lua, "ERR Function already exists in the library");

@@ -197,16 +197,20 @@ void ScriptEngine::Spend(uint64_t work) {
 }
 
 void ScriptEngine::Supervise(lua_State* lua, lua_Debug* /*where*/) {
+  Charge(lua, kStepsAtOnce * kStepWork);
+}
+
+void ScriptEngine::Charge(lua_State* lua, uint64_t work) {
   lua_pushlightuserdata(lua, const_cast<char*>(&kEngineKey));
   lua_rawget(lua, LUA_REGISTRYINDEX);
   auto* const engine = static_cast<ScriptEngine*>(lua_touserdata(lua, -1));
   lua_pop(lua, 1);
   Running& running = *engine->running_;
-  running.steps += kStepsAtOnce;
+  running.steps += work / kStepWork;
   if (!running.stopped && running.steps > running.most_steps)
     engine->Stop("ERR the script ran too long");
   if (running.stack - StackAddress() > kMostStackBytes) engine->Stop("ERR C stack overflow");
-  engine->Spend(kStepsAtOnce * kStepWork);
+  engine->Spend(work);
   if (running.stopped) luaL_error(lua, "the script was stopped");
 }
 

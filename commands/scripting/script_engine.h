@@ -65,6 +65,10 @@ class ScriptEngine {
   void Call(Execution& x, const FunctionLibrary& library, const FunctionLibrary::Function& function,
             const Request& request);
 
+  // A function in C counts its work here, for the interpreter sees only one step. The script may
+  // pause. If the script is stopped, this raises an error.
+  static void Charge(lua_State* lua, uint64_t work);
+
  private:
   // The table `redis` of scripts, and the commands that have no keys (redis_library.cc).
   friend class RedisLibrary;
