@@ -6,12 +6,18 @@
 
 #include "base/check.h"
 #include "base/decimal.h"
+#include "commands/program_call.h"
+#include "commands/scripting/script_engine.h"
 
 namespace cartwheel {
 namespace {
 
 // Deeper values are cut off by an error.
 constexpr int kMostNested = 1000;
+// A reply fails after so many cuts. A table that contains itself twice would need 2^1000.
+constexpr int kMostCuts = 1000;
+constexpr size_t kChargedBytes = 16 << 10;
+constexpr uint64_t kReplyByteWork = 4;
 
 void PushText(lua_State* lua, std::string_view text) {
   lua_pushlstring(lua, text.data(), text.size());
@@ -77,7 +83,9 @@ class ValueWriter {
 
   // Of the value at the top, which stays.
   void Write(int depth) {
+    if (reply_.out()->size() >= charged_bytes_ + kChargedBytes) Charge();
     if (depth > kMostNested || lua_checkstack(lua_, 4) == 0) {
+      if (++cuts_ > kMostCuts) Raise(lua_, "ERR reached lua stack limit");
       return reply_.Error("ERR reached lua stack limit");
     }
     switch (lua_type(lua_, -1)) {
@@ -92,6 +100,13 @@ class ValueWriter {
   }
 
  private:
+  void Charge() {
+    const size_t bytes = reply_.out()->size();
+    if (bytes > kMostMovedBytes) Raise(lua_, "ERR the reply of the script is too large");
+    ScriptEngine::Charge(lua_, (bytes - charged_bytes_) * kReplyByteWork);
+    charged_bytes_ = bytes;
+  }
+
   void WriteBoolean(bool value) {
     if (tells_booleans_) return reply_.Boolean(value);
     if (value) return reply_.Integer(1);
@@ -193,6 +208,8 @@ class ValueWriter {
   lua_State* const lua_;
   const bool tells_booleans_;
   ReplyWriter reply_;
+  size_t charged_bytes_ = 0;
+  int cuts_ = 0;
 };
 
 }  // namespace
