@@ -17,8 +17,8 @@ constexpr size_t kMostIdleBytes = 32 << 20;
 constexpr size_t kLeastMeteredBytes = 32 << 10;
 
 // Makes the globals of scripts. Gets the libraries that are made in C++. Returns the table in which
-// scripts run, the real globals behind it, all views, and two functions: one seeds chance, one
-// shows the globals of libraries.
+// scripts run, the real globals behind it, all views, and two functions: those behind
+// Reset and ShowLibraryGlobals.
 constexpr std::string_view kPrelude = R"lua(
 local libraries, redis_of_libraries = ...
 local raw_next, raw_type, raw_error, raw_load = next, type, error, load
@@ -65,7 +65,33 @@ libraries.math = chosen(math, [[
   abs acos asin atan atan2 ceil cos cosh deg exp floor fmod frexp huge ldexp log log10 max min modf
   pi pow rad random randomseed sin sinh sqrt tan tanh]])
 libraries.math.mod = math.fmod
-libraries.coroutine = chosen(coroutine, 'create resume running status wrap yield')
+
+-- Each nested coroutine takes C stack. Stock Lua has this bound, and LuaJIT has none.
+local most_nested, nested = 200, 0
+local create, raw_resume = coroutine.create, coroutine.resume
+local function resumed(depth, ...)
+  nested = depth
+  return ...
+end
+local function resume(thread, ...)
+  if raw_type(thread) ~= 'thread' then
+    raw_error("bad argument #1 to 'resume' (coroutine expected)", 2)
+  end
+  if nested >= most_nested then return false, 'C stack overflow' end
+  nested = nested + 1
+  return resumed(nested - 1, raw_resume(thread, ...))
+end
+local function unwrapped(good, ...)
+  if good then return ... end
+  raw_error((...), 2)
+end
+libraries.coroutine = chosen(coroutine, 'create running status yield')
+libraries.coroutine.resume = resume
+libraries.coroutine.wrap = function(body)
+  local thread = create(body)
+  return function(...) return unwrapped(resume(thread, ...)) end
+end
+
 libraries.bit = chosen(bit, 'arshift band bnot bor bswap bxor lshift rol ror rshift tobit')
 local most_digits = 8
 libraries.bit.tohex = function(number, digits)
@@ -142,7 +168,11 @@ local globals_of_libraries = raw_setmetatable({redis = view_of(redis_of_librarie
 local function show_library_globals(loads)
   metatable_of(scope).__index = loads and globals_of_libraries or globals
 end
-return scope, globals, views, math.randomseed, show_library_globals
+local function reset(seed)
+  math.randomseed(seed)
+  nested = 0
+end
+return scope, globals, views, reset, show_library_globals
 )lua";
 
 }  // namespace
@@ -168,7 +198,7 @@ Sandbox::Sandbox(const std::function<void(lua_State*, bool loads)>& push_redis)
   push_redis(lua, true);
   lua_call(lua, 2, 5);
   show_library_globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
-  seed_chance_ = luaL_ref(lua, LUA_REGISTRYINDEX);
+  reset_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   views_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   lua_replace(lua, LUA_GLOBALSINDEX);
@@ -190,8 +220,8 @@ std::string Sandbox::Compile(std::string_view text, const char* name) {
   return error;
 }
 
-void Sandbox::SeedChance(uint64_t seed) {
-  lua_rawgeti(lua(), LUA_REGISTRYINDEX, seed_chance_);
+void Sandbox::Reset(uint64_t seed) {
+  lua_rawgeti(lua(), LUA_REGISTRYINDEX, reset_);
   lua_pushnumber(lua(), static_cast<lua_Number>(seed >> 12));
   lua_call(lua(), 1, 0);
 }

@@ -29,8 +29,8 @@ class Sandbox {
   std::string Compile(std::string_view text, const char* name);
   // A library that is loaded sees its own `redis`, and nothing else.
   void ShowLibraryGlobals(bool loads);
-  // What math.random gives from now on.
-  void SeedChance(uint64_t seed);
+  // Before a script: seeds math.random, and undoes what the last script has set in the libraries.
+  void Reset(uint64_t seed);
   // Around a script: from Begin on it may have so much memory that its node does not run out of it.
   // The meter, if there is one, counts its large strings and tables as work.
   void Begin(WorkMeter* meter) {
@@ -54,7 +54,7 @@ class Sandbox {
   // References into the registry.
   int globals_ = LUA_NOREF;
   int views_ = LUA_NOREF;
-  int seed_chance_ = LUA_NOREF;
+  int reset_ = LUA_NOREF;
   int show_library_globals_ = LUA_NOREF;
 };
 

@@ -283,7 +283,7 @@ void ScriptEngine::RunProgram(Running* running) {
   Execution& x = *running->x;
   running->db = x.db();
   running->most_steps = x.meter()->pauses() ? UINT64_MAX : most_steps_;
-  sandbox_->SeedChance(x.chance()->Next());
+  sandbox_->Reset(x.chance()->Next());
   const Execution::Mark mark = x.SetMark();
   if (RunProtected(running)) return x.reply().Encoded(std::move(running->reply));
   if (x.misses_keys()) return;  // the home takes everything back
