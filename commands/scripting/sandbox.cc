@@ -1,9 +1,12 @@
 #include "commands/scripting/sandbox.h"
 
+#include <algorithm>
+#include <climits>
 #include <cstdlib>
 
 #include "base/check.h"
 #include "commands/scripting/libraries.h"
+#include "commands/scripting/script_engine.h"
 
 extern "C" int luaopen_cjson(lua_State* lua);
 
@@ -20,7 +23,7 @@ constexpr size_t kLeastMeteredBytes = 32 << 10;
 // scripts run, the real globals behind it, all views, and two functions: those behind
 // Reset and ShowLibraryGlobals.
 constexpr std::string_view kPrelude = R"lua(
-local libraries, redis_of_libraries = ...
+local libraries, redis_of_libraries, insert = ...
 local raw_next, raw_type, raw_error, raw_load = next, type, error, load
 local raw_pcall, raw_rawget, raw_rawset = pcall, rawget, rawset
 local raw_getmetatable, raw_setmetatable = getmetatable, setmetatable
@@ -50,14 +53,15 @@ local function chosen(from, names)
 end
 
 local globals = chosen(_G, [[
-  assert collectgarbage error ipairs rawequal select tonumber tostring type unpack _VERSION]])
+  assert collectgarbage error ipairs rawequal select tonumber type unpack _VERSION]])
 local scope = view_of(globals)
 globals._G = scope
 
 local strings = chosen(string, [[
   byte char dump find format gmatch gsub len lower match rep reverse sub upper]])
 strings.gfind = string.gmatch
-local tables = chosen(table, 'concat foreach foreachi getn insert maxn remove sort')
+local tables = chosen(table, 'concat foreach foreachi getn maxn remove sort')
+tables.insert = insert
 tables.setn = function() raw_error("'setn' is obsolete", 2) end
 libraries.string = strings
 libraries.table = tables
@@ -122,6 +126,8 @@ globals.rawset = function(table, key, value)
   if originals[table] then raw_error(readonly, 0) end
   return raw_rawset(table, key, value)
 end
+-- As its own __tostring the built-in would loop without a step. This one overflows the stack.
+globals.tostring = function(...) return (tostring(...)) end
 globals.getmetatable = raw_getmetatable
 globals.setmetatable = function(table, metatable)
   if originals[table] then raw_error(readonly, 0) end
@@ -175,6 +181,28 @@ end
 return scope, globals, views, reset, show_library_globals
 )lua";
 
+// table.insert. The built-in moves every index from the position on, also two billion negative
+// ones.
+int InsertIntoTable(lua_State* lua) {
+  constexpr int kLeastPosition = -1000;
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  const auto end = static_cast<int>(std::min<size_t>(lua_objlen(lua, 1) + 1, INT_MAX));
+  int position = end;
+  if (lua_gettop(lua) != 2) {
+    if (lua_gettop(lua) != 3) return luaL_error(lua, "wrong number of arguments to 'insert'");
+    position = luaL_checkint(lua, 2);
+    if (position < kLeastPosition) return luaL_argerror(lua, 2, "position out of bounds");
+  }
+  for (int i = end; i > position; --i) {
+    constexpr int kChargedMoves = 256;
+    if (i % kChargedMoves == 0) ScriptEngine::Charge(lua, kChargedMoves * kCompareWork);
+    lua_rawgeti(lua, 1, i - 1);
+    lua_rawseti(lua, 1, i);
+  }
+  lua_rawseti(lua, 1, position);
+  return 0;
+}
+
 }  // namespace
 
 Sandbox::Sandbox(const std::function<void(lua_State*, bool loads)>& push_redis)
@@ -196,7 +224,8 @@ Sandbox::Sandbox(const std::function<void(lua_State*, bool loads)>& push_redis)
   OpenMessagePack(lua);
   lua_setfield(lua, -2, "cmsgpack");
   push_redis(lua, true);
-  lua_call(lua, 2, 5);
+  lua_pushcfunction(lua, InsertIntoTable);
+  lua_call(lua, 3, 5);
   show_library_globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   reset_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   views_ = luaL_ref(lua, LUA_REGISTRYINDEX);
