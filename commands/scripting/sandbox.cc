@@ -8,8 +8,6 @@
 #include "commands/scripting/libraries.h"
 #include "commands/scripting/script_engine.h"
 
-extern "C" int luaopen_cjson(lua_State* lua);
-
 namespace cartwheel {
 namespace {
 
@@ -96,6 +94,17 @@ libraries.coroutine.wrap = function(body)
   return function(...) return unwrapped(resume(thread, ...)) end
 end
 
+local json_defaults = {}  -- by the function that a script has called to change them
+for name, set in raw_next, libraries.cjson do
+  if name:find('code_') then
+    local defaults = {set()}
+    libraries.cjson[name] = function(...)
+      json_defaults[set] = defaults
+      return set(...)
+    end
+  end
+end
+
 libraries.bit = chosen(bit, 'arshift band bnot bor bswap bxor lshift rol ror rshift tobit')
 local most_digits = 8
 libraries.bit.tohex = function(number, digits)
@@ -177,6 +186,10 @@ end
 local function reset(seed)
   math.randomseed(seed)
   nested = 0
+  for set, defaults in raw_next, json_defaults do
+    set(unpack(defaults))
+    json_defaults[set] = nil
+  end
 end
 return scope, globals, views, reset, show_library_globals
 )lua";
@@ -216,8 +229,7 @@ Sandbox::Sandbox(const std::function<void(lua_State*, bool loads)>& push_redis)
   lua_newtable(lua);
   push_redis(lua, false);
   lua_setfield(lua, -2, "redis");
-  lua_pushcfunction(lua, luaopen_cjson);
-  lua_call(lua, 0, 1);
+  OpenJson(lua);
   lua_setfield(lua, -2, "cjson");
   OpenStruct(lua);
   lua_setfield(lua, -2, "struct");
