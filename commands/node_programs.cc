@@ -57,7 +57,8 @@ void ChangeElements(Execution& x) {
     Change& change = changes.emplace_back();
     change.name = in.Bytes();
     if (in.Byte() != 0) change.value = in.Bytes();
-    sound = in.ok() && (!change.value || IsValueOf(kind, *change.value));
+    sound =
+        in.ok() && IsNameOf(kind, change.name) && (!change.value || IsValueOf(kind, *change.value));
   }
   if (!sound) return x.Error("ERR malformed changes");
   x.reply().Ok();

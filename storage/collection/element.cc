@@ -112,6 +112,10 @@ ElementKey KeyOf(ElementKind kind, std::string_view name) {
   return {__builtin_bswap64(GetFixed64(name.data())), name.substr(sizeof(uint64_t))};
 }
 
+bool IsNameOf(ElementKind kind, std::string_view name) {
+  return !HasIdentifiers(kind) || name.size() >= sizeof(uint64_t);
+}
+
 bool IsKeyOf(ElementKind kind, const ElementKey& key) {
   return HasIdentifiers(kind) || key == KeyOf(kind, key.rest);
 }

@@ -74,6 +74,7 @@ class ActorIndex {
 
 // By the hash of its name, or by its identifier, which has 8 bytes or more. A view of the name.
 ElementKey KeyOf(ElementKind kind, std::string_view name);
+bool IsNameOf(ElementKind kind, std::string_view name);
 bool IsKeyOf(ElementKind kind, const ElementKey& key);
 double ScoreOf(std::string_view value);
 // Scores are doubles of 8 bytes, and no NaN. Members of sets have no value.
