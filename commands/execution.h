@@ -264,6 +264,12 @@ class Execution {
   bool HasRoomFor(size_t bytes);
   // For a program that shows an element many times.
   void NoteRead(size_t bytes) { read_bytes_ += bytes; }
+  // The same, and counts the bytes as work. If this returns false, the program must return.
+  bool AffordsToShow(size_t bytes) {
+    NoteRead(bytes);
+    meter()->Spend(bytes);
+    return !reads_too_much() && Affords(0);
+  }
   bool reads_too_much() const { return read_bytes_ > most_read_bytes_; }
 
  private:

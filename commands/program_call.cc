@@ -280,7 +280,11 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
         refusal = kWritesTooMuch;
       }
     }
-    if (call.transaction) outcome->ends.push_back(outcome->reply.size());
+    if (!call.transaction) continue;
+    const size_t end = outcome->reply.size();
+    workspace->meter()->Spend(end - (outcome->ends.empty() ? 0 : outcome->ends.back()));
+    outcome->ends.push_back(end);
+    if (end > kMostMovedBytes) refusal = kReadsTooMuch;
   }
   const bool runs_again = workspace->misses() || workspace->needs_slices();
   if (!runs_again && refusal.empty()) {

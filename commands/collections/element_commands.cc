@@ -75,13 +75,12 @@ std::vector<Collection::Cursor> Draw(Collection& elements, size_t count, Random*
 }
 
 void ReplyRepeated(Execution& x, Collection& elements, size_t count, ReplyValue reply_value) {
-  while (count > 0 && !x.reads_too_much()) {
+  while (count > 0) {
     auto drawn = Draw(elements, std::min(count, kFoundTogether), x.chance());
     for (Collection::Cursor& at : drawn) {
-      if (x.reads_too_much()) return;
       const size_t before = x.reply().out()->size();
       ReplyElement(x.reply(), at, reply_value);
-      x.NoteRead(x.reply().out()->size() - before);
+      if (!x.AffordsToShow(x.reply().out()->size() - before)) return;
     }
     count -= drawn.size();
   }

@@ -32,7 +32,11 @@ void HGet(Execution& x) { ReplyField(x, HashOf(x).Get(x.word(2))); }
 void HMGet(Execution& x) {
   Collection& hash = HashOf(x);
   x.reply().Array(x.word_count() - 2);
-  for (const std::string_view field : x.words().subspan(2)) ReplyField(x, hash.Get(field));
+  for (const std::string_view field : x.words().subspan(2)) {
+    const auto value = hash.Get(field);
+    if (value && !x.AffordsToShow(value->size())) return;
+    value ? x.reply().Bulk(*value) : x.reply().Null();
+  }
 }
 
 void HExists(Execution& x) { x.reply().Integer(HashOf(x).Has(x.word(2)) ? 1 : 0); }

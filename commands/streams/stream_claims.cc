@@ -49,7 +49,9 @@ class Claims {
     if (options_.only_ids) {
       out.Bulk(FormatStreamId(place.id));
     } else {
+      const size_t before = entries_.size();
       group_->stream().WriteOne(out, place);
+      x_.meter()->Spend(entries_.size() - before);
     }
   }
 
@@ -132,6 +134,17 @@ void ClaimId(StreamId id, const ClaimOptions& options, StreamGroup* group, Claim
   }
 }
 
+// A command may name one large entry many times.
+bool AffordsEntries(Execution& x, const std::vector<StreamId>& ids, Stream* stream) {
+  size_t bytes = 0;
+  for (const StreamId id : ids) {
+    for (const StreamPlace& place : stream->PlacesOf(id)) {
+      bytes += stream->elements().Get(StreamEntryName(place)).value_or("").size();
+    }
+  }
+  return x.AffordsToShow(bytes);
+}
+
 // key group consumer min-idle-time id ... [option ...]
 void XClaim(Execution& x) {
   StreamGroup group(OpenStream(x, x.Key(1)), x.word(2));
@@ -146,6 +159,7 @@ void XClaim(Execution& x) {
     ids.push_back(*id);
   }
   if (!ReadClaimOptions(x, index, &options)) return;
+  if (ids.size() > 1 && !options.only_ids && !AffordsEntries(x, ids, &group.stream())) return;
   if (options.last > group.last()) {
     group.CatchUp();
     group.Advance(options.last, group.entries_read());

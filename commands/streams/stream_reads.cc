@@ -108,6 +108,11 @@ class StreamReplies {
     return out;
   }
 
+  // A command may name one stream many times, so it asks between two streams.
+  bool AffordsMore() {
+    return x_.AffordsToShow(found_.size() - std::exchange(shown_bytes_, found_.size()));
+  }
+
   bool empty() const { return streams_ == 0; }
   void Finish() {
     if (x_.reply().version() == Resp::k2) {
@@ -115,13 +120,14 @@ class StreamReplies {
     } else {
       x_.reply().Map(streams_);
     }
-    x_.reply().out()->append(found_);
+    AppendMetered(x_.meter(), found_, x_.reply().out());
   }
 
  private:
   Execution& x_;
   std::string found_;
   size_t streams_ = 0;
+  size_t shown_bytes_ = 0;
 };
 
 // There is nothing to read: the client waits, if it wants to and may. "$" stands for an id of now.
@@ -160,6 +166,7 @@ void XRead(Execution& x) {
   }
   StreamReplies replies(x);
   for (size_t i = 0; i < wanted.size(); ++i) {
+    if (i > 0 && !replies.AffordsMore()) return;
     auto& [stream, last] = wanted[i];
     if (!stream || stream->LastId() <= last) continue;
     stream->WriteArray(replies.Begin(x.word(options->first + i)), {*IdAfter(last)}, options->count);
@@ -297,6 +304,8 @@ void XReadGroup(Execution& x) {
   }
   StreamReplies replies(x);
   for (size_t i = 0; i < wanted.size(); ++i) {
+    // A command on several streams can be taken back.
+    if (i > 0 && !replies.AffordsMore()) return;
     const size_t key = options->first + i;
     const bool is_new = wanted[i] == kLastStreamId;
     if (is_new && !ReadGroup(x, x.Key(key), options->group).HasNew()) continue;
