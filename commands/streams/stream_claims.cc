@@ -160,6 +160,7 @@ void XClaim(Execution& x) {
   }
   if (!ReadClaimOptions(x, index, &options)) return;
   if (ids.size() > 1 && !options.only_ids && !AffordsEntries(x, ids, &group.stream())) return;
+  if (!AffordsPending(x, x.Key(1), ids.size(), x.word(2).size() + x.word(3).size())) return;
   if (options.last > group.last()) {
     group.CatchUp();
     group.Advance(options.last, group.entries_read());
@@ -229,7 +230,11 @@ void XAutoClaim(Execution& x) {
   StreamGroup group(OpenStream(x, x.Key(1)), x.word(2));
   if (!group.exists()) return RefuseGroup(x);
   Claims claims(x, options, &group);
+  const uint64_t looks =
+      std::min<uint64_t>(most * kLooksForEach, group.stream().elements().Count());
+  if (!x.Affords(looks * kReadElementWork)) return;
   Findings found = FindIdle(*range, static_cast<uint64_t>(most), claims, &group);
+  if (!AffordsPending(x, x.Key(1), found.idle.size(), x.word(2).size() + x.word(3).size())) return;
   for (auto& [place, entry] : found.idle) claims.Take(place, std::move(entry));
   for (const auto& [place, entry] : found.absent) group.Postpone(place, entry.dot);
   for (const StreamPlace& place : found.deleted) group.RemovePending(place);

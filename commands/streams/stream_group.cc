@@ -7,6 +7,7 @@
 
 #include "base/coding.h"
 #include "base/text.h"
+#include "values/rdb/dumped_stream.h"
 
 namespace cartwheel {
 namespace {
@@ -243,6 +244,14 @@ std::vector<StreamPlace> StreamGroup::PendingAt(StreamId id) {
     return true;
   });
   return places;
+}
+
+bool AffordsPending(Execution& x, const KeyName& key, uint64_t count, size_t name_bytes) {
+  // Consumers must be able to work off a stream that is full.
+  constexpr uint64_t kAlwaysFitsBytes = 1 << 20;
+  const uint64_t bytes = count * PendingBytes(name_bytes);
+  if (bytes > kAlwaysFitsBytes && !x.HasRoomFor(x.StoredBytes(key) + bytes)) return false;
+  return x.Affords(2 * count * kWriteElementWork + bytes);
 }
 
 std::vector<std::string> GroupsOf(Stream* stream) {

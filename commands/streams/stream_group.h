@@ -107,6 +107,10 @@ class StreamGroup {
   bool exists_ = false;
 };
 
+// Asks before a command makes so many entries pending. Each holds the names of its group and its
+// consumer, which have `name_bytes` together. If this returns false, the command must return.
+bool AffordsPending(Execution& x, const KeyName& key, uint64_t count, size_t name_bytes);
+
 // All groups of a stream by their names.
 std::vector<std::string> GroupsOf(Stream* stream);
 // The group that a valid XREADGROUP names.

@@ -280,17 +280,31 @@ void RefuseReader(Execution& x, const KeyName& key, std::string_view group) {
               : "UNBLOCKED the stream key no longer exists");
 }
 
+// About how many entries the consumer gets: new ones, or those that it has got before.
+uint64_t CountDeliveries(const ReadOptions& options, bool is_new, StreamGroup* group) {
+  constexpr uint64_t kNotWorthCounting = 100;
+  Stream& stream = group->stream();
+  const uint64_t all = stream.elements().Count();
+  const uint64_t most = options.count == 0 ? all : std::min(options.count, all);
+  if (most <= kNotWorthCounting) return most;
+  if (!is_new) return std::min(most, stream.CountOf(group->names().PendingOf(options.consumer)));
+  const auto next = stream.elements().AtIdentifier(StreamEntryName({group->last(), 0}));
+  return std::min(most, all - next.rank());
+}
+
 // GROUP group consumer [COUNT count] [BLOCK ms] [NOACK] STREAMS key ... id ...
 void XReadGroup(Execution& x) {
   const auto options = ReadOptionsParser(x, true).Parse();
   if (!options) return;
   std::vector<StreamId> wanted;
+  const size_t name_bytes = options->group.size() + options->consumer.size();
+  uint64_t new_entries = 0;
   for (size_t i = options->first; i < options->first + options->streams; ++i) {
     const KeyName key = x.Key(i);
     const bool is_gone = x.has_waited() && x.Peek(key) != KeyType::kStream;
-    if (is_gone || !ReadGroup(x, key, options->group).exists()) {
-      return RefuseReader(x, key, options->group);
-    }
+    if (is_gone) return RefuseReader(x, key, options->group);
+    StreamGroup group = ReadGroup(x, key, options->group);
+    if (!group.exists()) return RefuseReader(x, key, options->group);
     const std::string_view word = x.word(i + options->streams);
     if (word == "$") {
       return x.Error(
@@ -301,6 +315,11 @@ void XReadGroup(Execution& x) {
     const auto last = word == ">" ? kLastStreamId : ReadStreamId(x, word);
     if (!last) return;
     wanted.push_back(*last);
+    const bool is_new = *last == kLastStreamId;
+    const uint64_t count = CountDeliveries(*options, is_new, &group);
+    if (is_new && !options->acknowledges) new_entries += count;
+    if (!x.Affords(count * (kWriteElementWork + name_bytes))) return;
+    if (!AffordsPending(x, key, new_entries, name_bytes)) return;
   }
   StreamReplies replies(x);
   for (size_t i = 0; i < wanted.size(); ++i) {

@@ -131,7 +131,7 @@ void Collection::Begin() {
 
 void Collection::Write(std::string_view name, std::optional<Entry> entry) {
   CHECK(!entry || IsValueOf(kind_, entry->value));
-  Spend(meter_, kWriteElementWork);
+  Spend(meter_, kWriteElementWork + name.size());
   if (entry) entry->expires_at_ms = expires_at_ms();
   const ElementKey key = KeyOf(kind_, name);
   if (!scores_) return ChangeElement(kind_, key, std::move(entry), object_, events_);

@@ -280,6 +280,24 @@ bool ReadGroup(DumpReader* in, DumpedStream* stream) {
 
 }  // namespace
 
+uint64_t RestoredBytes(const DumpedStream& stream) {
+  uint64_t bytes = 0;
+  for (const auto& entry : stream.entries) bytes += kStoredEntryBytes + entry.texts.size();
+  for (const DumpedStream::Group& group : stream.groups) {
+    for (const DumpedStream::Consumer& consumer : group.consumers) {
+      bytes += kStoredEntryBytes + group.name.size() + consumer.name.size();
+    }
+    for (const DumpedStream::Pending& pending : group.pending) {
+      // All entries of the id become pending.
+      const auto entries =
+          std::ranges::equal_range(stream.entries, pending.id, {}, &DumpedStream::Entry::id);
+      const size_t name_bytes = group.name.size() + group.consumers[pending.consumer].name.size();
+      bytes += std::max<size_t>(entries.size(), 1) * PendingBytes(name_bytes);
+    }
+  }
+  return bytes;
+}
+
 void WriteStream(const DumpedStream& stream, DumpWriter* out) {
   WriteNodes(stream.entries, out);
   out->Count(stream.entries.size());

@@ -58,6 +58,12 @@ struct DumpedStream {
   bool knows_reads = true;  // Redis 6 did not count what its groups read
 };
 
+// About what a node stores for a pending entry: two elements, each with the names of the group and
+// the consumer.
+inline uint64_t PendingBytes(size_t name_bytes) { return 2 * (64 + name_bytes); }
+// About what a node stores for the stream. That can be far more than its dump.
+uint64_t RestoredBytes(const DumpedStream& stream);
+
 void WriteStream(const DumpedStream& stream, DumpWriter* out);
 // `of_redis_7` is false for dumps of Redis 6. Nothing if the bytes are broken, or if the stream
 // would be longer than `most_bytes`.

@@ -38,6 +38,8 @@ constexpr uint64_t kPackedNode = 2;
 
 // What an element takes at least where it is stored, beside its name and its value.
 constexpr uint64_t kElementBytes = 16;
+// The work of restoring a stream is that of one element for so many bytes.
+constexpr uint64_t kStreamElementBytes = 64;
 
 // Nothing for what we do not have.
 std::optional<Type> TypeOfStored(uint8_t stored) {
@@ -158,6 +160,8 @@ Result<DumpedValue> DumpedValue::Read(std::string_view dump, uint64_t most_bytes
     auto stream = ReadStream(value.stored_type_ == kDumpedStream, most_bytes, &in);
     is_sound = stream.has_value();
     if (is_sound) value.stream_ = *std::move(stream);
+    bytes = RestoredBytes(value.stream_);
+    value.elements_ = bytes / kStreamElementBytes;
   } else {
     absl::flat_hash_set<std::pair<uint64_t, uint64_t>> names;
     is_sound = Walk(value.stored_type_, *type, &in, [&](const Element& element) {
