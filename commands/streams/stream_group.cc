@@ -189,7 +189,12 @@ uint64_t StreamGroup::RemoveConsumer(std::string_view consumer) {
     places.push_back(place);
     return true;
   });
-  for (const StreamPlace& place : places) RemovePending(place);
+  // In the order of their names: an element in the middle of a large delta would move all behind
+  // it.
+  for (const StreamPlace& place : places) {
+    RemoveFromConsumers(place, consumer);
+    stream_.elements().Remove(names_.Pending(place));
+  }
   stream_.RemoveAll(names_.PendingOf(consumer));
   stream_.elements().Remove(names_.Consumer(consumer));
   return places.size();

@@ -98,6 +98,9 @@ void DestroyGroup(Execution& x) {
   if (!stream.exists()) return x.Error(kNeedsStream);
   StreamGroup group(stream, x.word(3));
   if (!group.exists()) return x.reply().Integer(0);
+  if (!x.Affords(group.stream().CountOf(group.names().All()) *
+                 (kWriteElementWork + x.word(3).size())))
+    return;
   group.Destroy();
   x.Note(kNotifyStream, "xgroup-destroy", x.Key(2));
   x.reply().Integer(1);
@@ -116,6 +119,9 @@ void DeleteConsumer(Execution& x) {
   auto group = NamedGroup(x);
   if (!group) return;
   if (!group->HasConsumer(x.word(4))) return x.reply().Integer(0);
+  const std::string pending = group->names().PendingOf(x.word(4));
+  if (!x.Affords(2 * group->stream().CountOf(pending) * (kWriteElementWork + pending.size())))
+    return;
   x.reply().Integer(static_cast<int64_t>(group->RemoveConsumer(x.word(4))));
   x.Note(kNotifyStream, "xgroup-delconsumer", x.Key(2));
 }

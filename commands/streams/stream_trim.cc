@@ -122,10 +122,7 @@ class TrimParser {
   std::optional<uint64_t> most_removed_;
 };
 
-}  // namespace
-
-uint64_t TrimStream(const StreamTrim& trim, uint64_t node_entries, Stream* stream) {
-  if (trim.by == StreamTrim::Limit::kNone) return 0;
+uint64_t CountTrimmed(const StreamTrim& trim, uint64_t node_entries, Stream* stream) {
   const uint64_t length = stream->Length();
   uint64_t doomed = length - std::min(length, trim.most);
   if (trim.by == StreamTrim::Limit::kId) {
@@ -135,6 +132,22 @@ uint64_t TrimStream(const StreamTrim& trim, uint64_t node_entries, Stream* strea
   if (trim.roughly) {
     doomed = WholeNodes(doomed, length, node_entries, trim.most_removed, stream);
   }
+  return doomed;
+}
+
+}  // namespace
+
+bool AffordsTrim(Execution& x, const StreamTrim& trim, Stream* stream) {
+  constexpr uint64_t kFewEntries = 1000;
+  if (trim.by == StreamTrim::Limit::kNone) return true;
+  if (stream->elements().Count() <= trim.most + kFewEntries) return true;
+  return x.Affords(CountTrimmed(trim, x.settings().stream_node_max_entries, stream) *
+                   kWriteElementWork);
+}
+
+uint64_t TrimStream(const StreamTrim& trim, uint64_t node_entries, Stream* stream) {
+  if (trim.by == StreamTrim::Limit::kNone) return 0;
+  const uint64_t doomed = CountTrimmed(trim, node_entries, stream);
   stream->RemoveFirst(doomed);
   return doomed;
 }

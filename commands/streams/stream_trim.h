@@ -19,6 +19,8 @@ struct StreamTrim {
   uint64_t most_removed = 0;
 };
 
+// Execution::Affords for the entries that may not stay.
+bool AffordsTrim(Execution& x, const StreamTrim& trim, Stream* stream);
 // Removes the entries that may not stay. Returns how many.
 uint64_t TrimStream(const StreamTrim& trim, uint64_t node_entries, Stream* stream);
 

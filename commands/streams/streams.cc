@@ -63,6 +63,7 @@ void XAdd(Execution& x) {
   }
   const auto id = NextIdFor(*wanted, head.last, x.now_ms());
   if (!id) return x.Error(kIdTooSmall);
+  if (!AffordsTrim(x, options->trim, &stream)) return;
   head.Grow(stream.elements().minter(), *id);
   stream.Add(*id, x.words().subspan(place + 1));
   stream.PutHead(head);
@@ -76,6 +77,7 @@ void XTrim(Execution& x) {
   const auto options = ReadTrimOptions(x, false);
   if (!options) return;
   Stream stream = OpenStream(x, x.Key(1));
+  if (!AffordsTrim(x, options->trim, &stream)) return;
   const uint64_t removed = TrimStream(options->trim, x.settings().stream_node_max_entries, &stream);
   if (removed > 0) x.Note(kNotifyStream, "xtrim", x.Key(1));
   x.reply().Integer(static_cast<int64_t>(removed));
