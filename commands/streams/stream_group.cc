@@ -266,7 +266,9 @@ std::vector<std::string> GroupsOf(Stream* stream) {
     std::string group = GroupNames::GroupIn(at.name());
     const GroupNames names(group);
     if (at.name() == names.Itself()) groups.push_back(std::move(group));
-    at = stream->elements().AtIdentifier(EndOf(names.All()));
+    // A malformed name from a peer may stand behind the end of its group.
+    const std::string next = std::max(EndOf(names.All()), std::string(at.name()) + '\0');
+    at = stream->elements().AtIdentifier(next);
   }
   return groups;
 }

@@ -231,7 +231,7 @@ class GroupRead {
     if (has_next) {
       const uint64_t left = options_.count == 0 ? 0 : most - places.size();
       const auto next = group_.stream().Write(out, {*IdAfter(group_.last())}, left);
-      Advance(next);
+      if (!next.empty()) Advance(next);  // a peer may have sent malformed names
       places.insert(places.end(), next.begin(), next.end());
     }
     ReplyWriter reply = replies->Begin(x_.word(key_));
