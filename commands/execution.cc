@@ -38,8 +38,13 @@ Versions KeptVersions(const Workspace::Entry& entry) {
 Workspace::Entry* Execution::Find(const KeyName& key) {
   if (!refusal_.empty()) return nullptr;
   Workspace::Entry* entry = workspace_->Find(key);
-  if (entry == nullptr) workspace_->NoteMissing(key);
-  return entry;
+  if (entry != nullptr) return entry;
+  if (key.bytes.size() > kMaxKeyBytes) {
+    Refuse(kKeyTooLong);
+  } else {
+    workspace_->NoteMissing(key);
+  }
+  return nullptr;
 }
 
 void Execution::RunProgram() {

@@ -35,6 +35,7 @@ inline constexpr std::string_view kTwoWithOneId =
 inline constexpr std::string_view kNotAnInteger = "ERR value is not an integer or out of range";
 inline constexpr std::string_view kValueTooLong =
     "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
+inline constexpr std::string_view kKeyTooLong = "ERR a key may have no more than 65536 bytes";
 inline constexpr std::string_view kKeyTooLarge = "ERR the key would be past object-max-bytes";
 inline constexpr std::string_view kNoSuchScript = "NOSCRIPT No matching script. Please use EVAL.";
 inline constexpr std::string_view kWrongType =

@@ -7,6 +7,8 @@
 
 namespace cartwheel {
 
+inline constexpr size_t kMaxKeyBytes = 64 << 10;
+
 struct Key {
   uint32_t db = 0;
   std::string bytes;

@@ -24,7 +24,6 @@ inline constexpr uint32_t kMaxDatabases = 65536;
 inline constexpr uint32_t kSelectableDatabases = kMaxDatabases - 2;
 inline constexpr uint32_t kScriptsDb = kSelectableDatabases;
 inline constexpr uint32_t kLibrariesDb = kSelectableDatabases + 1;
-inline constexpr size_t kMaxKeyBytes = 64 << 10;
 
 // 40 hex digits, as Redis tools expect: the first 16 are the id itself, the rest a hash of it.
 std::string FormatNodeId(NodeId id);

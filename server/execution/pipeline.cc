@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/text.h"
+#include "commands/programs.h"
 #include "protocol/skim.h"
 #include "server/execution/programs.h"
 #include "server/options/secrets.h"
@@ -212,7 +213,7 @@ std::string Pipeline::WhyNot(const Command& command) const {
   if (server_->NeedsAuth(session_) && (command.flags & kNoAuth) == 0) {
     return "NOAUTH Authentication required.";
   }
-  if (HasLongKey(command, words_)) return "ERR a key may have no more than 65536 bytes";
+  if (HasLongKey(command, words_)) return std::string(kKeyTooLong);
   const bool subscribed = session_.resp == Resp::k2 && session_.Subscriptions() > 0;
   if (subscribed && (command.flags & kWhileSubscribed) == 0) {
     return fmt::format(
