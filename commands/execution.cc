@@ -41,7 +41,10 @@ Workspace::Entry* Execution::Find(const KeyName& key) {
   if (entry != nullptr) return entry;
   if (key.bytes.size() > kMaxKeyBytes) {
     Refuse(kKeyTooLong);
-  } else {
+  } else if (!reads_too_much()) {
+    // About the memory that a node needs to fetch a key. This bounds the missing keys.
+    constexpr size_t kLateKeyBytes = 1024;
+    NoteRead(kLateKeyBytes + key.bytes.size());
     workspace_->NoteMissing(key);
   }
   return nullptr;

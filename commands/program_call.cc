@@ -286,6 +286,7 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
     outcome->ends.push_back(end);
     if (end > kMostMovedBytes) refusal = kReadsTooMuch;
   }
+  if (!refusal.empty()) workspace->TakeMissing();  // more keys would not make it smaller
   const bool runs_again = workspace->misses() || workspace->needs_slices();
   if (!runs_again && refusal.empty()) {
     if (changed) ReplyWriter(&outcome->reply, call.resp).NullArray();

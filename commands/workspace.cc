@@ -1,5 +1,7 @@
 #include "commands/workspace.h"
 
+#include <absl/container/flat_hash_set.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -62,10 +64,16 @@ Workspace::Entry* Workspace::Find(const KeyName& key) {
   return loader_ && loader_(key) ? &entries_.back() : nullptr;
 }
 
-void Workspace::NoteMissing(const KeyName& key) {
-  const bool noted = std::any_of(missing_.begin(), missing_.end(),
-                                 [&](const Key& other) { return KeyName(other) == key; });
-  if (!noted) missing_.push_back(key.Copy());
+void Workspace::NoteMissing(const KeyName& key) { missing_.push_back(key.Copy()); }
+
+std::vector<Key> Workspace::TakeMissing() {
+  const std::vector<Key> named = std::exchange(missing_, {});
+  absl::flat_hash_set<KeyName, HashName> seen;
+  std::vector<Key> keys;
+  for (const Key& key : named) {
+    if (seen.insert(KeyName(key)).second) keys.push_back(key);
+  }
+  return keys;
 }
 
 void Workspace::Begin(bool may_fail) {

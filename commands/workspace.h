@@ -107,7 +107,7 @@ class Workspace {
 
   // A program asked for a key that is not here: it must run again with that.
   void NoteMissing(const KeyName& key);
-  std::vector<Key> TakeMissing() { return std::exchange(missing_, {}); }
+  std::vector<Key> TakeMissing();  // each key once, in the order in which they were named
   bool misses() const { return !missing_.empty(); }
 
  private:

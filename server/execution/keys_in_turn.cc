@@ -1,6 +1,5 @@
 #include "server/execution/keys_in_turn.h"
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -9,24 +8,22 @@
 namespace cartwheel {
 namespace {
 
-// The command with one of its keys only.
+// The call for each key repeats all other words.
+constexpr size_t kMostBytesInTurn = 64 << 20;
+
+// The command with one of its keys only. Its keys stand side by side.
 ProgramCall::Command WithKey(const ProgramCall::Command& command, const std::vector<size_t>& keys,
                              size_t key) {
   ProgramCall::Command one{command.db, command.row, {}};
   const auto count = static_cast<size_t>(command.row->keys[0].count);
+  one.words.assign(command.words.begin(), command.words.begin() + keys[0]);
+  if (count != 0) one.words[count] = "1";
+  one.words.push_back(command.words[key]);
   if (command.row->keys[0].with_ids) {
     // XREAD ... STREAMS a b 0 0
-    one.words.assign(command.words.begin(), command.words.begin() + keys[0]);
-    one.words.push_back(command.words[key]);
     one.words.push_back(command.words[key + keys.size()]);
-    return one;
-  }
-  for (size_t index = 0; index < command.words.size(); ++index) {
-    if (count != 0 && index == count) {
-      one.words.push_back("1");
-    } else if (index == key || !std::binary_search(keys.begin(), keys.end(), index)) {
-      one.words.push_back(command.words[index]);
-    }
+  } else {
+    one.words.insert(one.words.end(), command.words.begin() + keys.back() + 1, command.words.end());
   }
   return one;
 }
@@ -40,6 +37,7 @@ void StartInTurn(Call& call, std::string_view bytes, Continuation then) {
   std::vector<size_t> keys;
   ForEachKey(*command.row, command.words, [&](size_t index) { keys.push_back(index); });
   std::vector<std::pair<Key, std::string>> calls;
+  size_t all_bytes = 0;
   for (const size_t key : keys) {
     program.commands[0] = WithKey(command, keys, key);
     // BLMPOP 0 2 a LEFT: what should say from where is taken for a key.
@@ -48,6 +46,8 @@ void StartInTurn(Call& call, std::string_view bytes, Continuation then) {
     }
     std::string one;
     EncodeCall(program, &one);
+    all_bytes += one.size();
+    if (all_bytes > kMostBytesInTurn) return call.Error("ERR the command is too long to wait");
     calls.emplace_back(KeyName(command.db, command.words[key]).Copy(), std::move(one));
   }
   ProgramOperation operation{std::move(calls[0].first), std::move(calls[0].second), call.r(),

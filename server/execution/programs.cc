@@ -1,6 +1,7 @@
 #include "server/execution/programs.h"
 
-#include <algorithm>
+#include <absl/container/flat_hash_set.h>
+
 #include <memory>
 #include <optional>
 #include <utility>
@@ -161,10 +162,9 @@ std::unique_ptr<ScatteredState> MakeState(std::string bytes) {
   auto state = std::make_unique<ScatteredState>();
   state->bytes = std::move(bytes);
   CHECK(DecodeCall(state->bytes, &state->program));
+  absl::flat_hash_set<std::pair<uint32_t, std::string_view>> known;
   state->program.ForEachKey([&](const KeyName& key) {
-    const bool known = std::any_of(state->keys.begin(), state->keys.end(),
-                                   [&](const Key& other) { return KeyName(other) == key; });
-    if (!known) state->keys.push_back(key.Copy());
+    if (known.emplace(key.db, key.bytes).second) state->keys.push_back(key.Copy());
   });
   return state;
 }
