@@ -54,11 +54,6 @@ bool ElementMatches(std::string_view pattern, size_t* at, char c, bool ignore_ca
   return Fold(element, ignore_case) == Fold(c, ignore_case);
 }
 
-bool Matches(std::string_view pattern, std::string_view text, bool ignore_case) {
-  int64_t steps = INT64_MAX;
-  return GlobMatch(pattern, text, ignore_case).Go(&steps) == GlobMatch::Outcome::kMatches;
-}
-
 }  // namespace
 
 GlobMatch::Outcome GlobMatch::Go(int64_t* steps) {
@@ -117,12 +112,11 @@ bool GlobMatch::FindAfterStar(int64_t* steps) {
   return true;
 }
 
-bool GlobMatches(std::string_view pattern, std::string_view text) {
-  return Matches(pattern, text, false);
-}
-
-bool GlobMatchesIgnoringCase(std::string_view pattern, std::string_view text) {
-  return Matches(pattern, text, true);
+bool GlobBudget::Matches(std::string_view pattern, std::string_view text, bool ignore_case) {
+  // Go does not count the stars that it skips, nor a search that fails.
+  steps_ -= static_cast<int64_t>(pattern.size() + text.size());
+  return !spent() &&
+         GlobMatch(pattern, text, ignore_case).Go(&steps_) == GlobMatch::Outcome::kMatches;
 }
 
 }  // namespace cartwheel

@@ -10,9 +10,19 @@
 
 namespace cartwheel {
 
-bool GlobMatches(std::string_view pattern, std::string_view text);
-// The same, but ignores the case of ASCII letters.
-bool GlobMatchesIgnoringCase(std::string_view pattern, std::string_view text);
+// The matches of one command that cannot pause. Together they get some ten milliseconds.
+class GlobBudget {
+ public:
+  static constexpr std::string_view kSpentError = "ERR it takes too long to look for this pattern";
+
+  // Returns false once the budget is spent. `ignore_case` is for ASCII letters.
+  bool Matches(std::string_view pattern, std::string_view text, bool ignore_case = false);
+  void Add(int64_t steps) { steps_ += steps; }
+  bool spent() const { return steps_ <= 0; }
+
+ private:
+  int64_t steps_ = 20'000'000;
+};
 
 // Matches one text against one pattern, in slices. Both views must stay valid.
 class GlobMatch {

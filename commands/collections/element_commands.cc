@@ -114,7 +114,7 @@ void ReplyPage(Execution& x, ElementKind kind, ReplyValue reply_value) {
     if (next != place && is_full()) return ReplyFound(x, next, words, found);
     place = next;
     const auto matches = MatchesName(*options, at.name(), &steps);
-    if (!matches) return x.Error("ERR it takes too long to look for this pattern");
+    if (!matches) return x.Error(GlobBudget::kSpentError);
     if (!*matches) continue;
     ReplyWriter writer(&found, x.reply().version());
     writer.Bulk(at.name());

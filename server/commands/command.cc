@@ -283,7 +283,7 @@ void CommandDocs(Call& call) {
 }
 
 // Commands and their subcommands that are wanted.
-void ReplyNames(Call& call, const std::function<bool(const Command&)>& wanted) {
+std::vector<std::string_view> CommandNames(const std::function<bool(const Command&)>& wanted) {
   std::vector<std::string_view> names;
   for (const Command& command : CommandTable()) {
     if (wanted(command)) names.push_back(command.name);
@@ -291,6 +291,10 @@ void ReplyNames(Call& call, const std::function<bool(const Command&)>& wanted) {
       if (wanted(subcommand)) names.push_back(subcommand.name);
     }
   }
+  return names;
+}
+
+void ReplyNames(Call& call, const std::vector<std::string_view>& names) {
   ReplyWriter reply = call.Reply();
   reply.Array(names.size());
   for (const std::string_view name : names) reply.Bulk(name);
@@ -299,7 +303,7 @@ void ReplyNames(Call& call, const std::function<bool(const Command&)>& wanted) {
 // LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]
 void CommandList(Call& call) {
   if (call.arg_count() == 2) {
-    return ReplyNames(call, [](const Command&) { return true; });
+    return ReplyNames(call, CommandNames([](const Command&) { return true; }));
   }
   if (call.arg_count() != 5 || !EqualsIgnoreCase(call.arg(2), "FILTERBY")) {
     return call.Error("ERR syntax error");
@@ -309,14 +313,15 @@ void CommandList(Call& call) {
   if (EqualsIgnoreCase(by, "MODULE")) return call.Reply().Array(0);  // there are none
   if (EqualsIgnoreCase(by, "ACLCAT")) {
     const uint32_t category = FindCategory(value).value_or(0);
-    return ReplyNames(call, [category](const Command& command) {
-      return (CategoriesOf(command) & category) != 0;
-    });
+    return ReplyNames(call, CommandNames([category](const Command& command) {
+                        return (CategoriesOf(command) & category) != 0;
+                      }));
   }
   if (EqualsIgnoreCase(by, "PATTERN")) {
-    return ReplyNames(call, [value](const Command& command) {
-      return GlobMatchesIgnoringCase(value, command.name);
-    });
+    GlobBudget budget;
+    const auto names = CommandNames(
+        [&](const Command& command) { return budget.Matches(value, command.name, true); });
+    return budget.spent() ? call.Error(GlobBudget::kSpentError) : ReplyNames(call, names);
   }
   call.Error("ERR syntax error");
 }

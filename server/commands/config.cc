@@ -51,9 +51,10 @@ std::string_view NameShown(std::span<const std::string_view> patterns, std::stri
 void ConfigGet(Call& call) {
   const Options& options = call.server().options;
   const auto patterns = call.args().subspan(2);
-  const auto wanted = [&patterns](std::string_view name) {
-    return std::any_of(patterns.begin(), patterns.end(), [name](std::string_view pattern) {
-      return GlobMatchesIgnoringCase(pattern, name);
+  GlobBudget budget;
+  const auto wanted = [&](std::string_view name) {
+    return std::any_of(patterns.begin(), patterns.end(), [&](std::string_view pattern) {
+      return budget.spent() || budget.Matches(pattern, name, true);
     });
   };
   ConfigValues found;
@@ -63,6 +64,7 @@ void ConfigGet(Call& call) {
   for (const auto& [name, value] : Facts(options)) {
     if (wanted(name)) found.emplace(name, value);
   }
+  if (budget.spent()) return call.Error(GlobBudget::kSpentError);
   ReplyWriter reply = call.Reply();
   reply.Map(found.size());
   for (const auto& [name, value] : found) {

@@ -215,9 +215,11 @@ void FunctionList(Call& call) {
     return call.Error(wanted.error().message);
   WithLibraries(call, [](Call& read, Texts& libraries) {
     const LibraryFilter wanted = *ReadFilter(read.StateAs<FunctionState>().words);
+    GlobBudget budget;
     std::erase_if(libraries, [&](const auto& library) {
-      return !GlobMatchesIgnoringCase(wanted.pattern, library.first);
+      return !budget.Matches(wanted.pattern, library.first, true);
     });
+    if (budget.spent()) return read.Error(GlobBudget::kSpentError);
     ReplyWriter reply = read.Reply();
     reply.Array(libraries.size());
     for (const auto& [name, text] : libraries) {

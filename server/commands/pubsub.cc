@@ -94,8 +94,10 @@ void SPublishCommand(Call& call) { PublishMessage(call, true); }
 
 void ReplyChannelNames(Call& call, Subscription kind) {
   if (call.arg_count() > 3) return ReplyWrongWords(call);
-  const auto names =
-      call.server().pubsub.Names(kind, call.arg_count() == 3 ? call.arg(2) : std::string_view());
+  const std::string_view pattern = call.arg_count() == 3 ? call.arg(2) : std::string_view();
+  GlobBudget budget;
+  const auto names = call.server().pubsub.Names(kind, pattern, &budget);
+  if (budget.spent()) return call.Error(GlobBudget::kSpentError);
   ReplyWriter reply = call.Reply();
   reply.Array(names.size());
   for (const std::string_view name : names) reply.Bulk(name);

@@ -109,10 +109,14 @@ bool PubSub::TellPatterns(Message* message, int64_t* steps) {
   return true;
 }
 
-std::vector<std::string_view> PubSub::Names(Subscription kind, std::string_view pattern) const {
+std::vector<std::string_view> PubSub::Names(Subscription kind, std::string_view pattern,
+                                            GlobBudget* budget) const {
+  // A usual pattern works for any number of channels.
+  constexpr int64_t kStepsPerName = 500;
+  budget->Add(kStepsPerName * std::ssize(Of(kind)));
   std::vector<std::string_view> names;
   for (const auto& [name, listeners] : Of(kind)) {
-    if (pattern.empty() || GlobMatches(pattern, name)) names.push_back(name);
+    if (pattern.empty() || budget->Matches(pattern, name)) names.push_back(name);
   }
   return names;
 }

@@ -46,7 +46,8 @@ class PubSub {
   uint64_t dropped() const { return dropped_; }
 
   // Names with subscribers, for PUBSUB CHANNELS and SHARDCHANNELS; an empty pattern fits all.
-  std::vector<std::string_view> Names(Subscription kind, std::string_view pattern) const;
+  std::vector<std::string_view> Names(Subscription kind, std::string_view pattern,
+                                      GlobBudget* budget) const;
   size_t SubscribersOf(Subscription kind, std::string_view name) const;
   size_t Count(Subscription kind) const { return Of(kind).size(); }
 

@@ -10,6 +10,16 @@
 namespace cartwheel {
 namespace {
 
+bool GlobMatches(std::string_view pattern, std::string_view text, bool ignore_case = false) {
+  GlobBudget budget;
+  budget.Add(INT64_MAX / 2);
+  return budget.Matches(pattern, text, ignore_case);
+}
+
+bool GlobMatchesIgnoringCase(std::string_view pattern, std::string_view text) {
+  return GlobMatches(pattern, text, true);
+}
+
 TEST(GlobTest, LiteralsMatchThemselvesOnly) {
   EXPECT_TRUE(GlobMatches("hello", "hello"));
   EXPECT_FALSE(GlobMatches("hello", "hell"));
