@@ -23,14 +23,21 @@ void Slicer::Tick(int64_t now_us) {
   std::erase_if(jobs_, [](const Job& job) {
     return !HasOwner(job) && (job.call->done() || !job.call->has_begun());
   });
-  std::vector<SlicedCall*> running;
+  std::vector<SlicedCall*> scripts;
+  std::vector<SlicedCall*> commands;
   for (const Job& job : jobs_) {
     if (!HasOwner(job)) job.call->Kill("nobody waits for the call");
     if (ends_ && IsBusy(job, now_us)) job.call->Kill("Script killed because its node stops");
+    auto& running = job.call->script().kind == ScriptKind::kNone ? commands : scripts;
     if (!job.call->done() && running.size() < kMostAtOnce) running.push_back(job.call.get());
   }
   next_us_ = now_us + kPauseUs;
-  if (!running.empty()) running[turn_++ % running.size()]->RunSlice(&spare_engine_);
+  if (scripts.empty() && commands.empty()) return;
+  // Scripts may never end, so commands get every second slice.
+  const auto& due = scripts.empty() || (!commands.empty() && turn_ % 2 == 0) ? commands : scripts;
+  const size_t turn = scripts.empty() || commands.empty() ? turn_ : turn_ / 2;
+  ++turn_;
+  due[turn % due.size()]->RunSlice(&spare_engine_);
 }
 
 int64_t Slicer::NextDeadline() const {

@@ -51,7 +51,7 @@ class Slicer {
   void End() { ends_ = true; }
 
  private:
-  // Each has a stack and a Lua state. Further calls wait.
+  // So many scripts, and as many commands. Each has a stack. Further calls wait.
   static constexpr size_t kMostAtOnce = 64;
 
   bool IsBusy(const Job& job, int64_t now_us) const;
