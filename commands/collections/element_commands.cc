@@ -107,7 +107,10 @@ void ReplyPage(Execution& x, ElementKind kind, ReplyValue reply_value) {
     return looked_at >= options->count && !goes_on;
   };
   uint64_t place = 0;
-  auto at = elements.AtHash(*cursor << kHashBitsLeftOut);
+  // No node gives out a cursor such as -1. Redis shows a small collection whatever the cursor.
+  const bool starts_over =
+      *cursor > UINT64_MAX >> kHashBitsLeftOut && elements.Count() <= kSmallCount;
+  auto at = elements.AtHash(starts_over ? 0 : *cursor << kHashBitsLeftOut);
   for (; !at.AtEnd(); at.Next(), ++looked_at) {
     const uint64_t next = at.hash() >> kHashBitsLeftOut;
     // Elements of one cursor belong to one page.

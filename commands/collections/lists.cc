@@ -59,6 +59,7 @@ Collection::Cursor AtIndex(Collection* list, int64_t index) {
 
 void LIndex(Execution& x) {
   Collection& list = ListOf(x);
+  if (list.Count() == 0) return x.reply().Null();
   const auto index = ParseInteger(x.word(2));
   if (!index) return x.Error(kNotAnInteger);
   auto at = AtIndex(&list, *index);
