@@ -247,7 +247,9 @@ Collection& Execution::Open(const KeyName& key, ElementKind kind) {
   Workspace::Entry* entry = FindOfKind(key, kind);
   if (entry == nullptr) return OpenNothing(kind);
   if ((row_.flags & kDenyOom) != 0) {
-    size_t bytes = ByteSize(entry->object);
+    // Each word may become an element, with its order, dot and time.
+    constexpr size_t kElementOverheadBytes = 40;
+    size_t bytes = ByteSize(entry->object) + words_.size() * kElementOverheadBytes;
     for (const std::string_view word : words_) bytes += word.size();
     if (!HasRoomFor(bytes)) return OpenNothing(kind);
   }
