@@ -1,5 +1,7 @@
 #include "storage/collection/list_place.h"
 
+#include <algorithm>
+
 #include "base/coding.h"
 #include "base/hash.h"
 
@@ -23,6 +25,13 @@ std::string MakePlace(uint64_t order, const Actor& who, uint64_t number) {
   return place;
 }
 
+// The 8 bytes from `begin` on, filled up with zeros.
+uint64_t DigitAt(std::string_view place, size_t begin) {
+  char digit[sizeof(uint64_t)] = {};
+  if (begin < place.size()) place.copy(digit, sizeof(digit), begin);
+  return OrderAt({digit, sizeof(digit)});
+}
+
 }  // namespace
 
 std::string PlaceBehind(std::string_view last, uint64_t time, const Dot& dot) {
@@ -39,16 +48,22 @@ std::string PlaceBefore(std::string_view first, uint64_t time, const Dot& dot) {
 
 std::string PlaceBetween(std::string_view before, std::string_view behind, const Dot& dot) {
   std::string place;
-  // Once a byte is less than that of `behind`, only `before` bounds the rest.
+  // Once a digit is less than that of `behind`, only `before` bounds the rest.
   bool is_before = false;
-  for (size_t i = 0;; ++i) {
-    const int low = i < before.size() ? static_cast<uint8_t>(before[i]) : 0;
-    const int high = !is_before && i < behind.size() ? static_cast<uint8_t>(behind[i]) : 256;
+  for (size_t i = 0;; i += sizeof(uint64_t)) {
+    const bool has_low = i < before.size();
+    const bool has_high = !is_before && i < behind.size();
+    const uint64_t low = DigitAt(before, i);
+    const uint64_t high = has_high ? DigitAt(behind, i) : UINT64_MAX;
     if (high - low > 1) {
-      place.push_back(static_cast<char>(low + (high - low) / 2));
+      // Towards an open end a small step leaves room for a long run of insertions.
+      constexpr uint64_t kStep = uint64_t{1} << 32;
+      const uint64_t half = (high - low) / 2;
+      const uint64_t step = has_low == has_high ? half : std::min(half, kStep);
+      AppendNumber(&place, has_low ? low + step : high - step);
       break;
     }
-    place.push_back(static_cast<char>(low));
+    AppendNumber(&place, low);
     is_before = is_before || low < high;
   }
   return place + MakePlace(0, dot.actor, dot.counter).substr(sizeof(uint64_t));
