@@ -3,9 +3,10 @@
 // meanwhile. Nothing may end one of the others; afterwards they agree about the ring without the
 // liar, serve a SET and a GET, and start again from what they had made durable.
 //
-// An input is a list of steps, three bytes each: what, and the seed of its details. At the end the
-// target prints for each message type how many frames a handler got, and fails when one got none.
-// Ten million frames: --seconds 86400 --inputs 8500
+// An input is a list of steps, three bytes each: what, and the seed of its details. Its first byte
+// also says whether the ring is a cache. At the end the target prints for each message type how
+// many frames a handler got, and fails when one got none. Ten million frames: --seconds 86400
+// --inputs 8500
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -17,6 +18,7 @@
 #include "base/check.h"
 #include "cluster/node/node.h"
 #include "tests/fuzz/forger.h"
+#include "tests/fuzz/sample_commands.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/world.h"
 #include "tests/times.h"
@@ -29,6 +31,8 @@ constexpr int kVictims = 2;  // nodes 0 and 1
 constexpr int kLiar = 2;
 constexpr int kSpare = 3;
 constexpr size_t kStepBytes = 3;
+// Operations with ids from here on need no answer.
+constexpr uint64_t kUnbounded = uint64_t{1} << 32;
 
 // The first byte of a step; what is below is the number of a message type, several times over.
 constexpr uint8_t kClient = 3 * Forger::kTypes;
@@ -74,7 +78,7 @@ class Coverage {
   uint64_t served_ = 0;
 } coverage;
 
-sim::WorldOptions OptionsOfWorld() {
+sim::WorldOptions OptionsOfWorld(Evicts evicts) {
   sim::WorldOptions options;
   options.nodes = kLiar + 1;
   options.spares = 1;
@@ -83,12 +87,14 @@ sim::WorldOptions OptionsOfWorld() {
   options.max_latency_us = 100;
   options.tombstone_min_age_ms = 2000;
   options.expects_forgeries = true;
+  options.programs = sim::kSmallSlices;
+  options.evicts = evicts;
   return options;
 }
 
 class Play : public sim::WorldObserver {
  public:
-  Play() : world_(OptionsOfWorld(), this) {
+  explicit Play(Evicts evicts) : evicts_(evicts), world_(OptionsOfWorld(evicts), this) {
     for (int node = 0; node <= kLiar; ++node) world_.Start(node);
     world_.Follow(0);  // or it would not read reports of changes
     for (int waits = 0; !IsSettled(); ++waits) {
@@ -134,7 +140,7 @@ class Play : public sim::WorldObserver {
   }
 
   void OnAnswer(int, const Answer& answer) override {
-    if (answer.id == 0) return;
+    if (answer.id == 0 || answer.id >= kUnbounded) return;
     CHECK(unanswered_.erase(answer.id) == 1);
     answer_ = answer;
   }
@@ -170,7 +176,7 @@ class Play : public sim::WorldObserver {
   }
   Known KnownTo(int node) {
     const ClusterState& state = world_.node(node).state();
-    Known known{&state, state.placement_version, {}};
+    Known known{&state, state.placement_version, {}, world_.NowOf(node).wall_ms};
     if (world_.IsUp(kLiar)) known.stamp = world_.StampOf(kLiar);
     return known;
   }
@@ -185,17 +191,19 @@ class Play : public sim::WorldObserver {
   }
 
   void Submit(int node, decltype(ClientOp::operation) operation, bool is_bounded = true) {
-    const uint64_t id = is_bounded ? ++last_id_ : 0;
+    const uint64_t id = ++last_id_ + (is_bounded ? 0 : kUnbounded);
     if (is_bounded) unanswered_[id] = node;
     world_.Submit(node, ClientOp{id, std::move(operation)});
   }
   void ExpectOneState();
   void Ask(int node, uint64_t seed);
+  void Evict(int node, const Key& key);
   // The last answer, which must be one of these.
   template <typename T>
   const T* Expect(int node);
   void CheckServes(int node, const std::string& value);
 
+  const Evicts evicts_;
   sim::World world_;
   Forger forger_;
   uint64_t to_change_ = 0;  // so many of the liar's next frames
@@ -204,12 +212,18 @@ class Play : public sim::WorldObserver {
   std::optional<Answer> answer_;        // the last
 };
 
+void Play::Evict(int node, const Key& key) {
+  const Position position = PositionOf(key.db, key.bytes, world_.node(node).state().settings.keys);
+  if (evicts_ == Evicts::kAll && !world_.engine(node).Written(position).empty())
+    world_.Evict(node, position);
+}
+
 void Play::Ask(int node, uint64_t seed) {
   if (!world_.IsUp(node)) return;
   Random random(seed);
   const Key key{0, "k" + std::to_string(random.Below(8))};
   const auto number = static_cast<int64_t>(random.Below(1000));
-  switch (random.Below(16)) {
+  switch (random.Below(32)) {
     case 0: return Submit(node, ReadOperation{.key = key, .explain = true});
     case 1: return Submit(node, DeleteOperation{key});
     case 2: return Submit(node, ScanOperation{.count = 3});
@@ -223,16 +237,21 @@ void Play::Ask(int node, uint64_t seed) {
       if (read != nullptr) put.context = read->object.context;
       return Submit(node, std::move(put));
     }
-    case 8:
+    case 8: return Submit(node, ScriptsOperation{static_cast<ScriptKind>(random.Below(3))});
     case 9:
-    case 10: {
-      constexpr std::string_view kCommands[] = {"incr", "getdel", "persist", "pfcount"};
-      return Submit(node, sim::MakeProgram(key, {kCommands[random.Below(4)], key.bytes}));
-    }
+    case 10: return Evict(node, key);
     case 11:
     case 12: return Submit(node, ReadOperation{.key = key});
-    default:
+    case 13:
+    case 14:
+    case 15:
       return Submit(node, PutOperation{.key = key, .context = {}, .bytes = std::to_string(number)});
+    case 16:
+    case 17:
+    // As the home, the liar says how long a client waits.
+    case 18:
+      return Submit(node, sim::MakeProgram(key, SampleWait(key.bytes, &random), true), false);
+    default: return Submit(node, sim::MakeProgram(key, SampleCommand(key.bytes, &random)));
   }
 }
 
@@ -283,7 +302,9 @@ void Play::CheckServes(int node, const std::string& value) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  Play play;
+  constexpr Evicts kRings[] = {Evicts::kNothing, Evicts::kAll,     Evicts::kNothing,
+                               Evicts::kAll,     Evicts::kNothing, Evicts::kExpiring};
+  Play play(kRings[size == 0 ? 0 : data[0] % std::size(kRings)]);
   for (; size >= kStepBytes; data += kStepBytes, size -= kStepBytes) {
     play.Step(data[0], uint64_t{data[0]} << 16 | uint64_t{data[1]} << 8 | data[2]);
   }

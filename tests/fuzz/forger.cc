@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/decimal.h"
+#include "cluster/api/hybrid_clock.h"
 #include "protocol/reply_writer.h"
 #include "storage/collection/collection.h"
 
@@ -74,6 +75,7 @@ void Forger::Hear(std::string_view frame) {
     if constexpr (requires { message.object; }) {
       if (!message.object.empty()) Note(std::string(message.object), kMostHeard, &objects_);
     }
+    if constexpr (std::is_same_v<Message, MissesRequest>) misses_asked_ = message.stamp;
     if constexpr (std::is_same_v<Message, TreeRequest>) tree_entries_ = message.entries;
   });
 }
@@ -163,6 +165,10 @@ uint64_t Forger::Request() {
   return requests_[random_.Below(requests_.size())] + ahead;
 }
 
+uint64_t Forger::RecentTime() {
+  return Mostly(HybridClock::FromWall(known_.wall_ms - Small(1000)));
+}
+
 NodeId Forger::Node() {
   const auto& members = known_.state->members;
   return Mostly(members[random_.Below(members.size())].id);
@@ -239,15 +245,15 @@ void Forger::ChangeElements(Object* object) {
   Events events{.next = {{Node(), Number()}, 1 + random_.Below(3)},
                 .time = std::min(object->LatestTime() + random_.Below(3), kLatestTime),
                 .operation = Number()};
-  const auto kind = Flag() ? ElementKind::kHash : ElementKind::kSortedSet;
+  const ElementKind kind = AnyKind();
   Collection elements(kind, {}, object, &events);
   for (uint64_t changes = random_.Below(4); changes > 0; --changes) {
+    const std::string_view name = NameOfElement(kind);
+    if (!IsNameOf(kind, name)) continue;
     if (Chance(1, 4)) {
-      elements.Remove(Key());
-    } else if (kind == ElementKind::kHash) {
-      elements.Put(Key(), Bytes());
+      elements.Remove(name);
     } else {
-      elements.PutScore(Key(), static_cast<double>(Signed()));
+      elements.Put(name, ValueOfElement(kind));
     }
   }
   if (Chance(1, 8)) elements.SetExpiry(Signed());

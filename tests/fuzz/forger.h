@@ -22,6 +22,7 @@ struct Known {
   const ClusterState* state = nullptr;
   uint64_t placement = 0;
   Stamp stamp;  // as the sender would set it now
+  int64_t wall_ms = 0;
 };
 
 class Forger {
@@ -127,6 +128,8 @@ class Forger {
   uint64_t Epoch() { return Mostly(known_.state->epoch); }
   uint64_t Placement() { return Mostly(known_.placement); }
   Stamp SentNow() { return Chance(15, 16) ? known_.stamp : Stamp{Number(), Signed()}; }
+  // A hybrid time, mostly of the last second.
+  uint64_t RecentTime();
   NodeId Node();
   Ballot AnyBallot() { return {Mostly(random_.Below(8)), Node()}; }
   uint32_t Db() { return Chance(15, 16) ? 0 : static_cast<uint32_t>(Number()); }
@@ -141,6 +144,12 @@ class Forger {
   void ChangeElements(Object* object);
   std::string_view EncodedObject();
   std::string_view EncodedContext();
+  ElementKind AnyKind();
+  std::string_view NameOfElement(ElementKind kind);
+  std::string_view ValueOfElement(ElementKind kind);
+  std::string_view EncodedChanges();
+  std::string_view AnyDump();
+  std::vector<std::string_view> AnyCommand(std::string_view key);
   std::string_view EncodedCall(std::string_view key);
   // The number of a client that waits, as this member has heard it.
   uint64_t Ticket();
@@ -162,6 +171,7 @@ class Forger {
   std::deque<uint64_t> tickets_;
   std::deque<uint64_t> hashes_;
   std::deque<std::string> objects_;
+  Stamp misses_asked_;        // of the last MissesRequest
   std::string tree_entries_;  // of the last comparison
 };
 

@@ -1,8 +1,7 @@
 // The data messages that a Forger makes.
 #include "base/coding.h"
 #include "cluster/repair/merkle_tree.h"
-#include "commands/program_call.h"
-#include "commands/programs.h"
+#include "cluster/replica/floors.h"
 #include "storage/record.h"
 #include "tests/fuzz/forger.h"
 
@@ -102,6 +101,9 @@ void Forger::Fill(ConfirmResponse* m) {
     PutBytes(&objects, EncodedObject());
   }
   *m = {Request(), Chance(1, 8), Chance(1, 4), Flag(), Placement(), Keep(std::move(objects))};
+  std::string floors;
+  for (int left = Small(3); left > 0; --left) PutVarint(&floors, Flag() ? 0 : RecentTime());
+  m->floors = KeepEncoded(std::move(floors));
   m->denied = Names();
   m->denied_for_us = static_cast<int64_t>(Mostly(UINT32_MAX));
 }
@@ -155,31 +157,6 @@ void Forger::Fill(WritesRequest* m) {
         Receipts()};
 }
 
-// An EXEC of one key, or of that and any other; or a command that may wait.
-std::string_view Forger::EncodedCall(std::string_view key) {
-  if (Chance(1, 4)) {
-    ProgramCall waits;
-    waits.may_wait = true;
-    waits.has_waited = Flag();
-    waits.commands.push_back({0, FindProgram("blpop"), {"blpop", key, Flag() ? "0" : "0.01"}});
-    std::string bytes;
-    EncodeCall(waits, &bytes);
-    return KeepEncoded(std::move(bytes));
-  }
-  constexpr std::string_view kCommands[] = {"incr", "get", "getdel", "persist", "pfcount", "del"};
-  ProgramCall call;
-  call.transaction = true;
-  call.wants_events = Flag();
-  if (Chance(1, 4)) call.watched.push_back({{0, key}, Number()});
-  for (uint64_t count = 1 + random_.Below(3); count > 0; --count) {
-    const CommandRow* row = FindProgram(kCommands[random_.Below(std::size(kCommands))]);
-    call.commands.push_back({Db(), row, {row->name, Chance(7, 8) ? key : Key()}});
-  }
-  std::string bytes;
-  EncodeCall(call, &bytes);
-  return KeepEncoded(std::move(bytes));
-}
-
 void Forger::Fill(ScanRequest* m) {
   *m = {Request(),
         Epoch(),
@@ -210,7 +187,15 @@ void Forger::Fill(Pong* m) { *m = {Number(), Number(), SentNow(), Chance(1, 8)};
 void Forger::Fill(Publish* m) { *m = {Epoch(), Flag(), Bytes(), Bytes()}; }
 
 void Forger::Fill(MissesRequest* m) { *m = {Epoch(), SentNow(), Number()}; }
-void Forger::Fill(MissesResponse* m) { *m = {SentNow(), Number(), Bytes()}; }
+void Forger::Fill(MissesResponse* m) {
+  std::string notes;
+  for (int left = Small(3); left > 0; --left) {
+    PutFixed64(&notes, Node());
+    PutVarint(&notes, Mostly(Floors::CellOf(PositionOf(0, Key(), known_.state->settings.keys))));
+    PutFixed64(&notes, RecentTime());
+  }
+  *m = {Chance(7, 8) ? misses_asked_ : SentNow(), Number(), KeepEncoded(std::move(notes))};
+}
 void Forger::Fill(FollowRequest* m) { *m = {Epoch()}; }
 
 void Forger::Fill(ChangeReport* m) {
