@@ -28,5 +28,11 @@ TEST(NodeProgramsTest, TheHomeTakesChangesOfElements) {
   EXPECT_EQ(home.Run({"smembers", "k"}), "*2\r\n" + Bulk("b") + Bulk("c"));
 }
 
+TEST(NodeProgramsTest, AShortIdentifierIsRefused) {
+  KeyRunner home({{"k", {}}});
+  const std::string changes("\0\4\0\1a\1\1v", 8);
+  EXPECT_EQ(home.Run({"|change", "k", changes}), ErrorLine("ERR malformed changes"));
+}
+
 }  // namespace
 }  // namespace cartwheel
