@@ -6,7 +6,7 @@
 // An input is a list of steps, three bytes each: what, and the seed of its details. Its first byte
 // also says whether the ring is a cache. At the end the target prints for each message type how
 // many frames a handler got, and fails when one got none. Ten million frames: --seconds 86400
-// --inputs 8500
+// --inputs 600
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -78,6 +78,9 @@ class Coverage {
   uint64_t served_ = 0;
 } coverage;
 
+// Such a frame carries a whole cluster state, or makes a node walk over its slots.
+bool IsCostly(uint8_t type) { return IsControlType(type) || type == CountRequest::kType; }
+
 sim::WorldOptions OptionsOfWorld(Evicts evicts) {
   sim::WorldOptions options;
   options.nodes = kLiar + 1;
@@ -106,8 +109,7 @@ class Play : public sim::WorldObserver {
 
   void Step(uint8_t what, uint64_t seed) {
     if (what < kClient) {
-      const int to = static_cast<int>(seed % kVictims);
-      if (world_.IsUp(to)) Say(to, forger_.Make(what % Forger::kTypes, KnownTo(to), seed));
+      SayBurst(what % Forger::kTypes, seed);
     } else if (what < kTamper) {
       Ask(static_cast<int>(seed % kVictims), seed);
     } else if (what < kWait) {
@@ -182,6 +184,21 @@ class Play : public sim::WorldObserver {
   }
   void Say(int to, std::string frame) {
     world_.network().Send(world_.now_us(), kLiar, to, false, std::move(frame));
+  }
+  // Waits, restarts and the end of an input cost as much as thousands of frames. So a step says
+  // many: the first of its own type, and the others mostly of cheap types.
+  void SayBurst(size_t number, uint64_t seed) {
+    constexpr int kBurstFrames = 24;
+    const int to = static_cast<int>(seed % kVictims);
+    if (!world_.IsUp(to)) return;
+    const Known known = KnownTo(to);
+    Random random(seed);
+    for (int i = 0; i < kBurstFrames; ++i) {
+      Say(to, forger_.Make(number, known, random.Next()));
+      do {
+        number = random.Below(Forger::kTypes);
+      } while (IsCostly(Forger::TypeOf(number)) && random.Chance(15, 16));
+    }
   }
   void Restart(int node) {
     if (!world_.IsUp(node)) return;

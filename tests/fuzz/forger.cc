@@ -174,6 +174,13 @@ NodeId Forger::Node() {
   return Mostly(members[random_.Below(members.size())].id);
 }
 
+// Mostly one of a few: each new actor makes all later frames of its key cost more.
+Actor Forger::AnyActor() {
+  if (Chance(1, 16)) return {Node(), Number()};
+  const auto& members = known_.state->members;
+  return {members[random_.Below(members.size())].id, 1};
+}
+
 std::string_view Forger::Keep(std::string bytes) { return kept_.emplace_back(std::move(bytes)); }
 
 std::string_view Forger::KeepEncoded(std::string bytes) {
@@ -205,13 +212,14 @@ Object Forger::AnyObject() {
   }
   for (uint64_t changes = random_.Below(4); changes > 0; --changes) {
     const auto& entries = object.context.vector();
-    Dot dot{{Node(), Number()}, 1 + random_.Below(3)};
+    Dot dot{AnyActor(), 1 + random_.Below(3)};
     if (!entries.empty() && Chance(3, 4)) {
       const auto& entry = entries[random_.Below(entries.size())];
       dot = {entry.actor, entry.counter + 1 + random_.Below(3)};
-      if (Flag()) dot = {{entry.actor.node, entry.actor.birth + random_.Below(9)}, 1};
+      if (Chance(1, 16)) dot = {{entry.actor.node, entry.actor.birth + random_.Below(9)}, 1};
     }
-    if (Chance(1, 8)) dot.counter = std::max<uint64_t>(Number(), 1);
+    // No node decodes the greatest counters. The forger's own sums must not overflow with them.
+    if (Chance(1, 8)) dot.counter = std::clamp<uint64_t>(Number(), 1, UINT64_MAX - 16);
     if (Flag()) {
       object.context.Add(dot);
       continue;
@@ -242,7 +250,7 @@ void Forger::ChangeElements(Object* object) {
   std::string bytes;
   EncodeObject(*object, &bytes);
   if (!DecodeObject(bytes)) return;
-  Events events{.next = {{Node(), Number()}, 1 + random_.Below(3)},
+  Events events{.next = {AnyActor(), 1 + random_.Below(3)},
                 .time = std::min(object->LatestTime() + random_.Below(3), kLatestTime),
                 .operation = Number()};
   const ElementKind kind = AnyKind();

@@ -131,6 +131,7 @@ class Forger {
   // A hybrid time, mostly of the last second.
   uint64_t RecentTime();
   NodeId Node();
+  Actor AnyActor();
   Ballot AnyBallot() { return {Mostly(random_.Below(8)), Node()}; }
   uint32_t Db() { return Chance(15, 16) ? 0 : static_cast<uint32_t>(Number()); }
   std::string_view Key();
