@@ -49,19 +49,18 @@ void Coordinator::StartWaiter(const Turn& turn, uint64_t client, ProgramOperatio
 void Coordinator::TryNext(const Turn& turn, uint64_t number) {
   Sleeper* const sleeper = sleepers_.Find(number);
   if (sleeper == nullptr || sleeper->runs) return;
-  const auto first = [&](Sleeper::State state) {
-    return std::find_if(sleeper->places.begin(), sleeper->places.end(),
-                        [state](const Sleeper::Place& place) { return place.state == state; });
-  };
   // Its first try may have taken longer than the client wants to wait.
   if (sleeper->end == WaitEnd::kNot && sleeper->until_us <= turn.now.mono_us) {
     sleeper->end = WaitEnd::kTimeout;
   }
   const bool is_over =
       ends_ || sleeper->end == WaitEnd::kGone || sleeper->end == WaitEnd::kUnblocked;
-  auto place = is_over ? sleeper->places.end() : first(Sleeper::State::kUntried);
+  // The places are tried in order.
+  const auto is_tried = [](const auto& other) { return other.state != Sleeper::State::kUntried; };
+  auto place =
+      is_over ? sleeper->places.end() : std::ranges::partition_point(sleeper->places, is_tried);
   if (place == sleeper->places.end() && !is_over && sleeper->end == WaitEnd::kNot) {
-    place = first(Sleeper::State::kCalled);
+    place = std::ranges::find(sleeper->places, Sleeper::State::kCalled, &Sleeper::Place::state);
   }
   if (place == sleeper->places.end()) {
     if (is_over || sleeper->end != WaitEnd::kNot) return FinishSleeper(turn, sleeper);
