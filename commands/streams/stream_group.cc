@@ -26,11 +26,14 @@ Dot DotFrom(Reader* in) {
   return dot;
 }
 
+// In ms. With a negative one from a peer, an idle time would overflow.
+int64_t StoredTime(uint64_t number) { return std::max<int64_t>(static_cast<int64_t>(number), 0); }
+
 PendingEntry PendingFrom(std::string_view value) {
   Reader in(value);
   PendingEntry entry;
   entry.consumer = in.Bytes();
-  entry.delivered_ms = static_cast<int64_t>(in.Varint());
+  entry.delivered_ms = StoredTime(in.Varint());
   entry.deliveries = in.Varint();
   entry.dot = DotFrom(&in);
   return entry;
@@ -168,7 +171,7 @@ bool StreamGroup::HasConsumer(std::string_view consumer) {
 
 int64_t StreamGroup::SeenAt(std::string_view consumer) {
   const auto value = stream_.elements().Get(names_.Consumer(consumer));
-  return value ? static_cast<int64_t>(Reader(*value).Varint()) : 0;
+  return value ? StoredTime(Reader(*value).Varint()) : 0;
 }
 
 void StreamGroup::PutConsumer(std::string_view consumer, int64_t seen_ms) {
