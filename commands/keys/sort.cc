@@ -213,6 +213,7 @@ void StoreSorted(Execution& x, const SortOptions& options, const std::vector<std
   std::vector<std::string> texts;
   size_t bytes = 0;
   for (const std::string& name : names) {
+    if (x.reads_too_much()) return;
     if (options.gets.empty()) texts.push_back(name);
     for (const std::string_view pattern : options.gets) {
       texts.emplace_back(LookUp(x, pattern, name).value_or(std::string_view()));
@@ -242,7 +243,9 @@ void SortKey(Execution& x, bool may_store) {
     options->alpha = true;
   }
   const auto [first, last] = LimitedRange(*options, source.Count());
-  if (!x.Affords((options->Sorts() ? source.Count() : last - first) * kWriteElementWork)) return;
+  const size_t gets = (last - first) * options->gets.size();
+  const size_t sorted = options->Sorts() ? source.Count() : last - first;
+  if (!x.Affords(sorted * kWriteElementWork + gets * kReadElementWork)) return;
   const auto names = options->Sorts() ? Sorted(x, *options, &source) : Unsorted(*options, &source);
   if (!names) return x.Error("ERR One or more scores can't be converted into double");
   if (options->store) return StoreSorted(x, *options, *names);
