@@ -3,15 +3,18 @@
 import contextlib
 import signal
 import socket
-import time
 import unittest
 
-from cluster import WithThreeNodes, wait_until
+from cluster import Cluster, WithThreeNodes, wait_until
 from test_queues import blocked_clients
 
 
 class WaitsUnderFaults(WithThreeNodes):
     """All keys are in database 1, so they have one home."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = Cluster(3, replica_timeout=1500).start()  # leaves time on a busy machine
 
     def setUp(self):
         self.cluster.wait_ready()
@@ -104,7 +107,6 @@ class WaitsUnderFaults(WithThreeNodes):
                                      [[self.key, [[b"%d-0" % number, [b"f", b"v"]]]]])
 
     def test_a_program_passes_a_paused_home_through_the_third_node(self):
-        time.sleep(1)  # by then the nodes have measured their links
         with self.paused_home():
             self.assertEqual(self.other.call("INCR", self.key), 1)
         self.cluster.wait_ready()
