@@ -313,6 +313,8 @@ void Play::CheckServes(int node, const std::string& value) {
   const auto* read = Expect<ReadAnswer>(node);
   const Sibling* const newest =
       read->object.Newest(world_.node(node).ViewOf(0, world_.NowOf(node)));
+  // A cache may miss, and the liar may have raised its floors.
+  if (newest == nullptr && evicts_ == Evicts::kAll) return;
   CHECK(newest != nullptr && newest->bytes == value);
 }
 
