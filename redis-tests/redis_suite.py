@@ -96,9 +96,6 @@ SLOW = [
     "EVAL does not leak in the Lua stack",
 ]
 
-# --quick leaves these out as a whole: they write for minutes between their tests.
-SLOW_UNITS = {"sort"}
-
 # The commands that a redis-server must do without to be without a thing: those of the ACL
 # categories, and these. FUNCTION FLUSH stays, with which the harness begins.
 WITHOUT = {
@@ -359,7 +356,7 @@ def main():
             parser.error("no unit '%s': %s" % (name, " ".join(known)))
     units = [known[name] for name in arguments.units] or UNITS
     if arguments.quick:
-        units = [unit for unit in units if not unit.without and unit.name not in SLOW_UNITS]
+        units = [unit for unit in units if not unit.without]
     missing = suite_harness.missing_tools()
     try:
         if missing:

@@ -15,8 +15,9 @@ import time
 # Which tests run: not those that need replicas' streams, RDB files or Redis's memory limit.
 FLAGS = ["--ignore-encoding", "--ignore-digest", "--no-latency", "--tags",
          "-slow -needs:repl -needs:debug -needs:save -needs:config-maxmemory"]
-# Seconds without progress until the harness gives up.
-IDLE_SECONDS = 60
+# Seconds without progress until the harness gives up. The unit `sort` writes 30,000 times between
+# two tests.
+IDLE_SECONDS = 180
 
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 MARK = re.compile(r"^\[(ok|err|skip|ignore|exception|TIMEOUT|ready|testing|\d+/\d+ done)\]: ?(.*)$")
@@ -99,7 +100,7 @@ def run_unit(source, unit, port, log_path, skip=(), only=()):
                                    stdin=subprocess.DEVNULL, start_new_session=True,
                                    env=dict(os.environ, LC_ALL="C.UTF-8"))
         try:
-            harness.wait(10 * IDLE_SECONDS)
+            harness.wait(4 * IDLE_SECONDS)
         except subprocess.TimeoutExpired:
             pass
         finally:
