@@ -6,7 +6,7 @@
 // An input is a list of steps, three bytes each: what, and the seed of its details. Its first byte
 // also says whether the ring is a cache. At the end the target prints for each message type how
 // many frames a handler got, and fails when one got none. Ten million frames: --seconds 86400
-// --inputs 600
+// --inputs 650
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
