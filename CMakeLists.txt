@@ -62,11 +62,11 @@ find_package(spdlog REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
-pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
 pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 pkg_check_modules(LUAJIT REQUIRED IMPORTED_TARGET luajit)
 # Its package names stock Lua as well, which LuaJIT stands in for.
 find_library(LUA_CJSON lua5.1-cjson REQUIRED)
+find_library(LMDB liblmdb.a REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
 # The libraries' headers are read once for all targets. Without a unity build they are not, so that
@@ -102,7 +102,9 @@ cartwheel_library(protocol protocol base)
 cartwheel_library(storage storage base absl::btree absl::inlined_vector absl::strings)
 cartwheel_library(values values base absl::flat_hash_set)
 cartwheel_library(storage_memory storage/memory storage)
-cartwheel_library(storage_lmdb storage/lmdb storage PkgConfig::LMDB Threads::Threads)
+cartwheel_library(storage_lmdb storage/lmdb storage ${LMDB} Threads::Threads)
+# For storage/lmdb/paced_writes.cc. It works only with the static LMDB.
+target_link_options(storage_lmdb INTERFACE LINKER:--wrap=pwrite,--wrap=writev,-u,__wrap_pwrite)
 cartwheel_library(commands commands storage values protocol absl::flat_hash_map PkgConfig::LUAJIT
                   ${LUA_CJSON})
 # An error in Lua unwinds these frames.

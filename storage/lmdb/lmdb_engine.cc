@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/prefetch.h"
+#include "storage/lmdb/paced_writes.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -215,11 +216,22 @@ Result<void> LmdbEngine::Flush() {
   return done;
 }
 
+bool LmdbEngine::MayWritePart() const {
+  if (large_->empty() || log_->full()) return false;
+  if (closed_) return true;
+  if (synced_log_sequence() < parts_wait_for_) return false;
+  return frozen_ == nullptr || active_->large_bytes() < kMostLargeBytes / 2 || Full();
+}
+
 // On a full disk the batch waits, and with it all that depends on its sequences.
 Result<void> LmdbEngine::WriteLog() {
   if (log_->full() && Clock::now() < log_retry_) return {};
-  const bool waits = frozen_ != nullptr && active_->large_bytes() >= kMostLargeBytes / 2 && !Full();
-  if (!large_->empty() && !log_->full() && !waits) large_->AppendPart(log_.get());
+  if (MayWritePart()) unsynced_parts_ += large_->AppendPart(log_.get());
+  if (unsynced_parts_ >= kMostUnsyncedBytes) {
+    unsynced_parts_ = 0;
+    parts_wait_for_ = log_->last_sequence();
+    syncer_->SyncSoon(parts_wait_for_);
+  }
   if (auto done = log_->Write(); !done) return done;
   if (log_->full()) log_retry_ = Clock::now() + kLogRetry;
   log_->NoteSynced(syncer_->synced());
@@ -231,7 +243,7 @@ Result<void> LmdbEngine::WriteLog() {
     syncer_->SyncSoon(written_);
     sync_soon_ = 0;
   }
-  if (!large_->empty() && !log_->full() && !waits) options_.wake();  // for the next part
+  if (MayWritePart()) options_.wake();  // for the next part
   return {};
 }
 

@@ -130,6 +130,7 @@ class LmdbEngine final : public StorageEngine {
   uint64_t WriteLarge(const Position& position, RecordDraft&& draft);
 
   Result<void> Failure();
+  bool MayWritePart() const;
   Result<void> WriteLog();
   Result<void> MoveCheckpoint();
   bool WantsFreeze() const;
@@ -149,6 +150,8 @@ class LmdbEngine final : public StorageEngine {
   std::unique_ptr<Log> log_;
   std::optional<LargeWrites> large_;  // set once the log is replayed
   uint64_t sync_soon_ = 0;            // a large write that is to be synced once it is written
+  size_t unsynced_parts_ = 0;    // bytes of large writes since the last sync that they asked for
+  uint64_t parts_wait_for_ = 0;  // the log's sequence of that sync
   LargeReads reads_;
   LeafTable leaves_;
   std::shared_ptr<ObjectBuffer> active_ = std::make_shared<ObjectBuffer>();

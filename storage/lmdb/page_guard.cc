@@ -61,10 +61,15 @@ void PageGuard::ReadAhead(std::string_view bytes) {
   const size_t before = reinterpret_cast<uintptr_t>(bytes.data()) % kPageBytes;
   char* const begin = const_cast<char*>(bytes.data()) - before;
   const size_t size = bytes.size() + before;
-  for (size_t at = 0; at < size; at += kWindowBytes) {
-    madvise(begin + at, std::min(kWindowBytes, size - at), MADV_WILLNEED);
+  // Other reads queue behind these, so only a few MiB are asked for at a time.
+  constexpr size_t kStretchBytes = 8 << 20;
+  for (size_t from = 0; from < size; from += kStretchBytes) {
+    const size_t end = std::min(size, from + kStretchBytes);
+    for (size_t at = from; at < end; at += kWindowBytes) {
+      madvise(begin + at, std::min(kWindowBytes, end - at), MADV_WILLNEED);
+    }
+    madvise(begin + from, end - from, MADV_POPULATE_READ);
   }
-  madvise(begin, size, MADV_POPULATE_READ);
 }
 
 void PageGuard::Touch(std::string_view bytes) {

@@ -9,6 +9,7 @@
 
 #include "base/coding.h"
 #include "storage/lmdb/leaf_writer.h"
+#include "storage/lmdb/paced_writes.h"
 #include "storage/lmdb/page_guard.h"
 #include "storage/lmdb/tree_handles.h"
 #include "storage/record.h"
@@ -124,6 +125,7 @@ Result<Tree::Outcome> Tree::WriteBatch(const Batch& batch,
 }
 
 int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& before_commit) {
+  const PacedWrites paced;
   BatchWriter writer(env, {data, hints, leaves, meta});
   int error = 0;
   const bool whole = PageGuard::Run([&] {

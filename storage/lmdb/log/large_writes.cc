@@ -44,13 +44,16 @@ void LargeWrites::FinishDone(uint64_t log_sequence) {
   }
 }
 
-void LargeWrites::AppendPart(Log* log) {
+size_t LargeWrites::AppendPart(Log* log) {
   FinishDone(log->last_sequence());
   const auto next = std::find_if(waiting_.begin(), waiting_.end(), [](const Waiting& waiting) {
     return !waiting.done && waiting.draft != nullptr;
   });
-  if (next == waiting_.end()) return;
-  if (!next->draft->done()) return next->draft->Fill(part_bytes_);
+  if (next == waiting_.end()) return 0;
+  if (!next->draft->done()) {
+    next->draft->Fill(part_bytes_);
+    return 0;
+  }
   const std::string_view image = next->draft->image();
   const std::string_view bytes = image.substr(next->offset, part_bytes_);
   part_.resize(kPositionBytes);
@@ -64,6 +67,7 @@ void LargeWrites::AppendPart(Log* log) {
   next->done = next->offset == image.size();
   if (next->done) FinishDone(log_sequence);
   if (waiting_.empty()) std::string().swap(part_);
+  return bytes.size();
 }
 
 uint64_t LargeWrites::SequenceOf(uint64_t log_sequence) const {

@@ -40,7 +40,8 @@ class LargeWrites {
   // Another image stands there now: its write is in the log's batch, or added next.
   void Replaced(const Position& position);
   // Fills a part of the next draft. If that is complete, appends its next part.
-  void AppendPart(Log* log);
+  // Returns the bytes appended.
+  size_t AppendPart(Log* log);
   // Bytes of parts in the log's present segment.
   uint64_t logged_bytes() const { return logged_bytes_; }
   void SegmentEnded() { logged_bytes_ = 0; }
