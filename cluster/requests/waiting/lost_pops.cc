@@ -42,7 +42,9 @@ std::vector<std::pair<uint64_t, ProgramOperation>> LostPops::Tick(const Turn& tu
   NamesByNode questions;
   for (auto& [name, pop] : pops_) {
     if (pop.is_found) {
-      if (!std::exchange(pop.goes_back, true)) programs.push_back({name, {pop.key, pop.call}});
+      if (now_us < pop.tried_us + pop.pause_us || std::exchange(pop.goes_back, true)) continue;
+      pop.tried_us = now_us;
+      programs.push_back({name, {pop.key, pop.call}});
       continue;
     }
     bool all_answered = true;
@@ -61,13 +63,15 @@ std::vector<std::pair<uint64_t, ProgramOperation>> LostPops::Tick(const Turn& tu
 void LostPops::OnPutBack(uint64_t name, const decltype(Answer::result)& result) {
   const auto found = pops_.find(name);
   if (found == pops_.end()) return;
-  found->second.goes_back = false;
-  found->second.unknown += std::holds_alternative<Unknown>(result) ? 1 : 0;
+  Pop& pop = found->second;
+  pop.goes_back = false;
+  if (std::holds_alternative<Unknown>(result))
+    pop.pause_us = std::min(2 * pop.pause_us + kAskEveryUs, kLongestPauseUs);
   // A write that too few nodes have stored spreads all the same.
   const auto* const no_quorum = std::get_if<NoQuorum>(&result);
   const bool has_run = std::holds_alternative<ProgramAnswer>(result) ||
                        (no_quorum != nullptr && no_quorum->which == 'W');
-  if (has_run || found->second.unknown == kMostUnknown) pops_.erase(found);
+  if (has_run) pops_.erase(found);
 }
 
 }  // namespace cartwheel

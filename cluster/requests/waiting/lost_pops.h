@@ -36,8 +36,8 @@ class LostPops {
   static constexpr int64_t kLongestUs = 600'000'000;
   // The search ends when all nodes of the slot have answered so often without a receipt.
   static constexpr int kMostInVain = 5;
-  // Each try with an unknown outcome may have made a duplicate.
-  static constexpr int kMostUnknown = 3;
+  // Each try with an unknown outcome may have made a duplicate. So the pauses grow, up to this.
+  static constexpr int64_t kLongestPauseUs = 8'000'000;
   static constexpr size_t kMostPops = 16 << 10;
 
   struct Pop {
@@ -45,7 +45,8 @@ class LostPops {
     std::string call;  // once it is found, the one that puts it back
     int64_t until_us = 0;
     int in_vain = 0;
-    int unknown = 0;
+    int64_t tried_us = 0;
+    int64_t pause_us = 0;
     bool is_found = false;
     bool goes_back = false;  // that program is under way
   };

@@ -2,6 +2,7 @@
 // hears nothing but what the test says.
 #include <gtest/gtest.h>
 
+#include "tests/simulation/programs.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
 #include "tests/unit/cluster/requests/lone_coordinator.h"
 #include "tests/unit/cluster/ring/ring_states.h"
@@ -142,6 +143,19 @@ TEST_F(CoordinatorWriteTest, OneCopyIsNotTwoBecauseAJoinerIsSuspected) {
   context_.liveness.Suspect(2);
   Put();
   EXPECT_FALSE(done_);
+}
+
+TEST(LostPopsTest, AnElementGoesBackHoweverOftenTheOutcomeIsUnknown) {
+  LostPops pops(nullptr);
+  const Key key{0, "q"};
+  Effects effects;
+  Turn turn{{}, &effects};
+  pops.Add(1, key, sim::MakeProgram(key, {"blpop", "q", "0"}).call, turn.now);
+  pops.Found(1, "*2\r\n$1\r\nq\r\n$3\r\njob\r\n", turn.now);
+  for (int tries = 0; tries < 10; ++tries, turn.now.mono_us += 10'000'000) {
+    ASSERT_EQ(pops.Tick(turn).size(), 1U) << tries;
+    pops.OnPutBack(1, Unknown{});
+  }
 }
 
 }  // namespace
