@@ -129,6 +129,7 @@ void Pipeline::NotePop(std::string_view call, std::string_view reply) {
 
 // The last pop goes back first, so that a list keeps its order.
 void Pipeline::PutPopsBack() {
+  if (server_->node == nullptr) return;
   for (; !put_backs_.empty() && server_->node->serves(); put_backs_.pop_back()) {
     ProgramCall push;
     CHECK(DecodeCall(put_backs_.back(), &push));

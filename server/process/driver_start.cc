@@ -57,6 +57,7 @@ Driver::Driver(CommandLine command_line) : command_line_(std::move(command_line)
 
 Driver::~Driver() {
   warm_up_.reset();
+  server_.node = nullptr;  // the clients end later
   node_.reset();
   engine_.reset();  // its threads end before the loop that they wake
   for (const int fd : client_descriptors_) close(fd);
