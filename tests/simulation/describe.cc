@@ -134,7 +134,7 @@ struct Words {
     for (Reader in(m.writes); in.ok() && !in.done();) {
       in.Varint();
       text += " " + std::string(in.Bytes());
-      text += " " + Object(in.Bytes());
+      text += " " + Object(in.Raw(in.Fixed32()));
     }
     return text;
   }
