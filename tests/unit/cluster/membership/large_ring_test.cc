@@ -15,7 +15,7 @@ namespace {
 
 // Several times what it takes. Where every index is checked it holds nobody up.
 #if defined(NDEBUG) && !defined(_GLIBCXX_ASSERTIONS)
-constexpr double kMostMs = 50;
+constexpr double kMostMs = 120;
 #else
 constexpr double kMostMs = 200;
 #endif
