@@ -113,7 +113,7 @@ bool GlobMatch::FindAfterStar(int64_t* steps) {
 }
 
 bool GlobBudget::Matches(std::string_view pattern, std::string_view text, bool ignore_case) {
-  // Go does not count the stars that it skips, nor a search that fails.
+  // Skipped stars and failed searches cost no steps in Go.
   steps_ -= static_cast<int64_t>(pattern.size() + text.size());
   return !spent() &&
          GlobMatch(pattern, text, ignore_case).Go(&steps_) == GlobMatch::Outcome::kMatches;
