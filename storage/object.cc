@@ -106,9 +106,16 @@ void MergeCovered(Object* winner, Object* covered) {
       siblings[i].bytes = copy->bytes;
     }
     // One replica may have added up the parts of a counter. The parts themselves win.
-    if (PartsIn(*copy) > PartsIn(siblings[i])) siblings[i].counter = std::move(copy->counter);
+    if (!siblings[i].counter || PartsIn(*copy) > PartsIn(siblings[i]))
+      siblings[i].counter = std::move(copy->counter);
     ++i;
   }
+}
+
+// A number was emptied because another sibling of it had expired, and that sibling is replaced. A
+// replica that still holds the value cannot find this out by its clock.
+bool EndedWithoutExpiry(const Object& object, const Sibling& sibling) {
+  return sibling.kind == Kind::kTombstone && sibling.counter && object.ExpiryOf(sibling) == 0;
 }
 
 }  // namespace
@@ -254,13 +261,19 @@ Object DeltaOf(const CausalContext& given, Sibling sibling) {
   return delta;
 }
 
-void DropDeadBytes(Object* object, const View& view) {
+bool DropDeadBytes(Object* object, const View& view) {
+  bool dropped = false;
   for (Sibling& sibling : object->siblings) {
     if (object->IsLive(sibling, view)) continue;
+    dropped = dropped || sibling.kind != Kind::kTombstone || !sibling.bytes.empty();
+    // A plain write that ends with its number must be known as a number.
+    if (!sibling.counter && sibling.LiveAt(view))
+      sibling.counter = Counter{.base = sibling.operation};
     // A node whose clock is behind must not show the emptied value as a live one.
     sibling.kind = Kind::kTombstone;
     sibling.bytes.clear();
   }
+  return dropped;
 }
 
 Object WithoutBytes(const Object& object) {
@@ -292,6 +305,7 @@ uint64_t VersionHash(const Position& position, const Object& object) {
   }
   for (const Sibling& sibling : object.siblings) append(sibling.dot.actor, sibling.dot.counter);
   for (const Sibling& sibling : object.siblings) {
+    if (EndedWithoutExpiry(object, sibling)) append(sibling.dot.actor, sibling.dot.counter);
     if (sibling.attempt == 0) continue;
     words.push_back(sibling.operation);
     words.push_back(sibling.attempt);

@@ -59,7 +59,7 @@ struct Sibling {
   // The retried siblings that this one replaced, itself or with what it replaced, the latest last.
   // What earlier attempts minted was replaced as well. Fixed with the dot.
   std::vector<Replaced> replaces = {};
-  // Of a number that INCR wrote, or that got another expiry. Fixed with the dot.
+  // Of a number that INCR wrote, that got another expiry, or that ended with one of these.
   Boxed<Counter> counter = {};
 
   // What the number grew from. A plain write is a base itself. Its operation names it and not its
@@ -147,16 +147,18 @@ void PutInto(Object* object, const CausalContext& given, Sibling sibling);
 // new sibling alone.
 Object DeltaOf(const CausalContext& given, Sibling sibling);
 
-// Makes tombstones without bytes of siblings that are expired or flushed. The version stays what it
-// is (same dots, same hash). An emptied number keeps its counter and its expiry (storage/shown.h).
-void DropDeadBytes(Object* object, const View& view);
+// Makes tombstones without bytes of siblings that are expired or flushed. Returns whether there was
+// any. The dots stay, and so does the hash, except that of a flushed number. An emptied number
+// keeps its counter and its expiry (storage/shown.h).
+bool DropDeadBytes(Object* object, const View& view);
 
 // A copy without any value bytes and parts, for listings.
 Object WithoutBytes(const Object& object);
 
-// 64 bits over (position, context, dots alive, attempts, the elements' hash): equal versions, equal
-// hashes. Never 0, which stands for "nothing there". It is what Merkle leaves add up and what
-// "same" answers compare.
+// 64 bits over the position, the context, the siblings' dots and attempts, and the elements' hash.
+// It also covers which numbers have ended without an expiry that shows it. Equal versions have
+// equal hashes. Never 0, which stands for "nothing there". Merkle leaves add it up, and "same"
+// answers compare it.
 uint64_t VersionHash(const Position& position, const Object& object);
 
 // The size in memory and on the wire, roughly; bounds use it.

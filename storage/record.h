@@ -1,6 +1,6 @@
 // Record: the stored image of one key, in every engine. The fixed head can be read without decoding
 // the object. Grammar:
-//   record := version:byte(4) version_hash:fixed64 checksum:fixed32 flags:byte
+//   record := version:byte(5) version_hash:fixed64 checksum:fixed32 flags:byte
 //             [mark:fixed64 when flags & 1] db:varint key:bytes
 //             [outline:bytes sums:bytes when flags & 4] object
 // version_hash is VersionHash of (position, object). checksum is the low half of XXH3 over all that
@@ -26,7 +26,7 @@ namespace cartwheel {
 
 // Raised with every change of a record's bytes, those of the object included. A directory of
 // another version is refused (storage/lmdb/tree.cc).
-inline constexpr uint8_t kRecordVersion = 4;
+inline constexpr uint8_t kRecordVersion = 5;
 // Flags of a record.
 inline constexpr uint8_t kRecordHasMark = 1;
 inline constexpr uint8_t kRecordHasValue = 2;

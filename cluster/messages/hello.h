@@ -25,8 +25,8 @@
 
 namespace cartwheel {
 
-inline constexpr uint64_t kBusVersion = 9;
-inline constexpr uint64_t kOldestBusVersion = 9;  // that this node still speaks
+inline constexpr uint64_t kBusVersion = 10;
+inline constexpr uint64_t kOldestBusVersion = 10;  // that this node still speaks
 inline constexpr size_t kNonceBytes = 32;
 
 struct Challenge {

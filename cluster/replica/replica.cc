@@ -468,6 +468,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
     return KeepLatest(key, std::move(current), std::move(incoming));
   }
   MergeInto(&current.object, std::move(incoming));
+  DropDeadBytes(&current.object, view);
   const uint64_t hash = VersionHash(key.position, current.object);
   if (hash == current.hash && mark == current.mark) {
     return VersionHead{hash, current.sequence, current.record_bytes};
@@ -475,7 +476,6 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   if (ByteSize(current.object) > limits_.record_max_bytes) {
     return Error(ErrorCode::kTooMany, "the versions of the key are too large together");
   }
-  DropDeadBytes(&current.object, view);
   Touch(key);
   const uint64_t sequence = Store(key, current.object, hash, mark, current);
   return VersionHead{hash, sequence, 0};

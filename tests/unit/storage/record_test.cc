@@ -56,7 +56,7 @@ TEST(Record, TheHeadIsWhereTheGrammarSays) {
   const std::string image = EncodeRecord({}, 300, "key", OneValue(), 5);
   std::string object;
   EncodeObject(OneValue(), &object);
-  EXPECT_EQ(image[0], 4);
+  EXPECT_EQ(image[0], 5);
   EXPECT_EQ(image.substr(13), std::string("\x03\x05\0\0\0\0\0\0\0\xac\x02\x03key", 15) + object);
 }
 

@@ -136,6 +136,39 @@ TEST(Shown, AllEmptiedSidesCountAgain) {
   EXPECT_EQ(Shown(Merged(emptied, later), {2500, 0}), "326");
 }
 
+// The simulator found this with seed 513246.
+TEST(Shown, RepairSeesANumberThatEndedWithAReplacedSibling) {
+  const Object one = Count({}, kLeft, "1");
+  const Object expiring = Expiring(one, kLeft, 2000);
+  const Object both = Merged(expiring, Count(one, kRight, "1"));
+  Object emptied = both;
+  DropDeadBytes(&emptied, {2000, 0});
+  EXPECT_EQ(VersionHash({}, emptied), VersionHash({}, both)) << "every clock finds this out";
+
+  const Object replacing = Set(expiring, kLeft, "x");
+  const Object here = Merged(emptied, replacing);
+  const Object there = Merged(both, replacing);
+  EXPECT_NE(VersionHash({}, here), VersionHash({}, there));
+  EXPECT_EQ(Merged(there, here), here);
+}
+
+TEST(Shown, RepairSeesAPlainWriteThatEndedWithItsNumber) {
+  const Object five = Set({}, kLeft, "5");
+  Object twin = Set({}, kRight, "5");
+  twin.siblings[0].operation = five.siblings[0].operation;
+  const Object expiring = Expiring(Count(five, kLeft, "1"), kLeft, 2000);
+  const Object both = Merged(expiring, twin);
+  Object emptied = both;
+  ASSERT_TRUE(DropDeadBytes(&emptied, {2000, 0}));
+
+  const Object replacing = Set(expiring, kLeft, "x");
+  const Object here = Merged(emptied, replacing);
+  const Object there = Merged(both, replacing);
+  EXPECT_NE(VersionHash({}, here), VersionHash({}, there));
+  EXPECT_EQ(Merged(there, here), here);
+  EXPECT_EQ(Merged(here, there), here);
+}
+
 TEST(Shown, ANumberAfterAFlushIsAnotherOne) {
   const Object old = Count({}, kLeft, "5");
   const View flushed{kNow.wall_ms, old.siblings[0].time + 1};

@@ -64,6 +64,14 @@ TEST_F(ReplicaTest, ACopyFromElsewhereIsNotCountedOn) {
   EXPECT_EQ(next.counter, 1U);
 }
 
+TEST_F(ReplicaTest, AFlushedNumberIsStoredUnderItsOwnHash) {
+  Put("k", Value("1"));
+  const Sibling number{
+      .dot = {{0xb, 1}, 1}, .time = 1, .operation = 99, .bytes = "2", .counter = Counter{}};
+  const auto head = replica_->Merge(Ref("k"), DeltaOf({}, number), {kWall, 2});
+  EXPECT_EQ(head.value().hash, VersionHash(Ref("k").position, Get("k").object));
+}
+
 TEST_F(ReplicaTest, AnArrivingObjectThatKnowsMoreOfUsClearsTheMark) {
   const Dot first = OnlyDot(Put("k", Value("1")));
   Object copy = DeltaOf({}, {.dot = {first.actor, 7}, .time = 1, .operation = 99, .bytes = "x"});

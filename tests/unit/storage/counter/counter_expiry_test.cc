@@ -98,7 +98,10 @@ class Limiter {
 
   void Sweep(size_t home) {
     Object* copy = &copies_[home];
-    if (broken_ != "forget") return DropDeadBytes(copy, ViewOf(home));
+    if (broken_ != "forget") {
+      DropDeadBytes(copy, ViewOf(home));
+      return;
+    }
     if (copy->siblings.empty() || copy->Newest(ViewOf(home)) != nullptr) return;
     Sibling gone = Plain(*copy, NextDot(home), "", now_);
     gone.kind = Kind::kTombstone;
