@@ -2,12 +2,7 @@
 
 namespace cartwheel {
 
-void Writer::Raw(std::string_view bytes) {
-  if (bytes.size() <= sizeof(buffer_)) {
-    const size_t at = MakeRoom(bytes.size());
-    size_ = at + bytes.copy(buffer_ + at, bytes.size());
-    return;
-  }
+void Writer::AppendLong(std::string_view bytes) {
   // Later fields must not make the string move a large one.
   constexpr size_t kLargeField = 64 << 10;
   if (bytes.size() >= kLargeField) out_->reserve(out_->size() + bytes.size() + kLargeField);
@@ -20,20 +15,29 @@ void Writer::Flush() {
   size_ = 0;
 }
 
-uint64_t Reader::LongVarint() {
-  uint64_t value = 0;
-  const std::string_view bytes = rest_.substr(0, 10);
-  for (size_t at = 0; at < bytes.size(); ++at) {
-    const auto byte = static_cast<uint8_t>(bytes[at]);
-    const size_t shift = 7 * at;
-    // The tenth byte holds the top bit alone; a last byte of 0 would be a second spelling.
-    if ((shift == 63 && byte > 1) || (shift > 0 && byte == 0)) break;
-    value |= static_cast<uint64_t>(byte & 0x7f) << shift;
-    if (byte >= 0x80) continue;
-    rest_.remove_prefix(at + 1);
-    return value;
+// Takes the first eight bytes at once: identifiers and times have that many.
+Reader::Parsed Reader::ParseLongVarint(std::string_view bytes) {
+  constexpr uint64_t kTopBits = 0x8080808080808080;
+  uint64_t word = kTopBits;  // the padding of a short input ends no varint
+  if (bytes.size() >= sizeof(word)) {
+    word = GetFixed64(bytes.data());
+  } else {
+    for (size_t at = bytes.size(); at-- > 0;) word = word << 8 | static_cast<uint8_t>(bytes[at]);
   }
-  return Fail();
+  const uint64_t ends = ~word & kTopBits;
+  size_t length = static_cast<size_t>(std::countr_zero(ends)) / 8 + 1;
+  word &= ends ^ (ends - 1);
+  word = (word & 0x007f007f007f007f) | (word & 0x7f007f007f007f00) >> 1;
+  word = (word & 0x00003fff00003fff) | (word & 0x3fff00003fff0000) >> 2;
+  word = (word & 0x000000000fffffff) | (word & 0x0fffffff00000000) >> 4;
+  if (ends == 0) {
+    if (bytes.size() < length) return {};
+    // The top bit of the ninth byte is the value's own, if a tenth byte of 1 follows.
+    word |= uint64_t{static_cast<uint8_t>(bytes[8])} << 56;
+    if (word >> 63 != 0 && (bytes.size() < ++length || bytes[9] != 1)) return {};
+  }
+  if (length > 1 && bytes[length - 1] == 0) return {};  // a second spelling
+  return {word, length};
 }
 
 }  // namespace cartwheel

@@ -3,6 +3,7 @@
 // and its bytes. Reader never reads past its end. After short or overlong input, it stays failed.
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -65,6 +66,15 @@ inline uint64_t GetFixed64(const char* bytes) {
   return value;
 }
 
+inline constexpr size_t kMostVarintBytes = 10;
+
+// Returns the end of what it has written.
+[[gnu::always_inline]] inline char* WriteVarint(uint64_t value, char* at) {
+  for (; value >= 0x80; value >>= 7) *at++ = static_cast<char>(value | 0x80);
+  *at++ = static_cast<char>(value);
+  return at;
+}
+
 // Appends many small fields to a string, faster than the Put functions do. It collects them on the
 // stack. They are in the string after Flush, or when the writer ends.
 class Writer {
@@ -77,93 +87,102 @@ class Writer {
   void Fixed32(uint32_t value) { Fixed(value); }
   void Fixed64(uint64_t value) { Fixed(value); }
   [[gnu::always_inline]] void Varint(uint64_t value) {
-    size_t at = MakeRoom(kMostVarintBytes);
-    for (; value >= 0x80; value >>= 7) buffer_[at++] = static_cast<char>(value | 0x80);
-    buffer_[at] = static_cast<char>(value);
-    size_ = at + 1;
+    EndAt(WriteVarint(value, MakeRoom(kMostVarintBytes)));
   }
   void Bytes(std::string_view bytes) {
     Varint(bytes.size());
     Raw(bytes);
   }
-  void Raw(std::string_view bytes);
+  [[gnu::always_inline]] void Raw(std::string_view bytes) {
+    if (bytes.size() > kMostBuffered) return AppendLong(bytes);
+    EndAt(std::copy(bytes.begin(), bytes.end(), MakeRoom(bytes.size())));
+  }
   void Flush();
 
- private:
-  static constexpr size_t kMostVarintBytes = 10;
-
-  // Returns where the bytes go.
-  [[gnu::always_inline]] size_t MakeRoom(size_t bytes) {
-    if (size_ <= sizeof(buffer_) - bytes) return size_;
-    Flush();
-    return 0;
+  static constexpr size_t kMostBuffered = 256;
+  // Returns room for so many bytes, kMostBuffered at most. The caller then says where they end.
+  [[gnu::always_inline]] char* MakeRoom(size_t bytes) {
+    if (size_ > kMostBuffered - bytes) [[unlikely]]
+      Flush();
+    return buffer_ + size_;
   }
+  void EndAt(const char* end) { size_ = static_cast<size_t>(end - buffer_); }
+
+ private:
   template <typename Integer>
   [[gnu::always_inline]] void Fixed(Integer value) {
-    const size_t at = MakeRoom(sizeof(value));
-    std::memcpy(buffer_ + at, &value, sizeof(value));
-    size_ = at + sizeof(value);
+    char* const at = MakeRoom(sizeof(value));
+    std::memcpy(at, &value, sizeof(value));
+    EndAt(at + sizeof(value));
   }
+  void AppendLong(std::string_view bytes);
 
   std::string* out_;
   size_t size_ = 0;
-  char buffer_[256];
+  char buffer_[kMostBuffered];
 };
 
+// Its small functions are always inlined: the reader can then stay in registers.
 class Reader {
  public:
-  explicit Reader(std::string_view bytes) : rest_(bytes) {}
+  explicit Reader(std::string_view bytes) : at_(bytes.data()), end_(at_ + bytes.size()) {}
 
   // After a failed read every value is 0 or empty and ok() stays false.
-  uint8_t Byte() {
-    if (rest_.empty()) return static_cast<uint8_t>(Fail());
-    const auto byte = static_cast<uint8_t>(rest_[0]);
-    rest_.remove_prefix(1);
-    return byte;
-  }
-  uint32_t Fixed32() {
-    if (rest_.size() < 4) return static_cast<uint32_t>(Fail());
-    const uint32_t value = GetFixed32(rest_.data());
-    rest_.remove_prefix(4);
-    return value;
-  }
-  uint64_t Fixed64() {
-    if (rest_.size() < 8) return Fail();
-    const uint64_t value = GetFixed64(rest_.data());
-    rest_.remove_prefix(8);
-    return value;
-  }
+  [[gnu::always_inline]] uint8_t Byte() { return Fixed<uint8_t>(); }
+  [[gnu::always_inline]] uint32_t Fixed32() { return Fixed<uint32_t>(); }
+  [[gnu::always_inline]] uint64_t Fixed64() { return Fixed<uint64_t>(); }
   [[gnu::always_inline]] uint64_t Varint() {
-    if (!rest_.empty() && static_cast<uint8_t>(rest_[0]) < 0x80) return Byte();
-    return LongVarint();
+    if (at_ != end_ && static_cast<uint8_t>(*at_) < 0x80) [[likely]]
+      return static_cast<uint8_t>(*at_++);
+    const Parsed parsed = ParseLongVarint(rest());
+    if (parsed.length == 0) Fail();
+    at_ += parsed.length;
+    return parsed.value;
   }
   // A varint length and that many bytes.
-  std::string_view Bytes() { return Raw(Varint()); }
+  [[gnu::always_inline]] std::string_view Bytes() { return Raw(Varint()); }
   // Exactly that many bytes.
-  std::string_view Raw(uint64_t length) {
-    if (length > rest_.size()) {
-      Fail();
-      return {};
-    }
-    const std::string_view bytes = rest_.substr(0, length);
-    rest_.remove_prefix(length);
-    return bytes;
+  [[gnu::always_inline]] std::string_view Raw(uint64_t length) {
+    if (!Has(length)) return {};
+    at_ += length;
+    return {at_ - length, length};
   }
 
   bool ok() const { return ok_; }
-  bool done() const { return ok_ && rest_.empty(); }
-  std::string_view rest() const { return rest_; }
+  bool done() const { return ok_ && at_ == end_; }
+  std::string_view rest() const { return {at_, static_cast<size_t>(end_ - at_)}; }
 
  private:
-  uint64_t LongVarint();
+  // Both are 0 if the bytes are malformed.
+  struct Parsed {
+    uint64_t value = 0;
+    size_t length = 0;
+  };
+  static Parsed ParseLongVarint(std::string_view bytes);
+
+  template <typename Integer>
+  [[gnu::always_inline]] Integer Fixed() {
+    if (!Has(sizeof(Integer))) return 0;
+    Integer value;
+    std::memcpy(&value, at_, sizeof(value));
+    at_ += sizeof(value);
+    return value;
+  }
+  // Fails if fewer bytes are left.
+  [[gnu::always_inline]] bool Has(uint64_t bytes) {
+    if (bytes <= rest().size()) [[likely]]
+      return true;
+    Fail();
+    return false;
+  }
   // Discards the rest of the input.
-  uint64_t Fail() {
+  void Fail() {
     ok_ = false;
-    rest_ = {};
-    return 0;
+    at_ = end_;
   }
 
-  std::string_view rest_;
+  const char* at_;
+  const char* end_;
   bool ok_ = true;
 };
 

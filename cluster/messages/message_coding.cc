@@ -1,24 +1,30 @@
 #include "cluster/messages/message_coding.h"
 
+#include <algorithm>
+#include <charconv>
+
 namespace cartwheel::coding {
 namespace {
 
-void WriteDigits(size_t number, Writer* out) {
-  if (number >= 10) WriteDigits(number / 10, out);
-  out->Byte('0' + number % 10);
+char* EndLine(char* at) { return std::copy_n("\r\n", 2, at); }
+
+[[gnu::always_inline]] inline void WriteLength(char type, size_t length, Writer* out) {
+  constexpr size_t kMostDigits = 20;
+  char* at = out->MakeRoom(1 + kMostDigits + 2);
+  *at++ = type;
+  if (length >= 100) {
+    at = std::to_chars(at, at + kMostDigits, length).ptr;
+  } else {
+    if (length >= 10) *at++ = static_cast<char>('0' + length / 10);
+    *at++ = static_cast<char>('0' + length % 10);
+  }
+  out->EndAt(EndLine(at));
 }
 
-void EndLine(Writer* out) {
-  out->Byte('\r');
-  out->Byte('\n');
-}
-
-void WriteField(std::string_view field, Writer* out) {
-  out->Byte('$');
-  WriteDigits(field.size(), out);
-  EndLine(out);
-  if (!field.empty()) out->Raw(field);
-  EndLine(out);
+[[gnu::always_inline]] inline void WriteField(std::string_view field, Writer* out) {
+  WriteLength('$', field.size(), out);
+  out->Raw(field);
+  out->EndAt(EndLine(out->MakeRoom(2)));
 }
 
 }  // namespace
@@ -26,9 +32,7 @@ void WriteField(std::string_view field, Writer* out) {
 void AppendFrame(const Head& head, std::initializer_list<std::string_view> fields,
                  std::string* out) {
   Writer writer(out);
-  writer.Byte('*');
-  WriteDigits(1 + fields.size(), &writer);
-  EndLine(&writer);
+  WriteLength('*', 1 + fields.size(), &writer);
   WriteField(head.view(), &writer);
   for (const std::string_view field : fields) WriteField(field, &writer);
 }

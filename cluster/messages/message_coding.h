@@ -18,12 +18,9 @@ class Head {
  public:
   explicit Head(uint8_t type) { bytes_[size_++] = static_cast<char>(type); }
 
-  Head& Number(uint64_t value) {
-    CHECK(size_ + 10 <= sizeof(bytes_));
-    size_t at = size_;
-    for (; value >= 0x80; value >>= 7) bytes_[at++] = static_cast<char>(value | 0x80);
-    bytes_[at] = static_cast<char>(value);
-    size_ = at + 1;
+  [[gnu::always_inline]] Head& Number(uint64_t value) {
+    CHECK(size_ + kMostVarintBytes <= sizeof(bytes_));
+    size_ = static_cast<size_t>(WriteVarint(value, bytes_ + size_) - bytes_);
     return *this;
   }
 
@@ -53,7 +50,7 @@ class FrameReader {
  public:
   explicit FrameReader(Fields fields) : head_(fields[0].substr(1)), fields_(fields) {}
 
-  uint64_t Number() { return head_.Varint(); }
+  [[gnu::always_inline]] uint64_t Number() { return head_.Varint(); }
   int64_t Signed() { return static_cast<int64_t>(Number()); }
   // A number of at most `max`, as an integer or enumeration.
   template <typename T>

@@ -59,6 +59,23 @@ TEST(Coding, EverythingRoundTrips) {
   EXPECT_TRUE(reader.done());
 }
 
+TEST(Coding, AVarintHasOneSpellingWhateverFollowsIt) {
+  constexpr char kBytes[] = {0, 1, 2, 0x7f, '\x80', '\x80', '\x81', '\xaa', '\xff', '\xff'};
+  Random random(1);
+  for (int round = 0; round < 200'000; ++round) {
+    std::string bytes(random.Below(13), '\xff');
+    for (size_t at = random.Below(10); at < bytes.size(); ++at) {
+      bytes[at] = kBytes[random.Below(std::size(kBytes))];
+    }
+    Reader reader(bytes);
+    std::string again;
+    PutVarint(&again, reader.Varint());
+    if (reader.ok()) {
+      ASSERT_EQ(again.append(reader.rest()), bytes);
+    }
+  }
+}
+
 TEST(Coding, AFailedReaderStaysFailed) {
   Reader reader("\x01\x02\x03");
   EXPECT_EQ(reader.Fixed32(), 0u);
