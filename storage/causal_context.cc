@@ -62,6 +62,7 @@ absl::InlinedVector<CausalContext::Entry, 1>::const_iterator CausalContext::Lowe
 }
 
 uint64_t CausalContext::Contiguous(const Actor& actor) const {
+  if (vector_.size() == 1) return vector_[0].actor == actor ? vector_[0].counter : 0;
   const auto entry = LowerBound(actor);
   return entry != vector_.end() && entry->actor == actor ? entry->counter : 0;
 }

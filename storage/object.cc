@@ -1,5 +1,7 @@
 #include "storage/object.h"
 
+#include <absl/container/fixed_array.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -289,30 +291,28 @@ Object WithoutBytes(const Object& object) {
 }
 
 uint64_t VersionHash(const Position& position, const Object& object) {
-  // Long enough on the stack for one actor and a few siblings, the common object.
-  absl::InlinedVector<uint64_t, 32> words{position.slot, position.high, position.low,
-                                          object.context.vector().size(),
-                                          object.context.cloud().size()};
-  const auto append = [&words](const Actor& actor, uint64_t counter) {
-    words.push_back(actor.node);
-    words.push_back(actor.birth);
-    words.push_back(counter);
+  // The stack has room for one actor and a few siblings, the common object.
+  absl::FixedArray<uint64_t, 48> words(6 + 4 * object.context.size() + 8 * object.siblings.size());
+  uint64_t* end = words.data();
+  const auto add = [&end](auto... numbers) { ((*end++ = numbers), ...); };
+  const auto append = [&add](const Actor& actor, uint64_t counter) {
+    add(actor.node, actor.birth, counter);
   };
+  add(position.slot, position.high, position.low, object.context.vector().size(),
+      object.context.cloud().size());
   for (const auto& entry : object.context.vector()) append(entry.actor, entry.counter);
   for (const DotRun& run : object.context.cloud()) {
     append(run.actor, run.first);
-    words.push_back(run.last);
+    add(run.last);
   }
   for (const Sibling& sibling : object.siblings) append(sibling.dot.actor, sibling.dot.counter);
   for (const Sibling& sibling : object.siblings) {
     if (EndedWithoutExpiry(object, sibling)) append(sibling.dot.actor, sibling.dot.counter);
-    if (sibling.attempt == 0) continue;
-    words.push_back(sibling.operation);
-    words.push_back(sibling.attempt);
+    if (sibling.attempt != 0) add(sibling.operation, sibling.attempt);
   }
-  if (object.elements) words.push_back(object.elements->Hash());
+  if (object.elements) add(object.elements->Hash());
   const uint64_t hash =
-      Hash64({reinterpret_cast<const char*>(words.data()), words.size() * sizeof(uint64_t)});
+      Hash64({reinterpret_cast<const char*>(words.data()), reinterpret_cast<const char*>(end)});
   return hash == 0 ? 1 : hash;
 }
 

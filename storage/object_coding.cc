@@ -27,9 +27,13 @@ constexpr uint8_t kRetried = 2;
 constexpr uint8_t kReplaces = 4;
 constexpr uint8_t kCounts = 8;
 
-Actors ActorsOf(const CausalContext& context) {
-  Actors actors(context.vector().begin(), context.vector().end());
-  if (context.cloud().empty()) return actors;
+using ActorList = absl::InlinedVector<CausalContext::Entry, 4>;
+
+// `room` holds the list if the context's own vector is not enough.
+Actors ActorsOf(const CausalContext& context, ActorList* room) {
+  if (context.cloud().empty()) return context.vector();
+  ActorList& actors = *room;
+  actors.assign(context.vector().begin(), context.vector().end());
   for (const DotRun& run : context.cloud()) actors.push_back({run.actor, 0});
   // Of one actor's entries the one of the vector is the first then, and stays.
   std::sort(actors.begin(), actors.end(), [](const auto& a, const auto& b) {
@@ -40,13 +44,13 @@ Actors ActorsOf(const CausalContext& context) {
   return actors;
 }
 
-uint64_t IndexOf(const Actors& actors, const Actor& actor) {
+[[gnu::always_inline]] inline uint64_t IndexOf(Actors actors, const Actor& actor) {
   const uint64_t index = FindActor(actors, actor);
   CHECK(index < actors.size());
   return index;
 }
 
-void WriteContext(const CausalContext& context, const Actors& actors, Writer* out) {
+void WriteContext(const CausalContext& context, Actors actors, Writer* out) {
   out->Varint(actors.size());
   for (const auto& entry : actors) {
     out->Fixed64(entry.actor.node);
@@ -72,7 +76,8 @@ void WriteReplaces(const std::vector<Replaced>& replaces, Writer* out) {
 // With a rope, `text` is its tail.
 void WriteObject(const Object& object, std::string* text, Rope* rope) {
   Writer out(text);
-  const Actors actors = ActorsOf(object.context);
+  ActorList room;
+  const Actors actors = ActorsOf(object.context, &room);
   WriteContext(object.context, actors, &out);
   out.Varint(object.siblings.size());
   for (const Sibling& sibling : object.siblings) {
@@ -102,14 +107,14 @@ void WriteObject(const Object& object, std::string* text, Rope* rope) {
 }
 
 // Reads {actor:varint counter:varint}.
-std::optional<Dot> ReadDot(Reader* reader, const Actors& actors) {
+[[gnu::always_inline]] inline std::optional<Dot> ReadDot(Reader* reader, Actors actors) {
   const uint64_t index = reader->Varint();
   const uint64_t counter = reader->Varint();
   if (!reader->ok() || index >= actors.size() || counter == 0) return std::nullopt;
   return Dot{actors[static_cast<size_t>(index)].actor, counter};
 }
 
-bool ReadActors(Reader* reader, Actors* actors) {
+bool ReadActors(Reader* reader, ActorList* actors) {
   const auto count = ReadCount(reader, kLeastActorBytes);
   if (!count) return false;
   for (size_t i = 0; i < *count; ++i) {
@@ -121,7 +126,7 @@ bool ReadActors(Reader* reader, Actors* actors) {
   return reader->ok();
 }
 
-bool ReadContext(Reader* reader, Actors* actors, CausalContext* context) {
+bool ReadContext(Reader* reader, ActorList* actors, CausalContext* context) {
   if (!ReadActors(reader, actors)) return false;
   const auto count = ReadCount(reader, kLeastRunBytes);
   if (!count) return false;
@@ -163,7 +168,7 @@ bool ReadReplaces(Reader* reader, std::vector<Replaced>* replaces) {
 }
 
 // Without a source the sibling gets no bytes.
-bool ReadSibling(Reader* reader, const Actors& actors, const Bytes* source, Sibling* sibling) {
+bool ReadSibling(Reader* reader, Actors actors, const Bytes* source, Sibling* sibling) {
   const auto dot = ReadDot(reader, actors);
   if (!dot) return false;
   sibling->dot = *dot;
@@ -182,20 +187,16 @@ bool ReadSibling(Reader* reader, const Actors& actors, const Bytes* source, Sibl
     if (sibling->attempt == 0) return false;
   }
   if ((kind & kReplaces) != 0 && !ReadReplaces(reader, &sibling->replaces)) return false;
-  if ((kind & kCounts) == 0) return true;
-  auto counter = ReadCounter(reader, actors);
-  if (!counter) return false;
-  sibling->counter = *std::move(counter);
-  return true;
+  return (kind & kCounts) == 0 || ReadCounter(reader, actors, &sibling->counter);
 }
 
 // In order, inside the context, and no dot twice.
 bool AreSiblings(const Object& object) {
   const auto& siblings = object.siblings;
+  if (siblings.size() == 1) return object.context.Contains(siblings[0].dot);
   std::vector<Dot> dots;
   for (size_t i = 0; i < siblings.size(); ++i) {
     if (!object.context.Contains(siblings[i].dot)) return false;
-    if (siblings.size() == 1) return true;
     if (i > 0 && !siblings[i - 1].NewerThan(siblings[i])) return false;
     dots.push_back(siblings[i].dot);
   }
@@ -207,19 +208,21 @@ bool AreSiblings(const Object& object) {
 
 void EncodeContext(const CausalContext& context, std::string* out) {
   Writer writer(out);
-  WriteContext(context, ActorsOf(context), &writer);
+  ActorList room;
+  WriteContext(context, ActorsOf(context, &room), &writer);
 }
 
 Result<CausalContext> DecodeContext(std::string_view bytes) {
   Reader reader(bytes);
-  Actors actors;
+  ActorList actors;
   CausalContext context;
   if (ReadContext(&reader, &actors, &context) && reader.done()) return context;
   return Error(ErrorCode::kInvalid, "malformed causal context");
 }
 
 void EncodeObject(const Object& object, std::string* out) {
-  if (const size_t size = ByteSize(object); size >= kLargeObject) {
+  const bool is_plain = object.siblings.size() <= 1 && !object.elements;  // Writer makes its room
+  if (const size_t size = is_plain ? 0 : ByteSize(object); size >= kLargeObject) {
     constexpr size_t kReplacesBytes = 9 * kMostReplaced;
     out->reserve(out->size() + size + object.siblings.size() * kReplacesBytes + kLargeObject);
   }
@@ -242,7 +245,7 @@ namespace {
 
 bool Decode(std::string_view bytes, const Bytes* source, bool intact, Object* object) {
   Reader reader(bytes);
-  Actors actors;
+  ActorList actors;
   if (!ReadContext(&reader, &actors, &object->context)) return false;
   const auto count = ReadCount(&reader, kLeastSiblingBytes);
   if (!count) return false;

@@ -55,11 +55,7 @@ bool ReadEntry(Reader* reader, const ActorIndex& actors, Entry* entry) {
     entry->expires_at_ms = static_cast<int64_t>(reader->Varint());
     if (entry->expires_at_ms == 0) return false;
   }
-  if ((flags & kHasCounter) != 0) {
-    auto parts = ReadCounter(reader, {});
-    if (!parts) return false;
-    entry->counter = *std::move(parts);
-  }
+  if ((flags & kHasCounter) != 0 && !ReadCounter(reader, {}, &entry->counter)) return false;
   entry->value = reader->Bytes();
   return reader->ok();
 }

@@ -17,42 +17,34 @@ int64_t ReadSigned(Reader* reader) {
   return static_cast<int64_t>(bits >> 1 ^ (0 - (bits & 1)));
 }
 
-std::optional<Actor> ReadActor(Reader* reader, const Actors& actors) {
+bool ReadActor(Reader* reader, Actors actors, Actor* actor) {
   const uint64_t index = reader->Varint();
-  if (index < actors.size()) return actors[static_cast<size_t>(index)].actor;
-  const uint64_t node = reader->Fixed64();
-  const Actor actor{node, reader->Fixed64()};
-  if (index > actors.size() || FindActor(actors, actor) < actors.size()) return std::nullopt;
-  return actor;
+  if (index < actors.size()) {
+    *actor = actors[static_cast<size_t>(index)].actor;
+    return true;
+  }
+  *actor = {reader->Fixed64(), reader->Fixed64()};
+  return index == actors.size() && FindActor(actors, *actor) == actors.size();
 }
 
-std::optional<CounterPart> ReadPart(Reader* reader, const Actors& actors) {
-  const auto actor = ReadActor(reader, actors);
+bool ReadPart(Reader* reader, Actors actors, CounterPart* part) {
+  if (!ReadActor(reader, actors, &part->first.actor)) return false;
   const uint64_t first = reader->Varint();
   const uint64_t more = reader->Varint();
   const int64_t whole = ReadSigned(reader);
   const int64_t fraction = ReadSigned(reader);
-  const bool sound = reader->ok() && actor && first != 0 && first <= CausalContext::kMaxCounter &&
-                     more <= CausalContext::kMaxCounter && fraction > -kAmountOfOne &&
-                     fraction < kAmountOfOne &&
-                     (whole == 0 || fraction == 0 || (whole < 0) == (fraction < 0));
-  if (!sound) return std::nullopt;
-  const CounterPart part{
-      {*actor, first}, more == 0 ? 0 : first + more - 1, AmountOf(whole) + fraction};
-  return InRange(part.sum) ? std::optional(part) : std::nullopt;
+  part->first.counter = first;
+  part->latest = more == 0 ? 0 : first + more - 1;
+  part->sum = AmountOf(whole) + fraction;
+  return reader->ok() && first != 0 && first <= CausalContext::kMaxCounter &&
+         more <= CausalContext::kMaxCounter && fraction > -kAmountOfOne &&
+         fraction < kAmountOfOne &&
+         (whole == 0 || fraction == 0 || (whole < 0) == (fraction < 0)) && InRange(part->sum);
 }
 
 }  // namespace
 
-uint64_t FindActor(const Actors& actors, const Actor& actor) {
-  const auto entry =
-      std::lower_bound(actors.begin(), actors.end(), actor,
-                       [](const CausalContext::Entry& a, const Actor& b) { return a.actor < b; });
-  const bool found = entry != actors.end() && entry->actor == actor;
-  return found ? static_cast<uint64_t>(entry - actors.begin()) : actors.size();
-}
-
-void WriteCounter(const Counter& counter, const Actors& actors, Writer* out) {
+void WriteCounter(const Counter& counter, Actors actors, Writer* out) {
   out->Fixed64(counter.base);
   out->Varint(counter.parts.size());
   for (const CounterPart& part : counter.parts) {
@@ -64,22 +56,30 @@ void WriteCounter(const Counter& counter, const Actors& actors, Writer* out) {
     }
     out->Varint(part.first.counter);
     out->Varint(part.latest == 0 ? 0 : part.latest - part.first.counter + 1);
-    PutSigned(out, static_cast<int64_t>(part.sum / kAmountOfOne));
-    PutSigned(out, static_cast<int64_t>(part.sum % kAmountOfOne));
+    const auto whole = static_cast<int64_t>(part.sum / kAmountOfOne);
+    PutSigned(out, whole);
+    PutSigned(out, static_cast<int64_t>(part.sum - AmountOf(whole)));
   }
 }
 
-std::optional<Counter> ReadCounter(Reader* reader, const Actors& actors) {
-  Counter counter{.base = reader->Fixed64()};
+[[gnu::flatten]] bool ReadCounter(Reader* reader, Actors actors, Boxed<Counter>* counter) {
+  *counter = Counter{.base = reader->Fixed64()};
   const auto count = ReadCount(reader, kLeastPartBytes);
-  if (!count) return std::nullopt;
-  counter.parts.reserve(*count);
+  if (!count) return false;
+  CounterParts& parts = (*counter)->parts;
   for (size_t i = 0; i < *count; ++i) {
-    const auto part = ReadPart(reader, actors);
-    if (!part || (i > 0 && counter.parts.back().first >= part->first)) return std::nullopt;
-    counter.parts.push_back(*part);
+    if (!ReadPart(reader, actors, &parts.emplace_back())) return false;
+    if (i > 0 && parts[i - 1].first >= parts[i].first) return false;
   }
-  return counter;
+  return true;
+}
+
+void SkipCounter(Reader* reader, size_t actors) {
+  reader->Fixed64();
+  for (uint64_t parts = reader->Varint(); parts > 0 && reader->ok(); --parts) {
+    if (reader->Varint() == actors) reader->Raw(sizeof(Actor));
+    for (int number = 0; number < 4; ++number) reader->Varint();
+  }
 }
 
 }  // namespace cartwheel

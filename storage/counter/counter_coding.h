@@ -2,12 +2,13 @@
 // The grammar is in object.h. Only object_coding.cc needs this.
 #pragma once
 
-#include <absl/container/inlined_vector.h>
-
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 
+#include "base/boxed.h"
 #include "base/coding.h"
 #include "storage/causal_context.h"
 #include "storage/counter/counter.h"
@@ -15,10 +16,15 @@
 namespace cartwheel {
 
 // All actors of a context, sorted; counter 0 for those in the cloud only.
-using Actors = absl::InlinedVector<CausalContext::Entry, 4>;
+using Actors = std::span<const CausalContext::Entry>;
 
 // The place of an actor in the list; the list's length if it is not there.
-uint64_t FindActor(const Actors& actors, const Actor& actor);
+inline uint64_t FindActor(Actors actors, const Actor& actor) {
+  if (!actors.empty() && actors.front().actor == actor) return 0;  // most keys have one
+  const auto entry = std::ranges::lower_bound(actors, actor, {}, &CausalContext::Entry::actor);
+  const bool found = entry != actors.end() && entry->actor == actor;
+  return found ? static_cast<uint64_t>(entry - actors.begin()) : actors.size();
+}
 
 // A list's length, or nothing if that many elements cannot follow.
 [[gnu::always_inline]] inline std::optional<size_t> ReadCount(Reader* reader, size_t least_bytes) {
@@ -28,8 +34,10 @@ uint64_t FindActor(const Actors& actors, const Actor& actor);
   return static_cast<size_t>(count);
 }
 
-void WriteCounter(const Counter& counter, const Actors& actors, Writer* out);
-// Nothing for what WriteCounter would not have written.
-std::optional<Counter> ReadCounter(Reader* reader, const Actors& actors);
+void WriteCounter(const Counter& counter, Actors actors, Writer* out);
+// Returns false for what WriteCounter would not have written.
+bool ReadCounter(Reader* reader, Actors actors, Boxed<Counter>* counter);
+// For bytes that WriteCounter has written with so many actors.
+void SkipCounter(Reader* reader, size_t actors);
 
 }  // namespace cartwheel
