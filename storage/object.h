@@ -192,6 +192,10 @@ Result<Object> DecodeObject(std::string_view bytes);
 bool DecodeObject(std::string_view bytes, Object* object, const Bytes& source = {});
 // For the object of an intact record: does not look at the single elements of a collection.
 bool DecodeIntactObject(std::string_view bytes, Object* object, const Bytes& source = {});
+// Whether `next` replaces all of an intact encoded object, and shares no sibling with it. Their
+// merge is then just `next`. Costs far less than decoding. For rare forms it says false in any
+// case.
+bool Supersedes(const Object& next, std::string_view bytes);
 void EncodeReplaces(const std::vector<Replaced>& replaces, std::string* out);
 bool DecodeReplaces(std::string_view bytes, std::vector<Replaced>* replaces);
 

@@ -279,6 +279,32 @@ bool DecodeOutline(std::string_view bytes, Object* object) {
   return Decode(bytes, nullptr, true, object);
 }
 
+bool Supersedes(const Object& next, std::string_view bytes) {
+  if (next.elements) return false;
+  Reader reader(bytes);
+  const uint64_t actors = reader.Varint();
+  for (uint64_t i = 0; i < actors; ++i) {
+    const DotRun seen{{reader.Fixed64(), reader.Fixed64()}, 1, reader.Varint()};
+    if (!reader.ok() || !next.context.ContainsRun(seen)) return false;
+    for (const Sibling& sibling : next.siblings) {
+      if (sibling.dot.actor == seen.actor && sibling.dot.counter <= seen.last) return false;
+    }
+  }
+  const uint64_t runs = reader.Varint();
+  if (runs != 0 || reader.Varint() != 1) return false;
+  // Only the end of the one sibling shows whether elements follow.
+  reader.Varint();
+  reader.Varint();
+  reader.Fixed64();
+  reader.Fixed64();
+  reader.Varint();
+  const uint8_t kind = reader.Byte();
+  reader.Bytes();
+  if ((kind & (kRetried | kReplaces)) != 0) return false;
+  if ((kind & kCounts) != 0) SkipCounter(&reader, actors);
+  return reader.done();
+}
+
 Result<Object> DecodeObject(std::string_view bytes) {
   Object object;
   if (!DecodeObject(bytes, &object)) return Error(ErrorCode::kInvalid, "malformed object");

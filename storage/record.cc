@@ -53,14 +53,18 @@ bool RecordView::IsPieceIntact(size_t index) const {
 }
 
 void AppendRecord(uint64_t version_hash, uint32_t db, std::string_view key, const Object& object,
-                  uint64_t mark, std::string* image) {
+                  uint64_t mark, std::string* image, std::string_view encoded) {
   if (NeedsPieces(object)) {
     image->append(RecordDraft(version_hash, db, key, object, mark).Finish().view());
     return;
   }
   const size_t begin = image->size();
   BeginRecord({version_hash, mark, HoldsValue(object), db, key, {}, {}, {}}, false, image);
-  EncodeObject(object, image);
+  if (encoded.empty()) {
+    EncodeObject(object, image);
+  } else {
+    image->append(encoded);
+  }
   EndRecord(begin, image->size(), version_hash, image);
 }
 

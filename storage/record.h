@@ -56,9 +56,10 @@ struct RecordView {
   bool IsPieceIntact(size_t index) const;
 };
 
-// Appends a record; `version_hash` is VersionHash of the position and the object.
+// Appends a record; `version_hash` is VersionHash of the position and the object. A caller that has
+// the object's bytes passes them as `encoded`.
 void AppendRecord(uint64_t version_hash, uint32_t db, std::string_view key, const Object& object,
-                  uint64_t mark, std::string* image);
+                  uint64_t mark, std::string* image, std::string_view encoded = {});
 std::string EncodeRecord(const Position& position, uint32_t db, std::string_view key,
                          const Object& object, uint64_t mark);
 // The same in two steps, between which the caller appends the object.

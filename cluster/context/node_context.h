@@ -223,7 +223,8 @@ struct NodeContext {
     if (IsKept(&key)) ++counters.hints_stored;
     return replica.Rewrite(key, std::move(current), ViewOf(key.db, now));
   }
-  Result<VersionHead> MergeAt(KeyRef key, Object&& object, const Now& now) {
+  Result<VersionHead> MergeAt(KeyRef key, Object&& object, const Now& now,
+                              std::string_view encoded = {}) {
     if (IsKept(&key)) {
       if (auto room = RoomForHint(); !room) return tl::unexpected(room.error());
     }
@@ -232,7 +233,7 @@ struct NodeContext {
       return Error(ErrorCode::kFull, "no room on this node");
     }
     NoteChanged(key);
-    return replica.Merge(key, std::move(object), ViewOf(key.db, now));
+    return replica.Merge(key, std::move(object), ViewOf(key.db, now), encoded);
   }
 
  private:

@@ -110,6 +110,11 @@ Result<void> Replica::Load(const KeyRef& key, StoredVersion* version, const Repl
   auto record = Find(key, version, kLargeObjectBytes);
   if (!record) return tl::unexpected(record.error());
   if (!record->has_value()) return {};
+  // Merge must see the context of a marked copy, to notice amnesia.
+  if (by.successor != nullptr && (*record)->mark == 0 &&
+      version->record_bytes < kLargeObjectBytes && Supersedes(*by.successor, (*record)->object)) {
+    return {};
+  }
   if ((*record)->CountPieces() > 0 && (by.all || by.context != nullptr)) {
     version->mark = (*record)->mark;
     if (DecodeOutline((*record)->outline, &version->object) && Replaces(by, version->object))
@@ -238,7 +243,7 @@ void Replica::NoteMany(const KeyRef& key, const Object& next) {
 }
 
 uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
-                        const VersionHead& before) {
+                        const VersionHead& before, std::string_view encoded) {
   if (key.hint_for != 0 && Caches(key.db)) {
     if (MayEvict(key.db, object)) {
       GiveUp(key, object.LatestTime(), before.hash);
@@ -251,7 +256,7 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
     large = RecordDraft(hash, key.db, key.bytes, object, mark);
   } else {
     image_.clear();
-    AppendRecord(hash, key.db, key.bytes, object, mark, &image_);
+    AppendRecord(hash, key.db, key.bytes, object, mark, &image_, encoded);
     if (image_.size() > kKeptImageBytes) large = RecordDraft(std::exchange(image_, {}));
   }
   expiring_stored_ += Expires(object) ? 1 : 0;
@@ -415,7 +420,12 @@ Minted Replica::Overwrite(const KeyRef& key, StoredVersion&& current, Overwritin
   }
   CoverReplaced(std::move(seen), by.time, &next);
   NoteMany(key, next);
-  minted.sequence = Store(key, next, VersionHash(key.position, next), mark, before);
+  if (!NeedsPieces(next)) {
+    delta_.clear();
+    EncodeObject(next, &delta_);
+    minted.encoded = delta_;
+  }
+  minted.sequence = Store(key, next, VersionHash(key.position, next), mark, before, minted.encoded);
   return minted;
 }
 
@@ -433,10 +443,11 @@ bool Replica::WasReaped(const KeyRef& key, const Object& incoming, const Object&
                      [&](const Sibling& s) { return current.context.Contains(s.dot); });
 }
 
-Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const View& view) {
+Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const View& view,
+                                   std::string_view encoded) {
   StoredVersion current;
   // Over a damaged copy as over none. A sibling that both have is taken from the incoming object.
-  const Replacing by{.context = &incoming.context};
+  const Replacing by{.context = &incoming.context, .successor = is_cache() ? nullptr : &incoming};
   if (auto done = Load(key, &current, by); !done && done.error().code != ErrorCode::kDamaged) {
     return tl::unexpected(std::move(done.error()));
   }
@@ -467,17 +478,21 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
     current.mark = mark;
     return KeepLatest(key, std::move(current), std::move(incoming));
   }
-  MergeInto(&current.object, std::move(incoming));
-  DropDeadBytes(&current.object, view);
-  const uint64_t hash = VersionHash(key.position, current.object);
+  // Most writes replace all that was there. Then there is nothing to merge or to encode.
+  const bool is_all =
+      current.object.context.empty() && !current.object.elements && !incoming.elements;
+  if (!is_all) MergeInto(&current.object, std::move(incoming));
+  Object& merged = is_all ? incoming : current.object;
+  if (DropDeadBytes(&merged, view) || !is_all) encoded = {};
+  const uint64_t hash = VersionHash(key.position, merged);
   if (hash == current.hash && mark == current.mark) {
     return VersionHead{hash, current.sequence, current.record_bytes};
   }
-  if (ByteSize(current.object) > limits_.record_max_bytes) {
+  if (ByteSize(merged) > limits_.record_max_bytes) {
     return Error(ErrorCode::kTooMany, "the versions of the key are too large together");
   }
   Touch(key);
-  const uint64_t sequence = Store(key, current.object, hash, mark, current);
+  const uint64_t sequence = Store(key, merged, hash, mark, current, encoded);
   return VersionHead{hash, sequence, 0};
 }
 

@@ -59,6 +59,7 @@ struct StoredVersion : VersionHead {
 struct Replacing {
   bool all = false;
   const CausalContext* context = nullptr;
+  const Object* successor = nullptr;  // if it supersedes the copy, Load leaves the object empty
 };
 
 inline constexpr size_t kAnySize = SIZE_MAX;
@@ -100,7 +101,8 @@ struct Overwriting {
 struct Minted {
   Object delta;  // {context + dots, what was minted}: what the other replicas merge
   uint64_t sequence = 0;
-  bool fresh = false;  // nothing lived under the key here before
+  bool fresh = false;             // nothing lived under the key here before
+  std::string_view encoded = {};  // the delta's bytes, if known; valid until the next write
 };
 
 struct ReplicaLimits {
@@ -174,8 +176,9 @@ class Replica {
   uint64_t TimeAbove(uint64_t covered, int64_t wall_ms);
   // Merges another's object into this copy. Nothing is written when it adds nothing, when it adds
   // only what was reaped here a moment ago, or (kTooMany) when both together are too large for a
-  // record.
-  Result<VersionHead> Merge(const KeyRef& key, Object&& incoming, const View& view);
+  // record. A caller that has the bytes of `incoming` passes them as `encoded`.
+  Result<VersionHead> Merge(const KeyRef& key, Object&& incoming, const View& view,
+                            std::string_view encoded = {});
 
   // Whether the engine has no room for such a write.
   bool Refuses(bool has_value) const {
@@ -280,7 +283,7 @@ class Replica {
   VersionHead Before(const KeyRef& key, StoredVersion* current);
   // Returns the storage sequence. `hash` is VersionHash of the object, `before` what stood there.
   uint64_t Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
-                 const VersionHead& before);
+                 const VersionHead& before, std::string_view encoded = {});
   bool WasReaped(const KeyRef& key, const Object& incoming, const Object& current,
                  const View& view) const;
   // To be called before the record changes: by `object`, or by dropping it if there is none.
@@ -313,6 +316,7 @@ class Replica {
   std::set<Position> missing_;  // set aside in this run, nothing stored there since
   std::optional<ManySiblings> many_siblings_;
   std::string image_;  // of the record that is being stored
+  std::string delta_;  // Minted::encoded
 };
 
 }  // namespace cartwheel

@@ -433,24 +433,23 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
     }
     version.object = std::move(entry.object);
     const KeyRef key{round.places[entry.number], entry.key.db, entry.key.bytes, op->hint_for};
-    Minted minted;
-    if (entry.changed) {
-      const uint64_t time = TimeOf(turn, &round);
-      minted = context_->OverwriteAt(key, std::move(version),
-                                     {operation, time, std::move(entry.versions)}, turn.now);
-    } else {
+    if (!entry.changed) {
       // New elements may rest on events that only this node has. Those must not be lost with it.
       const bool sends_all = round.IsLacked(entry.number) && HoldsValue(entry.events->delta) &&
                              ByteSize(version.object) <= kMostRepairedBytes;
       // A cache drops a copy that a delta does not fit.
       const bool must_stay = op->cache && !context_->replica.MayEvict(key.db, version.object);
       if (sends_all || must_stay) entry.events->delta = version.object;
-      minted = {.delta = std::move(entry.events->delta),
-                .sequence = context_->RewriteAt(key, std::move(version), turn.now)};
     }
+    const Minted minted =
+        entry.changed ? context_->OverwriteAt(
+                            key, std::move(version),
+                            {operation, TimeOf(turn, &round), std::move(entry.versions)}, turn.now)
+                      : Minted{.delta = std::move(entry.events->delta),
+                               .sequence = context_->RewriteAt(key, std::move(version), turn.now)};
     op->after = std::max(op->after, minted.sequence);
     if (op->cache) op->cache->NoteWritten(key.position, round.time);
-    round.AddWrite(entry.key, minted.delta);
+    round.AddWrite(entry.key, minted);
   }
   EnterStep(turn, op, round.writes.empty() ? Stage::kAnswering : Stage::kStoring);
   if (round.writes.empty()) {

@@ -269,7 +269,6 @@ void Coordinator::OnMinted(const Turn& turn, Operation* op, Minted&& minted, con
   if (op->cache) op->cache->NoteWritten(op->position, minted.delta.LatestTime());
   op->delta.Clear();
   EncodeObject(minted.delta, &op->delta);
-  if (minter.node == context_->self()) minted.delta = Object();  // stored here already
   Spread(turn, op, minter, std::move(minted.delta));
 }
 
@@ -281,7 +280,7 @@ void Coordinator::Spread(const Turn& turn, Operation* op, const Asked& minter, O
   for (const NodeId node : context_->HoldersOf(op->position.slot)) {
     if (node == minter.node || node == minter.hint_for) continue;
     if (node == context_->self()) {
-      if (!StoreHere(turn, op, 0, std::exchange(here, Object()))) down.push_back(node);
+      if (!StoreHere(turn, op, 0, std::move(here))) down.push_back(node);
     } else if (!context_->liveness.IsAlive(node)) {
       down.push_back(node);
     } else if (!sent) {
@@ -363,7 +362,8 @@ void Coordinator::StoreOnOthers(const Turn& turn, Operation* op) {
 bool Coordinator::StoreHere(const Turn& turn, Operation* op, NodeId hint_for, Object&& delta) {
   KeyRef key = Ref(*op);
   key.hint_for = hint_for;
-  const auto merged = context_->MergeAt(key, std::move(delta), turn.now);
+  const std::string_view encoded = op->delta.is_flat() ? op->delta.tail_view() : "";
+  const auto merged = context_->MergeAt(key, std::move(delta), turn.now, encoded);
   if (!merged) {
     MarkFailed(op, context_->self());
     return false;

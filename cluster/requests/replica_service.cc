@@ -12,7 +12,7 @@ namespace cartwheel {
 namespace {
 
 // The minter's asker has the value already: it is left out of the answer.
-std::string WithoutValueOf(Object delta, uint64_t operation) {
+std::string WithoutValueOf(Object&& delta, uint64_t operation) {
   for (Sibling& sibling : delta.siblings) {
     if (sibling.operation == operation) sibling.bytes.clear();
   }
@@ -225,9 +225,11 @@ bool ReplicaService::OnMerge(const Turn& turn, NodeId from, const MergeRequest& 
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
   const bool late = waited_us > context_->OldestDataUs();
   if (late) ++context_->counters.merges_too_late;
-  const uint64_t incoming_hash = object.context.empty() ? 0 : VersionHash(key.position, object);
-  Result<VersionHead> merged = Error(ErrorCode::kInvalid, "the message is too old");
-  if (!late) merged = context_->MergeAt(key, std::move(object), turn.now);
+  const bool compares = request.exchange && !object.context.empty();
+  const uint64_t incoming_hash = compares ? VersionHash(key.position, object) : 0;
+  const Result<VersionHead> merged =
+      late ? Error(ErrorCode::kInvalid, "the message is too old")
+           : context_->MergeAt(key, std::move(object), turn.now, request.object);
   if (request.request != 0) {
     const MergeResponse response{.request = request.request,
                                  .stored = merged.has_value(),
@@ -255,6 +257,11 @@ void ReplicaService::Confirm(const Turn& turn, NodeId from, const ConfirmRequest
   std::vector<KeyRef> keys;
   std::vector<Position> places;
   std::vector<uint64_t> haves;
+  constexpr size_t kUsualKeyBytes = 24;
+  const size_t expected = std::min<size_t>(request.keys.size() / kUsualKeyBytes + 1, 128);
+  keys.reserve(expected);
+  places.reserve(expected);
+  haves.reserve(expected);
   Reader in(request.keys);
   while (in.ok() && !in.done()) {
     const uint64_t db = in.Varint();
@@ -327,21 +334,27 @@ void ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
   // All of them, or none: programs see what others have written as a whole.
   bool stored = !late && context_->HasRoomFor(request.hint_for);
   bool has_value = false;
-  std::vector<std::pair<KeyRef, Object>> writes;
+  struct Write {
+    KeyRef key;
+    std::string_view encoded;
+    Object object;
+  };
+  std::vector<Write> writes;
   std::vector<Position> places;
-  constexpr size_t kUsualWrites = 48;
-  writes.reserve(kUsualWrites);
-  places.reserve(kUsualWrites);
+  constexpr size_t kUsualWriteBytes = 64;
+  const size_t expected = std::min<size_t>(request.writes.size() / kUsualWriteBytes + 1, 128);
+  writes.reserve(expected);
+  places.reserve(expected);
   Reader in(request.writes);
   while (stored && in.ok() && !in.done()) {
     const uint64_t db = in.Varint();
     const std::string_view name = in.Bytes();
-    KeyRef key = context_->Locate(static_cast<uint32_t>(db), name);
+    auto& [key, encoded, object] = writes.emplace_back();
+    key = context_->Locate(static_cast<uint32_t>(db), name);
     key.hint_for = request.hint_for;
-    auto& [written, object] = writes.emplace_back();
-    written = key;
-    stored = NodeContext::MayName(db, name) &&
-             DecodeObject(in.Raw(in.Fixed32()), &object, turn.source) && in.ok();
+    encoded = in.Raw(in.Fixed32());
+    stored =
+        NodeContext::MayName(db, name) && DecodeObject(encoded, &object, turn.source) && in.ok();
     if (!stored) ++context_->counters.messages_bad;
     has_value = has_value || HoldsValue(object);
     places.push_back(key.position);
@@ -349,9 +362,9 @@ void ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
   context_->replica.engine()->LookAhead(places);
   stored = stored && !context_->replica.Refuses(has_value);
   uint64_t after = 0;
-  for (auto& [key, object] : writes) {
+  for (auto& [key, encoded, object] : writes) {
     if (!stored) break;
-    const auto merged = context_->MergeAt(key, std::move(object), turn.now);
+    const auto merged = context_->MergeAt(key, std::move(object), turn.now, encoded);
     stored = merged.has_value();
     if (stored) after = std::max(after, merged->sequence);
   }

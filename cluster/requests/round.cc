@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/context/witness.h"
 #include "cluster/messages/messages.h"
+#include "cluster/replica/replica.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -65,9 +66,16 @@ void Round::PutPushesFirst() {
   add_yielded();
 }
 
-void Round::AddWrite(const Key& key, const Object& delta) {
-  PutVarint(writes.tail(), key.db);
-  PutBytes(writes.tail(), key.bytes);
+void Round::AddWrite(const Key& key, const Minted& minted) {
+  Writer head(writes.tail());
+  head.Varint(key.db);
+  head.Bytes(key.bytes);
+  if (!minted.encoded.empty()) {
+    head.Fixed32(static_cast<uint32_t>(minted.encoded.size()));
+    return head.Raw(minted.encoded);
+  }
+  head.Flush();
+  const Object& delta = minted.delta;
   if (!NeedsPieces(delta)) {
     return PutAppended(writes.tail(), [&](std::string* out) { EncodeObject(delta, out); });
   }

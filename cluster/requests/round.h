@@ -19,6 +19,7 @@
 namespace cartwheel {
 
 class SlicedCall;
+struct Minted;
 
 struct Round {
   static constexpr size_t kKeptBytes = 4096;  // of buffers, for the next round
@@ -111,7 +112,7 @@ struct Round {
   // Pushes overtake the clients before them that may wait. Those then need not wait at all.
   void PutPushesFirst();
 
-  void AddWrite(const Key& key, const Object& delta);
+  void AddWrite(const Key& key, const Minted& minted);
 
   // For witnesses (cluster/context/witness.h).
   std::string Names() const;
