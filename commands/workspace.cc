@@ -32,7 +32,8 @@ KeyType Workspace::Entry::type() const {
 
 Workspace::Entry& Workspace::Add(const KeyName& key, const View& view) {
   Entry& added = entries_.emplace_back();
-  added.key = key.Copy();
+  added.key.db = key.db;
+  added.key.bytes = key.bytes;
   added.view = view;
   added.number = entries_.size() - 1;
   if (added.number > kFew) by_name_.emplace(added.key, &added);
@@ -53,6 +54,14 @@ void Workspace::Detach() {
 }
 
 Workspace::Entry* Workspace::Find(const KeyName& key) {
+  if (last_found_ < entries_.size() && key == KeyName(entries_[last_found_].key))
+    return &entries_[last_found_];
+  Entry* const entry = Search(key);
+  if (entry != nullptr) last_found_ = entry->number;
+  return entry;
+}
+
+Workspace::Entry* Workspace::Search(const KeyName& key) {
   if (!by_name_.empty()) {
     const auto found = by_name_.find(key);
     if (found != by_name_.end()) return found->second;

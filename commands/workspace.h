@@ -125,6 +125,7 @@ class Workspace {
   };
 
   static size_t SentBytes(const Entry& entry);
+  Entry* Search(const KeyName& key);
   Undo* Save(Entry* entry);
   Events* BeginEvents(Entry* entry);
 
@@ -136,6 +137,7 @@ class Workspace {
 
   std::deque<Entry> entries_;                               // they never move
   absl::flat_hash_map<KeyName, Entry*, HashName> by_name_;  // empty while they are few
+  size_t last_found_ = 0;  // a command asks for its key several times
   std::vector<Undo> undo_;
   uint64_t program_ = 0;  // a mark begins a new one
   uint64_t begun_ = 0;    // `program_` at the last Begin

@@ -109,8 +109,10 @@ void Node::Parts::PassOnChanges(const Turn& turn) {
 }
 
 void Node::Parts::Finish(const Turn& turn) {
-  LogSetAside(turn);
-  LogManySiblings(turn);
+  if (context.replica.HasNews()) {
+    LogSetAside(turn);
+    LogManySiblings(turn);
+  }
   AdoptState(turn);
   if (std::exchange(context.wrote_left_over, false)) handoff.NoteLeftOver(turn.now);
   NoticeComplete(turn);

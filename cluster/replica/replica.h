@@ -188,6 +188,8 @@ class Replica {
   // Drops a damaged record. What it said of its key is lost, its mark as well: the next mint begins
   // a new birth.
   void SetAside(const Position& place);
+  // Whether one of the next two calls has something for the log.
+  bool HasNews() const { return !set_aside_.empty() || many_siblings_; }
   // Where records were set aside since the last call, for the log.
   std::vector<Position> TakeSetAside() { return std::exchange(set_aside_, {}); }
   // A key that a write since the last call left with more siblings than siblings_warn.

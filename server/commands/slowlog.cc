@@ -5,6 +5,8 @@
 #include "base/text.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
+#include "server/options/secrets.h"
+#include "server/statistics/shown_words.h"
 
 namespace cartwheel {
 namespace {
@@ -35,8 +37,10 @@ void SlowlogGet(Call& call) {
     reply.Integer(command.id);
     reply.Integer(command.wall_s);
     reply.Integer(command.duration_us);
-    reply.Array(command.words.size());
-    for (const std::string& word : command.words) reply.Bulk(word);
+    std::vector<std::string> words = UnpackWords(command.words);
+    HideSecrets(*command.row, words);
+    reply.Array(words.size());
+    for (const std::string& word : words) reply.Bulk(word);
     reply.Bulk(command.address);
     reply.Bulk(command.name);
   }

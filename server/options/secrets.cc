@@ -40,7 +40,7 @@ std::string ShownValue(std::string_view name, std::span<const std::string> words
   return fmt::format("{}", fmt::join(words, " "));
 }
 
-void HideSecrets(const Command& command, std::span<std::string> words) {
+void HideSecrets(const CommandRow& command, std::span<std::string> words) {
   if (command.name == "auth") return Hide(words, 1);
   if (command.name == "acl|setuser") return Hide(words, 2);
   if (command.name == "hello") {

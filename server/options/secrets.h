@@ -10,7 +10,7 @@
 namespace cartwheel {
 
 // Writes "(redacted)" over the passwords among a command's words.
-void HideSecrets(const Command& command, std::span<std::string> words);
+void HideSecrets(const CommandRow& command, std::span<std::string> words);
 
 // True when the option's value is a password, or when the name may be a mistyped one of those.
 bool IsSecretOption(std::string_view name);

@@ -2,9 +2,7 @@
 
 #include <utility>
 
-#include "server/options/secrets.h"
 #include "server/process/server.h"
-#include "server/statistics/shown_words.h"
 
 namespace cartwheel {
 namespace {
@@ -13,14 +11,13 @@ constexpr int64_t kNsPerUs = 1000;
 constexpr int64_t kUsPerMs = 1000;
 
 void NoteSlow(Server* server, const Finished& finished) {
-  SlowCommand slow;
-  slow.wall_s = server->now.wall_ms / 1000;
-  slow.duration_us = finished.duration_us;
-  slow.words = UnpackWords(finished.words);
-  HideSecrets(*finished.command, slow.words);
-  slow.address = finished.session->address;
-  slow.name = finished.session->name;
-  server->stats.slow_log.Add(std::move(slow), server->options.slowlog_max_entries);
+  server->stats.slow_log.Add({.wall_s = server->now.wall_ms / 1000,
+                              .duration_us = finished.duration_us,
+                              .row = finished.command,
+                              .words = std::string(finished.words),
+                              .address = finished.session->address,
+                              .name = finished.session->name},
+                             server->options.slowlog_max_entries);
 }
 
 }  // namespace

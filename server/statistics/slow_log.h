@@ -5,7 +5,8 @@
 #include <cstdint>
 #include <deque>
 #include <string>
-#include <vector>
+
+#include "commands/command_row.h"
 
 namespace cartwheel {
 
@@ -13,15 +14,16 @@ struct SlowCommand {
   int64_t id = 0;  // grows, over RESET too
   int64_t wall_s = 0;
   int64_t duration_us = 0;
-  std::vector<std::string> words;  // cut (server/statistics/shown_words.h), and secrets hidden
-  std::string address;             // of the client
+  const CommandRow* row = nullptr;
+  std::string words;    // packed (server/statistics/shown_words.h), with their secrets
+  std::string address;  // of the client
   std::string name;
 };
 
 class SlowLog {
  public:
   // Numbers the entry; the oldest go while there are more than `most`.
-  void Add(SlowCommand command, uint64_t most) {
+  void Add(SlowCommand&& command, uint64_t most) {
     command.id = next_id_++;
     commands_.push_front(std::move(command));
     while (commands_.size() > most) commands_.pop_back();
