@@ -44,6 +44,7 @@ std::string ProofOf(std::string_view secret, HelloRole role, const Hello& hello,
   PutFixed64(&said, peer);
   PutFixed64(&said, hello.ring_id);
   PutFixed64(&said, static_cast<uint64_t>(hello.started_at_ms));
+  PutFixed64(&said, static_cast<uint64_t>(hello.up_ms));
   PutBytes(&said, hello.cluster_name);
   PutBytes(&said, hello.address.host);
   PutVarint(&said, hello.address.port);
@@ -67,6 +68,7 @@ std::string Encode(const Hello& hello) {
   PutVarint(&head, hello.node);
   PutVarint(&head, hello.ring_id);
   PutVarint(&head, static_cast<uint64_t>(hello.started_at_ms));
+  PutVarint(&head, static_cast<uint64_t>(hello.up_ms));
   PutVarint(&head, hello.address.port);
   std::string frame;
   WriteCommand(std::array<std::string_view, 5>{head, hello.cluster_name, hello.nonce, hello.proof,
@@ -102,6 +104,7 @@ Result<Hello> DecodeHello(std::span<const std::string_view> fields) {
   hello.node = head.Varint();
   hello.ring_id = head.Varint();
   hello.started_at_ms = static_cast<int64_t>(head.Varint());
+  hello.up_ms = static_cast<int64_t>(head.Varint());
   hello.address.port = static_cast<uint16_t>(head.Varint());
   if (!head.ok() || hello.node == 0 || fields.size() < 5 || fields[1].size() > kMaxNameBytes ||
       fields[2].size() != kNonceBytes || fields[4].size() > kMaxNameBytes) {

@@ -41,7 +41,8 @@ struct Hello {
   uint64_t bus_version = kBusVersion;
   NodeId node = 0;
   uint64_t ring_id = 0;       // 0: no ring yet
-  int64_t started_at_ms = 0;  // wall clock
+  int64_t started_at_ms = 0;  // wall clock; tells two processes with one id apart
+  int64_t up_ms = 0;          // for how long the process has run, whatever its wall clock says
   std::string cluster_name;
   Address address;    // of the acceptor, as the sender knows it
   std::string nonce;  // the sender's

@@ -59,11 +59,15 @@ class Transit {
 
   // The sender answered a ping of ours `round_trip_us` after that was sent, so its answer was on
   // its way for no longer. When the remembered offset says that it was, the sender's clock stood
-  // still.
+  // still. If an earlier run answers a ping that left after the later run's last word, the later
+  // one was a copy of the node, and has stopped.
   void Correct(NodeId from, const Stamp& stamp, int64_t round_trip_us, int64_t now_us) {
     const auto known = senders_.find(from);
-    if (known == senders_.end() || known->second.run != stamp.run) return;
-    if (Waited(from, stamp, now_us) <= round_trip_us) return;
+    if (known == senders_.end() || stamp.run > known->second.run) return;
+    if (stamp.run < known->second.run ? now_us - round_trip_us <= known->second.heard_us
+                                      : Waited(from, stamp, now_us) <= round_trip_us) {
+      return;
+    }
     const int64_t took = now_us - stamp.sent_us;
     known->second = {stamp.run, now_us, now_us, took, now_us, took, now_us};
   }

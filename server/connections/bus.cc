@@ -18,6 +18,13 @@ constexpr size_t kMaxStrangers = 64;  // accepted links whose handshake is not d
 constexpr size_t kMaxLoggedPeers = 1024;
 constexpr size_t kReasonKindBytes = 15;  // the rest of a reason may be a stranger's text
 
+// Wall clocks may be wrong. They decide only between uptimes that a slow handshake could reverse.
+bool StartedEarlier(const Hello& other, const Hello& own) {
+  constexpr int64_t kCloseMs = 1000;
+  const bool is_close = other.up_ms > own.up_ms - kCloseMs && other.up_ms < own.up_ms + kCloseMs;
+  return is_close ? other.started_at_ms < own.started_at_ms : other.up_ms > own.up_ms;
+}
+
 }  // namespace
 
 Bus::Bus(uv_loop_t* loop, Server* server, BusEvents events)
@@ -70,8 +77,14 @@ void Bus::CloseOldestStranger() {
 }
 
 void Bus::AskFirst(const Address& before) {
-  asked_first_ = Add(HelloRole::kDialler);
-  asked_first_->Dial(before);
+  LookForTwin(before);
+  asks_first_ = twin_search_ != nullptr;
+}
+
+void Bus::LookForTwin(const Address& address) {
+  if (twin_search_ != nullptr || closing_) return;
+  twin_search_ = Add(HelloRole::kDialler);
+  twin_search_->Dial(address);
 }
 
 void Bus::Send(NodeId to, bool response, std::string_view frame) {
@@ -105,7 +118,7 @@ template <typename AddressOf, typename Frame>
 bool Bus::SendOn(Route* route, AddressOf address_of, Frame frame) {
   if (route->link == nullptr) {
     const std::optional<Address> address = address_of();
-    const bool waits = asked_first_ != nullptr || server_->now.mono_us < route->next_dial_us;
+    const bool waits = asks_first_ || server_->now.mono_us < route->next_dial_us;
     if (closing_ || !address || waits) {
       ++server_->bus.frames_dropped;
       return false;
@@ -125,7 +138,7 @@ bool Bus::SendOn(Route* route, AddressOf address_of, Frame frame) {
 
 // Logs once for each outage. OnUp logs its end.
 void Bus::NoteDropped(NodeId to) {
-  if (closing_ || asked_first_ != nullptr || ++by_node_[to].dropped > 1) return;
+  if (closing_ || asks_first_ || ++by_node_[to].dropped > 1) return;
   const std::optional<Address> address = events_.address_of(to);
   if (!address) return;
   LogEvent(LogLevel::kWarning, "messages to {} are dropped: there is no link", ToString(*address));
@@ -171,9 +184,10 @@ bool Bus::OpensInTime(BusLink* link) {
 // that it finds out.
 bool Bus::IsTwin(BusLink* link) {
   const Hello own = events_.hello();
-  if (link->peer() != own.node || link->peer_started_at_ms() == own.started_at_ms) return false;
+  const Hello& other = link->peer_hello();
+  if (other.node != own.node || other.started_at_ms == own.started_at_ms) return false;
   link->is_twin = true;
-  if (link->peer_started_at_ms() < own.started_at_ms) {
+  if (StartedEarlier(other, own)) {
     events_.twin(link->address());
   } else if (link->role() == HelloRole::kDialler) {
     link->Close("it has this node's id");
@@ -188,7 +202,7 @@ void Bus::OnUp(BusLink* link) {
            link->address().host);
   link->was_up = true;
   if (IsTwin(link)) return;
-  if (link == asked_first_) return link->Close("another node is there now");
+  if (link == twin_search_) return link->Close("another node is there now");
   WantFlush(link);
   if (link->role() == HelloRole::kAcceptor) {
     accepted_[peer] = link;  // a newer one takes over
@@ -250,7 +264,10 @@ void Bus::OnDown(BusLink* link, std::string_view reason) {
     }
     return;
   }
-  if (link == asked_first_) asked_first_ = nullptr;
+  if (link == twin_search_) {
+    twin_search_ = nullptr;
+    asks_first_ = false;
+  }
   for (auto& [address, route] : by_address_) {
     if (route.link != link) continue;
     route.elsewhere = link->elsewhere();

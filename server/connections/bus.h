@@ -41,8 +41,10 @@ class Bus {
   ~Bus();
 
   void Accept(uv_stream_t* listener);
-  // Call this if the ring knows this node by another address. If the directory is a copy, the
-  // original may run there. The bus sends nothing else until it knows. Otherwise peers would think
+  // Call this if the ring knows this node by another address. If a directory was copied, a second
+  // process may run there as this node. Then the later one stops.
+  void LookForTwin(const Address& address);
+  // The same at the start. The bus sends nothing else until it knows. Otherwise peers would think
   // that the original has ended.
   void AskFirst(const Address& before);
 
@@ -100,7 +102,8 @@ class Bus {
   std::map<Address, Route> by_address_;
   absl::flat_hash_map<NodeId, BusLink*> accepted_;
   std::vector<BusLink*> flush_due_;
-  BusLink* asked_first_ = nullptr;
+  BusLink* twin_search_ = nullptr;
+  bool asks_first_ = false;
   std::map<std::string, int64_t> logged_at_us_;  // by peer and kind of reason
   bool closing_ = false;
 };

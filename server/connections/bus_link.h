@@ -70,7 +70,7 @@ class BusLink {
   bool closed() const { return state_ == State::kClosed; }
   HelloRole role() const { return role_; }
   NodeId peer() const { return handshake_.peer().node; }
-  int64_t peer_started_at_ms() const { return handshake_.peer().started_at_ms; }
+  const Hello& peer_hello() const { return handshake_.peer(); }
   const std::optional<Address>& elsewhere() const { return handshake_.elsewhere(); }
   const Address& address() const { return address_; }  // dialled, or the peer's
   int64_t started_at_us() const { return started_at_us_; }

@@ -123,6 +123,8 @@ void Driver::CarryOut() {
     const Result<void> written = directory_->WriteControl(*effects_.control);
     if (!written) Fatal(written.error());
     effects_.control.reset();
+    // A copy of this node may have taken its place while it stood still.
+    if (const auto other = OtherAddress()) bus_->LookForTwin(*other);
   }
   const Result<void> flushed = engine_->Flush();
   if (!flushed) Fatal(flushed.error());

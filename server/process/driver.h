@@ -65,6 +65,7 @@ class Driver {
   Result<void> OpenDurable();
   NodeOptions MakeNodeOptions() const;
   Hello MakeHello() const;
+  std::optional<Address> OtherAddress() const;
   Result<void> ChangeOptions(Options changed, std::string_view* name);
 
   // --- the turn ---

@@ -236,9 +236,18 @@ Hello Driver::MakeHello() const {
   hello.node = directory_->id();
   hello.ring_id = node_->state().ring_id;
   hello.started_at_ms = server_.started.wall_ms;
+  hello.up_ms = (server_.now.mono_us - server_.started.mono_us) / 1000;
   hello.cluster_name = server_.options.cluster_name;
   hello.address = {server_.options.announce_host, server_.options.announce_bus_port};
   return hello;
+}
+
+// The address under which the ring knows this node, unless it is the node's own.
+std::optional<Address> Driver::OtherAddress() const {
+  const Member* const own = node_->state().Find(directory_->id());
+  if (own == nullptr) return std::nullopt;
+  const Address known{own->host, own->bus_port};
+  return known != MakeHello().address ? std::optional(known) : std::nullopt;
 }
 
 void Driver::ConnectServer() {
@@ -289,15 +298,13 @@ void Driver::Listen() {
   events.link_lost = [this](NodeId peer) { Step(LinkLost{peer}); };
   events.activity = [this] { RefreshTime(); };
   events.twin = [this](const Address& address) {
-    effects_.stop =
-        fmt::format("another process, at {}, is node {} already: was its directory copied?",
-                    ToString(address), FormatNodeId(directory_->id()));
+    // An orderly stop would tell the peers that this node is off duty.
+    Fatal({ErrorCode::kInvalid,
+           fmt::format("another process, at {}, is node {} already: was its directory copied?",
+                       ToString(address), FormatNodeId(directory_->id()))});
   };
   bus_ = std::make_unique<Bus>(&loop_, &server_, std::move(events));
-  if (const Member* const own = node_->state().Find(directory_->id()); own != nullptr) {
-    const Address before{own->host, own->bus_port};
-    if (before != MakeHello().address) bus_->AskFirst(before);
-  }
+  if (const auto before = OtherAddress()) bus_->AskFirst(*before);
   server_.list_links = [this] { return bus_->Links(); };
   server_.close_client = [this](uint64_t id) { return clients_->CloseNow(id); };
 

@@ -36,6 +36,7 @@ Hello SomeHello() {
   hello.node = 0xfedcba9876543210;
   hello.ring_id = 77;
   hello.started_at_ms = 1700000000000;
+  hello.up_ms = 5000;
   hello.cluster_name = "carts";
   hello.address = kLive;
   hello.nonce = Nonce('d');
@@ -91,6 +92,7 @@ TEST(HelloTest, ComesOutAsItWentIn) {
   EXPECT_EQ(read->node, sent.node);
   EXPECT_EQ(read->ring_id, sent.ring_id);
   EXPECT_EQ(read->started_at_ms, sent.started_at_ms);
+  EXPECT_EQ(read->up_ms, sent.up_ms);
   EXPECT_EQ(read->cluster_name, sent.cluster_name);
   EXPECT_EQ(read->address, sent.address);
   EXPECT_EQ(read->nonce, sent.nonce);

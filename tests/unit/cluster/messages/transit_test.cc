@@ -74,6 +74,15 @@ TEST(Transit, ARunThatIsOverIsTooOld) {
   EXPECT_EQ(transit.Waited(kPeer, {2, kSecond}, 102 * kSecond), 0);
 }
 
+TEST(Transit, ASmallerRunIsHeardOnceItAnswersANewPing) {
+  Transit transit;
+  EXPECT_EQ(transit.Waited(kPeer, {2, 0}, 10 * kSecond), 0);
+  transit.Correct(kPeer, {1, kSecond}, 2 * kSecond, 11 * kSecond);
+  EXPECT_EQ(transit.Waited(kPeer, {1, kSecond}, 11 * kSecond), Transit::kTooOld);
+  transit.Correct(kPeer, {1, kSecond}, kMs, 11 * kSecond);
+  EXPECT_EQ(transit.Waited(kPeer, {1, 2 * kSecond}, 12 * kSecond), 0);
+}
+
 TEST(Transit, ASmallerRunIsHeardAfterAWhile) {
   Transit transit;
   EXPECT_EQ(transit.Waited(kPeer, {9, 0}, 100 * kSecond), 0);
