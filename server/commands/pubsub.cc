@@ -76,7 +76,7 @@ struct PublishState : CallState {
 
 void ReplyReceivers(Call& call) {
   const Publication& publication = *call.StateAs<PublishState>().publication;
-  if (!publication.delivered) return call.Later(kLookAgainUs, ReplyReceivers);
+  if (publication.undecided > 0) return call.Later(kLookAgainUs, ReplyReceivers);
   call.Reply().Integer(publication.receivers);
 }
 

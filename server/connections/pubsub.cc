@@ -9,6 +9,8 @@ namespace {
 
 // After this many steps, matching pauses so that other work can run.
 constexpr int64_t kMatchSteps = 2'000'000;
+// Each pattern gets this many, whatever the others have taken.
+constexpr int64_t kLeastSteps = 1000;
 constexpr int64_t kMatchPauseUs = 1000;
 
 std::set<std::string, std::less<>>& NamesOf(Pipeline* client, Subscription kind) {
@@ -45,68 +47,85 @@ void PubSub::UnsubscribeAll(Pipeline* client) {
 std::shared_ptr<const Publication> PubSub::Publish(bool sharded, std::string_view channel,
                                                    std::string_view text) {
   auto message = std::make_shared<Message>();
-  message->sharded = sharded;
   message->channel = channel;
   message->text = text;
-  if (!waiting_.empty() && waiting_bytes_ + message->bytes() > kMostWaitingBytes) {
-    ++dropped_;
-    message->delivered = true;
-    return message;
-  }
-  waiting_bytes_ += message->bytes();
-  waiting_.push_back(message);
-  if (waiting_.size() == 1) GoOn();
+  TellChannel(sharded, message.get());
+  if (!sharded) TellPatterns(message);
   return message;
 }
 
-void PubSub::GoOn() {
-  int64_t steps = kMatchSteps;
-  while (!waiting_.empty()) {
-    Message& message = *waiting_.front();
-    if (!std::exchange(message.begun, true)) TellChannel(&message);
-    if (!message.sharded && !TellPatterns(&message, &steps)) {
-      timers_->Add(now_->mono_us + kMatchPauseUs, [this] { GoOn(); });
-      return;
-    }
-    message.delivered = true;
-    waiting_bytes_ -= message.bytes();
-    waiting_.pop_front();
-  }
-}
-
-void PubSub::TellChannel(Message* message) {
-  const Listeners& named = Of(message->sharded ? Subscription::kShard : Subscription::kChannel);
+void PubSub::TellChannel(bool sharded, Message* message) {
+  const Listeners& named = Of(sharded ? Subscription::kShard : Subscription::kChannel);
   const auto found = named.find(message->channel);
   if (found == named.end()) return;
-  const std::string_view words[] = {message->sharded ? "smessage" : "message", message->channel,
+  const std::string_view words[] = {sharded ? "smessage" : "message", message->channel,
                                     message->text};
   for (Pipeline* const client : found->second) client->Push(words);
-  message->receivers += static_cast<int64_t>(found->second.size());
+  message->receivers += std::ssize(found->second);
 }
 
-// Returns false if the steps run out before the last pattern.
-bool PubSub::TellPatterns(Message* message, int64_t* steps) {
-  const Listeners& patterns = Of(Subscription::kPattern);
-  for (auto at = patterns.lower_bound(message->pattern); at != patterns.end(); ++at) {
-    const auto& [pattern, listeners] = *at;
-    // A match that was interrupted goes on, unless nobody listens to its pattern any more.
-    if (message->match && message->pattern != pattern) message->match.reset();
-    GlobMatch new_match(pattern, message->channel);
-    const GlobMatch::Outcome outcome = (message->match ? *message->match : new_match).Go(steps);
-    if (outcome == GlobMatch::Outcome::kUndecided) {
-      if (!message->match) {  // begins again on a copy, which outlives the subscription
-        message->pattern = pattern;
-        message->match.emplace(message->pattern, message->channel);
-      }
-      return false;
-    }
-    message->match.reset();
+void PubSub::TellPatterns(const std::shared_ptr<Message>& message) {
+  int64_t steps = kMatchSteps;
+  for (const auto& entry : Of(Subscription::kPattern)) {
+    const auto& [pattern, listeners] = entry;
+    steps = std::max(steps, kLeastSteps);
+    const GlobMatch::Outcome outcome = GlobMatch(pattern, message->channel).Go(&steps);
     if (outcome == GlobMatch::Outcome::kDiffers) continue;
-    const std::string_view words[] = {"pmessage", pattern, message->channel, message->text};
-    for (Pipeline* const client : listeners) client->Push(words);
-    message->receivers += static_cast<int64_t>(listeners.size());
+    const bool matches = outcome == GlobMatch::Outcome::kMatches;
+    if (matches) message->receivers += std::ssize(listeners);
+    if (matches && !waiting_.contains(pattern)) {
+      TellPattern(entry, *message);
+    } else {
+      Defer(pattern, message, matches);
+    }
   }
-  return true;
+}
+
+void PubSub::TellPattern(const Listeners::value_type& pattern, const Message& message) {
+  const std::string_view words[] = {"pmessage", pattern.first, message.channel, message.text};
+  for (Pipeline* const client : pattern.second) client->Push(words);
+}
+
+void PubSub::Defer(const std::string& pattern, const std::shared_ptr<Message>& message,
+                   bool matches) {
+  if (!waiting_.empty() &&
+      waiting_bytes_ + message->bytes() + sizeof(Waiting) > kMostWaitingBytes) {
+    ++dropped_;
+    return;
+  }
+  if (waiting_.empty()) timers_->Add(now_->mono_us + kMatchPauseUs, [this] { GoOn(); });
+  waiting_bytes_ += message->bytes() + sizeof(Waiting);
+  // The match looks at the queue's own copy of the pattern, which outlives the subscription.
+  auto& [own_pattern, queue] = *waiting_.try_emplace(pattern).first;
+  queue.push_back({message, std::nullopt});
+  if (matches) return;
+  queue.back().match.emplace(own_pattern, message->channel);
+  ++message->undecided;
+}
+
+// The slow patterns share one slice.
+void PubSub::GoOn() {
+  const int64_t steps = std::max(kMatchSteps / std::ssize(waiting_), kLeastSteps);
+  for (auto& [pattern, queue] : waiting_) Continue(pattern, &queue, steps);
+  std::erase_if(waiting_, [](const auto& entry) { return entry.second.empty(); });
+  if (!waiting_.empty()) timers_->Add(now_->mono_us + kMatchPauseUs, [this] { GoOn(); });
+}
+
+void PubSub::Continue(const std::string& pattern, std::deque<Waiting>* queue, int64_t steps) {
+  const auto subscribed = Of(Subscription::kPattern).find(pattern);
+  for (; !queue->empty(); queue->pop_front()) {
+    auto& [message, match] = queue->front();
+    auto outcome = GlobMatch::Outcome::kDiffers;
+    if (subscribed != Of(Subscription::kPattern).end())
+      outcome = match ? match->Go(&steps) : GlobMatch::Outcome::kMatches;
+    if (outcome == GlobMatch::Outcome::kUndecided) return;
+    if (outcome == GlobMatch::Outcome::kMatches) {
+      TellPattern(*subscribed, *message);
+      if (match) message->receivers += std::ssize(subscribed->second);
+    }
+    if (match) --message->undecided;
+    waiting_bytes_ -= message->bytes() + sizeof(Waiting);
+  }
 }
 
 std::vector<std::string_view> PubSub::Names(Subscription kind, std::string_view pattern,

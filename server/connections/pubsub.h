@@ -1,7 +1,7 @@
 // PubSub: the subscriptions of this node's clients to channels, patterns and sharded channels.
 // Messages from other nodes arrive through the core (Published in cluster/api/effects.h). Delivery
-// is in order, and usually immediate. If a pattern is slow to match, a timer continues the work,
-// and later messages wait. The loop's thread only.
+// is in order, and usually immediate. If a pattern is slow to match, a timer continues the work.
+// Only that pattern's later messages wait. The loop's thread only.
 #pragma once
 
 #include <cstddef>
@@ -27,7 +27,7 @@ enum class Subscription : uint8_t { kChannel, kPattern, kShard };
 
 // A message on its way to the subscribers of this node.
 struct Publication {
-  bool delivered = false;
+  size_t undecided = 0;   // patterns that may still match
   int64_t receivers = 0;  // a client counts once for each matching subscription
 };
 
@@ -40,7 +40,7 @@ class PubSub {
   bool Unsubscribe(Pipeline* client, Subscription kind, std::string_view name);
   void UnsubscribeAll(Pipeline* client);
 
-  // Tells the subscribers of this node. Past kMostWaitingBytes the message is dropped.
+  // Tells the subscribers of this node. Past kMostWaitingBytes, slow patterns miss the message.
   std::shared_ptr<const Publication> Publish(bool sharded, std::string_view channel,
                                              std::string_view text);
   uint64_t dropped() const { return dropped_; }
@@ -57,20 +57,23 @@ class PubSub {
   static constexpr size_t kMostWaitingBytes = size_t{64} << 20;
 
   struct Message : Publication {
-    bool sharded = false;
     std::string channel;
     std::string text;
-    bool begun = false;
-    // Where matching was interrupted.
-    std::string pattern;
-    std::optional<GlobMatch> match;
 
     size_t bytes() const { return channel.size() + text.size(); }
   };
+  // A message that waits behind a slow pattern.
+  struct Waiting {
+    std::shared_ptr<Message> message;
+    std::optional<GlobMatch> match;  // nothing: it is known to match
+  };
 
+  void TellChannel(bool sharded, Message* message);
+  void TellPatterns(const std::shared_ptr<Message>& message);
+  void TellPattern(const Listeners::value_type& pattern, const Message& message);
+  void Defer(const std::string& pattern, const std::shared_ptr<Message>& message, bool matches);
   void GoOn();
-  void TellChannel(Message* message);
-  bool TellPatterns(Message* message, int64_t* steps);
+  void Continue(const std::string& pattern, std::deque<Waiting>* queue, int64_t steps);
 
   Listeners& Of(Subscription kind) { return names_[static_cast<size_t>(kind)]; }
   const Listeners& Of(Subscription kind) const { return names_[static_cast<size_t>(kind)]; }
@@ -78,7 +81,7 @@ class PubSub {
   const Now* now_;
   Timers* timers_;
   Listeners names_[3];
-  std::deque<std::shared_ptr<Message>> waiting_;
+  std::map<std::string, std::deque<Waiting>> waiting_;  // by pattern; no queue is empty
   size_t waiting_bytes_ = 0;
   uint64_t dropped_ = 0;
 };

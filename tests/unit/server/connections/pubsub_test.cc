@@ -5,33 +5,56 @@
 namespace cartwheel {
 namespace {
 
-TEST_F(PipelineTest, MessagesKeepTheirOrderWhileALongPatternIsMatched) {
-  PubSub& pubsub = core_.server()->pubsub;
-  const std::string letters(20'000, 'a');
-  // The second one takes many slices; the client forgets it in the midst of that.
-  for (const std::string& pattern : {std::string("*"), "*?" + letters + "b", std::string("a*")}) {
-    pubsub.Subscribe(pipeline_.get(), Subscription::kPattern, pattern);
+class PubSubTest : public PipelineTest {
+ protected:
+  PubSub& pubsub() { return core_.server()->pubsub; }
+  void Subscribe(const std::string& pattern) {
+    pubsub().Subscribe(pipeline_.get(), Subscription::kPattern, pattern);
   }
-  const std::string channel(40'000, 'a');
-  const auto first = pubsub.Publish(false, channel, "1");
-  const auto second = pubsub.Publish(false, "a", "2");
-  EXPECT_FALSE(first->delivered);
-  EXPECT_FALSE(second->delivered);
-  int slices = 0;
-  while (core_.server()->timers.size() > 0) {
-    core_.server()->now.mono_us += 1000;
-    core_.server()->timers.RunDue(core_.server()->now.mono_us);
-    if (++slices == 3) {
-      pubsub.Unsubscribe(pipeline_.get(), Subscription::kPattern, "*?" + letters + "b");
+  // Returns the number of slices.
+  int MatchAll() {
+    int slices = 0;
+    for (; core_.server()->timers.size() > 0; ++slices) {
+      core_.server()->now.mono_us += 1000;
+      core_.server()->timers.RunDue(core_.server()->now.mono_us);
     }
+    return slices;
   }
-  EXPECT_GE(slices, 4);
-  EXPECT_TRUE(first->delivered && second->delivered);
-  EXPECT_EQ(first->receivers, 2);
-  EXPECT_EQ(second->receivers, 2);
+
+  const std::string slow_ = "*?" + std::string(2000, 'a') + "b";
+  const std::string long_channel_ = std::string(20'000, 'a') + "b";
+};
+
+TEST_F(PubSubTest, ASlowPatternHoldsUpNoOtherSubscription) {
+  Subscribe(slow_);
+  Subscribe("n*");
+  const auto first = pubsub().Publish(false, long_channel_, "1");
+  const auto second = pubsub().Publish(false, "news", "2");
+  EXPECT_EQ(first->undecided, 1U);
+  EXPECT_EQ(second->undecided, 0U);
+  EXPECT_EQ(second->receivers, 1);
+  EXPECT_TRUE(Output().ends_with("news\r\n$1\r\n2\r\n"));
+}
+
+TEST_F(PubSubTest, ASlowPatternGetsItsMessagesInOrder) {
+  Subscribe(slow_);
+  const auto first = pubsub().Publish(false, long_channel_, "1");
+  const auto second = pubsub().Publish(false, std::string(2001, 'a') + "b", "2");
+  EXPECT_GE(MatchAll(), 4);
+  EXPECT_EQ(first->undecided + second->undecided, 0U);
+  EXPECT_EQ(first->receivers + second->receivers, 2);
   const std::string output = Output();
-  const size_t last_of_first = output.rfind("$1\r\n1\r\n");
-  EXPECT_LT(last_of_first, output.find("$1\r\n2\r\n"));
+  EXPECT_NE(output.find("$1\r\n1\r\n"), std::string::npos);
+  EXPECT_TRUE(output.ends_with("$1\r\n2\r\n"));
+}
+
+TEST_F(PubSubTest, MatchingEndsWithTheSubscription) {
+  Subscribe(slow_);
+  const auto message = pubsub().Publish(false, long_channel_, "1");
+  pubsub().Unsubscribe(pipeline_.get(), Subscription::kPattern, slow_);
+  EXPECT_EQ(MatchAll(), 1);
+  EXPECT_EQ(message->undecided, 0U);
+  EXPECT_EQ(message->receivers, 0);
 }
 
 }  // namespace
