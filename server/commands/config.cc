@@ -88,6 +88,13 @@ bool Changes(const Options& options, std::string_view name, std::string_view val
   return Facts(options).find(name)->second != value;
 }
 
+// The word may be a password that was meant for the option before it, or may have one attached.
+std::string_view UnknownName(Call& call, size_t index) {
+  if (index > 2 && IsSecretOption(call.arg(index - 2))) return "(redacted)";
+  const std::string_view name = call.arg(index);
+  return IsSecretOption(name) ? name.substr(0, name.find_first_of("=: ")) : name;
+}
+
 // The first of the names that cannot be set at all; empty: all can.
 std::string FirstBadName(Call& call) {
   const Options& options = call.server().options;
@@ -99,7 +106,7 @@ std::string FirstBadName(Call& call) {
     const auto fact = facts.find(LowerCase(name));
     if (row == nullptr && fact == facts.end()) {
       return fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'",
-                         Shown(name));
+                         Shown(UnknownName(call, index)));
     }
     const std::string known = row != nullptr ? std::string(row->name) : fact->first;
     if ((row == nullptr || !row->changeable) && Changes(options, known, call.arg(index + 1))) {

@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -250,13 +252,17 @@ Result<void> SetWords(Options* options, std::string_view name, std::span<const s
 }
 
 Result<std::string> ReadFile(const std::string& path) {
+  const auto failure = [&path](int error) {
+    return Error(ErrorCode::kIo,
+                 fmt::format("config file '{}': cannot be read: {}", path, std::strerror(error)));
+  };
   std::ifstream file(path, std::ios::binary);
+  if (!file) return failure(errno);
+  if (std::filesystem::is_directory(path)) return failure(EISDIR);
   std::ostringstream text;
+  text << file.rdbuf();
   // An empty file sets the fail bit of `text`, so only the source is asked.
-  if (file && !std::filesystem::is_directory(path)) text << file.rdbuf();
-  if (!file || file.bad() || std::filesystem::is_directory(path)) {
-    return Error(ErrorCode::kIo, fmt::format("config file '{}': cannot be read", path));
-  }
+  if (file.bad()) return failure(errno);
   return text.str();
 }
 

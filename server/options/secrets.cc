@@ -36,7 +36,9 @@ bool IsHiddenOption(std::string_view name) {
 }
 
 std::string ShownValue(std::string_view name, std::span<const std::string> words) {
-  if (!words.empty() && IsSecretOption(name)) return std::string(kRedacted);
+  // A `user` line of redis.conf has passwords among its rules.
+  if (!words.empty() && (IsSecretOption(name) || EqualsIgnoreCase(name, "user")))
+    return std::string(kRedacted);
   return fmt::format("{}", fmt::join(words, " "));
 }
 

@@ -212,11 +212,14 @@ TEST(OptionsTest, TheCommandLineNamesWhatIsWrong) {
             "option 'announce-host': bad value 'a b': argument must not have blanks in it");
   EXPECT_EQ(ErrorOf({"--zone", "a\nb"}),
             "option 'zone': bad value 'a\nb': argument must not have blanks in it");
-  EXPECT_EQ(ErrorOf({""}), "config file '': cannot be read");
+  EXPECT_EQ(ErrorOf({""}), "config file '': cannot be read: No such file or directory");
   EXPECT_EQ(ErrorOf({"--port", "1", "2"}),
             "option 'port': bad value '1 2': wrong number of arguments");
-  EXPECT_EQ(ErrorOf({"/nowhere/x.conf"}), "config file '/nowhere/x.conf': cannot be read");
-  EXPECT_EQ(ErrorOf({"/tmp"}), "config file '/tmp': cannot be read");
+  EXPECT_EQ(ErrorOf({"/nowhere/x.conf"}),
+            "config file '/nowhere/x.conf': cannot be read: No such file or directory");
+  EXPECT_EQ(ErrorOf({"/tmp"}), "config file '/tmp': cannot be read: Is a directory");
+  EXPECT_EQ(ErrorOf({"--user", "default", "on", ">hunter2"}),
+            "unknown option 'user' (value '(redacted)')");
 }
 
 TEST(OptionsTest, OptionsThatContradictEachOtherAreRefused) {
