@@ -17,4 +17,11 @@ inline void PrefetchRange(const void* begin, const void* end) {
     PrefetchLine(at);
 }
 
+// Even a small object may lie across two lines.
+template <typename T>
+void PrefetchWhole(const T* object) {
+  PrefetchRange(object, object + 1);
+  PrefetchLine(reinterpret_cast<const char*>(object + 1) - 1);
+}
+
 }  // namespace cartwheel

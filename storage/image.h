@@ -54,11 +54,16 @@ class Image {
     return !empty() && LengthIn(block_.get()) == kAdopted ? *AdoptedIn(block_.get()) : Bytes();
   }
 
+  // Overwrites the bytes if they have the same length. Most new versions of a small key have.
+  bool TryAssign(std::string_view bytes) {
+    if (empty() || bytes.size() >= kAdopted || LengthIn(block_.get()) != bytes.size()) return false;
+    std::memmove(block_.get() + sizeof(uint32_t), bytes.data(), bytes.size());
+    return true;
+  }
   // Begins to load the first bytes, which an image's reader looks at in any case.
   void Prefetch() const {
     if (block_ == nullptr) return;
-    PrefetchLine(block_.get());
-    PrefetchLine(block_.get() + kCacheLineBytes);
+    PrefetchRange(block_.get(), block_.get() + 3 * kCacheLineBytes);
   }
 
   // What the allocator really holds for it, its own header included.

@@ -87,7 +87,7 @@ void LmdbEngine::LookAhead(std::span<const Position> positions) const {
       for (const ObjectBuffer* buffer : buffers) {
         if (entries[i] == nullptr && buffer != nullptr) entries[i] = buffer->LikelyEntry(group[i]);
       }
-      if (entries[i] != nullptr) PrefetchLine(entries[i]);
+      if (entries[i] != nullptr) PrefetchWhole(entries[i]);
     }
     for (size_t i = 0; i < group.size(); ++i) {
       if (entries[i] != nullptr) entries[i]->image.Prefetch();
@@ -126,7 +126,8 @@ Bytes LmdbEngine::Share(const Position& position) {
   return copy != nullptr ? *copy : Bytes();
 }
 
-void LmdbEngine::Apply(const Position& position, Image&& image, uint64_t sequence) {
+void LmdbEngine::Apply(const Position& position, std::string_view image, uint64_t sequence,
+                       Image adopted) {
   if (!reads_.empty()) reads_.Forget(position);
   if (!memo_.has_value() || memo_->position != position) {
     // Without the old record the leaf sums would be wrong for good: Flush ends the process.
@@ -140,7 +141,7 @@ void LmdbEngine::Apply(const Position& position, Image&& image, uint64_t sequenc
     }
   }
   if (damaged_at_ == position) damaged_at_.reset();
-  const RecordHead after = HeadOf(image.view());
+  const RecordHead after = HeadOf(image);
   const bool damaged = memo_->damaged && !IsHint(position);
   if (damaged && image.empty() && !std::exchange(dropped_damaged_, true)) run_noted_ = false;
   RecordHead before = memo_->head;
@@ -155,7 +156,11 @@ void LmdbEngine::Apply(const Position& position, Image&& image, uint64_t sequenc
     records_ += static_cast<uint64_t>(after.present) - static_cast<uint64_t>(memo_->head.present);
   }
   if (active_->empty()) active_since_ = Clock::now();
-  active_->Set(position, std::move(image), sequence);
+  if (adopted.empty()) {
+    active_->Copy(position, image, sequence);
+  } else {
+    active_->Set(position, std::move(adopted), sequence);
+  }
   memo_.reset();
   // What a damaged record had added to the sums cannot be known from what is left of it.
   if (!damaged) return leaves_.Refine(*this);
@@ -167,14 +172,14 @@ uint64_t LmdbEngine::Write(const Position& position, std::string_view image) {
   if (!large_->empty()) large_->Replaced(position);
   turn_bytes_ += kLogHeadBytes + image.size();
   const uint64_t sequence = large_->SequenceOf(log_->Append(position, image));
-  Apply(position, Image(image), sequence);
+  Apply(position, image, sequence);
   return sequence;
 }
 
 uint64_t LmdbEngine::WriteLarge(const Position& position, RecordDraft&& draft) {
   if (!large_->empty()) large_->Replaced(position);
   const uint64_t sequence = large_->NextSequence();
-  Apply(position, Image::Adopt(draft.image()), sequence);
+  Apply(position, draft.image(), sequence, Image::Adopt(draft.image()));
   large_->Add(position, std::move(draft));
   return sequence;
 }

@@ -125,7 +125,9 @@ class LmdbEngine final : public StorageEngine {
   Result<std::optional<Found>> Locate(const Position& position, const ObjectBuffer* settled,
                                       bool peek = false);
   // Puts the image (empty: a drop) under a sequence of the log.
-  void Apply(const Position& position, Image&& image, uint64_t sequence);
+  // The buffer copies `image`, unless `adopted` holds it.
+  void Apply(const Position& position, std::string_view image, uint64_t sequence,
+             Image adopted = {});
   uint64_t Write(const Position& position, std::string_view image);
   uint64_t WriteLarge(const Position& position, RecordDraft&& draft);
 

@@ -77,9 +77,9 @@ Result<void> LmdbEngine::Replay(const LogMark& mark) {
   LargeImageReader large;
   auto log = Log::Open(std::move(log_options), mark, [&](const LogRecord& record) {
     if (record.position.slot != kPartSlot) {
-      Apply(record.position, Image(record.image), 0);
+      Apply(record.position, record.image, 0);
     } else if (const auto whole = large.Add(record.image)) {
-      Apply(whole->position, Image(whole->image), 0);
+      Apply(whole->position, whole->image, 0);
     }
     return state_;
   });

@@ -75,6 +75,13 @@ void ObjectBuffer::Set(const Position& position, Image image, uint64_t sequence)
   Link(number);
 }
 
+void ObjectBuffer::Copy(const Position& position, std::string_view image, uint64_t sequence) {
+  auto* const entry = const_cast<Entry*>(Find(position));
+  if (entry == nullptr || !entry->image.TryAssign(image))
+    return Set(position, Image(image), sequence);
+  entry->sequence = sequence;
+}
+
 // Places keep the order of the tags, so that both tables are walked from end to end and no entry is
 // visited.
 void ObjectBuffer::Grow() {

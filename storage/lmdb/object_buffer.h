@@ -43,6 +43,8 @@ class ObjectBuffer {
   // The entry of exactly this position, or nullptr.
   const Entry* Find(const Position& position) const;
   void Set(const Position& position, Image image, uint64_t sequence);
+  // The same with a copy of the bytes. It uses the old image's memory if that fits.
+  void Copy(const Position& position, std::string_view image, uint64_t sequence);
   // For StorageEngine::LookAhead: a Find visits the table first, then an entry.
   void PrefetchPlace(const Position& position) const {
     if (size_ != 0) PrefetchLine(&table_[FirstPlace(position)]);
@@ -56,7 +58,7 @@ class ObjectBuffer {
   // For a walk over these, which is at `at`: begins to load what it will need soon.
   static void LookAhead(std::span<const Entry* const> entries, size_t at) {
     constexpr size_t kAhead = 8;
-    if (at + 2 * kAhead < entries.size()) PrefetchLine(entries[at + 2 * kAhead]);
+    if (at + 2 * kAhead < entries.size()) PrefetchWhole(entries[at + 2 * kAhead]);
     if (at + kAhead < entries.size()) entries[at + kAhead]->image.Prefetch();
   }
 
