@@ -117,7 +117,16 @@ void Node::LookAhead(std::span<const FrameFields> frames) const {
     places.push_back(context.Locate(message.db, message.key).position);
   };
   for (const FrameFields& fields : frames) {
-    DecodeAsOneOf(static_cast<const WithOneKey*>(nullptr), fields, note);
+    switch (FrameType(fields)) {
+      case ReadResponse::kType:
+      case MintResponse::kType:
+      case MergeResponse::kType:
+      case ProgramResponse::kType:
+        // Their first number is the request.
+        parts_->coordinator.LookAhead(Reader(fields[0].substr(1)).Varint());
+        break;
+      default: DecodeAsOneOf(static_cast<const WithOneKey*>(nullptr), fields, note);
+    }
   }
   context.replica.engine()->LookAhead(places);
 }

@@ -98,6 +98,12 @@ Coordinator::Operation* Coordinator::Find(uint64_t id) {
   return op->id == id && op->stage != Stage::kFree ? op : nullptr;
 }
 
+void Coordinator::LookAhead(uint64_t request) const {
+  if (IndexOf(request) >= operations_.size()) return;
+  const Operation& op = *operations_[IndexOf(request)];
+  PrefetchRange(&op, &op.read);
+}
+
 void Coordinator::Free(Operation* op) {
   if (op->cache) {
     op->cache->EndWriting([op](NodeId node) { return op->write.HasStored(node); });

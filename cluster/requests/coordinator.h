@@ -73,6 +73,8 @@ class Coordinator {
 
   // With NodeOptions::has_turns: begins the rounds that this turn has collected.
   void EndTurn(const Turn& turn);
+  // An answer to this request comes next.
+  void LookAhead(uint64_t request) const;
   bool HasCollected() const { return !gathering_.empty(); }
   void OnMemoryReady(const Turn& turn, uint64_t id);
 
@@ -466,15 +468,13 @@ class Coordinator {
   int64_t renew_us_ = kNever;
   bool renews_soon_ = false;
   bool ends_ = false;
-  // For FinishWaits: answers to those who wait from now on, tickets to call, rounds whose called
-  // clients are served, called clients whose programs were refused, own tickets that are not
-  // needed, and sleepers that may have something to try.
-  std::vector<std::pair<NodeId, ProgramResponse>> waits_;
+  // The work of FinishWaits.
+  std::vector<std::pair<NodeId, ProgramResponse>> waits_;  // answers to clients that now wait
   std::vector<TicketId> to_call_;
-  std::vector<uint64_t> served_;
-  std::vector<TicketId> dismissed_;
-  std::vector<uint64_t> returned_;
-  std::vector<uint64_t> to_try_;
+  std::vector<uint64_t> served_;     // rounds whose called clients are served
+  std::vector<TicketId> dismissed_;  // called clients whose programs were refused
+  std::vector<uint64_t> returned_;   // own tickets that are not needed
+  std::vector<uint64_t> to_try_;     // sleepers that may have something to try
   // The last requests for programs that peers sent.
   absl::flat_hash_set<std::pair<NodeId, uint64_t>> recent_programs_;
   std::deque<std::pair<NodeId, uint64_t>> recent_programs_order_;

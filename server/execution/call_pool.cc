@@ -47,6 +47,10 @@ void CallPool::NoteAsleep(uint64_t id) {
   call->pipeline_->Wake();  // it reads on, to notice when its client is gone
 }
 
+void CallPool::LookAhead(const Answer& answer) const {
+  PrefetchWhole(calls_[answer.id >> 32].get());
+}
+
 void CallPool::Deliver(Answer&& answer) {
   const uint64_t slot = answer.id >> 32;
   CHECK(slot < calls_.size());

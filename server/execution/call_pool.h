@@ -27,6 +27,8 @@ class CallPool {
 
   // Runs the continuation of the operation that `answer` is for.
   void Deliver(Answer&& answer);
+  // That answer is delivered soon.
+  void LookAhead(const Answer& answer) const;
 
   // The operation waits for keys. Until its answer comes, its client counts as blocked, and the
   // operation not as one that the core has to do.

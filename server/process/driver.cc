@@ -72,7 +72,10 @@ void Driver::Deliver() {
     if (!effects_.changed.empty()) server_.tracking.OnChanged(std::exchange(effects_.changed, {}));
     for (const uint64_t id : std::exchange(effects_.asleep, {})) server_.calls.NoteAsleep(id);
     answers_.swap(effects_.answers);
-    for (Answer& answer : answers_) batcher_.Deliver(std::move(answer));
+    for (size_t i = 0; i < answers_.size(); ++i) {
+      if (i + 2 < answers_.size()) server_.calls.LookAhead(answers_[i + 2]);
+      batcher_.Deliver(std::move(answers_[i]));
+    }
     answers_.clear();
   }
 }
