@@ -1,0 +1,77 @@
+// Replica, merging: takes another node's object into the local copy.
+#include <algorithm>
+#include <utility>
+
+#include "cluster/replica/ends.h"
+#include "cluster/replica/replica.h"
+
+namespace cartwheel {
+
+// Whether the reaped version comes back and adds nothing but its long context or its tombstones.
+// Values that this copy has not seen are always taken.
+bool Replica::WasReaped(const KeyRef& key, const Object& incoming, const Object& current,
+                        const View& view) const {
+  const uint64_t reaped = reaped_.Find(key.position);
+  if (reaped == 0 || key.hint_for != 0 || incoming.elements ||
+      VersionHash(key.position, incoming) != reaped) {
+    return false;
+  }
+  return incoming.Newest(view) == nullptr ||
+         std::all_of(incoming.siblings.begin(), incoming.siblings.end(),
+                     [&](const Sibling& s) { return current.context.Contains(s.dot); });
+}
+
+Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const View& view,
+                                   std::string_view encoded) {
+  StoredVersion current;
+  // Over a damaged copy as over none. A sibling that both have is taken from the incoming object.
+  const Replacing by{.context = &incoming.context, .successor = is_cache() ? nullptr : &incoming};
+  if (auto done = Load(key, &current, by); !done && done.error().code != ErrorCode::kDamaged) {
+    return tl::unexpected(std::move(done.error()));
+  }
+  const auto observe = [&](uint64_t time) {
+    if (!clock_->Observe(time, view.wall_ms, limits_.max_clock_skew_ms)) {
+      ++counters_->clock_skew_refused;
+    }
+  };
+  for (const Sibling& sibling : incoming.siblings) observe(sibling.time);
+  if (incoming.elements) observe(incoming.elements->latest());
+  if (!reaped_.empty() && WasReaped(key, incoming, current.object, view)) {
+    return VersionHead{current.hash, current.sequence, current.record_bytes};
+  }
+  uint64_t mark = current.mark;
+  if (mark != 0) {
+    const Actor actor{self_, mark};
+    if (incoming.context.HighestCounter(actor) > current.object.context.HighestCounter(actor)) {
+      ++counters_->clock_amnesia;
+      mark = 0;
+    }
+  }
+  if (current.hash == 0) {
+    if (incoming.context.empty()) return VersionHead{};
+    // What was flushed everywhere need not come back as a record.
+    if (AllFlushed(incoming, view.flushed_before)) return VersionHead{};
+  }
+  if (Caches(key.db)) {
+    current.mark = mark;
+    return KeepLatest(key, std::move(current), std::move(incoming));
+  }
+  // Most writes replace all that was there. Then there is nothing to merge or to encode.
+  const bool is_all =
+      current.object.context.empty() && !current.object.elements && !incoming.elements;
+  if (!is_all) MergeInto(&current.object, std::move(incoming));
+  Object& merged = is_all ? incoming : current.object;
+  if (DropDeadBytes(&merged, view) || !is_all) encoded = {};
+  const uint64_t hash = VersionHash(key.position, merged);
+  if (hash == current.hash && mark == current.mark) {
+    return VersionHead{hash, current.sequence, current.record_bytes};
+  }
+  if (ByteSize(merged) > limits_.record_max_bytes) {
+    return Error(ErrorCode::kTooMany, "the versions of the key are too large together");
+  }
+  Touch(key);
+  const uint64_t sequence = Store(key, merged, hash, mark, current, encoded);
+  return VersionHead{hash, sequence, 0};
+}
+
+}  // namespace cartwheel
