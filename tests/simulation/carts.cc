@@ -14,6 +14,7 @@ namespace {
 constexpr int64_t kMeanGapUs = 60 * kMs;
 constexpr uint64_t kFirstId = uint64_t{1} << 40;  // other clients' operations are below
 constexpr int64_t kLongestLifeUs = 5 * kSecond;   // of a program whose client has given up
+constexpr int64_t kMostDriftUs = kSecond;         // between clocks that never jump
 constexpr char kSum[] = "sum";
 
 }  // namespace
@@ -79,35 +80,61 @@ void Carts::AskSomethingOf(size_t number, int node) {
     return Ask(asked, MakeProgram(key, {"zincrby", key.bytes, "1", kSum}));
   }
   if (dice < 60 && !cart.items.empty()) {
-    auto item = cart.items.begin();
-    std::advance(item, random_.Below(cart.items.size()));
     asked.what = What::kRemove;
-    asked.item = item->first;
-    item->second.may_have_ended = true;
+    asked.item = AnyItem(cart);
+    Item& item = cart.items[asked.item];
+    item.may_have_ended = true;
+    ++item.unanswered_removals;
     const char* const words[] = {"hdel", "srem", "zrem"};
     const char* const word = words[static_cast<size_t>(cart.kind) - 1];
     return Ask(asked, MakeProgram(key, {word, key.bytes, asked.item}));
   }
-  if (dice < 66 && cart.use != Use::kExact) {
-    asked.what = What::kEnd;
-    for (auto& [name, item] : cart.items) {
-      item.may_have_ended = true;
-      if (item.added_us != kNever) asked.known.push_back(name);
-    }
-    if (cart.use == Use::kExpiring && random_.Chance(1, 2)) {
-      asked.known.clear();
-      const int64_t at_ms = world_->NowOf(node).wall_ms + static_cast<int64_t>(random_.Below(5000));
-      return Ask(asked, MakeProgram(key, {"pexpireat", key.bytes, std::to_string(at_ms)}));
-    }
-    if (random_.Chance(1, 4)) return Ask(asked, MakeProgram(key, {"set", key.bytes, "a string"}));
-    return Ask(asked, MakeProgram(key, {"del", key.bytes}));
+  dice < 66 && cart.use != Use::kExact ? AskToEnd(asked) : AskToAdd(asked);
+}
+
+std::string Carts::AnyItem(const Cart& cart) {
+  return std::next(cart.items.begin(), static_cast<ptrdiff_t>(random_.Below(cart.items.size())))
+      ->first;
+}
+
+void Carts::AskToEnd(Asked asked) {
+  Cart& cart = carts_[asked.cart];
+  const Key& key = cart.key;
+  if (cart.use == Use::kExpiring && random_.Chance(3, 4)) {
+    const auto in_ms = static_cast<int64_t>(random_.Below(5000));
+    asked.what = What::kExpire;
+    asked.expiry = cart.expiries.size();
+    cart.expiries.push_back({world_->now_us() + in_ms * kMs});
+    const int64_t at_ms = world_->NowOf(asked.node).wall_ms + in_ms;
+    return Ask(asked, MakeProgram(key, {"pexpireat", key.bytes, std::to_string(at_ms)}));
   }
+  asked.what = What::kEnd;
+  for (auto& [name, item] : cart.items) item.may_have_ended = true;
+  switch (random_.Below(6)) {
+    case 0: return Ask(asked, MakeProgram(key, {"set", key.bytes, "a string"}));
+    case 1: {
+      const char* const add = cart.kind == ElementKind::kSet ? "rpush" : "sadd";
+      return Ask(asked, MakeTransaction(key, {{"del", key.bytes}, {add, key.bytes, "other"}}));
+    }
+    default: return Ask(asked, MakeProgram(key, {"del", key.bytes}));
+  }
+}
+
+// An element that is added again must stay, also if its home has not heard of its removal.
+void Carts::AskToAdd(Asked asked) {
+  Cart& cart = carts_[asked.cart];
+  const Key& key = cart.key;
   asked.what = What::kAdd;
-  asked.item = "item" + std::to_string(++last_item_);
+  if (!cart.items.empty() && random_.Chance(1, 3)) asked.item = AnyItem(cart);
+  if (asked.item.empty()) asked.item = "item" + std::to_string(++last_item_);
   Item& item = cart.items[asked.item];
-  item.value = cart.kind == ElementKind::kSet ? "" : std::to_string(random_.Below(100));
-  // Whether it expires with the cart nobody knows.
-  item.may_have_ended = cart.use == Use::kExpiring || MayEnd(number);
+  if (item.adds++ == 0 && cart.kind != ElementKind::kSet)
+    item.value = std::to_string(random_.Below(100));
+  ++item.unsure_adds;
+  item.asked_us = world_->now_us();
+  item.acknowledged_us = item.added_us = item.removed_us = kNever;
+  item.expires = false;
+  item.may_have_ended = item.unanswered_removals > 0 || MayEnd(asked.cart);
   switch (cart.kind) {
     case ElementKind::kHash:
       return Ask(asked, MakeProgram(key, {"hset", key.bytes, asked.item, item.value}));
@@ -126,9 +153,11 @@ bool Carts::MayEnd(size_t cart) const {
 
 // Nobody tells whether it will still happen.
 void Carts::NoteUnknown(const Asked& asked) {
-  if (asked.what == What::kEnd) {
-    carts_[asked.cart].unknown_until_us = world_->now_us() + kLongestLifeUs;
-  }
+  Cart& cart = carts_[asked.cart];
+  const int64_t until_us = world_->now_us() + kLongestLifeUs;
+  if (asked.what == What::kEnd) cart.unknown_until_us = until_us;
+  if (asked.what == What::kExpire) cart.expiries[asked.expiry].ran_by_us = until_us;
+  if (asked.what != What::kRead) cart.is_calm = false;
 }
 
 bool Carts::OnAnswer(int node, const Answer& answer) {
@@ -141,8 +170,11 @@ bool Carts::OnAnswer(int node, const Answer& answer) {
     Check(carts_[asked.cart], read->object, view, answer.sloppy ? 0 : asked.began_us);
   } else if (const auto* program = std::get_if<ProgramAnswer>(&answer.result)) {
     // What was minted before a loss may be gone, whenever it was acknowledged.
-    const bool sure = !answer.sloppy && asked.began_us > lost_us_;
-    TakeReply(asked, sure, program->outcome.reply);
+    if (asked.began_us > lost_us_) {
+      TakeReply(asked, !answer.sloppy, program->outcome.reply);
+    } else {
+      NoteUnknown(asked);
+    }
   } else {
     NoteUnknown(asked);
   }
@@ -151,21 +183,50 @@ bool Carts::OnAnswer(int node, const Answer& answer) {
 
 void Carts::TakeReply(const Asked& asked, bool sure, std::string_view reply) {
   Cart& cart = carts_[asked.cart];
-  if (!sure || reply.starts_with('-')) return;
   const int64_t now_us = world_->now_us();
-  switch (asked.what) {
-    case What::kAdd: cart.items[asked.item].added_us = now_us; break;
-    case What::kSum: cart.sums.push_back(now_us); break;
-    case What::kRemove:
-      if (TextOf(reply) == "1") cart.items[asked.item].removed_us = now_us;
-      break;
-    case What::kEnd:
-      // If it was over already, nobody has deleted it.
-      if (TextOf(reply) == "0") break;
-      for (const std::string& name : asked.known) cart.items[name].removed_us = now_us;
-      break;
-    case What::kRead: break;
+  cart.is_calm = cart.is_calm && sure;
+  if (asked.what == What::kRemove) --cart.items[asked.item].unanswered_removals;
+  if (asked.what == What::kExpire) cart.expiries[asked.expiry].ran_by_us = now_us;
+  if (reply.starts_with('-')) return;
+  if (asked.what == What::kAdd) {
+    Item& item = cart.items[asked.item];
+    item.unsure_adds -= sure ? 1 : 0;
+    if (asked.began_us != item.asked_us) {
+      ++item.unsure_adds;  // it may have run after a later one
+      return;
+    }
+    item.acknowledged_us = now_us;
+    if (sure) item.added_us = now_us;
+    return;
   }
+  if (sure && asked.what == What::kSum) cart.sums.push_back(now_us);
+  // With 0 there was nothing to end.
+  if (!sure || asked.what == What::kSum || TextOf(reply) == "0") return;
+  if (asked.what == What::kRemove) {
+    Item& item = cart.items[asked.item];
+    if (item.adds == 1 || item.IsKnownAt(asked.began_us)) item.removed_us = now_us;
+    return;
+  }
+  for (auto& [name, item] : cart.items) {
+    if (!item.IsKnownAt(asked.began_us)) continue;
+    if (asked.what == What::kEnd) item.removed_us = std::min(item.removed_us, now_us);
+    if (asked.what == What::kExpire) item.expires = true;
+  }
+}
+
+bool Carts::MayHaveExpired(const Cart& cart, const Item& item) const {
+  return std::ranges::any_of(cart.expiries, [&](const Expiry& expiry) {
+    if (ClocksJumped()) return true;
+    return expiry.deadline_us < world_->now_us() + kMostDriftUs &&
+           std::max(expiry.deadline_us, expiry.ran_by_us) > item.asked_us - kMostDriftUs;
+  });
+}
+
+bool Carts::AllExpiriesAreOver(const Cart& cart) const {
+  return cart.is_calm && !ClocksJumped() &&
+         std::ranges::all_of(cart.expiries, [&](const Expiry& expiry) {
+           return expiry.deadline_us < world_->now_us() - kMostDriftUs;
+         });
 }
 
 void Carts::OnNodeDown(int node) {
@@ -180,9 +241,13 @@ void Carts::Lost(int64_t since_us) {
   lost_us_ = world_->now_us();
   for (Cart& cart : carts_) {
     for (auto& [name, item] : cart.items) {
-      if (item.added_us >= since_us) item.added_us = kNever;
+      if (item.acknowledged_us >= since_us) {
+        item.acknowledged_us = item.added_us = kNever;
+        ++item.unsure_adds;
+      }
       if (item.removed_us >= since_us) item.removed_us = kNever;
     }
+    cart.is_calm = false;
     std::erase_if(cart.sums, [since_us](int64_t us) { return us >= since_us; });
   }
 }
@@ -210,6 +275,8 @@ void Carts::Check(const Cart& cart, const Object& object, const View& view, int6
     if (known == cart.items.end()) return Fail(cart, "nobody added " + name);
     if (value != known->second.value) Fail(cart, name + " has the value " + value);
     if (known->second.removed_us < began_us) Fail(cart, name + " is back");
+    if (known->second.expires && began_us != 0 && AllExpiriesAreOver(cart))
+      Fail(cart, name + " has outlived its expiry");
   }
   if (cart.kind == ElementKind::kSortedSet) {
     double last = -1;
@@ -220,7 +287,9 @@ void Carts::Check(const Cart& cart, const Object& object, const View& view, int6
     if (in_order != elements.Count()) Fail(cart, "the order by score lacks elements");
   }
   for (const auto& [name, item] : cart.items) {
-    if (item.added_us < began_us && !item.may_have_ended && !elements.Has(name)) {
+    const int64_t since_us = began_us == kNever ? item.acknowledged_us : item.added_us;
+    if (since_us < began_us && !item.may_have_ended && !elements.Has(name) &&
+        !MayHaveExpired(cart, item)) {
       Fail(cart, name + " is missing");
     }
   }
@@ -233,7 +302,7 @@ void Carts::Check(const Cart& cart, const Object& object, const View& view, int6
 }
 
 void Carts::Final(size_t cart, const Object& object) {
-  Check(carts_[cart], object, {world_->NowOf(0).wall_ms, 0}, world_->now_us());
+  Check(carts_[cart], object, {world_->NowOf(0).wall_ms, 0}, kNever);
 }
 
 }  // namespace cartwheel::sim
