@@ -7,7 +7,7 @@ import subprocess
 import time
 import unittest
 
-from cluster import ROOT, wait_until
+from cluster import ROOT, pairs, wait_until
 from partition import PartitionTest
 
 
@@ -45,6 +45,28 @@ class CollectionsTest(PartitionTest):
         self.heal()
         self.expect({"book": b"4", "lamp": b"1"}, "HGETALL", "hash-cart:ann")
         self.assertEqual(run("show", 2), "4 book\n1 lamp\n")
+
+    def test_the_versions_of_one_element_can_be_seen(self):
+        here, there, _ = self.connections
+        self.cut_first()
+        here.call("HSET", "order", "size", "small")
+        there.call("HSET", "order", "size", "large")
+        self.heal()
+
+        def versions():
+            found = here.call("DYN.SIBLINGS", "order", "ELEMENT", "size")
+            return [pairs(version)["value"] for version in found]
+
+        def differences():
+            replicas = pairs(here.call("DYN.EXPLAIN", "order"))["replicas"]
+            return [pairs(replica).get("different-elements") for replica in replicas]
+        wait_until(lambda: differences() == [0, 0, 0], "the replicas agree")
+        self.assertEqual(versions(), [b"large", b"small"])
+        self.assertEqual(here.call("DYN.SIBLINGS", "order", "ELEMENT", "colour"), [])
+        for command in (("DYN.GET", "order"), ("DYN.PUT", "order", "", "v")):
+            self.assertRegex(str(here.ask(*command)), "^WRONGTYPE .*DYN.SIBLINGS key ELEMENT")
+        here.call("HSET", "order", "size", "medium")
+        wait_until(lambda: versions() == [b"medium"], "a write replaces both")
 
     def test_a_deletion_leaves_what_it_did_not_know(self):
         here, there, _ = self.connections

@@ -52,6 +52,7 @@ class PlannedRestarts(unittest.TestCase):
     def test_a_rolling_restart_refuses_loses_and_repeats_nothing(self):
         with Cluster(3) as ring:
             clients = [Counting(i, ring.nodes[i % 3]) for i in range(CLIENTS)]
+            began = time.monotonic()
             for client in clients:
                 client.start()
             for node in ring.nodes:
@@ -70,6 +71,7 @@ class PlannedRestarts(unittest.TestCase):
                 client.ends = True
             for client in clients:
                 client.join()
+            seconds = time.monotonic() - began
             self.assertEqual([error for client in clients for error in client.errors], [])
             total = 0
             with ring.nodes[0].connect() as connection:
@@ -79,7 +81,7 @@ class PlannedRestarts(unittest.TestCase):
                     self.assertEqual(values, list(range(1, len(values) + 1)), key)
                     self.assertEqual(int(connection.call("GET", key)), len(values))
                     total += len(values)
-            print("%d commands were answered" % total)
+            print("%d commands were answered, %d a second" % (total, total / seconds))
 
 
 if __name__ == "__main__":

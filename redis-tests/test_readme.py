@@ -99,6 +99,7 @@ class Readme(unittest.TestCase):
     def rewrite_configs(self):
         """Each node writes what it was started with into a file of its own."""
         shared = os.path.join(self.directory, "data/ring.conf")
+        self.assertEqual(os.stat(shared).st_mode & 0o777, 0o600, "it holds the secret")
         with open(shared, encoding="utf-8") as file:
             before = file.read()
         for number in "123":

@@ -116,8 +116,12 @@ class Modes(WithCli):
 
     def test_finding_the_biggest_keys(self):
         self.cli(self.ports[0], "-x", "SET", "biggest", text="x" * 9000)
-        self.assertRegex(self.cli(self.ports[1], "--bigkeys"),
-                         r"Biggest string found .*biggest.* has 9000 bytes")
+        self.cli(self.ports[0], "HSET", "fields", *"a1b2c3")
+        self.cli(self.ports[0], "ZADD", "scores", *"1a2b3c4d")
+        found = self.cli(self.ports[1], "--bigkeys")
+        self.assertRegex(found, r"Biggest string found .*biggest.* has 9000 bytes")
+        self.assertRegex(found, r"Biggest +hash found .*fields.* has 3 fields")
+        self.assertRegex(found, r"Biggest +zset found .*scores.* has 4 members")
         self.assertRegex(self.cli(self.ports[2], "--memkeys"),
                          r"Biggest string found .*biggest.* has \d{4,} bytes")
 

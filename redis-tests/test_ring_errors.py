@@ -3,6 +3,7 @@
 
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 import threading
@@ -167,6 +168,31 @@ class BadJoins(RingErrors):
                     return sorted(pairs(member)["bus-port"] for member in
                                   connection.call("DYN.NODES"))
                 self.wait_for(lambda: ports() == sorted(n.bus_port for n in cluster.nodes), ports)
+
+    def test_a_copy_that_starts_while_its_original_stands_still(self):
+        with Cluster(3, gossip_interval=300, node_timeout=1500) as cluster:
+            first, _, original = cluster.nodes
+            copy = cluster.new_node()
+            original.kill()
+            shutil.copytree(original.directory, copy.directory, dirs_exist_ok=True)
+            original.start()
+            cluster.wait_ready()
+            with first.connect() as connection:
+                def ports():
+                    return [pairs(member)["bus-port"] for member in connection.call("DYN.NODES")]
+                original.process.send_signal(signal.SIGSTOP)
+                try:
+                    time.sleep(0.5)
+                    copy.start()
+                    self.addCleanup(copy.kill)
+                    self.wait_for(lambda: copy.bus_port in ports(), "the copy takes the place")
+                finally:
+                    original.process.send_signal(signal.SIGCONT)
+                self.assertEqual(copy.wait_end(), 1, copy.log())
+                self.wait_for(lambda: original.bus_port in ports(), original.log)
+            with original.connect() as connection:
+                self.wait_for(lambda: all(connection.ask("SET", key, "v") == "OK" for key in range(20)),
+                              original.log, seconds=6)
 
     def test_a_node_whose_data_is_of_nobody(self):
         node = self.alone(fsync="always")

@@ -44,7 +44,7 @@ class ANodeThatStandsStill(unittest.TestCase):
     def test_clients_of_the_others_hardly_notice(self):
         with Cluster(3) as cluster:
             *others, still = cluster.nodes
-            until = time.monotonic() + 6
+            until = time.monotonic() + 8
             clients = [Paced(i, others[i % 2], until) for i in range(CLIENTS)]
             for client in clients:
                 client.start()

@@ -10,7 +10,7 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, encoded, pairs
+from cluster import Cluster, ReplyError, encoded, pairs
 
 # "Are you there?" (cluster/messages/messages.h): a node answers it to whom it takes for another node.
 PING = encoded(bytes([24, 7, 0, 0, 0]))
@@ -80,6 +80,33 @@ class StrangersTest(unittest.TestCase):
             self.wait_for(lambda: "joined ring" in new.log(), new.log)
             self.wait_for(lambda: len(relay.answers) > before, "nobody came by")
             self.assertEqual(set(relay.answers), {b""}, "a live node talks to the stranger")
+
+    def test_a_password_cannot_be_set_without_a_secret(self):
+        cluster = Cluster(1)
+        del cluster.nodes[0].options["cluster_secret"]
+        with cluster, cluster.nodes[0].connect() as connection:
+            refusal = str(connection.ask("CONFIG", "SET", "requirepass", "hunter2"))
+            self.assertIn("cluster-secret", refusal)
+            for words in (("requirepass=hunter2", "x"), ("requirepass", "my", "hunter2", "x")):
+                refusal += str(connection.ask("CONFIG", "SET", *words))
+            self.assertEqual(refusal.count("Unknown option"), 2)
+            self.assertNotIn("hunter2", refusal)
+
+    def test_dropped_messages_are_logged_once_for_an_outage(self):
+        with Cluster(3, gossip_interval=300, node_timeout=1500) as cluster:
+            first, _, dead = cluster.nodes
+            line = "messages to 127.0.0.1:%d are dropped" % dead.bus_port
+            with first.connect() as connection:
+                self.wait_for(lambda: not isinstance(connection.ask("DYN.PUT", "k", "", "v", "W", 3),
+                                                     ReplyError), "all links are up")
+                before = first.log().count(line)
+                dead.kill()
+                for _ in range(20):
+                    connection.ask("DYN.PUT", "k", "", "v", "W", 3)
+                    if first.log().count(line) > before:
+                        break
+                connection.ask("DYN.PUT", "k", "", "v", "W", 3)
+            self.assertEqual(first.log().count(line), before + 1)
 
     def test_connections_without_end_do_not_hold_up_the_ring(self):
         with Cluster(3, gossip_interval=300, node_timeout=1500) as cluster, \

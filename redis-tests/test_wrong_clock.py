@@ -1,6 +1,7 @@
 """A node whose machine's clock is two hours ahead, in a ring of three: wrong_clock.cc shifts it."""
 
 import os
+import shutil
 import sys
 import time
 import unittest
@@ -56,6 +57,21 @@ class WrongClockTest(unittest.TestCase):
             self.assert_expiries(connections)
             for connection in connections:
                 connection.close()
+
+    def test_a_copy_whose_clock_is_behind_does_not_stop_its_original(self):
+        with Cluster(3) as cluster:
+            original = cluster.nodes[2]
+            copy = cluster.new_node()
+            copy.environment = {"LD_PRELOAD": SHIM, "WRONG_CLOCK": str(-HOURS)}
+            original.kill()
+            shutil.copytree(original.directory, copy.directory)
+            original.start()
+            cluster.wait_ready()
+            time.sleep(3)
+            copy.start()
+            self.assertEqual(copy.wait_end(), 1, original.log())
+            self.assertIn("was its directory copied?", copy.log())
+            self.assertTrue(original.serves())
 
 
 if __name__ == "__main__":

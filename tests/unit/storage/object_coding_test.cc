@@ -34,6 +34,33 @@ void ExpectRefusedOrExact(std::string_view bytes, const Decode& decode) {
   }
 }
 
+TEST(ObjectCoding, AnObjectThatSupersedesAnotherIsTheirMerge) {
+  size_t superseded = 0;
+  for (uint64_t seed = 1; seed <= 50; ++seed) {
+    const std::vector<Object> objects = History(seed, seed % 2 == 0).Objects(30);
+    for (const Object& old : objects) {
+      for (const Object& next : objects) {
+        if (!Supersedes(next, Encoded(old))) continue;
+        ++superseded;
+        ASSERT_EQ(Merged(old, next), next) << seed;
+      }
+    }
+  }
+  EXPECT_GT(superseded, 100U);
+}
+
+TEST(ObjectCoding, ANumberIsSupersededAndACollectionIsNot) {
+  const Actor actor{1, 1};
+  const Counter counter{.parts = {{{actor, 1}, 1, AmountOf(300)}, {{{9, 9}, 1}, 0, -5}}};
+  Object old = DeltaOf({}, {.dot = {actor, 1}, .operation = 1, .bytes = "1", .counter = counter});
+  const Object next = DeltaOf(old.context, {.dot = {actor, 2}, .operation = 2, .bytes = "2"});
+  EXPECT_TRUE(Supersedes(next, Encoded(old)));
+  EXPECT_FALSE(Supersedes(old, Encoded(old)));
+  old.elements = Elements();
+  old.elements->cover.Add({{2, 2}, 1});
+  EXPECT_FALSE(Supersedes(next, Encoded(old)));
+}
+
 struct Parts {
   std::string bytes;
   Parts& Varint(uint64_t value) {

@@ -197,7 +197,10 @@ class Cluster {
       const auto at = states_.try_emplace({state.ring_id, state.epoch}, state).first;
       ASSERT_TRUE(has_liar_ || at->second == state) << "two states of one epoch";
     }
-    for (LogLine& line : effects.log) node.log.push_back(std::move(line.text));
+    for (const LogLine& line : effects.log) {
+      // The server adds the peer's address in this place.
+      node.log.push_back(line.text + (line.peer != 0 ? " from " + std::to_string(line.peer) : ""));
+    }
     for (Answer& answer : effects.answers) {
       EXPECT_FALSE(node.answers.contains(answer.id)) << "answered twice";
       node.answers[answer.id] = std::move(answer);

@@ -55,6 +55,7 @@ TEST(MembershipForged, AMadeUpStateIsDroppedWhereverItArrives) {
   }
   EXPECT_GE(cluster[1].membership->refused_states(), 7U);
   EXPECT_EQ(cluster[1].Count("breaks the rules"), 1) << "no log is filled";
+  EXPECT_TRUE(cluster[1].Logged("it is not believed from 2"));
   cluster.Run(20'000);
   ExpectAllGoesOn(cluster, before);
 }

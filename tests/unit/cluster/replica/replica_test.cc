@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "storage/collection/collection.h"
+#include "storage/collection/merge.h"
 #include "storage/memory/memory_engine.h"
 #include "storage/record.h"
 #include "tests/times.h"
@@ -70,6 +71,39 @@ TEST_F(ReplicaTest, AFlushedNumberIsStoredUnderItsOwnHash) {
       .dot = {{0xb, 1}, 1}, .time = 1, .operation = 99, .bytes = "2", .counter = Counter{}};
   const auto head = replica_->Merge(Ref("k"), DeltaOf({}, number), {kWall, 2});
   EXPECT_EQ(head.value().hash, VersionHash(Ref("k").position, Get("k").object));
+}
+
+TEST_F(ReplicaTest, GivenBytesAreStoredOnlyIfTheMergeIsJustThatObject) {
+  const auto merge = [this](const Object& object) {
+    std::string bytes;
+    EncodeObject(object, &bytes);
+    EXPECT_TRUE(replica_->Merge(Ref("k"), Object(object), view_, bytes).has_value());
+    return Get("k").object;
+  };
+  const Object first = DeltaOf({}, {.dot = {{0xb, 1}, 1}, .operation = 1, .bytes = "1"});
+  Object next = DeltaOf(first.context, {.dot = {{0xb, 1}, 2}, .operation = 2, .bytes = "2"});
+  EXPECT_EQ(merge(first), first);
+  EXPECT_EQ(merge(next), next);
+  EXPECT_EQ(merge(first), next);
+  next = DeltaOf(next.context,
+                 {.dot = {{0xb, 1}, 3}, .operation = 3, .expires_at_ms = 1, .bytes = "3"});
+  EXPECT_EQ(merge(next).siblings[0].kind, Kind::kTombstone);
+  EXPECT_EQ(
+      merge(DeltaOf({}, {.dot = {{0xc, 1}, 1}, .operation = 4, .bytes = "4"})).siblings.size(), 2U);
+}
+
+TEST_F(ReplicaTest, ReplicasCountTheElementsInWhichTheyDiffer) {
+  const auto put = [this](Object* object, const Actor& actor, std::string_view name) {
+    Events events{.next = {actor, object->context.HighestCounter(actor) + 1}, .time = 1};
+    Collection(ElementKind::kHash, view_, object, &events).Put(name, "v");
+  };
+  Object here;
+  put(&here, {0xa, 1}, "same");
+  Object there = here;
+  EXPECT_EQ(DifferentElements(here.elements, there.elements), 0U);
+  for (const char* name : {"both", "here"}) put(&here, {0xa, 1}, name);
+  for (const char* name : {"both", "there"}) put(&there, {0xb, 1}, name);
+  EXPECT_EQ(DifferentElements(here.elements, there.elements), 3U);
 }
 
 TEST_F(ReplicaTest, AnArrivingObjectThatKnowsMoreOfUsClearsTheMark) {
