@@ -1,5 +1,5 @@
-// Commands that carry what a key holds elsewhere: RENAME, RENAMENX, COPY, MOVE. All of its live
-// versions go along (storage/sibling_copy.h), not only the one that GET shows.
+// Commands that carry what a key holds elsewhere: RENAME, RENAMENX, COPY, MOVE. All live versions
+// of a string go along (storage/sibling_copy.h). Of an element, only the one that commands show.
 #include <string>
 #include <utility>
 
