@@ -109,10 +109,15 @@ void ScriptEngine::ForgetAll() {
 
 Result<const Script*> ScriptEngine::Load(std::string_view text) {
   Open();
-  const uint64_t hash = Hash64(text);
-  const auto known = by_text_.find(hash);
-  if (known != by_text_.end() && known->second->text == text) return known->second.get();
-  if (by_text_.size() >= kMostScripts) ForgetAll();
+  // A client can make two texts with one hash. The second takes the next free number.
+  uint64_t hash = Hash64(text);
+  for (auto known = by_text_.find(hash); known != by_text_.end(); known = by_text_.find(++hash)) {
+    if (known->second->text == text) return known->second.get();
+  }
+  if (by_text_.size() >= kMostScripts) {
+    ForgetAll();
+    return Load(text);
+  }
   auto script = std::make_unique<Script>();
   std::string_view body = text;
   if (Result<void> good = ReadHeader(&body, script.get()); !good) {

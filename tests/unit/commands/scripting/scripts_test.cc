@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/hash.h"
 #include "base/sha1.h"
 #include "commands/scripting/script_engine.h"
 #include "tests/unit/commands/key_runner.h"
@@ -28,6 +29,16 @@ class ScriptsTest : public testing::Test {
 TEST_F(ScriptsTest, SeesItsKeysAndArguments) {
   EXPECT_EQ(Eval("return KEYS[1] .. ARGV[1]"), Bulk("kv"));
   EXPECT_EQ(keys_.Run({"eval", "return #KEYS + #ARGV", "0"}), Number(0));
+}
+
+TEST_F(ScriptsTest, TwoScriptsOfOneHashBothStay) {
+  // After these bytes of its secret, XXH3 multiplies the next eight by zero.
+  const std::string head = "return 1 --     \xde\xd4\x6d\xe9\x83\x90\x97\xdb";
+  ASSERT_EQ(Hash64(head + "first..."), Hash64(head + "second.."));
+  const Script* const first = engine_.Load(head + "first...").value();
+  EXPECT_NE(engine_.Load(head + "second..").value(), first);
+  EXPECT_EQ(engine_.Load(head + "first...").value(), first);
+  EXPECT_EQ(engine_.Find(Sha1Hex(head + "first..."))->text, head + "first...");
 }
 
 TEST_F(ScriptsTest, CallsCommandsOnItsKeys) {
