@@ -118,8 +118,8 @@ void LRem(Execution& x) {
   if (!count) return x.Error(kNotAnInteger);
   Collection& list = ListOf(x);
   const bool backwards = *count < 0;
-  const uint64_t most =
-      *count == 0 ? UINT64_MAX : static_cast<uint64_t>(backwards ? -*count : *count);
+  const auto bits = static_cast<uint64_t>(*count);  // -INT64_MIN does not exist
+  const uint64_t most = *count == 0 ? UINT64_MAX : backwards ? 0 - bits : bits;
   std::vector<std::string> places;
   auto at = list.AtRank(backwards && list.Count() > 0 ? list.Count() - 1 : 0);
   while (!at.AtEnd() && places.size() < most) {
