@@ -56,12 +56,12 @@ void ReplyObject(Call& call, Answer& answer) {
   const Sibling* const newest = read->object.Newest(view);
   if (newest == nullptr) return call.Error("ERR no such key");
   call.Reply().Simple(fmt::format("Value at:slot {} refcount:1 serializedlength:{} siblings:{}",
-                                  call.counter, newest->bytes.size(),
-                                  read->object.siblings.size()));
+                                  call.server().node->SlotOf({call.db(), call.scratch}),
+                                  newest->bytes.size(), read->object.siblings.size()));
 }
 
 void DebugObject(Call& call) {
-  call.counter = HashSlot(call.arg(2), Partitioner::kSlot);
+  call.scratch = call.arg(2);
   call.Start(ReadOperation{call.KeyAt(2), call.r(), false}, ReplyObject);
 }
 
