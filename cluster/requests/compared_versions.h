@@ -1,7 +1,7 @@
-// ComparedVersions: which versions were compared with the replicas that a read does not ask, not
-// long ago. A key that is read over and over between two writes need not be compared each time:
-// that would cost as much as the reads. Approximate on purpose: it may forget, and once in a
-// million times take one version for another; what is missed is compared again after kFreshUs.
+// ComparedVersions remembers the versions that reads have recently compared with unasked replicas.
+// A comparison after every read of an unchanged key would cost as much as the reads. The table is
+// approximate on purpose: it may forget, and it confuses two versions once in a million times.
+// After kFreshUs, a read makes up for a skipped comparison.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@ class ComparedVersions {
  public:
   static constexpr int64_t kFreshUs = 10'000'000;
 
-  // True when the version, by its VersionHash, was noted in the last kFreshUs; notes it otherwise.
+  // Returns true if this VersionHash was noted in the last kFreshUs. Otherwise notes it.
   bool Noted(uint64_t version_hash, int64_t mono_us) {
     if (entries_.empty()) entries_.resize(kEntries);
     const auto second = static_cast<uint32_t>(mono_us / 1'000'000) & kSecondMask;
@@ -25,7 +25,7 @@ class ComparedVersions {
     return false;
   }
 
-  // Some replica may have lost or missed what it was compared with.
+  // Call this when a replica may have lost a version or missed a comparison.
   void Forget() { entries_.clear(); }
 
  private:

@@ -9,9 +9,9 @@
 namespace cartwheel {
 namespace {
 
-// A tick that comes later than this after it was due: this node is slow, not its peers.
+// If a tick is later than this, this node is slow, not its peers.
 constexpr int64_t kLateUs = 20'000;
-// A tick that comes later than this suspects nobody of a stall: answers may wait in the sockets.
+// If a tick is later than this, it suspects no peer of a stall: answers may wait in the sockets.
 constexpr int64_t kLateForDoubtUs = 5'000;
 
 }  // namespace
@@ -46,7 +46,7 @@ void Coordinator::Operation::Clear() {
   read.Begin(position, 0, 0);
   read.use.reset();
   replicas.clear();
-  if (what == What::kRead) return;  // and never wrote
+  if (what == What::kRead) return;  // a read never uses the fields below
   write.Begin(0);
   version.Clear();
   if (what == What::kRound) round->Clear();
@@ -67,15 +67,15 @@ Coordinator::Operation* Coordinator::AllocateAt(const Turn& turn, What what,
     free_.push_back(static_cast<uint32_t>(operations_.size()));
     operations_.push_back(std::make_unique<Operation>());
     due_us_.push_back(kNever);
-    // From a random generation on: an answer that was meant for this node before its last start
-    // must not fit a request of now.
+    // The generation starts at random, so that an answer to an earlier run of this node matches no
+    // request of this run.
     const uint64_t generation = context_->random.Below(uint64_t{1} << 32);
     operations_.back()->id = generation << kIndexBits | (operations_.size() - 1);
   }
   const uint32_t index = free_.back();
   free_.pop_back();
   Operation* op = operations_[index].get();
-  // A thousand operations do not fit the cache.
+  // A thousand operations do not fit into the processor's cache.
   if (!free_.empty())
     PrefetchRange(operations_[free_.back()].get(), &operations_[free_.back()]->read);
   op->id += uint64_t{1} << kIndexBits;
@@ -148,8 +148,8 @@ void Coordinator::Schedule(const Operation& op) {
   next_due_us_ = std::min(next_due_us_, due_us);
 }
 
-// Asks for memory for `bytes`, and for the stored values of the keys. Without that the node would
-// stand still until the system has found so much, and until the disk has read it.
+// Asks the driver to prepare `bytes` of memory, and the stored values of the keys. Otherwise the
+// node would stand still while the system finds the memory and reads the disk.
 void Coordinator::WarmUp(const Turn& turn, Operation* op, size_t bytes,
                          std::span<const KeyRef> keys) {
   op->stage = Stage::kWarming;
@@ -258,15 +258,15 @@ void Coordinator::OnPeerLost(const Turn& turn, NodeId peer) {
 
 void Coordinator::Renumber(Operation* op) { op->id += uint64_t{1} << kIndexBits; }
 
-// Reads begin anew, with the replicas of now; copies go to those who are new among them; programs
-// go to the home of now, once the ring rests.
+// Reads start again with the new replicas. Writes also send their deltas to the new replicas.
+// Programs go to the new home once the ring rests.
 void Coordinator::OnPlacementChanged(const Turn& turn) {
   RenewSoon();
   OpenAllGates(turn);
   handed_over_ = last_round_;
   for (size_t i = 0; i < operations_.size(); ++i) {
     Operation* op = operations_[i].get();
-    // Its home may refuse it now. Later programs of the slot must not overtake it.
+    // The program's home may now refuse it. Later programs of the slot must not overtake it.
     if (op->stage == Stage::kForwarded && !op->parked && op->peer == 0 && op->placement != 0)
       lanes_.at(op->position.slot).home = 0;
     if (op->what != What::kRound || op->stage == Stage::kFree) continue;
@@ -310,7 +310,7 @@ void Coordinator::OnTimeout(const Turn& turn, Operation* op) {
       CheckRead(turn, op);
       break;
     case Stage::kMinting:
-      // Who has refused, or whose link was lost, may be well by now.
+      // Do not suspect a minter that refused or lost its link: it may be well by now.
       if (!HasFailed(*op, op->asked.back().node)) {
         op->version.NoteUnanswered();
         context_->liveness.Suspect(op->asked.back().node);
@@ -361,7 +361,7 @@ void Coordinator::OnFinal(const Turn& turn, Operation* op) {
   }
 }
 
-// One of its deadlines has passed.
+// One of the operation's deadlines has passed.
 void Coordinator::OnDue(const Turn& turn, Operation* op) {
   const int64_t now_us = turn.now.mono_us;
   if (op->final_us <= now_us) return OnFinal(turn, op);
@@ -383,7 +383,7 @@ void Coordinator::OnDue(const Turn& turn, Operation* op) {
     return ResumeLane(turn, op->position.slot);
   }
   if (op->what == What::kRound && op->round->stored) {
-    // Those whom it has called take too long: its answer waits no longer for them.
+    // The clients that the round has called take too long. Its answer stops waiting for them.
     Schedule(*op);
     if (std::exchange(op->round->calls, 0) > 0) Settle(turn, op);
     return;
@@ -407,7 +407,7 @@ void Coordinator::Doubt(const Turn& turn, NodeId node) {
   }
 }
 
-// A timeout once a step, a hedge as often as it takes, and nothing past the operation's end.
+// Widens a timeout once in each step, and a hedge as often as needed. Never moves final_us.
 bool Coordinator::Widen(const Turn& turn, Operation* op, int64_t late_us) {
   const int64_t now_us = turn.now.mono_us;
   if (late_us < kLateUs || op->final_us <= now_us) return false;

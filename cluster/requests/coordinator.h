@@ -1,7 +1,7 @@
-// Coordinator: carries this node's clients' reads, writes and programs through their quorums
-// (Dynamo, section 5), and is the home of the slots whose first live node this is. It owns the
-// operations in flight: whom they asked, until when, and whom to answer. The quorum logic itself is
-// ReadOp and WriteOp; local copies are Replica's.
+// Coordinator runs the reads, writes and programs of this node's clients through their quorums
+// (Dynamo, section 5). It is also the home of the slots whose first live node is this one. It owns
+// the operations in flight, with their asked nodes, deadlines and clients. ReadOp and WriteOp count
+// the quorums. Replica holds the local copies.
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -62,30 +62,30 @@ class Coordinator {
   void OnTicketReturn(const Turn& turn, NodeId from, const TicketReturn& ticket);
   void OnTicketsRequest(const Turn& turn, NodeId from, const TicketsRequest& request);
   void OnTicketsResponse(const Turn& turn, NodeId from, const TicketsResponse& response);
-  // At the end of each step: whoever was called, or has something new to try, does it.
+  // Ends each step: called clients, and clients with something new to try, send their programs.
   void FinishWaits(const Turn& turn);
   // Some slots may have other homes now.
   void RenewSoon() { renews_soon_ = true; }
-  // Keys may have been flushed: those who wait for any change of a key look.
+  // Keys may have been flushed, so clients that wait for any change of a key must look again.
   void NoteFlushes();
   // The process ends, and so do all waits.
   void EndWaits(const Turn& turn);
 
   // With NodeOptions::has_turns: begins the rounds that this turn has collected.
   void EndTurn(const Turn& turn);
-  // An answer to this request comes next.
+  // Prefetches the operation, because an answer to this request comes next.
   void LookAhead(uint64_t request) const;
   bool HasCollected() const { return !gathering_.empty(); }
   void OnMemoryReady(const Turn& turn, uint64_t id);
 
-  // Whatever was asked of the peer will not be answered.
+  // The peer will not answer its open requests.
   void OnPeerLost(const Turn& turn, NodeId peer);
-  // The placement is another one: what is in flight goes on by that.
+  // Operations in flight continue under the new placement.
   void OnPlacementChanged(const Turn& turn);
-  // While reads switch: none of the rounds that were begun here before is under way any more.
+  // While reads switch: whether all rounds that began here before the switch have ended.
   bool HasHandedOver() const;
 
-  // For HomeDuty. Between Hold and GoOn no round takes programs here: those that come wait.
+  // For HomeDuty. Between Hold and GoOn no round takes programs here, so new programs wait.
   void Hold(const Turn& turn) {
     holds_ = true;
     OpenAllGates(turn);
@@ -94,17 +94,17 @@ class Coordinator {
   bool HasRounds() const { return !lines_.empty() || !gates_.empty(); }
   // The number of the latest round. They count up.
   uint64_t last_round() const { return last_round_; }
-  // Whether a round up to that one is under way in a slot whose home is `home` by now.
+  // Whether a round numbered up to `last` is under way in a slot whose home is now `home`.
   bool HasRoundFor(NodeId home, uint64_t last) const;
-  // A program that this node has passed on is not answered yet.
+  // Whether a peer's program that this node has passed on still lacks its answer.
   bool ServesPeers() const;
-  // A peer is there again, or the ring is another one: what reads compared counts no more.
+  // A peer has returned, or the ring has changed: earlier comparisons no longer count.
   void ForgetCompared() { compared_.Forget(); }
 
-  // A tick that comes late finds answers that this node has not read yet: what is due then has its
-  // deadlines widened first, and nobody is suspected for it.
+  // If the tick is late, answers may lie unread in the sockets. The tick then first widens the
+  // deadlines that are due, and suspects no peer.
   void Tick(const Turn& turn);
-  // This node did not run for so long: every operation keeps the time that it had left.
+  // This node was paused for `us`. Every operation keeps the time that it had left.
   void Forgive(int64_t us);
   // When the next Tick is due, in mono_us; INT64_MAX when nothing is in flight.
   int64_t NextDeadline() const;
@@ -120,7 +120,7 @@ class Coordinator {
     kMinting,
     kStoring,
     kForwarded,  // a program that its home runs
-    kAnswering,  // a round that has written nothing waits for the writes of those before it
+    kAnswering,  // a round without writes, which waits for the writes of earlier rounds
   };
   enum class What : uint8_t {
     kRead,
@@ -133,7 +133,7 @@ class Coordinator {
   struct Asked {
     NodeId node;
     uint64_t have = 0;    // the version hash we told it, with a read
-    NodeId hint_for = 0;  // with a write: whose place this fallback takes
+    NodeId hint_for = 0;  // with a write: the replica that this fallback stands in for
     bool lost = false;    // with a read or a program: it gave no answer
     bool full = false;    // with a mint: it has no room
   };
@@ -147,35 +147,35 @@ class Coordinator {
     bool explain = false;
     bool sloppy = false;     // fallbacks made up its quorum
     bool fresh = false;      // Minted::fresh
-    bool cleared = false;    // the home of before has refused the program: this node must run it
+    bool cleared = false;    // the old home has refused the program, so this node must run it
     bool parked = false;     // a program that is with no home at the moment
-    uint8_t passed = 0;      // nodes that have passed it on, or were passed over
+    uint8_t passed = 0;      // nodes that passed the program on, or were skipped
     bool when_full = false;  // no node has room, and this program needs none
     uint8_t r = 0;
     uint8_t w = 0;
-    uint64_t client = 0;  // or, for a program that `peer` sent us, its request
+    uint64_t client = 0;  // for a program from `peer`: the peer's request id
     NodeId peer = 0;
     uint64_t serial = 0;     // they count up
     uint64_t name = 0;       // ProgramRequest::name
     uint64_t puts_back = 0;  // the name of a lost pop
-    NodeId hint_for = 0;     // a round that this node runs as a fallback for that one
+    NodeId hint_for = 0;     // for a round on a fallback: the replica that it stands in for
     int64_t started_us = 0;
-    int64_t forgiven_us = 0;  // of the time since then this node did not run
-    // Until when, in mono_us: the next replica is asked; whom this step waits for is given up; the
-    // operation is.
+    int64_t forgiven_us = 0;  // how long this node was paused since then
+    // Deadlines in mono_us: when to ask the next replica, when to give up on the nodes of this
+    // step, and when to give up the operation.
     int64_t hedge_us = kNever;
     int64_t timeout_us = kNever;
     int64_t final_us = kNever;
-    // From when on those who gave no answer in this step are asked once more; kNever: they were.
+    // When to ask the silent nodes of this step once more. kNever: that has happened.
     int64_t again_us = kNever;
-    // From then on the minter refuses, and another may be asked in its place.
+    // From this time on the minter refuses the write, so the coordinator may ask another node.
     int64_t refused_us = kNever;
-    int64_t transfer_us = 0;  // more time than that, for a large value
-    size_t asked_before = 0;  // how many of `asked` are of the round before that
-    bool widened = false;     // its timeout, because this node was late itself
+    int64_t transfer_us = 0;  // extra time for a large value
+    size_t asked_before = 0;  // how many of `asked` belong to the first try
+    bool widened = false;     // a late tick has extended the timeout
     bool warm = false;        // there is memory for the large value that it reads or makes
     uint64_t after = 0;       // the storage sequence of what we saw or wrote here
-    uint64_t placement = 0;   // the latest that an answer named; or ProgramRequest::placement
+    uint64_t placement = 0;   // the latest that an answer named, or ProgramRequest::placement
     std::unique_ptr<CacheOp> cache;  // if NodeContext::SharesCache
     Key key;
     Position position;
@@ -183,26 +183,26 @@ class Coordinator {
     absl::InlinedVector<NodeId, 4> failed;
     TicketId ticket;  // of a program whose client may wait
     uint64_t since = 0;
-    Bytes call;  // of a program: no use is made of what follows
+    Bytes call;  // of a program, which uses none of the fields below
     ReadOp read;
     std::vector<ReplicaAnswer> replicas;  // with explain
     WriteOp write;
     NewVersion version;
-    std::unique_ptr<Round> round;  // kept for the next one
-    CausalContext put_context;     // what a put answers with
-    Rope delta;                    // what the minter made, encoded
+    std::unique_ptr<Round> round;  // reused by the next operation
+    CausalContext put_context;     // the context in a put's answer
+    Rope delta;                    // the minter's delta, encoded
 
-    // When it is done: lets go of what it held, in place.
+    // Resets a finished operation in place, and releases what it held.
     void Clear();
   };
   static constexpr int kIndexBits = 24;
   static constexpr size_t kRecentPrograms = 4096;
   static constexpr size_t kMostInRound = 1024;
-  static constexpr size_t kMostGathered = 128;  // of several slots: others wait meanwhile
-  // A program that moves more has a round of its own.
+  static constexpr size_t kMostGathered = 128;  // in a round of several slots: others wait
+  // A program that moves more bytes gets a round of its own.
   static constexpr size_t kMostSharedBytes = 64 << 10;
-  static constexpr int kMostPassed = 3;  // nodes, of a program
-  // Past this no peer's program begins here. Clients' operations are bounded by server/.
+  static constexpr int kMostPassed = 3;  // how many nodes may pass a program on
+  // At this bound the node refuses peers' programs. server/ bounds the operations of clients.
   static constexpr size_t kMaxInFlight = 32768;
 
   // Operations in flight (coordinator.cc).
@@ -211,13 +211,13 @@ class Coordinator {
   static size_t IndexOf(uint64_t id) { return id & ((uint64_t{1} << kIndexBits) - 1); }
   Operation* Find(uint64_t id);
   void Free(Operation* op);
-  // A new id: answers to what it asked so far are not for it any more.
+  // Gives the operation a new id, so that it ignores answers to its earlier requests.
   void Renumber(Operation* op);
-  // It met somebody who knows a later placement, and goes on once this node knows that as well:
-  // its quorum is judged by it.
+  // Whether the operation has met a later placement. It then waits until this node knows that
+  // placement, because its quorum must follow it.
   bool IsHeld(const Operation& op) const { return op.placement > context_->placement(); }
   void EnterStep(const Turn& turn, Operation* op, Stage stage);
-  // Its deadlines have changed.
+  // Call this after the operation's deadlines have changed.
   void Schedule(const Operation& op);
   KeyRef Ref(const Operation& op) const {
     return {op.position, op.key.db, op.key.bytes, op.hint_for};
@@ -228,9 +228,9 @@ class Coordinator {
   bool Replicates(const Operation& op, NodeId node) const {
     return context_->Replicates(op.position.slot, node);
   }
-  // The next node to ask in this step: this node first when it is a replica and that is wanted,
-  // then the live ones of the preference list (so fallbacks come after the replicas), then those
-  // replicas that seem down; 0 when all were asked. Never `except`.
+  // Returns the next node to ask in this step, never `except`, or 0 if all were asked. With
+  // `self_first`, this node comes first if it is a replica. Then come the live replicas, the live
+  // fallbacks, and last the replicas that seem down.
   NodeId NextCandidate(const Operation& op, bool self_first, NodeId except = 0) const;
   // The same for a read.
   NodeId NextReader(const Operation& op) const;
@@ -244,13 +244,13 @@ class Coordinator {
   bool Widen(const Turn& turn, Operation* op, int64_t late_us);
   void OnTimeout(const Turn& turn, Operation* op);
   void OnFinal(const Turn& turn, Operation* op);
-  // Answers the client with one of the types of Answer::result. A peer whose program was passed on
-  // finds out by itself.
+  // Answers the client with one of the types of Answer::result. For a peer's program it sends
+  // nothing: the peer finds out by itself.
   template <typename T>
   void Reply(const Turn& turn, Operation* op, uint64_t after, T&& result);
   void FinishNoQuorum(const Turn& turn, Operation* op, char which);
 
-  // Reading (coordinator_read.cc). What ends an operation frees it: `op` is gone afterwards.
+  // Reading (coordinator_read.cc). A function that ends an operation also frees `op`.
   bool TryReadAlone(const Turn& turn, uint64_t client, const ReadOperation& operation);
   void BeginReading(const Turn& turn, Operation* op);
   void HedgeRead(const Turn& turn, Operation* op);
@@ -292,7 +292,7 @@ class Coordinator {
   size_t Needed(const Operation& op, std::span<const NodeId> replicas) const {
     return std::min<size_t>(op.write.needed(), replicas.size());
   }
-  // Visits the slots of the operation that may have other nodes than the first by now.
+  // Visits the operation's first slot, and its other slots if their nodes may now differ.
   template <typename Visit>
   void ForEachSlot(const Operation& op, Visit visit) const {
     visit(op.position.slot);
@@ -304,19 +304,19 @@ class Coordinator {
   bool HopesForQuorum(const Operation& op) const;
   void CheckWrite(const Turn& turn, Operation* op);
 
-  // Of a large value: deadlines move.
+  // Extends the deadlines for a large value.
   void AllowTransfer(Operation* op, size_t bytes);
   int64_t StepUs(const Operation& op) const {
     return context_->ReplicaTimeoutUs() + op.transfer_us;
   }
 
   // Programs on their way to their home (coordinator_program.cc).
-  // This node's clients' programs of one slot. They go to one home at a time, so that they run in
-  // their order.
+  // The programs of this node's clients for one slot. They go to one home at a time, so that they
+  // run in order.
   struct Lane {
     NodeId home = 0;
     uint32_t in_flight = 0;
-    bool refused = false;           // the home has refused one: both must first know the same ring
+    bool refused = false;           // the home refused one: wait until both know the same ring
     std::vector<uint64_t> waiting;  // until nothing is in flight
   };
   Operation* AllocateProgram(const Turn& turn, uint64_t client, ProgramOperation&& operation);
@@ -335,11 +335,11 @@ class Coordinator {
     Free(op);
     if (in_lane) LeaveLane(turn, slot);
   }
-  // So long the node that passed a program on waits for it.
+  // How long a node waits for a program that it has passed on.
   int64_t ProgramLifeUs(size_t bytes) const {
     return 2 * (context_->ReplicaTimeoutUs() + NodeContext::TransferUs(bytes));
   }
-  // False when the peer's request came before: a program that comes twice runs once.
+  // Returns false if the peer's request came before. So a program that arrives twice runs once.
   bool RememberProgram(NodeId from, uint64_t request);
 
   // Programs whose home is silent (coordinator_inquiry.cc).
@@ -370,7 +370,7 @@ class Coordinator {
   bool MayAsk(const Operation& op) const;
   // Whether an earlier round of its slots has that flag, and W nodes do not hold its writes yet.
   bool FollowsUnstored(const Operation& op, bool Round::*flag) const;
-  // One of its programs would hold up those of other slots.
+  // Whether one of the round's programs would delay the programs of other slots.
   static bool IsUneven(const Round& round) {
     return round.slots.size() > 1 &&
            (round.largest > kMostSharedBytes || !round.has_copies || round.IsLong());
@@ -402,7 +402,7 @@ class Coordinator {
   template <typename Is>
   bool HasRoundUpTo(uint64_t last, const Is& is) const;
   bool IsHandingOver(uint16_t slot) const;
-  // A round that has written nothing.
+  // Whether the round has written nothing yet.
   static bool HasNotRun(const Operation& op) {
     return op.stage == Stage::kReading || op.stage == Stage::kWarming ||
            op.stage == Stage::kCollecting || op.stage == Stage::kSliced;
@@ -410,7 +410,7 @@ class Coordinator {
   bool IsForAnother(const Operation& op) const;
 
   // Clients that wait for keys of this home (coordinator_calls.cc).
-  static constexpr int64_t kMostHeldUs = 250'000;  // an answer, for those whom its round has called
+  static constexpr int64_t kMostHeldUs = 250'000;  // an answer's longest wait for called clients
   bool Overtakes(const Round::Entry& entry) const;
   void NoteRun(const Turn& turn, Operation* op, Round::Entry* entry);
   void LetWait(const Turn& turn, Round::Entry* entry);
@@ -450,8 +450,8 @@ class Coordinator {
   std::vector<Inquiry> inquiries_;
   LostPops lost_pops_{context_};
   ComparedVersions compared_;
-  // The earliest deadline of each operation, by index. They change far more often than they pass:
-  // nothing is kept in order, and all are looked at when the earliest may have passed.
+  // Each operation's earliest deadline, by index. Deadlines change far more often than they pass,
+  // so they are not sorted. Tick checks all of them when the earliest may have passed.
   std::vector<int64_t> due_us_;
   int64_t next_due_us_ = kNever;  // none is earlier
   absl::flat_hash_map<uint16_t, Lane> lanes_;
@@ -460,7 +460,7 @@ class Coordinator {
   bool holds_ = false;
   std::vector<uint64_t> held_;  // programs of peers that wait for GoOn
   uint64_t last_round_ = 0;
-  // While reads switch: the last round that was begun before.
+  // While reads switch: the last round that began before the switch.
   uint64_t handed_over_ = 0;
   WaitingRoom room_;
   absl::btree_map<uint16_t, Gate> gates_;

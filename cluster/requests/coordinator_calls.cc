@@ -1,5 +1,5 @@
-// Coordinator, the home of clients that wait for keys (docs/architecture.md, "Waiting"): calls them
-// when a key may have something for them, and lets their programs run before others.
+// Coordinator, as the home of clients that wait for keys (docs/architecture.md, "Waiting"). The
+// home calls a client when a key may have something for it. It runs that client's program first.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -11,7 +11,7 @@
 
 namespace cartwheel {
 
-// Clients were called a moment ago, and the program could take what they were called for.
+// Whether the program could take elements for which the home has just called other clients.
 bool Coordinator::Overtakes(const Round::Entry& entry) const {
   if (gates_.empty() || entry.called || !gates_.contains(entry.slot)) return false;
   const auto is_xadd = [](const auto& command) { return command.row->name == "xadd"; };
@@ -42,7 +42,7 @@ void Coordinator::NoteRun(const Turn& turn, Operation* op, Round::Entry* entry) 
     look(key);
   });
   if (entry->ticket.number == 0) return;
-  // A client that was called may have left what it was called for.
+  // A called client may have left its element in the key.
   entry->call.ForEachKey([&](const KeyName& name) {
     Workspace::Entry* const key = workspace.Find(name);
     if (key != nullptr) look(key);
@@ -72,9 +72,9 @@ void Coordinator::LetWait(const Turn& turn, Round::Entry* entry) {
   entry->answered = true;
 }
 
-// The key has so many elements of that type: calls as many clients. They come back to this node,
-// and until they have, other programs of the slot wait. Clients that want to know of every change
-// (kNone) take nothing away from others: nobody waits for them.
+// Calls one client for each of the key's `count` elements of that type. Other programs of the slot
+// wait until these clients have come. Clients that wait for any change (kNone) take nothing from
+// others, so no program waits for them.
 void Coordinator::CallFor(const Turn& turn, const KeyName& key, KeyType type, size_t count,
                           uint64_t caller) {
   Summon(turn, room_.Call(key, type, count), type != KeyType::kNone, caller);
@@ -117,7 +117,8 @@ void Coordinator::Summon(const Turn& turn, const std::vector<TicketId>& tickets,
   }
 }
 
-// Looks into the stored key. `changed`: it may be another one since the last look.
+// Calls the clients that the stored key can serve. `changed`: the key may have changed since the
+// last look.
 void Coordinator::Look(const Turn& turn, const Key& key, bool changed, uint64_t caller) {
   if (changed) CallFor(turn, key, KeyType::kNone, SIZE_MAX, caller);
   if (!room_.Awaits(key, KeyType::kList) && !room_.Awaits(key, KeyType::kSortedSet) &&
@@ -147,7 +148,7 @@ void Coordinator::NoteFlushes() {
   }
 }
 
-// True if the program is that of a client that was called: it waits here for the others.
+// Returns true if the program belongs to a called client. It then waits at the gate for the others.
 bool Coordinator::ComesToCall(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w,
                               Round::Entry* entry) {
   const auto gate = gates_.find(slot);
@@ -201,7 +202,7 @@ void Coordinator::OpenGate(const Turn& turn, uint16_t slot) {
   AskNext(turn, slot);
 }
 
-// The client does not wait any more. If it was called, the next one is called in its place.
+// The client no longer waits. If it was called, the home calls the next client instead.
 void Coordinator::GiveUp(const Turn& turn, const TicketId& id) {
   const Ticket* const ticket = room_.Find(id);
   if (ticket == nullptr) return;
@@ -221,7 +222,7 @@ void Coordinator::GiveUp(const Turn& turn, const TicketId& id) {
   OpenIfAllCame(turn, slot);
 }
 
-// The client that was called has taken nothing. Others may have it.
+// The called client has taken nothing, so the home offers its keys to other clients.
 void Coordinator::TakeBack(const Turn& turn, const TicketId& id, uint64_t caller) {
   if (!room_.IsCalled(id)) return;
   const std::vector<Key> keys = room_.Find(id)->keys;
@@ -229,14 +230,14 @@ void Coordinator::TakeBack(const Turn& turn, const TicketId& id, uint64_t caller
   for (const Key& key : keys) Look(turn, key, false, caller);
 }
 
-// The program is refused: it has not run, or nobody knows its outcome.
+// The program is refused: it has not run, or its outcome is unknown.
 void Coordinator::Dismiss(const Round::Entry& entry) {
   if (!entry.called) return;
   served_.push_back(entry.caller);
   dismissed_.push_back(entry.ticket);
 }
 
-// The node did not come to a call, or cannot be reached. If it lives, it renews its tickets.
+// The node ignored a call, or is unreachable. If it is alive, it renews its tickets.
 void Coordinator::LoseTickets(const Turn& turn, NodeId node) {
   const std::vector<TicketId> tickets = room_.TicketsOf(node);
   for (const TicketId& id : tickets) {
@@ -248,7 +249,7 @@ void Coordinator::LoseTickets(const Turn& turn, NodeId node) {
   }
 }
 
-// Clients that these rounds have called are served, or do not wait any more.
+// For each entry of `callers`, one client that this round called is served or no longer waits.
 void Coordinator::EndCalls(const Turn& turn, const std::vector<uint64_t>& callers) {
   for (const uint64_t caller : callers) {
     Operation* const op = Find(caller);

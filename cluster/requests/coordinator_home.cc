@@ -24,7 +24,7 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
                       (moves && first != context_->self()))) {
     return refuse(ProgramStatus::kElsewhere);
   }
-  // The asking node has told its client "unknown": the outcome must not come long after.
+  // The asking node has told its client "unknown". The program must not run long after that.
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
   if (waited_us > ProgramLifeUs(GrowthOf(request.call, context_->options.programs))) {
     ++context_->counters.programs_too_late;
@@ -36,7 +36,7 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
   }
   if (in_flight_ >= kMaxInFlight) {
     ++context_->counters.programs_refused;
-    // The client learns that nothing was read, and so nothing written.
+    // The client learns that the program read nothing, and so wrote nothing.
     return refuse(ProgramStatus::kNoQuorum);
   }
   const uint8_t r = std::clamp<uint8_t>(request.r, 1, context_->ring->n());
@@ -77,7 +77,7 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
            request.since, request.name, sent_us, request.placement});
 }
 
-// The answer of this node as a home, to a peer or to itself.
+// Sends this home's answer to a peer, or to this node itself.
 void Coordinator::Respond(const Turn& turn, NodeId to, ProgramResponse&& response, uint64_t after) {
   if (to == context_->self()) return OnProgramResponse(turn, to, std::move(response), after);
   response.placement = context_->placement();
@@ -92,7 +92,7 @@ void Coordinator::RunHere(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w,
   if (entry.ticket.number != 0 && ComesToCall(turn, slot, r, w, &entry)) return;
   Operation* op = lines_[slot].open;
   if (op == nullptr || op->r != r || op->w != w || op->round->entries.size() >= kMostInRound) {
-    // A round that is left may still gather, though it is not open any more.
+    // An earlier round may still be gathering, although it is no longer open.
     const Line& before = lines_[slot];
     const bool idle =
         op == nullptr && before.asking == nullptr && !gates_.contains(slot) &&
@@ -107,7 +107,7 @@ void Coordinator::RunHere(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w,
   if (Join(turn, op, slot, std::move(entry))) AskNext(turn, slot);
 }
 
-// Adds the program to the round, unless it is malformed. A round that has no other is freed then.
+// Adds the program to the round, or refuses it and returns false. Frees a round that stays empty.
 bool Coordinator::Join(const Turn& turn, Operation* op, uint16_t slot, Round::Entry&& entry) {
   Round::Entry& added = op->round->entries.emplace_back(std::move(entry));
   added.slot = slot;
@@ -138,15 +138,15 @@ bool Coordinator::Join(const Turn& turn, Operation* op, uint16_t slot, Round::En
   return true;
 }
 
-// The round of this turn that takes programs of the slot: one whose slots have the same nodes in
-// the same order. While the ring is in motion each slot goes its own way.
+// Returns this turn's round for the slot. Slots share a round if they have the same nodes in the
+// same order. While the ring is in motion, each slot gets its own round.
 Coordinator::Operation* Coordinator::GatheringFor(const Turn& turn, uint16_t slot, uint8_t r,
                                                   uint8_t w) {
   const Ring& ring = *context_->ring;
   const auto list = ring.PreferenceList(slot);
   for (const uint64_t id : gathering_) {
     Operation* op = Find(id);
-    // An answer of a round that has begun in EndTurn may bring more programs.
+    // A round may have begun in EndTurn already, and its answer may bring more programs.
     if (op == nullptr || !op->round->gathers || ring.in_motion()) continue;
     if (op->r != r || op->w != w) continue;
     if (op->round->entries.size() >= kMostGathered) continue;
@@ -242,7 +242,7 @@ void Coordinator::Absorb(Operation* op) {
   }
 }
 
-// If no round of the slot is asking, the next one begins.
+// If no round of the slot is asking, begins the next one.
 void Coordinator::AskNext(const Turn& turn, uint16_t slot) {
   const auto found = lines_.find(slot);
   if (found == lines_.end()) return;
@@ -260,7 +260,7 @@ void Coordinator::AskNext(const Turn& turn, uint16_t slot) {
   if (next != line.rounds.end() && !(*next)->round->gathers && MayAsk(**next)) Ask(turn, *next);
 }
 
-// No round of its slots is asking, and none waits for clients that were called.
+// Whether the round's slots have no asking round, and wait for no called clients.
 bool Coordinator::MayAsk(const Operation& op) const {
   const auto& slots = op.round->slots;
   return std::all_of(slots.begin(), slots.end(), [this](uint16_t slot) {
@@ -305,8 +305,8 @@ void Coordinator::Split(const Turn& turn, Operation* op) {
   Free(op);
 }
 
-// The round is stored. Its answer waits for the clients that it has called: a client that pushes an
-// element, and then looks, finds that the one who waited has taken it.
+// The round is stored. Its answer waits for the clients that it has called. So a client that pushes
+// an element and then looks finds that the waiting client has taken it.
 void Coordinator::Settle(const Turn& turn, Operation* op) {
   op->round->stored = true;
   if (op->round->calls > 0) {
@@ -319,8 +319,8 @@ void Coordinator::Settle(const Turn& turn, Operation* op) {
   Release(turn, {op->id});
 }
 
-// Answers those of the rounds that are stored and first in all their lines, and then those behind
-// them. So each answer waits for all earlier writes of its slot.
+// Answers each of these rounds that is stored and first in all its lines. Then does the same for
+// the rounds behind it. So each answer waits for all earlier writes of its slot.
 void Coordinator::Release(const Turn& turn, std::vector<uint64_t> rounds) {
   for (size_t i = 0; i < rounds.size(); ++i) {
     Operation* op = Find(rounds[i]);
@@ -369,8 +369,8 @@ void Coordinator::RefuseRound(const Turn& turn, Operation* op, const ProgramResp
   for (const uint16_t slot : slots) AskNext(turn, slot);
 }
 
-// Returns the rounds that are first in a line by that. If this round has run and could not store
-// its writes, later rounds may have read them.
+// Returns the rounds that are now first in all their lines. If this round ran and could not store
+// its writes, later rounds that ran may have read them. Marks those as doomed.
 std::vector<uint64_t> Coordinator::LeaveLines(Operation* op) {
   std::vector<uint64_t> first;
   for (const uint16_t slot : op->round->slots) {
@@ -411,13 +411,13 @@ bool Coordinator::HasRoundFor(NodeId home, uint64_t last) const {
   return HasRoundUpTo(last, [&](uint16_t slot) { return context_->HomeOf(slot) == home; });
 }
 
-// This node began a round of the slot before reads switched, and the round is under way.
+// Whether a round of the slot is under way that this node began before reads switched.
 bool Coordinator::IsHandingOver(uint16_t slot) const {
   return lines_.contains(slot) &&
          HasRoundUpTo(handed_over_, [slot](uint16_t other) { return other == slot; });
 }
 
-// The round has written nothing yet, and its slot has another home now.
+// Whether the round has written nothing yet, and its slot now has another home.
 bool Coordinator::IsForAnother(const Operation& op) const {
   if (op.what != What::kRound || !HasNotRun(op) || context_->ring->in_motion()) return false;
   return context_->HomeOf(op.position.slot) != context_->self() && op.hint_for == 0;

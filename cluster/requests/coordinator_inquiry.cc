@@ -22,7 +22,7 @@ void Coordinator::ProbeHome(const Turn& turn, Operation* op) {
   Schedule(*op);
 }
 
-// Whether a peer's program is with a home that has sent nothing for a whole timeout.
+// Whether the home of a peer's program has been silent for a whole timeout at `at_us`.
 bool Coordinator::HasSilentHome(const Operation& op, int64_t at_us) const {
   if (op.timeout_us == kNever) return false;  // the witnesses are asked already
   return at_us - context_->liveness.HeardUs(op.asked.back().node) >= StepUs(op);
@@ -137,8 +137,8 @@ void Coordinator::Conclude(const Turn& turn, const Inquiry& inquiry) {
           FinishProgram(turn, op, 0, Unknown{});
           continue;
         }
-        // The others still have the element. It is safest if somebody takes it before the home is
-        // back.
+        // The other nodes still have the element. It is safest if a client takes it before the home
+        // returns.
         ++context_->counters.pops_repeated;
         break;
     }

@@ -1,4 +1,4 @@
-// Coordinator, programs on their way: to the home of their slot, and its answer back to the client.
+// Coordinator, programs on their way: sends each to its slot's home, and the answer to its client.
 #include <algorithm>
 #include <utility>
 
@@ -27,9 +27,9 @@ Coordinator::Operation* Coordinator::AllocateProgram(const Turn& turn, uint64_t 
   return op;
 }
 
-// If this node is its home, deletes a collection whose time is over. Nobody waits for the answer.
-// The event also ends elements on a replica that was cut off and got a PERSIST there. So all
-// replicas are asked first; one that stays away delays this for ten minutes at most.
+// If this node is the home of the ended collection, deletes it. No client waits for the answer. The
+// event also ends elements on a replica that got a PERSIST while it was cut off. So the home first
+// asks all replicas. An absent replica delays the deletion for ten minutes at most.
 void Coordinator::DeleteEnded(const Turn& turn, const EndedKey& ended) {
   constexpr int64_t kPatienceMs = 600'000;
   const Key& key = ended.key;
@@ -83,8 +83,8 @@ void Coordinator::PassOn(const Turn& turn, Operation* op) {
   if (first == context_->self() && home != first) ++context_->counters.disk_full_refusals;
   op->passed = home != first;  // the first has no room
   if (home == context_->self() && !op->cleared) {
-    // While reads switch, the home of before may still be at work. It is asked first, and runs the
-    // program, or says that it has stopped.
+    // While reads switch, the old home may still be at work, so ask it first. It runs the program,
+    // or says that it has stopped.
     const NodeId before = context_->FirstBefore(slot);
     if (before != 0) home = before;
   }
@@ -170,7 +170,7 @@ void Coordinator::ResumeLane(const Turn& turn, uint16_t slot) {
   }
 }
 
-// This node is the home of a program that it was to pass on.
+// Runs a peer's program here: this node has turned out to be its home.
 void Coordinator::RunForPeer(const Turn& turn, Operation* op) {
   Round::Entry entry{op->peer,  op->client, std::move(op->call), op->when_full, op->ticket,
                      op->since, op->name,   op->started_us,      op->placement};

@@ -10,7 +10,7 @@
 namespace cartwheel {
 namespace {
 
-// Of how many quorum reads that find nothing one is compared with the replicas it did not ask.
+// Of this many quorum reads that find nothing, one compares with the unasked replicas.
 constexpr uint64_t kAbsentCompares = 8;
 
 }  // namespace
@@ -26,7 +26,7 @@ void Coordinator::Start(const Turn& turn, uint64_t client, ReadOperation&& opera
   BeginReading(turn, op);
 }
 
-// R of 1 on a replica: nothing is in flight, nothing is kept.
+// With R = 1, a replica answers at once and needs no Operation.
 bool Coordinator::TryReadAlone(const Turn& turn, uint64_t client, const ReadOperation& operation) {
   const uint8_t r = operation.r != 0 ? operation.r : context_->ring->r();
   if (r != 1 || operation.explain) return false;
@@ -61,9 +61,9 @@ void Coordinator::BeginReading(const Turn& turn, Operation* op) {
       return;
     }
   }
-  // Members that were removed leave fewer to serve a key than R, until the target does. Its
-  // replicas are read with them, as fallbacks: they may have nothing of before, but all that was
-  // written since.
+  // After members were removed, fewer than R replicas may serve a key until the target serves. The
+  // read then also asks the target's replicas, as fallbacks. They may lack the earlier writes, but
+  // they have all writes since the removal.
   const auto replicas = context_->ring->Replicas(op->position.slot);
   size_t readers = replicas.size();
   for (const NodeId node : context_->ring->OtherReplicas(op->position.slot)) {
@@ -85,13 +85,13 @@ void Coordinator::BeginReading(const Turn& turn, Operation* op) {
   const size_t want =
       op->explain ? context_->ring->PreferenceList(op->position.slot).size() : op->read.needed();
   while (op->asked.size() - op->failed.size() < want && AskNextReplica(turn, op)) {
-    if (op->stage == Stage::kWarming) return;  // and begins anew
+    if (op->stage == Stage::kWarming) return;  // the read starts again later
   }
   CheckRead(turn, op);
 }
 
-// Where fewer serve the key than R, the fallbacks are first those that hold it by the other
-// placement; elsewhere those that may have hints.
+// If fewer than R replicas serve the key, the other placement's replicas are the first fallbacks.
+// Otherwise the first fallbacks are the nodes that may have hints.
 NodeId Coordinator::NextReader(const Operation& op) const {
   const NodeId next = NextCandidate(op, true);
   if (context_->ring->Replicas(op.position.slot).size() >= op.r) return next;
@@ -113,7 +113,7 @@ void Coordinator::HedgeRead(const Turn& turn, Operation* op) {
   CheckRead(turn, op);
 }
 
-// False when everybody was asked.
+// Returns false if no node is left to ask.
 bool Coordinator::AskNextReplica(const Turn& turn, Operation* op) {
   const NodeId node = NextReader(*op);
   if (node == 0) return false;
@@ -156,8 +156,8 @@ void Coordinator::SendQuestion(const Turn& turn, const Operation& op, NodeId nod
                                     .slot = op.round->slots[0]});
 }
 
-// When nobody is left to ask, those who gave no answer are asked once more after replica-timeout: a
-// link that was lost may be there again. True while that is to come, and when it is done now.
+// If no node is left to ask, asks the silent nodes once more after replica-timeout. A lost link may
+// be back by then. Returns true while that second try is pending, or if it begins now.
 bool Coordinator::ReadsAgain(const Turn& turn, Operation* op) {
   const bool lost = std::any_of(op->asked.begin(), op->asked.end(),
                                 [](const Asked& asked) { return asked.lost; });
@@ -177,8 +177,8 @@ bool Coordinator::ReadsAgain(const Turn& turn, Operation* op) {
 void Coordinator::ReadLocally(const Turn& turn, Operation* op) {
   const bool behind = context_->IsBehind(op->position.slot);
   if (op->what == What::kRound) {
-    // Its programs act on what is stored here in the end. Where no other node has the lost copy,
-    // the round runs, and refuses the programs that name it.
+    // The round's programs run on this node's copies. If a copy is lost and no other replica
+    // exists, the round still runs. It refuses the programs that name that key.
     const bool is_alone = context_->ring->Replicas(op->position.slot).size() == 1;
     if (!op->round->has_copies && !is_alone) return MarkFailed(op, context_->self());
     for (size_t key = 0; op->cache && key < op->round->have.size(); ++key) {
@@ -190,7 +190,7 @@ void Coordinator::ReadLocally(const Turn& turn, Operation* op) {
   StoredVersion version;
   // A DEL needs no bytes.
   const Replacing by{.all = op->what == What::kDelete};
-  // This node is the first that is asked. So nobody else has sent the value yet.
+  // If this node is asked first, no other node has sent the value yet.
   const size_t most =
       op->warm || op->asked.size() > 1 ? kAnySize : context_->options.large_value_bytes;
   if (!context_->replica.Load(Ref(*op), &version, by, most)) {
@@ -208,7 +208,7 @@ void Coordinator::ReadLocally(const Turn& turn, Operation* op) {
   AddReply(turn, op, context_->self(), behind, version.hash, std::move(version.object));
 }
 
-// What this node keeps for others, being no replica itself.
+// Answers as a fallback, from the copies that this node keeps for others.
 void Coordinator::ReadKept(const Turn& turn, Operation* op) {
   if (op->what == What::kRound) {
     if (!op->round->has_copies) return MarkFailed(op, context_->self());
@@ -226,7 +226,7 @@ void Coordinator::ReadKept(const Turn& turn, Operation* op) {
 
 void Coordinator::AddReply(const Turn& turn, Operation* op, NodeId node, bool behind, uint64_t hash,
                            Object&& object) {
-  // The others of it, and what is repaired of it, are as large.
+  // The other replicas' copies, and any repair, are just as large.
   if (!object.siblings.empty()) AllowTransfer(op, object.siblings.front().bytes.size());
   if (object.elements) AllowTransfer(op, object.elements->ByteSize());
   const bool fallback = !Replicates(*op, node);
@@ -315,7 +315,7 @@ void Coordinator::CheckRead(const Turn& turn, Operation* op) {
     for (const NodeId node : op->failed) count += op->read.HasReplied(node) ? 0 : 1;
     return count;
   };
-  // Whoever failed is replaced at once.
+  // Ask another node at once for each node that failed.
   while (!op->explain && !op->read.Enough() &&
          op->asked.size() - settled() + op->read.answered() < op->read.needed() &&
          AskNextReplica(turn, op)) {
@@ -333,7 +333,7 @@ void Coordinator::CheckRead(const Turn& turn, Operation* op) {
   }
 }
 
-// Those who may lack something are better than nobody.
+// Answers from replicas that are behind are better than no answers.
 void Coordinator::CountBehind(Operation* op) {
   if (op->read.CountBehind()) ++context_->counters.reads_behind;
 }
@@ -375,9 +375,8 @@ void Coordinator::AnswerRead(const Turn& turn, Operation* op) {
   Free(op);
 }
 
-// Read repair (Dynamo, section 5): whoever answered with less gets the merge; the replicas that
-// were not asked are told what it is, if they were not just now, and exchange copies if theirs
-// differs.
+// Read repair (Dynamo, section 5). Replicas that answered with a stale version get the merge.
+// Unasked replicas get its hash, unless they got it recently. They exchange copies if they differ.
 void Coordinator::RepairReplied(const Turn& turn, Operation* op) {
   const uint64_t hash = op->read.merged_hash();
   if (op->cache && (hash == 0 || op->read.use)) return;
@@ -395,7 +394,7 @@ void Coordinator::RepairReplied(const Turn& turn, Operation* op) {
     }
     ++context_->counters.read_repairs;
     if (replied.node == context_->self()) {
-      // The answer rests on what the others have stored: it does not wait for this.
+      // The answer rests on the other replicas' copies, so it does not wait for this write.
       (void)context_->MergeAt(Ref(*op), Object(op->read.merged()), turn.now);
       continue;
     }
@@ -414,7 +413,7 @@ void Coordinator::RepairReplied(const Turn& turn, Operation* op) {
 void Coordinator::CompareUnasked(const Turn& turn, const KeyRef& key, uint64_t hash, NodeId holder,
                                  const Operation* op) {
   if (hash == 0) {
-    // Nothing that was acknowledged is missed by a quorum which meets every write's.
+    // A read quorum that overlaps every write quorum misses no acknowledged write.
     const bool saw_all = op != nullptr && op->r + context_->ring->w() > context_->ring->n();
     if (saw_all && !context_->random.Chance(1, kAbsentCompares)) return;
   } else if (compared_.Noted(hash, turn.now.mono_us)) {
@@ -426,7 +425,7 @@ void Coordinator::CompareUnasked(const Turn& turn, const KeyRef& key, uint64_t h
   };
   for (const NodeId node : context_->ring->Replicas(key.position.slot)) {
     if (node == context_->self() && failed(node) && hash != 0) {
-      // Its copy was damaged. If it cannot be written either, another read or repair tries again.
+      // This node's copy was damaged. If the write fails too, a later read or repair tries again.
       (void)context_->MergeAt(key, Object(op->read.merged()), turn.now);
     }
     if (node == holder || node == context_->self() || !context_->liveness.IsAlive(node)) continue;

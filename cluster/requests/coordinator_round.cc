@@ -21,7 +21,7 @@ bool WroteSeveralKeys(Workspace* workspace) {
   return keys > 1;
 }
 
-// What scripts log belongs to the log of the node that runs them.
+// A script's log lines go to the log of the node that runs it.
 void LogScripts(const Turn& turn, ProgramOutcome* outcome) {
   for (auto& [level, text] : std::exchange(outcome->logged, {})) {
     turn.effects->log.push_back({static_cast<LogLevel>(level), "script: " + std::move(text)});
@@ -164,8 +164,8 @@ bool Coordinator::RefuseSome(const Turn& turn, Operation* op, const ProgramRespo
   return true;
 }
 
-// The home is a witness, too. Returns false if no program is left, or if the round must wait for a
-// later placement.
+// Refuses the programs that a witness has denied. The home is a witness, too. Returns false if no
+// program is left, or if the round must wait for a later placement.
 bool Coordinator::RefuseDenied(const Turn& turn, Operation* op) {
   Round& round = *op->round;
   for (Round::Entry& entry : round.entries) {
@@ -289,13 +289,13 @@ bool Coordinator::RunInline(const Turn& turn, Round* round, Round::Entry* entry)
 // All keys are confirmed: the programs run, one after the other, and nothing runs in between.
 void Coordinator::RunRound(const Turn& turn, Operation* op) {
   Round& round = *op->round;
-  const uint16_t slot = op->position.slot;  // the others have the same nodes
+  const uint16_t slot = op->position.slot;  // the round's other slots have the same nodes
   op->sloppy = op->sloppy || !op->read.AllReplicas();
   round.is_bound = round.waits > 0 && FollowsUnstored(*op, &Round::binds);
   if (round.is_bound) return;
   if (op->forgiven_us > 0) return RunAfterPause(turn, op);
   if (op->hint_for != 0 && !context_->Replicates(slot, op->hint_for)) {
-    // The ring has changed: LoadKept does not look at what is kept for that node any more.
+    // The ring has changed: LoadKept no longer reads the hints for that node.
     op->hint_for = context_->Holds(slot, context_->self()) ? 0 : context_->FirstDown(slot);
     Renumber(op);
     return BeginReading(turn, op);
@@ -352,8 +352,8 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
   for (const uint16_t ran_in : slots) AskNext(turn, ran_in);
 }
 
-// The program at `first` has named a key that is not confirmed, or is long, or the programs before
-// it have written much. Moves it, and all behind it, to a new round, which runs next.
+// Moves the programs from `first` on to a new round, which runs next. Either that program is long
+// or has named an unconfirmed key, or the earlier programs have written much.
 void Coordinator::RunLater(const Turn& turn, Operation* op, size_t first) {
   Round& round = *op->round;
   const uint16_t slot = round.entries[first].slot;
@@ -381,7 +381,7 @@ void Coordinator::RunLater(const Turn& turn, Operation* op, size_t first) {
   next->final_us = op->final_us + (next->started_us - op->started_us);
   next->transfer_us = op->transfer_us;
   Schedule(*next);
-  next->round->number = round.number;  // it was begun then
+  next->round->number = round.number;  // it counts as begun with this round
   next->round->largest = round.largest;
   // The program still needs the keys that it named in earlier runs.
   late.insert(late.end(), round.late.begin(), round.late.end());
@@ -397,7 +397,7 @@ void Coordinator::RunLater(const Turn& turn, Operation* op, size_t first) {
   round.entries.resize(first);
 }
 
-// One time for all keys: later than all that the programs may replace.
+// Returns one time for all keys. It is later than every version that the programs may replace.
 uint64_t Coordinator::TimeOf(const Turn& turn, Round* round) {
   if (round->time != 0) return round->time;
   uint64_t covered = 0;
@@ -437,7 +437,7 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
       // New elements may rest on events that only this node has. Those must not be lost with it.
       const bool sends_all = round.IsLacked(entry.number) && HoldsValue(entry.events->delta) &&
                              ByteSize(version.object) <= kMostRepairedBytes;
-      // A cache drops a copy that a delta does not fit.
+      // A cache drops its copy if a delta does not fit that copy.
       const bool must_stay = op->cache && !context_->replica.MayEvict(key.db, version.object);
       if (sends_all || must_stay) entry.events->delta = version.object;
     }
@@ -474,7 +474,7 @@ void Coordinator::CheckRound(const Turn& turn, Operation* op) {
     op->sloppy = op->sloppy || op->write.ReplicasOf(replicas) < Needed(*op, replicas) ||
                  op->write.ReplicasOf(others) < Needed(*op, others);
     context_->counters.sloppy_writes += op->sloppy ? 1 : 0;
-    if (HasQuorum(*op, context_->self())) op->after = 0;  // without this node's own disk
+    if (HasQuorum(*op, context_->self())) op->after = 0;  // the quorum needs no local disk
     if (!round.binds) return Settle(turn, op);
     const auto slots = round.slots;
     Settle(turn, op);

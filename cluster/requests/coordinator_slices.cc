@@ -9,9 +9,9 @@
 namespace cartwheel {
 namespace {
 
-// A program is refused when so many of its runs have met other writes.
+// The home refuses a program after this many of its runs have conflicted with other writes.
 constexpr int kMostConflicts = 8;
-// A program first lets writes pass for so long. Otherwise a chain of programs would starve them.
+// A program first lets writes pass for this long. Otherwise a chain of programs would starve them.
 constexpr int64_t kOpenUs = 4 * Slicer::kRetryUs;
 
 }  // namespace

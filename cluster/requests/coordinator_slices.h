@@ -35,7 +35,7 @@ class Coordinator::Slices {
   void RefuseLaterRounds(ScriptKind busy);
   void ConfirmAgain();
   void Refuse(ProgramStatus status, std::string_view text = {});
-  // The round's coordinators have heard nothing for so long that they have given up.
+  // Whether the round's coordinators have heard nothing for so long that they have given up.
   bool IsOverdue() const {
     return turn_.now.mono_us - op_->started_us > 2 * coordinator_->StepUs(*op_);
   }

@@ -1,6 +1,5 @@
-// Coordinator, this node's clients that wait for keys (docs/architecture.md, "Waiting"): sends
-// their programs to the homes of the keys, again and again, until one has found something or the
-// wait ends.
+// Coordinator, this node's clients that wait for keys (docs/architecture.md, "Waiting"). It sends
+// their programs to the homes again and again, until one finds something or the wait ends.
 #include <algorithm>
 #include <utility>
 
@@ -10,11 +9,11 @@
 namespace cartwheel {
 namespace {
 
-// Nodes compare their tickets so often.
+// Nodes compare their tickets at this interval.
 constexpr int64_t kRenewUs = 1'000'000;
-// A node renews its tickets so long after a change of homes. By then the other nodes have noticed
-// it, too. One that has not could pass a program on to a dead node. If witnesses can tell the
-// outcome of that, the node also renews at once.
+// A node renews its tickets this long after a change of homes. By then the other nodes have noticed
+// the change, too. Before that, one could pass a program on to a dead node. If witnesses can tell
+// that program's outcome, the node also renews at once.
 constexpr int64_t kRenewSoonUs = 250'000;
 
 // Whether witnesses can prove that a program never ran, if a node passes it on to a dead home.
@@ -83,7 +82,7 @@ void Coordinator::TryNext(const Turn& turn, uint64_t number) {
 void Coordinator::FallAsleep(const Turn& turn, Operation* op, const ProgramResponse& response) {
   Sleeper::Place* place = nullptr;
   Sleeper* const sleeper = sleepers_.FindTicket(op->ticket.number, &place);
-  // A program that may not wait: its home is not sound.
+  // A sound home never lets a program without a ticket wait.
   if (op->ticket.number == 0 || sleeper == nullptr) return FinishProgram(turn, op, 0, Unknown{});
   place->state = place->called_early ? Sleeper::State::kCalled : Sleeper::State::kWaits;
   place->home = response.home;
@@ -106,8 +105,8 @@ void Coordinator::FallAsleep(const Turn& turn, Operation* op, const ProgramRespo
   LeaveLane(turn, slot);
 }
 
-// Whether the client that has already waited for long goes on, though its program has not run:
-// there was no quorum.
+// Whether the client keeps waiting after its program found no quorum. It does if it was already
+// asleep, and the program has not run.
 bool Coordinator::GoesOnWaiting(const Operation& op, char which) {
   if (which != 'R' || op.ticket.number == 0 || op.peer != 0) return false;
   Sleeper::Place* place = nullptr;
@@ -165,7 +164,7 @@ void Coordinator::OnCalled(const Turn& turn, NodeId home, uint64_t ticket) {
   Sleeper::Place* place = nullptr;
   Sleeper* const sleeper = sleepers_.FindTicket(ticket, &place);
   if (sleeper == nullptr) return ReturnTicket(turn, home, ticket);
-  // The answer that it waits may come later than the call.
+  // The call may arrive before the home's answer kWaits.
   if (place->state == Sleeper::State::kRuns) place->called_early = true;
   if (place->state != Sleeper::State::kWaits) return;
   place->state = Sleeper::State::kCalled;
@@ -184,8 +183,8 @@ void Coordinator::EndWaits(const Turn&) {
   sleepers_.ForEach([this](const Sleeper& sleeper) { to_try_.push_back(sleeper.number); });
 }
 
-// Sends the programs of slots that have another home by now, and asks the other homes whether they
-// still have the tickets. So no client waits for long with a ticket that is lost.
+// Sends a program again if its slot has a new home. Asks the other homes whether they still have
+// their tickets. So no client waits long with a lost ticket.
 void Coordinator::RenewTickets(const Turn& turn) {
   absl::btree_map<NodeId, uint64_t> sums;
   sleepers_.ForEach([&](Sleeper& sleeper) {
@@ -211,7 +210,7 @@ void Coordinator::RenewTickets(const Turn& turn) {
   renew_us_ = sleepers_.empty() ? kNever : turn.now.mono_us + kRenewUs;
 }
 
-// Names all tickets that the home may have.
+// Sends the list of all tickets that the home may have.
 void Coordinator::SendTickets(const Turn& turn, NodeId home) {
   std::string tickets;
   sleepers_.ForEach([&](const Sleeper& sleeper) {
@@ -241,7 +240,7 @@ void Coordinator::OnTicketsResponse(const Turn& turn, NodeId from,
   }
 }
 
-// One thing may lead to the next, but nothing of it happens within another.
+// One task may add others. The loop runs them in turn, so that none runs inside another.
 void Coordinator::FinishWaits(const Turn& turn) {
   while (true) {
     if (!context_->changed.empty()) {

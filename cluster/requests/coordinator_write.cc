@@ -26,7 +26,7 @@ void Coordinator::Start(const Turn& turn, uint64_t client, PutOperation&& operat
   BeginMinting(turn, op);
 }
 
-// A ring of one: nothing is in flight, nothing is kept.
+// In a ring with N = 1, the replica answers at once and needs no Operation.
 bool Coordinator::TryPutAlone(const Turn& turn, uint64_t client, PutOperation* operation) {
   if (context_->ring->n() != 1 || context_->ring->in_motion()) return false;
   const KeyRef key = context_->Locate(operation->key.db, operation->key.bytes);
@@ -83,8 +83,8 @@ void Coordinator::BeginMinting(const Turn& turn, Operation* op) {
   TryNextMinter(turn, op);
 }
 
-// Plain writes are minted by the first live replica, so that while nodes agree on who is alive the
-// later of two leaves one version. Others are minted here when this node is a replica.
+// The first live replica mints plain writes. So two consecutive writes leave one version, as long
+// as the nodes agree on liveness. This node mints other writes itself if it is a replica.
 void Coordinator::TryNextMinter(const Turn& turn, Operation* op) {
   if (!op->asked.empty()) {
     ++context_->counters.mint_retries;
@@ -94,7 +94,7 @@ void Coordinator::TryNextMinter(const Turn& turn, Operation* op) {
     Schedule(*op);
   }
   NodeId node = NextCandidate(*op, !op->version.plain);
-  // Who is not up to date leaves plain writes to another live replica, if there is one.
+  // If this node is not up to date, it leaves plain writes to another live replica, if any.
   const NodeId other = op->version.plain ? NextCandidate(*op, false, node) : 0;
   const bool may_pass = other != 0 && Replicates(*op, other) && context_->liveness.IsAlive(other);
   if (may_pass && node == context_->self() && !context_->MintsPlain(op->position.slot)) {
@@ -153,13 +153,13 @@ void Coordinator::TryNextMinter(const Turn& turn, Operation* op) {
     OnMinted(turn, op, *std::move(minted), op->asked.back());
   } else if (minted.error().code == ErrorCode::kFull) {
     op->asked.back().full = true;
-    TryNextMinter(turn, op);  // nothing was taken from op->version
+    TryNextMinter(turn, op);  // op->version is still intact
   } else {
     RefuseWrite(turn, op, minted.error());
   }
 }
 
-// How long the minter may take before another is asked. A large value takes its time on the way.
+// Returns how long the minter may take before another node is asked. A large value is not hedged.
 int64_t Coordinator::GrantTime(const Turn& turn, Operation* op, NodeId minter, bool hedged) {
   const int64_t most_us = op->timeout_us - turn.now.mono_us;
   const int64_t patience_us = context_->PatienceUs(minter);
@@ -170,8 +170,8 @@ int64_t Coordinator::GrantTime(const Turn& turn, Operation* op, NodeId minter, b
   return patience_us;
 }
 
-// A minter that stalls is replaced, but not before it would refuse the write itself: of two
-// attempts the earlier one must be minted first (docs/decisions/0009-retried-writes.md).
+// Replaces a stalled minter, but only once that minter would refuse the write. Of two attempts, the
+// earlier one must be minted first (docs/decisions/0009-retried-writes.md).
 void Coordinator::HedgeMint(const Turn& turn, Operation* op) {
   const NodeId minter = op->asked.back().node;
   if (turn.now.mono_us >= op->refused_us && !context_->liveness.IsPrompt(minter)) {
@@ -183,15 +183,15 @@ void Coordinator::HedgeMint(const Turn& turn, Operation* op) {
   Schedule(*op);
 }
 
-// When a node that was asked before may have stored it, nobody can say that nothing is written.
+// If an earlier minter may have stored the write, the answer cannot say that nothing is written.
 void Coordinator::RefuseWrite(const Turn& turn, Operation* op, const Status& refusal) {
   if (op->version.attempt != 0) return FinishNoQuorum(turn, op, 'W');
   Reply(turn, op, 0, refusal);
   Free(op);
 }
 
-// Everybody was asked. After replica-timeout they are asked once more, under the same operation id:
-// links that were lost may be there again. Whoever was asked may still answer until the end.
+// All nodes were asked. After replica-timeout, asks them once more under the same operation id:
+// lost links may be back. An asked node may still answer until the final deadline.
 void Coordinator::MintAgain(const Turn& turn, Operation* op) {
   if (op->again_us == kNever) return;
   if (turn.now.mono_us < op->again_us) {
@@ -245,9 +245,9 @@ void Coordinator::OnMintResponse(const Turn& turn, NodeId from, const MintRespon
   Sibling* put = nullptr;
   for (Sibling& sibling : minted.delta.siblings) {
     if (sibling.operation != operation) continue;
-    if (put != nullptr) put->bytes = op->version.bytes;  // twins have the same
+    if (put != nullptr) put->bytes = op->version.bytes;  // twins have the same value
     put = &sibling;
-    // Elsewhere too, when this answer came late.
+    // If this answer came late, a later attempt may have minted the write elsewhere, too.
     sibling.attempt = std::max(sibling.attempt, op->version.attempt);
   }
   if (put != nullptr) put->bytes = std::move(op->version.bytes);
@@ -255,14 +255,14 @@ void Coordinator::OnMintResponse(const Turn& turn, NodeId from, const MintRespon
 }
 
 void Coordinator::OnMinted(const Turn& turn, Operation* op, Minted&& minted, const Asked& asked) {
-  const Asked minter = asked;  // which the next step forgets
+  const Asked minter = asked;  // a copy: EnterStep clears op->asked
   EnterStep(turn, op, Stage::kStoring);
   op->after = minted.sequence;
   op->fresh = minted.fresh;
   op->write.Stored(minter.node, minter.hint_for);
   if (!op->version.plain) {
     op->put_context = std::move(op->version.context);
-    // Whom another has replaced already need not know by what.
+    // If the put was already replaced, its dot is not in the delta.
     const Sibling* put = minted.delta.Find(op->version.operation);
     if (put != nullptr) op->put_context.Add(put->dot);
   }
@@ -272,7 +272,7 @@ void Coordinator::OnMinted(const Turn& turn, Operation* op, Minted&& minted, con
   Spread(turn, op, minter, std::move(minted.delta));
 }
 
-// To all that hold the slot; `here` is for this node's own copy.
+// Sends the delta to all nodes that hold the slot. `here` is the delta for this node's own copy.
 void Coordinator::Spread(const Turn& turn, Operation* op, const Asked& minter, Object&& here) {
   Outbox& outbox = turn.effects->outbox;
   std::optional<Send> sent;
@@ -294,7 +294,7 @@ void Coordinator::Spread(const Turn& turn, Operation* op, const Asked& minter, O
   }
   for (const NodeId node : down) {
     if (GiveToFallback(turn, op, node) || node == context_->self()) continue;
-    // Those that seem down are asked themselves only when all others are too few.
+    // A replica that seems down gets the delta only if the other nodes are too few for W.
     if (!HopesForQuorum(*op)) SendDelta(turn, op, node, 0);
   }
   CheckWrite(turn, op);
@@ -325,8 +325,8 @@ void Coordinator::RequestMerge(const Turn& turn, const Operation& op, const Aske
                    op.delta);
 }
 
-// After replica-timeout, when those who may still answer are too few for W: everybody who has not
-// stored the delta gets it once more. Merging it twice is merging it once.
+// Runs after replica-timeout. If too few nodes may still answer for W, sends the delta again to
+// each node that has not stored it. A second merge changes nothing.
 void Coordinator::StoreAgain(const Turn& turn, Operation* op) {
   if (op->answered || HopesForQuorum(*op)) return;
   ++context_->counters.asked_again;
@@ -336,7 +336,7 @@ void Coordinator::StoreAgain(const Turn& turn, Operation* op) {
   StoreOnOthers(turn, op);
 }
 
-// On the replicas that have no part in this write yet.
+// Stores the delta on the replicas that have no part in this write yet.
 void Coordinator::StoreOnOthers(const Turn& turn, Operation* op) {
   NodeList holders;
   ForEachSlot(*op, [&](uint16_t slot) {
@@ -358,7 +358,7 @@ void Coordinator::StoreOnOthers(const Turn& turn, Operation* op) {
   }
 }
 
-// This node's own copy, or the one it keeps for another. False when it has no room for it.
+// Merges the delta into this node's own copy, or into a hint. Returns false if there is no room.
 bool Coordinator::StoreHere(const Turn& turn, Operation* op, NodeId hint_for, Object&& delta) {
   KeyRef key = Ref(*op);
   key.hint_for = hint_for;
@@ -373,8 +373,8 @@ bool Coordinator::StoreHere(const Turn& turn, Operation* op, NodeId hint_for, Ob
   return true;
 }
 
-// Hinted handoff (Dynamo, section 4.6): the next live fallback that has no part in this write yet
-// keeps it for the replica. False when there is none.
+// Hinted handoff (Dynamo, section 4.6): the next live fallback without a part in this write keeps
+// the delta for the replica. Returns false if there is no such fallback.
 bool Coordinator::GiveToFallback(const Turn& turn, Operation* op, NodeId hint_for) {
   const auto list = context_->ring->PreferenceList(op->position.slot);
   for (const NodeId node : list.subspan(context_->ring->Replicas(op->position.slot).size())) {
@@ -395,7 +395,7 @@ bool Coordinator::GiveToFallback(const Turn& turn, Operation* op, NodeId hint_fo
   return false;
 }
 
-// Whom this step asked has not stored it: another takes its place, once.
+// If this asked node has not stored the delta, a fallback takes its place, once.
 void Coordinator::ReplaceLate(const Turn& turn, Operation* op, size_t asked) {
   const Asked late = op->asked[asked];
   if (op->write.HasStored(late.node) || HasFailed(*op, late.node)) return;
@@ -418,8 +418,9 @@ void Coordinator::OnMergeResponse(const Turn& turn, NodeId from, const MergeResp
   CheckWrite(turn, op);
 }
 
-// Whether W of the replicas hold it, fallbacks included. While a ring is in motion, a node of the
-// other placement that holds it is as good as a fallback, for one that seems down and has none.
+// Whether W of the replicas hold the write, fallbacks included. While the ring is in motion, a
+// holder of the other placement counts as a fallback. It stands in for a replica that seems down
+// and has no fallback.
 bool Coordinator::IsQuorum(const Operation& op, std::span<const NodeId> replicas,
                            NodeId besides) const {
   const size_t needed = Needed(op, replicas);
@@ -444,7 +445,7 @@ bool Coordinator::HasQuorum(const Operation& op, NodeId besides) const {
   return is_quorum;
 }
 
-// Whether those who have stored it or may still do so are enough.
+// Whether enough nodes have stored the write, or may still store it.
 bool Coordinator::HopesForQuorum(const Operation& op) const {
   const auto hopes = [&](std::span<const NodeId> replicas) {
     size_t count = op.write.CountOf(replicas);

@@ -55,7 +55,7 @@ void HomeDuty::Tell(const Turn& turn) {
   }
 }
 
-// Every live peer has pinged this node, and so learns from the answer that it lives.
+// Whether every live peer has pinged this node. The answer tells the peer that this node lives.
 bool HomeDuty::HasHeardAll() const {
   return std::all_of(
       context_->state->members.begin(), context_->state->members.end(), [&](const Member& member) {
@@ -64,7 +64,7 @@ bool HomeDuty::HasHeardAll() const {
       });
 }
 
-// Says to all members whether this node is on duty, until each has confirmed it.
+// Tells all members whether this node is off duty. Tell repeats that until each has confirmed it.
 void HomeDuty::Announce(const Turn& turn, bool off_duty) {
   SetOffDuty(context_->self(), off_duty);
   told_ = context_->StampOf(turn.now);
@@ -79,7 +79,7 @@ void HomeDuty::Tick(const Turn& turn) {
   const int64_t now_us = turn.now.mono_us;
   if (now_us < next_us_) return;
   if (state_ == State::kOff) {
-    // Until then the home of a cache could bring no key back.
+    // Before settled_us, the home of a cache could not bring an evicted key back.
     const bool is_settled =
         now_us >= context_->settled_us || !context_->SharesCache() || context_->ring->n() == 1;
     if (is_settled && HasHeardAll()) {

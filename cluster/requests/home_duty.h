@@ -1,10 +1,9 @@
 // HomeDuty decides when this node is a home (cluster/requests/coordinator_home.cc). While nodes
 // stop and start again, a slot keeps one home at a time:
 //   - A stopping node finishes its rounds, then tells its peers that it is off duty.
-//   - A starting node tells its peers that it comes. It begins when they have finished the rounds
-//   that
-//     they had begun in its place.
-// Programs that arrive meanwhile wait. During a partition each side has a home of its own.
+//   - A starting node announces its return. It begins when its peers have finished the rounds
+//     that they began in its place.
+// Programs that arrive meanwhile wait. During a network partition each side has a home of its own.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -43,12 +42,12 @@ class HomeDuty {
  private:
   enum class State : uint8_t {
     kOn,
-    kOff,     // started, and not heard by the others yet
+    kOff,     // started, and waits for the peers' pings
     kComes,   // waits for the rounds of others
     kLeaves,  // waits for its own rounds
     kLeft,    // tells the others
   };
-  // A peer that waits for the rounds that were begun here before it came.
+  // A peer that has announced its return. It waits for the rounds that began here before that.
   struct Owed {
     NodeId peer;
     Stamp stamp;
@@ -68,7 +67,7 @@ class HomeDuty {
   State state_;
   int64_t deadline_us_ = 0;  // of kComes
   int64_t next_us_ = 0;
-  Stamp told_;                // of the notice that is out
+  Stamp told_;                // of the latest notice
   std::vector<NodeId> deaf_;  // the peers that have not confirmed it
   std::vector<Owed> owed_;
   std::vector<NodeId> askers_;  // peers that have pinged this node since it was started

@@ -11,7 +11,7 @@ Inquiry::Inquiry(NodeContext* context, NodeId home, std::vector<Program> program
 }
 
 Inquiry::Verdict Inquiry::VerdictOn(const Program& program) const {
-  // One copy of a pop will take the element from all replicas. Its client must get the element.
+  // One stored copy of a pop will remove the element from all replicas. So its client must get it.
   if (program.may_wait && !program.holders.empty()) return Verdict::kStored;
   const Ring& ring = *context_->ring;
   if (ring.in_motion() || program.placement != context_->placement()) return Verdict::kOpen;

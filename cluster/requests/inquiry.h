@@ -45,14 +45,14 @@ class Inquiry {
     uint64_t operation = 0;
     uint64_t name = 0;
     int64_t sent_us = 0;     // or earlier
-    uint64_t placement = 0;  // at that time
+    uint64_t placement = 0;  // when the program was sent
     uint16_t slot = 0;
     uint8_t r = 0;
     uint8_t w = 0;
     bool may_wait = false;
     NodeList deniers = {};
-    NodeList holders = {};        // of its writes
-    ProgramOutcome outcome = {};  // by their receipts
+    NodeList holders = {};        // nodes that have stored its writes
+    ProgramOutcome outcome = {};  // from their receipts
   };
   enum class Verdict : uint8_t {
     kOpen,       // it may have run
@@ -66,9 +66,9 @@ class Inquiry {
   NodeId home() const { return home_; }
   const std::vector<Program>& programs() const { return programs_; }
   Verdict VerdictOn(const Program& program) const;
-  // Every program has its verdict, or the time is over.
+  // Whether every program has its verdict, or the time is over.
   bool IsOver() const;
-  // Another node has answered: this one is not cut off.
+  // Whether another node has answered. If so, this node is not cut off.
   bool was_answered() const { return was_answered_; }
 
   int64_t NextDeadline() const { return due_us_; }
@@ -76,7 +76,7 @@ class Inquiry {
   void Hear(NodeId from, const InquiryResponse& response, const Now& now);
 
  private:
-  // It asks several times: the home's last batch may still be on its way.
+  // An inquiry asks several times, because the home's last batch may still be on its way.
   static constexpr int kMostAsked = 3;
 
   Program* Find(NodeId witness, uint64_t name);

@@ -10,7 +10,8 @@ namespace cartwheel {
 
 LocalPage ScanLocally(const StorageEngine& engine, uint32_t db, uint64_t cursor, uint16_t last_slot,
                       uint32_t count, const View& view) {
-  // Dead records and those of other dbs cost time as well: a page looks at no more than this.
+  // Dead records and records of other databases cost time, too. So a page looks at this many at
+  // most.
   const uint64_t look_at_most = uint64_t{count} * 10 + 1000;
   LocalPage page;
   page.next = CursorAfterSlot(last_slot);

@@ -11,14 +11,14 @@
 
 namespace cartwheel {
 
-// One page of this node's own keys: about `count` that live and the dead ones between them, from a
-// cursor to the end of last_slot, objects without bytes. It is shorter where many are dead. `next`
-// is the cursor before which everything was listed.
+// One page of this node's own keys, from a cursor up to the end of last_slot. It has about `count`
+// live keys, and the dead keys between them. Where many keys are dead, the page is shorter. All
+// keys before the cursor `next` are listed.
 struct LocalPage {
   struct Entry {
     std::string key;
-    KeyType type = KeyType::kNone;  // what lives there
-    Object object;                  // without bytes; of a collection nothing but its context
+    KeyType type = KeyType::kNone;  // the type of the live value
+    Object object;                  // without bytes; for a collection, only its context
   };
   bool failed = false;
   uint64_t next = 0;
@@ -27,7 +27,7 @@ struct LocalPage {
 LocalPage ScanLocally(const StorageEngine& engine, uint32_t db, uint64_t cursor, uint16_t last_slot,
                       uint32_t count, const View& view);
 
-// Values of the db in the partition, as stored here.
+// Counts the database's values that this node stores in the partition.
 uint64_t CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uint32_t partition);
 
 }  // namespace cartwheel

@@ -29,7 +29,7 @@ void RangeCoordinator::Start(const Turn& turn, uint64_t client, const ScanOperat
   scans_.emplace(round, std::move(scan));
 }
 
-// The longest run of slots from the cursor on that R live nodes share, and those nodes.
+// Finds the longest run of slots from the cursor on that R live nodes share. Returns those nodes.
 std::vector<NodeId> RangeCoordinator::ChooseRun(Scan* scan) const {
   const Ring& ring = *context_->ring;
   const auto slot = static_cast<uint16_t>(scan->cursor >> kCursorHashBits);
@@ -79,7 +79,7 @@ void RangeCoordinator::AskRun(const Turn& turn, Scan* scan) {
   }
 }
 
-// Puts the R pages of a run together: as far as the shortest of them goes.
+// Merges the R pages of a run, up to the end of the shortest one.
 void RangeCoordinator::MergePages(const Turn& turn, Scan* scan) {
   uint64_t next = kCursorEnd;
   for (const auto& [node, page] : scan->pages) next = std::min(next, page.next);
@@ -105,7 +105,7 @@ void RangeCoordinator::MergePages(const Turn& turn, Scan* scan) {
   if (next < CursorAfterSlot(scan->last_slot)) ++scan->full_pages;
 }
 
-// A collection lives if the replicas where it does not have missed some of it.
+// A collection is alive if the replicas without it have not seen all of its events.
 KeyType RangeCoordinator::Replicas::Type(const View& view) const {
   for (const auto& [type, context] : collections) {
     if (!others.context.Covers(context)) return type;
@@ -130,13 +130,13 @@ bool RangeCoordinator::Advance(const Turn& turn, Scan* scan) {
 void RangeCoordinator::OnScanResponse(const Turn& turn, NodeId from, const ScanResponse& response) {
   const auto it = scans_.find(response.request);
   if (it == scans_.end() || response.failed) return;
-  // Its keys may be elsewhere by now: the run is asked again once this node knows where.
+  // The keys may have moved. The scan asks for the run again once this node knows the placement.
   if (response.placement > context_->placement()) return;
   Scan& scan = it->second;
   const auto known = std::any_of(scan.pages.begin(), scan.pages.end(),
                                  [&](const auto& page) { return page.first == from; });
   if (known) return;
-  // A page that lists nothing would be asked for again and again.
+  // If the page does not advance the cursor, the scan would ask for it forever.
   if (response.next <= scan.cursor || response.next > CursorAfterSlot(scan.last_slot)) {
     ++context_->counters.messages_bad;
     return;
@@ -170,8 +170,8 @@ void RangeCoordinator::Start(const Turn& turn, uint64_t client, const CountOpera
   Begin(turn, std::move(count));
 }
 
-// Every live replica of a partition counts it. The median answers: a replica that missed writes
-// while it was away has too few keys, one that missed deletions too many.
+// Every live replica of a partition counts its keys, and the median wins. A replica that missed
+// writes has too few keys, and one that missed deletions has too many.
 void RangeCoordinator::Begin(const Turn& turn, Count count) {
   const Ring& ring = *context_->ring;
   count.said.clear();
@@ -232,8 +232,8 @@ void RangeCoordinator::OnCountResponse(const Turn& turn, NodeId from,
   if (count.waits_for.empty() && Conclude(turn, &count)) counts_.erase(it);
 }
 
-// A count that waits for a lost node begins again without it, in the time it has left; a scan's run
-// is asked again of others at its next retry, which is now.
+// A count that waits for the lost node starts again without it, in the time that it has left. Each
+// scan asks for its run again at once.
 void RangeCoordinator::OnPeerLost(const Turn& turn, NodeId peer) {
   std::vector<Count> again;
   for (auto it = counts_.begin(); it != counts_.end();) {
@@ -248,7 +248,7 @@ void RangeCoordinator::OnPeerLost(const Turn& turn, NodeId peer) {
   for (auto& [round, scan] : scans_) scan.retry_us = turn.now.mono_us;
 }
 
-// What was asked of the replicas of before begins again.
+// Counts and scans ask again, because the replicas may have changed.
 void RangeCoordinator::OnPlacementChanged(const Turn& turn) {
   std::vector<Count> again;
   for (auto& [id, count] : counts_) again.push_back(std::move(count));

@@ -1,5 +1,5 @@
-// RangeCoordinator: operations over many keys of the whole ring, SCAN's pages and DBSIZE's counts,
-// asked of the nodes that hold them and put together. Few are in flight at a time.
+// RangeCoordinator runs the operations over the whole ring: SCAN's pages and DBSIZE's counts. It
+// asks the nodes that hold the keys, and combines their answers. Few are in flight at a time.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -30,26 +30,26 @@ class RangeCoordinator {
   void OnPeerLost(const Turn& turn, NodeId peer);
   void OnPlacementChanged(const Turn& turn);
   void Tick(const Turn& turn);
-  // This node did not run for so long.
+  // This node was paused for `us`.
   void Forgive(int64_t us);
   int64_t NextDeadline() const;
 
  private:
-  // One page: a run of slots that R live replicas share, asked of R of them; then the next run
-  // until the page is full.
+  // One page of SCAN. It finds a run of slots that R live replicas share, and asks those replicas.
+  // Then it continues with the next run, until the page is full.
   struct Scan {
     uint64_t client = 0;
     uint32_t db = 0;
     uint64_t cursor = 0;
-    uint16_t end_slot = kSlotCount - 1;  // the last that may hold keys of the db
+    uint16_t end_slot = kSlotCount - 1;  // the last slot that may hold keys of the db
     uint32_t count = 0;
-    int full_pages = 0;  // that ended within their run of slots
+    int full_pages = 0;  // pages that ended within their run of slots
     uint8_t r = 0;
-    int64_t retry_us = 0;  // when the run is asked again of others
+    int64_t retry_us = 0;  // when to ask other replicas for the run
     int64_t final_us = 0;
     uint64_t round = 0;  // the request id of the run under way
     uint16_t last_slot = 0;
-    size_t needed = 1;  // pages of this run
+    size_t needed = 1;  // how many pages this run needs
     size_t asked = 0;
     std::vector<std::pair<NodeId, LocalPage>> pages;
     std::vector<ScanAnswer::Found> keys;
@@ -58,34 +58,35 @@ class RangeCoordinator {
     uint64_t client = 0;
     uint32_t db = 0;
     int64_t final_us = 0;
-    // By partition, what each of its replicas says.
+    // For each partition, the counts of its replicas.
     std::vector<absl::InlinedVector<uint64_t, 3>> said;
-    std::map<NodeId, std::vector<uint32_t>> waits_for;  // and for which partitions
+    std::map<NodeId, std::vector<uint32_t>> waits_for;  // the partitions that each node must count
   };
 
-  // What several replicas say of a key.
+  // The replicas' answers for one key.
   struct Replicas {
-    Object others;  // of those that hold a string, or nothing that lives
+    Object others;  // the merge of the answers with a string, or without a live value
     std::vector<std::pair<KeyType, CausalContext>> collections;
 
     KeyType Type(const View& view) const;
   };
 
-  // A scan over many dead keys, as after FLUSHDB, is answered after so many pages, with what it has
-  // found: where this node's own copy is enough, all of them are read in one step.
+  // A scan over many dead keys, as after FLUSHDB, answers with what it has after this many pages.
+  // If this node's own copy is enough, it reads all of these pages in one step.
   static constexpr int kMostFullPages = 8;
 
   void AskRun(const Turn& turn, Scan* scan);
   std::vector<NodeId> ChooseRun(Scan* scan) const;
   void Begin(const Turn& turn, Count count);
-  // True when it has heard of every partition: answers with what is there.
+  // If every partition has a count, answers the client and returns true.
   bool Conclude(const Turn& turn, Count* count);
-  // True when the scan is answered (and may be erased).
+  // Returns true if it has answered the scan. The caller may then erase the scan.
   bool Advance(const Turn& turn, Scan* scan);
   void MergePages(const Turn& turn, Scan* scan);
 
   NodeContext* context_;
-  uint64_t next_id_;                  // begins anywhere: answers to an earlier start must not fit
+  // Starts at random, so that answers to an earlier run of this node match no request.
+  uint64_t next_id_;
   std::map<uint64_t, Scan> scans_;    // by round
   std::map<uint64_t, Count> counts_;  // by request id
 };

@@ -1,6 +1,6 @@
-// ReadOp: the quorum of one read as pure state (Dynamo, section 5, "the state machine"; the shape
-// is that of Riak's get_core): add what replicas answer, ask whether that is enough, take the merge
-// and who is stale. It sends nothing and has no clock.
+// ReadOp is the quorum of one read as pure state (Dynamo, section 5, "the state machine"). It has
+// the shape of Riak's get_core. The caller adds answers until they are enough, then takes the merge
+// and finds the stale replicas. ReadOp sends nothing and has no clock.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -19,29 +19,29 @@ class ReadOp {
     NodeId node;
     uint64_t hash;  // VersionHash of its copy, 0: nothing
     bool fallback;
-    bool behind;  // it may lack what was acknowledged (cluster/context/catch_up.h)
+    bool behind;  // it may lack acknowledged writes (cluster/context/catch_up.h)
   };
 
-  // Of the answers that are needed so many can be those of replicas: all, but for a key of which
-  // fewer serve than R (Coordinator::BeginReading). In a cache the latest version replaces all
-  // others.
+  // `of_replicas` of the `needed` answers can come from replicas. The two are equal, unless fewer
+  // than R replicas serve the key (Coordinator::BeginReading). In a cache the latest version
+  // replaces all others.
   void Begin(const Position& position, uint8_t needed, uint8_t of_replicas,
              Evicts evicts = Evicts::kNothing);
 
-  // A node's copy: an object with its hash, or hash 0 and an empty object.
+  // Adds a node's copy: an object with its hash, or hash 0 and an empty object.
   void Add(const Replied& replied, Object&& object);
-  // A node that holds what `hash` names, which is the merge so far or another's answer.
+  // Adds a node that answered "same". Its hash is that of the merge so far, or of another answer.
   void AddSame(const Replied& replied) { replied_.push_back(replied); }
-  // From now on the answers of those who are behind count, too: there are no others. True when
-  // there is one.
+  // No other answers will come, so from now on the nodes that are behind count, too. Returns true
+  // if such a node has answered.
   bool CountBehind();
 
   bool Enough() const { return answered() >= needed_; }
   uint8_t needed() const { return needed_; }
-  // That count: not who is behind. A fallback has nothing of most keys: its "nothing" counts only
-  // beside the answer of a replica.
+  // The number of answers that count. Nodes that are behind do not. A fallback lacks most keys, so
+  // its "nothing" counts only beside a replica's answer.
   uint8_t answered() const;
-  // The quorum needed no fallback that it could do without, and nobody who is behind.
+  // Whether the quorum needed no avoidable fallback, and no node that is behind.
   bool AllReplicas() const;
   bool HasReplied(NodeId node) const;
 
@@ -54,9 +54,9 @@ class ReadOp {
 
   const absl::InlinedVector<Replied, 3>& replied() const { return replied_; }
 
-  // Kept for a DEL: a value lived in the merge.
+  // For a DEL: the merge held a live value.
   bool found = false;
-  // Set if the read peeks: the latest and the most uses that a replica has noted.
+  // Set if the read peeks: the latest use and the highest frequency that any replica has noted.
   std::optional<KeyUse> use;
   void AddUse(const KeyUse& noted);
 

@@ -11,7 +11,7 @@
 namespace cartwheel {
 namespace {
 
-// The minter's asker has the value already: it is left out of the answer.
+// Encodes the delta without its value, because the coordinator already has that.
 std::string WithoutValueOf(Object&& delta, uint64_t operation) {
   for (Sibling& sibling : delta.siblings) {
     if (sibling.operation == operation) sibling.bytes.clear();
@@ -30,7 +30,8 @@ MintStatus MintStatusOf(const Status& status) {
   }
 }
 
-// The head of a copy, and its bytes unless the asker has the same version. Those may be many.
+// Returns the head of a copy. Also reads its bytes, which may be many, unless the asker has the
+// same version.
 Result<VersionHead> HeadFor(Replica* replica, const KeyRef& key, uint64_t have, size_t most,
                             std::string_view* object) {
   if (have != 0) {
@@ -122,7 +123,7 @@ void ReplicaService::OnCompare(const Turn& turn, const CompareRequest& request) 
   if (request.holder == context_->self()) return;
   if (context_->state->Find(request.holder) == nullptr) return;  // strangers get no copy
   if (!head && head.error().code != ErrorCode::kDamaged) return;
-  // A damaged copy is as good as none: the holder sends its own.
+  // A damaged copy counts as none, so the holder sends its own.
   const VersionHead mine = head.value_or(VersionHead{});
   if (context_->replica.Caches(key.db)) {
     if (mine.hash == 0) return;    // an evicted key is no difference
@@ -162,9 +163,9 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
       .request = request.request, .status = MintStatus::kFailed, .object = {}, .error = {}};
   response.placement = context_->placement();
   auto given = DecodeContext(request.context);
-  // Who asked loses patience and has the write minted elsewhere. Minted here after that, by a node
-  // that stood still or behind a link that was cut, an old value would come back over newer ones
-  // that were acknowledged meanwhile.
+  // If the coordinator loses patience, another node mints the write. A pause or a cut link may have
+  // delayed this request until then. Minting it now would put an old value over newer, acknowledged
+  // ones.
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
   const int64_t margin_us = std::min(request.patience_us, context_->ReplicaTimeoutUs()) / 2;
   const bool late = waited_us > request.patience_us - margin_us;
@@ -221,7 +222,7 @@ bool ReplicaService::OnMerge(const Turn& turn, NodeId from, const MergeRequest& 
     ++context_->counters.messages_bad;
     return false;
   }
-  // What was on its way for so long may know versions whose tombstones are gone.
+  // A very late object may hold versions whose tombstones are already gone.
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
   const bool late = waited_us > context_->OldestDataUs();
   if (late) ++context_->counters.merges_too_late;
@@ -331,7 +332,7 @@ void ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
   const bool late = waited_us > context_->OldestDataUs();
   if (late) ++context_->counters.merges_too_late;
-  // All of them, or none: programs see what others have written as a whole.
+  // Store all writes or none, so that programs see another program's writes as a whole.
   bool stored = !late && context_->HasRoomFor(request.hint_for);
   bool has_value = false;
   struct Write {
@@ -440,7 +441,7 @@ void ReplicaService::OnCount(const Turn& turn, NodeId from, const CountRequest& 
     if (partition < context_->ring->partition_count()) {
       partitions.push_back(static_cast<uint32_t>(partition));
     }
-    // Each costs time: more than there are, nobody asks for.
+    // Each partition costs time, and no sound peer asks for more than exist.
     if (partitions.size() > context_->ring->partition_count()) break;
   }
   if (!reader.done()) {

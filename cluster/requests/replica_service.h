@@ -1,6 +1,6 @@
-// ReplicaService: answers what peers ask of this node as a replica: read, compare, mint, merge,
-// scan, count. It answers in the Step that brings the request (Dynamo, section 5), unless the
-// engine must first prepare a large value.
+// ReplicaService answers the peers' requests to this replica: read, compare, mint, merge, scan and
+// count. It answers in the Step that brings the request (Dynamo, section 5), unless the engine must
+// first prepare a large value.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -22,7 +22,7 @@ class ReplicaService {
   }
   void OnCompare(const Turn& turn, const CompareRequest& request);
   void OnMint(const Turn& turn, NodeId from, const MintRequest& request);
-  // False when it could not be merged.
+  // Returns false if the object could not be merged.
   bool OnMerge(const Turn& turn, NodeId from, const MergeRequest& request);
   void OnConfirm(const Turn& turn, NodeId from, const ConfirmRequest& request) {
     Confirm(turn, from, request, most_at_once());

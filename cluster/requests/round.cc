@@ -105,7 +105,7 @@ bool Round::HasNamesBefore(int64_t us) const {
 }
 
 void Round::WriteReceipts(bool rests_on_others) {
-  // A program that has only read loses nothing with its answer.
+  // If a program has only read, losing its answer does no harm.
   constexpr size_t kMostReadBytes = 256;
   for (const Entry& entry : entries) {
     if (entry.name == 0 || entry.answered || (rests_on_others && entry.ticket.number == 0))

@@ -1,6 +1,6 @@
-// WriteOp: the quorum of one write as pure state (the shape is that of Riak's put_core): who is to
-// store the minted version, who has, and how many of a set of replicas that makes. It sends nothing
-// and has no clock.
+// WriteOp is the quorum of one write as pure state. It has the shape of Riak's put_core. It notes
+// the nodes that have stored the minted version, and counts them for a set of replicas. It sends
+// nothing and has no clock.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -20,8 +20,8 @@ class WriteOp {
     stored_.clear();
   }
 
-  // A node that holds the version as its fsync policy wants it, in the place of `hint_for` when it
-  // is a fallback; adding it again changes nothing.
+  // The node has stored the version as its fsync policy demands. A fallback stands in for
+  // `hint_for`. Adding a node again changes nothing.
   void Stored(NodeId node, NodeId hint_for = 0) {
     if (!HasStored(node)) stored_.push_back({node, hint_for});
   }
@@ -33,7 +33,7 @@ class WriteOp {
     return std::any_of(stored_.begin(), stored_.end(),
                        [replica](const Copy& copy) { return copy.hint_for == replica; });
   }
-  // How many hold it of these replicas, or in their place; `besides` does not count.
+  // Counts the copies on these replicas and on their fallbacks. The node `besides` does not count.
   uint8_t CountOf(std::span<const NodeId> replicas, NodeId besides = 0) const {
     return static_cast<uint8_t>(
         std::count_if(stored_.begin(), stored_.end(), [&](const Copy& copy) {
@@ -47,7 +47,7 @@ class WriteOp {
                       [&](const Copy& copy) { return Contains(replicas, copy.node); }));
   }
   uint8_t needed() const { return needed_; }
-  // Distinct nodes.
+  // The number of distinct nodes that have stored the version.
   uint8_t answered() const { return static_cast<uint8_t>(stored_.size()); }
 
  private:

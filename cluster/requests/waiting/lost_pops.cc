@@ -67,7 +67,7 @@ void LostPops::OnPutBack(uint64_t name, const decltype(Answer::result)& result) 
   pop.goes_back = false;
   if (std::holds_alternative<Unknown>(result))
     pop.pause_us = std::min(2 * pop.pause_us + kAskEveryUs, kLongestPauseUs);
-  // A write that too few nodes have stored spreads all the same.
+  // A write spreads even if too few nodes have stored it.
   const auto* const no_quorum = std::get_if<NoQuorum>(&result);
   const bool has_run = std::holds_alternative<ProgramAnswer>(result) ||
                        (no_quorum != nullptr && no_quorum->which == 'W');

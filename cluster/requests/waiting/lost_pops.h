@@ -28,13 +28,13 @@ class LostPops {
   int64_t NextDeadline() const { return due_us_; }
   // Returns the programs that put elements back, by the names of their pops.
   std::vector<std::pair<uint64_t, ProgramOperation>> Tick(const Turn& turn);
-  // Such a program has ended. Tick returns it again, unless it has run.
+  // A program that puts elements back has ended. Unless it has run, Tick returns it again.
   void OnPutBack(uint64_t name, const decltype(Answer::result)& result);
 
  private:
   static constexpr int64_t kAskEveryUs = 1'000'000;
   static constexpr int64_t kLongestUs = 600'000'000;
-  // The search ends when all nodes of the slot have answered so often without a receipt.
+  // The search ends when all nodes of the slot have answered this many times without a receipt.
   static constexpr int kMostInVain = 5;
   // Each try with an unknown outcome may have made a duplicate. So the pauses grow, up to this.
   static constexpr int64_t kLongestPauseUs = 8'000'000;
@@ -42,7 +42,7 @@ class LostPops {
 
   struct Pop {
     Key key;
-    std::string call;  // once it is found, the one that puts it back
+    std::string call;  // once the receipt is found: the call that puts the elements back
     int64_t until_us = 0;
     int in_vain = 0;
     int64_t tried_us = 0;
@@ -53,7 +53,7 @@ class LostPops {
 
   NodeContext* context_;
   absl::btree_map<uint64_t, Pop> pops_;
-  std::vector<NodeId> heard_;  // since the last question
+  std::vector<NodeId> heard_;  // nodes that have answered since the last question
   int64_t due_us_ = INT64_MAX;
 };
 

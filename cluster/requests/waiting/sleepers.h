@@ -1,6 +1,6 @@
 // Sleepers: this node's clients whose commands may wait for keys (BLPOP). This node keeps the
-// command and its timeout. The home of the keys has only a ticket: when the home dies, the command
-// goes to the next one. Plain data: coordinator_wait.cc says what is done with it.
+// command and its timeout. The home of the keys has only a ticket. If the home dies, the command
+// goes to the next home. Plain data: coordinator_wait.cc has the logic.
 #pragma once
 
 #include <absl/container/btree_set.h>
@@ -23,16 +23,16 @@ struct Sleeper {
     kUntried,
     kRuns,    // its program is on its way
     kWaits,   // with a ticket at `home`
-    kCalled,  // is to run again
+    kCalled,  // its program must run again
   };
-  // The program on the keys of one slot. A command has several if its keys lie in several slots:
-  // the first that finds something ends the wait.
+  // The program on the keys of one slot. A command has one place for each slot of its keys. The
+  // first program that finds something ends the wait.
   struct Place {
     Key key;
     Bytes call;
     State state = State::kUntried;
-    bool called_early = false;  // while it was on its way
-    NodeId home = 0;            // that keeps the ticket; 0: none
+    bool called_early = false;  // the call came while the program was on its way
+    NodeId home = 0;            // the node that keeps the ticket; 0: none
     uint64_t since = 0;
   };
 
@@ -42,8 +42,8 @@ struct Sleeper {
   uint8_t w = 0;
   int64_t asked_us = 0;
   int64_t until_us = INT64_MAX;
-  bool runs = false;    // one of its programs is on its way: never two, so it is served once
-  bool sleeps = false;  // all of them have found nothing; the client counts as blocked
+  bool runs = false;    // a program is on its way; never two, so the client is served once
+  bool sleeps = false;  // all its programs found nothing; the client counts as blocked
   WaitEnd end = WaitEnd::kNot;
   std::vector<Place> places;
 };
@@ -53,7 +53,7 @@ class Sleepers {
   // Tickets are numbered by sleeper and place.
   static constexpr int kPlaceBits = 20;
 
-  // Before the first client: numbers of an earlier run of this node must not come again.
+  // Seed before the first client, so that this run repeats no numbers of an earlier run.
   bool IsSeeded() const { return last_ != 0; }
   void Seed(uint64_t random) { last_ = (random >> (kPlaceBits + 1)) + 1; }
 
@@ -87,7 +87,7 @@ class Sleepers {
   static uint64_t TicketOf(const Sleeper& sleeper, size_t place) {
     return sleeper.number << kPlaceBits | place;
   }
-  // nullptr if nobody has that ticket.
+  // Returns nullptr if no sleeper has that ticket.
   Sleeper* FindTicket(uint64_t ticket, Sleeper::Place** place) {
     Sleeper* const sleeper = Find(ticket >> kPlaceBits);
     const size_t index = ticket & ((uint64_t{1} << kPlaceBits) - 1);
@@ -104,7 +104,8 @@ class Sleepers {
   int64_t NextDeadline() const {
     return deadlines_.empty() ? INT64_MAX : deadlines_.begin()->first;
   }
-  // Forgets the first deadline if it has passed: whose it was, or nullptr.
+  // If the first deadline has passed, forgets it and returns its sleeper. Otherwise returns
+  // nullptr.
   Sleeper* TakeDue(int64_t now_us) {
     if (NextDeadline() > now_us) return nullptr;
     const uint64_t number = deadlines_.begin()->second;
@@ -112,7 +113,7 @@ class Sleepers {
     return Find(number);
   }
 
-  // In the order in which they asked.
+  // Visits the sleepers in the order in which they asked.
   template <typename Visit>
   void ForEach(Visit visit) {
     for (auto& [number, sleeper] : sleepers_) visit(sleeper);
@@ -120,7 +121,7 @@ class Sleepers {
 
  private:
   uint64_t last_ = 0;
-  std::map<uint64_t, Sleeper> sleepers_;  // they never move
+  std::map<uint64_t, Sleeper> sleepers_;  // a map keeps pointers to them valid
   absl::flat_hash_map<uint64_t, uint64_t> by_client_;
   absl::btree_set<std::pair<int64_t, uint64_t>> deadlines_;
 };

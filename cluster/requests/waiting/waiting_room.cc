@@ -22,7 +22,7 @@ void WaitingRoom::EraseIfEmpty(const LineView& name) {
   }
 }
 
-// A key may come several times.
+// A ticket may name a key several times.
 void WaitingRoom::LeaveLines(const Ticket& ticket) {
   for (const Key& key : ticket.keys) {
     const auto line = lines_.find(LineView{ticket.type, key});

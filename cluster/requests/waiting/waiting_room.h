@@ -25,7 +25,7 @@ struct Ticket {
   uint64_t since = 0;             // a hybrid time; the client keeps it when it goes to another home
   KeyType type = KeyType::kNone;  // Waiting::type
   std::vector<Key> keys;
-  bool moves = false;      // BLMOVE: what it takes may be for another client that waits
+  bool moves = false;      // BLMOVE: its element may go on to another waiting client
   std::string group = {};  // of XREADGROUP, whose type is kStream
 };
 
@@ -36,14 +36,14 @@ inline uint64_t TicketSum(uint64_t number) {
 
 class WaitingRoom {
  public:
-  // All keys of all tickets. Past this nobody may wait here.
+  // The bound on the keys of all tickets together. Beyond it, no further client may wait here.
   static constexpr size_t kMostPlaces = 4 << 20;
 
   bool empty() const { return tickets_.empty(); }
   size_t size() const { return tickets_.size(); }
   bool HasRoomFor(size_t keys) const { return places_ + keys <= kMostPlaces; }
 
-  // In the place of a ticket of that name.
+  // Replaces a ticket with the same id, if there is one.
   void Enter(Ticket ticket);
   // The client does not wait, or its program runs.
   void Leave(const TicketId& id);
@@ -51,9 +51,9 @@ class WaitingRoom {
   const Ticket* Find(const TicketId& id) const;
   bool IsCalled(const TicketId& id) const;
 
-  // The keys for which somebody waits to have that type.
+  // The keys for which a client waits with that type.
   std::vector<Key> AwaitedKeys(KeyType type) const;
-  // Whether somebody waits for the key to have that type.
+  // Whether a client waits for the key to have that type.
   bool Awaits(const KeyName& key, KeyType type) const;
   // The key has `count` elements. Returns the tickets to call now. Clients that were called for the
   // key and have not come yet count, too.
@@ -65,9 +65,9 @@ class WaitingRoom {
   // Returns the tickets of up to `count` further consumers of the group.
   std::vector<TicketId> CallGroup(const KeyName& key, const std::string& group, size_t count);
 
-  // Of a node, in order.
+  // The tickets of one node, in order.
   std::vector<TicketId> TicketsOf(NodeId node) const;
-  // TicketSum of those that are not called.
+  // Adds up the TicketSum of the node's tickets that are not called.
   uint64_t SumOf(NodeId node) const;
 
  private:
@@ -99,15 +99,15 @@ class WaitingRoom {
     TicketId id;
     auto operator<=>(const Place&) const = default;
   };
-  // Who waits for one key to have one type.
+  // The clients that wait for one key to have one type.
   struct Line {
     absl::btree_set<Place> waiting;
-    size_t called = 0;  // for this key, and not come yet
+    size_t called = 0;  // clients that were called for this key, and have not come yet
   };
   struct Entry {
     Ticket ticket;
     bool called = false;
-    size_t called_for = 0;  // among its keys
+    size_t called_for = 0;  // an index into the ticket's keys
   };
 
   TicketId MarkCalled(TicketId id, const KeyName& key, Line* line);
