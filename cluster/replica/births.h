@@ -1,7 +1,7 @@
-// Births: the source of actors' birth times (docs/architecture.md, "Versions"). A birth is
-// never given out twice by one node, whatever its clock and disk do: births stay below a bound that
-// was made durable before, and a start begins above the last bound. A directory that was restored
-// from a copy has an old bound, so every start leaps on from there by another random distance.
+// Births: the source of the actors' births (docs/architecture.md, "Versions"). A node never uses a
+// birth twice, whatever its clock and disk do. Births stay below a bound that is already durable,
+// and a start begins above the last bound. A directory that was restored from a copy has an old
+// bound. So every start also leaps ahead by a random distance.
 #pragma once
 
 #include <algorithm>
@@ -15,8 +15,8 @@ namespace cartwheel {
 class Births {
  public:
   static constexpr int64_t kReserveMs = 600'000;
-  // Two starts from one bound share a birth twice in a million times, if each gives out a million;
-  // and a start a minute uses the 64 bits up in sixty years.
+  // If two starts from one bound use a million births each, they overlap twice in a million times.
+  // One start a minute uses up the 64 bits in sixty years.
   static constexpr uint64_t kMaxLeap = uint64_t{1} << 40;
 
   // `durable_bound` is the bound that was last made durable, 0 at the first start; `leap` is
@@ -28,12 +28,12 @@ class Births {
     CHECK(era_ > durable_bound && bound_ > era_);
   }
 
-  // Marks of births before this start are not gone on with.
+  // The node does not continue counting under marks from before this start.
   uint64_t era() const { return era_; }
   uint64_t bound() const { return bound_; }
 
-  // A clock that jumped past the bound, or near it, is followed once the bound has moved: what is
-  // left is for the births of this Step.
+  // If the clock has jumped near the bound or past it, births follow it only after Extend. The rest
+  // of the reserve is for the births of this Step.
   uint64_t Next(int64_t wall_ms) {
     const uint64_t wall = HybridClock::FromWall(wall_ms);
     const bool near = wall + HybridClock::FromWall(kReserveMs / 4) >= bound_;
@@ -42,7 +42,7 @@ class Births {
     return last_;
   }
 
-  // True when half of the reserve is gone; Extend then moves the bound, to be made durable at once.
+  // Whether half of the reserve is gone. The caller must then Extend, and make the bound durable.
   bool NeedsMore(int64_t wall_ms) const {
     return std::max(last_, HybridClock::FromWall(wall_ms)) + HybridClock::FromWall(kReserveMs / 2) >
            bound_;

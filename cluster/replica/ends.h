@@ -13,7 +13,7 @@ inline int64_t EndOf(const Object& object, const Sibling& sibling) {
   return sibling.kind == Kind::kValue ? object.ExpiryOf(sibling) : 0;
 }
 
-// Whether FLUSHDB has come after all that the object holds.
+// Whether FLUSHDB came after all versions in the object.
 inline bool AllFlushed(const Object& object, uint64_t flushed_before) {
   const bool empty = object.siblings.empty() && !object.elements;
   return !empty && object.LatestTime() < flushed_before;

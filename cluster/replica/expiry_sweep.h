@@ -1,9 +1,9 @@
-// ExpirySweep: empties values whose time is over, in the background: reads do not show them any
-// more, but their bytes take room and DBSIZE counts them. Walks all records in small slices, and
-// only while there are values that expire. A value is emptied when it was over for kGraceMs: a
-// clock that is no further ahead than that takes nothing that other nodes still show.
+// ExpirySweep empties expired values in the background. Reads no longer show them, but their bytes
+// take room and DBSIZE counts them. The sweep walks all records in small slices, and only while
+// some values have an expiry. It empties a value kGraceMs after its expiry. So a clock that is at
+// most that far ahead removes nothing that other nodes still show.
 //
-// A collection that is over cannot be emptied here: its home deletes it by an event.
+// The sweep cannot empty an expired collection. The home deletes it by an event.
 #pragma once
 
 #include <cstdint>
@@ -25,8 +25,8 @@ class ExpirySweep {
 
   // DEBUG SET-ACTIVE-EXPIRE.
   void set_active(bool active) { active_ = active; }
-  // Adds the keys whose last value's time is over to *gone. Adds collections that are still to be
-  // deleted to *ended, each time that they are met.
+  // Adds the keys whose last value has expired to *gone. Adds the collections that still need
+  // deleting to *ended, each time that it meets them.
   void Tick(const Now& now, std::vector<Key>* gone, std::vector<EndedKey>* ended) {
     if (now.mono_us < NextDeadline()) return;
     if (from_ == Position()) {
@@ -63,10 +63,10 @@ class ExpirySweep {
   Replica* replica_;
   Position from_;
   bool active_ = true;
-  bool later_ = true;  // a value was met whose time will come; at the start there may be
+  bool later_ = true;  // the sweep met a future expiry; at the start there may be one
   uint64_t seen_ = 0;  // expiring_stored when the round began
   int64_t next_us_ = 0;
-  std::set<Key> told_;         // collections that were over in this round
+  std::set<Key> told_;         // expired collections met in this round
   std::set<Key> told_before_;  // and in the one before
 };
 

@@ -1,6 +1,6 @@
 // Floors: what a cache remembers of the versions that it does not hold. Keys share a cell by their
-// hash. A cell's floor is a hybrid time: every version that this node has evicted or missed there
-// is at most that late. See docs/decisions/0023-a-cache.md. Plain data of the Replica.
+// hash. A cell's floor is a hybrid time. No version that this node has evicted or missed in the
+// cell is later. See docs/decisions/0023-a-cache.md. Plain data of the Replica.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +17,7 @@ class Floors {
   static constexpr uint32_t kCells = 8192;
   static uint32_t CellOf(const Position& position) { return position.low % kCells; }
 
-  // Must come before all else.
+  // Call this before any other method.
   void Allocate() { cells_.resize(kCells); }
 
   uint64_t At(const Position& position) const { return cells_[CellOf(position)].floor; }
@@ -26,19 +26,19 @@ class Floors {
     cells_[cell].floor = std::max(cells_[cell].floor, time);
     cells_[cell].evicted = std::max(cells_[cell].evicted, time);
   }
-  // This node learns now that versions up to that time may have passed it by.
+  // This node learns now that it may have missed versions up to that time.
   void Raise(uint32_t cell, uint64_t time, int64_t wall_ms) {
     cells_[cell].floor = std::max(cells_[cell].floor, time);
     cells_[cell].raised_ms = wall_ms;
   }
-  // Whether a read that began then has met all writes under the floor at the other replicas. A
-  // write may be on its way to them for `settle_ms`.
+  // Whether a read that began at `began_ms` has met all writes below the floor at the other
+  // replicas. A write may take `settle_ms` to reach them.
   bool WasSettled(const Position& position, int64_t began_ms, int64_t settle_ms) const {
     const Cell& cell = cells_[CellOf(position)];
     return began_ms > std::max(cell.raised_ms, HybridClock::ToWall(cell.evicted) + settle_ms);
   }
 
-  // Like Raise. Besides, the earlier versions that this node holds in the cell are stale.
+  // Like Raise. It also marks this node's earlier versions in the cell as stale.
   void NoteMissed(uint32_t cell, uint64_t time, int64_t wall_ms) {
     Raise(cell, time, wall_ms);
     stale_before_.resize(kCells);

@@ -1,7 +1,6 @@
-// FlushSweep: drops the records of dbs that were flushed, in the background. They are dead by the
-// cluster state from the moment that is known; dropping them makes room. Works in slices, like
-// ExpirySweep. Meanwhile DBSIZE counts what was written since
-// (cluster/replica/values_since_flush.h).
+// FlushSweep drops the records of flushed databases in the background. They are dead as soon as the
+// cluster state says so, and dropping them only makes room. It works in slices, like ExpirySweep.
+// Meanwhile DBSIZE counts the writes since the flush (cluster/replica/values_since_flush.h).
 #pragma once
 
 #include <cstdint>
@@ -19,9 +18,9 @@ class FlushSweep {
  public:
   explicit FlushSweep(Replica* replica) : replica_(replica) {}
 
-  // These are the times before which dbs are flushed; the first slice is done at once. A database
-  // that stays together is swept in its slot only. The first call after a start tells of flushes
-  // that others were written after: DBSIZE counts all that is stored until they are swept.
+  // Takes each database's flush time, and sweeps the first slice at once. For a database that stays
+  // together, it sweeps only that slot. The first call after a start names old flushes, which later
+  // writes may have followed. Until those are swept, DBSIZE counts all stored values.
   void SetFlushes(const std::map<uint32_t, uint64_t>& flushed_before, const KeyPlacement& keys) {
     for (const auto& [db, time] : flushed_before) {
       uint64_t& known = known_[db];
@@ -48,7 +47,7 @@ class FlushSweep {
   }
 
  private:
-  // A db on the way of dropping what was in it.
+  // The sweep of one flushed database.
   struct Sweep {
     uint32_t db;
     uint64_t flushed_before;

@@ -1,6 +1,6 @@
-// HintIndex: how many hints this node keeps for whom, in which slots, and what room they take. The
-// hints themselves are records in the engine (storage/position.h, HintPosition); whoever stores or
-// drops one says so here. Dynamo, section 4.6.
+// HintIndex counts this node's hints by target node and slot, and adds up their bytes. The hints
+// themselves are records in the engine (storage/position.h, HintPosition). Code that stores or
+// drops a hint must report it here. Dynamo, section 4.6.
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -17,10 +17,10 @@ class HintIndex {
  public:
   struct Target {
     uint64_t records = 0;
-    absl::btree_map<uint16_t, uint32_t> slots;  // how many hints in each; none without any
+    absl::btree_map<uint16_t, uint32_t> slots;  // hints by slot; no entry is 0
   };
 
-  // The record at a hint's position had so many bytes and has so many now; 0: there is none.
+  // The record at the hint's position has changed its size. A size of 0 means no record.
   void Replace(const Position& hint, size_t bytes_before, size_t bytes_after) {
     bytes_ += bytes_after - bytes_before;
     if ((bytes_before == 0) == (bytes_after == 0)) return;

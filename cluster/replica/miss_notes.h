@@ -1,6 +1,6 @@
-// MissNotes: the writes that peers have missed, as far as this node knows. A cache keeps these in
-// the place of hints. A note has only a cell and a time (cluster/replica/floors.h), so their number
-// is bounded. cluster/cache/cache_watch.h hands them over.
+// MissNotes: the writes that peers have missed, as far as this node knows. A cache keeps these
+// instead of hints. A note has only a cell and a time (cluster/replica/floors.h), so the number of
+// notes is bounded. cluster/cache/cache_watch.h hands them over.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,6 @@
-// ReapedVersions: which versions this replica has reaped a moment ago (cluster/repair/reaper.h).
-// The other replicas reap theirs a moment earlier or later, and a read between the two would bring
-// the version back. So the replica does not take these versions again for a while.
+// ReapedVersions: the versions that this replica has just reaped (cluster/repair/reaper.h). The
+// other replicas reap theirs a moment earlier or later. A read in between would bring the version
+// back. So the replica refuses these versions for a while.
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -21,7 +21,7 @@ class ReapedVersions {
     order_.push_back({position, until_us});
     if (order_.size() > kMost) ForgetOldest();
   }
-  // The VersionHash, 0: none of this key.
+  // Returns the reaped VersionHash of this key, or 0 if there is none.
   uint64_t Find(const Position& position) const {
     const auto it = versions_.find(position);
     return it == versions_.end() ? 0 : it->second.hash;

@@ -14,14 +14,15 @@ namespace cartwheel {
 namespace {
 
 constexpr size_t kKeptImageBytes = 1 << 20;
-// How many set aside records are remembered; a disk that loses more is not worth the memory.
+// The replica remembers this many set-aside records. A disk that loses more is not worth the
+// memory.
 constexpr size_t kMostMissing = 100'000;
 
 tl::unexpected<Status> Damaged() {
   return Error(ErrorCode::kDamaged, "this node's copy of the record was damaged and is set aside");
 }
 
-// `time`, or the next one after `old` when that is later.
+// Returns `time`, or `old` + 1 if that is later.
 uint64_t LaterThan(uint64_t old, uint64_t time) {
   return std::min(std::max(time, old + 1), kLatestTime);
 }
@@ -35,7 +36,7 @@ bool Replaces(const Replacing& by, const Object& object) {
                                [&](const Sibling& s) { return by.context->Contains(s.dot); });
 }
 
-// The copy's ByteSize, which may have been loaded without its values.
+// The copy's ByteSize, even if the copy was loaded without its values.
 size_t BytesOf(const StoredVersion& version) {
   const size_t stored = version.record_bytes >= kLargeObjectBytes ? version.record_bytes : 0;
   return std::max(ByteSize(version.object), stored);
@@ -46,7 +47,7 @@ bool HoldsValueSince(const Object& object, uint64_t flushed_before) {
   return !AllFlushed(object, flushed_before) && HoldsValue(object);
 }
 
-// Whether SweepExpired will have to do with the object.
+// Whether SweepExpired will have work to do on the object.
 bool Expires(const Object& object) {
   return LacksTombstone(object) || (object.elements && KeyExpiryOf(*object.elements) != 0) ||
          std::any_of(object.siblings.begin(), object.siblings.end(),
@@ -143,7 +144,7 @@ void Replica::SetAside(const Position& place) {
   if (IsHint(place)) {
     if (found && found->has_value()) CountHint(place, (*found)->image.size(), 0);
   } else if (missing_.size() < kMostMissing) {
-    missing_.insert(place);  // a hint is not missed: nobody repairs those
+    missing_.insert(place);  // not for hints: nothing repairs a hint
   }
   engine_->Drop(place);
 }
@@ -165,7 +166,7 @@ void Replica::CountHint(const Position& place, size_t bytes_before, size_t bytes
 
 Result<void> Replica::LoadKept(const KeyRef& key, std::span<const NodeId> nodes,
                                StoredVersion* version) {
-  // What is damaged is as good as none: a fallback's word counts only beside a replica's.
+  // A damaged copy counts as none. A fallback's "nothing" counts only beside a replica's answer.
   const auto load = [this](const KeyRef& copy, StoredVersion* to) {
     auto done = Load(copy, to);
     return !done && done.error().code == ErrorCode::kDamaged ? Result<void>() : done;
@@ -206,7 +207,7 @@ void Replica::CountSinceFlush(const KeyRef& key, const Object* object) {
   since_flush_.Add(key.db, key.position.slot, int{holds} - int{held});
 }
 
-// `mark` is that of `current`, and becomes that of what is minted.
+// `*mark` comes in as the mark of `current`, and goes out as the mark of the new version.
 Dot Replica::NextDot(const Object& current, const CausalContext& given, int64_t wall_ms,
                      uint64_t* mark) {
   if (*mark >= births_.era()) {
@@ -215,8 +216,8 @@ Dot Replica::NextDot(const Object& current, const CausalContext& given, int64_t 
     if (given.HighestCounter(actor) <= known) return {actor, known + 1};
     ++counters_->clock_amnesia;
   }
-  // A damaged context may name births that are still to come. Under one of those the new version
-  // would count as replaced.
+  // A damaged context may name future births. Under such a birth, the new version would count as
+  // replaced.
   const auto is_named = [&](const Actor& actor) {
     return current.context.HighestCounter(actor) != 0 || given.HighestCounter(actor) != 0;
   };
@@ -230,7 +231,7 @@ Dot Replica::FirstDot(const Object& object, uint64_t mark, int64_t wall_ms) {
   return NextDot(object, object.context, wall_ms, &mark);
 }
 
-// What was past the bounds before may be written as long as it does not grow.
+// An object that was already past the bounds may be written as long as it does not grow.
 bool Replica::PastBounds(const Object& next, size_t siblings_before, size_t bytes_before) const {
   if (next.siblings.size() > std::max<size_t>(limits_.siblings_max, siblings_before)) return true;
   return ByteSize(next) > std::max<size_t>(limits_.object_max_bytes, bytes_before);
@@ -280,13 +281,13 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   Touch(key);
   StoredVersion current;
   const Replacing by{.all = version.plain, .context = &version.context};
-  // Over a damaged copy as over none.
+  // A damaged copy counts as none.
   if (auto done = Load(key, &current, by); !done && done.error().code != ErrorCode::kDamaged) {
     return tl::unexpected(std::move(done.error()));
   }
   if (current.record_bytes >= kLargeObjectBytes &&
       (current.object.Find(version.operation) || current.object.Replaces(version.operation))) {
-    // What was minted before is given back with its bytes.
+    // The operation was minted before. Its delta needs the bytes, so load them.
     if (auto done = Load(key, &current); !done) return tl::unexpected(std::move(done.error()));
   }
   if (const Sibling* done = current.object.Find(version.operation)) {
@@ -314,7 +315,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   CoverTwins(current.object, &version.context);
   sibling.time = clock_->Tick(view.wall_ms);
   for (const Sibling& old : current.object.siblings) {
-    // Later than what it covers, even where a clock ran ahead that we do not follow.
+    // The new sibling must be later than those it covers, even if their clock ran far ahead.
     if (version.context.Contains(old.dot)) sibling.time = LaterThan(old.time, sibling.time);
   }
   if (is_cache()) {
@@ -334,7 +335,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   Object next = std::move(current.object);
   const size_t siblings_before = next.siblings.size();
   if (version.plain) {
-    // A plain write's delta is all that stays: nothing here is left uncovered.
+    // A plain write covers all siblings here, so its delta is the whole new object.
     PutInto(&next, version.context, std::move(sibling));
     minted.delta = std::move(next);
     if (PastBounds(minted.delta, siblings_before, bytes_before)) {
@@ -375,7 +376,7 @@ uint64_t Replica::TimeAbove(uint64_t covered, int64_t wall_ms) {
 
 VersionHead Replica::Before(const KeyRef& key, StoredVersion* current) {
   if (key.hint_for == 0) return *current;
-  // `current` is the merge of all that is kept of the key here.
+  // `current` is the merge of all copies that this node keeps of the key.
   StoredVersion kept;
   (void)Load(key, &kept, {.all = true});
   current->mark = std::max(current->mark, kept.mark);

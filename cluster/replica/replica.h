@@ -1,7 +1,7 @@
-// Replica: the copies on this node, its own and those it keeps for others (hints). Loads them,
-// mints new versions on them and merges others' into them; everything that changes a stored object
-// goes through Mint or Merge. Dynamo, sections 4.4 and 4.6; the rules of minting are in
-// docs/architecture.md, "Versions". Knows nothing of quorums and peers.
+// Replica holds the copies on this node: its own, and the hints that it keeps for others. It loads
+// them, mints new versions on them, and merges other nodes' versions into them. Every write of an
+// object goes through this class. Dynamo, sections 4.4 and 4.6. The rules of minting are in
+// docs/architecture.md, "Versions". Replica knows nothing of quorums and peers.
 #pragma once
 
 #include <algorithm>
@@ -32,27 +32,27 @@
 
 namespace cartwheel {
 
-// Which copy of which key: the position is computed once, when an operation enters the node.
+// Names one copy of a key. The node computes the position once, when an operation enters it.
 struct KeyRef {
   Position position;
   uint32_t db = 0;
   std::string_view bytes;
   NodeId hint_for = 0;  // the copy that is kept for that node; 0: this node's own
 
-  // Where its record stands.
+  // The position of this copy's record.
   Position place() const { return hint_for == 0 ? position : HintPosition(hint_for, position); }
 };
 
 // A stored version without its object.
 struct VersionHead {
   uint64_t hash = 0;      // VersionHash, 0: nothing there
-  uint64_t sequence = 0;  // the storage sequence that whoever tells of it must wait for
+  uint64_t sequence = 0;  // an answer about this version must wait for this sequence
   size_t record_bytes = 0;
 };
 
 struct StoredVersion : VersionHead {
   Object object;
-  uint64_t mark = 0;  // the birth that may go on counting, 0: none
+  uint64_t mark = 0;  // the birth under which this node may continue counting; 0: none
 };
 
 // What a write replaces: all siblings of a copy, or those that a context covers.
@@ -64,19 +64,19 @@ struct Replacing {
 
 inline constexpr size_t kAnySize = SIZE_MAX;
 
-// What is to be minted.
+// A write that is to be minted.
 struct NewVersion {
   uint64_t operation = 0;
   uint8_t attempt = 0;    // nodes that were asked before and may have minted it
   CausalContext context;  // what the writer has seen
-  // The retried siblings in that which this copy need not hold (storage/object.h).
+  // The retried siblings in that context. This copy may lack them (storage/object.h).
   std::vector<Replaced> replaces = {};
-  bool plain = false;  // the context is joined with all that this replica holds
+  bool plain = false;  // the minter adds its whole context to `context`
   Kind kind = Kind::kValue;
   int64_t expires_at_ms = 0;
   Bytes bytes;
 
-  // Somebody was asked and may have minted it.
+  // An asked node gave no answer, and may have minted the write.
   void NoteUnanswered() { attempt = std::max(attempt, static_cast<uint8_t>(attempt + 1)); }
   void Clear() {
     operation = 0;
@@ -90,18 +90,18 @@ struct NewVersion {
   }
 };
 
-// What a program leaves of a key: these versions, newest first, in the place of all that was there.
-// Without any the key is deleted.
+// A program's result for one key. These versions, newest first, replace all that the key held.
+// Without any version, the key is deleted.
 struct Overwriting {
   uint64_t operation = 0;  // of the newest; each older one has the next number
-  uint64_t time = 0;       // of all; later than what they replace
+  uint64_t time = 0;       // of all versions; later than the versions that they replace
   std::vector<SiblingCopy> versions;
 };
 
 struct Minted {
-  Object delta;  // {context + dots, what was minted}: what the other replicas merge
+  Object delta;  // {context + dots, new versions}, which the other replicas merge
   uint64_t sequence = 0;
-  bool fresh = false;             // nothing lived under the key here before
+  bool fresh = false;             // this copy had no live value before
   std::string_view encoded = {};  // the delta's bytes, if known; valid until the next write
 };
 
@@ -110,7 +110,7 @@ struct ReplicaLimits {
   uint32_t siblings_max = 100;
   uint64_t object_max_bytes = 1ULL << 30;
   int64_t max_clock_skew_ms = 60000;
-  // Of an object, however it came about: no engine takes a record of 4 GiB.
+  // Bounds every object, whether minted or merged: no engine takes a record of 4 GiB.
   uint64_t record_max_bytes = 3'500'000'000;
 };
 
@@ -133,49 +133,48 @@ class Replica {
     limits_.object_max_bytes = std::min(limits_.object_max_bytes, limits_.record_max_bytes);
   }
 
-  // Counts the hints that the engine holds; once, at the start.
+  // Counts the hints that the engine holds. Call it once, at the start.
   Result<void> FindHints();
 
-  // Fills an empty version; leaves it so when nothing is there. kCollision: another key stands at
-  // the position. kDamaged: the record was not what had been written and is set aside: dropped, so
-  // that other replicas repair it, and from then on no answer until something is stored there.
-  // When `by` replaces all siblings of a large copy, their bytes are left out. Of any other record
-  // over `most` bytes only the head is read: there is no object then.
+  // Fills an empty `version`. If there is no record, `version` stays empty.
+  // If `by` replaces all siblings of a large copy, Load leaves out their bytes. Of any other record
+  // over `most` bytes it reads only the head, and no object.
+  // kCollision: another key stands at the position.
+  // kDamaged: the record was damaged. Load has set it aside (dropped it), so that other replicas
+  // repair it. The key gives this error until something is stored there.
   Result<void> Load(const KeyRef& key, StoredVersion* version, const Replacing& by = {},
                     size_t most = kAnySize);
-  // The same without decoding; `object`, when given, gets the encoded object (a view that holds
-  // until the key is written, or the turn ends). Without it nobody looks whether a large record is
-  // damaged. A record over `most` bytes leaves `object` alone.
+  // Like Load, without decoding. If `object` is given, it gets a view of the encoded object. The
+  // view is valid until the key is written or the turn ends. Without `object`, Head does not check
+  // a large record for damage. A record over `most` bytes leaves `object` unchanged.
   Result<VersionHead> Head(const KeyRef& key, std::string_view* object = nullptr,
                            size_t most = kAnySize);
   // Appends the object that Head has just given. A large one is shared if the engine allows it.
   void AppendStored(const KeyRef& key, std::string_view object, Rope* out);
-  // All that this node has of a key that is not its own: what it keeps for `nodes`, and a copy of
-  // its own from when the ring was another one. The hash is that of the merge. Does not ask
-  // key.hint_for.
+  // Loads a key of which this node is no replica. Merges the hints for `nodes` and any left-over.
+  // The hash is that of the merge. Ignores key.hint_for.
   Result<void> LoadKept(const KeyRef& key, std::span<const NodeId> nodes, StoredVersion* version);
 
-  // Applies a write here under a new dot. An operation that was minted here before is not minted
-  // again: its delta is returned; nor is one that was replaced since: that is what replaced it, and
-  // `version` as it was. kTooMany, kFull,
-  // kCollection (a collection takes no version beside it), kCollision: nothing was written.
+  // Applies a write here under a new dot. If this node has minted the operation before, returns its
+  // delta again. If the write has since been replaced, returns the replacing version and leaves
+  // `version` unchanged. After kTooMany, kFull, kCollision or kCollection, nothing is written.
+  // kCollection means that the key holds a collection, which takes no version beside it.
   Result<Minted> Mint(const KeyRef& key, NewVersion&& version, const View& view);
-  // The same on a copy that is kept for another: a plain write replaces all that is kept for
-  // `nodes`.
+  // Like Mint, on a hint. A plain write replaces all that this node keeps for `nodes`.
   Result<Minted> MintKept(const KeyRef& key, std::span<const NodeId> nodes, NewVersion&& version,
                           const View& view);
-  // Writes what a program has made of `current`, which it has just loaded. One object with all the
-  // new versions is the delta. The caller has asked before whether there is room.
+  // Writes a program's result over `current`, which the program has just loaded. The delta is one
+  // object with all new versions. The caller must first check that there is room.
   Minted Overwrite(const KeyRef& key, StoredVersion&& current, Overwriting&& by, const View& view);
-  // Writes `current`, of which a program has changed elements.
+  // Writes `current` after a program has changed its elements.
   uint64_t Rewrite(const KeyRef& key, StoredVersion&& current, const View& view);
-  // The dot of the first event that a program mints for the object of that mark. It may be a new
-  // birth, which is the mark from then on.
+  // Returns the dot of a program's first event on an object with that mark. If the dot has a new
+  // birth, that birth becomes the mark.
   Dot FirstDot(const Object& object, uint64_t mark, int64_t wall_ms);
   // A hybrid time for a program's writes, later than all that they replace.
   uint64_t TimeAbove(uint64_t covered, int64_t wall_ms);
-  // Merges another's object into this copy. Nothing is written when it adds nothing, when it adds
-  // only what was reaped here a moment ago, or (kTooMany) when both together are too large for a
+  // Merges another node's object into this copy. Writes nothing if the object adds nothing, or only
+  // a version that was just reaped here. Fails with kTooMany if the merge is too large for a
   // record. A caller that has the bytes of `incoming` passes them as `encoded`.
   Result<VersionHead> Merge(const KeyRef& key, Object&& incoming, const View& view,
                             std::string_view encoded = {});
@@ -185,12 +184,11 @@ class Replica {
     return engine_->Full() && (has_value || engine_->TakesNothing());
   }
 
-  // Drops a damaged record. What it said of its key is lost, its mark as well: the next mint begins
-  // a new birth.
+  // Drops a damaged record. Its mark is lost with it, so the key's next mint begins a new birth.
   void SetAside(const Position& place);
   // Whether one of the next two calls has something for the log.
   bool HasNews() const { return !set_aside_.empty() || many_siblings_; }
-  // Where records were set aside since the last call, for the log.
+  // Returns the positions of the records that were set aside since the last call, for the log.
   std::vector<Position> TakeSetAside() { return std::exchange(set_aside_, {}); }
   // A key that a write since the last call left with more siblings than siblings_warn.
   struct ManySiblings {
@@ -200,42 +198,42 @@ class Replica {
   std::optional<ManySiblings> TakeManySiblings() {
     return std::exchange(many_siblings_, std::nullopt);
   }
-  // What other replicas had of them is here again: where nothing is now, there is nothing.
+  // The other replicas have restored these records. From now on, no record means no key.
   void ForgetSetAside() { missing_.clear(); }
 
-  // Gives up the copy whose head that is, and nothing newer. False when it is another one now.
+  // Drops the copy if it still has that hash. Returns false if the copy has changed.
   bool Drop(const KeyRef& key, uint64_t hash);
 
-  // Puts an object in the place of a copy that knows the same and more: its context was pruned. The
-  // node's own dots are no more known then, so that it goes on with a new birth.
+  // Replaces a copy by the same object with a pruned context. The context may then lack this node's
+  // own dots, so the next mint begins a new birth.
   void Replace(const KeyRef& key, const Object& object);
 
-  // Drops the records of a db (kAllDbs: of all) that were written before `flushed_before`, at most
-  // `budget` records from `*from` to `last`; false when the end was reached. One that is dropped
-  // counts as ten: so much longer it takes. Neither sweep moves while the engine takes nothing.
+  // Drops the records of a db (kAllDbs: of all) that were written before `flushed_before`. Looks at
+  // up to `budget` records from `*from` to `last`. A dropped record counts as ten, because it takes
+  // that much longer. Returns false at the end. Both sweeps pause while the engine takes nothing.
   bool SweepFlushed(uint32_t db, uint64_t flushed_before, uint32_t budget, Position* from,
                     const Position& last = kLastPosition);
-  // Empties the values whose time was over at `wall_ms`, among at most `budget` records from *from
-  // on: they count as deleted then. False when the end was reached. Notes in *later whether there
-  // are values whose time will come. Adds the keys that have no value any more to *gone, and to
-  // *ended the collections that are over or lack a tombstone: only an event can empty those.
+  // Empties the values that had expired at `wall_ms`, so that they count as deleted. Looks at up to
+  // `budget` records from *from on, and returns false at the end. Sets *later if a value will
+  // expire later. Adds the keys that lost their last value to *gone. Adds the collections that have
+  // expired or lack a tombstone to *ended: only an event can empty those.
   bool SweepExpired(int64_t wall_ms, uint32_t budget, Position* from, bool* later,
                     std::vector<Key>* gone, std::vector<EndedKey>* ended);
   // How many keys of the slot and db hold a value that was not flushed. Expired values count until
   // they are swept.
   uint64_t ValueCount(uint32_t db, uint16_t slot) const;
   ValuesSinceFlush* since_flush() { return &since_flush_; }
-  // How many objects were stored that hold a value with an expiry.
+  // How many objects with an expiring value this replica has stored.
   uint64_t expiring_stored() const { return expiring_stored_; }
 
-  // While this is set, the replica notes each version of a client's key that it stores, hints
-  // aside.
+  // While this is set, the replica notes each version of a client's key that it stores, except
+  // hints.
   bool notes_changes() const { return notes_changes_; }
   void set_notes_changes(bool notes) { notes_changes_ = notes; }
   std::vector<KeyChange> TakeChanges() { return std::exchange(changes_, {}); }
 
   // --- as a cache (replica_cache.cc) ---
-  // Never narrows: the rules must outlast the evictions that were done.
+  // The setting only widens, because the cache's rules must outlast past evictions.
   void SetEvicts(Evicts evicts);
   Evicts evicts() const { return evicts_; }
   bool is_cache() const { return evicts_ != Evicts::kNothing; }
@@ -259,9 +257,9 @@ class Replica {
   void MakeRoom(std::vector<Key>* evicted);
   // Stores the version whatever the floor is, unless the key has one.
   void BringBack(const KeyRef& key, const Object& object);
-  // Evicts the stale versions among `budget` records from *from on; false when the end was reached.
+  // Evicts the stale versions among `budget` records from *from on. Returns false at the end.
   bool SweepStale(uint32_t budget, Position* from);
-  // What is minted for the key must be later than this hybrid time.
+  // A new version of the key must be later than this hybrid time.
   uint64_t FloorAt(const Position& position) const { return is_cache() ? floors_.At(position) : 0; }
   Floors* floors() { return &floors_; }
   MissNotes* miss_notes() { return &miss_notes_; }
@@ -274,21 +272,21 @@ class Replica {
 
  private:
   tl::unexpected<Status> Full();
-  // The intact record of the key and its head; nothing when there is none. Of a large record over
-  // `most` bytes only the head can be read.
+  // Returns the key's intact record, if any, and fills its head. Of a large record over `most`
+  // bytes, the caller may read only the head.
   Result<std::optional<RecordView>> Find(const KeyRef& key, VersionHead* head,
                                          size_t most = kAnySize);
   // Decodes the record that Find has found.
   Result<void> Decode(const KeyRef& key, const RecordView& record, StoredVersion* version);
   Dot NextDot(const Object& current, const CausalContext& given, int64_t wall_ms, uint64_t* mark);
-  // What stands where `current` is to be stored.
+  // Returns the head of the record that `current` will replace.
   VersionHead Before(const KeyRef& key, StoredVersion* current);
-  // Returns the storage sequence. `hash` is VersionHash of the object, `before` what stood there.
+  // Returns the storage sequence. `hash` is the object's VersionHash. `before` is the old head.
   uint64_t Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
                  const VersionHead& before, std::string_view encoded = {});
   bool WasReaped(const KeyRef& key, const Object& incoming, const Object& current,
                  const View& view) const;
-  // To be called before the record changes: by `object`, or by dropping it if there is none.
+  // Call this before `object` replaces the record. For a drop, `object` is nullptr.
   void CountSinceFlush(const KeyRef& key, const Object* object);
   void CountHint(const Position& place, size_t bytes_before, size_t bytes_after);
   bool PastBounds(const Object& next, size_t siblings_before, size_t bytes_before) const;
@@ -315,7 +313,7 @@ class Replica {
   bool notes_changes_ = false;
   std::vector<KeyChange> changes_;
   std::vector<Position> set_aside_;
-  std::set<Position> missing_;  // set aside in this run, nothing stored there since
+  std::set<Position> missing_;  // set aside in this run, and not stored again since
   std::optional<ManySiblings> many_siblings_;
   std::string image_;  // of the record that is being stored
   std::string delta_;  // Minted::encoded

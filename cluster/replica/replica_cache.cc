@@ -58,7 +58,7 @@ void Replica::Evict(const Position& position, std::vector<Key>* evicted) {
     if (record->has_value && !AllFlushed(object, flushed_before.value_or(0))) {
       if (flushed_before) since_flush_.Add(record->db, position.slot, -1);
       Key key{record->db, std::string(record->key)};
-      // Nobody will see the key expire, so clients must not keep it either.
+      // No sweep will see the key expire, so clients must drop it from their caches now.
       if (notes_changes_) changes_.push_back({key, ~record->version_hash});
       if (evicted != nullptr) evicted->push_back(std::move(key));
     }
@@ -96,7 +96,7 @@ VersionHead Replica::KeepLatest(const KeyRef& key, StoredVersion&& current, Obje
   if (std::pair(time, hash) <= std::pair(current.object.LatestTime(), current.hash)) {
     return {current.hash, current.sequence, current.record_bytes};
   }
-  // A copy that obeys the floors is as late as all that this node has acknowledged of the key.
+  // A copy that obeys the floors is no older than any version of the key acknowledged here.
   const bool is_latest = time > floors_.At(key.position) || !MayEvict(key.db, incoming) ||
                          (current.hash != 0 && MayEvict(key.db, current.object));
   if (!is_latest || (is_delta && !IsBaseOf(current.object, incoming))) {
@@ -106,7 +106,7 @@ VersionHead Replica::KeepLatest(const KeyRef& key, StoredVersion&& current, Obje
   if (is_delta) {
     MergeInto(&current.object, std::move(incoming));
   } else {
-    // Without its own dots this node cannot count on.
+    // If the new context lacks this node's dots, the node cannot continue counting.
     if (!incoming.context.Covers(current.object.context)) current.mark = 0;
     current.object = std::move(incoming);
   }

@@ -7,8 +7,8 @@
 
 namespace cartwheel {
 
-// Whether the reaped version comes back and adds nothing but its long context or its tombstones.
-// Values that this copy has not seen are always taken.
+// Whether `incoming` is the reaped version, and adds only its long context or its tombstones. Merge
+// always takes values that this copy has not seen.
 bool Replica::WasReaped(const KeyRef& key, const Object& incoming, const Object& current,
                         const View& view) const {
   const uint64_t reaped = reaped_.Find(key.position);
@@ -24,7 +24,7 @@ bool Replica::WasReaped(const KeyRef& key, const Object& incoming, const Object&
 Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const View& view,
                                    std::string_view encoded) {
   StoredVersion current;
-  // Over a damaged copy as over none. A sibling that both have is taken from the incoming object.
+  // A damaged copy counts as none. If both have a sibling, the merge takes the incoming one.
   const Replacing by{.context = &incoming.context, .successor = is_cache() ? nullptr : &incoming};
   if (auto done = Load(key, &current, by); !done && done.error().code != ErrorCode::kDamaged) {
     return tl::unexpected(std::move(done.error()));
@@ -49,7 +49,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   }
   if (current.hash == 0) {
     if (incoming.context.empty()) return VersionHead{};
-    // What was flushed everywhere need not come back as a record.
+    // A flushed object need not come back as a record.
     if (AllFlushed(incoming, view.flushed_before)) return VersionHead{};
   }
   if (Caches(key.db)) {
@@ -59,8 +59,8 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   // Most writes replace all that was there. Then there is nothing to merge or to encode.
   const bool is_all =
       current.object.context.empty() && !current.object.elements && !incoming.elements;
-  if (!is_all) MergeInto(&current.object, std::move(incoming));
   Object& merged = is_all ? incoming : current.object;
+  if (!is_all) MergeInto(&merged, std::move(incoming));
   if (DropDeadBytes(&merged, view) || !is_all) encoded = {};
   const uint64_t hash = VersionHash(key.position, merged);
   if (hash == current.hash && mark == current.mark) {

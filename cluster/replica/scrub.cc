@@ -46,7 +46,7 @@ bool Scrub::Slice(Effects* effects) {
   counters_->scrub_records += records;
   uint32_t next_slot = last_slot + 1;
   if (!scanned) {
-    // The rest of the slot cannot be reached, nor its leaf judged.
+    // The scan cannot reach the rest of the slot, so the current leaf is not judged.
     if (!std::exchange(unreadable_, true)) {
       effects->log.push_back({LogLevel::kWarning, fmt::format("scrub: slot {}: {}", from_.slot,
                                                               scanned.error().message)});
@@ -76,13 +76,13 @@ bool Scrub::CheckNextPiece(std::string_view image) {
 bool Scrub::Sound(const Position& position, std::string_view image) {
   const auto record = ReadOutline(image);
   if (!record || !DecodeOutline(record->outline, &object_)) return false;
-  // What a hint's hash was made with is the key's own position, of which it has only a part.
+  // A hint's hash depends on the key's own position, and the hint's position has only part of that.
   if (IsHint(position)) return true;
   sum_ += record->version_hash;
   return VersionHash(position, object_) == record->version_hash;
 }
 
-// Judges the leaf it was in and those without records that lie between.
+// Judges the current leaf, and the leaves without records between it and `position`.
 void Scrub::EnterLeaf(const Position& position) {
   while (leaf_.last() < position) {
     const bool unchanged = SumOf(*replica_->engine(), leaf_) == expected_;
@@ -94,7 +94,8 @@ void Scrub::EnterLeaf(const Position& position) {
   }
 }
 
-// `from`, or where what lies between it and `position` without a sum ends: most leaves are empty.
+// Skips the leaves from `from` towards `position` if they have no sum: most leaves are empty.
+// Otherwise returns `from`.
 Position Scrub::PastEmptyLeaves(const Position& from, const Position& position) const {
   if (!(from < position)) return from;
   const StorageEngine& engine = *replica_->engine();
@@ -110,7 +111,7 @@ Position Scrub::PastEmptyLeaves(const Position& from, const Position& position) 
   return sum == 0 ? Position{position.slot, 0, 0} : from;
 }
 
-// A fine leaf where the slot has those.
+// Begins a fine leaf if the slot has fine leaves.
 void Scrub::BeginLeaf(const Position& first) {
   const StorageEngine& engine = *replica_->engine();
   leaf_ = Bucket(first, IsHint(first) ? 1 : LeafDepth(engine, first.slot));
@@ -119,7 +120,7 @@ void Scrub::BeginLeaf(const Position& first) {
   expected_ = IsHint(first) ? 0 : SumOf(engine, leaf_);
 }
 
-// The engine is changed only when nothing walks over it.
+// Runs after the scan, because the engine must not change during a scan.
 void Scrub::Mend(Effects* effects) {
   for (const Position& position : rot_) {
     ++counters_->scrub_rot_found;

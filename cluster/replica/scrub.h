@@ -1,9 +1,10 @@
-// Scrub: looks for rot in the background, at all records in the order of their positions: do their
-// checksums and version hashes hold, and is the sum of every Merkle leaf that of its records? What
-// is damaged is set aside, so that others repair it; a wrong sum is taken anew. Hints, behind the
-// ring's slots, have no sums: only their records are looked at. Dynamo,
-// section 4.7, trusts its trees; this is why one may. Pure: it is told the time and works in
-// slices.
+// Scrub looks for damage in the background. It walks all records in the order of their positions,
+// and checks their checksums and version hashes. It also checks each Merkle leaf's sum against its
+// records. It sets damaged records aside, so that other replicas repair them, and recomputes wrong
+// sums. Hints come after the ring's slots and have no sums, so it checks only their records.
+//
+// Dynamo, section 4.7, trusts its trees. The scrub justifies that trust. It has no clock: the
+// caller gives the time, and the scrub works in slices.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +34,7 @@ class Scrub {
   static constexpr int64_t kRoundPauseUs = 600'000'000;
 
  private:
-  // False at the end of a round.
+  // Returns false at the end of a round.
   bool Slice(Effects* effects);
   bool CheckNextPiece(std::string_view image);
   bool Sound(const Position& position, std::string_view image);
@@ -47,16 +48,16 @@ class Scrub {
   int64_t next_us_ = 0;
   Position from_;
   size_t piece_ = 0;  // of the large record at from_
-  // The leaf that from_ is in. A large one takes several slices; when its sum changed meanwhile it
-  // is not judged.
+  // The leaf that contains from_. A large leaf takes several slices. If its sum changes meanwhile,
+  // the scrub does not judge it.
   Bucket leaf_;
-  bool judged_ = true;       // false: a damaged record was met in it
+  bool judged_ = true;       // false: the leaf has a damaged record
   uint64_t sum_ = 0;         // of its records so far
-  uint64_t expected_ = 0;    // the engine's sum when it was begun
-  Object object_;            // of the record that is looked at
-  bool unreadable_ = false;  // was said in this round
+  uint64_t expected_ = 0;    // the engine's sum when the scrub entered the leaf
+  Object object_;            // of the current record
+  bool unreadable_ = false;  // this round has logged a read error
   std::vector<Position> rot_;
-  std::vector<Position> wrong_;  // where the leaves begin whose sums are
+  std::vector<Position> wrong_;  // the first positions of the leaves with wrong sums
 };
 
 }  // namespace cartwheel

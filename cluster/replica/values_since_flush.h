@@ -1,5 +1,5 @@
-// ValuesSinceFlush: how many keys were written to a database after it was flushed. DBSIZE counts
-// these while FlushSweep (cluster/replica/flush_sweep.h) has not yet dropped what was there before.
+// ValuesSinceFlush counts the keys that were written to a database after its flush. DBSIZE uses
+// this count until FlushSweep (cluster/replica/flush_sweep.h) has dropped the flushed records.
 #pragma once
 
 #include <algorithm>
@@ -12,13 +12,12 @@ namespace cartwheel {
 
 class ValuesSinceFlush {
  public:
-  // What db (UINT32_MAX: every database) held before this time is flushed; the count begins at
-  // zero.
+  // The database (UINT32_MAX: every database) was flushed at this time. Its count begins at zero.
   void Begin(uint32_t db, uint64_t flushed_before) {
     flushed_before_[db] = flushed_before;
     std::erase_if(counts_, [db](const auto& entry) { return Covers(db, entry.first.first); });
   }
-  // Everything that the flush left behind has been dropped.
+  // The sweep has dropped all flushed records.
   void End(uint32_t db) {
     flushed_before_.erase(db);
     std::erase_if(counts_, [this](const auto& entry) { return !FlushOf(entry.first.first); });
@@ -32,7 +31,7 @@ class ValuesSinceFlush {
     return latest;
   }
   void Add(uint32_t db, uint16_t slot, int change) { counts_[{db, slot}] += change; }
-  // Where FlushOf knows a time. `stored` is how many values the engine holds, old ones included.
+  // Only if FlushOf has a time. `stored` is how many values the engine holds, old ones included.
   uint64_t Count(uint32_t db, uint16_t slot, uint64_t stored) const {
     const auto count = counts_.find({db, slot});
     if (count == counts_.end() || count->second <= 0) return 0;
