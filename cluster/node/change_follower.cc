@@ -68,7 +68,7 @@ void ChangeFollower::AnnounceAll(const Turn& turn) {
   if (!active_) return;
   turn.effects->changed.all = true;
   complete_us_ = turn.now.mono_us;
-  // The replicas that were counted may have lost their copies, or their slots.
+  // The counted replicas may have lost their copies, or their slots.
   ForgetVersions();
 }
 

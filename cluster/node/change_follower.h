@@ -17,9 +17,9 @@ namespace cartwheel {
 
 class ChangeFollower {
  public:
-  // After so long a version is announced and forgotten, however few replicas have reported it.
+  // After this time the follower announces and forgets a version, however few replicas reported it.
   static constexpr int64_t kGatherUs = 500'000;
-  // After so long without a report, changes of that peer count as missed.
+  // If a peer sends no report for this long, its changes count as missed.
   static constexpr int64_t kSilenceUs = 3'000'000;
 
   explicit ChangeFollower(NodeContext* context) : context_(context) {}
@@ -44,7 +44,7 @@ class ChangeFollower {
   };
   struct Version {
     Key key;
-    NodeList replicas;       // that have reported it
+    NodeList replicas;       // the replicas that have reported it
     bool announced = false;  // since the last report that counted
   };
   struct Due {
@@ -61,7 +61,7 @@ class ChangeFollower {
   int64_t complete_us_ = 0;  // when all live peers last reported, or all keys were announced
   std::map<NodeId, Reporter> reporters_;
   absl::flat_hash_map<uint64_t, Version> gathered_;  // by VersionHash, which covers the key
-  std::deque<Due> due_;                              // one for each of them, the oldest first
+  std::deque<Due> due_;  // one for each gathered version, the oldest first
   size_t gathered_bytes_ = 0;
 };
 

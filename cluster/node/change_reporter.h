@@ -13,7 +13,7 @@ namespace cartwheel {
 
 class ChangeReporter {
  public:
-  // So long a FollowRequest holds.
+  // How long a FollowRequest stays valid.
   static constexpr int64_t kLeaseUs = 5'000'000;
 
   explicit ChangeReporter(NodeContext* context) : context_(context) {}
@@ -22,7 +22,7 @@ class ChangeReporter {
   void OnRequest(const Turn& turn, NodeId from);
   // Keeps the change for the next report.
   void Note(const Turn& turn, const KeyChange& change);
-  // Sends a report if there are changes, or if the epoch is another one.
+  // Sends a report if there are changes, or if the epoch has changed.
   void Flush(const Turn& turn);
 
  private:

@@ -14,7 +14,7 @@
 namespace cartwheel {
 namespace {
 
-constexpr uint8_t kControlVersion = 4;  // goes up with the formats inside
+constexpr uint8_t kControlVersion = 4;  // raise it when a format inside the image changes
 
 // control := version:byte births:fixed64 may_have_lost:byte membership:bytes
 struct Control {
@@ -55,7 +55,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
                                           std::string_view control, Now now, Effects* effects) {
   const auto parsed = ParseControl(control);
   if (!parsed) return tl::unexpected(parsed.error());
-  // Whoever is new has nothing to lose.
+  // A new node has nothing to lose.
   options.may_have_lost = !control.empty() && (options.may_have_lost || parsed->may_have_lost);
   const uint64_t leap = Random(options.seed + 1).Below(Births::kMaxLeap);
   auto scripts = std::make_unique<ScriptEngine>();
@@ -109,7 +109,7 @@ void Node::Step(const Now& now, LinkLost link, Effects* effects) { StepInput(now
 
 void Node::LookAhead(std::span<const FrameFields> frames) const {
   if (!ready()) return;
-  // Those with many keys look ahead themselves.
+  // Messages with many keys look ahead in their own handlers.
   using WithOneKey = std::variant<ReadRequest, MintRequest, MergeRequest>;
   const NodeContext& context = parts_->context;
   std::vector<Position> places;
@@ -215,7 +215,7 @@ void Node::SetTransferRate(uint64_t bytes_per_second) {
 }
 std::vector<NodeId> Node::WaitsFor() const {
   if (!ready()) return {};
-  // A gainer waits for itself, unless it misses others.
+  // A gainer lists itself only if it waits for no source.
   std::vector<NodeId> nodes = parts_->transfer.WaitsFor();
   for (const NodeId node : parts_->motion.WaitsFor()) {
     if (std::find(nodes.begin(), nodes.end(), node) != nodes.end()) continue;

@@ -1,6 +1,6 @@
-// Node: one Cartwheel node as a state machine (in the manner of etcd's raft). It does no I/O and
-// has no clock: Step takes an input and says what is to be sent, answered and made durable. The
-// driver (the uv loop in server/, or the simulator) does that. Dynamo, section 5.
+// Node: one Cartwheel node as a state machine, in the manner of etcd's raft. It does no I/O and has
+// no clock. Step takes an input, and says what to send, answer and make durable. The driver (the uv
+// loop in server/, or the simulator) does that. Dynamo, section 5.
 #pragma once
 
 #include <cstdint>
@@ -32,9 +32,9 @@ struct FrameReceived {
   Bytes source = {};  // of a large frame: contains the fields, and may be kept
 };
 struct Tick {};
-// The process is to end: the node hands its slots over (Node::MayEnd).
+// The process is about to end, so the node hands its slots over (Node::MayEnd).
 struct Ending {};
-// The memory that Effects::memory_wanted asked for under this id is there.
+// The memory that Effects::memory_wanted asked for under this id is ready.
 struct MemoryReady {
   uint64_t id = 0;
 };
@@ -47,9 +47,9 @@ struct LinkLost {
 
 class Node {
  public:
-  // `engine` outlives the node. `control` is the last control image that was made durable, empty at
-  // a first start. The effects of the start (a new control image always among them: it reserves the
-  // births of this run) go to `effects`.
+  // `engine` outlives the node. `control` is the last durable control image, or empty at a first
+  // start. The start's effects go to `effects`. They always include a new control image, which
+  // reserves the births of this run.
   static Result<std::unique_ptr<Node>> Start(NodeOptions options, StorageEngine* engine,
                                              std::string_view control, Now now, Effects* effects);
   ~Node();
@@ -62,45 +62,46 @@ class Node {
   void Step(const Now& now, MemoryReady ready, Effects* effects);
   void Step(const Now& now, LinkUp link, Effects* effects);
   void Step(const Now& now, LinkLost link, Effects* effects);
-  // These frames are about to be stepped: begins to load the keys that they name, for all at once.
+  // Begins to load the keys of all these frames at once. The driver steps the frames next.
   void LookAhead(std::span<const FrameFields> frames) const;
   // The same for the keys of a client's next commands.
   void LookAhead(uint32_t db, std::span<const std::string_view> keys) const;
-  // To be called before the effects of some steps are carried out, where options.has_turns.
+  // With options.has_turns, the driver calls this before it carries out the effects of its steps.
   void EndTurn(const Now& now, Effects* effects);
   // Evicts keys until the engine has room. Every Step ends with this, too.
   void MakeRoom(const Now& now, Effects* effects);
-  // After Ending: no peer waits for this node.
+  // After Ending: whether no peer waits for this node any more.
   bool MayEnd() const;
-  // The frame that goes first on every connection this node dials, made when the other side has
-  // just answered: by its stamp the other side knows what was sent before it
+  // Returns the first frame for a connection that this node dials. Call it when the peer has just
+  // answered. Its stamp tells the peer which messages were sent earlier
   // (cluster/messages/transit.h).
   std::string Opening(const Now& now) const;
   // When Step(Tick) is due next, in mono_us.
   int64_t NextDeadline() const;
 
-  // False until a ring is known: data operations are answered with Loading.
+  // False until the node knows a ring. Until then it answers data operations with Loading.
   bool ready() const;
-  // They are carried out: also by a node that has left its ring, until its process ends.
+  // Whether the node runs data operations. After leaving its ring, it does until its process ends.
   bool serves() const;
   NodeId id() const;
   const ClusterState& state() const;
   const Ring& ring() const;
-  bool IsAlive(NodeId id) const;  // as seen from here; itself always
-  // The time that every Step is to be given, when this machine's clocks show `own`.
+  bool IsAlive(NodeId id) const;  // in this node's view; always true for this node
+  // Returns the time to pass to Step when this machine's clocks show `own`.
   Now Corrected(const Now& own) const;
-  // How far that machine's clock is ahead of the ring's median; 0 while it was not heard.
+  // How far that node's clock is ahead of the ring's median; 0 until the node is heard.
   int64_t ClockSkewMs(NodeId id) const;
-  // It may lack what it acknowledged before it was started (cluster/context/catch_up.h).
+  // Whether the node may lack writes that it acknowledged before (cluster/context/catch_up.h).
   bool MayHaveLost() const;
   View ViewOf(uint32_t db, Now now) const;
-  // Only while it serves.
+  // Only while the node serves.
   Position Place(const KeyName& key) const;
   uint16_t SlotOf(const KeyName& key) const { return Place(key).slot; }
-  // For whom a ring in motion waits, as far as this node has heard: gainers that have not fetched
-  // all, here those whose copies this node misses, or nodes that do not know of the switch.
+  // The nodes that a ring in motion waits for, as far as this node has heard. These are gainers
+  // that have not fetched everything, sources that this node lacks, or nodes that do not know of
+  // the switch.
   std::vector<NodeId> WaitsFor() const;
-  // Slots of which this node has still copies that belong to others.
+  // The number of slots in which this node still has left-overs.
   size_t LeftOverSlots() const;
   const StatusCounters& counters() const;
 
@@ -117,7 +118,7 @@ class Node {
   void SetHedgeDelay(int64_t ms);
   // Runs the scripts of this node's programs.
   ScriptEngine* scripts() const;
-  // Runs its long programs, a slice in each Tick.
+  // Runs this node's long programs, a slice in each Tick.
   Slicer* slicer() const;
   void SetProgramSettings(const ProgramSettings& settings);
   void SetRepairRate(uint64_t bytes_per_second);

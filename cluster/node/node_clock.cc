@@ -1,4 +1,4 @@
-// The part of Node that keeps its time together with the ring's (cluster/context/ring_clock.h).
+// The part of Node that keeps its clock in step with the ring's (cluster/context/ring_clock.h).
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,7 +8,7 @@
 
 namespace cartwheel {
 
-// One member a time, in turn; as many as are enough when nothing is known yet.
+// Pings the next two members for their time. After a start or a clock jump, pings enough to judge.
 void Node::Parts::AskClocks(const Turn& turn) {
   const std::vector<Member>& members = membership.state().members;
   const bool anew = context.ring_clock.NoticeJump(turn.now);
@@ -43,8 +43,8 @@ void Node::Parts::JudgeClock(const Turn& turn) {
   }
 }
 
-// A wrong clock mints versions ahead of all that others write, and of their flushes. This ends that
-// once the clock is right.
+// A wrong clock mints versions ahead of all other nodes' writes and flushes. Once the wall clock is
+// right again, this function sets the hybrid clock back.
 void Node::Parts::FollowClock(const Turn& turn) {
   uint64_t flushed = 0;
   for (const auto& [db, time] : membership.state().flushed_before) {

@@ -9,21 +9,21 @@
 namespace cartwheel {
 namespace {
 
-// All that is asked names the epoch it was asked in. The rest are answers to requests or probes of
-// ours, which prove both directions of a link.
+// Every request names its sender's epoch. All other messages answer this node's requests or probes,
+// and so prove that a link works in both directions.
 template <typename Message>
 constexpr bool kIsRequest = requires(const Message& message) {
   message.epoch;
 };
 
-// What clients want of keys, not of the ring.
+// Whether a client's operation concerns keys, not the ring.
 template <typename T>
 constexpr bool kIsOfKeys =
     std::is_same_v<T, ReadOperation> || std::is_same_v<T, PutOperation> ||
     std::is_same_v<T, DeleteOperation> || std::is_same_v<T, ProgramOperation> ||
     std::is_same_v<T, ScanOperation> || std::is_same_v<T, CountOperation>;
 
-// An answer of a node that knows that placement.
+// Whether the message is an answer that names its sender's placement.
 template <typename Message>
 constexpr bool kTellsPlacement = !kIsRequest<Message> && requires(const Message& message) {
   message.placement;
@@ -179,9 +179,9 @@ void Node::Parts::Dispatch(const Turn& turn, const LinkLost& link) {
   transfer.OnPeerLost(turn, link.peer);
 }
 
-// When a tick is this late, the node did not run: a stopped process, a machine that moved, a very
-// long step. Peers are not to blame for that time, and operations in flight keep what they had
-// left.
+// If a tick is over kPauseUs late, the node did not run. Its process was stopped, its machine
+// moved, or a step was very long. The node forgives its peers' silence, and operations in flight
+// keep their remaining time.
 void Node::Parts::NoticePause(const Turn& turn) {
   const int64_t now_us = turn.now.mono_us;
   const int64_t gap = now_us - std::exchange(last_step_us, now_us);
@@ -191,7 +191,7 @@ void Node::Parts::NoticePause(const Turn& turn) {
   const int64_t late_us = now_us - due_us;
   if (late_us <= kPauseUs) return;
   context.liveness.Forgive(gap);
-  // A little more than that, to read what peers have answered meanwhile.
+  // Add a little time to read the answers that peers have sent meanwhile.
   const int64_t paused_us = std::min(gap, late_us + kReadingUs);
   coordinator.Forgive(paused_us);
   ranges.Forgive(paused_us);

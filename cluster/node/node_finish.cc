@@ -19,8 +19,8 @@ void Node::Parts::AdoptState(const Turn& turn) {
   if (state.ring_id == adopted_ring && state.epoch == adopted_epoch) return;
   const bool moved = state.ring_id != adopted_ring || state.placement_version != adopted_placement;
   if (moved && context.replica.is_cache()) {
-    // A slot may come back: before its left-overs are gone, or in placements that this node skips.
-    // From a ring at rest that takes more than the three placements of one motion.
+    // A slot may return before its left-overs are gone, or in placements that this node skips. From
+    // a ring at rest, a return takes more than the three placements of one motion.
     const uint64_t harmless = context.ring && context.ring->in_motion() ? 1 : 3;
     const bool skips = state.placement_version > adopted_placement + harmless;
     cache.OnPlacementChanged(turn.now, context.ring && (skips || handoff.LeftOverSlots() > 0));
@@ -37,7 +37,7 @@ void Node::Parts::AdoptState(const Turn& turn) {
 }
 
 void Node::Parts::MovePlacement(const Turn& turn, uint64_t before) {
-  // What was compared was not what is to be compared now.
+  // Earlier comparisons covered the old placement, so they no longer count.
   if (context.catch_up.may_have_lost()) context.catch_up.Lose();
   coordinator.ForgetCompared();
   handoff.OnPlacementChanged(turn.now);
@@ -48,15 +48,15 @@ void Node::Parts::MovePlacement(const Turn& turn, uint64_t before) {
   ranges.OnPlacementChanged(turn);
 }
 
-// What was lost when this node last stopped is lost until all of it was compared, whatever other
-// stops there are meanwhile: that is why it is in the control image.
+// Clears may_have_lost once the node has compared all its slots. The flag must survive further
+// restarts until then, so it is in the control image.
 void Node::Parts::NoticeComplete(const Turn& turn) {
   if (!context.catch_up.TakeNews() || !context.catch_up.may_have_lost()) return;
   for (uint32_t partition = 0; partition < context.ring->partition_count(); ++partition) {
     const uint16_t slot = context.ring->FirstSlot(partition);
     if (!context.Replicates(slot, context.self())) continue;
-    // A node that still fetches the slot may have the only other copy of a write. It is compared
-    // with once reads have switched.
+    // A node that still fetches the slot may have the only other copy of a write. This node
+    // compares with it once reads have switched.
     if (context.IsBehind(slot) || !context.ring->OtherReplicas(slot).empty()) return;
   }
   context.catch_up.SetComplete();

@@ -1,6 +1,6 @@
-// Node::Parts: what one node is made of, and how an input and a message find the part that takes
-// them. Included by node*.cc only: node.cc has the interface and the control image,
-// node_dispatch.cc the inputs, node_finish.cc what every step ends with.
+// Node::Parts holds the parts of one node, and routes each input and message to its part. Only
+// node*.cc include it. node.cc has the interface and the control image, node_dispatch.cc the
+// inputs, and node_finish.cc the end of every step.
 #pragma once
 
 #include <algorithm>
@@ -159,7 +159,7 @@ struct Node::Parts {
                              turn.now);
     JudgeClock(turn);
     const auto now_us = static_cast<uint64_t>(turn.now.mono_us);
-    if (m.request == 0 || m.request > now_us) return;  // not of this run
+    if (m.request == 0 || m.request > now_us) return;  // the ping was not of this run
     const auto took_us = static_cast<int64_t>(now_us - m.request);
     context.liveness.Measure(from, took_us, turn.now.mono_us);
     context.transit.Correct(from, m.stamp, took_us, turn.now.mono_us);
@@ -194,13 +194,13 @@ struct Node::Parts {
   }
   void On(const Turn& turn, NodeId from, const MotionReport& m) { motion.OnReport(turn, from, m); }
 
-  // A ring of one that holds data is never given up: membership must know before it acts.
+  // Tells membership whether this node has data: it never gives up a ring of one that holds data.
   void NoteData() {
     if (membership.state().members.size() > 1) return;
     membership.SetHasData(context.replica.engine()->stats().records > 0);
   }
-  // It is no member any more, and holds nothing: until its process ends it still asks others for
-  // its clients.
+  // Whether the node has left the ring and holds nothing. Until its process ends, it still
+  // coordinates its clients' operations.
   bool OnlyCoordinates() const { return membership.removed() && context.ring.has_value(); }
   bool Serves() const { return membership.ready() || OnlyCoordinates(); }
   void NoticePause(const Turn& turn);
@@ -241,9 +241,9 @@ struct Node::Parts {
   uint64_t adopted_epoch = 0;
   uint64_t adopted_placement = 0;
   int64_t probe_us = 0;
-  size_t next_clock = 0;  // whose clock is asked next, among the members
+  size_t next_clock = 0;  // the index of the next member to ask for its time
   int64_t last_step_us = 0;
-  int64_t many_siblings_us = 0;  // from when on it is said again
+  int64_t many_siblings_us = 0;  // the earliest time for the next warning
   bool control_dirty = true;
 };
 
