@@ -10,9 +10,9 @@
 namespace cartwheel {
 namespace {
 
-// Names come from strangers: the log shows no more of them, and nothing unprintable.
+// Names come from strangers, so their length is bounded. The log shows only their printable start.
 constexpr size_t kMaxNameBytes = 255;
-// In place of a proof: a peer that has no secret must not take it for one.
+// A refusal sends this instead of a proof. A peer without a secret would accept an empty one.
 constexpr std::string_view kRefused = "refused";
 
 std::string Printable(std::string_view text) {
@@ -31,8 +31,8 @@ Result<void> CheckVersion(uint64_t theirs) {
                 std::to_string(kOldestBusVersion));
 }
 
-// What `hello` must carry when its sender has `role` and talks to `peer`, whose nonce is
-// `peer_nonce`.
+// Returns the proof that `hello` must carry. Its sender has `role`, and talks to `peer` with the
+// nonce `peer_nonce`.
 std::string ProofOf(std::string_view secret, HelloRole role, const Hello& hello, NodeId peer,
                     std::string_view peer_nonce) {
   if (secret.empty()) return {};
@@ -159,7 +159,7 @@ Result<void> Handshake::TakeChallenge(std::span<const std::string_view> fields) 
   return {};
 }
 
-// Whether whoever sent peer_ is of this cluster.
+// Checks that the sender of peer_ belongs to this cluster.
 Result<void> Handshake::Check(const Hello& self, std::string_view secret) const {
   Result<void> version = CheckVersion(peer_.bus_version);
   if (!version) return version;

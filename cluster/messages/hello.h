@@ -1,17 +1,16 @@
-// Handshake: how two nodes make sure of each other before the first message on a bus connection.
+// Handshake: how two nodes authenticate each other before the first message on a bus connection.
 //
 //   acceptor -> dialler   Challenge   who it is, its nonce
 //   dialler  -> acceptor  Hello       who it is, the address that it dialled, its nonce, its proof
 //   acceptor -> dialler   Hello       who it is, the address that it announces, its proof
 //
-// A proof is an HMAC of the cluster's secret over its hello, the other node and both nonces. It is
-// empty when no secret is set. The handshake fails unless the acceptor announces the very address
-// that was dialled. So a stranger who listens at the address of a dead node cannot relay the proofs
-// of two live nodes. The bus is authenticated by this, not encrypted: docs/security.md says what
-// that leaves open.
+// A proof is an HMAC, keyed with the cluster's secret, over the hello, the other node and both
+// nonces. Without a secret it is empty. The handshake fails unless the acceptor announces exactly
+// the dialled address. So a stranger at a dead node's address cannot relay the proofs of two live
+// nodes. The handshake does not encrypt the bus: docs/security.md says what that leaves open.
 //
-// An acceptor that refuses a dialler still sends its hello, so that both sides can say why. Pure
-// functions of what comes; nonces come from the caller.
+// An acceptor that refuses a dialler still sends its hello, so that both sides can say why. The
+// functions are pure: the caller provides the nonces.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +25,7 @@
 namespace cartwheel {
 
 inline constexpr uint64_t kBusVersion = 10;
-inline constexpr uint64_t kOldestBusVersion = 10;  // that this node still speaks
+inline constexpr uint64_t kOldestBusVersion = 10;  // the oldest that this node still speaks
 inline constexpr size_t kNonceBytes = 32;
 
 struct Challenge {
@@ -54,7 +53,7 @@ enum class HelloRole : uint8_t { kDialler = 0, kAcceptor = 1 };
 std::string Encode(const Challenge& challenge);
 std::string Encode(const Hello& hello);
 Result<Challenge> DecodeChallenge(std::span<const std::string_view> fields);
-// Of a hello in an older version only the version is read.
+// If the hello has an older bus version, reads only that version.
 Result<Hello> DecodeHello(std::span<const std::string_view> fields);
 
 // One side of one connection.
@@ -64,17 +63,17 @@ class Handshake {
 
   // The acceptor's first frame.
   std::string Open(const Hello& self) const;
-  // Takes the peer's next frame and appends the answer to `out`, also when it refuses. `self` says
-  // who this node is, without nonce and proof. True: both sides are sure of each other. The error
-  // says why the peer may not talk to this node.
+  // Takes the peer's next frame, and appends the answer to `out`, even for a refusal. `self`
+  // describes this node, without nonce and proof. Returns true once both sides are authenticated.
+  // An error says why the peer may not talk to this node.
   Result<bool> Receive(std::span<const std::string_view> fields, Hello self,
                        std::string_view secret, std::string* out);
 
-  // Whoever said hello; to be trusted once Receive has returned true.
+  // The peer's hello. Trust it only after Receive has returned true.
   const Hello& peer() const { return peer_; }
   // Where to dial instead: the acceptor has proven itself, but announces this address.
   const std::optional<Address>& elsewhere() const { return elsewhere_; }
-  // A dialler that has heard nothing yet.
+  // Whether this side is a dialler that has heard nothing yet.
   bool awaits_challenge() const { return role_ == HelloRole::kDialler && peer_nonce_.empty(); }
 
  private:

@@ -1,5 +1,4 @@
-// How data messages are written and read: for cluster/messages/messages.cc and
-// cluster/messages/repair_messages.cc.
+// Helpers that write and read data messages, for the .cc files of cluster/messages/.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +38,7 @@ void AppendFrame(const Head& head, std::initializer_list<std::string_view> field
                  std::string* out);
 
 inline constexpr uint64_t kMaxDb = kMaxDatabases - 1;
-// No monotonic clock shows more: 36,000 years.
+// No monotonic clock shows more than this: 36,000 years.
 inline constexpr uint64_t kLongestRunUs = uint64_t{1} << 60;
 
 // Signed numbers (expiry times, increments) travel as two's complement.

@@ -1,9 +1,9 @@
-// Messages: what nodes say to each other. On the wire a message is a RESP array of bulk strings,
-// read by the client protocol's own parser: the first field holds the type and the message's
-// numbers (varints), the others are byte strings. Unknown trailing fields and numbers are ignored,
-// an unknown type is counted and ignored. Numbers of types are never reused.
+// Messages: what nodes say to each other. On the wire a message is a RESP array of bulk strings, so
+// the clients' parser reads it. The first field holds the type and the message's numbers (varints).
+// The other fields are byte strings. A node ignores unknown trailing fields and numbers. It counts
+// and ignores an unknown type. Type numbers are never reused.
 //
-// Requests travel on the sender's own link, responses back on the connection the request came from.
+// A request travels on the sender's own link. Its response returns on the same connection.
 #pragma once
 
 #include <cstdint>
@@ -26,8 +26,8 @@
 
 namespace cartwheel {
 
-// Reads one key. An equal copy (by VersionHash) is answered with kSame. A fallback answers with
-// what it keeps of the key for others.
+// Reads one key. A replica with the same VersionHash answers kSame. A fallback answers with the
+// copies that it keeps for others.
 struct ReadRequest {
   static constexpr uint8_t kType = 10;
   uint64_t request = 0;
@@ -44,8 +44,8 @@ struct ReadResponse {
   uint64_t request = 0;
   ReadStatus status = ReadStatus::kNothing;
   bool behind =
-      false;  // may lack what was acknowledged: does not count (cluster/context/catch_up.h)
-  uint64_t placement = 0;        // that the answering node knows
+      false;  // may lack acknowledged writes, so does not count (cluster/context/catch_up.h)
+  uint64_t placement = 0;        // as the answering node knows it
   std::string_view object = {};  // with kObject, encoded
   uint64_t floor = 0;            // NodeContext::FloorOf
   KeyUse use = {};               // if the read peeks
@@ -60,9 +60,9 @@ struct LargeAnswer {
   uint32_t bytes = 0;
 };
 
-// Read repair of a replica that a read did not ask: tells it what version `holder`, another
-// replica, has. One that differs exchanges copies with the holder (MergeRequest); one that is the
-// same is silent.
+// Read repair for a replica that a read did not ask. It names the version of `holder`, another
+// replica. If the receiver's version differs, the two exchange copies (MergeRequest). Otherwise the
+// receiver stays silent.
 struct CompareRequest {
   static constexpr uint8_t kType = 12;
   uint64_t epoch = 0;
@@ -72,25 +72,26 @@ struct CompareRequest {
   std::string_view key;
 };
 
-// Asks a replica to mint a version: apply the write locally under a new dot. One that waited so
-// long that the asker may have gone elsewhere is refused. A fallback mints on its hint.
+// Asks a replica to mint a version: to apply the write locally under a new dot. If the request is
+// so late that the coordinator may have asked another node, the replica refuses it. A fallback
+// mints on its hint.
 struct MintRequest {
   static constexpr uint8_t kType = 14;
   uint64_t request = 0;
   uint64_t epoch = 0;
   uint64_t operation = 0;
-  bool plain = true;      // the context is joined with all that the replica holds
-  bool may_pass = false;  // a replica that is not up to date may leave it to another
+  bool plain = true;      // the minter adds its whole context to `context`
+  bool may_pass = false;  // a replica that is not up to date may leave the write to another
   uint8_t attempt = 0;    // nodes that were asked before and may have minted it
   Kind kind = Kind::kValue;
   int64_t expires_at_ms = 0;
-  int64_t patience_us = 0;  // after which another node is asked
+  int64_t patience_us = 0;  // after this time the coordinator asks another node
   NodeId hint_for = 0;      // 0: the asked node is one of the key's replicas
   uint32_t db = 0;
   Stamp stamp;
   std::string_view key;
   std::string_view context;   // encoded
-  std::string_view replaces;  // what the context covers of retried operations, encoded; or empty
+  std::string_view replaces;  // the retried siblings in the context, encoded; or empty
   std::string_view bytes = {};
 
   std::string_view& body() { return bytes; }
@@ -105,13 +106,13 @@ enum class MintStatus : uint8_t {
   kHeld = 6,  // a long program holds the slot: ask again
   kBusy = 7,  // the program is a script past busy-reply-threshold
 };
-// The delta without the value, which the asker has.
+// Carries the delta without its value, because the coordinator has that.
 struct MintResponse {
   static constexpr uint8_t kType = 15;
   uint64_t request = 0;
   MintStatus status = MintStatus::kFailed;
   bool fresh = false;       // Minted::fresh
-  uint64_t placement = 0;   // that the answering node knows
+  uint64_t placement = 0;   // as the answering node knows it
   std::string_view object;  // the delta with empty bytes, encoded
   std::string_view error;
 };
@@ -121,10 +122,10 @@ struct MergeRequest {
   static constexpr uint8_t kType = 16;
   uint64_t request = 0;  // 0: no answer is wanted
   uint64_t epoch = 0;
-  bool exchange = false;  // when the merge holds more than this, send it back (without `exchange`)
-  bool synced = false;    // answer when it is on the disk, whatever the fsync policy
-  bool compared = false;  // a comparison found it to differ: all that the sender has
-  NodeId hint_for = 0;    // keep it for that node (Dynamo, section 4.6); 0: it is the asked node's
+  bool exchange = false;  // if the merge holds more than `object`, send it back, without this flag
+  bool synced = false;    // answer only after a sync, whatever the fsync policy
+  bool compared = false;  // sent by anti-entropy: contains the sender's full object
+  NodeId hint_for = 0;    // keep it as a hint for that node (Dynamo, section 4.6); 0: no hint
   Stamp stamp;
   uint32_t db = 0;
   std::string_view key;
@@ -136,10 +137,10 @@ struct MergeResponse {
   static constexpr uint8_t kType = 17;
   uint64_t request = 0;
   bool stored = false;
-  uint64_t placement = 0;  // that the answering node knows
+  uint64_t placement = 0;  // as the answering node knows it
 };
 
-// Keys of a run of slots from a cursor on.
+// Asks for the keys of a run of slots, from a cursor on.
 struct ScanRequest {
   static constexpr uint8_t kType = 20;
   uint64_t request = 0;
@@ -159,7 +160,7 @@ struct ScanResponse {
   uint64_t request = 0;
   bool failed = false;
   uint64_t next = 0;       // everything before this cursor was listed
-  uint64_t placement = 0;  // that the answering node knows
+  uint64_t placement = 0;  // as the answering node knows it
   std::vector<Entry> entries;
 };
 
@@ -174,11 +175,11 @@ struct CountRequest {
 struct CountResponse {
   static constexpr uint8_t kType = 23;
   uint64_t request = 0;
-  uint64_t placement = 0;   // that the answering node knows
+  uint64_t placement = 0;   // as the answering node knows it
   std::string_view counts;  // varints, in the order of the partitions
 };
 
-// Is the peer alive, and what does its clock show? The first on every link, and sent on idle ones.
+// Asks whether the peer lives, and for its time. A ping opens every link, and probes idle ones.
 struct Ping {
   static constexpr uint8_t kType = 24;
   uint64_t request = 0;  // when it was sent, in the sender's mono_us
@@ -194,8 +195,8 @@ struct Pong {
   bool off_duty = false;
 };
 
-// Asks whether a replica has seen all that a context covers, on its disk: whoever asks would give
-// up its own copy then.
+// Asks whether a replica's disk has all writes that the context covers. The asker wants to drop its
+// own copy.
 struct HoldsRequest {
   static constexpr uint8_t kType = 50;
   uint64_t request = 0;
@@ -208,11 +209,11 @@ struct HoldsResponse {
   static constexpr uint8_t kType = 51;
   uint64_t request = 0;
   bool holds = false;
-  uint64_t placement = 0;  // that the answering node knows
+  uint64_t placement = 0;  // as the answering node knows it
 };
 
-// Asks which of these Merkle leaves are the same on a replica's disk: whoever asks would give up
-// its own copies then. `leaves` := { bucket:varint sum:fixed64 }.
+// Asks which of these Merkle leaves are the same on a replica's disk. The asker wants to drop its
+// own copies. `leaves` := { bucket:varint sum:fixed64 }.
 struct LeavesRequest {
   static constexpr uint8_t kType = 59;
   uint64_t request = 0;
@@ -222,7 +223,7 @@ struct LeavesRequest {
 struct LeavesResponse {
   static constexpr uint8_t kType = 60;
   uint64_t request = 0;
-  uint64_t placement = 0;  // that the answering node knows
+  uint64_t placement = 0;  // as the answering node knows it
   std::string_view same;   // a byte for each leaf, in the order of the question: 1, or 0
 };
 
@@ -240,7 +241,7 @@ struct ReapResponse {
   uint64_t request = 0;
   std::string_view votes;  // a byte per entry: Reaper::Vote
 };
-// They may: all said so, twice.
+// Drop these versions: all members have agreed, twice.
 struct ReapCommit {
   static constexpr uint8_t kType = 54;
   uint64_t epoch = 0;
@@ -248,31 +249,31 @@ struct ReapCommit {
   std::string_view entries;
 };
 
-// Anti-entropy (Dynamo, section 4.7), one step down the tree of what both nodes replicate
-// (cluster/repair/merkle_tree.h): the asker's sums of some nodes of a level.
+// Anti-entropy (Dynamo, section 4.7): one step down the tree of the keys that both nodes replicate
+// (cluster/repair/merkle_tree.h). Carries the asker's sums for some tree nodes of one level.
 struct TreeRequest {
   static constexpr uint8_t kType = 26;
   uint64_t request = 0;
   uint64_t epoch = 0;
   TreeLevel level = TreeLevel::kRoot;
-  bool catching_up = false;  // the asker needs what it learns (cluster/context/catch_up.h)
-  uint64_t placement = 0;    // both must know the same
-  bool brief = false;        // the answer's sums may be told apart by their last bytes
-  Position from;             // with kLeaf and kMissed: what is before this was dealt with
+  bool catching_up = false;  // the asker needs this comparison (cluster/context/catch_up.h)
+  uint64_t placement = 0;    // both nodes must know the same placement
+  bool brief = false;        // the answer may carry only the low 16 bits of each sum
+  Position from;             // with kLeaf and kMissed: earlier positions are done
   std::string_view entries;  // TreeEntry, ascending by index
 };
 enum class TreeStatus : uint8_t {
   kHere,
-  kRefused,  // knows another ring than the asker, or cannot read
-  kBusy,     // compares with another node, or will begin with the asker itself: later
+  kRefused,  // the node knows another placement than the asker, or cannot read
+  kBusy,     // ask later: the node compares with another, or will begin with the asker itself
 };
-// Those whose sum is another one here, with what is below them. Also says that all objects a
-// FetchRequest asked for were given, with no groups then.
+// Lists the tree nodes whose sums differ here, each with the level below it. A response without
+// groups also ends a FetchRequest: all its objects were sent.
 struct TreeResponse {
   static constexpr uint8_t kType = 27;
   uint64_t request = 0;
   TreeStatus status = TreeStatus::kHere;
-  bool more = false;        // with leaves: only what is before `next` is there
+  bool more = false;        // with leaves: the answer ends before `next`
   Position next;            // when there is more
   std::string_view groups;  // TreeGroup, ascending by index; with kMissed an ObjectBatch
 };
@@ -285,15 +286,15 @@ struct FetchRequest {
   std::string_view positions;  // kPositionBytes each
 };
 
-// A gainer fetches what it is to hold (cluster/rebalance/transfer.h): "what do you have of these
-// slots that I have not?"
+// A gainer fetches its new partitions (cluster/rebalance/transfer.h): "What do you have in these
+// slots that I lack?"
 struct TransferRequest {
   static constexpr uint8_t kType = 56;
   uint64_t request = 0;
   uint64_t epoch = 0;
-  uint64_t placement = 0;   // both must know the same
-  Position from;            // what is before this was given
-  uint64_t most_bytes = 0;  // of the answer, about
+  uint64_t placement = 0;   // both nodes must know the same placement
+  Position from;            // earlier positions were already sent
+  uint64_t most_bytes = 0;  // about the largest size of the answer
   std::string_view slots;   // SlotSums, ascending
 };
 enum class TransferStatus : uint8_t {
@@ -305,8 +306,8 @@ struct TransferResponse {
   static constexpr uint8_t kType = 57;
   uint64_t request = 0;
   TransferStatus status = TransferStatus::kRefused;
-  bool behind = false;       // may lack what was acknowledged: does not count
-  bool more = false;         // only what is before `next` is given
+  bool behind = false;       // the source may lack acknowledged writes, so it does not count
+  bool more = false;         // the answer ends before `next`
   Position next;             // when there is more
   std::string_view objects;  // TransferObject
 };
@@ -360,18 +361,18 @@ void Encode(const TransferResponse& message, std::string* out);
 void Encode(const MotionReport& message, std::string* out);
 void Encode(const Publish& message, std::string* out);
 
-// A message's body() is the field that may hold large values. It is the last one of its frame.
-// Puts the body into a frame that was encoded with an empty one.
+// Puts the body into a frame that was encoded with an empty one. A message's body() is the last
+// field of its frame, and may hold large values.
 void FillBody(const Rope& body, Rope* frame);
 
-// The fields of a frame that came.
+// The fields of a received frame.
 using Fields = std::span<const std::string_view>;
 // The type of a frame, 0 when it has none.
 uint8_t FrameType(Fields fields);
 inline constexpr bool IsControlType(uint8_t type) { return type >= 30 && type < 50; }
 
-// Reads a frame of the message's type; its views point into `fields` then. False when the frame is
-// malformed.
+// Reads a frame of the message's type. The message's views then point into `fields`. Returns false
+// if the frame is malformed.
 bool Decode(Fields fields, ReadRequest* message);
 bool Decode(Fields fields, ReadResponse* message);
 bool Decode(Fields fields, LargeAnswer* message);
@@ -401,7 +402,7 @@ bool Decode(Fields fields, TransferResponse* message);
 bool Decode(Fields fields, MotionReport* message);
 bool Decode(Fields fields, Publish* message);
 
-// Every data message: what is not in this list reaches no node.
+// Every data message. A message that is not in this list reaches no node.
 using DataMessage =
     std::variant<ReadRequest, ReadResponse, MintRequest, MintResponse, MergeRequest, MergeResponse,
                  CompareRequest, ProgramRequest, ProgramResponse, ConfirmRequest, ConfirmResponse,
@@ -428,7 +429,7 @@ Decoding DecodeAsOneOf(const std::variant<Messages...>*, Fields fields, Visit& v
   return decoding;
 }
 
-// Calls visit with a decoded message of whatever type the frame is, if it can be decoded.
+// Decodes a frame of any data type. If that succeeds, calls visit with the message.
 template <typename Visit>
 Decoding DecodeData(Fields fields, Visit&& visit) {
   return DecodeAsOneOf(static_cast<const DataMessage*>(nullptr), fields, visit);

@@ -13,8 +13,8 @@
 
 namespace cartwheel {
 
-// Asks the home of a slot to run a program (cluster/requests/coordinator_home.cc). One that waited
-// long is refused.
+// Asks the home of a slot to run a program (cluster/requests/coordinator_home.cc). The home refuses
+// a request that was delayed for long.
 struct ProgramRequest {
   static constexpr uint8_t kType = 61;
   uint64_t request = 0;
@@ -22,15 +22,16 @@ struct ProgramRequest {
   uint16_t slot = 0;
   uint8_t r = 0;
   uint8_t w = 0;
-  uint8_t passed = 0;      // so many nodes have passed it on
-  bool when_full = false;  // all nodes are full, and it needs no room: run it all the same
+  uint8_t passed = 0;      // how many nodes have passed it on
+  bool when_full = false;  // all nodes are full, but the program needs no room: run it
   Stamp stamp;
   std::string_view call = {};  // a ProgramCall, encoded
-  TicketId ticket = {};        // of its client, if that may wait
-  uint64_t since = 0;          // since when it has waited; 0: not yet
+  TicketId ticket = {};        // if its client may wait
+  uint64_t since = 0;          // since when the client has waited; 0: not yet
   uint64_t name = 0;           // for witnesses; a new one each time that its coordinator sends it
-  int64_t age_us = 0;          // since then, if another node passes it on
-  // Its coordinator's, unless the ring was in motion. Another placement would have other witnesses.
+  int64_t age_us = 0;          // the age of that name, if another node passes the program on
+  // The coordinator's placement, or 0 while the ring is in motion. Another placement would have
+  // other witnesses.
   uint64_t placement = 0;
 
   std::string_view& body() { return call; }
@@ -56,19 +57,19 @@ struct ProgramResponse {
   uint8_t needed = 0;
   uint8_t answered = 0;
   bool sloppy = false;     // fallbacks made up its quorums
-  uint64_t placement = 0;  // that the answering node knows
-  uint64_t bytes = 0;      // with kUnderWay, of that value
+  uint64_t placement = 0;  // as the answering node knows it
+  uint64_t bytes = 0;      // with kUnderWay: the size of the large value
   ProgramOutcome outcome;  // with kFailed and kTooMany, `reply` says why
-  // With kWaits; `reply` is the call as it runs again, or empty if its words stay.
-  NodeId home = 0;          // that keeps the ticket
+  // With kWaits. `reply` is then the call to run next time, or empty if its words stay the same.
+  NodeId home = 0;          // the node that keeps the ticket
   uint64_t since = 0;       // a hybrid time
   uint64_t timeout_ms = 0;  // Waiting::timeout_ms
 
   std::string& body() { return outcome.reply; }
 };
 
-// A home tells the node that a client has asked: "One of its keys may have something. Send the
-// program again." The home lets the called clients' programs run before others.
+// From a home to a waiting client's coordinator: "One of its keys may have something. Send the
+// program again." The home runs the called clients' programs before others.
 struct TicketCall {
   static constexpr uint8_t kType = 68;
   uint64_t epoch = 0;
@@ -80,8 +81,8 @@ struct TicketReturn {
   uint64_t epoch = 0;
   uint64_t ticket = 0;
 };
-// A node renews the tickets that a home keeps for it, so that none is lost for long: "Is this the
-// sum of my tickets?" If it is not, the node sends the list.
+// A coordinator asks a home: "Is this the sum of my tickets?" If it is not, the coordinator sends
+// the list. So no ticket stays lost for long.
 struct TicketsRequest {
   static constexpr uint8_t kType = 70;
   uint64_t epoch = 0;
@@ -92,11 +93,11 @@ struct TicketsRequest {
 struct TicketsResponse {
   static constexpr uint8_t kType = 71;
   bool same = false;
-  std::string_view missing;  // of those that were listed, what the home does not keep: varints
+  std::string_view missing;  // the listed tickets that the home lacks: varints
 };
 
-// Do you know anything of these keys that I do not? A fallback answers with
-// what it keeps of them for others.
+// "Do you have versions of these keys that I lack?" A fallback answers with the copies that it
+// keeps for others.
 struct ConfirmRequest {
   static constexpr uint8_t kType = 63;
   uint64_t request = 0;
@@ -104,15 +105,15 @@ struct ConfirmRequest {
   bool fallback = false;
   std::string_view keys;  // { db:varint key:bytes have:fixed64 }, the asker's VersionHash or 0
   std::string_view names = {};  // of the programs, for Witness::Note
-  uint16_t slot = 0;            // the first of the round
+  uint16_t slot = 0;            // the round's first slot
 };
 struct ConfirmResponse {
   static constexpr uint8_t kType = 64;
   uint64_t request = 0;
   bool failed = false;
-  bool behind = false;            // may lack what was acknowledged: does not count
-  bool knows_all = false;         // something is here of every key
-  uint64_t placement = 0;         // that the answering node knows
+  bool behind = false;            // may lack acknowledged writes, so does not count
+  bool knows_all = false;         // the node has a version of every key
+  uint64_t placement = 0;         // as the answering node knows it
   std::string_view objects = {};  // { index:varint object:bytes }, of the keys that differ
   std::string_view denied = {};   // the names of programs that must not run
   int64_t denied_for_us = 0;      // Witness::DeniedForUs
@@ -122,7 +123,7 @@ struct ConfirmResponse {
   std::string_view& body() { return objects; }
 };
 
-// "Merge these objects into your copies", all of them at once: what programs have written.
+// "Merge all of these objects into your copies at once." Carries the writes of a round.
 struct WritesRequest {
   static constexpr uint8_t kType = 65;
   uint64_t request = 0;  // answered by a MergeResponse
@@ -143,7 +144,7 @@ struct InquiryRequest {
 };
 struct InquiryResponse {
   static constexpr uint8_t kType = 81;
-  uint64_t placement = 0;    // that the answering node knows
+  uint64_t placement = 0;    // as the answering node knows it
   int64_t noted_for_us = 0;  // Witness::NotedForUs
   std::string_view denied;   // names
   std::string_view receipts;
@@ -152,15 +153,15 @@ struct InquiryResponse {
 void EncodeOutcome(const ProgramOutcome& outcome, std::string* out);
 bool DecodeOutcome(std::string_view bytes, ProgramOutcome* outcome);
 
-// "From now on I run no programs", or "again": as a home (cluster/requests/home_duty.h).
+// The sender stops or resumes running programs as a home (cluster/requests/home_duty.h).
 struct DutyNotice {
   static constexpr uint8_t kType = 66;
   uint64_t epoch = 0;
   bool off_duty = false;
   Stamp stamp;
 };
-// The sender goes by the notice with that stamp, and has nothing under way that contradicts it. It
-// travels as a request does: behind all programs that were sent before.
+// The sender follows the notice with that stamp, and has nothing under way that contradicts it.
+// This message travels as a request, so it arrives after all programs that were sent before it.
 struct DutyHeard {
   static constexpr uint8_t kType = 67;
   uint64_t epoch = 0;

@@ -1,5 +1,4 @@
-// The messages by which copies become equal and go where they belong: hand-over, the dropping of
-// what is dead, anti-entropy, transfer.
+// The messages that repair and move copies: handoff, reaping, anti-entropy and transfer.
 #include "cluster/messages/message_coding.h"
 #include "cluster/messages/messages.h"
 

@@ -11,7 +11,7 @@
 
 namespace cartwheel {
 
-// "Kill your busy scripts of this kind. Which script runs after that?"
+// "Kill your busy scripts of this kind. Which is your oldest script after that?"
 struct ScriptsRequest {
   static constexpr uint8_t kType = 94;
   uint64_t request = 0;

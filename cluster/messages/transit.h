@@ -1,10 +1,11 @@
-// Transit: how long a peer's request was on its way, without clocks that agree. Every sender names
-// its own monotonic time; the least difference between that and our own, over the last seconds, is
-// the clocks' offset and the fastest way there was. What a request took beyond that it spent
-// waiting: in a queue, in a cut link, or here, while this process stood still. A link that is slow
-// for longer than that memory looks fast again, so the memory is long; clocks that drift apart in
-// it are allowed for. The clock of a virtual machine that moves may stand still with it. All that
-// the machine sends then looks late, until it answers a ping.
+// Transit measures how long a peer's request was delayed, without clocks that agree. Every sender
+// stamps its own monotonic time. The least recent difference from this node's time is the clocks'
+// offset plus the fastest trip. Any time beyond that is delay: in a queue, in a cut link, or while
+// this process stood still.
+//
+// A link that stays slow for longer than Transit remembers looks fast again. So the memory is long,
+// and it allows for clocks that drift apart. When a virtual machine moves, its clock may stand
+// still. All its messages then look late, until it answers a ping.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -17,23 +18,23 @@
 
 namespace cartwheel {
 
-// What a request says of when it was sent.
+// The time at which a request was sent.
 struct Stamp {
-  uint64_t run = 0;     // of the sender: grows from start to start
-  int64_t sent_us = 0;  // by its clock, which counts on through the run
+  uint64_t run = 0;     // the sender's run: grows from start to start
+  int64_t sent_us = 0;  // by the sender's monotonic clock
 
   auto operator<=>(const Stamp&) const = default;
 };
 
 class Transit {
  public:
-  // How much longer than the fastest the message took, in microseconds; kTooOld when it is from a
-  // run of the sender that is over. The first message of a run sets what is fast: the opening of
-  // its first connection (Node::Opening).
+  // Waited returns how many microseconds longer the message took than the fastest one. For a
+  // message from an earlier run of the sender, it returns kTooOld. The first message of a run sets
+  // the fastest time. That message opens the run's first connection (Node::Opening).
   static constexpr int64_t kTooOld = INT64_MAX;
   int64_t Waited(NodeId from, const Stamp& stamp, int64_t now_us) {
     Sender& sender = senders_[from];
-    // A peer that was made anew with a clock that is behind is heard again after a while.
+    // If a peer was set up anew with a clock that is behind, its run is accepted after kQuietUs.
     const int64_t silent_us = now_us - sender.heard_us;
     if (stamp.run < sender.run && silent_us < kQuietUs) return kTooOld;
     const int64_t took = now_us - stamp.sent_us;
@@ -57,10 +58,10 @@ class Transit {
                             by_now(sender.least_before, sender.least_before_us)});
   }
 
-  // The sender answered a ping of ours `round_trip_us` after that was sent, so its answer was on
-  // its way for no longer. When the remembered offset says that it was, the sender's clock stood
-  // still. If an earlier run answers a ping that left after the later run's last word, the later
-  // one was a copy of the node, and has stopped.
+  // The sender has answered a ping after `round_trip_us`, so the answer cannot have taken longer.
+  // If the remembered offset says that it did, the sender's clock stood still. An earlier run may
+  // also answer a ping that left after the later run's last message. The later run was then a copy
+  // of the node, and has stopped. In both cases, Correct resets the offset.
   void Correct(NodeId from, const Stamp& stamp, int64_t round_trip_us, int64_t now_us) {
     const auto known = senders_.find(from);
     if (known == senders_.end() || stamp.run > known->second.run) return;
@@ -73,18 +74,18 @@ class Transit {
   }
 
  private:
-  // What was least is forgotten after two of these: a sender's clock stands still with its machine.
+  // The least difference is forgotten after two windows: a sender's clock stops with its machine.
   static constexpr int64_t kWindowUs = 60'000'000;
   static constexpr int64_t kQuietUs = 10'000'000;
-  // Clocks drift apart by half a millisecond a second at most: more, nobody slews them.
+  // Clocks drift apart by half a millisecond a second at most. No system slews them faster.
   static constexpr int64_t kDriftUsPerSecond = 500;
 
   struct Sender {
     uint64_t run = 0;
     int64_t heard_us = 0;
-    int64_t window_us = 0;  // since when `least` is
+    int64_t window_us = 0;  // when the current window began
     int64_t least = 0;
-    int64_t least_us = 0;      // when that was
+    int64_t least_us = 0;      // when `least` was seen
     int64_t least_before = 0;  // of the window before
     int64_t least_before_us = 0;
   };

@@ -1,6 +1,5 @@
 // TreeCoding: the fields of TreeRequest, TreeResponse and FetchRequest
-// (cluster/messages/messages.h), and the nouns in them. Readers give nothing when the bytes are
-// malformed.
+// (cluster/messages/messages.h), and their types. Readers return nullopt for malformed bytes.
 //   entries   := { step:varint sum:fixed64 }            ascending by index
 //   groups    := { step:varint below:bytes }            ascending by index
 //   step      := the index less the one before and 1
@@ -21,9 +20,9 @@
 
 namespace cartwheel {
 
-// Of the tree that two replicas compare (cluster/repair/merkle_tree.h). The last three ask about
-// buckets (storage/bucket.h): for the sums of their children, for their versions, or for the
-// objects that the asker missed there (cluster/repair/missed_writes.h).
+// The levels of the tree that two replicas compare (cluster/repair/merkle_tree.h). The last three
+// concern buckets (storage/bucket.h). kBucket asks for their children's sums, and kLeaf for their
+// versions. kMissed asks for the objects that the asker missed (cluster/repair/missed_writes.h).
 enum class TreeLevel : uint8_t {
   kRoot = 0,
   kPartition = 1,
@@ -47,7 +46,7 @@ struct VersionAt {
   uint64_t hash = 0;
 };
 
-// `next` is 0 before the first of them.
+// `*next` must be 0 before the first entry or group.
 void PutTreeEntry(const TreeEntry& entry, uint64_t* next, std::string* entries);
 std::optional<std::vector<TreeEntry>> ReadTreeEntries(std::string_view entries);
 
@@ -55,10 +54,10 @@ void PutTreeGroup(uint64_t index, std::string_view below, uint64_t* next, std::s
 std::optional<std::vector<TreeGroup>> ReadTreeGroups(std::string_view groups);
 inline uint64_t Abridge(uint64_t sum, bool brief) { return brief ? sum & 0xffff : sum; }
 void PutSum(uint64_t sum, bool brief, std::string* below);
-// As many as are wanted.
+// Fails unless there are exactly `count` sums.
 std::optional<std::vector<uint64_t>> ReadSums(std::string_view below, size_t count, bool brief);
 void PutLeafVersion(const VersionAt& version, std::string* below);
-// All of this bucket.
+// Fails unless all versions lie in this bucket, in order.
 std::optional<std::vector<VersionAt>> ReadLeafVersions(const Bucket& leaf, std::string_view below);
 
 void PutPosition(const Position& position, std::string* positions);
