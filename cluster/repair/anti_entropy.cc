@@ -41,7 +41,7 @@ void AntiEntropy::OnTreeRequest(const Turn& turn, NodeId from, const TreeRequest
   if (has_objects) sender_.Charge(bytes, turn.now.mono_us);
 }
 
-// What is below the nodes whose sums differ. Refuses when this node cannot read.
+// Returns the level below each tree node whose sum differs. Refuses if this node cannot read.
 std::string AntiEntropy::GroupsBelow(NodeId from, const TreeRequest& request, bool* understood,
                                      TreeResponse* response) {
   const MerkleTree tree(context_->replica.engine(), &*context_->ring, context_->self(), from);
@@ -102,7 +102,7 @@ void AntiEntropy::OnFetchRequest(const Turn& turn, NodeId from, const FetchReque
   std::erase_if(*positions, [&](const Position& position) {
     return !context_->Holds(position.slot, from) || context_->replica.HoldsEvictable(position);
   });
-  // A peer compares with one node at a time: what it asked for before it wants no more.
+  // A peer runs one comparison at a time, so it no longer wants its earlier fetch.
   for (auto it = fetches_.begin(); it != fetches_.end();) {
     if (it->second.from != from) {
       ++it;
@@ -126,7 +126,7 @@ void AntiEntropy::OnTreeResponse(const Turn& turn, NodeId from, const TreeRespon
 
 void AntiEntropy::OnMerged(const Turn& turn, NodeId from, const MergeRequest& request) {
   if (request.synced) hinted_us_ = turn.now.mono_us;
-  // Not what a client writes meanwhile, through the same peer.
+  // Ignore the clients' writes that arrive through the same peer meanwhile.
   if (!request.compared) return;
   if (!comparison_ || comparison_->peer() != from || !comparison_->fetches()) return;
   comparison_->OnMerged(turn, context_->Locate(request.db, request.key), request.object.size());
@@ -140,13 +140,13 @@ bool AntiEntropy::OnMergeResponse(const Turn& turn, const MergeResponse& respons
 
 // --- when, and with whom ---
 
-// Whether the peer's comparison may go on here. Whoever finds differences repairs them on both
-// sides, so that two at once would carry the same objects twice: one is enough for two nodes, and
-// for a node. But who has to catch up does not learn what another found: it is let in by all, and
-// begins by itself.
+// Whether the peer's comparison may continue here. A comparison repairs both sides, so two at once
+// would carry the same objects twice. So a node takes part in one at a time. But a node that is
+// catching up cannot use another node's result. All peers admit it, and it begins its own
+// comparisons.
 bool AntiEntropy::LetsIn(const Turn& turn, NodeId peer, bool catching_up) {
-  // A peer that has just started may ask before it is seen alive here. Hints are on their way to it
-  // as soon as it is, and what they bring need not come twice.
+  // A peer that has just started may ask before this node sees it alive. Its hints leave as soon as
+  // it is seen alive, and their writes need not travel twice.
   if (!context_->liveness.IsAlive(peer)) return false;
   const auto soon = FindSoon(peer);
   const bool catch_up_here = !context_->catch_up.HasCompared(peer);
@@ -180,7 +180,7 @@ std::vector<AntiEntropy::Soon>::iterator AntiEntropy::FindSoon(NodeId peer) {
 }
 
 void AntiEntropy::OnAlive(const Turn& turn, NodeId peer) {
-  // Each of two nodes that were parted sees the other come: one of them is first.
+  // Two parted nodes each see the other return. The jitter lets one of them begin first.
   CompareSoon(peer, turn.now.mono_us + static_cast<int64_t>(context_->random.Below(kJitterUs)));
 }
 
@@ -194,7 +194,7 @@ void AntiEntropy::OnPlacementChanged(const Turn& turn) {
   if (comparison_) comparison_->End(Comparison::State::kRefused);
   for (const auto& [job, fetch] : fetches_) sender_.Cancel(job);
   fetches_.clear();
-  // Others learn of it about now. After a start they come with hints first.
+  // The peers learn of the placement at about this time. After a start, their hints come first.
   const auto jitter_us = static_cast<int64_t>(context_->random.Below(kJitterUs));
   const int64_t soon_us =
       turn.now.mono_us + jitter_us + (round_us_ == kNever ? GossipIntervalUs() : 0);
@@ -206,7 +206,7 @@ void AntiEntropy::OnPlacementChanged(const Turn& turn) {
 }
 
 void AntiEntropy::CompareAll(const Turn& turn) {
-  if (comparison_) comparison_->End(Comparison::State::kRefused);  // and begun again
+  if (comparison_) comparison_->End(Comparison::State::kRefused);  // it begins again
   unsynced_.clear();
   for (const Member& member : context_->state->members) {
     if (member.id != context_->self()) CompareSoon(member.id, turn.now.mono_us);
@@ -258,8 +258,8 @@ void AntiEntropy::EndFetches(const Turn& turn) {
   }
 }
 
-// Whoever says that nothing is missing on its disk may lose its power the next moment, and another
-// its disk.
+// The peer counts as compared only once its objects are on this node's disk. This node may lose its
+// power the next moment, and the peer its disk.
 void AntiEntropy::NoteEqual(const Turn& turn, NodeId peer) {
   if (context_->catch_up.HasCompared(peer)) return;
   StorageEngine* engine = context_->replica.engine();
@@ -317,7 +317,7 @@ void AntiEntropy::Conclude(const Turn& turn) {
   for_repair_ = false;
 }
 
-// True when it has begun a comparison, or waits to.
+// Returns true if it has begun a comparison.
 bool AntiEntropy::ContinueRepair(const Turn& turn) {
   if (!repair_) {
     if (repair_clients_.empty()) return false;
@@ -348,9 +348,9 @@ void AntiEntropy::BeginDue(const Turn& turn) {
   if (repair_) return;
   const int64_t now_us = turn.now.mono_us;
   std::erase_if(soon_, [this](const Soon& soon) { return !context_->liveness.IsAlive(soon.peer); });
-  // Hints bring what was missed: compared with before, it would come from all replicas as well. So
-  // who is handed hints waits as long as they come, and who keeps some waits with those they are
-  // for. Hints may have to stay, though: the turns come all the same.
+  // Hints bring the missed writes. An earlier comparison would fetch those from all replicas, too.
+  // So a node waits while hints arrive, and while it keeps hints for the peer. Some hints may have
+  // to stay, so the regular comparisons do not wait for kept hints.
   if (now_us < hinted_us_ + kHintsPauseUs) {
     for (Soon& soon : soon_) soon.due_us = std::max(soon.due_us, hinted_us_ + kHintsPauseUs);
     round_us_ = std::max(round_us_, hinted_us_ + kHintsPauseUs);
@@ -381,7 +381,7 @@ void AntiEntropy::Begin(const Turn& turn, NodeId peer, bool parted) {
   comparison_->Begin(turn);
 }
 
-// The live peer after the last one by id, and round; 0 when there is none.
+// Returns the next live peer by id, wrapping around, or 0 if there is none.
 NodeId AntiEntropy::NextInTurn() const {
   NodeId first = 0;
   NodeId next = 0;

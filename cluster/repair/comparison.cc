@@ -51,7 +51,8 @@ void Comparison::GoOn(const Turn& turn) {
   GoOn(turn);
 }
 
-// Deepest first: what is found is dealt with before more is, and positions come in order.
+// Asks the deepest level first. So the walk handles its finds before it seeks more, and positions
+// come in order.
 bool Comparison::AskNext(const Turn& turn) {
   const LeafQueue& leaves = *LeavesInHand();
   if (!leaves.leaves.empty()) {
@@ -105,7 +106,7 @@ void Comparison::OnTreeResponse(const Turn& turn, const TreeResponse& response) 
   if (response.status == TreeStatus::kRefused) return End(State::kRefused);
   if (response.status == TreeStatus::kBusy) return End(State::kBusy);
   if (phase_ == ComparePhase::kRepairing) {
-    // All was given that can be.
+    // The peer has sent all that it can.
     complete_ = complete_ && (fetching_.empty() || context_->replica.is_cache());
     fetching_.clear();
     return GoOn(turn);
@@ -126,7 +127,7 @@ bool Comparison::CompareInner(const TreeResponse& response) {
   if (!groups) return false;
   const MerkleTree tree = Tree();
   const bool above_buckets = asked_level_ < TreeLevel::kSlot;
-  const bool brief = phase_ == ComparePhase::kMissed;  // what that hides, the comparison finds
+  const bool brief = phase_ == ComparePhase::kMissed;  // the full comparison finds what this hides
   std::vector<uint64_t> found;
   for (const TreeGroup& group : *groups) {
     if (!std::binary_search(asked_.begin(), asked_.end(), group.index)) return false;
@@ -144,7 +145,7 @@ bool Comparison::CompareInner(const TreeResponse& response) {
   look_.from = {};
   auto& pending = pending_[static_cast<size_t>(asked_level_)];
   pending.erase(pending.begin(), pending.begin() + static_cast<ptrdiff_t>(asked_.size()));
-  // Before the buckets that are left from above.
+  // The new buckets go before those that remain from higher levels.
   auto& below = pending_[above_buckets ? static_cast<size_t>(asked_level_) + 1
                                        : static_cast<size_t>(TreeLevel::kBucket)];
   below.insert(below.begin(), found.begin(), found.end());
@@ -161,18 +162,18 @@ bool Comparison::IsLeaf(const MerkleTree& tree, const Bucket& bucket, uint64_t t
 void Comparison::TakeMissed(const Turn& turn, const TreeResponse& response) {
   const MergedBatch merged = MergeBatch(context_, response.groups, turn.now);
   keys_repaired_ += merged.changed;
-  // What could not be stored is met again by the comparison.
+  // If an object could not be stored, the full comparison finds it again.
   if (response.more && response.next <= look_.from) return End(State::kFailed);
   if (response.more) look_.from = response.next;
   for (const uint64_t leaf : asked_) {
     if (response.more && Bucket::FromNumber(leaf)->last() >= response.next) break;
     look_.leaves.pop_front();
   }
-  // The peer's objects go by the rate as this node's own do.
+  // The peer's objects obey the rate, as this node's own do.
   due_us_ = turn.now.mono_us + sender_->limit().CostUs(response.groups.size());
 }
 
-// As far as both sides' lists go.
+// Compares the leaves as far as both nodes' lists reach.
 bool Comparison::CompareLeaves(const TreeResponse& response, LeafQueue* queue) {
   const auto groups = ReadTreeGroups(response.groups);
   if (!groups || (response.more && response.next <= queue->from)) return false;
@@ -254,7 +255,7 @@ void Comparison::Meet(const Bucket& leaf, const Position& position,
   }
 }
 
-// A bucket with few records comes before those with many that stand before it.
+// The walk finds a bucket with few records before fuller buckets at earlier positions. So sort.
 void Comparison::SortSuspects() {
   std::sort(suspects_.begin(), suspects_.end());
   std::sort(confirm_.leaves.begin(), confirm_.leaves.end());
@@ -296,7 +297,7 @@ void Comparison::OnMerged(const Turn& turn, const KeyRef& key, uint64_t bytes) {
     to_send_.push_back(key.position);
   }
   fetching_.erase(fetched);
-  // The peer has a rate as well.
+  // The peer obeys a rate, too.
   due_us_ = turn.now.mono_us + PatienceUs() + sender_->limit().CostUs(bytes);
 }
 

@@ -1,10 +1,11 @@
-// Comparison: one run of anti-entropy with one peer, from the side that began it (Dynamo, section
-// 4.7). Walks down the tree of what both replicate, only where sums differ, a bounded number of
-// nodes a message; the positions that differ are its suspects. A difference may be a write on its
-// way: after a pause the suspects' leaves are asked about again, and what differs both times is
-// repaired: what the peer has is fetched and merged, and what this node then has more is sent. Then
-// the walk goes on where it stopped. At the end this node has all that the peer had at the
-// beginning.
+// Comparison: one run of anti-entropy with one peer, on the node that began it (Dynamo, section
+// 4.7). It walks down the tree of the keys that both replicate, only where sums differ. Each
+// message carries a bounded number of tree nodes. The positions that differ are its suspects.
+//
+// A difference may be a write on its way. So after a pause, it asks about the suspects' leaves
+// again, and repairs the keys that still differ. It fetches and merges the peer's objects, and
+// sends back what the peer lacks. Then the walk continues where it stopped. At the end this node
+// has all that the peer had at the beginning.
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -22,7 +23,7 @@
 
 namespace cartwheel {
 
-// How many versions of leaves one message lists; one side looks at no more of its own at a time.
+// The most versions that one message lists. A node also reads no more of its own at a time.
 inline constexpr size_t kMaxLeafVersions = 512;
 inline constexpr size_t kMaxFetched = 256;
 
@@ -36,8 +37,8 @@ class Comparison {
     kFailed,   // the peer does not answer, or this node cannot read
   };
 
-  // `parted`: the nodes may not have heard each other until lately. What this one missed is asked
-  // for first.
+  // `parted`: the nodes may have been cut off until recently. This node then first asks for the
+  // writes that it missed.
   Comparison(NodeContext* context, ObjectSender* sender, NodeId peer, bool parted)
       : context_(context),
         sender_(sender),
@@ -52,17 +53,17 @@ class Comparison {
   void OnSent(const Turn& turn, const ObjectSender::Ended& sent);
   void Tick(const Turn& turn);
   int64_t NextDeadline() const { return state_ == State::kRunning ? due_us_ : 0; }
-  // Nothing more is sent for it.
+  // Ends the comparison. It sends nothing more.
   void End(State state);
 
   State state() const { return state_; }
   NodeId peer() const { return peer_; }
-  // Nothing that the peer had is missing here.
+  // Whether this node now has everything that the peer had.
   bool complete() const { return complete_; }
-  // What differed was found, and is dealt with.
+  // Whether the comparison has found a difference, and is working on it.
   bool at_work() const { return asked_level_ != TreeLevel::kRoot; }
   bool fetches() const { return !fetching_.empty(); }
-  // Keys that changed here or there.
+  // The number of keys that changed on either node.
   uint64_t keys_repaired() const { return keys_repaired_; }
 
  private:
@@ -70,7 +71,7 @@ class Comparison {
   // Leaves to ask about, in order.
   struct LeafQueue {
     std::deque<uint64_t> leaves;  // numbers of buckets
-    Position from;                // what is before this was compared
+    Position from;                // earlier positions are compared
   };
 
   static constexpr size_t kMaxSuspects = 16384;
@@ -91,11 +92,11 @@ class Comparison {
            const Position& from);
   bool CompareInner(const TreeResponse& response);
   bool CompareLeaves(const TreeResponse& response, LeafQueue* queue);
-  // Whether a bucket that differs is not divided further; `theirs`: its sum at the peer.
+  // Whether the walk stops dividing a bucket that differs. `theirs` is the peer's sum of it.
   bool IsLeaf(const MerkleTree& tree, const Bucket& bucket, uint64_t theirs) const;
-  // What the peer has given of the leaves that were asked about.
+  // Merges the missed writes that the peer has sent for the asked leaves.
   void TakeMissed(const Turn& turn, const TreeResponse& response);
-  // A position of the leaf differs; `theirs`: the hash of what the peer has there.
+  // A position of the leaf differs. `theirs` is the hash of the peer's version, if it has one.
   void Meet(const Bucket& leaf, const Position& position, std::optional<uint64_t> theirs);
   bool MattersToCache(const Position& position, bool peer_has) const;
   void SortSuspects();
@@ -111,19 +112,19 @@ class Comparison {
   uint64_t last_request_;
   bool waits_for_answer_ = false;
   int64_t asked_us_ = 0;
-  int64_t slowest_us_ = 0;  // of the answers so far
+  int64_t slowest_us_ = 0;  // the slowest answer so far
   int64_t due_us_ = kNever;
   TreeLevel asked_level_ = TreeLevel::kRoot;
   std::vector<uint64_t> asked_;
 
-  // What was found to differ and not looked into, by level; leaves have their own.
+  // The tree nodes that differ and are not examined yet, by level. Leaves have their own queues.
   std::array<std::deque<uint64_t>, 4> pending_;
   LeafQueue look_;
   LeafQueue confirm_;
-  std::vector<Position> suspects_;  // in order once they are all there
+  std::vector<Position> suspects_;  // sorted once all are found
   std::vector<Position> to_send_;
   std::deque<VersionAt> to_fetch_;
-  absl::btree_map<Position, uint64_t> fetching_;  // and the hash of what the peer has there
+  absl::btree_map<Position, uint64_t> fetching_;  // with the hash of the peer's version
   std::optional<uint64_t> sending_;               // the sender's job
   uint64_t keys_repaired_ = 0;
   bool complete_ = true;

@@ -27,7 +27,7 @@ void Handoff::OnAlive(NodeId node, const Now& now) {
 }
 
 void Handoff::OnPlacementChanged(const Now& now) {
-  // What was confirmed was confirmed by the N of another ring.
+  // The confirmations so far came from the replicas of another placement.
   copies_.clear();
   bytes_ = 0;
   walks_.clear();
@@ -67,7 +67,7 @@ void Handoff::Tick(const Turn& turn) {
   }
 }
 
-// One slice of a walk. At its end it rests, the longer the less came of it.
+// Runs one slice of a walk. A finished walk rests. If it has dropped nothing, its pause doubles.
 void Handoff::Go(const Turn& turn, NodeId target, Walk* walk) {
   if (copies_.size() >= kMaxCopies || bytes_ >= kMaxBytes) return;
   if (!limit_.Ready(turn.now.mono_us)) return;
@@ -88,7 +88,7 @@ void Handoff::Go(const Turn& turn, NodeId target, Walk* walk) {
 
 bool Handoff::Collect(const Position& first, const Position& last,
                       std::vector<Found>* found) const {
-  // What cannot be read is left where it is.
+  // An unreadable copy stays where it is.
   const StorageEngine& engine = *context_->replica.engine();
   (void)engine.Scan(first, last, [&](const Position& position, std::string_view image) {
     if (engine.Fetch(image)) found->push_back({position, std::string(image)});
@@ -112,7 +112,7 @@ bool Handoff::NextHints(NodeId target, Walk* walk, std::vector<Found>* found) co
   return false;
 }
 
-// Clients are not to notice: while there are any, a slice is short.
+// While the node is busy with clients, a slice is short, so that they do not notice it.
 bool Handoff::NextLeftOvers(const Turn& turn, Walk* walk, std::vector<Found>* found) {
   LoadGauge& load = context_->load;
   const int64_t now_us = turn.now.mono_us;
@@ -127,7 +127,7 @@ bool Handoff::NextLeftOvers(const Turn& turn, Walk* walk, std::vector<Found>* fo
   return slice.ended;
 }
 
-// Offers a copy to those of the N who live. Not when too few of them do to let it go afterwards.
+// Offers a copy to the live replicas, unless too few are alive to drop the copy afterwards.
 void Handoff::Offer(const Turn& turn, NodeId target, const Found& found) {
   const auto record = ReadIntact(found.image);
   Object object;
@@ -197,7 +197,7 @@ void Handoff::SendCopy(const Turn& turn, uint64_t id, const Copy& copy, std::str
 
 bool Handoff::OnMergeResponse(NodeId from, const MergeResponse& response) {
   if (response.request < kFirstId) return false;
-  // Who knows another placement may not be of the N there, or about to give it up itself.
+  // A node with another placement may be no replica there, or may be about to drop the copy itself.
   const bool counts = response.stored && response.placement == context_->placement();
   if (counts) Confirm(response.request, from);
   return true;
@@ -215,7 +215,7 @@ void Handoff::OnHoldsResponse(const Turn& turn, NodeId from, const HoldsResponse
   context_->counters.hints_bytes_sent += turn.effects->outbox.frames.size() - frames_before;
 }
 
-// Copies that this node itself should have had all along.
+// Where this node is itself a replica, it confirms the copy once its own merge is synced.
 void Handoff::ConfirmOwn() {
   const uint64_t synced = context_->replica.engine()->sequences().synced;
   std::vector<uint64_t> on_disk;

@@ -41,8 +41,7 @@ size_t LeftOvers::CountSlots() const {
   return count;
 }
 
-// Adds the leaves of the slot that are not empty; fine ones, as long as there is room, if it has
-// those.
+// Adds the slot's leaves that are not empty. If the slot has fine leaves, adds as many as fit.
 void LeftOvers::AddLeaves(uint16_t slot) {
   const StorageEngine& engine = *context_->replica.engine();
   const uint32_t first_leaf = slot * kBucketsPerSlot;
@@ -67,7 +66,7 @@ void LeftOvers::AddLeaves(uint16_t slot) {
   next_in_slot_ = 0;
 }
 
-// Those of the next slots. Not where too few of the N live to let anything go afterwards.
+// Asks about the next slots' leaves. Skips a slot if too few replicas are alive to drop its copies.
 void LeftOvers::Ask(const Turn& turn) {
   leaves_.clear();
   next_leaf_ = 0;
@@ -116,7 +115,7 @@ void LeftOvers::OnResponse(NodeId from, const LeavesResponse& response) {
   if (response.request != last_request_) return;
   const auto asked = asked_.find(from);
   if (asked == asked_.end()) return;
-  // Who knows another placement may not be of the N there.
+  // A node with another placement may be no replica there.
   const std::string_view same = response.same;
   if (response.placement == context_->placement() && same.size() == asked->second.size()) {
     for (size_t i = 0; i < same.size(); ++i) {
@@ -141,10 +140,10 @@ bool LeftOvers::Drop(Leaf* leaf, size_t most, Slice* slice) {
                                       places.push_back(place);
                                       return true;
                                     });
-  if (!scanned) return true;  // it stays here until it can be read
+  if (!scanned) return true;  // the leaf stays until it can be read
   for (const Position& place : places) engine->Drop(place);
   slice->dropped += places.size();
-  // What is left of it is as it was.
+  // The rest of the leaf is unchanged, so the replicas' answers still hold.
   leaf->sum = SumOf(*engine, leaf->bucket);
   return leaf->sum == 0;
 }
@@ -153,7 +152,7 @@ bool LeftOvers::Collect(const Leaf& leaf, size_t most, Slice* slice) {
   const size_t end = slice->differing.size() + most;
   const Position first = std::max(leaf.bucket.first(), from_);
   bool done = true;
-  // What cannot be read is left where it is.
+  // An unreadable copy stays where it is.
   const StorageEngine& engine = *context_->replica.engine();
   (void)engine.Scan(first, leaf.bucket.last(), [&](const Position& place, std::string_view image) {
     if (slice->differing.size() == end) {

@@ -1,6 +1,6 @@
-// LeftOvers: a walk over this node's copies of slots that the ring has since given to others. Whole
-// leaves that W of the N have alike, on their disks, are dropped here: millions of keys need not be
-// asked for one by one. What is in the other leaves comes out of the walk and is offered key by key
+// LeftOvers walks this node's copies of slots that the ring has since given to other nodes. If W
+// replicas have the same leaf on disk, it drops the whole leaf. So it need not ask about millions
+// of keys one by one. It returns the copies of the other leaves, which Handoff offers key by key
 // (cluster/repair/handoff.h).
 #pragma once
 
@@ -25,13 +25,13 @@ class LeftOvers {
   struct Slice {
     std::vector<Found> differing;  // to be offered one by one
     size_t dropped = 0;            // records
-    bool ended = false;            // the walk; and until Restart
+    bool ended = false;            // the walk has ended; stays so until Restart
   };
 
   explicit LeftOvers(NodeContext* context)
       : context_(context), last_request_(context->random.Below(uint64_t{1} << 62)) {}
 
-  // Deals with about `most` records; with none while an answer is waited for.
+  // Handles about `most` records, or none while it waits for an answer.
   Slice Next(const Turn& turn, size_t most);
   void Restart();
   size_t CountSlots() const;
@@ -43,30 +43,31 @@ class LeftOvers {
  private:
   struct Leaf {
     Bucket bucket;
-    uint64_t sum = 0;  // here, when it was asked for
-    NodeList same;     // who has it alike
+    uint64_t sum = 0;  // this node's sum when it asked
+    NodeList same;     // the replicas with the same sum
   };
 
-  static constexpr size_t kMostLeaves = 1024;  // asked for at a time
+  static constexpr size_t kMostLeaves = 1024;  // in one question
 
   void Ask(const Turn& turn);
   void AddLeaves(uint16_t slot);
   bool IsHeldAlike(const Leaf& leaf) const;
-  // True when all of the leaf was dealt with.
+  // These return true if they have finished the leaf.
   bool Drop(Leaf* leaf, size_t most, Slice* slice);
   bool Collect(const Leaf& leaf, size_t most, Slice* slice);
 
   NodeContext* context_;
-  // The first that was not asked for: a slot, and its leaf.
+  // The first slot and leaf that the walk has not asked about.
   uint32_t next_slot_ = 0;
   uint64_t next_in_slot_ = 0;
   std::vector<Leaf> leaves_;
-  size_t next_leaf_ = 0;  // of leaves_, to be dealt with
+  size_t next_leaf_ = 0;  // the next of leaves_ to handle
   Position from_;         // within it
-  // Who has not answered yet, and which of leaves_ it was asked for.
+  // The nodes that have not answered yet, and which of leaves_ each was asked about.
   absl::btree_map<NodeId, std::vector<size_t>> asked_;
-  uint64_t last_request_;  // begins anywhere: answers to an earlier start must not fit
-  int64_t due_us_ = 0;     // no answer is waited for any longer
+  // Starts at random, so that answers to an earlier run of this node match no request.
+  uint64_t last_request_;
+  int64_t due_us_ = 0;  // when the wait for answers ends
   bool met_any_ = false;
 };
 

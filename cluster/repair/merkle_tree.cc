@@ -112,7 +112,7 @@ Result<std::optional<Position>> MerkleTree::List(const Position& first, const Po
           return false;
         }
         --limit;
-        // What is damaged is as good as not there: the peer sends its own.
+        // A damaged record counts as none, so the peer sends its own.
         if (const auto record = ReadOutline(image)) {
           versions->push_back({position, record->version_hash});
         }

@@ -1,8 +1,8 @@
-// MerkleTree: what two replicas compare (Dynamo, section 4.7): a tree of sums over the keys that
-// both hold. Root, partitions, slots, and buckets within buckets (storage/bucket.h), as deep as the
-// walk wants to go; under each bucket the versions by position. A view of an engine, which keeps
-// the sums of leaves exact at every write: nothing is built and nothing goes stale. Both nodes see
-// the same shape as long as they know the same ring.
+// MerkleTree: a tree of sums over the keys that two replicas share (Dynamo, section 4.7). Its
+// levels are the root, partitions, slots, and nested buckets (storage/bucket.h), as deep as the
+// walk goes. Below each bucket are the versions, by position. The tree is only a view of an engine,
+// which updates the leaf sums at every write. So nothing is built, and nothing goes stale. Two
+// nodes with the same ring see the same shape.
 #pragma once
 
 #include <cstdint>
@@ -17,24 +17,25 @@ namespace cartwheel {
 
 class MerkleTree {
  public:
-  // Of what both nodes hold; what one still fetches comes by transfer, once and at its rate
-  // (cluster/rebalance/transfer.h). `engine` and `ring` outlive the view.
+  // Covers the partitions that both nodes hold. A partition that one still fetches comes by
+  // transfer, once and at that rate (cluster/rebalance/transfer.h). `engine` and `ring` outlive the
+  // view.
   MerkleTree(const StorageEngine* engine, const Ring* ring, NodeId one, NodeId other)
       : engine_(engine), ring_(ring), one_(one), other_(other) {}
 
-  // The root's index is 0, the others' are their own numbers.
+  // The root's index is 0. A partition, slot or bucket has its own number as index.
   bool Has(TreeLevel level, uint64_t index) const;
   uint64_t Sum(TreeLevel level, uint64_t index) const;
-  // What is below, ascending; not for leaves. Buckets are the children of a slot, and of buckets.
+  // Returns the children's indexes, ascending; none for a leaf. Slots and buckets contain buckets.
   std::vector<uint64_t> Children(TreeLevel level, uint64_t index) const;
-  // The sums of all these.
+  // Returns the children's sums.
   std::vector<uint64_t> SumsBelow(TreeLevel level, uint64_t index) const;
-  // Whether this engine has few records in the bucket: then their versions are cheaper to compare
+  // Whether this engine has few records in the bucket. Their versions are then cheaper to compare
   // than more sums.
   bool HoldsFew(const Bucket& bucket) const;
 
-  // Appends the versions at first <= position <= last, in order, at most `limit` of them; where it
-  // stopped, when there are more.
+  // Appends up to `limit` versions at first <= position <= last, in order. If there are more,
+  // returns the position where it stopped.
   Result<std::optional<Position>> List(const Position& first, const Position& last, size_t limit,
                                        std::vector<VersionAt>* versions) const;
 

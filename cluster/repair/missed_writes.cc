@@ -18,7 +18,7 @@ bool IsWrittenSince(const RecordView& record, int64_t since_ms) {
 }  // namespace
 
 void MissedWrites::OnLost(const Turn& turn, NodeId peer) {
-  // A write that was on its way then may not have arrived.
+  // A write that was on its way when the peer fell silent may not have arrived.
   const int64_t silent_us = turn.now.mono_us - context_->liveness.HeardUs(peer);
   const int64_t since_ms =
       turn.now.wall_ms - silent_us / 1000 - context_->options.replica_timeout_ms;
@@ -55,7 +55,7 @@ std::string MissedWrites::Give(const MerkleTree& tree, NodeId peer, const Positi
     if (!tree.Has(TreeLevel::kMissed, entry.index)) continue;
     if (tree.Sum(TreeLevel::kMissed, entry.index) == entry.sum) continue;
     const Bucket leaf = *Bucket::FromNumber(entry.index);
-    // What cannot be read is left to the comparison.
+    // The comparison deals with unreadable records.
     (void)context_->replica.engine()->Scan(std::max(leaf.first(), from), leaf.last(), visit);
     if (response->more) break;
   }

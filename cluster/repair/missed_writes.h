@@ -1,8 +1,8 @@
-// MissedWrites: what peers missed while they were away. Where nobody was left to keep hints for a
-// peer, as in a ring of N nodes, each of the other replicas has all that it missed. This node
-// remembers since when the peer was lost, and gives it the versions that were written since, of the
-// leaves that differ. That costs little more than the versions themselves. What it does not find, a
-// comparison does (cluster/repair/comparison.h).
+// MissedWrites gives peers the writes that they missed while they were away. A ring of N nodes has
+// no fallback to keep hints. But each of the other replicas has all that the peer missed. This node
+// remembers when it lost the peer. From the leaves that differ, it sends the versions written since
+// then. That costs little more than the versions themselves. A comparison finds the rest
+// (cluster/repair/comparison.h).
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -22,10 +22,9 @@ class MissedWrites {
 
   // The peer does not answer any more.
   void OnLost(const Turn& turn, NodeId peer);
-  // The peer begins a comparison. After one in which it was given what it missed, it needs that no
-  // more.
+  // The peer begins a comparison. If an earlier one gave it the missed writes, forgets its absence.
   void OnBegin(NodeId peer);
-  // This node has compared with the peer: it has all now.
+  // This node has compared with the peer, so the peer now has everything.
   void OnCompared(NodeId peer) { absences_.erase(peer); }
   // Answers TreeLevel::kMissed. `leaves` := TreeEntry of buckets, ascending.
   std::string Give(const MerkleTree& tree, NodeId peer, const Position& from,
@@ -37,10 +36,10 @@ class MissedWrites {
     bool given = false;
   };
 
-  // What one answer looks at, and gives: others are served in between.
+  // Bounds on what one answer reads and sends, so that the node serves other requests in between.
   static constexpr size_t kMostRecords = 2048;
   static constexpr size_t kMostBytes = 32 << 10;
-  static constexpr size_t kMostObjectBytes = 64 << 10;  // longer ones are left to the comparison
+  static constexpr size_t kMostObjectBytes = 64 << 10;  // the comparison repairs larger objects
 
   const NodeContext* context_;
   absl::btree_map<NodeId, Absence> absences_;

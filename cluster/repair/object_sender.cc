@@ -10,7 +10,7 @@
 namespace cartwheel {
 namespace {
 
-// A large value that was written so lately that its own write may still bring it to everybody.
+// Whether this is a large value so recent that its own write may still be delivering it.
 bool IsOnItsWay(std::string_view image, int64_t wall_ms) {
   const int64_t transfer_ms = NodeContext::TransferUs(image.size()) / 1000;
   if (transfer_ms == 0) return false;
@@ -49,7 +49,7 @@ std::vector<ObjectSender::Ended> ObjectSender::TakeEnded() { return std::exchang
 bool ObjectSender::OnMergeResponse(const Turn& turn, const MergeResponse& response) {
   if (response.request < kFirstRequest || response.request > last_request_) return false;
   const auto it = flights_.find(response.request);
-  if (it == flights_.end()) return true;  // it came late
+  if (it == flights_.end()) return true;  // the answer came late
   const Flight flight = it->second;
   flights_.erase(it);
   Job& job = jobs_.at(flight.job);
@@ -106,13 +106,13 @@ void ObjectSender::SendNext(const Turn& turn, uint64_t number, Job* job) {
   const std::string_view image = (*found)->image;
   if (!HasOutline(image) && !engine->Fetch(image)) return;
   if (IsOnItsWay(image, turn.now.wall_ms)) {
-    // As if it had been lost: the next comparison meets it again.
+    // Treat the object as lost. The next comparison finds it again.
     ++job->in_flight;
     const int64_t now_us = turn.now.mono_us;
     flights_[++last_request_] = {number, 0, now_us, now_us + context_->ReplicaTimeoutUs()};
     return;
   }
-  // What rotted here must not spread.
+  // A damaged record must not spread.
   const auto record = engine->Fetch(image) ? ReadIntact(image) : std::nullopt;
   if (!record) return;
   const size_t frames_before = turn.effects->outbox.frames.size();
@@ -140,7 +140,8 @@ void ObjectSender::Tick(const Turn& turn) {
     const Flight flight = flights_.begin()->second;
     flights_.erase(flights_.begin());
     Land(flight);
-    // One that was lost on the way is met again by the next comparison; silence ends it all.
+    // The next comparison finds a lost object again. If the peer has been silent since, the job
+    // ends.
     if (jobs_.at(flight.job).answered_us <= flight.sent_us) End(flight.job, true);
   }
   Pump(turn);

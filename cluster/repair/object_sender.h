@@ -1,7 +1,7 @@
-// ObjectSender: gives peers this node's copies of keys, by MergeRequest, without haste: paced by a
-// rate in slices of kSliceUs (to be woken for every object would cost more than the objects do),
-// and so many in flight to each peer. It reads a record when its turn has come, and passes over
-// what is gone or cannot be read. For anti-entropy, whichever side asked.
+// ObjectSender sends this node's copies to peers by MergeRequest. Anti-entropy uses it on both
+// sides of a comparison. It obeys a rate, and bounds the objects in flight to each peer. It works
+// in slices of kSliceUs, because waking for every object would cost more than the objects do. It
+// reads each record just before sending it, and skips records that are gone or unreadable.
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -22,7 +22,7 @@ class ObjectSender {
         limit_(context->options.repair_rate_bytes),
         last_request_(kFirstRequest + context->random.Below(uint64_t{1} << 48)) {}
 
-  // Begins to send what stands at the positions; returns the job's number.
+  // Begins to send the objects at these positions. Returns the job's number.
   uint64_t Begin(const Turn& turn, NodeId to, std::vector<Position> positions);
   void Cancel(uint64_t job);
 
@@ -35,7 +35,7 @@ class ObjectSender {
   };
   std::vector<Ended> TakeEnded();
 
-  // False when the request was not one of these.
+  // Returns false if the response belongs to no request of this sender.
   bool OnMergeResponse(const Turn& turn, const MergeResponse& response);
   void OnPeerLost(NodeId peer);
   void Tick(const Turn& turn);
@@ -47,14 +47,14 @@ class ObjectSender {
     slice_us_ = 0;
   }
   const RateLimit& limit() const { return limit_; }
-  // So much was sent besides.
+  // Counts bytes that were sent in another way against the rate.
   void Charge(uint64_t bytes, int64_t mono_us) { limit_.Take(bytes, mono_us); }
 
  private:
   struct Job {
     NodeId to = 0;
     std::vector<Position> positions;
-    size_t next = 0;  // of them
+    size_t next = 0;  // an index into `positions`
     size_t in_flight = 0;
     uint64_t bytes_in_flight = 0;
     uint64_t stored = 0;
@@ -67,7 +67,7 @@ class ObjectSender {
     int64_t deadline_us = 0;
   };
 
-  // The coordinator's request ids are below, those of handoff above.
+  // The coordinator's request ids are below this range, and those of Handoff are above it.
   static constexpr uint64_t kFirstRequest = uint64_t{1} << 62;
   static constexpr int64_t kSliceUs = 2'000;
   static constexpr size_t kMaxInFlight = 64;
@@ -84,8 +84,9 @@ class ObjectSender {
 
   NodeContext* context_;
   RateLimit limit_;
-  int64_t slice_us_ = 0;   // when the next slice begins
-  uint64_t last_request_;  // begins anywhere: answers to an earlier start must not fit
+  int64_t slice_us_ = 0;  // when the next slice begins
+  // Starts at random, so that answers to an earlier run of this node match no request.
+  uint64_t last_request_;
   uint64_t last_job_ = 0;
   uint64_t last_served_ = 0;
   absl::btree_map<uint64_t, Job> jobs_;

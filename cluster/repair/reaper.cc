@@ -14,7 +14,7 @@ namespace {
 
 bool AllDead(const Object& object, const View& view) { return object.Newest(view) == nullptr; }
 
-// The context with nothing but the actors of the siblings.
+// Returns the context with only the siblings' actors.
 CausalContext PrunedContext(const Object& object) {
   absl::InlinedVector<CausalContext::Entry, 1> entries;
   std::vector<DotRun> cloud;
@@ -33,7 +33,7 @@ CausalContext PrunedContext(const Object& object) {
   return *std::move(pruned);
 }
 
-// Many siblings need a long context.
+// A context may be long because of many siblings. Pruning cannot shorten that.
 bool CanBePruned(const Object& object) {
   return object.context.size() > Reaper::kLongContext &&
          PrunedContext(object).size() < object.context.size();
@@ -64,13 +64,13 @@ std::optional<std::vector<Reaper::Entry>> Reaper::Decode(std::string_view bytes)
   return entries;
 }
 
-// A copy is dead and old when its last write and, for values, the end of their time are both so far
-// back. A long context is pruned only when nothing was written for as long.
+// A dead copy may go once its last write and its expiry are both old enough. A long context may be
+// pruned once the key has had no write for as long.
 bool Reaper::MayGo(const Now& now, const RecordView& record, const Object& object,
                    int64_t patience) const {
   const View view = context_->ViewOf(record.db, now);
   const int64_t before_ms = now.wall_ms - patience * context_->options.tombstone_min_age_ms;
-  // The home deletes a collection by an event, which leaves a tombstone alone.
+  // The home deletes a collection by an event, which leaves only a tombstone.
   if (object.siblings.empty() || object.elements) return false;
   for (const Sibling& sibling : object.siblings) {
     if (HybridClock::ToWall(sibling.time) > before_ms) return false;
@@ -79,8 +79,8 @@ bool Reaper::MayGo(const Now& now, const RecordView& record, const Object& objec
   return AllDead(object, view) || CanBePruned(object);
 }
 
-// The first of the replicas proposes as soon as it may; the others, for what that one does not have
-// any more, after two, three times as long. Nothing: not one of them.
+// The first replica proposes as soon as it may. The others wait two or three times as long, and
+// cover the keys that the first no longer has. Returns nullopt if this node is no replica.
 std::optional<int64_t> Reaper::Patience(uint16_t slot) const {
   const auto replicas = context_->ring->Replicas(slot);
   const auto at = std::find(replicas.begin(), replicas.end(), context_->self());
@@ -95,10 +95,10 @@ Reaper::Vote Reaper::VoteOn(const Turn& turn, const Entry& entry) const {
     return Vote::kAgainst;
   }
   if (!Patience(slot)) return Vote::kFor;
-  // What is missing here may have been something.
+  // This node may have lost a version of the key.
   if (context_->IsBehind(slot)) return Vote::kAgainst;
   const auto found = context_->replica.engine()->Get(entry.position);
-  // What cannot be read is not nothing.
+  // An unreadable record does not count as nothing.
   if (!found) return Vote::kAgainst;
   if (!found->has_value()) return Vote::kHasNothing;
   const auto record = ReadIntact((*found)->image);
@@ -109,7 +109,7 @@ Reaper::Vote Reaper::VoteOn(const Turn& turn, const Entry& entry) const {
   return MayGo(turn.now, *record, object) ? Vote::kFor : Vote::kAgainst;
 }
 
-// A replica without the key agrees to drop a dead version. It has no pruned one to agree to.
+// A replica without the key agrees to drop a dead version, but cannot agree to prune a live one.
 bool Reaper::Allows(Vote vote, const Entry& entry) {
   return vote == Vote::kFor || (vote == Vote::kHasNothing && !entry.prunes);
 }
@@ -119,7 +119,7 @@ void Reaper::OnRequest(const Turn& turn, NodeId from, const ReapRequest& request
   if (!entries || request.epoch != context_->epoch()) return;
   std::string votes;
   for (const Entry& entry : *entries) votes.push_back(static_cast<char>(VoteOn(turn, entry)));
-  // Whatever this rests on is on the disk when it is said.
+  // The votes leave only when the data behind them is on the disk.
   turn.RespondSynced(from, ReapResponse{.request = request.request, .votes = votes},
                      context_->replica.engine()->sequences().applied);
 }
@@ -131,7 +131,7 @@ void Reaper::Tick(const Turn& turn) {
   context_->replica.reaped()->Forget(now_us);
   if (asked_) {
     FinishWhenAllSaidSo(turn);
-    // Somebody is away: what was proposed is found again in a later walk.
+    // A member is away. A later walk finds the proposed entries again.
     if (asked_ && now_us >= deadline_us_) asked_.reset();
     return;
   }
@@ -144,7 +144,7 @@ void Reaper::Tick(const Turn& turn) {
   if (waiting_.size() < kMaxWaiting) Find(turn);
 }
 
-// One slice of the walk. Asks when there is enough, or at the walk's end.
+// Runs one slice of the walk. Proposes when a batch is full, or at the walk's end.
 void Reaper::Find(const Turn& turn) {
   uint32_t looked = 0;
   bool at_end = true;
@@ -194,7 +194,7 @@ void Reaper::Ask(const Turn& turn, Batch batch) {
     turn.Request(node, ReapRequest{.request = request_, .epoch = batch.epoch, .entries = entries});
   }
   asked_ = std::move(batch);
-  // What this node's own vote rests on has to be on its disk as well.
+  // The data behind this node's own vote must be on its disk, too.
   own_after_ = context_->replica.engine()->sequences().applied;
   context_->replica.engine()->SyncSoon(own_after_);
   deadline_us_ = turn.now.mono_us + 4 * context_->options.replica_timeout_ms * 1000;
@@ -207,8 +207,8 @@ void Reaper::OnResponse(const Turn& turn, NodeId from, const ReapResponse& respo
     asked_.reset();
     return;
   }
-  // A vote against an entry takes it out for good; the others' votes are by the same numbers, so it
-  // stays in its place until all have answered.
+  // A vote against an entry removes it for good. But all votes go by index, so the entry keeps its
+  // place until all members have answered.
   for (size_t i = 0; i < response.votes.size(); ++i) {
     Entry& entry = asked_->entries[i];
     if (!Allows(static_cast<Vote>(response.votes[i]), entry)) entry.hash = 0;
@@ -222,7 +222,7 @@ void Reaper::FinishWhenAllSaidSo(const Turn& turn) {
   if (silent_.empty() && own_vote_counts) Finish(turn);
 }
 
-// A round is over, and nobody is against what is left.
+// A round is over. Keeps the entries that no member has voted against.
 void Reaper::Finish(const Turn& turn) {
   Batch batch = *std::exchange(asked_, std::nullopt);
   std::erase_if(batch.entries, [](const Entry& entry) { return entry.hash == 0; });

@@ -1,16 +1,19 @@
-// Reaper: drops dead versions (tombstones and values whose time is over) for good, prunes long
-// contexts, and adds up the parts of counters, without ever letting an older version come back.
-// Dynamo leaves this open; what goes wrong elsewhere is that a tombstone goes by its age, and a
-// copy that was away does not know.
+// Reaper drops dead versions (tombstones and expired values) for good. It also prunes long
+// contexts, and adds up the parts of counters. It never lets an older version come back. Dynamo
+// leaves this open. Other stores drop a tombstone by its age, and a replica that was away never
+// learns of it.
 //
-// One of a key's replicas proposes, in two rounds. In each, all N must say, synced, that they
-// hold exactly this object or nothing (to prune: exactly this object) and find it dead and old by
-// their own clocks, and every member of the ring that it keeps nothing of the slot for others:
-// no hint, no left-over. From the first round on nobody holds anything older. What was sent
-// before is refused once it is older than OldestDataUs; so the second round comes after that, and
-// finds whatever arrived meanwhile. Then the replicas drop what still is the same, and do not take
-// it back for a while (cluster/replica/reaped_versions.h): others may still have it for a moment. A
-// member that is down, or another epoch, delays this; nothing else depends on it.
+// One of the key's replicas proposes, in two rounds. Each round needs these votes, after a sync:
+//   - All N replicas hold exactly this object, or nothing. To prune, all must hold the object.
+//     Each finds it dead and old by its own clock.
+//   - No member of the ring keeps a hint or a left-over of the slot.
+// After the first round, no node holds an older version. Nodes refuse messages older than
+// OldestDataUs. So the second round comes after that time, and finds whatever has arrived
+// meanwhile.
+//
+// Then the replicas drop the versions that are unchanged. They refuse them for a while, because
+// other replicas may still have them (cluster/replica/reaped_versions.h). A member that is down, or
+// a new epoch, delays reaping. Nothing else depends on it.
 #pragma once
 
 #include <cstdint>
@@ -46,11 +49,11 @@ class Reaper {
   struct Entry {
     Position position;
     uint64_t hash;
-    bool prunes = false;  // something lives; not on the wire
+    bool prunes = false;  // the object has a live value; not on the wire
   };
-  // A member's word about an entry, as a ReapResponse has it.
+  // A member's vote on an entry, as a ReapResponse carries it.
   enum class Vote : char { kAgainst = 0, kFor = 1, kHasNothing = 2 };
-  // What may go, on its way through the two rounds.
+  // Proposed entries, on their way through the two rounds.
   struct Batch {
     uint64_t epoch = 0;
     std::vector<Entry> entries;
@@ -64,7 +67,7 @@ class Reaper {
   void Commit(const Turn& turn, const Batch& batch);
   void FinishWhenAllSaidSo(const Turn& turn);
   void Apply(const Turn& turn, const std::vector<Entry>& entries);
-  // In multiples of tombstone-min-age.
+  // How long this node waits before it proposes, in multiples of tombstone-min-age.
   std::optional<int64_t> Patience(uint16_t slot) const;
   bool MayGo(const Now& now, const RecordView& record, const Object& object,
              int64_t patience = 1) const;
@@ -74,7 +77,7 @@ class Reaper {
   static std::optional<std::vector<Entry>> Decode(std::string_view bytes);
 
   static constexpr size_t kBatchEntries = 1000;
-  // Batches between the rounds, which are a minute apart. ReapedVersions remembers as many.
+  // How many batches may wait for their second round, which comes a minute after the first.
   static constexpr size_t kMaxWaiting = 128;
   static constexpr uint32_t kSliceRecords = 1000;
   static constexpr int64_t kSliceUs = 100'000;
@@ -82,14 +85,15 @@ class Reaper {
 
   NodeContext* context_;
   const Handoff* handoff_;
-  // The round that is asked now, and who has not answered.
+  // The batch under vote, and the members that have not answered.
   std::optional<Batch> asked_;
   std::set<NodeId> silent_;
-  uint64_t request_;        // begins anywhere: answers to an earlier start must not fit
+  // Starts at random, so that answers to an earlier run of this node match no request.
+  uint64_t request_;
   uint64_t own_after_ = 0;  // the sequence that this node's own vote rests on
   int64_t deadline_us_ = 0;
   std::deque<Batch> waiting_;  // for their second round
-  // The walk: what it has found and not asked about yet, where it goes on, how much it has met.
+  // The walk: its finds that are not proposed yet, its next position, and the count of its finds.
   std::vector<Entry> found_;
   Position from_;
   uint64_t met_ = 0;
