@@ -66,7 +66,7 @@ void Motion::Report(const Turn& turn) {
   }
 }
 
-// A member that leaves and holds nothing has handed all of it over.
+// If a leaving member holds nothing, it has handed everything over.
 void Motion::Depart(const Turn& turn) {
   const Member* self = context_->state->Find(context_->self());
   if (self == nullptr || self->status != MemberStatus::kLeaving) return;

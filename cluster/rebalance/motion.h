@@ -1,12 +1,11 @@
-// Motion: brings a ring in motion from phase to phase (docs/architecture.md, "A ring in motion").
-// The phases are decided in the cluster state; what one needs to end is told by those who have it:
-//   fetch   every gainer, once it has fetched and synced all (cluster/rebalance/transfer.h);
-//   switch  of each partition that moves enough of those who served it, that they know of the
-//           switch, and that what they had begun before is done: no read by the old ring can then
-//           have a quorum that does not know.
-// Reports go to a few members, again and again until the phase is over; of those who have heard
-// them all, the first in the order of ids proposes its end. At the very end a member that leaves
-// and holds nothing any more departs.
+// Motion moves a ring in motion from phase to phase (docs/architecture.md, "A ring in motion"). The
+// cluster state decides the phases. A phase ends after these reports:
+//   fetch   Every gainer has fetched and synced its partitions (cluster/rebalance/transfer.h).
+//   switch  Enough old replicas of each moving partition know of the switch, and have finished
+//           their earlier rounds. Every read quorum of the old ring then includes one of them.
+// A node repeats its report to a few members until the phase is over. Of the members with all
+// reports, the one with the lowest id proposes the end. Finally, a leaving member departs once it
+// holds nothing.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +33,8 @@ class Motion {
   void Tick(const Turn& turn);
   int64_t NextDeadline() const;  // in mono_us
 
-  // For whom the phase waits, as far as this node has heard; none when the ring rests.
+  // The nodes that the phase waits for, as far as this node has heard. In a ring at rest, the nodes
+  // that this node needs in order to depart.
   std::vector<NodeId> WaitsFor() const;
 
  private:
@@ -43,7 +43,7 @@ class Motion {
   static constexpr int64_t kRankUs = 300'000;
 
   bool HasReported(NodeId node) const;
-  // This node's own part of the phase.
+  // Whether this node has a part in the phase, and whether it has done that part.
   bool HasPart() const;
   bool HasDonePart();
   void Note(NodeId node);
@@ -56,9 +56,9 @@ class Motion {
   const Transfer* transfer_;
   Coordinator* coordinator_;
   std::vector<NodeId> gainers_;
-  std::vector<NodeId> reported_;  // of this placement version
+  std::vector<NodeId> reported_;  // the nodes that have reported in this placement version
   int64_t report_us_ = 0;
-  int64_t over_us_ = 0;  // since when this node knows that the phase is over; 0: it is not
+  int64_t over_us_ = 0;  // when this node learned that the phase is over; 0: it is not
   int64_t next_us_ = 0;
 };
 

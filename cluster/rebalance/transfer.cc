@@ -60,7 +60,7 @@ uint32_t Transfer::EmptySlots(uint32_t first, uint32_t end) const {
   return slot - first;
 }
 
-// All leaves of the slot; where it has fine ones, some of these.
+// Returns the sums of all leaves of the slot. If the slot has fine leaves, returns a run of those.
 Transfer::SlotSums Transfer::SumsFrom(const Position& from) const {
   const StorageEngine& engine = *context_->replica.engine();
   SlotSums slot{from.slot, LeafDepth(engine, from.slot), 0, {}};
@@ -117,7 +117,7 @@ void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& r
       response->next = position;
       return false;
     }
-    // What is damaged is as good as not there: others have it.
+    // A damaged record counts as none: other sources have the key.
     const auto record = engine.Fetch(image) ? ReadIntact(image) : std::nullopt;
     response->behind = response->behind || !record;
     if (record && context_->replica.MayEvict(*record)) {
@@ -127,7 +127,7 @@ void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& r
     }
     return true;
   };
-  // Returns whether the answer takes more.
+  // Returns whether the answer has room for more.
   const auto give = [&](const Position& first, const Position& last) {
     if (last < from || engine.Scan(std::max(first, from), last, append)) return !response->more;
     response->status = TransferStatus::kRefused;
@@ -170,7 +170,7 @@ void Transfer::OnPlacementChanged(const Turn& turn, uint64_t before) {
   NoteFetched();
 }
 
-// Sources that were removed since count no more, and are not needed any more.
+// A source that was removed since no longer counts, and is no longer needed.
 size_t Transfer::Needed(Partition partition, const Gain& gain) const {
   const Ring::Sources sources = context_->ring->SourcesOf(partition, context_->self());
   const auto compared = static_cast<size_t>(
@@ -199,7 +199,7 @@ int64_t Transfer::NextDeadline() const { return gains_.empty() || complete() ? k
 
 void Transfer::Advance(const Turn& turn, NodeId source, Flow* flow) {
   if (std::exchange(flow->waits, false)) {
-    // Perhaps its answer is one large object.
+    // The source did not answer in time. Perhaps its answer is one large object.
     flow->patience = std::min(flow->patience + 1, kMostPatience);
     EndBatch(source, flow, false);
     flow->due_us = turn.now.mono_us + kRetryUs;
@@ -223,8 +223,8 @@ void Transfer::Advance(const Turn& turn, NodeId source, Flow* flow) {
   Ask(turn, source, flow);
 }
 
-// Partitions that the source has and that nobody else is asked for now; those that have not come
-// from anybody yet before those that are compared a second time.
+// Chooses partitions that the source has, and that no other source is asked for now. Partitions
+// that no source has sent yet come before second comparisons.
 void Transfer::ChooseBatch(NodeId source, Flow* flow) {
   const Ring& ring = *context_->ring;
   const uint32_t slots_each = ring.LastSlot(0) + 1U;
@@ -253,8 +253,8 @@ void Transfer::ChooseBatch(NodeId source, Flow* flow) {
   flow->counts = true;
 }
 
-// An answer is made in one turn of a loop and stored in another: where there are clients, they wait
-// for no more than a fraction of a millisecond.
+// The source builds an answer in one turn, and the gainer stores it in one. On a busy node the
+// answer is small, so that clients wait only a fraction of a millisecond.
 size_t Transfer::MostBytes(const Turn& turn) {
   return context_->load.IsBusy(turn.now.mono_us) ? kBusyBytes : kBatchBytes;
 }
@@ -331,7 +331,7 @@ void Transfer::OnResponse(const Turn& turn, NodeId from, const TransferResponse&
       }
       break;
   }
-  next_us_ = turn.now.mono_us;  // others may take over what it did not give
+  next_us_ = turn.now.mono_us;  // other sources may take over what this one did not give
   Tick(turn);
 }
 
@@ -348,7 +348,7 @@ void Transfer::EndBatch(NodeId source, Flow* flow, bool compared) {
   flow->gives = compared;
 }
 
-// False when not all of it could be stored.
+// Returns false if some object could not be stored.
 bool Transfer::Store(const Turn& turn, std::string_view objects) {
   context_->load.Work(turn.now.mono_us);
   context_->counters.transfer_bytes_received += objects.size();
@@ -376,7 +376,7 @@ size_t Transfer::partitions_left() const {
   }));
 }
 
-// The sources that are down or do not give, where the others are too few.
+// Returns the sources that are down or do not give, for partitions with too few other sources.
 std::vector<NodeId> Transfer::WaitsFor() const {
   std::vector<NodeId> nodes;
   for (const auto& [partition, gain] : gains_) {

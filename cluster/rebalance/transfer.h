@@ -1,13 +1,14 @@
-// Transfer: a ring in motion gives this node partitions, and it fetches them (docs/architecture.md,
-// "A ring in motion"). Anti-entropy from nothing: source by source, batch by batch of slots, this
-// node says what the leaves of a slot sum to here, and the source gives all objects of the leaves
-// that differ, tombstones included. So what is here already is not sent again, whoever crashed in
-// between, and the comparison with a second source costs the sums and what differs. A partition is
-// fetched when it was compared with as many sources as its ring demands (Ring::SourcesOf), and all
-// of them are when the objects are on the disk.
+// Transfer fetches the partitions that a ring in motion gives this node (docs/architecture.md, "A
+// ring in motion"). It works like anti-entropy from nothing, source by source, in batches of slots.
+// This node sends its leaf sums. The source returns all objects of the leaves that differ,
+// tombstones included. So a crash of either node does not repeat finished leaves. A second source
+// costs only the sums and the differences.
 //
-// At a rate (transfer-rate), as the asker and as the source, and below what clients need: while
-// they wait for long, only a trickle moves (Dynamo, section 6.5, admission control).
+// A partition is fetched once it is compared with as many sources as Ring::SourcesOf demands. The
+// transfer is complete when all objects are on the disk.
+//
+// Both the gainer and the source obey transfer-rate. They also yield to clients: while clients wait
+// long, only a trickle moves (Dynamo, section 6.5, admission control).
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -33,8 +34,8 @@ class Transfer {
 
   void SetRate(uint64_t bytes_per_second);
 
-  // `before`: the version that this node knew until now. What was compared stays so only while no
-  // version was missed, in which the ring may have meant this node to hold nothing.
+  // `before`: the placement version that this node knew until now. Earlier comparisons still count
+  // only if no version was skipped. In a skipped one, this node may have held nothing.
   void OnPlacementChanged(const Turn& turn, uint64_t before);
   void OnRequest(const Turn& turn, NodeId from, const TransferRequest& request);
   void OnResponse(const Turn& turn, NodeId from, const TransferResponse& response);
@@ -42,10 +43,10 @@ class Transfer {
   void Tick(const Turn& turn);
   int64_t NextDeadline() const;  // in mono_us
 
-  // All that the ring gives this node by now is here, on the disk.
+  // Whether all partitions that this node gains are on its disk.
   bool complete() const;
   size_t partitions_left() const;
-  // Without whom it does not end: who is down, cannot read, or is behind itself.
+  // The sources that hold up the transfer: they are down, cannot read, or are behind.
   std::vector<NodeId> WaitsFor() const;
 
  private:
@@ -55,7 +56,7 @@ class Transfer {
     absl::InlinedVector<NodeId, 4> compared;
     NodeId busy = 0;  // the source that is asked for it now
   };
-  // What is asked of one source: a batch of partitions, from a position on.
+  // The transfer from one source: a batch of partitions, from a position on.
   struct Flow {
     std::vector<Partition> batch;  // none: nothing is asked
     Position from;
@@ -63,9 +64,9 @@ class Transfer {
     uint64_t request = 0;
     bool waits = false;  // for an answer
     bool counts = true;  // no answer said that the source is behind
-    bool gives = true;   // what it was asked for last: else its turns are for all
+    bool gives = true;   // the source gave its last batch; if not, other sources take its turns
     int patience = 0;    // how often the time for an answer was doubled
-    int64_t due_us = 0;  // to give up, or to ask
+    int64_t due_us = 0;  // when to give up, or to ask
   };
 
   static constexpr uint32_t kBatchSlots = 64;
@@ -85,7 +86,7 @@ class Transfer {
   void EndBatch(NodeId source, Flow* flow, bool compared);
   bool Store(const Turn& turn, std::string_view objects);
   void NoteFetched();
-  // What a slot's buckets of one depth sum to at the asker, from one of them on.
+  // The asker's sums of a slot's buckets at one depth, from bucket `first` on.
   struct SlotSums {
     uint16_t slot = 0;
     int depth = 1;
@@ -106,7 +107,8 @@ class Transfer {
   RateLimit giving_;
   absl::btree_map<Partition, Gain> gains_;
   absl::btree_map<NodeId, Flow> flows_;  // by source
-  uint64_t last_request_;  // begins anywhere: answers to an earlier start must not fit
+  // Starts at random, so that answers to an earlier run of this node match no request.
+  uint64_t last_request_;
   std::optional<uint64_t> synced_after_;  // all is fetched once this sequence is on the disk
   int64_t next_us_ = 0;
 };
