@@ -18,7 +18,7 @@ void CacheOp::BeginReading(size_t keys, size_t needed, const Now& now) {
 
 void CacheOp::AddFloors(std::string_view floors) {
   Reader in(floors);
-  // A peer that evicts nothing sends none, which reads as 0.
+  // A peer that evicts nothing sends no floors. They then read as 0.
   for (auto& of_key : floors_) of_key.push_back(in.Varint());
 }
 

@@ -23,7 +23,7 @@ class CacheOp {
   void BeginReading(size_t keys, size_t needed, const Now& now);
   // A replica's answer for one key: NodeContext::FloorOf.
   void AddFloor(size_t key, uint64_t floor) { floors_[key].push_back(floor); }
-  // Its answer for all keys: ConfirmResponse::floors.
+  // A replica's answer for all keys: ConfirmResponse::floors.
   void AddFloors(std::string_view floors);
   // Whether no further replica could turn a miss into a hit.
   bool IsDecided() const;
@@ -38,8 +38,8 @@ class CacheOp {
 
   // --- writing ---
   void NoteWritten(const Position& position, uint64_t time);
-  // Whether the write has taken so long that a replica may have evicted it, and brought back the
-  // version before it.
+  // Whether the write has taken too long. A replica may then have evicted it, and brought back the
+  // previous version.
   bool IsOverdue(const Now& now);
   // Notes the miss for each replica that has not stored the write.
   void EndWriting(const std::function<bool(NodeId)>& has_stored) const;

@@ -1,7 +1,7 @@
-// CacheWatch: keeps a node of a cache from showing what was overwritten behind its back. The node
-// asks its peers for the writes that it has missed, and drops the versions that those may have
-// replaced. It vouches for versions only while half of the ring answers. Dynamo has no such part:
-// see docs/decisions/0023-a-cache.md.
+// CacheWatch keeps a node of a cache from showing versions that were overwritten without its
+// knowledge. The node asks its peers for the writes that it has missed. It drops the versions that
+// those writes may have replaced. It vouches for versions only while half of the ring answers.
+// Dynamo has no such part: see docs/decisions/0023-a-cache.md.
 #pragma once
 
 #include <cstdint>
@@ -42,7 +42,7 @@ class CacheWatch {
   std::map<NodeId, Peer> peers_;
   int64_t ask_us_ = 0;
   int64_t half_until_us_ = 0;  // the answers of half of the ring count until then
-  int64_t half_since_us_ = 0;  // and have done so since then
+  int64_t half_since_us_ = 0;  // and have counted without a lapse since then
   int64_t sweep_us_ = 0;
   Position sweep_from_;
   uint64_t swept_misses_ = 0;  // Floors::misses when the sweep began
