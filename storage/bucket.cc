@@ -28,7 +28,7 @@ uint64_t SumOf(const StorageEngine& engine, const Bucket& bucket) {
     if (kept) return *kept;
   }
   uint64_t sum = 0;
-  // What cannot be read makes a difference, and the reading of that fails.
+  // If the scan fails, the sum differs. The read that follows the comparison then fails, too.
   (void)engine.Scan(first, last, [&sum](const Position&, std::string_view image) {
     sum += HeadOf(image).version_hash;
     return true;

@@ -85,7 +85,7 @@ bool CausalContext::ContainsRun(const DotRun& run) const {
 }
 
 bool CausalContext::Covers(const CausalContext& other) const {
-  // What an entry names is contiguous, and here all that is contiguous is in the vector.
+  // An entry names contiguous dots, and this context keeps all contiguous dots in its vector.
   for (const Entry& entry : other.vector_) {
     if (Contiguous(entry.actor) < entry.counter) return false;
   }
@@ -107,7 +107,7 @@ void CausalContext::AddRun(const DotRun& run) {
   const uint64_t below = known ? entry->counter : 0;
   if (run.last <= below) return;
   if (run.first - 1 > below) {
-    // Those that it touches become one with it.
+    // Join the run with the runs that it touches.
     const auto begin = cloud_.begin() + (RunAt({run.actor, run.first - 1}) - cloud_.begin());
     DotRun whole = run;
     auto end = begin;
@@ -132,7 +132,7 @@ void CausalContext::AddRun(const DotRun& run) {
 
 void CausalContext::Join(const CausalContext& other) {
   if (this == &other || other.empty()) return;
-  // Entries of new actors go behind the others and are sorted in once: many stay linear.
+  // Append the entries of new actors, and sort them in once. This stays linear for many actors.
   const size_t before = vector_.size();
   size_t at = 0;
   for (const Entry& entry : other.vector_) {
@@ -164,7 +164,7 @@ void CausalContext::Subtract(const CausalContext& other) {
   for (const Entry& entry : vector_) runs.push_back({entry.actor, 1, entry.counter});
   Clear();
   for (const DotRun& run : runs) {
-    // What is left of the run begins here.
+    // The rest of the run begins here.
     uint64_t next = std::max(run.first, other.Contiguous(run.actor) + 1);
     for (auto seen = other.RunAt({run.actor, next});
          seen != other.cloud_.end() && seen->actor == run.actor && seen->first <= run.last;
@@ -177,8 +177,8 @@ void CausalContext::Subtract(const CausalContext& other) {
 }
 
 void CausalContext::Compact() {
-  // The cloud is sorted, but its runs may touch. None begins with 1, so that no actor is new to the
-  // vector here.
+  // The cloud is sorted, but its runs may touch. No run begins with 1, so the vector gets no new
+  // actor here.
   auto kept = cloud_.begin();
   for (const DotRun& run : cloud_) {
     const auto entry = LowerBound(run.actor);

@@ -1,8 +1,10 @@
-// CausalContext: exactly which write events somebody has seen, no more and no fewer. A dot names
-// one write event. A context is a version vector (all of an actor's events up to a counter) and a
-// cloud of runs of dots above it; dots that become contiguous move into the vector. Dotted version
-// vectors: Preguica et al. 2010; why an actor is more than a node id (a disk that loses its tail
-// must not reuse a dot): docs/architecture.md, "Versions".
+// CausalContext: exactly the write events that a replica or a client has seen. A dot names one
+// write event. A context is a version vector, plus a cloud of runs of dots above it. The vector
+// stands for all of an actor's events up to a counter. Dots that become contiguous move into the
+// vector. See Preguica et al. 2010 on dotted version vectors.
+//
+// An actor is more than a node id, because a disk that loses its tail must not reuse a dot
+// (docs/architecture.md, "Versions").
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -16,8 +18,7 @@
 
 namespace cartwheel {
 
-// Who counts: a node in one of its lives for one key. A birth is a hybrid-clock time the node never
-// repeats.
+// A node in one of its lives for one key. A birth is a hybrid time that the node never repeats.
 struct Actor {
   uint64_t node = 0;
   uint64_t birth = 0;
@@ -32,7 +33,7 @@ struct Dot {
   auto operator<=>(const Dot&) const = default;
 };
 
-// Dots of one actor that follow each other.
+// Consecutive dots of one actor.
 struct DotRun {
   Actor actor;
   uint64_t first = 0;
@@ -56,23 +57,23 @@ class CausalContext {
     auto operator<=>(const Entry&) const = default;
   };
 
-  // From a vector and a cloud that came from outside; nothing unless they are in the one form that
-  // this class keeps: sorted, unique, no counter of 0 or above kMaxCounter, no run that touches
-  // another one or belongs into the vector.
+  // Builds a context from a vector and a cloud that came from outside. Returns nothing unless they
+  // are sorted and unique, with counters from 1 to kMaxCounter. No run may touch another run or
+  // belong in the vector.
   static std::optional<CausalContext> FromParts(const absl::InlinedVector<Entry, 1>& vector,
                                                 std::vector<DotRun> cloud);
 
-  // The same in place, without a cloud. After false the context is unspecified.
+  // Like FromParts, but in place and without a cloud. After false the context is unspecified.
   bool AssignVector(std::span<const Entry> vector);
 
   bool empty() const { return vector_.empty() && cloud_.empty(); }
   bool Contains(const Dot& dot) const;
   bool ContainsRun(const DotRun& run) const;
-  // Every event that other has seen, this has seen.
+  // Whether this context has seen every event that `other` has seen.
   bool Covers(const CausalContext& other) const;
-  // The highest counter of the actor that was seen, 0 for none; gaps below it are possible.
+  // The actor's highest counter in this context, 0 for none. There may be gaps below it.
   uint64_t HighestCounter(const Actor& actor) const;
-  // Runs and vector entries together: what pruning and metrics count.
+  // The number of runs and vector entries. Pruning and metrics use it.
   size_t size() const { return vector_.size() + cloud_.size(); }
 
   void Clear() {
@@ -82,7 +83,7 @@ class CausalContext {
   void Add(const Dot& dot) { AddRun({dot.actor, dot.counter, dot.counter}); }
   void AddRun(const DotRun& run);
   void Join(const CausalContext& other);
-  // Forgets what the other one has seen.
+  // Removes the dots that `other` has seen.
   void Subtract(const CausalContext& other);
 
   // Both sorted by actor (and counter).
@@ -94,9 +95,9 @@ class CausalContext {
  private:
   absl::InlinedVector<Entry, 1>::iterator LowerBound(const Actor& actor);
   absl::InlinedVector<Entry, 1>::const_iterator LowerBound(const Actor& actor) const;
-  // All of the actor's events up to this are seen.
+  // The context has seen all of the actor's events up to this counter.
   uint64_t Contiguous(const Actor& actor) const;
-  // The first run of the actor, or of a later one, that ends at or behind the counter.
+  // The actor's first run that ends at or after the counter, or else the first of a later actor.
   std::vector<DotRun>::const_iterator RunAt(const Dot& dot) const;
   void Compact();
 

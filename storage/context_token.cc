@@ -25,11 +25,12 @@ tl::unexpected<Status> Bad() {
   return Error(ErrorCode::kBadContext, "this ring has not given out that context for this key");
 }
 
-// The bytes of a token that begins as one should; nothing for others.
+// The bytes of a token with a valid spelling and head. Empty for other tokens.
 std::string Unpack(std::string_view token) {
   std::string bytes;
-  // The library also takes padding, blanks and set bits past the end: one spelling only is ours.
-  // Debian's absl::string_view is not std's.
+  // The library also accepts padding, blanks and set bits past the end. We accept one spelling
+  // only.
+  // Debian's absl::string_view is not std::string_view.
   const bool spelled = absl::WebSafeBase64Unescape({token.data(), token.size()}, &bytes) &&
                        absl::WebSafeBase64Escape({bytes.data(), bytes.size()}) == token;
   if (!spelled || bytes.size() <= kTokenHeadBytes || bytes[0] != kVersion) bytes.clear();

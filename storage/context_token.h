@@ -1,6 +1,6 @@
-// Context tokens: a causal context as clients hold it, a printable string (base64url, no padding)
-// that the ring has signed for one key. Clients cannot make one, nor change one. The empty string
-// is the empty context.
+// Context tokens: a causal context as clients hold it. A token is a printable string (base64url, no
+// padding) that the ring has signed for one key. Clients cannot make or change one. The empty
+// string is the empty context.
 #pragma once
 
 #include <array>
@@ -13,18 +13,18 @@
 
 namespace cartwheel {
 
-// The secret of one ring that all its members know, and nobody else.
+// The ring's secret. Only its members know it.
 using ContextKey = std::array<char, 32>;
 
 std::string EncodeToken(const ContextKey& secret, const Position& key,
                         const CausalContext& context);
 
-// kBadContext when this ring has not made the token for this key.
+// Returns kBadContext if this ring has not made the token for this key.
 Result<CausalContext> DecodeToken(const ContextKey& secret, const Position& key,
                                   std::string_view token);
 
-// The context in a token, whoever made it. For programs that watch a ring from outside; no node may
-// act on it.
+// The context in a token, without checking the signature. For tools that watch a ring from outside.
+// No node may act on the result.
 Result<CausalContext> ContextInToken(std::string_view token);
 
 }  // namespace cartwheel

@@ -41,8 +41,8 @@ std::optional<Version> DecodeVersion(std::string_view copy) {
   return version;
 }
 
-// The newest copy that is whole. The second is behind a room that is a power of two: all are tried,
-// so that no half-written one becomes whole when the file grows.
+// The newest complete copy. The second copy starts at a power of two. This tries all of them, so
+// that a half-written copy cannot become complete when the file grows.
 std::optional<Version> Newest(std::string_view file, size_t least_room) {
   std::optional<Version> newest = DecodeVersion(file);
   for (size_t room = least_room; room < file.size(); room *= 2) {
@@ -64,7 +64,7 @@ ControlFile::ControlFile(FileSystem* files, std::string directory, size_t least_
 Result<std::string> ControlFile::Read() {
   const auto names = files_->List(directory_);
   if (!names) return tl::unexpected(names.error());
-  // A process that was killed may have made a file that a power loss would take away again,
+  // A killed process may have created a file that would not survive a power loss yet.
   if (auto done = files_->SyncDirectory(directory_); !done) return tl::unexpected(done.error());
   std::array<std::string, 2> contents;
   std::array<std::optional<Version>, 2> versions;
@@ -81,7 +81,7 @@ Result<std::string> ControlFile::Read() {
     place.room = std::bit_floor(contents[i].size() / 2);
     versions[i] = Newest(contents[i], least_room_);
   }
-  // The first write was cut off: in its first version, or in the second, which is the same.
+  // The first write was interrupted in its first version. Its second version has the same bytes.
   if (places_[0].file == nullptr && !versions[1]) return std::string();
   for (size_t i = 0; i < places_.size(); ++i) {
     if (versions[i] || (i == 0 && versions[1] && versions[1]->number == 1)) continue;
@@ -92,14 +92,14 @@ Result<std::string> ControlFile::Read() {
   const Version& last =
       versions[0] && versions[0]->number > versions[1]->number ? *versions[0] : *versions[1];
   number_ = last.number;
-  // or written what is in memory only, also where its sync failed and a sync of ours would do
-  // nothing.
+  // A killed process may have left this version in memory only. Write it again: if that process's
+  // sync failed, another sync alone would do nothing.
   if (auto done = Put(last.bytes); !done) return tl::unexpected(std::move(done.error()));
   return std::string(last.bytes);
 }
 
 Result<void> ControlFile::Write(std::string_view bytes) {
-  // The first time once for each file.
+  // The first write goes to both files.
   const uint64_t last = std::max<uint64_t>(number_ + 1, places_.size());
   while (number_ < last) {
     ++number_;
@@ -113,7 +113,7 @@ Result<void> ControlFile::Grow(size_t copy_bytes, size_t least_room, Place* plac
   size_t room = std::max(least_room, std::bit_ceil(kAhead * copy_bytes));
   while (place->room < room) {
     auto done = place->file->Allocate(2 * room);
-    // A start learns from the size where the second copy is: the size is durable before that copy.
+    // A start finds the second copy by the file's size, so the size must be durable first.
     if (done) done = place->file->Sync();
     if (done) {
       place->room = room;
@@ -137,8 +137,8 @@ Result<void> ControlFile::Put(std::string_view bytes) {
   const size_t room = place.room;
   if (auto done = Grow(copy.size(), least_room_, &place); !done) return done;
   if (place.room > room) copy.resize(place.room);
-  // One after the other: one of the two is whole whatever happens. The second first, which is
-  // behind all that there was when the file grows.
+  // Sync the copies one after the other, so that one is always complete. The second goes first: if
+  // the file has grown, it lies behind all old data.
   for (const uint64_t offset : {uint64_t{place.room}, uint64_t{0}}) {
     if (auto done = place.file->Write(offset, copy); !done) return done;
     if (auto done = place.file->Sync(); !done) return done;

@@ -1,9 +1,9 @@
-// StorageEngine: where record images are kept, in the order of their positions. One thread, the
-// loop's, calls it; an engine may have threads of its own inside.
+// StorageEngine: keeps record images in the order of their positions. Only the loop's thread calls
+// it. An engine may have threads of its own.
 //
-// Writes are applied and visible at once, and have a sequence: 1, 2, 3 ... for this run. What
-// depends on a write (an answer, an acknowledgement, a read that saw it) must not leave the node
-// before sequences().stored has reached the write's sequence. Engines: memory and lmdb; the suite
+// A write is applied and visible at once. It has a sequence: 1, 2, 3 ... in this run. An answer, an
+// acknowledgement or a read may depend on a write. It must not leave the node before
+// sequences().stored has reached that write's sequence. The engines are memory and lmdb. The suite
 // in tests/unit/storage/engine_test.cc runs over both.
 #pragma once
 
@@ -23,15 +23,15 @@ namespace cartwheel {
 
 struct Sequences {
   uint64_t applied = 0;  // visible
-  uint64_t stored = 0;   // stored as the fsync policy wants it
+  uint64_t stored = 0;   // stored as the fsync policy demands
   uint64_t synced = 0;   // on the disk, whatever the policy (memory engine: applied)
 };
 
 struct Found {
   std::string_view image;  // a record (storage/record.h); valid until its position is written, or
                            // the turn ends
-  uint64_t sequence;       // the write that put it there; 0 when that is stored for long
-  bool damaged = false;    // it is not what was written: the disk has changed it
+  uint64_t sequence;       // of the write that put it there; 0 if that was stored long ago
+  bool damaged = false;    // the disk has changed the image
   bool unread = false;     // Peek: only the record's head and outline can be read
 };
 
@@ -51,12 +51,12 @@ class StorageEngine {
   virtual ~StorageEngine() = default;
 
   virtual Result<std::optional<Found>> Get(const Position& position) = 0;
-  // These positions are about to be read or written: begins to load what that needs, for all at
-  // once. No cache has it as a rule, and to wait for one after the other takes five times as long.
+  // Prefetches the memory for positions that are about to be read or written. It is usually in no
+  // cache, and waiting for each miss in turn takes five times as long.
   virtual void LookAhead(std::span<const Position>) const {}
 
-  // Replaces what stands at the position; returns the write's sequence. The image is a record of
-  // exactly this position. Neither fails: an engine that cannot go on ends the process in Flush.
+  // Replaces the record at the position, and returns the write's sequence. The image must be a
+  // record of exactly this position. Put and Drop never fail: Flush reports a fatal error instead.
   virtual uint64_t Put(const Position& position, std::string_view image) = 0;
   virtual uint64_t Drop(const Position& position) = 0;
 
@@ -65,13 +65,13 @@ class StorageEngine {
   virtual Result<void> Flush() = 0;
 
   virtual Sequences sequences() const = 0;
-  // Somebody waits for the disk: has the sequence synced soon, whatever the policy.
+  // Has the sequence synced soon, whatever the policy. For callers that wait for the disk.
   virtual void SyncSoon(uint64_t sequence) = 0;
 
-  // Records with first <= position <= last in order, until visit returns false. Either both are
-  // hints or neither is. Their checksums are not looked at: who uses what they say asks ReadOutline
-  // (storage/record.h). The pieces of a large record may be on the disk: see Fetch.
-  // An image is valid only during its visit.
+  // Visits the records with first <= position <= last in order, until `visit` returns false. Both
+  // bounds are hints, or neither is. Scan verifies no checksums: a visitor that uses a record calls
+  // ReadOutline (storage/record.h). The pieces of a large record may be on the disk: see Fetch. An
+  // image is valid only during its visit.
   using Visitor = std::function<bool(const Position&, std::string_view image)>;
   virtual Result<void> Scan(const Position& first, const Position& last,
                             const Visitor& visit) const = 0;
@@ -80,25 +80,25 @@ class StorageEngine {
   virtual uint64_t LeafSum(uint32_t leaf) const = 0;
   // LeafSum of all leaves from `first` to before `end`, added up.
   virtual uint64_t SumOfLeaves(uint32_t first, uint32_t end) const = 0;
-  // The same over the fine leaves of a slot, below kFineLeavesPerSlot. Nothing where the engine
-  // keeps no such sums because the slot has few keys.
+  // The same over the fine leaves of a slot, below kFineLeavesPerSlot. Returns nothing if the slot
+  // has few keys, so that the engine keeps no such sums.
   virtual std::optional<uint64_t> SumOfFineLeaves(uint16_t slot, uint32_t first,
                                                   uint32_t end) const {
     (void)slot, (void)first, (void)end;
     return std::nullopt;
   }
-  // For who found the sum of the leaf with this position to be wrong: takes it anew from the
-  // records. In a slot with few keys all sums and counts, else that of the fine leaf.
+  // Recomputes a wrong leaf sum from the records. In a slot with few keys, it recomputes all sums
+  // and counts. Otherwise it recomputes the sum of the position's fine leaf.
   virtual Result<void> Recount(const Position& at) = 0;
-  // Records of the slot and db that hold a value (deleted ones do not count, expired ones do until
-  // they are rewritten).
+  // Counts the records of the slot and db that hold a value. Deleted records do not count. Expired
+  // ones count until they are rewritten.
   virtual uint64_t ValueCount(uint32_t db, uint16_t slot) const = 0;
 
-  // True while new values must be refused (disk or memory full); tombstones and drops still go.
+  // True while the disk or memory is too full for new values. Tombstones and drops are allowed.
   virtual bool Full() const = 0;
   virtual EngineStats stats() const = 0;
-  // True while Full() and tombstones must be refused, too: they would only pile up in memory. Drops
-  // still go.
+  // True while Full() holds and tombstones must be refused, too: they would only pile up in memory.
+  // Drops are still allowed.
   virtual bool TakesNothing() const { return false; }
 
   // --- for engines that evict ---
@@ -111,8 +111,8 @@ class StorageEngine {
   virtual std::optional<Position> NextVictim() { return std::nullopt; }
 
   // --- for large images ---
-  // Get, but such an image may be left unread on the disk. Nobody knows yet whether the rest is
-  // damaged.
+  // Like Get, but may leave a large image unread on the disk. The unread part is not yet checked
+  // for damage.
   virtual Result<std::optional<Found>> Peek(const Position& position) { return Get(position); }
   // Reads these bytes of an image from the disk. Returns false if the disk cannot give them.
   virtual bool Fetch(std::string_view) const { return true; }

@@ -1,7 +1,7 @@
-// File and FileSystem: all that the log and the control file do to a disk goes through these, so
-// that tests can tear writes, forget what was not synced and fail any call. What else touches files
-// of the data directory is LMDB itself and the locks. Both may be used from several threads at
-// once. Errors: kFull when there is no room, else kIo; the message names the path.
+// File and FileSystem: the log and the control file reach the disk only through these. So tests can
+// tear writes, forget unsynced data and fail any call. Only LMDB and the locks touch the data
+// directory in other ways. Several threads may use both classes at once. A full disk gives kFull,
+// any other error kIo. The message names the path.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace cartwheel {
 
 struct FileIdentity {
   uint64_t inode = 0;
-  // Its time of modification was set, and is not that of its last change: cp -a, tar and rsync do.
+  // The modification time was set, and differs from the change time. cp -a, tar and rsync do that.
   bool set_back = false;
 };
 
@@ -26,17 +26,17 @@ class File {
 
   virtual Result<void> Write(uint64_t offset, std::string_view bytes) = 0;
   virtual Result<std::string> ReadAll() = 0;
-  // Makes the file at least `bytes` long, the new part zeros with room on the disk behind them:
-  // writes into it never meet a full disk.
+  // Makes the file at least `bytes` long. The new part is zeros with reserved disk space, so writes
+  // into it never meet a full disk.
   virtual Result<void> Allocate(uint64_t bytes) = 0;
   virtual Result<void> Truncate(uint64_t bytes) = 0;
-  // What tells this file from a copy that was put in its place.
+  // Tells this file from a copy that was put in its place.
   virtual Result<FileIdentity> Identity() = 0;
-  // What was written before the call is on the disk after it (fdatasync).
+  // Makes all earlier writes durable (fdatasync).
   virtual Result<void> Sync() = 0;
 };
 
-enum class OpenMode { kExisting, kCreate };  // kCreate empties what exists
+enum class OpenMode { kExisting, kCreate };  // kCreate empties an existing file
 
 class FileSystem {
  public:
@@ -45,7 +45,7 @@ class FileSystem {
   virtual Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) = 0;
   virtual Result<std::vector<std::string>> List(const std::string& directory) = 0;  // names, sorted
   virtual Result<void> Remove(const std::string& path) = 0;
-  // Files made or removed in the directory before the call stay so after a power loss.
+  // Makes all earlier creations and removals of files in the directory durable.
   virtual Result<void> SyncDirectory(const std::string& directory) = 0;
 };
 

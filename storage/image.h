@@ -1,7 +1,7 @@
-// Image: the bytes of one record as an engine holds them in memory: one heap block of exactly the
-// needed size with its length in front, so that a map entry spends 8 bytes on it. A large image may
-// be shared instead. An Image without a block is empty and stands for
-// "dropped". Not shared between threads while it is written.
+// Image: the bytes of one record, as an engine holds them in memory. It is one heap block of
+// exactly the needed size, with its length in front. So a map entry spends 8 bytes on it. A large
+// image may be shared instead. An Image without a block is empty and means "dropped". Threads must
+// not share an Image while it is written.
 #pragma once
 
 #include <cstdint>
@@ -49,24 +49,24 @@ class Image {
     return {block_.get() + sizeof(length), length};
   }
 
-  // Nothing unless it was adopted.
+  // Returns nothing unless the image was adopted.
   Bytes Share() const {
     return !empty() && LengthIn(block_.get()) == kAdopted ? *AdoptedIn(block_.get()) : Bytes();
   }
 
-  // Overwrites the bytes if they have the same length. Most new versions of a small key have.
+  // Overwrites the bytes if the length is the same, as for most new versions of a small key.
   bool TryAssign(std::string_view bytes) {
     if (empty() || bytes.size() >= kAdopted || LengthIn(block_.get()) != bytes.size()) return false;
     std::memmove(block_.get() + sizeof(uint32_t), bytes.data(), bytes.size());
     return true;
   }
-  // Begins to load the first bytes, which an image's reader looks at in any case.
+  // Prefetches the first bytes, which every reader of an image needs.
   void Prefetch() const {
     if (block_ == nullptr) return;
     PrefetchRange(block_.get(), block_.get() + 3 * kCacheLineBytes);
   }
 
-  // What the allocator really holds for it, its own header included.
+  // The bytes that the allocator really holds for the image, including the allocator's header.
   size_t held() const {
     if (block_ == nullptr) return 0;
     const size_t adopted = LengthIn(block_.get()) == kAdopted ? AdoptedIn(block_.get())->size() : 0;
@@ -93,7 +93,7 @@ class Image {
   }
 
   struct Free {
-    // The allocator is told the size: otherwise it looks it up, in memory that no cache has.
+    // Pass the size, or the allocator would look it up in uncached memory.
     void operator()(char* block) const {
       const size_t size = SizeOf(block);
       if (LengthIn(block) == kAdopted) std::destroy_at(AdoptedIn(block));

@@ -28,7 +28,7 @@ struct KeyName {
   bool operator==(const KeyName&) const = default;
 };
 
-// Which keys a cache may evict. Each includes those before it.
+// Which keys a cache may evict. Each value includes the keys of the values before it.
 enum class Evicts : uint8_t { kNothing, kExpiring, kAll };
 
 // What OBJECT IDLETIME and OBJECT FREQ show.

@@ -13,12 +13,12 @@
 namespace cartwheel {
 namespace {
 
-// From so many records on, a slot has fine leaves: looking through it takes milliseconds.
+// From this many records on, a slot gets fine leaves: scanning it takes milliseconds.
 constexpr uint64_t kManyRecords = 4096;
-// A slot has them only when it holds so many times the even share of all records. Where keys are
-// spread evenly, all slots come to hold many at the same time.
+// The slot must also hold this many times the even share of all records. With evenly spread keys,
+// all slots would otherwise qualify at the same time.
 constexpr uint64_t kTimesEvenShare = 8;
-// They take 512 KiB for a slot.
+// The fine leaves of one slot take 512 KiB.
 constexpr size_t kMostFineSlots = 64;
 
 Position FirstOfFineLeaf(uint16_t slot, uint64_t leaf) { return {slot, leaf << 48, 0}; }

@@ -1,10 +1,10 @@
-// LeafTable: the Merkle leaf sums (one per slot and bucket) and the value counts (per db and slot)
-// of everything an engine holds, kept exact by replacing the old record's share with the new one's
-// at every write. A slot that has come to hold many records gets kFineLeavesPerSlot sums besides,
-// so that two replicas find the few that differ. Deleted keys count: they are compared as all
-// others. Hints have no share. Both engines have one. It knows record heads only, no objects.
-// Memory comes as it is touched: an empty table costs next to nothing. One thread. Dynamo,
-// section 4.7.
+// LeafTable: an engine's Merkle leaf sums (per slot and bucket) and value counts (per db and slot).
+// Every write replaces the old record's share with the new one's, so they stay exact. A slot with
+// many records also gets kFineLeavesPerSlot sums, so that two replicas find the few that differ.
+// Deleted keys count, and are compared like all others. Hints have no share.
+//
+// Both engines have a table. It knows only record heads, no objects. It takes memory on first use,
+// so an empty table costs almost nothing. One thread. Dynamo, section 4.7.
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -24,7 +24,7 @@ namespace cartwheel {
 
 class StorageEngine;
 
-// What a record adds to the table. Without a record (or with bytes that are none) it adds nothing.
+// A record's share of the table. A missing or malformed record adds to no sum and no value count.
 struct RecordHead {
   uint64_t version_hash = 0;
   uint32_t db = 0;
@@ -40,12 +40,12 @@ class LeafTable {
   LeafTable() = default;
 
   void Replace(const Position& position, const RecordHead& before, const RecordHead& after);
-  // After each Replace: gives a slot that has just come to hold many records its fine leaves, from
-  // these. A slot that cannot be read stays without.
+  // Call it after each Replace. If a slot has just come to hold many records, computes its fine
+  // leaves from them. An unreadable slot gets none.
   void Refine(const StorageEngine& engine);
   // StorageEngine::Recount.
   Result<void> Recount(const StorageEngine& engine, const Position& at);
-  // A Replace is likely to follow: begins to load what it needs, which no cache has as a rule.
+  // Prefetches the sum that a Replace will need. It is usually in no cache.
   void Prefetch(const Position& position) const {
     if (sums_ != nullptr && !IsHint(position)) PrefetchLine(sums_.get() + position.leaf());
   }
@@ -60,7 +60,7 @@ class LeafTable {
   // StorageEngine::SumOfFineLeaves.
   std::optional<uint64_t> SumOfFine(uint16_t slot, uint32_t first, uint32_t end) const;
 
-  // For loading what was kept on a disk.
+  // For loading the table from the disk.
   void SetSum(uint32_t leaf, uint64_t sum);
   void SetFineSum(uint16_t slot, uint32_t leaf, uint64_t sum);
   void SetCount(uint32_t db, uint16_t slot, uint64_t count);
@@ -81,11 +81,11 @@ class LeafTable {
 
   Zeroed sums_;                               // kLeafCount of them
   absl::btree_map<uint32_t, Zeroed> counts_;  // kSlotCount per db
-  Zeroed records_;                            // how many there are, by slot
+  Zeroed records_;                            // the number of records, by slot
   uint64_t all_records_ = 0;                  // their sum
   absl::btree_map<uint16_t, Zeroed> fine_;    // kFineLeavesPerSlot per slot with many records
-  std::optional<uint16_t> outgrown_;          // a slot that is to have them now
-  std::set<uint16_t> unreadable_;             // slots that should have them
+  std::optional<uint16_t> outgrown_;          // a slot that needs fine leaves now
+  std::set<uint16_t> unreadable_;             // slots that need them but could not be read
 };
 
 }  // namespace cartwheel

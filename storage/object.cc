@@ -30,17 +30,17 @@ size_t PartsIn(const Sibling& sibling) {
   return sibling.counter ? sibling.counter->parts.size() : 0;
 }
 
-// Two copies of one sibling differ at most where one replica dropped the bytes of a dead one
-// already; dead stays dead, and a listing's copy without bytes never wins.
+// Two copies of a sibling differ only if one replica has already dropped the bytes of a dead one. A
+// dead sibling stays dead, and a listing's copy without bytes never wins.
 bool IsBetterCopy(const Sibling& candidate, const Sibling& than) {
   if (candidate.kind != than.kind) return candidate.kind == Kind::kTombstone;
   return candidate.bytes.size() > than.bytes.size();
 }
 
-// Who replaced an attempt takes those before it: they were minted earlier, whatever the clocks say,
-// and so was all that they had replaced. One of the same attempt is there when the answer was an
-// earlier one's after all, which came late: then the clocks decide. A later attempt may have been
-// minted over writes that `sibling` does not know.
+// Whether `sibling` takes (drops) `twin`. A sibling that replaced an attempt also takes the earlier
+// attempts. Whatever the clocks say, they were minted earlier, as was all that they replaced. A
+// twin has the same attempt if an earlier minter's late answer was used after all. Then the clocks
+// decide. A later attempt stays: it may have been minted over writes that `sibling` does not know.
 bool Takes(const Sibling& sibling, const Sibling& twin) {
   const Replaced* replaced = sibling.FindReplaced(twin.operation);
   if (replaced == nullptr || twin.FindReplaced(sibling.operation) != nullptr) return false;
@@ -53,7 +53,7 @@ bool Carries(const Siblings& siblings) {
                      [](const Sibling& sibling) { return !sibling.replaces.empty(); });
 }
 
-// The siblings that `by` has not seen and some of its own, which these have not seen, take.
+// The siblings of `of` that a sibling of `by` takes. Each of the two must be new to the other side.
 std::vector<Dot> TwinsIn(const Object& of, const Object& by) {
   std::vector<Dot> twins;
   for (const Sibling& twin : of.siblings) {
@@ -73,8 +73,8 @@ void Drop(const std::vector<Dot>& dots, Siblings* siblings) {
   siblings->erase(dropped, siblings->end());
 }
 
-// Drops the twins of what the other side's siblings have replaced. `mine` holds only what survives
-// of it. Whoever takes another stays, so that something always does; in a circle all stay.
+// Drops the twins of the writes that the other side's siblings have replaced. `mine` must hold only
+// its survivors. Some sibling always stays: if all take each other in a circle, none is dropped.
 void DropTwins(Object* mine, Object* theirs) {
   if (!Carries(mine->siblings) && !Carries(theirs->siblings)) return;
   const std::vector<Dot> in_mine = TwinsIn(*mine, *theirs);
@@ -88,8 +88,8 @@ void DropTwins(Object* mine, Object* theirs) {
   Drop(in_theirs, &theirs->siblings);
 }
 
-// Narrows `winner` to what survives of it. When its context covers the other's that is the whole
-// merge: nothing of the other survives that winner lacks, so that no sibling moves.
+// Narrows `winner` to its surviving siblings. If its context covers the other's, that is the whole
+// merge. The other then has no survivor that `winner` lacks, so no sibling moves.
 void MergeCovered(Object* winner, Object* covered) {
   Siblings& siblings = winner->siblings;
   for (size_t i = 0; i < siblings.size();) {
@@ -114,8 +114,8 @@ void MergeCovered(Object* winner, Object* covered) {
   }
 }
 
-// A number was emptied because another sibling of it had expired, and that sibling is replaced. A
-// replica that still holds the value cannot find this out by its clock.
+// A number was emptied because another of its siblings had expired, and that sibling has been
+// replaced. A replica that still holds the value cannot find this out by its clock.
 bool EndedWithoutExpiry(const Object& object, const Sibling& sibling) {
   return sibling.kind == Kind::kTombstone && sibling.counter && object.ExpiryOf(sibling) == 0;
 }
@@ -242,7 +242,7 @@ void PutInto(Object* object, const CausalContext& given, Sibling sibling) {
       });
   siblings.erase(dropped, siblings.end());
   if (object->elements) {
-    // The elements that are covered have ended by this very event.
+    // This same event ends the covered elements.
     Object ended{.context = given, .siblings = siblings};
     ended.context.Add(sibling.dot);
     MergeInto(object, std::move(ended));

@@ -1,6 +1,6 @@
-// Object: what is stored under a key. A causal context of everything this replica has seen for the
-// key, and the siblings (versions no other known version has replaced) that are alive in it.
-// Dynamo, section 4.4; the merge is that of dotted version vector sets and the whole of
+// Object: all that a replica stores under a key. Its context has every write that the replica has
+// seen for the key. Its siblings are the versions that no other known version has replaced. The
+// merge is that of dotted version vector sets (Dynamo, section 4.4). It is the whole of
 // replication: writes, read repair, hints, anti-entropy and transfer all merge an object into a
 // copy.
 #pragma once
@@ -26,8 +26,8 @@ namespace cartwheel {
 
 enum class Kind : uint8_t { kValue = 0, kTombstone = 1 };
 
-// From where liveness is judged: the reader's wall clock, and the hybrid time before which the
-// key's db was flushed (0: never).
+// The times that decide whether a version is live: the reader's wall clock, and the hybrid time
+// before which the key's db was flushed (0: never).
 struct View {
   int64_t wall_ms = 0;
   uint64_t flushed_before = 0;
@@ -36,7 +36,7 @@ struct View {
 // No sibling has a later hybrid time: the year 4200.
 inline constexpr uint64_t kLatestTime = uint64_t{1} << 62;
 
-// So many operations a sibling remembers to have replaced.
+// A sibling remembers at most this many operations that it replaced.
 inline constexpr size_t kMostReplaced = 32;
 
 // A retried operation, and the attempt whose sibling was replaced.
@@ -52,20 +52,20 @@ struct Sibling {
   uint64_t operation = 0;     // one client write, however often it was retried; never 0 once minted
   int64_t expires_at_ms = 0;  // wall clock, 0: never
   Kind kind = Kind::kValue;
-  // The nodes that were asked to mint the operation before the answer was this one, and gave none:
-  // each may have minted it, earlier. In two copies of one sibling the greater holds.
+  // How many nodes were asked to mint the operation before this one, and did not answer. Each may
+  // have minted it earlier. If two copies of a sibling differ here, the greater number wins.
   uint8_t attempt = 0;
   Bytes bytes;
-  // The retried siblings that this one replaced, itself or with what it replaced, the latest last.
-  // What earlier attempts minted was replaced as well. Fixed with the dot.
+  // The retried siblings that this one replaced, directly or indirectly, the latest last. The
+  // siblings of their earlier attempts count as replaced, too. The list is fixed with the dot.
   std::vector<Replaced> replaces = {};
-  // Of a number that INCR wrote, that got another expiry, or that ended with one of these.
+  // Set for a number that INCR wrote, that got another expiry, or that ended with such a number.
   Boxed<Counter> counter = {};
 
-  // What the number grew from. A plain write is a base itself. Its operation names it and not its
-  // dot: a write that was retried may have two dots.
+  // The base from which the number grew. A plain write is a base itself. Its operation names it,
+  // because a retried write may have two dots.
   uint64_t base() const { return counter ? counter->base : operation; }
-  // Whether it lives by itself. Object::IsLive knows of the siblings that end with it.
+  // Whether the sibling is live on its own. Object::IsLive also considers the rest of its number.
   bool LiveAt(const View& view) const {
     return kind == Kind::kValue && (expires_at_ms == 0 || expires_at_ms > view.wall_ms) &&
            time >= view.flushed_before;
@@ -81,7 +81,7 @@ struct Sibling {
   bool operator==(const Sibling&) const = default;
 };
 
-// Whether both count on from one base: clients see one number.
+// Whether both siblings count from one base, so that clients see one number.
 inline bool AreOneNumber(const Sibling& a, const Sibling& b) {
   return (a.counter || b.counter) && a.base() == b.base();
 }
@@ -97,59 +97,58 @@ struct Object {
   const Sibling* Find(uint64_t operation) const;
   // Whether a sibling replaces that operation.
   bool Replaces(uint64_t operation) const;
-  // When the sibling's time is over, 0: never. Siblings of one number end together: an expiry beats
-  // none, and the later one wins. If each ended alone, an INCR that had missed the EXPIRE would
-  // stay for ever.
+  // When the sibling expires, 0: never. Siblings of one number expire together: an expiry beats
+  // none, and the later one wins. Otherwise an INCR that had missed the EXPIRE would stay for ever.
   int64_t ExpiryOf(const Sibling& sibling) const;
   bool IsLive(const Sibling& sibling, const View& view) const;
   // The hybrid time of the latest version, also of a removed one; 0 if the object is empty.
   uint64_t LatestTime() const;
-  // The newest live sibling, or nullptr. Of a number that has several, UniteCounters gives the
+  // The newest live sibling, or nullptr. If a number has several siblings, UniteCounters gives its
   // value (storage/shown.h).
   const Sibling* Newest(const View& view) const;
   bool operator==(const Object&) const = default;
 };
 
-// Whether there is more than tombstones, dead or alive.
+// Whether the object holds more than tombstones. Expired and flushed values count.
 bool HoldsValue(const Object& object);
-// Whether nothing is left, not even a tombstone: two sides of a partition have each removed the
-// elements that the other one kept. Only a tombstone lets the replicas forget the key.
+// Whether nothing is left, not even a tombstone. This happens if each side of a network partition
+// removes the elements that the other kept. Only a tombstone lets the replicas forget the key.
 inline bool LacksTombstone(const Object& object) {
   return object.siblings.empty() && !HoldsValue(object) && !object.context.empty();
 }
 
-// Merge: a sibling survives when both sides have it or when the side that lacks it has not seen its
-// dot; the contexts are joined. A sibling that the other side has not seen goes when one of the
-// other side's, which is new here, replaced a later attempt of its operation. Commutative,
-// idempotent, and associative but for operations that were retried (they converge).
+// Joins the contexts. A sibling survives if both sides have it, or if the side that lacks it has
+// not seen its dot. One exception: an unseen sibling goes if a new sibling of the other side
+// replaced a later attempt of its operation. The merge is commutative and idempotent. It is
+// associative except for retried operations, which still converge.
 void MergeInto(Object* mine, Object&& theirs);
 inline void MergeInto(Object* mine, const Object& theirs) { MergeInto(mine, Object(theirs)); }
 
-// Twins are siblings of one operation, minted by two nodes. To clients they are one: leaves the
-// newest of each. For what is shown, never for what is stored: a version is replaced only by what
-// was minted over it, or two writes that met each other's twins would both be gone.
+// Twins are siblings of one operation, minted by two nodes. Clients see them as one, so this keeps
+// only the newest twin. Never store the result: only a write that was minted over a version may
+// replace it. Otherwise two writes that met each other's twins would both be lost.
 void UniteTwins(Object* object);
-// Adds the dots of the twins of what is covered: who replaces a write replaces it under all names.
+// Adds the dots of the twins of covered siblings. A write must replace all twins together.
 void CoverTwins(const Object& object, CausalContext* context);
 
-// Adds one to a sibling's list.
+// Adds one operation to a sibling's `replaces`.
 void NoteReplaced(const Replaced& replaced, std::vector<Replaced>* replaces);
-// Adds what a version notes that replaces `old`.
+// Adds the operations that a version must remember if it replaces `old`.
 void NoteReplacing(const Sibling& old, std::vector<Replaced>* replaces);
-// What a version that replaces all of the object notes.
+// The operations that a version must remember if it replaces the whole object.
 std::vector<Replaced> ReplacedWith(const Object& object);
 
-// A write: drops what `given` covers, adds `sibling` (its dot is new; it notes which operations it
-// replaces), joins `given` and the dot. The elements that `given` covers go, too.
+// Applies a write. Drops the siblings and elements that `given` covers, and joins `given` and the
+// dot. Adds `sibling`, whose dot is new, and notes in it which operations it replaces.
 void PutInto(Object* object, const CausalContext& given, Sibling sibling);
 
-// What is sent to the other replicas for a write: an object of the given context, the dot and the
-// new sibling alone.
+// The delta of a write, for the other replicas: just the given context, the dot and the new
+// sibling.
 Object DeltaOf(const CausalContext& given, Sibling sibling);
 
-// Makes tombstones without bytes of siblings that are expired or flushed. Returns whether there was
-// any. The dots stay, and so does the hash, except that of a flushed number. An emptied number
-// keeps its counter and its expiry (storage/shown.h).
+// Turns expired and flushed siblings into tombstones without bytes. Returns whether there were any.
+// The dots stay. So does the hash, except for a flushed number. An emptied number keeps its counter
+// and its expiry (storage/shown.h).
 bool DropDeadBytes(Object* object, const View& view);
 
 // A copy without any value bytes and parts, for listings.
@@ -161,7 +160,7 @@ Object WithoutBytes(const Object& object);
 // answers compare it.
 uint64_t VersionHash(const Position& position, const Object& object);
 
-// The size in memory and on the wire, roughly; bounds use it.
+// The rough size in memory and on the wire. Bounds use it.
 size_t ByteSize(const Object& object);
 
 // Grammar (varint, fixed64, bytes as in base/coding.h):
@@ -180,21 +179,20 @@ size_t ByteSize(const Object& object);
 //              first list, and the actor itself follows. `more` is 0 where CounterPart::latest is,
 //              else latest - first + 1. The sum is whole + fraction / 10^17.
 //   signed := a varint with the sign in its lowest bit
-// Decoders take only what the encoders write (sorted, nothing twice, every sibling's dot within the
-// context) and give kInvalid for all else; they never allocate much more than they are given.
+// Decoders accept only the encoders' form: sorted, nothing twice, every sibling's dot within the
+// context. They return kInvalid for all else. They never allocate much more than their input.
 void EncodeContext(const CausalContext& context, std::string* out);
 Result<CausalContext> DecodeContext(std::string_view bytes);
 void EncodeObject(const Object& object, std::string* out);
 void EncodeObject(const Object& object, Rope* out);
 Result<Object> DecodeObject(std::string_view bytes);
-// The same into an object that is there already; false, with anything in it, when malformed.
+// Decodes into an existing object. For malformed bytes, returns false and leaves it unspecified.
 // If `source` contains the bytes, large values share it.
 bool DecodeObject(std::string_view bytes, Object* object, const Bytes& source = {});
 // For the object of an intact record: does not look at the single elements of a collection.
 bool DecodeIntactObject(std::string_view bytes, Object* object, const Bytes& source = {});
 // Whether `next` replaces all of an intact encoded object, and shares no sibling with it. Their
-// merge is then just `next`. Costs far less than decoding. For rare forms it says false in any
-// case.
+// merge is then just `next`. Costs far less than decoding. For rare forms it always returns false.
 bool Supersedes(const Object& next, std::string_view bytes);
 void EncodeReplaces(const std::vector<Replaced>& replaces, std::string* out);
 bool DecodeReplaces(std::string_view bytes, std::vector<Replaced>* replaces);

@@ -1,6 +1,6 @@
-// The bytes of contexts and objects; the grammar is in object.h. What is decoded may come from a
-// client, a peer or a rotten disk: every count is bounded by the bytes that are left, and nothing
-// is taken that the encoder would not have written.
+// Encodes and decodes contexts and objects. The grammar is in object.h. The input may come from a
+// client, a peer or a damaged disk. So the remaining bytes bound every count, and the decoders
+// accept only the encoders' form.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -15,14 +15,14 @@
 namespace cartwheel {
 namespace {
 
-// From this size on an object's room is made at once: the string would grow by moving it.
+// From this size on, reserve an object's room at once: growing the string would move it.
 constexpr size_t kLargeObject = 64 << 10;
 
 // The fewest bytes that one element of a list can take.
 constexpr size_t kLeastActorBytes = 17;
 constexpr size_t kLeastRunBytes = 3;
 constexpr size_t kLeastSiblingBytes = 21;
-// Beside the kind.
+// Flags in the byte of the kind.
 constexpr uint8_t kRetried = 2;
 constexpr uint8_t kReplaces = 4;
 constexpr uint8_t kCounts = 8;
@@ -35,7 +35,7 @@ Actors ActorsOf(const CausalContext& context, ActorList* room) {
   ActorList& actors = *room;
   actors.assign(context.vector().begin(), context.vector().end());
   for (const DotRun& run : context.cloud()) actors.push_back({run.actor, 0});
-  // Of one actor's entries the one of the vector is the first then, and stays.
+  // This puts an actor's vector entry first, so that std::unique keeps it.
   std::sort(actors.begin(), actors.end(), [](const auto& a, const auto& b) {
     return a.actor != b.actor ? a.actor < b.actor : a.counter > b.counter;
   });
@@ -141,7 +141,7 @@ bool ReadContext(Reader* reader, ActorList* actors, CausalContext* context) {
   }
   absl::InlinedVector<CausalContext::Entry, 1> vector;
   vector.reserve(actors->size());
-  // An actor with counter 0 has its first run next in the cloud, which is sorted as the actors are.
+  // An actor with counter 0 must have a run in the cloud. Runs sort as the actors do.
   auto run = cloud.begin();
   for (const auto& entry : *actors) {
     while (run != cloud.end() && run->actor < entry.actor) ++run;
@@ -190,7 +190,7 @@ bool ReadSibling(Reader* reader, Actors actors, const Bytes* source, Sibling* si
   return (kind & kCounts) == 0 || ReadCounter(reader, actors, &sibling->counter);
 }
 
-// In order, inside the context, and no dot twice.
+// Whether the siblings are in order and inside the context, with no dot twice.
 bool AreSiblings(const Object& object) {
   const auto& siblings = object.siblings;
   if (siblings.size() == 1) return object.context.Contains(siblings[0].dot);

@@ -1,4 +1,4 @@
-// Outline: an object without its values' bytes, for those who only ask which versions there are.
+// Outline: an object without its values' bytes, for callers that only ask which versions exist.
 // Reading it costs the same for a value of any size.
 #pragma once
 
@@ -8,7 +8,7 @@
 
 namespace cartwheel {
 
-// Like DecodeObject, but every sibling's `bytes` stay empty. Never for what is stored or sent.
+// Like DecodeObject, but every sibling's `bytes` stay empty. Never store or send the result.
 bool DecodeOutline(std::string_view bytes, Object* object);
 
 }  // namespace cartwheel

@@ -8,8 +8,8 @@
 namespace cartwheel {
 namespace {
 
-// The part of a key that is hashed: what stands between the first '{' and the next '}', when that
-// is not empty; else the whole key.
+// The hashed part of a key: the text between the first '{' and the next '}'. If there is no such
+// text, the whole key.
 std::string_view HashTag(std::string_view key) {
   const size_t open = key.find('{');
   if (open == std::string_view::npos) return key;

@@ -1,5 +1,5 @@
-// Position: where a key stands in the total order of all keys: its slot (the ring's unit) and 128
-// bits of hash over (db, key). Slots, Merkle leaves and SCAN cursors are contiguous ranges of it.
+// Position: a key's place in the total order of all keys. It is the key's slot, and 128 bits of
+// hash over (db, key). Slots, Merkle leaves and SCAN cursors are contiguous ranges of positions.
 #pragma once
 
 #include <compare>
@@ -24,8 +24,8 @@ enum class Partitioner : uint8_t { kSlot = 0, kMd5 = 1 };
 
 uint16_t HashSlot(std::string_view key, Partitioner partitioner);
 
-// In which slot a ring keeps a key: that of the key's name, or, in a database that stays together,
-// that of the database: CRC16("db" and its number) modulo 16384.
+// Decides in which slot a ring keeps a key. Usually the key's name gives the slot. If a database
+// stays together, its keys share one slot: CRC16("db" and its number) modulo 16384.
 struct KeyPlacement {
   // Without a second argument no database stays together.
   KeyPlacement(Partitioner by = Partitioner::kSlot,
@@ -56,9 +56,9 @@ struct Position {
 
 inline constexpr Position kLastPosition{kSlotCount - 1, UINT64_MAX, UINT64_MAX};
 
-// Behind the ring's slots stand the hints: copies that this node keeps for others. As many slots
-// again, in the same order; within a slot by the node that the hint is for. Engines keep them apart
-// from the node's own records: no leaf sum and no count has a share of them.
+// Hints are copies that this node keeps for other nodes. They follow the ring's slots, in as many
+// slots again and in the same order. Within a slot they sort by the node that they are for. Engines
+// keep them apart from the node's own records: no leaf sum or count includes them.
 inline constexpr uint32_t kEngineSlots = 2 * kSlotCount;
 inline constexpr bool IsHint(const Position& position) { return position.slot >= kSlotCount; }
 inline constexpr Position HintPosition(uint64_t node, const Position& key) {

@@ -31,13 +31,13 @@ inline constexpr uint8_t kRecordVersion = 5;
 inline constexpr uint8_t kRecordHasMark = 1;
 inline constexpr uint8_t kRecordHasValue = 2;
 inline constexpr uint8_t kRecordHasOutline = 4;
-// From this size on the strings of a key are large.
+// A key's strings count as large from this total size on.
 inline constexpr size_t kLargeObjectBytes = 64 << 10;
 
 struct RecordView {
   uint64_t version_hash = 0;
-  // The continuous mark: the birth of this node's own actor that may go on counting here, 0 for
-  // none. Local, never replicated.
+  // The mark: the birth under which this node may continue counting here, 0 for none. It is local,
+  // and never replicated.
   uint64_t mark = 0;
   bool has_value = false;
   uint32_t db = 0;
@@ -70,7 +70,7 @@ void EndRecord(size_t begin, size_t end, uint64_t version_hash, std::string* ima
 // Whether the object's record has an outline and pieces.
 bool NeedsPieces(const Object& object);
 
-// A large record that is made a piece at a time. Its head and outline are always valid.
+// A large record that is built one piece at a time. Its head and outline are always valid.
 class RecordDraft {
  public:
   // A record that is complete.
@@ -81,7 +81,7 @@ class RecordDraft {
 
   const Bytes& image() const { return image_; }
   bool done() const { return next_piece_ == record_.CountPieces(); }
-  // Fills at least so many more bytes, or the rest.
+  // Fills at least this many more bytes, or the rest.
   void Fill(size_t bytes);
   // Fills the image up to the end of this part of it.
   void FillThrough(std::string_view part);
@@ -100,7 +100,7 @@ class RecordDraft {
   size_t next_piece_ = 0;
 };
 
-// Reads the head and finds the parts; kCorrupt when they are not there. Does not check the
+// Reads the head and finds the parts. Returns kCorrupt if any is missing. Does not check the
 // checksum.
 Result<RecordView> ParseRecord(std::string_view image);
 

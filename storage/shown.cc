@@ -7,10 +7,10 @@
 namespace cartwheel {
 namespace {
 
-// Adds to a number what another counter of its base has more.
+// Adds to a number the additions that only another counter of its base has.
 void Join(const Boxed<Counter>& other, Sibling* number) {
   if (!other) return;
-  // An emptied number has no value. Its parts count again if a sibling turns up that lives on.
+  // An emptied number has no value. Its parts count again if a live sibling turns up.
   const auto value = ParseAmount(number->bytes);
   Counter joined = number->counter ? *number->counter : Counter{.base = number->base()};
   const CounterParts own = joined.parts;
@@ -25,7 +25,7 @@ void Unite(const Sibling& other, Sibling* number) {
   NoteReplacing(other, &number->replaces);
   if (number->kind == Kind::kValue || other.kind != Kind::kValue)
     return Join(other.counter, number);
-  // A node has emptied the newer one, before it heard of the later expiry that the other one has.
+  // A node emptied the newer sibling before it heard of the other's later expiry.
   const Boxed<Counter> emptied = std::exchange(number->counter, Counter{.base = other.base()});
   if (other.counter) number->counter = other.counter;
   number->kind = other.kind;

@@ -1,5 +1,5 @@
-// Shown: what clients see of the siblings that are stored. Siblings that count on from one base are
-// one number to them (storage/counter/counter.h). All others are versions of their own.
+// Shown: how clients see the stored siblings. They see siblings that count from one base as one
+// number (storage/counter/counter.h). Every other sibling is a version of its own.
 #pragma once
 
 #include "storage/counter/counter.h"
@@ -7,19 +7,18 @@
 
 namespace cartwheel {
 
-// Whether clients see this sibling of the object as a version: it lives, and no newer twin stands
-// for it.
+// Whether clients see this sibling as a version: it is live, and has no newer twin.
 bool IsShown(const Object& object, const Sibling& sibling, const View& view);
 
-// Makes one sibling of those that count on from one base: the newest, with what the others have
-// more, and with the expiry that they share. What replaces the result replaces them all. Never for
-// what is stored: two nodes would unite them in different ways.
+// Unites the siblings that count from one base. The newest stays, and gets the others' extra parts
+// and their shared expiry. A write that replaces the result replaces them all. Never store the
+// result: two nodes would unite them in different ways.
 void UniteCounters(Object* object, const View& view);
 
-// The counter that an INCR of this number goes on with. Nothing if the value cannot be added up.
+// The counter that an INCR of this number continues. Nothing if the value cannot be added up.
 Boxed<Counter> CounterOf(const Sibling& number);
-// The counter that the first INCR of a key begins with. If an earlier number has expired, a node
-// whose clock is behind may still count on in that one. The new base keeps the two apart.
+// The counter for the first INCR of a key. If an earlier number has expired, a node whose clock is
+// behind may still add to it. The new base keeps the two apart.
 Counter NewCounter(const Object& object, const View& view);
 
 }  // namespace cartwheel

@@ -1,6 +1,6 @@
-// SiblingCopy: what RENAME, COPY and MOVE carry of a string: the value and the expiry of every live
-// version. Not their dots: where they arrive they become versions of their own, which replace what
-// was there (Replica::MintSiblings).
+// SiblingCopy: the value and the expiry of one live version of a string. RENAME, COPY and MOVE
+// carry these, without the dots. At the destination the copies become new versions, which replace
+// the old ones (Replica::MintSiblings).
 //
 // Grammar (varint, bytes as in base/coding.h):
 //   copies := count { expires_at_ms:varint bytes }    newest first, at least one
@@ -17,14 +17,14 @@
 
 namespace cartwheel {
 
-// An object has no more siblings that are copied; the option siblings-max ends there.
+// The most siblings that are copied of one object. Also the maximum of the option siblings-max.
 inline constexpr uint64_t kMostCopies = 1'000'000;
 
 struct SiblingCopy {
   int64_t expires_at_ms = 0;  // wall clock, 0: never
   Bytes bytes;
-  // Of a number that goes on under the same key: what it grew from, and what INCRs have added
-  // since. Encoded copies have none, so a number begins anew where they arrive.
+  // For a number that continues under the same key: its counter, and the amount that INCRs have
+  // added since. Encoded copies have neither, so a number begins anew at its destination.
   Boxed<Counter> counter = {};
   Amount added = 0;
 
@@ -36,7 +36,7 @@ struct SiblingCopy {
 std::vector<SiblingCopy> CopiesOf(const Object& object, const View& view);
 
 Rope EncodeCopies(std::span<const SiblingCopy> copies);
-// kInvalid for what EncodeCopies would not have written.
+// Returns kInvalid for bytes that EncodeCopies would not have written.
 Result<std::vector<SiblingCopy>> DecodeCopies(const Bytes& bytes);
 
 }  // namespace cartwheel

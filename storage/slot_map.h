@@ -1,6 +1,6 @@
-// SlotMap: an ordered map from positions, as a small B-tree per slot. Keys spread evenly over the
-// slots, so that most searches end in the first node; many keys in one slot (hash tags) cost what
-// any B-tree costs. One thread writes; several may read what nobody writes.
+// SlotMap: an ordered map from positions, with a small B-tree for each slot. Keys spread evenly
+// over the slots, so most searches end in the first node. Many keys in one slot (hash tags) cost as
+// much as in any B-tree. One thread writes. While no thread writes, several may read.
 #pragma once
 
 #include <absl/container/btree_map.h>

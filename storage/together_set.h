@@ -13,7 +13,7 @@ namespace cartwheel {
 class TogetherSet {
  public:
   static constexpr uint32_t kMostRanges = 64;
-  static constexpr uint32_t kDatabases = 65536;  // their numbers are below
+  static constexpr uint32_t kDatabases = 65536;  // database numbers are below this
 
   TogetherSet() = default;  // none
   TogetherSet(uint32_t first, uint32_t last) : ranges_{{first, last}} {}
@@ -26,7 +26,7 @@ class TogetherSet {
     }
     return false;
   }
-  // The shortest text for it: the same for equal sets.
+  // The shortest text for the set. Equal sets have the same text.
   std::string ToString() const;
   bool operator==(const TogetherSet&) const = default;
 
