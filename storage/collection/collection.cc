@@ -115,7 +115,7 @@ std::optional<double> Collection::GetScore(std::string_view name) {
   return ScoreOf(*bytes);
 }
 
-// What the first write of a program does to the rest of the key.
+// Prepares the rest of the key for a program's first write.
 void Collection::Begin() {
   if (begun_) return;
   begun_ = true;
@@ -123,7 +123,7 @@ void Collection::Begin() {
   if (std::exchange(has_ended_, false)) DeleteAll(ended_ms_, object_, events_);
   EndValues(object_, events_);
   EndOtherKinds(kind_, object_, events_);
-  // An EXPIRE that has met a DEL must not end the key's next life.
+  // An EXPIRE that was concurrent with a DEL must not end the key's next life.
   if (Count() == 0 && expires_at_ms() != 0 && LacksNothing(*object_, *object_)) {
     ChangeElement(ElementKind::kExpiry, {}, std::nullopt, object_, events_);
   }
@@ -258,7 +258,7 @@ Collection::Cursor Collection::AtPlace(Order order, const ElementTable& table,
   return cursor;
 }
 
-// Bare elements have no rank. Few collections have any, and not for long.
+// Bare elements (without entries) have no rank. Few collections have any, and not for long.
 bool Collection::RanksAreThoseOf(const ElementTable& table) const {
   return table.size() == Count();
 }

@@ -1,12 +1,12 @@
 // Collection: the elements of one key, as programs read and change them. A program asks for one
-// element, or walks from a place in an order; it never takes all elements into its hands. So it
-// does not notice how they are stored.
+// element, or walks from a place in an order. It never holds all elements at once, so it does not
+// depend on how they are stored.
 //
 //   Collection cart(ElementKind::kHash, view, &object, &events);
 //   cart.Put("book", "1");
 //   for (auto at = cart.First(); !at.AtEnd(); at.Next()) Use(at.name(), at.value());
 //
-// Several entries of an element are shown as one: the newest, or the number that they add up to.
+// If an element has several entries, programs see the newest, or the number that they add up to.
 #pragma once
 
 #include <cstddef>
@@ -24,8 +24,8 @@ namespace cartwheel {
 
 class Collection {
  public:
-  // Without `events` the collection is only read. With `events`, elements that are flushed or have
-  // expired may end here.
+  // Without `events` the collection is read-only. With `events`, the constructor may end elements
+  // that are flushed or have expired.
   Collection(ElementKind kind, const View& view, Object* object, Events* events = nullptr);
   ElementKind kind() const { return kind_; }
   bool MayChange() const { return events_ != nullptr; }
@@ -33,27 +33,27 @@ class Collection {
   void set_meter(WorkMeter* meter) { meter_ = meter; }
 
   // --- one element
-  // Views last until the next call of the collection. A name may be such a view, a value may not.
+  // Views last until the next call of the collection. You may pass one as a name, not as a value.
   size_t Count() const;
   bool Has(std::string_view name) const { return !ElementOf(name).entries.empty(); }
   std::optional<std::string_view> Get(std::string_view name);
   std::optional<double> GetScore(std::string_view name);
   void Put(std::string_view name, std::string_view value = {});
   void PutScore(std::string_view name, double score);
-  // Puts a number that is `amount` more than what is shown. What two sides of a partition add to a
-  // number adds up. If `amount` is nothing, or the sum is no plain decimal, it is a plain value.
+  // Puts `sum`, which is `amount` more than the shown number. Additions on two sides of a network
+  // partition add up. If `amount` is nothing, or the sum is no plain decimal, puts a plain value.
   void PutSum(std::string_view name, std::string_view sum, std::optional<Amount> amount);
   void PutScoreSum(std::string_view name, double sum, std::optional<Amount> amount);
-  // Removes an element. The key goes with its last one. False if there is no such element.
+  // Removes an element, and the key with its last element. Returns false if it is not there.
   bool Remove(std::string_view name);
 
   // --- what nodes knew when they wrote. Streams need it: a group must not skip an entry that comes
-  // from the other side of a partition.
+  // from the other side of a network partition.
   // All versions of an element, newest first.
   auto VersionsOf(std::string_view name) const { return ElementOf(name).entries; }
   // All events on the key that this replica has seen.
   const CausalContext& seen() const { return object_->context; }
-  // Who mints the events of this program, which must be allowed to change the collection.
+  // The actor that mints this program's events. Requires MayChange().
   const Actor& minter() const { return events_->next.actor; }
 
   // --- one element of a list, whose name is its place (storage/collection/list_place.h)
@@ -71,18 +71,18 @@ class Collection {
    public:
     bool AtEnd() const { return place_ == table_->end(); }
     void Next();
-    // So many elements further, or to the end.
+    // Moves this many elements further, or to the end.
     void Skip(size_t count);
-    // False at the first element: the cursor stays there. From the end it goes to the last one.
+    // At the first element, returns false and stays. From the end, moves to the last element.
     bool Back();
 
     // Views last until the next call of the collection or the cursor.
     std::string_view name();
     std::string_view value();
     double score();
-    // Of the newest version.
+    // The dot of the newest version.
     Dot dot() const;
-    // HSCAN goes on with the hash of the name, which several names may have.
+    // The hash of the name, from which HSCAN continues. Several names may share it.
     uint64_t hash() const { return table_->At(place_).key.order; }
     // How many elements come before it in the order.
     size_t rank() const { return collection_->RankOf(*this); }
@@ -101,22 +101,22 @@ class Collection {
   };
 
   Cursor First(Order order = Order::kName) { return AtRank(0, order); }
-  // At the end if there are not so many.
+  // Returns the end if the rank is too high.
   Cursor AtRank(size_t rank, Order order = Order::kName);
-  // The first element whose hash is that or greater.
+  // The first element whose hash is at least `hash`.
   Cursor AtHash(uint64_t hash);
   // The first element at or behind an identifier.
   Cursor AtIdentifier(std::string_view identifier);
   // The first element at or behind a score and a name.
   Cursor AtScore(double score, std::string_view name = {});
-  // Puts an element of a list before that of the cursor, or behind all if it is at the end.
+  // Inserts a list element before the cursor's. If the cursor is at the end, appends it.
   void InsertBefore(const Cursor& next, std::string_view value);
-  // An element in an order; at the end if it is not there.
+  // The element's place in an order, or the end if it is not there.
   Cursor Find(std::string_view name, Order order = Order::kName);
 
   // --- the key
   int64_t expires_at_ms() const;
-  // Leaves a tombstone if the key's time is over, or if nothing is left of it.
+  // Leaves a tombstone if the key has expired, or if nothing is left of it.
   void DeleteIfOver();
   void SetExpiry(int64_t expires_at_ms);
 
@@ -141,9 +141,9 @@ class Collection {
   Object* object_;
   Events* const events_;
   WorkMeter* meter_ = nullptr;
-  Boxed<Object> own_;       // `object_`, if it is only read and some of its elements have ended
-  bool has_ended_ = false;  // the whole key; its first write deletes it
-  int64_t ended_ms_ = 0;    // when it ended, or some of its elements
+  Boxed<Object> own_;       // a copy for `object_`, if it is read-only and some elements have ended
+  bool has_ended_ = false;  // the whole key has ended; the first write deletes it
+  int64_t ended_ms_ = 0;    // when the key or some of its elements ended
   bool begun_ = false;      // something was written
   std::string room_;        // for a value that several entries add up to
   // The order by score is derived: it is never stored, sent or hashed.

@@ -71,7 +71,7 @@ const Entry* Element::Find(const Dot& dot) const {
 }
 
 size_t ActorIndex::Note(const Actor& actor) {
-  // Most often it is one of the latest.
+  // Most often the actor is one of the latest.
   for (size_t i = actors_.size(); i-- > 0;) {
     if (actors_[i] == actor) return i;
   }

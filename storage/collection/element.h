@@ -1,5 +1,5 @@
-// Element: what stands under one name in a collection, and its bytes. Its entries are what siblings
-// are to a string: the versions that no other known version has replaced.
+// Element: the data under one name in a collection, and its encoding. Its entries correspond to the
+// siblings of a string: they are the versions that no other known version has replaced.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -16,8 +16,8 @@
 
 namespace cartwheel {
 
-// Elements of one kind have an order of their own. A key has two kinds if clients used it for two
-// types on two sides of a partition.
+// Each kind of element has its own order. A key has two kinds if clients used it for two types on
+// two sides of a network partition.
 enum class ElementKind : uint8_t {
   kExpiry = 0,  // the expiry of the key: one element without a name
   kHash = 1,
@@ -34,11 +34,11 @@ struct Entry {
   // The expiry that the key had when the entry was written, 0: never. It holds if a concurrent DEL
   // took the key's own expiry away.
   int64_t expires_at_ms = 0;
-  std::string_view value = {};  // somebody else's bytes
+  std::string_view value = {};  // a view: the entry does not own the bytes
   Boxed<Counter> counter = {};
 
-  // What a number grew from (storage/counter/counter.h). Only programs write elements, and no
-  // program runs twice. So the dot of a plain write names it, as an operation does for a string.
+  // The base from which a number grew (storage/counter/counter.h). Only programs write elements,
+  // and no program runs twice. So a dot can name the base, as an operation does for a string.
   uint64_t base() const;
   bool NewerThan(const Entry& other) const {
     return time != other.time ? time > other.time : dot > other.dot;
@@ -61,7 +61,7 @@ class ActorIndex {
  public:
   size_t size() const { return actors_.size(); }
   const Actor& operator[](size_t index) const { return actors_[index]; }
-  // The number of an actor, which may be a new one.
+  // Returns the number of an actor. Adds the actor if it is new.
   size_t Note(const Actor& actor);
 
   void Encode(std::string* out) const;
@@ -72,30 +72,29 @@ class ActorIndex {
   std::vector<Actor> actors_;
 };
 
-// By the hash of its name, or by its identifier, which has 8 bytes or more. A view of the name.
+// Sorts by the name's hash, or by an identifier of 8 bytes or more. The key is a view of the name.
 ElementKey KeyOf(ElementKind kind, std::string_view name);
 bool IsNameOf(ElementKind kind, std::string_view name);
 bool IsKeyOf(ElementKind kind, const ElementKey& key);
 double ScoreOf(std::string_view value);
 // Scores are doubles of 8 bytes, and no NaN. Members of sets have no value.
 bool IsValueOf(ElementKind kind, std::string_view value);
-// A view of the key, or of the room.
+// Returns a view of the key, or of `room`.
 std::string_view NameOf(ElementKind kind, const ElementKey& key, std::string* room);
 
-// 64 bits for the sum of a collection. The dots say all about the entries. Indices of actors play
-// no part.
+// The element's share of the collection's sum. Dots identify the entries, so their values are not
+// hashed. Indices of actors play no part.
 uint64_t ElementHash(ElementKind kind, const ElementKey& key, const Element& element);
 uint64_t ContextHash(const CausalContext& context, uint64_t seed);
 
 // Grammar:
 //   element := count:varint { entry } [runs when count & 1]       count: twice that of the entries
-//   entry := flags:byte actor:varint counter:varint time:fixed64 [expires_at_ms:varint when flags &
-//   1]
-//            [counter when flags & 2] value
+//   entry := flags:byte actor:varint counter:varint time:fixed64
+//            [expires_at_ms:varint when flags & 1] [counter when flags & 2] value
 //   runs := count:varint { actor:varint first:varint more:varint }
 // An entry's counter is that of storage/object.h, with all actors in full.
 void EncodeElement(const Element& element, ActorIndex* actors, std::string* out);
-// Takes only what EncodeElement writes. The values are views of the bytes.
+// Accepts only EncodeElement's form. The values are views of the bytes.
 bool DecodeElement(std::string_view bytes, const ActorIndex& actors, Element* element);
 void EncodeRuns(const CausalContext& context, ActorIndex* actors, std::string* out);
 bool DecodeRuns(Reader* reader, const ActorIndex& actors, CausalContext* context);

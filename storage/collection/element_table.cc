@@ -43,7 +43,7 @@ class Block {
   const char* orders() const { return bytes_.data() + kCountBytes; }
   const char* ends() const { return orders() + count() * kOrderBytes; }
   std::string_view data() const { return bytes_.substr(HeadBytes(count())); }
-  // Where the bytes of the element begin; those of the one behind the last are the end.
+  // Where the element's bytes begin. For index == count(), the end of the data.
   size_t BeginOf(size_t index) const {
     if (index == 0) return 0;
     const size_t all = count();
@@ -74,7 +74,7 @@ class Block {
     }
     return from;
   }
-  // Whether all is where it should be, and in order.
+  // Whether all offsets are valid and the keys are in order.
   bool IsSound() const {
     if (bytes_.size() < kCountBytes || count() == 0 || bytes_.size() < HeadBytes(count())) {
       return false;
@@ -98,7 +98,7 @@ class Block {
   std::string_view bytes_;
 };
 
-// Some elements of a block that follow each other.
+// Consecutive elements of a block.
 struct Slice {
   Block block;
   size_t from;
@@ -138,7 +138,7 @@ std::string BlockOf(std::initializer_list<Slice> slices) {
     const std::string_view bytes = slice.data();
     std::memcpy(data + written, bytes.data(), bytes.size());
     written += bytes.size();
-    // The last one of the block has no end.
+    // The block's last element has no end.
     if (end < data) SetFixed16(end, written);
     end += kEndBytes;
   }
@@ -229,7 +229,7 @@ ElementTable::Element ElementTable::At(Place place) const {
   return Block(blocks_[place.block]).At(place.index);
 }
 
-// Puts blocks in the place of `dropped` ones. Those that are empty are left out.
+// Replaces `dropped` blocks with `blocks`. Leaves out empty ones.
 void ElementTable::Replace(size_t block, size_t dropped, std::vector<std::string> blocks) {
   std::erase(blocks, std::string());
   const auto begin = blocks_.begin() + static_cast<ptrdiff_t>(block);
@@ -274,7 +274,7 @@ void ElementTable::PutAt(Place place, const ElementKey& key, std::string_view da
     return;
   }
   const bool exists = IsAt(place, key);
-  // A new element goes behind the last one of a block rather than before the first one of the next.
+  // Between two blocks, a new element goes to the end of the first.
   if (!exists && place.index == 0 && place.block > 0) {
     --place.block;
     place.index = Block(blocks_[place.block]).count();
@@ -297,7 +297,7 @@ void ElementTable::PutAt(Place place, const ElementKey& key, std::string_view da
   }
   const size_t middle = count / 2;
   Replace(place.block, 1, {BlockOf({{block, 0, middle}}), BlockOf({{block, middle, count}})});
-  // The views that were given may be into the block that is gone.
+  // The caller's views may point into the block that was just replaced.
   const Element copy = added.block.At(0);
   Put(copy.key, copy.data);
 }

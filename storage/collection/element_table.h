@@ -21,7 +21,7 @@
 
 namespace cartwheel {
 
-// Where an element stands: by `order`, then by the bytes of `rest`.
+// Elements sort by `order`, then by the bytes of `rest`.
 struct ElementKey {
   uint64_t order = 0;
   std::string_view rest = {};
@@ -33,7 +33,7 @@ class ElementTable {
  public:
   static constexpr size_t kBlockBytes = 4080;
 
-  // Of one element, until the table changes.
+  // The place of one element. Valid until the table changes.
   struct Place {
     size_t block = 0;
     size_t index = 0;
@@ -45,7 +45,7 @@ class ElementTable {
   };
 
   ElementTable() = default;
-  // From elements in their order.
+  // The elements must be sorted.
   explicit ElementTable(std::span<const Element> elements);
 
   size_t size() const { return size_; }
@@ -59,9 +59,9 @@ class ElementTable {
   Place After(Place place) const;
   // `place` is not the first one.
   Place Before(Place place) const;
-  // So many elements further, or the end.
+  // The place `count` elements further, or the end.
   Place Skip(Place place, size_t count) const;
-  // How many elements stand before the place; and back.
+  // How many elements come before the place. AtRank is the inverse.
   size_t RankOf(Place place) const;
   Place AtRank(size_t rank) const { return Skip({}, rank); }
   // `place` is not the end. The views last until the table changes.
@@ -78,7 +78,7 @@ class ElementTable {
   void EraseAt(Place place);
 
   void Encode(std::string* out) const;
-  // Takes only what Encode writes. Checks all but `data`. Into an empty table.
+  // Decodes into an empty table. Accepts only Encode's form, and checks all but `data`.
   bool Decode(Reader* reader) { return Read(reader, true); }
   // For bytes that this node has written and that are intact. It costs the same for any number of
   // elements in a block.

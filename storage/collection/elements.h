@@ -1,5 +1,5 @@
-// Elements: what a collection adds to its key's object. The object's context belongs to the whole
-// collection: it is what DESIGN calls `known`.
+// Elements: the part that a collection adds to its key's object. All elements share the object's
+// context.
 //
 // An object whose key is a string has no elements. So strings pay nothing for this.
 #pragma once
@@ -32,17 +32,17 @@ class Elements {
   // The same for the siblings alone.
   CausalContext sibling_cover;
 
-  // All elements of a kind, also those that have only a cover; nullptr for none.
+  // All elements of a kind, including those that have only a cover; nullptr for none.
   const ElementTable* Find(ElementKind kind) const;
   // How many elements of the kind have entries.
   size_t Count(ElementKind kind) const;
   bool HasEntries() const;
   bool empty() const { return groups_.empty() && cover.empty() && sibling_cover.empty(); }
 
-  // The views in it last until the elements change.
+  // The views in the result last until the elements change.
   Element Get(ElementKind kind, const ElementKey& key) const;
   Element At(ElementKind kind, ElementTable::Place place) const;
-  // Removes the element if it is empty. The views may be into these elements.
+  // If the element is empty, removes it. The arguments' views may point into these elements.
   void Set(ElementKind kind, const ElementKey& key, const Element& element);
 
   // Calls visit(kind, key, element) for all elements.
@@ -70,7 +70,7 @@ class Elements {
     return names;
   }
 
-  // Whether some elements may have covers, or entries that the object's context lacks.
+  // Whether some elements may have covers, or strays: entries whose dots the context lacks.
   bool HasCovers() const { return covered_ > 0; }
   bool MayHaveStrays() const { return strays_; }
   void NoteStrays() { strays_ = true; }
@@ -93,17 +93,17 @@ class Elements {
   // `sum` is that of the elements' hashes, `age` is latest - earliest. flags & 1: MayHaveStrays,
   // flags & 2: MayExpire. `covered` elements have covers, `bare` ones have nothing else.
   void Encode(std::string* out) const;
-  // Takes only what Encode writes. `context` is that of the object. Into empty elements.
+  // Decodes into empty elements. Accepts only Encode's form. `context` is the object's.
   bool Decode(Reader* reader, const CausalContext& context);
   // For bytes that this node has written and that are intact: does not look at single elements.
   bool DecodeIntact(Reader* reader);
 
-  // However they are stored.
+  // Ignores how the elements are stored.
   bool operator==(const Elements& other) const;
 
  private:
   bool DecodeHead(Reader* reader);
-  // Whether the head tells the truth, and every element is what EncodeElement writes.
+  // Whether the head matches the elements, and every element has EncodeElement's form.
   bool IsSound(const CausalContext& context) const;
 
   struct Group {

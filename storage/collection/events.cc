@@ -30,9 +30,8 @@ void ChangeElement(ElementKind kind, const ElementKey& key, std::optional<Entry>
     entry->time = events->time;
     changed.entries.push_back(*std::move(entry));
   }
-  // What the minter knew must not join the delta's context. It also names events of other elements.
-  // A receiver that lacks these would take them for dead, and would delete their entries
-  // everywhere.
+  // The minter's context must not join the delta's: it also names events of other elements. A
+  // receiver that lacks these would take them for dead, and would delete their entries everywhere.
   Object* delta = &events->delta;
   Elements* sent = ElementsOf(delta);
   delta->context.Add(dot);
@@ -66,7 +65,7 @@ void ReplaceAll(Sibling&& sibling, Object* object, Events* events) {
   sibling.operation = events->operation++;
   sibling.replaces = ReplacedWith(*object);
   Object next;
-  // The delta has every effect of these events: all of them are dead now.
+  // The new delta replaces the earlier events' delta: all their effects are dead now.
   CausalContext seen = SeenIn(*object);
   next.context = std::move(object->context);
   next.context.Add(sibling.dot);
@@ -89,13 +88,13 @@ void RemoveLast(ElementKind kind, const ElementKey& key, Object* object, Events*
 }
 
 void DeleteEmpty(Object* object, Events* events) {
-  // A replica that lacks nothing leaves a tombstone alone, which is smaller.
+  // If the replica lacks nothing, it leaves just a tombstone, which is smaller.
   if (LacksNothing(*object, *object)) return DeleteAll(0, object, events);
   if (object->elements && object->elements->Count(ElementKind::kExpiry) != 0) {
     ChangeElement(ElementKind::kExpiry, {}, std::nullopt, object, events);
   }
   if (!object->siblings.empty()) return;
-  // Without a tombstone nobody would forget the key.
+  // Without a tombstone the replicas would never forget the key.
   Sibling tombstone;
   tombstone.dot = events->Mint();
   tombstone.time = events->time;

@@ -1,5 +1,5 @@
-// Events: what programs do to a key that holds a collection. An event changes one element, or
-// replaces all that the key has. It mints one dot, also when it removes. It ends only what its
+// Events: the changes that programs make to a collection's key. An event changes one element, or
+// replaces the whole key. It mints one dot, even for a removal. It ends only the writes that its
 // minter has seen, so an add survives a concurrent remove.
 //
 // Each event is applied to the minter's object, and added to a delta. The other replicas merge the
@@ -16,8 +16,8 @@ namespace cartwheel {
 
 // The events of one program on one key.
 struct Events {
-  Dot next;                // of the next one
-  uint64_t time = 0;       // of all; later than that of all entries and siblings they replace
+  Dot next;                // the dot of the next event
+  uint64_t time = 0;       // of all events; later than all entries and siblings they replace
   uint64_t operation = 0;  // for siblings
   Object delta = {};
 
@@ -29,20 +29,20 @@ struct Events {
   }
 };
 
-// Replaces an element's entries by a new one, or by nothing. The entry gets its dot and its time
-// here. Its counter must know of `events->next` already.
+// Replaces an element's entries with a new one, or with nothing. Sets the entry's dot and time. The
+// entry's counter must already know `events->next`.
 void ChangeElement(ElementKind kind, const ElementKey& key, std::optional<Entry> entry,
                    Object* object, Events* events);
 
-// Completes an object that has replaced all of another one, of which `seen` had been seen. Some of
-// that may be dead here although the context lacks it.
+// Completes `next`, which has replaced a whole object that had seen `seen`. The dots of `seen` that
+// its context lacks are dead, too, so they become its cover.
 void CoverReplaced(CausalContext seen, uint64_t time, Object* next);
 
 // Replaces all elements and siblings by one sibling: SET, or DEL with a tombstone. It costs the
 // same for any number of elements.
 void ReplaceAll(Sibling&& sibling, Object* object, Events* events);
-// DEL. If the key has ended, `ended_ms` says when: a later number must not add up with one that
-// ended (storage/counter/counter.h).
+// DEL. If the key has ended, `ended_ms` says when. This keeps a later number from adding up with
+// the one that ended (storage/counter/counter.h).
 void DeleteAll(int64_t ended_ms, Object* object, Events* events);
 
 // Removes the last element that this replica has, and the key with it. Unlike DEL it spares
@@ -56,7 +56,7 @@ void DeleteEmpty(Object* object, Events* events);
 void EndValues(Object* object, Events* events);
 
 // Ends the elements of all other kinds, one by one. A key has some if clients used it for two types
-// on two sides of a partition.
+// on two sides of a network partition.
 void EndOtherKinds(ElementKind kind, Object* object, Events* events);
 
 // EXPIRE, or PERSIST with 0. The expiry belongs to the key and not to its elements.

@@ -8,7 +8,7 @@
 namespace cartwheel {
 namespace {
 
-// The place of an element in an empty list is near it.
+// The first element of a list gets a place near this.
 constexpr uint64_t kMiddle = uint64_t{1} << 63;
 
 void AppendNumber(std::string* out, uint64_t order) { PutFixed64(out, __builtin_bswap64(order)); }
@@ -25,7 +25,7 @@ std::string MakePlace(uint64_t order, const Actor& who, uint64_t number) {
   return place;
 }
 
-// The 8 bytes from `begin` on, filled up with zeros.
+// The 8 bytes from `begin` on, padded with zeros.
 uint64_t DigitAt(std::string_view place, size_t begin) {
   char digit[sizeof(uint64_t)] = {};
   if (begin < place.size()) place.copy(digit, sizeof(digit), begin);

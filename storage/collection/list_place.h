@@ -1,11 +1,11 @@
-// List places: the names of a list's elements. They are bytes that sort as the elements stand in
-// the list. Two sides of a partition never give out the same one. They have 16 bytes, but for those
-// of LINSERT, which may be longer.
+// List places: the names of a list's elements. They are bytes that sort in the order of the list.
+// Two sides of a network partition never choose the same place. A place has 16 bytes, but LINSERT
+// may make longer ones.
 //
 //   place := order:8 who:4 number:4     big endian
 //
-// `order` grows with the time when an element is put behind the others, and falls when it is put
-// before them. `who` and `number` come of the event's dot.
+// For an element put behind the others, `order` grows with the time. For one put before them, it
+// falls. `who` and `number` come from the event's dot.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@
 
 namespace cartwheel {
 
-// Behind the last place, and before the first one. An empty list has neither.
+// A new place behind `last`, or before `first`. For an empty list, pass an empty view.
 std::string PlaceBehind(std::string_view last, uint64_t time, const Dot& dot);
 std::string PlaceBefore(std::string_view first, uint64_t time, const Dot& dot);
 // Between two neighbours.

@@ -7,8 +7,9 @@
 namespace cartwheel {
 namespace {
 
-// What EXPIRE has said of the key. It ends what it saw, and what was written before its deadline.
-// It spares later entries: the other side of a partition may have begun the key anew.
+// The key's expiry, as EXPIRE set it. It ends the entries that EXPIRE saw, and those written before
+// the deadline. It spares later ones: the other side of a network partition may have begun the key
+// anew.
 struct OwnExpiry {
   explicit OwnExpiry(const Elements& elements) : exists(elements.Count(ElementKind::kExpiry) != 0) {
     if (!exists) return;
@@ -25,7 +26,7 @@ struct OwnExpiry {
   int64_t at_ms = 0;        // 0: never
   uint64_t ends_up_to = 0;  // hybrid time
 
-  // Whether the expiries that entries have noted count.
+  // Whether the entries' own expiries count.
   bool LeavesItToEntries() const { return !exists || may_be_outlived; }
   int64_t EndOf(const Entry& entry) const {
     if (exists && entry.time <= ends_up_to) return at_ms;
@@ -33,7 +34,7 @@ struct OwnExpiry {
   }
 };
 
-// Whether single entries have ended.
+// Decides whether single entries have ended.
 class Endings {
  public:
   Endings(const View& view, const Elements& elements)

@@ -1,6 +1,6 @@
-// Liveness: which elements of a key live, and until when. The expiry belongs to the key: its
-// elements end together. After a concurrent DEL there may be elements without it. Then each ends at
-// the time that it noted when it was written.
+// Liveness: which elements of a key are live, and until when. The expiry belongs to the key, so its
+// elements end together. A concurrent DEL may leave elements without the key's expiry. Each then
+// ends at the time that it noted when it was written.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace cartwheel {
 
-// What TYPE says. The first ones are numbered as ElementKind.
+// The answers of TYPE. The collections have the same numbers as in ElementKind.
 enum class KeyType : uint8_t {
   kNone = 0,
   kHash = 1,
@@ -26,17 +26,17 @@ enum class KeyType : uint8_t {
 // "hash", "none"
 std::string_view NameOf(KeyType type);
 
-// The type of the newest version that lives in the key.
+// The type of the key's newest live version.
 KeyType TypeOf(const Object& object, const View& view);
 
 inline bool IsAlive(const Object& object, const View& view) {
   return TypeOf(object, view) != KeyType::kNone;
 }
 
-// When the last element ends, 0: never. EXPIREs that did not know of each other leave the latest
-// one, and an expiry beats none.
+// When the last element ends, 0: never. Of concurrent EXPIREs the latest expiry wins, and an expiry
+// beats none.
 int64_t KeyExpiryOf(const Elements& elements);
-// The same of a collection, or of a string's newest version.
+// The same for a collection, or for a string's newest version.
 inline int64_t KeyExpiryOf(const Object& object) {
   if (object.elements) return KeyExpiryOf(*object.elements);
   return object.siblings.empty() ? 0 : object.siblings.front().expires_at_ms;
@@ -44,9 +44,9 @@ inline int64_t KeyExpiryOf(const Object& object) {
 
 // Whether DropEnded may find something.
 bool SomeMayHaveEnded(const View& view, const Elements& elements);
-// Drops the entries that have ended, but for those that end with the key. Returns the latest time
-// at which one of them expired, or 0. Without `events` the object must not be stored: what a
-// replica has seen and lacks must have been ended by an event.
+// Drops the entries that have ended, except those that end with the key. Returns the latest time at
+// which one of them expired, or 0. Without `events` the object must not be stored: only an event
+// may end an entry that a replica has seen.
 int64_t DropEnded(const View& view, Object* object, Events* events);
 
 }  // namespace cartwheel

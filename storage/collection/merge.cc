@@ -27,7 +27,7 @@ bool HasHeard(const CausalContext& heard, const Element& element, const Dot& dot
   return heard.Contains(dot) || element.cover.Contains(dot);
 }
 
-// What each side has heard is what it knows of every element.
+// `my_heard` and `their_heard` hold the dots that each side knows for all its elements.
 Element Merged(const Element& mine, const CausalContext& my_heard, const Element& theirs,
                const CausalContext& their_heard) {
   Element merged;
@@ -49,8 +49,8 @@ Element Merged(const Element& mine, const CausalContext& my_heard, const Element
   return merged;
 }
 
-// Whether `theirs` may end an entry of `mine` whose name it does not have. An event that put an
-// entry into `theirs` has changed no other element.
+// Whether `theirs` may end an entry of `mine` in an element that `theirs` lacks. An event that put
+// an entry into `theirs` has changed no other element.
 bool MayEndOthers(const CausalContext& context, const Elements& mine,
                   const CausalContext& their_heard, const Elements& theirs) {
   if (mine.MayHaveStrays()) return true;
@@ -65,7 +65,7 @@ bool MayEndOthers(const CausalContext& context, const Elements& mine,
   return fresh != ended;
 }
 
-// The names of `mine` that `theirs` does not have, and where a merge may change something.
+// The names of the elements that only `mine` has, and that a merge may change.
 std::vector<ElementName> ChangedAlone(const Elements& mine, const CausalContext& their_heard,
                                       const Elements& theirs) {
   return mine.NamesOf([&](ElementKind kind, const ElementKey& key, const Element& element) {
@@ -86,7 +86,7 @@ void MergeElements(const CausalContext& context, Elements* mine, const CausalCon
   if (mine->HasCovers() || MayEndOthers(context, *mine, their_heard, theirs)) {
     alone = ChangedAlone(*mine, their_heard, theirs);
   }
-  // Covers hold only what is not said already.
+  // A cover keeps only the dots that neither the context nor a wider cover has.
   const CausalContext known = Joined(context, their_context);
   mine->cover.Join(theirs.cover);
   mine->cover.Subtract(known);
@@ -109,7 +109,7 @@ Elements TakeElements(Object* object) {
   return elements;
 }
 
-// The siblings, with all that is known to be dead among them.
+// The siblings, with a context that includes all dots known to be dead among them.
 Object TakeSiblings(const Elements& elements, Object* object) {
   return {.context = Joined(Joined(object->context, elements.cover), elements.sibling_cover),
           .siblings = std::exchange(object->siblings, {})};

@@ -1,4 +1,4 @@
-// The merge of objects that have elements. It is that of strings, element by element: an entry
+// Merges objects that have elements. The rule is that of strings, element by element. An entry
 // survives if both sides have it, or if the side that lacks it has never heard of its dot.
 #pragma once
 
@@ -6,12 +6,12 @@
 
 namespace cartwheel {
 
-// What MergeInto (storage/object.h) does if one of the two has elements.
+// MergeInto (storage/object.h) calls this if one of the two objects has elements.
 void MergeCollections(Object* mine, Object&& theirs);
 
 // All events that the object has seen anywhere.
 CausalContext SeenIn(const Object& object);
-// How many elements two copies of a key do not have alike.
+// How many elements differ between two copies of a key.
 size_t DifferentElements(const Boxed<Elements>& a, const Boxed<Elements>& b);
 // Whether a merge of the other object would change nothing in the elements. The home of a key asks
 // this before it runs a program.
