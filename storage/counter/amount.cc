@@ -24,7 +24,7 @@ std::string_view TakeDigits(std::string_view* text) {
   return digits;
 }
 
-// All that follows the digits.
+// Parses the text that follows the digits.
 std::optional<int> ParseExponent(std::string_view text) {
   if (text.empty()) return 0;
   if (text[0] != 'e' && text[0] != 'E') return std::nullopt;
@@ -52,7 +52,7 @@ std::optional<Amount> ParseAmount(std::string_view text) {
   const std::optional<int> exponent = ParseExponent(text);
   if (digits.empty() || !exponent) return std::nullopt;
   if (unscaled + *exponent < 0) return 0;
-  const int kept = unscaled + *exponent + 1;  // the last one rounds
+  const int kept = unscaled + *exponent + 1;  // the last digit is for rounding
   digits.resize(static_cast<size_t>(kept), '0');
   Amount tenfold = 0;
   for (const char digit : digits) {

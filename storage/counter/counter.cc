@@ -25,7 +25,7 @@ bool IsLater(const CounterPart& a, const CounterPart& b) {
   return a.latest != b.latest ? a.latest > b.latest : a.sum > b.sum;
 }
 
-// The part in which the actor counts on. It has several if numbers met that began apart.
+// The part that the actor adds to. It has several if numbers that began apart have met.
 CounterPart* LatestOf(const Actor& actor, CounterParts* parts) {
   CounterPart* latest = nullptr;
   for (CounterPart& part : *parts) {

@@ -1,5 +1,5 @@
-// Counter coding: the bytes of a counter within those of an object, and what both codings share.
-// The grammar is in object.h. Only object_coding.cc needs this.
+// Counter coding: the bytes of a counter within an object or an element, and helpers that these
+// codings share. The grammar is in object.h.
 #pragma once
 
 #include <algorithm>
@@ -35,9 +35,9 @@ inline uint64_t FindActor(Actors actors, const Actor& actor) {
 }
 
 void WriteCounter(const Counter& counter, Actors actors, Writer* out);
-// Returns false for what WriteCounter would not have written.
+// Returns false for bytes that WriteCounter would not have written.
 bool ReadCounter(Reader* reader, Actors actors, Boxed<Counter>* counter);
-// For bytes that WriteCounter has written with so many actors.
+// Skips bytes that WriteCounter has written with this number of actors.
 void SkipCounter(Reader* reader, size_t actors);
 
 }  // namespace cartwheel
