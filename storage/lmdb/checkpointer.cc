@@ -9,15 +9,15 @@
 namespace cartwheel {
 namespace {
 
-// What one transaction writes at most, so that LMDB's dirty pages stay few.
+// The most bytes in one transaction, so that LMDB has few dirty pages.
 constexpr uint64_t kBatchBytes = 8 << 20;
-// How often a full disk is looked at again.
+// How often the thread checks a full disk again.
 constexpr std::chrono::seconds kRoomInterval{1};
 
-// Who waits for an answer goes first: on Linux a priority is the thread's own.
+// Lowers the priority, so that threads that answer clients go first. Linux sets it per thread.
 void YieldToOthers() {
   constexpr int kNice = 10;
-  (void)setpriority(PRIO_PROCESS, 0, kNice);  // 0: the calling thread; no harm if it may not
+  (void)setpriority(PRIO_PROCESS, 0, kNice);  // 0: the calling thread; a failure does no harm
 }
 
 tl::unexpected<Status> Stopped() { return Error(ErrorCode::kIo, "the checkpoint was stopped"); }
@@ -149,8 +149,8 @@ Result<void> Checkpointer::WriteBuffer(LogMark* mark) {
   lock.unlock();
   job.retired.reset();
   *mark = job.mark;
-  // The tree must never know more than the log: after a power loss it would show some of the writes
-  // that the log lost, and not others.
+  // The tree must never be ahead of the log. After a power loss it would show only some of the
+  // writes that the log lost.
   if (auto done = syncer_->WaitSynced(job.last_sequence); !done) return done;
   if (auto done = WriteAll(job); !done) return done;
   if (job.spare.has_value()) {
@@ -169,7 +169,7 @@ Result<void> Checkpointer::MakeSpare(const SegmentPlan& plan, const LogMark& mar
       return {};
     }
     if (segment.error().code != ErrorCode::kFull) return tl::unexpected(segment.error());
-    // The tree has what is in the old segments, and their room is needed now.
+    // The tree has the old segments' records, and the spare needs their room now.
     auto done = std::exchange(removed, true) ? WaitForRoom() : RemoveSegments(mark);
     if (!done) return done;
   }
@@ -225,7 +225,7 @@ Result<void> Checkpointer::WaitForGrowth() {
   return {};
 }
 
-// Gives up the reserve at first; when that was not enough, waits.
+// Gives up the reserve first. If that was not enough, waits.
 Result<void> Checkpointer::WaitForRoom() {
   if (!reserve_->full()) {
     reserve_->GiveUp();

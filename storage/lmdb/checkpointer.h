@@ -1,11 +1,10 @@
 // Checkpointer: the thread that writes frozen object buffers into the tree, in order, in synced
-// transactions of bounded size. Then it makes the next spare segment, removes the old segments and
-// frees buffers, so that the loop never pays for that. All public functions are for the loop's
-// thread.
+// transactions of bounded size. It then makes the next spare segment, removes the old segments and
+// frees buffers. So the loop never pays for that. All public functions are for the loop's thread.
 //
 //   idle --Start--> writing --(written)--> CleanUp --> cleaning --> idle
 //
-// While it writes it may need the loop: the map grows only while nobody reads (wants_growth).
+// While it writes, it may need the loop: the map grows only while no thread reads (wants_growth).
 #pragma once
 
 #include <atomic>
@@ -30,11 +29,11 @@ namespace cartwheel {
 
 struct CheckpointJob {
   std::shared_ptr<const ObjectBuffer> buffer;
-  LogMark mark;                      // once the buffer is written
+  LogMark mark;                      // stored once the buffer is written
   uint64_t last_sequence;            // in the buffer, which may hold more than the mark covers
-  std::optional<SegmentPlan> spare;  // to be made then
+  std::optional<SegmentPlan> spare;  // made after the buffer is written
   LeafChanges leaves;
-  std::shared_ptr<const ObjectBuffer> retired;  // one that nobody needs any more, freed first
+  std::shared_ptr<const ObjectBuffer> retired;  // no longer needed; freed first
 };
 
 struct CheckpointerOptions {
@@ -48,7 +47,7 @@ struct CheckpointerOptions {
 class Checkpointer {
  public:
   Checkpointer(CheckpointerOptions options, Tree* tree, LogSyncer* syncer, DiskReserve* reserve);
-  ~Checkpointer();  // leaves a running job after its present transaction
+  ~Checkpointer();  // stops a running job after its current transaction
   Checkpointer(const Checkpointer&) = delete;
   Checkpointer& operator=(const Checkpointer&) = delete;
 
@@ -59,13 +58,13 @@ class Checkpointer {
   void Grown();
 
   void Start(CheckpointJob job);  // kIdle -> kWriting
-  // kWritten -> kCleaning. Frees the buffer when nobody else has it.
+  // kWritten -> kCleaning. Frees the buffer unless it is still shared.
   void CleanUp(std::shared_ptr<const ObjectBuffer> buffer);
   std::optional<Segment> TakeSpare();
-  // Waits until the phase, the state or wants_growth changes, at most so long.
+  // Waits until the phase, the state or wants_growth changes, at most for `limit`.
   void WaitForChange(JobPhase seen, std::chrono::microseconds limit);
 
-  // Entries of the present buffer that are in the tree.
+  // How many entries of the current buffer are in the tree.
   uint64_t progress() const { return progress_.load(std::memory_order_relaxed); }
   uint64_t checkpoints() const { return checkpoints_.load(std::memory_order_relaxed); }
 
@@ -88,7 +87,7 @@ class Checkpointer {
   std::atomic<uint64_t> progress_{0};
   std::atomic<uint64_t> checkpoints_{0};
 
-  std::mutex mutex_;  // over all below
+  std::mutex mutex_;  // guards all below
   std::condition_variable changed_;
   JobPhase phase_ = JobPhase::kIdle;
   CheckpointJob job_;

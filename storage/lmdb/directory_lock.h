@@ -1,5 +1,5 @@
-// DirectoryLock: one process per data directory, by flock on a file LOCK in it. Held until
-// destroyed; the kernel lets go of it when the process ends, however it ends.
+// DirectoryLock: allows one process per data directory, by flock on its file LOCK. The lock lasts
+// until destruction. The kernel releases it however the process ends.
 #pragma once
 
 #include <string>

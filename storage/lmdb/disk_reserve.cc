@@ -9,7 +9,7 @@ Result<void> DiskReserve::Restore(uint64_t free_in_tree) {
   if (!done && done.error().code != ErrorCode::kFull) return done;
   made_ = done.has_value();
   full_ = !made_ && free_in_tree < EnoughInTree();
-  // Part of it may have been reserved.
+  // Allocate may have reserved a part of the room.
   if (file && !made_) return files_->Remove(path());
   return {};
 }
@@ -17,7 +17,7 @@ Result<void> DiskReserve::Restore(uint64_t free_in_tree) {
 void DiskReserve::GiveUp() {
   const std::lock_guard<std::mutex> lock(mutex_);
   full_ = true;
-  // If that fails there is no more room than before, and whoever asked finds out.
+  // If the removal fails, the disk stays full, and the caller's next write finds that out.
   if (made_.exchange(false)) (void)files_->Remove(path());
 }
 

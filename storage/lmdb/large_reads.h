@@ -22,7 +22,7 @@ class LargeReads {
   const Bytes* Find(const Position& position) const;
   // The record was replaced.
   void Forget(const Position& position) { copies_.erase(position); }
-  // Between turns: drops the copies that nobody has asked for lately.
+  // Between turns: drops the oldest copy if it is unused, or if the copies take too much memory.
   void Trim();
 
  private:
@@ -30,7 +30,7 @@ class LargeReads {
   struct Copy {
     Bytes image;
     char* room = nullptr;
-    size_t pieces = 0;  // that are copied
+    size_t pieces = 0;  // copied so far
     bool complete = false;
     Clock::time_point asked;
   };

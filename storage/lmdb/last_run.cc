@@ -12,7 +12,7 @@ namespace cartwheel {
 namespace {
 
 constexpr std::string_view kName = "run";
-constexpr size_t kBootAt = 3;  // in what the checksum is over
+constexpr size_t kBootAt = 3;  // offset in the checksummed body
 constexpr size_t kRunBytes = 8 + kBootAt + kBootBytes + 8;
 
 std::string PathIn(const std::string& directory) { return directory + "/" + std::string(kName); }

@@ -1,14 +1,14 @@
-// LastRun: what a run leaves for the next one to know whether writes may have been lost in between:
-// the boot of the machine it ran under, whether its acknowledged writes were synced, whether it
-// ended cleanly, and whether it had to drop damaged records. One small file of fixed length,
-// written in place: what is torn counts as not clean.
+// LastRun: a note that tells the next run whether writes may have been lost in between. It names
+// the machine's boot. It says whether acknowledged writes were synced, whether the run ended
+// cleanly, and whether it dropped damaged records. It is one small file of fixed length, written in
+// place. A torn file counts as not clean.
 //
 //   run := checksum:fixed64 closed:byte synced:byte dropped:byte boot:36 bytes file:fixed64
 //
-// checksum is XXH3 over what follows it. A boot is what the kernel calls this boot of the machine;
-// zeros where that is not known. `file` is the inode of the file itself: a directory that was
-// restored from a copy has another, or a time that was set back, and may lack what was acknowledged
-// after the copy was made.
+// checksum is XXH3 over the bytes that follow it. `boot` is the kernel's boot id, or zeros if that
+// is unknown. `file` is the inode of the file itself. In a directory that was restored from a copy,
+// the inode differs or the time was set back. Such a directory may lack writes that were
+// acknowledged after the copy was made.
 #pragma once
 
 #include <optional>
@@ -21,24 +21,24 @@
 namespace cartwheel {
 
 struct LastRun {
-  bool closed = false;   // all of it is on the disk
+  bool closed = false;   // all writes of the run are on the disk
   bool synced = false;   // an acknowledged write was on the disk (fsync always)
-  bool dropped = false;  // records that were damaged, which may not be back yet
+  bool dropped = false;  // it dropped damaged records, which may not be back yet
   std::string boot;      // kBootBytes, or empty: unknown
   bool copied = false;   // the file is a copy of the one that was written; not stored
 };
 
 inline constexpr size_t kBootBytes = 36;
 
-// The present boot of the machine, empty when the kernel does not tell.
+// The machine's current boot id. Empty if the kernel does not tell it.
 std::string ReadBootId();
 
-// Nothing when there is none in the directory; a damaged one is a run of an unknown boot.
+// Returns nothing if the directory has no such file. A damaged file gives a run of unknown boot.
 Result<std::optional<LastRun>> ReadLastRun(FileSystem* files, const std::string& directory);
-// On the disk when it returns.
+// The note is on the disk when this returns.
 Result<void> WriteLastRun(FileSystem* files, const std::string& directory, const LastRun& run);
 
-// Why writes that the last run acknowledged may be missing now, empty when they are not.
+// Why writes that the last run acknowledged may be missing now. Empty if none can be.
 std::string WhatMayBeLost(const LastRun& run, std::string_view boot_now);
 
 }  // namespace cartwheel

@@ -7,7 +7,7 @@ namespace cartwheel {
 void LeafRow::Replace(const Position& position, const RecordHead& before, const RecordHead& after) {
   sums[position.high >> 60] += after.version_hash - before.version_hash;
   records += static_cast<uint64_t>(after.present) - static_cast<uint64_t>(before.present);
-  // Where it says 0 the record is damaged.
+  // If the count is 0 already, the record is damaged.
   if (before.has_value && counts[before.db] != 0) --counts[before.db];
   if (after.has_value) ++counts[after.db];
 }

@@ -1,6 +1,6 @@
-// LeafRow: what the tree keeps of one slot beside its records, to be read whole at a start: the
-// sums of version hashes by bucket, how many records it has, how many keys have a value in each
-// database, and the sums of fine leaves if the slot has those (storage/leaf_table.h).
+// LeafRow: the tree's summary of one slot, which a start reads whole. It has the sums of version
+// hashes by bucket, and the number of records. For each database it counts the keys with a value.
+// Some slots also have the sums of fine leaves (storage/leaf_table.h).
 //
 //   leaves: slot:2 bytes big-endian -> row
 //           slot:2 group:2 -> { sum:fixed64 } x 128    of fine leaves
@@ -26,7 +26,7 @@ struct LeafRow {
   uint64_t records = 0;
   std::map<uint32_t, uint64_t> counts;  // by db
 
-  // One record of the slot became another; the head of no record is an empty one.
+  // Replaces one record's share with another's. An empty head means "no record".
   void Replace(const Position& position, const RecordHead& before, const RecordHead& after);
 };
 
@@ -34,11 +34,11 @@ struct LeafRow {
 inline constexpr uint32_t kFineGroup = 128;
 using FineSums = std::array<uint64_t, kFineGroup>;
 
-// What a checkpoint does for the leaves beside adding the changes of its entries.
+// A checkpoint's work on the leaves, besides adding the changes of its entries.
 struct LeafChanges {
-  // The sums of these leaves are taken anew from their records (StorageEngine::Recount).
+  // The checkpoint recomputes these leaves' sums from their records (StorageEngine::Recount).
   std::set<Position> recounted;
-  std::set<uint16_t> fine_slots;  // that are to have fine leaves
+  std::set<uint16_t> fine_slots;  // slots that must have fine leaves
 };
 
 std::string EncodeRow(const LeafRow& row);

@@ -8,7 +8,7 @@
 namespace cartwheel {
 namespace {
 
-// Of a slot's row, or of a group of its fine leaves.
+// The key of a slot's row, or of a group of its fine leaves.
 struct RowKey {
   char bytes[4];
   size_t size;
@@ -111,7 +111,7 @@ int LeafWriter::Finish() {
   return Write(RowKey(slot).value(), EncodeRow(row_));
 }
 
-// The row of what the slot holds in this transaction, and its fine leaves if it is to have them.
+// Rebuilds the row from the slot's records in this transaction, with fine leaves if it needs them.
 int LeafWriter::RecountSlot() {
   row_ = {};
   row_.has_fine = changes_->fine_slots.contains(*slot_);

@@ -1,6 +1,6 @@
-// LeafWriter: keeps the leaf sums and value counts in the tree (storage/lmdb/leaf_row.h) true
-// within one transaction of a checkpoint. Its entries come in order, so that each row is read and
-// written once. The checkpoint thread's; functions return 0 or LMDB's error.
+// LeafWriter: updates the tree's leaf sums and value counts (storage/lmdb/leaf_row.h) within one
+// transaction of a checkpoint. The entries come in order, so it reads and writes each row once. For
+// the checkpoint thread. Functions return 0 or LMDB's error.
 #pragma once
 
 #include <lmdb.h>
@@ -21,9 +21,9 @@ class LeafWriter {
 
   // A record of the tree is about to change.
   int Replace(const Position& position, const RecordHead& before, const RecordHead& after);
-  // Writes the rows in hand: after the last record has changed.
+  // Writes the pending rows. Call it after the last record has changed.
   int Finish();
-  // All of changes->recounted; then the checkpoint is complete.
+  // Recounts all of changes->recounted, which completes the checkpoint.
   int RecountAll();
 
  private:

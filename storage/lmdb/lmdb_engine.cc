@@ -15,12 +15,12 @@ namespace {
 
 // How long one Flush may hold the loop up so that a checkpoint keeps pace.
 constexpr std::chrono::microseconds kLongestDelay{50'000};
-// During a checkpoint the next buffer takes so many bytes of large images. From half of that on
+// During a checkpoint the next buffer takes this many bytes of large images. From half of that on,
 // their writers wait for the checkpoint. At the bound the whole loop waits.
 constexpr uint64_t kMostLargeBytes = uint64_t{3} << 30;
-// Of a large image the head: a key has 64 KiB at most.
+// Enough for the head of a large image: a key has 64 KiB at most.
 constexpr size_t kPeekedBytes = 128 << 10;
-// So many positions are looked ahead for at once.
+// LookAhead prefetches for this many positions at once.
 constexpr size_t kMostLookedAhead = 64;
 // How often the log tries again on a full disk.
 constexpr std::chrono::milliseconds kLogRetry{250};
@@ -59,7 +59,7 @@ Result<std::optional<Found>> LmdbEngine::Locate(const Position& position,
     memo_ = Memo{position, HeadOf(image), damaged, true};
     return Found{image, 0, damaged, true};
   }
-  // Within a turn the tree stays as it is: what was looked at is not looked at again.
+  // The tree does not change within a turn, so a record's checksum is verified only once.
   const bool known = memo_.has_value() && memo_->position == position && !memo_->unread;
   const bool damaged = known ? memo_->damaged : stored->has_value() && !RecordIntact(image);
   memo_ = Memo{position, HeadOf(image), damaged};
@@ -68,8 +68,7 @@ Result<std::optional<Found>> LmdbEngine::Locate(const Position& position,
   return Found{image, 0, damaged};
 }
 
-// One pass for each place in memory that a look-up visits, so that it waits for all of them at
-// once.
+// One pass for each place in memory that a look-up visits, so that the cache misses overlap.
 void LmdbEngine::LookAhead(std::span<const Position> positions) const {
   const ObjectBuffer* const buffers[] = {active_.get(), frozen_.get(), settled_.get()};
   std::array<const ObjectBuffer::Entry*, kMostLookedAhead> entries;
@@ -130,8 +129,8 @@ void LmdbEngine::Apply(const Position& position, std::string_view image, uint64_
                        Image adopted) {
   if (!reads_.empty()) reads_.Forget(position);
   if (!memo_.has_value() || memo_->position != position) {
-    // Without the old record the leaf sums would be wrong for good: Flush ends the process.
-    // What is set aside is dropped because of what a scan met in the tree.
+    // Without the old record the leaf sums would stay wrong, so a failure here makes Flush fail. A
+    // drop may be for a damaged record that a scan met in the tree, so it reads the tree's copy.
     const ObjectBuffer* const settled = image.empty() ? nullptr : settled_.get();
     auto found = Locate(position, settled, true);
     if (found && !memo_.has_value()) found = Locate(position, settled);
@@ -147,8 +146,8 @@ void LmdbEngine::Apply(const Position& position, std::string_view image, uint64_
   RecordHead before = memo_->head;
   const bool has_fine = leaves_.HasFine(position.slot);
   if (damaged && has_fine) {
-    // The leaf's sum is taken anew below, the counts of a large slot are not: they have to believe
-    // the head, if it can be right.
+    // Recount below recomputes the leaf's sum, but not the counts of a large slot. So the counts
+    // trust the head, if it is plausible.
     before.has_value = before.has_value && leaves_.count(before.db, position.slot) != 0;
   }
   if (!damaged || has_fine) leaves_.Replace(position, before, after);
@@ -162,7 +161,7 @@ void LmdbEngine::Apply(const Position& position, std::string_view image, uint64_
     active_->Set(position, std::move(adopted), sequence);
   }
   memo_.reset();
-  // What a damaged record had added to the sums cannot be known from what is left of it.
+  // A damaged record no longer shows its share of the sums, so they need a recount.
   if (!damaged) return leaves_.Refine(*this);
   if (auto done = Recount(position); !done && state_) state_ = done;
 }
@@ -228,7 +227,7 @@ bool LmdbEngine::MayWritePart() const {
   return frozen_ == nullptr || active_->large_bytes() < kMostLargeBytes / 2 || Full();
 }
 
-// On a full disk the batch waits, and with it all that depends on its sequences.
+// On a full disk the batch waits, and so does all output that depends on its sequences.
 Result<void> LmdbEngine::WriteLog() {
   if (log_->full() && Clock::now() < log_retry_) return {};
   if (MayWritePart()) unsynced_parts_ += large_->AppendPart(log_.get());
@@ -275,21 +274,21 @@ Result<void> LmdbEngine::Recount(const Position& at) {
 }
 
 bool LmdbEngine::WantsFreeze() const {
-  // All parts of an image are behind the same checkpoint.
+  // All parts of an image must lie behind the same checkpoint.
   if (active_->empty() || !large_->empty()) return false;
-  // An eighth is left for the turn that comes to it.
+  // Leave an eighth of the buffer for the turn that reaches the bound.
   return active_->held_soon() >= options_.buffer_bytes - options_.buffer_bytes / 8 ||
          log_->segment_offset() >= options_.segment_bytes ||
          Clock::now() - active_since_ >= options_.checkpoint_interval;
 }
 
 // On a full disk the old segment may have had no room for the batch. The new one then begins with
-// records that the checkpoint holds, too: a replay may repeat them.
+// records that the checkpoint also holds. A replay may repeat them.
 Result<void> LmdbEngine::RollLog() {
   const std::shared_ptr<File> before = log_->file();
   written_ = log_->logged_sequence();
   if (auto done = log_->Roll(); !done) return done;
-  // Roll may have cut the old segment off, which must be durable before the new one is.
+  // Roll may have truncated the old segment. That must be durable before the new segment is.
   syncer_->Written(written_, before);
   large_->SegmentEnded();
   rolled_ = LogMark{written_, log_->segment()};
@@ -309,8 +308,8 @@ void LmdbEngine::StartCheckpoint(const LogMark& mark, bool with_spare) {
                         std::exchange(settled_, nullptr)});
 }
 
-// Bounded buffers: writes come no faster than the checkpoint makes room for them, each turn waiting
-// for its share instead of one turn for everything.
+// Bounds the buffers: writes come no faster than the checkpoint makes room for them. Each turn
+// waits for its share, so that no single turn waits for the whole checkpoint.
 Result<void> LmdbEngine::Pace() {
   const uint64_t held = active_->held_soon() - active_->large_bytes();
   const uint64_t log_bytes = log_->segment_offset() - large_->logged_bytes();
@@ -338,8 +337,8 @@ Result<void> LmdbEngine::Pace() {
   return ServeCheckpointer();
 }
 
-// What the checkpoint thread cannot do alone: let the map grow, and go on once reads see the frozen
-// buffer in the tree. Between turns only.
+// Does two things for the checkpoint thread: grows the map, and starts the clean-up once reads see
+// the frozen buffer in the tree. Between turns only.
 Result<void> LmdbEngine::ServeCheckpointer() {
   if (frozen_ == nullptr && !cleaning_) return {};
   tree_->EndTurn();
@@ -353,8 +352,8 @@ Result<void> LmdbEngine::ServeCheckpointer() {
       if (auto spare = checkpointer_->TakeSpare(); spare.has_value()) {
         log_->SetSpare(std::move(*spare));
       }
-      // Two buffers are what memory is bounded by: it stays until the next is frozen. One that
-      // outgrew its bound, at a start or on a full disk, does not.
+      // Memory has room for two buffers, so this one stays until the next is frozen. A buffer that
+      // outgrew its bound, at a start or on a full disk, does not stay.
       if (frozen_->held() <= options_.buffer_bytes) settled_ = frozen_;
       checkpointer_->CleanUp(std::exchange(frozen_, nullptr));
       cleaning_ = true;

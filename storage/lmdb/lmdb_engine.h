@@ -1,11 +1,11 @@
-// LmdbEngine: the durable engine. A write goes to the log and to an object buffer in memory; a
-// checkpoint thread carries full or old buffers into an LMDB tree, and a start replays the log
-// behind the last checkpoint. docs/architecture.md, "Storage"; Dynamo, section 6.1, made
+// LmdbEngine: the durable engine. A write goes to the log and to an object buffer in memory. A
+// checkpoint thread writes full or old buffers into an LMDB tree. A start replays the log behind
+// the last checkpoint. See docs/architecture.md, "Storage". This is Dynamo, section 6.1, made
 // crash-safe.
 //
-// The loop's thread owns it. Helper threads: one syncs the log, one writes checkpoints; they touch
-// nothing but what their headers say, and call options.wake, from their own threads, when
-// sequences() or the state may have moved and Flush should be called soon.
+// The loop's thread owns the engine. One helper thread syncs the log, and one writes checkpoints.
+// They touch only the data that their headers name. When sequences() or the state may have changed,
+// they call options.wake from their own threads. The loop should then call Flush soon.
 #pragma once
 
 #include <chrono>
@@ -40,10 +40,10 @@ struct LmdbOptions {
   uint64_t buffer_bytes = 32 << 20;    // really held, each of two buffers
   uint64_t segment_bytes = 32 << 20;   // preallocated; there are at least two
   uint64_t reserve_bytes = 64 << 20;   // kept free for a full disk
-  std::chrono::milliseconds checkpoint_interval{60'000};  // a buffer gets no older
+  std::chrono::milliseconds checkpoint_interval{60'000};  // a buffer's maximum age
   size_t checkpoint_records = 4096;                       // in one transaction
-  size_t part_bytes = 4 << 20;   // of images that are larger, a turn writes so much to the log
-  uint64_t map_bytes = 1 << 30;  // of address space at first; it doubles as needed
+  size_t part_bytes = 4 << 20;            // larger images go to the log in such parts, one a turn
+  uint64_t map_bytes = 1 << 30;           // of address space at first; it doubles as needed
   FileSystem* files = PosixFileSystem();  // under the log
   std::function<void()> before_commit;    // on the checkpoint thread; for crash tests
   std::string boot = ReadBootId();        // of the machine; tests reboot it
@@ -55,15 +55,15 @@ class LmdbEngine final : public StorageEngine {
   // Closes; use Close when a failure matters.
   ~LmdbEngine() override;
 
-  // Checkpoints everything and ends the threads: the next start has nothing to replay, unless the
-  // disk is full. On a failure nothing is lost: the log still has it. Nothing else may be called
+  // Checkpoints everything and ends the threads. Unless the disk is full, the next start has
+  // nothing to replay. A failure loses nothing: the log still has the writes. Call nothing else
   // afterwards.
   Result<void> Close();
 
   // What the start found: records replayed, an unsynced tail cut off, damage that was skipped.
   const ReplayReport& replay() const { return log_->report(); }
-  // Why writes that were acknowledged earlier may be missing here, empty when none are. It is said
-  // again at the next start, unless Flush was called in between: by then the caller has noted it.
+  // Why writes that were acknowledged earlier may be missing here. Empty if none are. The next
+  // start reports it again, unless Flush was called in between: by then the caller has noted it.
   const std::string& may_have_lost() const { return may_have_lost_; }
   // True when there was no store in the directory.
   bool made_new() const { return made_new_; }
@@ -99,7 +99,7 @@ class LmdbEngine final : public StorageEngine {
  private:
   using Clock = std::chrono::steady_clock;
 
-  // What is stored under a position now.
+  // The record that a position holds now.
   struct Memo {
     Position position;
     RecordHead head;
@@ -119,9 +119,9 @@ class LmdbEngine final : public StorageEngine {
   RecordDraft* DraftOf(std::string_view part) const {
     return large_ && !large_->empty() ? large_->DraftOf(part) : nullptr;
   }
-  // Finds the newest image; fills memo_, so that a write that follows does not search again.
-  // `settled` is looked into before the tree; nullptr: what the tree itself has is wanted. `peek`:
-  // only the head of a large image in the tree is read; memo_ stays empty unless it has an outline.
+  // Finds the newest image. Fills memo_, so that a following write does not search again. Searches
+  // `settled` before the tree; pass nullptr to get the tree's own copy. With `peek`, reads only the
+  // head of a large image in the tree. memo_ then stays empty unless the image has an outline.
   Result<std::optional<Found>> Locate(const Position& position, const ObjectBuffer* settled,
                                       bool peek = false);
   // Puts the image (empty: a drop) under a sequence of the log.
@@ -140,7 +140,7 @@ class LmdbEngine final : public StorageEngine {
   Result<void> RollLog();
   Result<void> Pace();
   Result<void> ServeCheckpointer();
-  // False when the disk was full, and the checkpoint stood still, for that long.
+  // Returns false if the disk was full and the checkpoint stood still for `patience`.
   Result<bool> FinishCheckpoint(Clock::duration patience);
   Result<void> CheckpointAll();
   uint64_t synced_log_sequence() const;
@@ -151,14 +151,14 @@ class LmdbEngine final : public StorageEngine {
   std::unique_ptr<DiskReserve> reserve_;
   std::unique_ptr<Log> log_;
   std::optional<LargeWrites> large_;  // set once the log is replayed
-  uint64_t sync_soon_ = 0;            // a large write that is to be synced once it is written
+  uint64_t sync_soon_ = 0;            // a large write that must be synced once it is written
   size_t unsynced_parts_ = 0;    // bytes of large writes since the last sync that they asked for
   uint64_t parts_wait_for_ = 0;  // the log's sequence of that sync
   LargeReads reads_;
   LeafTable leaves_;
   std::shared_ptr<ObjectBuffer> active_ = std::make_shared<ObjectBuffer>();
   std::shared_ptr<const ObjectBuffer> frozen_;   // a checkpoint writes it
-  std::shared_ptr<const ObjectBuffer> settled_;  // in the tree; a search in it is the shorter one
+  std::shared_ptr<const ObjectBuffer> settled_;  // already in the tree, but faster to search
   bool cleaning_ = false;                        // old segments are being removed
   std::optional<Memo> memo_;
   std::optional<Position> damaged_at_;  // the last damage that Get has found
@@ -167,7 +167,7 @@ class LmdbEngine final : public StorageEngine {
   uint64_t written_ = 0;           // in the log file
   uint64_t checkpointed_ = 0;      // in the tree
   uint64_t frozen_last_ = 0;       // the frozen buffer's last sequence
-  std::optional<LogMark> rolled_;  // the log has a new segment, and the next checkpoint this mark
+  std::optional<LogMark> rolled_;  // after a roll of the log: the next checkpoint's mark
   uint64_t records_ = 0;
   uint64_t turn_bytes_ = 0;  // of log since the last Flush
   Clock::time_point active_since_;
@@ -176,12 +176,12 @@ class LmdbEngine final : public StorageEngine {
   Clock::time_point log_retry_;  // on a full disk
   std::string may_have_lost_;
   bool made_new_ = false;
-  bool run_noted_ = false;        // the next start can see that there was this one
-  bool dropped_damaged_ = false;  // and so does it this
-  Result<void> state_;            // the first failure of ours
+  bool run_noted_ = false;        // the next start can see that this run took place
+  bool dropped_damaged_ = false;  // the next start also learns this
+  Result<void> state_;            // our first failure
   bool closed_ = false;
 
-  // Last: their threads end before anything they use goes.
+  // Declared last, so that their threads end before the members that they use.
   std::unique_ptr<LogSyncer> syncer_;
   std::unique_ptr<Checkpointer> checkpointer_;
 };

@@ -1,5 +1,5 @@
-// LmdbEngine, its start and its end: what the last run left is replayed and judged, and what this
-// one leaves is checkpointed.
+// The start and the end of LmdbEngine. A start replays and judges the last run. The end checkpoints
+// this one.
 #include <sys/stat.h>
 
 #include <cerrno>
@@ -41,7 +41,7 @@ Result<std::unique_ptr<LmdbEngine>> LmdbEngine::Open(LmdbOptions options) {
 }
 
 LmdbEngine::~LmdbEngine() {
-  // Whoever wants to know calls Close; what was acknowledged is in the log in any case.
+  // A caller that needs the result calls Close. Acknowledged writes are in the log in any case.
   (void)Close();
 }
 
@@ -113,8 +113,8 @@ Result<void> LmdbEngine::NoteRun(bool closed) {
       {closed, options_.fsync == FsyncPolicy::kAlways, dropped_damaged_, options_.boot});
 }
 
-// What was replayed is checkpointed at once: so a start after a start has little to do, and damage
-// that was skipped is gone.
+// Checkpoints the replayed records at once. The next start then has little to do, and skipped
+// damage is gone.
 Result<void> LmdbEngine::StartThreads() {
   syncer_ = std::make_unique<LogSyncer>(options_.fsync, base_, options_.wake);
   CheckpointerOptions checkpointer;
@@ -128,7 +128,7 @@ Result<void> LmdbEngine::StartThreads() {
   const bool must_wait = !replay().damaged.empty() || active_->held() > options_.buffer_bytes;
   StartCheckpoint({base_, log_->segment()}, true);
   if (!must_wait) return {};
-  // On a full disk the node reads all the same.
+  // On a full disk the node still starts, and serves reads.
   const auto finished = FinishCheckpoint(kFullDiskPatience);
   return finished ? Result<void>() : tl::unexpected(finished.error());
 }
@@ -146,7 +146,7 @@ Result<void> LmdbEngine::Close() {
   return done;
 }
 
-// On a full disk what is not in the tree stays in the log, synced, for the next start.
+// On a full disk, writes that are not in the tree stay in the log, synced, for the next start.
 Result<void> LmdbEngine::CheckpointAll() {
   auto finished = FinishCheckpoint(kFullDiskPatience);
   const bool all_written = written_ == log_->last_sequence() && large_->empty();

@@ -10,8 +10,8 @@ constexpr size_t kFirstPlaces = 4096;
 constexpr uint64_t kNumberMask = UINT32_MAX;
 constexpr size_t kLargeImageBytes = 1 << 20;
 
-// In a slot with many entries: the first position of the chain. There are 4096 for a slot's keys,
-// and as many for the hints for each node.
+// The first position of the chain, in a slot with many entries. A slot has 4096 chains for its
+// keys, and as many for each node's hints.
 Position ChainOf(const Position& position) {
   constexpr uint64_t kTopBits = ~(UINT64_MAX >> 12);
   if (IsHint(position)) return {position.slot, position.high, position.low & kTopBits};
@@ -82,8 +82,8 @@ void ObjectBuffer::Copy(const Position& position, std::string_view image, uint64
   entry->sequence = sequence;
 }
 
-// Places keep the order of the tags, so that both tables are walked from end to end and no entry is
-// visited.
+// Places keep the order of the tags. So this walks both tables from end to end, and visits no
+// entry.
 void ObjectBuffer::Grow() {
   if (table_.empty()) slots_.resize(kSlotCount);
   const size_t places = table_.empty() ? kFirstPlaces : 2 * table_.size();
@@ -165,8 +165,7 @@ ObjectBuffer::Cursor::Cursor(const ObjectBuffer* buffer, const Position& first, 
   Next();
 }
 
-// Goes to the first entry of this slot, from chain_ on, or of the next that has one, before the
-// end.
+// Goes to this slot's first entry from chain_ on. If there is none, tries the following slots.
 void ObjectBuffer::Cursor::EnterSlots() {
   for (; valid(); ++slot_) {
     const Slot& slot = buffer_->slots_[slot_];

@@ -1,13 +1,12 @@
 // ObjectBuffer: the newest image of every position that was written since the last checkpoint
-// began. Dropped positions stand in it as drops. It counts the memory it really holds. The loop's
-// thread writes it; once frozen it is only read, by the loop's and the checkpoint thread. Dynamo,
-// section 6.1.
+// began. A dropped position has an empty image. The buffer counts the memory that it really holds.
+// The loop's thread writes it. Once it is frozen, the loop and the checkpoint thread only read it.
+// Dynamo, section 6.1.
 //
-// Every read and write looks here first, and each place in memory that a look-up visits costs as
-// much as a hundred instructions: entries lie one behind the other in chunks, found by a hash table
-// (open addressing) in two visits. Order is made when somebody asks for it: the entries of a slot
-// hang in a chain, which is sorted then. A slot with many entries has a chain for each run of
-// hashes, so that no step sorts more than one of these.
+// Every read and write looks here first, and each visit to memory costs as much as a hundred
+// instructions. So entries lie side by side in chunks, and a hash table (open addressing) finds one
+// in two visits. The entries of a slot form a chain, which is sorted on demand. A slot with many
+// entries has a chain for each run of hashes, so that no step sorts more than one run.
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -49,21 +48,21 @@ class ObjectBuffer {
   void PrefetchPlace(const Position& position) const {
     if (size_ != 0) PrefetchLine(&table_[FirstPlace(position)]);
   }
-  // The entry that Find will visit first, or nullptr. Does not visit it. If there is none, begins
-  // to load what Set needs for a new one.
+  // The entry that Find will visit first, or nullptr. Does not visit it. If there is none,
+  // prefetches the memory that Set needs for a new entry.
   const Entry* LikelyEntry(const Position& position) const;
 
   // All entries in the order of their positions. O(n log n).
   std::vector<const Entry*> InOrder() const;
-  // For a walk over these, which is at `at`: begins to load what it will need soon.
+  // Prefetches for a walk over `entries` that is now at index `at`.
   static void LookAhead(std::span<const Entry* const> entries, size_t at) {
     constexpr size_t kAhead = 8;
     if (at + 2 * kAhead < entries.size()) PrefetchWhole(entries[at + 2 * kAhead]);
     if (at + kAhead < entries.size()) entries[at + kAhead]->image.Prefetch();
   }
 
-  // Walks in order from a position to the end of a slot: looking for the next entry of a buffer
-  // that holds few would be a walk of its own. Valid until the next Set; the loop's thread only.
+  // Walks in order from a position to the end of a slot. It stops there because the search for the
+  // next entry of a sparse buffer would be long. Valid until the next Set. The loop's thread only.
   class Cursor {
    public:
     bool valid() const { return slot_ < end_; }
@@ -89,12 +88,12 @@ class ObjectBuffer {
 
   bool empty() const { return size_ == 0; }
   size_t size() const { return size_; }
-  // Bytes of memory, with the allocator's own.
+  // Bytes of memory, including the allocator's overhead.
   uint64_t held() const;
-  // Those of images that take 1 MiB or more.
+  // The bytes of images that take 1 MiB or more.
   uint64_t large_bytes() const { return large_bytes_; }
-  // The same when it has grown by its next step: a thousand entries more, and a table with room for
-  // them. Whoever bounds it looks at this.
+  // held() after the next step of growth: a thousand more entries, and a table with room for them.
+  // Bounds on the buffer use this.
   uint64_t held_soon() const;
 
  private:
@@ -109,8 +108,8 @@ class ObjectBuffer {
     bool has_many() const { return entries >= kManyInSlot; }
   };
 
-  // What the table knows of a position: 32 bits of its hash, above the number. Of a hint only the
-  // lower half is a hash.
+  // The table keeps 32 bits of a position's hash, above the entry's number. In a hint's position
+  // only `low` is a hash.
   static uint64_t TagOf(const Position& position) { return (position.high ^ position.low) << 32; }
 
   // Entries have numbers: 1, 2, 3 ...
@@ -139,7 +138,7 @@ class ObjectBuffer {
   uint32_t size_ = 0;
   uint64_t image_bytes_ = 0;
   uint64_t large_bytes_ = 0;
-  // The chain that was sorted last; as long as its newest entry is the same, so is its order.
+  // The chain that was sorted last. Its order stays valid while its newest entry is the same.
   mutable uint32_t run_newest_ = 0;
   mutable std::shared_ptr<const std::vector<uint32_t>> run_;
 };

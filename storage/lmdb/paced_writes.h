@@ -1,4 +1,4 @@
-// Paced writes: a disk that syncs 512 MB at once serves nobody else for a second. So the engine
+// Paced writes: a disk that syncs 512 MB at once serves nothing else for a second. So the engine
 // syncs a large value a few MiB at a time (docs/decisions/0024-shared-bytes.md).
 #pragma once
 
@@ -8,7 +8,7 @@ namespace cartwheel {
 
 inline constexpr size_t kMostUnsyncedBytes = 8 << 20;
 
-// While one lives, the large writes of its thread are paced.
+// While a PacedWrites exists, the large writes of its thread are paced.
 class PacedWrites {
  public:
   PacedWrites() { active_ = true; }

@@ -14,15 +14,15 @@ namespace {
 
 constexpr std::array<int, 2> kSignals{SIGSEGV, SIGBUS};
 constexpr size_t kPageBytes = 4096;
-// Linux reads no more than its window ahead, however much it is asked for.
+// Linux reads ahead by one window at most, however much we ask for.
 constexpr size_t kWindowBytes = 128 << 10;
 
-// What was installed before us, in the order of kSignals.
+// The handlers that were installed before ours, in the order of kSignals.
 std::array<struct sigaction, kSignals.size()> earlier{};
 
 void OnSignal(int number) {
   PageGuard::Fault();
-  // Not ours: it happens again, and means what it meant without us.
+  // The fault is not ours. Restore the earlier handler, which gets the fault when it repeats.
   for (size_t i = 0; i < kSignals.size(); ++i) {
     if (kSignals[i] == number) sigaction(number, &earlier[i], nullptr);
   }
@@ -56,7 +56,7 @@ void PageGuard::AfterFault() {
   pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
 }
 
-// The kernel refuses what is not mapped: nothing faults here.
+// Nothing faults here: the kernel refuses unmapped addresses.
 void PageGuard::ReadAhead(std::string_view bytes) {
   const size_t before = reinterpret_cast<uintptr_t>(bytes.data()) % kPageBytes;
   char* const begin = const_cast<char*>(bytes.data()) - before;

@@ -1,7 +1,7 @@
-// PageGuard: LMDB reads its file through a memory map and trusts what stands there. A page that the
-// disk cannot read is a signal then (SIGBUS), and one that the disk has changed may lead LMDB
-// anywhere (SIGSEGV, or an assertion of its own). Work that runs under the guard fails instead; a
-// fault anywhere else does what it always did. Any thread; not nested.
+// PageGuard: LMDB reads its file through a memory map, and trusts the contents. An unreadable page
+// raises SIGBUS. A page that the disk has changed may lead LMDB anywhere (SIGSEGV, or one of its
+// assertions). Work that runs under the guard fails instead. A fault anywhere else has its usual
+// effect. Any thread; not nested.
 #pragma once
 
 #include <csetjmp>
@@ -16,9 +16,9 @@ class PageGuard {
   // Ends the work that this thread runs under the guard, if any, as a fault would.
   static void Fault();
 
-  // False: a page could not be read, and whatever LMDB was doing is left as it is. What the work
-  // was about to destroy is not: it is best made of plain calls. Not inlined, so that what the
-  // caller holds in registers survives the jump.
+  // Returns false if a page could not be read. LMDB's operation then stays half done, and the
+  // work's destructors do not run. So the work should consist of plain calls. Not inlined, so that
+  // the caller's registers survive the jump.
   template <typename Work>
   [[nodiscard, gnu::noinline]] static bool Run(const Work& work) {
     sigjmp_buf back;
@@ -35,8 +35,8 @@ class PageGuard {
 
   // Looks at every page of the bytes, so that using them later does not fault.
   static void Touch(std::string_view bytes);
-  // Has the disk bring all pages at once: LMDB's map reads them one by one. The bytes may be gone
-  // by now. Worth it for large values.
+  // Reads all pages from the disk at once; LMDB's map would read them one by one. The bytes may be
+  // gone by now. Worth it for large values.
   static void ReadAhead(std::string_view bytes);
 
  private:

@@ -57,7 +57,7 @@ class PosixFile final : public File {
   Result<void> Allocate(uint64_t bytes) override {
     while (::fallocate(descriptor_, 0, 0, static_cast<off_t>(bytes)) != 0) {
       if (errno == EINTR) continue;
-      // Some file systems cannot reserve; there a full disk is met while writing.
+      // Some file systems cannot reserve room. There a write may meet a full disk.
       if (errno == EOPNOTSUPP) return Extend(bytes);
       return SystemError(path_, "cannot reserve room");
     }

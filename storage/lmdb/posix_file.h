@@ -5,7 +5,7 @@
 
 namespace cartwheel {
 
-// The same for all; it keeps nothing.
+// One shared instance, without state.
 FileSystem* PosixFileSystem();
 
 }  // namespace cartwheel

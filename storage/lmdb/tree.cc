@@ -17,7 +17,7 @@
 namespace cartwheel {
 namespace {
 
-// Of the tree's own layout, and of the records in it.
+// The versions of the tree's own layout, and of the records in it.
 constexpr uint64_t kLayout = 2;
 constexpr uint64_t kFormat = kLayout | uint64_t{kRecordVersion} << 8;
 constexpr std::string_view kFormatKey = "format";
@@ -34,8 +34,8 @@ tl::unexpected<Status> TreeError(const std::string& path, const char* action, in
   return Error(code, path + ": " + action + ": " + mdb_strerror(error));
 }
 
-// LMDB maps its lock file into memory and writes there: without room behind it, that would end the
-// process with a signal.
+// LMDB maps its lock file and writes to it. Without disk space for the file, a signal would end the
+// process.
 Result<void> ReserveLockFile(const std::string& path) {
   constexpr uint64_t kLockBytes = 16 << 10;  // more than its 126 readers need
   struct stat info;
@@ -45,7 +45,7 @@ Result<void> ReserveLockFile(const std::string& path) {
   return (*file)->Allocate(kLockBytes);
 }
 
-// The result of a call of LMDB's; kBadPage where it would have ended the process.
+// Returns the result of an LMDB call, or kBadPage if the call would have ended the process.
 template <typename Call>
 int Guarded(const Call& call) {
   int error = 0;
@@ -68,7 +68,7 @@ void ReadFirstPages(std::string_view image) {
   ReadPages(image);
 }
 
-// False when it is no row of leaves (storage/lmdb/leaf_row.h).
+// Returns false if the key and value are no row of leaves (storage/lmdb/leaf_row.h).
 bool LoadRow(std::string_view key, std::string_view value, LeafTable* leaves) {
   const auto number = [key](size_t at) {
     return static_cast<uint32_t>(static_cast<uint8_t>(key[at]) << 8 |
@@ -93,7 +93,7 @@ bool LoadRow(std::string_view key, std::string_view value, LeafTable* leaves) {
   return true;
 }
 
-// The order of bytes, which is LMDB's own: only faster, for a search compares a dozen times.
+// The same byte order as LMDB's own comparison, but faster: a search compares a dozen times.
 int ComparePositions(const MDB_val* a, const MDB_val* b) {
   const auto* left = static_cast<const char*>(a->mv_data);
   const auto* right = static_cast<const char*>(b->mv_data);
@@ -102,7 +102,7 @@ int ComparePositions(const MDB_val* a, const MDB_val* b) {
     std::memcpy(&word, bytes + at, sizeof(word));
     return __builtin_bswap64(word);
   };
-  // The third word overlaps the second: what it repeats is equal.
+  // The third word overlaps the second. The repeated bytes are already known to be equal.
   for (const size_t at : {size_t{0}, size_t{8}, kPositionBytes - sizeof(uint64_t)}) {
     const uint64_t x = part(left, at);
     const uint64_t y = part(right, at);

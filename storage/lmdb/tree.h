@@ -1,8 +1,10 @@
-// Tree: the LMDB environment that holds everything checkpointed: records by position, leaf sums and
-// value counts by slot, and the mark up to where the log is contained. Nobody else knows LMDB. The
-// loop's thread reads (tree.cc), through a read transaction that begins with the first read of a
-// turn and ends with EndTurn (an older one would keep pages from being used again); the checkpoint
-// thread writes (tree_writer.cc). Syncs are always LMDB's full ones: no crash corrupts it.
+// Tree: the LMDB environment that holds all checkpointed data. It has records by position, and leaf
+// sums and value counts by slot. Its mark says how much of the log it contains. The rest of the
+// engine does not know LMDB. Syncs are always LMDB's full ones, so no crash corrupts the tree.
+//
+// The loop's thread reads (tree.cc). Its read transaction begins with the first read of a turn, and
+// ends with EndTurn. An older transaction would keep LMDB from reusing pages. The checkpoint thread
+// writes (tree_writer.cc).
 //
 //   data:   position:18 bytes -> record (storage/record.h)
 //   hints:  the same, of positions behind the ring's slots
@@ -29,8 +31,8 @@ namespace cartwheel {
 
 class Tree {
  public:
-  // `path` is the data file, made when missing; beside it LMDB keeps `path`-lock. `map_bytes`: of
-  // address space to begin with.
+  // `path` is the data file, which is made if it is missing. LMDB keeps `path`-lock beside it.
+  // `map_bytes` is the initial address space.
   static Result<std::unique_ptr<Tree>> Open(const std::string& path, uint64_t map_bytes);
   ~Tree();
   Tree(const Tree&) = delete;
@@ -40,12 +42,12 @@ class Tree {
   bool made_new() const;
 
   // The loop's thread.
-  // Valid until EndTurn. Of a longer image only the outline, or else the first `wanted` bytes, are
-  // sure to be readable.
+  // Valid until EndTurn. If the image is longer than `wanted`, only its outline is sure to be
+  // readable. Without an outline, only its first `wanted` bytes are.
   Result<std::optional<std::string_view>> Get(const Position& position, size_t wanted = SIZE_MAX);
   static bool Fetch(std::string_view bytes);
   void EndTurn();
-  // Only between turns and while no WriteBatch runs: doubles the room that the map has.
+  // Doubles the size of the map. Call it only between turns, and while no WriteBatch runs.
   Result<void> Grow();
   Result<LogMark> LoadMark();
   Result<void> LoadLeaves(LeafTable* leaves);
@@ -76,7 +78,7 @@ class Tree {
   };
   Result<std::unique_ptr<Cursor>> Seek(const Position& first);
 
-  // What is free within the file: LMDB writes there before the file grows. Any thread.
+  // The free bytes within the file. LMDB uses them before the file grows. Any thread.
   uint64_t FreeBytes() const;
 
   // The checkpoint thread.
@@ -86,8 +88,8 @@ class Tree {
     const LeafChanges* leaves;
     std::optional<LogMark> mark;
   };
-  // One transaction: the entries, their shares in leaf sums and counts, and the mark, if given; on
-  // the disk when it returns. before_commit may be empty.
+  // Writes the entries, their shares in leaf sums and counts, and the mark, if given, in one
+  // transaction. It is on the disk when this returns. before_commit may be empty.
   Result<Outcome> WriteBatch(const Batch& batch, const std::function<void()>& before_commit);
 
  private:

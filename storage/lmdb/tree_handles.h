@@ -1,4 +1,4 @@
-// What tree.cc and tree_writer.cc share, and nobody else includes: LMDB's handles and its keys.
+// LMDB's handles and keys. Only tree.cc, tree_writer.cc and leaf_writer.cc include this.
 #pragma once
 
 #include <lmdb.h>

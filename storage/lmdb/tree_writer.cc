@@ -17,18 +17,18 @@
 namespace cartwheel {
 namespace {
 
-// Some tens of microseconds of work. What is written here waits for nobody, and the loops of this
-// machine's nodes would wait for the rest of this thread's turn: without it, p99 beside a repair
+// Some tens of microseconds of work. Checkpoints are not urgent, and the loops of this machine's
+// nodes would wait for the rest of this thread's time slice. Without the yield, p99 beside a repair
 // was a quarter longer.
 constexpr size_t kYieldEvery = 16;  // records
 
-// How often a transaction that LMDB could not write is tried.
+// How often to try a transaction that LMDB could not write.
 constexpr int kMostTries = 3;
 // More than LMDB writes in one call.
 constexpr off_t kProbeBytes = 1 << 20;
 
-// LMDB reports a write that a full disk has cut short as EIO. Reserving room behind the file tells
-// the two apart.
+// If a full disk cuts a write short, LMDB reports EIO. Reserving room behind the file tells a full
+// disk from a real I/O error.
 bool IsDiskFull(MDB_env* env) {
   int descriptor = -1;
   struct stat info;
@@ -64,10 +64,10 @@ class BatchWriter {
   int Write(const Position& position, const Image& image);
   int WriteMark(const LogMark& mark);
   LeafWriter& leaves() { return *leaves_; }
-  // What a fault has left of it cannot even be aborted: the process is about to end.
+  // After a fault the transaction cannot even be aborted. The process is about to end.
   void Abandon() { txn_ = nullptr; }
   int Commit() {
-    // LMDB frees a transaction that failed to commit as well.
+    // LMDB frees the transaction even if the commit fails.
     return mdb_txn_commit(std::exchange(txn_, nullptr));
   }
 

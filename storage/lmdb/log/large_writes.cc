@@ -28,7 +28,7 @@ void LargeWrites::Replaced(const Position& position) {
   }
 }
 
-// Whoever waits for what was replaced waits for what has replaced it, which may be large as well.
+// A replaced write is done only when its replacement is, which may be large as well.
 void LargeWrites::FinishDone(uint64_t log_sequence) {
   for (auto waiting = waiting_.rbegin(); waiting != waiting_.rend(); ++waiting) {
     const auto replaces = [&](const Waiting& later) {

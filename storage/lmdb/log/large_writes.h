@@ -1,8 +1,7 @@
-// LargeWrites: how images of many MiB get into the log. They go in parts, one a turn, so that no
-// write of the meantime waits for all of them. Until its last part is in the log such a write
-// counts as not stored, though later ones do. What depends on it knows that by its sequence, which
-// is above all that others get before it is done. A crash that cuts it short leaves the position as
-// it was.
+// LargeWrites: writes images of many MiB to the log in parts, one a turn. So other writes need not
+// wait for a whole image. A large write counts as not stored until its last part is in the log,
+// even if later writes are stored. For that, its sequence is above all that other writes get before
+// it is done. If a crash cuts it short, the position stays as it was.
 //
 //   part := position:18 bytes size:fixed64 offset:fixed64 bytes
 //
@@ -37,9 +36,9 @@ class LargeWrites {
   void Add(const Position& position, RecordDraft&& draft);
   // The unfinished draft that contains these bytes, or nullptr.
   RecordDraft* DraftOf(std::string_view part) const;
-  // Another image stands there now: its write is in the log's batch, or added next.
+  // Another image has replaced the position's. Its write is in the log's batch, or is added next.
   void Replaced(const Position& position);
-  // Fills a part of the next draft. If that is complete, appends its next part.
+  // Fills a part of the next draft. If the draft is complete, appends its next part instead.
   // Returns the bytes appended.
   size_t AppendPart(Log* log);
   // Bytes of parts in the log's present segment.
@@ -48,13 +47,13 @@ class LargeWrites {
 
   // The sequence that a record of the log stands for; 0 for those of earlier runs.
   uint64_t SequenceOf(uint64_t log_sequence) const;
-  // The highest that was given, when the log's last record is this one.
+  // The highest sequence given so far, if the log's last record is `log_sequence`.
   uint64_t Applied(uint64_t log_sequence) const {
     return empty() ? SequenceOf(log_sequence) : given_ * kStep;
   }
 
  private:
-  // More than a run ever writes small images between two large ones.
+  // No run writes this many small images between two large ones.
   static constexpr uint64_t kStep = uint64_t{1} << 40;
 
   struct Waiting {
@@ -62,9 +61,9 @@ class LargeWrites {
     std::unique_ptr<RecordDraft> draft;  // nullptr: it was replaced
     uint64_t offset;
     uint64_t sequence;
-    bool done = false;  // it, or what has replaced it, is in the log
+    bool done = false;  // the image or its replacement is in the log
   };
-  // From this record of the log on, sequences go on from that one.
+  // From the record `log_sequence` on, sequences continue from `sequence`.
   struct Step {
     uint64_t log_sequence;
     uint64_t sequence;
@@ -88,8 +87,8 @@ class LargeImageReader {
     Position position;
     std::string_view image;  // until the next call
   };
-  // What is whole with this part. A part that does not follow the last one begins anew, or is the
-  // rest of something damaged.
+  // Returns the image that this part completes, if any. A part that does not follow the last one
+  // begins a new image, or is the rest of a damaged one.
   std::optional<Whole> Add(std::string_view part);
 
  private:

@@ -8,14 +8,14 @@
 namespace cartwheel {
 namespace {
 
-// An image from this size on is written from where it lies instead of being copied.
+// An image of at least this size is written directly, without a copy into the batch.
 constexpr size_t kWrittenAloneBytes = 64 << 10;
 // A batch that grows past this does not wait for the end of the turn.
 constexpr size_t kMaxBatchBytes = 4 << 20;
-// What a segment grows by when a turn's batch does not fit.
+// A segment grows by this much when a turn's batch does not fit.
 constexpr uint64_t kGrowBytes = 4 << 20;
-// A segment's last part, of so many, is for what was accepted before the log knew that the disk is
-// full.
+// The last 1/kSlackPart of a segment is for writes that were accepted before the log knew that the
+// disk is full.
 constexpr uint64_t kSlackPart = 32;
 
 }  // namespace
@@ -25,7 +25,7 @@ Result<Segment> MakeSegment(const SegmentPlan& plan) {
   auto file = plan.files->Open(path, OpenMode::kCreate);
   if (!file) return tl::unexpected(file.error());
   if (auto done = (*file)->Allocate(plan.bytes); !done) {
-    // It may have got a part of its room, which others need now.
+    // The file may have got a part of its room, which other files need now.
     if (done.error().code == ErrorCode::kFull) (void)plan.files->Remove(path);
     return tl::unexpected(done.error());
   }
@@ -104,7 +104,7 @@ bool Log::WriteOut(std::string_view image) {
   return true;
 }
 
-// The image goes first: without room for it, its head is not in the log either.
+// The image goes first. If it finds no room, its head does not reach the log either.
 Result<void> Log::TryToWrite(std::string_view image) {
   const uint64_t image_at = offset_ + batch_.size();
   if (auto done = Reserve(image_at + image.size()); !done) return done;
@@ -136,8 +136,8 @@ Result<void> Log::Reserve(uint64_t bytes) {
 
 void Log::NoteSynced(uint64_t sequence) { synced_ = std::max(synced_, sequence); }
 
-// A write that found no room may have left a part behind the last record: a replay must not meet
-// it.
+// A write that found no room may have left bytes behind the last record. A replay must not meet
+// them.
 Result<void> Log::Roll() {
   CHECK(has_spare());
   if (!batch_.empty()) {

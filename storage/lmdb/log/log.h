@@ -1,7 +1,7 @@
-// Log: the writing side of the write-ahead log, a row of preallocated segments (log_format.h says
-// what is in them). It has no threads and never syncs by itself once it is open: the owner syncs
-// file() when and where it wants and tells what is synced. So the simulator can drive it as well.
-// Dynamo, section 6.1, made crash-safe.
+// Log: the writing side of the write-ahead log, a row of preallocated segments (log_format.h). It
+// has no threads, and never syncs by itself once it is open. The owner syncs file(), and tells the
+// log which sequence is synced. So the simulator can drive it, too. Dynamo, section 6.1, made
+// crash-safe.
 #pragma once
 
 #include <cstdint>
@@ -32,7 +32,7 @@ struct Segment {
   std::shared_ptr<File> file;
 };
 
-// Makes the file, reserves its room, writes the header and syncs all of it. kFull: no file is left.
+// Makes the file, reserves its room, writes the header and syncs. After kFull no file is left.
 Result<Segment> MakeSegment(const SegmentPlan& plan);
 
 struct LogOptions {
@@ -47,7 +47,7 @@ struct LogOptions {
 
 class Log {
  public:
-  // Replays what the mark does not cover and begins a new segment. Without room for that the log is
+  // Replays the records behind the mark, and begins a new segment. Without room for that the log is
   // full(), and begins the segment later.
   static Result<std::unique_ptr<Log>> Open(LogOptions options, const LogMark& mark,
                                            const LogVisitor& visit);
@@ -59,17 +59,17 @@ class Log {
   // Adds a record to the batch; an empty image is a drop. Returns its sequence, one above the last.
   uint64_t Append(const Position& position, std::string_view image);
   // Writes the batch: one write(2), unless images are large. Without room the batch waits for the
-  // next call. After any other failure the log is done for.
+  // next call. After any other failure the log is unusable.
   Result<void> Write();
   // The last call found little room, or none.
   bool full() const { return full_; }
-  // Later records will say so.
+  // Notes that the sequence is synced. Later records will say so.
   void NoteSynced(uint64_t sequence);
 
-  // Goes on in the spare segment, which there must be. What the batch holds comes there, too.
+  // Continues in the spare segment, which must exist. The pending batch goes there, too.
   Result<void> Roll();
   bool has_spare() const { return spare_.file != nullptr; }
-  // Whether the batch has room there, which it has not found in the active segment.
+  // Whether the batch found no room in the active segment, but fits in the spare.
   bool BatchFitsSpare() const;
   SegmentPlan PlanSpare() const;
   void SetSpare(Segment segment) { spare_ = std::move(segment); }
@@ -87,7 +87,7 @@ class Log {
  private:
   Log(LogOptions options, ReplayReport report);
 
-  // Writes the batch, and the image behind it. False: neither is in the log.
+  // Writes the batch, and the image behind it. If it returns false, neither is in the log.
   bool WriteOut(std::string_view image);
   Result<void> TryToWrite(std::string_view image);
   Result<void> Reserve(uint64_t bytes);  // room in the active segment

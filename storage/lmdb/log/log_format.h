@@ -1,16 +1,17 @@
-// The log's bytes on disk: what the writer (log.h) and the reader (log_replay.h) share.
+// The log's format on the disk. The writer (log.h) and the reader (log_replay.h) share it.
 //
 //   segment := header record* zero*          file name: log-<number, 10 digits>
 //   header  := magic:fixed64 number:fixed64 salt:fixed64 checksum:fixed64
 //   record  := checksum:fixed64 length:fixed32 sequence:fixed64 synced:fixed64 position:18 bytes
 //              image:length bytes
 //
-// The header's checksum is XXH3 over what stands before it; it is synced before the first record is
-// written. A record's is XXH3 over the rest of its head, seeded with XXH3 of its image, which is
-// seeded with the salt: bytes that a client sent never pass for a record. Sequences are
-// consecutive from record to record and over segments. `synced` is the highest sequence that was
-// known to be on the disk when the record was written. A record without an image is a drop. One at
-// slot kPartSlot, where no key is, holds a part of a large image (large_writes.h).
+// The header's checksum is XXH3 over the bytes before it. The header is synced before the first
+// record is written. A record's checksum is XXH3 over the rest of its head, seeded with XXH3 of its
+// image. That hash is seeded with the salt, so a client's bytes never pass for a record.
+//
+// Sequences are consecutive, also across segments. `synced` is the highest sequence that was known
+// to be on the disk when the record was written. A record without an image is a drop. A record at
+// slot kPartSlot, which has no keys, holds a part of a large image (large_writes.h).
 #pragma once
 
 #include <cstdint>
@@ -47,7 +48,7 @@ std::string EncodeSegmentHeader(const SegmentHeader& header);
 std::optional<SegmentHeader> DecodeSegmentHeader(std::string_view segment);
 
 void AppendLogHead(const LogRecord& record, uint64_t salt, std::string* out);
-// What would be its sequence if a record started at the offset; the head must fit.
+// The sequence that a record at the offset would have. Its head must fit in the segment.
 uint64_t LogSequenceAt(std::string_view segment, size_t offset);
 // The record at the offset, when there is a whole and valid one.
 std::optional<LogRecord> LogRecordAt(std::string_view segment, size_t offset, uint64_t salt);

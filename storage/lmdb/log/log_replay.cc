@@ -7,7 +7,7 @@
 namespace cartwheel {
 namespace {
 
-// A log never holds that many records; it keeps random bytes from having their checksum taken.
+// A log never holds this many records. The bound saves checksums over random bytes.
 constexpr uint64_t kFarthestSequence = 1ULL << 32;
 
 bool IsZero(std::string_view bytes) {
@@ -28,7 +28,7 @@ class Replay {
   Result<ReplayReport> Run();
 
  private:
-  // Where something stands: an index into numbers_ and an offset in that segment.
+  // A place in the log: an index into numbers_ and an offset in that segment.
   struct Place {
     size_t index = 0;
     size_t offset = 0;
@@ -121,7 +121,7 @@ Result<void> Replay::FindSalt() {
   return {};
 }
 
-// Reads on from place_ to the end of its segment or to the first thing that is bad.
+// Reads from place_ to the end of its segment, or to the first bad record.
 Result<void> Replay::ReadSegment() {
   if (auto done = Load(place_.index); !done) return done;
   if (place_.offset == 0) {
@@ -172,8 +172,8 @@ Result<void> Replay::HandleBad() {
   return {};
 }
 
-// True when a valid record of a later sequence starts at the offset. Asked for every byte of a
-// segment: so a cheap look comes before the checksum is taken.
+// True if a valid record of a later sequence starts at the offset. This runs for every byte of a
+// segment, so a cheap test comes before the checksum.
 bool Replay::MayFollow(std::string_view segment, size_t offset) const {
   if (segment.size() - offset < kLogHeadBytes) return false;
   const uint64_t sequence = LogSequenceAt(segment, offset);
@@ -181,8 +181,8 @@ bool Replay::MayFollow(std::string_view segment, size_t offset) const {
   return LogRecordAt(segment, offset, report_.salt).has_value();
 }
 
-// Reads all that stands behind place_, whatever its order: is there a valid record that knows the
-// expected one to have been synced, and which is the first that could be gone on with?
+// Searches all bytes behind place_. Sets `proven` if a valid record says that the expected one was
+// synced. Sets `next` to the first record with which the replay could continue.
 Result<void> Replay::LookBehind(bool* proven, std::optional<Place>* next) {
   Place at = place_;
   while (at.index < numbers_.size() && !*proven) {
@@ -206,7 +206,7 @@ Result<void> Replay::LookBehind(bool* proven, std::optional<Place>* next) {
 }
 
 Result<void> Replay::RemoveUnneeded() {
-  // From the last: a crash between two removals leaves what the next start decides the same about.
+  // Remove the last first. After a crash between two removals, the next start decides the same.
   for (size_t index = numbers_.size(); index-- > 0;) {
     if (holds_records_[index]) continue;
     if (auto done = files_->Remove(PathOf(index)); !done) return done;
@@ -224,7 +224,7 @@ Result<void> Replay::CutAndSync() {
     if (cut_.has_value() && cut_->index == index) {
       if (auto done = (*file)->Truncate(cut_->offset); !done) return done;
     }
-    // What is replayed is served at once: it must not be lost after that.
+    // The node serves replayed records at once, so they must not be lost afterwards.
     if (auto done = (*file)->Sync(); !done) return done;
     report_.segments.push_back(numbers_[index]);
   }

@@ -1,9 +1,8 @@
-// Replay: what a start does with the segments that the last run left. It reads the records in the
-// order of their sequences and decides what a bad one means. When a later valid record knows the
-// bad one to have been synced, the disk or somebody else damaged it: that is refused with file and
-// offset, or with `recover` skipped. Any other bad record is the tail of a crash (unsynced pages
-// reach a disk in any order): the log ends there, and what stands behind is cut off. Runs before
-// the engine has threads.
+// Replay: at a start, reads the last run's segments in the order of their sequences, and judges
+// each bad record. If a later valid record says that the bad one was synced, it was damaged
+// afterwards. The replay then fails with file and offset, or skips the damage with `recover`. Any
+// other bad record is the tail of a crash, because unsynced pages reach a disk in any order. The
+// log ends there, and the rest is cut off. Runs before the engine has threads.
 #pragma once
 
 #include <cstdint>
@@ -26,11 +25,11 @@ struct LogMark {
 struct ReplayReport {
   uint64_t last_sequence = 0;        // of the mark or of the last record that was replayed
   uint64_t last_segment = 0;         // the highest number seen; new segments go on above it
-  uint64_t salt = 0;                 // of the segments there are, 0 when there are none
+  uint64_t salt = 0;                 // of the existing segments, 0 if there are none
   uint64_t replayed = 0;             // records
   std::string cut;                   // path and offset where an unsynced tail was cut off
-  std::vector<std::string> damaged;  // path and offset of what `recover` skipped
-  std::vector<uint64_t> segments;    // that hold replayed records, ascending
+  std::vector<std::string> damaged;  // path and offset of each place that `recover` skipped
+  std::vector<uint64_t> segments;    // those that hold replayed records, ascending
 };
 
 using LogVisitor = std::function<Result<void>(const LogRecord&)>;

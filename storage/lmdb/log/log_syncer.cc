@@ -30,8 +30,8 @@ LogSyncer::~LogSyncer() {
 void LogSyncer::Written(uint64_t sequence, const std::shared_ptr<File>& file) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // The thread of everysec sleeps without a deadline while all is synced; and whoever asked for
-    // this soon may have asked before it was written.
+    // With everysec, the thread sleeps without a deadline while all is synced. Also, a caller of
+    // SyncSoon may have asked for this sequence before it was written.
     const bool must_wake = policy_ == FsyncPolicy::kAlways || wanted_ > synced_ ||
                            (policy_ == FsyncPolicy::kEverySecond && written_ == synced_);
     written_ = sequence;

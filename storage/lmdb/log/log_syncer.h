@@ -1,5 +1,5 @@
 // LogSyncer: the thread that syncs the log, so that the loop never waits for a disk. One fdatasync
-// serves all that was written before it began. A failed sync is final: the pages may be gone.
+// serves all writes made before it began. A failed sync is final: the pages may be gone.
 #pragma once
 
 #include <atomic>
@@ -20,16 +20,16 @@ enum class FsyncPolicy : uint8_t { kAlways, kEverySecond, kNo };
 
 class LogSyncer {
  public:
-  // Everything up to `synced` is on the disk already. `wake` is called from the thread after every
-  // progress and failure.
+  // Everything up to `synced` is on the disk already. The thread calls `wake` after every sync,
+  // even a failed one.
   LogSyncer(FsyncPolicy policy, uint64_t synced, std::function<void()> wake);
-  ~LogSyncer();  // does not wait for what was not asked for
+  ~LogSyncer();  // does not wait for syncs that were not requested
   LogSyncer(const LogSyncer&) = delete;
   LogSyncer& operator=(const LogSyncer&) = delete;
 
-  // All up to the sequence is written; the newest of it is in `file`.
+  // All records up to the sequence are written. The newest are in `file`.
   void Written(uint64_t sequence, const std::shared_ptr<File>& file);
-  // Has it synced now, whatever the policy.
+  // Has the sequence synced now, whatever the policy.
   void SyncSoon(uint64_t sequence);
   // The same, and waits. Any thread but the syncer's.
   Result<void> WaitSynced(uint64_t sequence);
@@ -49,10 +49,10 @@ class LogSyncer {
   std::atomic<uint64_t> syncs_{0};
   std::atomic<bool> failed_{false};
 
-  std::mutex mutex_;  // over all below
+  std::mutex mutex_;  // guards all below
   std::condition_variable changed_;
   uint64_t written_;
-  uint64_t wanted_ = 0;  // by WaitSynced
+  uint64_t wanted_ = 0;  // by SyncSoon or WaitSynced
   std::vector<std::shared_ptr<File>> files_;
   std::chrono::steady_clock::time_point last_sync_;
   Status failure_;
