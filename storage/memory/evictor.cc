@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kPoolCandidates = 32;
 // In a slot with more records a draw begins at a random hash, and not at the first record.
 constexpr size_t kFewRecords = 16;
-// A deleted or expired key that nobody has asked for since then goes before all values.
+// A deleted or expired key that was unused for this long is evicted before all values.
 constexpr uint32_t kDeadSeconds = 10;
 
 }  // namespace

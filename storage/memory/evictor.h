@@ -28,7 +28,7 @@ class Evictor {
   UseNote NextUse(UseNote use);
   KeyUse Describe(UseNote use) const;
 
-  // The record has come (1), or goes (-1).
+  // Counts a record that comes (1) or goes (-1).
   void Count(uint16_t slot, const HeldRecord& record, int change);
   bool MayEvict(const HeldRecord& record) const;
   bool HasCandidates() const;

@@ -1,5 +1,5 @@
 // HeldRecord: one record in the memory engine, with a note of its use, in one heap block. Most
-// records have one sibling of one actor. RecordPacker leaves out what these say twice. One thread.
+// records have one sibling of one actor. RecordPacker leaves out their repeated fields. One thread.
 //
 //   block  := used:fixed32 frequency:byte flags:byte length:varint (record | packed | pointer)
 //   packed := version_hash:fixed64 node:byte birth:fixed64 counter:varint db:varint key:bytes rest
@@ -37,11 +37,11 @@ class HeldRecord {
 
   explicit HeldRecord(std::string_view bytes, uint8_t flags = 0);
   static HeldRecord Adopt(Bytes image);
-  // Nothing unless it was adopted.
+  // Returns nothing unless the record was adopted.
   Bytes Share() const;
 
   std::string_view bytes() const;
-  // What the allocator holds for it.
+  // The bytes that the allocator holds for the record.
   size_t held() const;
 
   bool Is(Flag flag) const;
@@ -62,7 +62,7 @@ class RecordPacker {
   static constexpr size_t kMostBytes = 1024;
 
   HeldRecord Pack(std::string_view image);
-  // Returns the image that Pack was given. It stands in `buffer` if the record is packed.
+  // Returns the image that Pack was given. A packed record is unpacked into `buffer`.
   std::string_view ImageOf(const HeldRecord& record, std::string* buffer) const;
 
  private:

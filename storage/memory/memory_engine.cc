@@ -5,14 +5,14 @@
 namespace cartwheel {
 namespace {
 
-// A B-tree node is two thirds full on average when keys come in random order; measured, see the
-// test CountsWhatTheAllocatorHolds.
+// With keys in random order, a B-tree node is two thirds full on average. The test
+// CountsWhatTheAllocatorHolds measures this.
 constexpr uint64_t kMapBytesPerRecord = 48;
 constexpr size_t kSpareBuffers = 64;
 
 }  // namespace
 
-// The tables are made now, so that they count among what an empty node needs.
+// Allocates the tables now, so that they count as memory that an empty node needs.
 MemoryEngine::MemoryEngine(MemoryOptions options) : options_(options) {
   leaves_.SetSum(0, 0);
   leaves_.SetRecords(0, 0);
@@ -121,7 +121,7 @@ void MemoryEngine::NoteExpiry(const Position& position) {
 
 std::optional<Position> MemoryEngine::NextVictim() {
   if (!IsOver() || !CanEvict()) return std::nullopt;
-  // All other keys would go for it in vain.
+  // Evict an oversized record first: evicting all other keys would not make room for it.
   const HeldRecord* oversized = oversized_ ? Find(*oversized_) : nullptr;
   if (oversized != nullptr && evictor_.MayEvict(*oversized)) return oversized_;
   return evictor_.Choose();

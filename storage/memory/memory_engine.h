@@ -1,6 +1,6 @@
-// MemoryEngine: records in an ordered map, nothing on a disk. Applied is stored. Past max_bytes it
-// names victims for its caller to evict. If the policy leaves none, new values are refused;
-// tombstones and drops still go. One thread.
+// MemoryEngine: keeps records in an ordered map, and nothing on a disk. An applied write counts as
+// stored. Past max_bytes it names victims for its caller to evict. If the policy leaves none, new
+// values are refused. Tombstones and drops are still allowed. One thread.
 #pragma once
 
 #include <deque>
@@ -88,11 +88,11 @@ class MemoryEngine final : public StorageEngine {
   RecordPacker packer_;
   Evictor evictor_{&records_, &packer_};
   std::optional<Position> oversized_;  // a record that alone is past the bound
-  std::deque<std::string> unpacked_;   // what Get has returned in this turn, and spare buffers
+  std::deque<std::string> unpacked_;   // images that Get returned in this turn, and spare buffers
   size_t unpacked_used_ = 0;
   uint64_t applied_ = 0;
   uint64_t image_bytes_ = 0;
-  uint64_t hints_ = 0;  // of the records
+  uint64_t hints_ = 0;  // how many records are hints
 
   struct Memo {
     Position position;
