@@ -9,12 +9,12 @@
 namespace cartwheel {
 namespace {
 
-// Fields with room for what is added to them.
+// Wide enough for a field plus an increment.
 using Wide = __int128;
 using UnsignedWide = unsigned __int128;
 
 constexpr uint64_t kMaxOffset = (1ULL << 60) - 1;
-// A field begins in the first byte of its window and ends in the last at the latest.
+// A field begins in the first byte of its window, and always ends within the window.
 constexpr uint64_t kWindowBytes = 9;
 
 uint64_t MaskOf(FieldType type) { return UINT64_MAX >> (64 - type.bits); }
@@ -94,7 +94,7 @@ std::optional<int64_t> TakeStep(const FieldStep& step, std::string* bytes) {
   CHECK(ReachOf({&step, 1}) <= bytes->size());
   Wide wanted = Wide{old} + step.value;
   if (step.verb == FieldVerb::kSet) {
-    // Unsigned fields take a negative number for the large one of the same 64 bits.
+    // An unsigned field reads a negative number as the large one with the same 64 bits.
     wanted = step.type.is_signed ? Wide{step.value} : Wide{static_cast<uint64_t>(step.value)};
   }
   const std::optional<int64_t> value = Fit(wanted, step.type, step.overflow);

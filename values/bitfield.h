@@ -1,5 +1,5 @@
 // Bitfield: integers of 1 to 64 bits at any bit of a byte string (BITFIELD). The most significant
-// bit comes first; what lies past the end is zero.
+// bit comes first. Bits past the end are zero.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ struct FieldType {
   uint8_t bits = 1;  // 1 to 64, unsigned up to 63
   bool operator==(const FieldType&) const = default;
 };
-// "i8", "u63"; nothing when it is none.
+// Parses "i8" or "u63". Returns nothing for a text that is no type.
 std::optional<FieldType> ParseFieldType(std::string_view text);
 
 enum class FieldVerb : uint8_t { kGet = 0, kSet = 1, kIncrement = 2 };
@@ -27,17 +27,17 @@ struct FieldStep {
   FieldOverflow overflow = FieldOverflow::kWrap;
   FieldType type;
   uint64_t offset = 0;  // in bits, below 2^60
-  int64_t value = 0;    // kSet: to what; kIncrement: by how much
+  int64_t value = 0;    // kSet: the new value; kIncrement: the amount
   bool operator==(const FieldStep&) const = default;
 };
 
-// How long the string must be for what the steps write, in bytes; 0: they only read.
+// How many bytes the string needs for the steps' writes. 0 if they only read.
 uint64_t ReachOf(std::span<const FieldStep> steps);
 
 int64_t ReadField(std::string_view bytes, FieldType type, uint64_t offset);
 
-// Takes a step: the value read, the one before a kSet, the one after a kIncrement; nothing when
-// kFail refused it. The string must be as long as ReachOf says.
+// Runs a step. kGet and kSet return the old value, kIncrement the new one. Returns nothing if kFail
+// refused the step. The string must be as long as ReachOf says.
 std::optional<int64_t> TakeStep(const FieldStep& step, std::string* bytes);
 
 // Grammar (varint as in base/coding.h): { verb | overflow << 2 | signed << 4 : byte, bits : byte,

@@ -21,7 +21,7 @@ uint64_t WordAt(std::string_view bytes, uint64_t index) {
   return word;
 }
 
-// The bits of a byte from the `skip`th on, and those before the `keep`th.
+// Masks for the bits of a byte from bit `skip` on, and for those before bit `keep`.
 uint8_t From(uint64_t skip) { return static_cast<uint8_t>(0xff >> skip); }
 uint8_t Before(uint64_t keep) { return static_cast<uint8_t>(~(0xff >> keep)); }
 
@@ -64,7 +64,7 @@ uint64_t CountBits(std::string_view bytes, uint64_t begin, uint64_t end) {
     return static_cast<uint64_t>(std::popcount(static_cast<uint8_t>(ByteAt(bytes, index) & mask)));
   };
   uint64_t index = begin / 8;
-  const uint64_t last = end / 8;  // the byte that only its first bits count of
+  const uint64_t last = end / 8;  // only the first bits of this byte count
   if (index == last) return ones(index, From(begin % 8) & Before(end % 8));
   uint64_t count = ones(index++, From(begin % 8));
   for (; index + kWordBytes <= last; index += kWordBytes) {
@@ -77,7 +77,7 @@ uint64_t CountBits(std::string_view bytes, uint64_t begin, uint64_t end) {
 std::optional<uint64_t> FindBit(std::string_view bytes, bool bit, uint64_t begin, uint64_t end) {
   if (begin >= end) return std::nullopt;
   CHECK((end - 1) / 8 < bytes.size());
-  // Turned so that a one is looked for.
+  // Flip the bits, so that the search is always for a one.
   const uint64_t flip = bit ? 0 : UINT64_MAX;
   for (uint64_t index = begin / 8; index * 8 < end; ++index) {
     if (begin <= index * 8) {

@@ -11,7 +11,7 @@
 namespace cartwheel {
 namespace {
 
-// Longer ones are no numbers, however many zeros they have.
+// Longer texts are no numbers, however many zeros they have.
 constexpr size_t kMaxTextBytes = 5120;
 constexpr int kFractionDigits = 17;
 

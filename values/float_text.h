@@ -1,6 +1,6 @@
-// Float text: numbers with a fraction as commands read and write them. Those of INCRBYFLOAT are
-// long doubles, as in Redis: decimal fractions add up as people expect for as long as 17 digits
-// behind the point say all.
+// Float text: numbers with a fraction, as commands read and write them. INCRBYFLOAT uses long
+// doubles, as in Redis. So decimal fractions add up as people expect, while 17 digits behind the
+// point are enough.
 #pragma once
 
 #include <optional>
@@ -9,8 +9,8 @@
 
 namespace cartwheel {
 
-// What strtold takes, all of it: no blanks, no NaN, nothing that is too large or too small to be
-// told from infinity or zero. "inf" itself and hexadecimal ones are numbers.
+// Accepts a text that strtold reads completely, including "inf" and hexadecimal numbers. Refuses
+// blanks, NaN, and numbers that overflow to infinity or underflow to zero.
 std::optional<long double> ParseFloat(std::string_view text);
 // The same for a double, such as a score.
 std::optional<double> ParseDouble(std::string_view text);

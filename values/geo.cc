@@ -19,7 +19,7 @@ uint64_t Spread(uint32_t bits) {
   return (spread | spread << 1) & 0x5555555555555555;
 }
 
-// Takes every second bit, from the last one on.
+// Takes every second bit, beginning with the lowest.
 uint32_t Gather(uint64_t spread) {
   spread &= 0x5555555555555555;
   spread = (spread | spread >> 1) & 0x3333333333333333;
@@ -29,7 +29,7 @@ uint32_t Gather(uint64_t spread) {
   return static_cast<uint32_t>(spread | spread >> 16);
 }
 
-// In which of 2^depth equal parts of the range from -most to most a number lies.
+// Divides the range from -most to most into 2^depth equal parts. Returns the number's part.
 uint32_t PartOf(double number, double most, int depth) {
   return static_cast<uint32_t>((number + most) / (2 * most) * static_cast<double>(1ULL << depth));
 }
@@ -95,7 +95,7 @@ double GeoDistance(const GeoPoint& a, const GeoPoint& b) {
 std::string GeohashText(const GeoPoint& point) {
   constexpr char kLetters[] = "0123456789bcdefghjkmnpqrstuvwxyz";
   constexpr int kLetterBits = 5;
-  // Its map has the poles.
+  // The geohash map includes the poles.
   const uint64_t code = CodeIn({kMostDepth, PartOf(point.longitude, 180, kMostDepth),
                                 PartOf(point.latitude, 90, kMostDepth)});
   std::string text;

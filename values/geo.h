@@ -1,6 +1,6 @@
-// Geo: points of the earth as Redis keeps them. A point becomes a number of 52 bits, its code,
-// whose bits say in turn in which half of what is left its longitude and its latitude lie. So
-// points that are near each other often have codes that are near each other, too.
+// Geo: points of the earth, as Redis keeps them. A point becomes a number of 52 bits, its code. The
+// bits halve the remaining ranges of longitude and latitude in turn. So points that are near each
+// other often have codes that are near each other, too.
 #pragma once
 
 #include <cstdint>
@@ -14,13 +14,13 @@ struct GeoPoint {
   double latitude = 0;
 };
 
-// The map that codes cut into halves is a square: it leaves out the poles.
+// Codes divide a square map, which leaves out the poles.
 inline constexpr double kMostLongitude = 180;
 inline constexpr double kMostLatitude = 85.05112878;
 bool IsOnMap(const GeoPoint& point);
 
-// One of the cells that `depth` cuts make of the map on each axis. They are numbered from the west,
-// and from the south.
+// A cell of the map after `depth` halvings of each axis. Columns count from the west, and rows from
+// the south.
 struct GeoCell {
   int depth = 0;
   uint32_t column = 0;
@@ -41,7 +41,7 @@ GeoBounds BoundsOf(const GeoCell& cell);
 
 // The code of a point that is on the map.
 uint64_t GeoCodeOf(const GeoPoint& point);
-// The first code of the points in a cell. That of the next cell follows the last one.
+// The first code of the points in a cell. The next cell's codes follow this cell's last one.
 uint64_t FirstGeoCodeOf(const GeoCell& cell);
 // The middle of the smallest cell that the code names.
 GeoPoint PointOfGeoCode(uint64_t code);

@@ -21,7 +21,7 @@ GeoBounds BoxAround(const GeoShape& shape) {
   return {{longitude - east, latitude - north}, {longitude + east, latitude + north}};
 }
 
-// How deep cells may lie that are about as wide as the shape reaches.
+// The depth of cells that are about as wide as the shape's reach.
 int DepthFor(const GeoShape& shape) {
   double reach = shape.is_box ? std::hypot(shape.width / 2, shape.height / 2) : shape.radius;
   if (reach == 0) return kMostDepth;
@@ -37,7 +37,7 @@ int DepthFor(const GeoShape& shape) {
   return std::clamp(depth, 1, kMostDepth);
 }
 
-// The neighbour so many cells to the east and to the north. The map has no edges here.
+// The cell `east` columns and `north` rows away. The map wraps around here.
 GeoCell Neighbour(const GeoCell& cell, int east, int north) {
   const uint32_t mask = (1U << cell.depth) - 1;
   return {cell.depth, (cell.column + static_cast<uint32_t>(east)) & mask,
@@ -71,7 +71,7 @@ std::vector<GeoCodes> CodesAround(const GeoShape& shape) {
   GeoCell middle = CellAt(shape.centre, depth);
   if (depth > 1 && !Surrounds(middle, box)) middle = CellAt(shape.centre, --depth);
   const GeoBounds inside = BoundsOf(middle);
-  // Clients see this order when they ask for none.
+  // Clients see this order if they ask for no sorting.
   constexpr struct {
     int east;
     int north;

@@ -26,8 +26,8 @@ struct GeoCodes {
   uint64_t begin;
   uint64_t end;
 };
-// The codes of nine cells at most: that of the centre, and its neighbours as far as the shape needs
-// them. They hold all points of the shape and others besides.
+// The codes of up to nine cells: the centre's cell, and the neighbours that the shape needs. They
+// hold all points of the shape, and some others.
 std::vector<GeoCodes> CodesAround(const GeoShape& shape);
 
 }  // namespace cartwheel

@@ -15,7 +15,7 @@ constexpr int kRankBits = 6;
 constexpr double kCount = kHllRegisters;
 // 1 / (2 ln 2): the bias of many registers.
 constexpr double kAlpha = 0.721347520444481703680;
-// That of Redis: its HyperLogLogs and ours are the same.
+// Redis's seed, so that its HyperLogLogs and ours are the same.
 constexpr uint64_t kElementSeed = 0xadc83b19;
 
 // MurmurHash64A (Austin Appleby), little-endian.
@@ -39,7 +39,7 @@ uint64_t Murmur64(std::string_view bytes, uint64_t seed) {
   return hash ^ hash >> kShift;
 }
 
-// Ertl's sigma: what the registers that nothing chose add, `x` being their share.
+// Ertl's sigma: the term for the empty registers. `x` is their share.
 double Sigma(double x) {
   if (x == 1) return std::numeric_limits<double>::infinity();
   double weight = 1;
@@ -54,7 +54,7 @@ double Sigma(double x) {
   return sum;
 }
 
-// Ertl's tau: what the full registers add, `x` being the share of the others.
+// Ertl's tau: the term for the full registers. `x` is the share of the others.
 double Tau(double x) {
   if (x == 0 || x == 1) return 0;
   double weight = 1;
@@ -80,7 +80,7 @@ HllMark MarkOf(std::string_view element) {
 }
 
 uint64_t EstimateCount(const HllRegisters& registers) {
-  // Corrupted ones may hold ranks up to 63, which no element has: they count for nothing.
+  // Corrupted registers may hold ranks up to 63, which no element has. The sum ignores those.
   std::array<uint32_t, 1 << kRankBits> with_rank{};
   for (const uint8_t rank : registers) ++with_rank[rank];
   double sum = kCount * Tau((kCount - with_rank[kHllMaxRank]) / kCount);

@@ -1,8 +1,9 @@
-// HyperLogLog: how many different elements were seen, from 16384 registers: an element's hash
-// chooses one, and it keeps the largest rank (the position of the first one bit of the rest of the
-// hash) that came by. Registers of two sets, the larger of each, are those of their union. The
-// estimate is that of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches"
-// (2017), section 4. How they are stored is in values/hyperloglog_coding.h.
+// HyperLogLog: estimates the number of distinct elements from 16384 registers. An element's hash
+// chooses a register. Its rank is the position of the first one bit in the rest of the hash. Each
+// register keeps the largest rank that it has seen. For a union of two sets, take the larger of
+// each pair of registers. The estimate is that of Otmar Ertl, "New cardinality estimation
+// algorithms for HyperLogLog sketches" (2017), section 4. The stored form is in
+// values/hyperloglog_coding.h.
 #pragma once
 
 #include <array>
@@ -17,12 +18,12 @@
 namespace cartwheel {
 
 inline constexpr size_t kHllRegisters = 16384;
-// What one element can leave; a register itself has 6 bits.
+// The largest rank of an element. A register itself has 6 bits.
 inline constexpr uint8_t kHllMaxRank = 51;
 
 using HllRegisters = std::array<uint8_t, kHllRegisters>;
 
-// What an element leaves behind.
+// An element's register and rank.
 struct HllMark {
   uint16_t index = 0;
   uint8_t rank = 1;
@@ -30,7 +31,7 @@ struct HllMark {
 };
 HllMark MarkOf(std::string_view element);
 
-// True when the register was below.
+// Returns true if the register was below the mark's rank.
 inline bool Raise(HllRegisters* registers, const HllMark& mark) {
   uint8_t& rank = (*registers)[mark.index];
   if (rank >= mark.rank) return false;

@@ -11,7 +11,7 @@ namespace {
 
 constexpr uint64_t kSeed = 7;
 constexpr uint64_t kElements = 200'000;
-// The standard error of 16384 registers is 0.81 %; past five of it something is wrong.
+// The standard error of 16384 registers is 0.81 %. Five times as much means a defect.
 constexpr double kMostError = 5 * 1.04 / 128;
 
 // Whether registers read back from a value as they were written.
@@ -47,7 +47,7 @@ std::string CheckEstimates() {
     checkpoint *= 10;
     const auto estimate = static_cast<double>(EstimateCount(registers));
     const auto exact = static_cast<double>(count);
-    // Few elements are off by one or two where some meet in a register.
+    // A small count is off by one or two if some elements share a register.
     if (std::abs(estimate - exact) > std::max(2.0, kMostError * exact)) {
       return "of " + std::to_string(count) + " elements " +
              std::to_string(EstimateCount(registers)) + " are counted";

@@ -1,11 +1,11 @@
-// HyperLogLog check: what PFSELFTEST runs, on registers of its own. Some tens of milliseconds.
+// HyperLogLog check: the test of PFSELFTEST, on its own registers. Takes some tens of milliseconds.
 #pragma once
 
 #include <string>
 
 namespace cartwheel {
 
-// What failed, or empty.
+// Describes the failure. Empty on success.
 std::string CheckHyperLogLog();
 
 }  // namespace cartwheel

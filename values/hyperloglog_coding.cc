@@ -19,7 +19,7 @@ constexpr uint64_t kStale = 1ULL << 63;
 constexpr size_t kLongestShortZeros = 64;
 constexpr size_t kLongestSame = 4;
 constexpr uint8_t kMaxSparseRank = 32;
-// Of one that is empty, which is sparse whatever the option says.
+// The size of an empty HyperLogLog, which is sparse whatever the option says.
 constexpr uint64_t kEmptySparseBytes = kHllHeaderBytes + 2;
 
 struct Run {
@@ -58,7 +58,7 @@ bool MergeSparse(std::string_view runs, HllRegisters* registers) {
   return index == kHllRegisters;
 }
 
-// Four registers stand in three bytes.
+// Three bytes hold four registers.
 void MergeDense(std::string_view packed, HllRegisters* registers) {
   for (size_t index = 0; index < kHllRegisters; index += 4, packed.remove_prefix(3)) {
     const uint32_t four = static_cast<uint8_t>(packed[0]) |
@@ -89,7 +89,7 @@ size_t EndOfRun(const HllRegisters& registers, size_t begin) {
   return end;
 }
 
-// False, with a part written, when a register is too large or the bytes become too many.
+// Returns false if a register is too large or the output too long. A part is then written.
 bool AppendSparse(const HllRegisters& registers, uint64_t max_bytes, std::string* out) {
   for (size_t begin = 0; begin < kHllRegisters;) {
     const uint8_t rank = registers[begin];

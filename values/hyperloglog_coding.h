@@ -22,26 +22,26 @@ namespace cartwheel {
 
 inline constexpr size_t kHllHeaderBytes = 16;
 
-// Whether the head of a value is that of a HyperLogLog, and its length one that it can have. What
-// follows a sparse one's may be damaged nevertheless.
+// Whether the value has the head and a possible length of a HyperLogLog. The runs of a sparse one
+// may still be damaged.
 bool IsHyperLogLog(std::string_view value);
 
-// All of these take a value that IsHyperLogLog.
+// The functions below need a value for which IsHyperLogLog is true.
 bool IsDense(std::string_view value);
-// Raises the registers to those of the value; false, with some raised, when it is damaged.
+// Raises the registers to those of the value. If it is damaged, returns false with some raised.
 [[nodiscard]] bool MergeRegisters(std::string_view value, HllRegisters* registers);
-// The count that is kept with them, unless they have changed since.
+// The stored count, unless the registers have changed since.
 std::optional<uint64_t> KeptCount(std::string_view value);
 void KeepCount(std::string* value, uint64_t count);
-// The runs of a sparse one, as PFDEBUG DECODE shows them.
+// The runs of a sparse value, as PFDEBUG DECODE shows them.
 std::string DescribeRuns(std::string_view value);
 
-// The count's eight bytes, whatever they say; of a new value 0.
+// The count's eight bytes, even if they are stale. 0 in a new value.
 uint64_t RawCount(std::string_view value);
 // `raw` marked as out of date.
 uint64_t StaleCount(uint64_t raw);
 
-// Sparse, unless `dense` is wished, a register is above 32, or the value would be longer than
+// Sparse, unless `dense` is set, a register is above 32, or the value would be longer than
 // `sparse_max_bytes` (hll-sparse-max-bytes).
 std::string EncodeHyperLogLog(const HllRegisters& registers, bool dense, uint64_t sparse_max_bytes,
                               uint64_t raw_count);

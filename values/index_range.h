@@ -1,5 +1,5 @@
-// IndexRange: the ranges that GETRANGE, BITCOUNT, BITPOS and ZRANGE take. Both ends count, negative
-// ones are from the end (-1: the last), and what lies outside is cut off.
+// IndexRange: the ranges that GETRANGE, BITCOUNT, BITPOS and ZRANGE take. Both ends are included. A
+// negative index counts from the end (-1: the last). Parts outside the value are cut off.
 #pragma once
 
 #include <algorithm>
@@ -27,15 +27,15 @@ inline IndexRange CutRange(int64_t first, int64_t last, uint64_t size) {
   return {static_cast<uint64_t>(first), static_cast<uint64_t>(last) + 1};
 }
 
-// The same for elements of a collection. An end that lies before the first one leaves nothing,
-// where CutRange would leave the first.
+// The same for elements of a collection. If `last` lies before the first element, the range is
+// empty. CutRange would leave the first element.
 inline IndexRange CutRanks(int64_t first, int64_t last, uint64_t size) {
   if (last < 0 && last + static_cast<int64_t>(size) < 0) return {};
   return CutRange(first, last, size);
 }
 
-// Both from the end and in the wrong order. Cut to a short value such ends may meet at its first
-// byte; GETRANGE and BITCOUNT take them for empty before, BITPOS does not.
+// Whether both ends are negative and in the wrong order. In a short value CutRange may move both to
+// the first byte. GETRANGE and BITCOUNT treat such a range as empty first; BITPOS does not.
 inline bool IsReversed(int64_t first, int64_t last) {
   return first < 0 && last < 0 && first > last;
 }

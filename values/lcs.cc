@@ -5,9 +5,8 @@
 namespace cartwheel {
 namespace {
 
-// Fills the table row by row and keeps the last. Where the characters differ, visit(i, j, up) is
-// told whether the better of the two neighbours is the one with a shorter prefix of a; of two equal
-// ones it is not.
+// Fills the table row by row, and keeps only the last row. Where the characters differ, calls
+// visit(i, j, up). `up` says that the neighbour with the shorter prefix of `a` is strictly better.
 template <typename Visit>
 uint64_t FillTable(std::string_view a, std::string_view b, WorkMeter* meter, Visit visit) {
   std::vector<uint32_t> above(b.size() + 1, 0);

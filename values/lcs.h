@@ -1,6 +1,6 @@
 // LCS: the longest common subsequence of two byte strings, by the textbook's table (Cormen et al.,
-// "Introduction to Algorithms", section 15.4). Time is the product of the lengths; memory a bit for
-// each cell. Of several that are equally long it is the one that Redis finds.
+// "Introduction to Algorithms", section 15.4). The time is the product of the lengths. The memory
+// is one bit for each cell. Among equally long subsequences it finds the same one as Redis.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,7 @@ inline constexpr uint64_t kLcsCellWork = 4;
 
 CommonSubsequence LongestCommonSubsequence(std::string_view a, std::string_view b,
                                            WorkMeter* meter = nullptr);
-// Its length alone, in the memory of two rows.
+// Only the length, using the memory of two rows.
 uint64_t LongestCommonLength(std::string_view a, std::string_view b, WorkMeter* meter = nullptr);
 
 }  // namespace cartwheel

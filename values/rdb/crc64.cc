@@ -8,10 +8,10 @@
 namespace cartwheel {
 namespace {
 
-constexpr uint64_t kPolynomial = 0x95ac9329ac4bc9b5;  // 0xad93d23594c935a9 from its other end
+constexpr uint64_t kPolynomial = 0x95ac9329ac4bc9b5;  // 0xad93d23594c935a9 with its bits reversed
 constexpr size_t kSummedBytes = 16;                   // at a time
 
-// What a byte does to the sum when so many bytes follow it.
+// A byte's effect on the sum, by the number of bytes that follow it.
 using ByteSums = std::array<std::array<uint64_t, 256>, kSummedBytes>;
 
 constexpr ByteSums MakeByteSums() {

@@ -22,7 +22,7 @@ bool IsWholeDump(std::string_view dump, WorkMeter* meter) {
          GetFixed64(checked.data() + checked.size()) == Crc64(checked, meter);
 }
 
-// Nothing is left to read from then on.
+// Makes this read and all later ones fail.
 uint64_t DumpReader::Fail() {
   in_.Raw(UINT64_MAX);
   return 0;

@@ -1,5 +1,5 @@
-// DumpReader: the counts, strings and scores that Redis's dumps are made of. After a failed read
-// ok() stays false, and what is read means nothing.
+// DumpReader: reads the counts, strings and scores of Redis's dumps. After a failed read, ok()
+// stays false and the results mean nothing.
 //
 // Grammar:
 //   count  := 00xxxxxx | 01xxxxxx byte | 0x80 fixed32 | 0x81 fixed64         high bytes first
@@ -25,12 +25,12 @@ bool IsWholeDump(std::string_view dump, WorkMeter* meter = nullptr);
 
 class DumpReader {
  public:
-  // Strings that would be longer than `most_bytes` when they are unpacked are not read.
+  // The reader refuses a compressed string that would unpack to more than `most_bytes`.
   DumpReader(std::string_view bytes, uint64_t most_bytes) : in_(bytes), most_bytes_(most_bytes) {}
 
   uint8_t Byte() { return in_.Byte(); }
   uint64_t Count();
-  // A view of the bytes, or of `room`.
+  // Returns a view of the bytes, or of `room`.
   std::string_view String(std::string* room);
   double Score();
   double TextScore();
@@ -51,7 +51,7 @@ class DumpReader {
   bool met_too_long_ = false;
 };
 
-// A score as Redis writes it in a text: "2.5", "1e+20", "-inf". Nothing for what is no number.
+// Parses a score as Redis writes it: "2.5", "1e+20", "-inf". Nothing if the text is no number.
 std::optional<double> ParseScore(std::string_view text);
 
 }  // namespace cartwheel

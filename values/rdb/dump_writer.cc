@@ -10,7 +10,7 @@
 namespace cartwheel {
 namespace {
 
-// Of an integer that is written as one.
+// The longest text that may be written in the integer form.
 constexpr size_t kMostDigits = 11;
 
 template <typename Integer>

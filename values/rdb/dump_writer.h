@@ -6,7 +6,7 @@
 //   out.String("member");
 //   return out.Finish();
 //
-// The grammar stands in values/rdb/dumped_value.h.
+// The grammar is in values/rdb/dumped_value.h.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@
 
 namespace cartwheel {
 
-// What we write.
+// The types that we write.
 inline constexpr uint8_t kDumpedString = 0;
 inline constexpr uint8_t kDumpedList = 1;
 inline constexpr uint8_t kDumpedSet = 2;
@@ -26,7 +26,7 @@ inline constexpr uint8_t kDumpedHash = 4;
 inline constexpr uint8_t kDumpedSortedSet = 5;
 inline constexpr uint8_t kDumpedStream = 19;
 
-// That of Redis 7.0.
+// The version of Redis 7.0's dumps.
 inline constexpr uint16_t kDumpVersion = 10;
 inline constexpr size_t kDumpVersionBytes = 2;
 inline constexpr size_t kDumpTailBytes = kDumpVersionBytes + 8;  // with the checksum
@@ -36,13 +36,13 @@ class DumpWriter {
   DumpWriter() = default;
   explicit DumpWriter(uint8_t type, WorkMeter* meter = nullptr) : meter_(meter) { Type(type); }
 
-  // For one string of so many bytes.
+  // Reserves room for one string of this size.
   void Reserve(size_t bytes) {
     out_.reserve(out_.size() + kMostCountBytes + bytes + kDumpTailBytes);
   }
   void Type(uint8_t type) { out_.push_back(static_cast<char>(type)); }
   void Count(uint64_t count);
-  // A small integer is written as one, as Redis does.
+  // Writes a small integer in the integer form, as Redis does.
   void String(std::string_view text);
   void Score(double score);
   void Fixed64(uint64_t value);

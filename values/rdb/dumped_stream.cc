@@ -14,11 +14,11 @@ namespace {
 
 constexpr uint64_t kIsDeleted = 1;
 constexpr uint64_t kHasNodeFields = 2;
-// As Redis does by itself.
+// Redis's default limits for a node.
 constexpr size_t kMostOfNode = 100;
 constexpr size_t kNodeBytes = 4096;
 constexpr uint64_t kUnknownRead = UINT64_MAX;
-// What an entry takes at least where it is stored.
+// The least bytes that a stored entry takes.
 constexpr uint64_t kStoredEntryBytes = 32;
 
 using Texts = std::vector<std::string_view>;
@@ -72,7 +72,7 @@ size_t PackNode(const DumpedStream::Entry* first, size_t left, std::string* pack
   const Texts fields = Split(first->texts).first;
   ListpackWriter entries;
   size_t count = 0;
-  // Two entries may have one id. They stay together, for no two nodes may have one key.
+  // Two entries may have one id. They stay in one node, because nodes need distinct keys.
   while (count < left && ((count < kMostOfNode && entries.byte_size() < kNodeBytes) ||
                           first[count].id == first[count - 1].id)) {
     PackEntry(first->id, fields, first[count++], &entries);
@@ -137,7 +137,7 @@ StreamId ReadKey(DumpReader* in) {
   return {ms, __builtin_bswap64(in->Fixed64())};
 }
 
-// In ms. One before 1970 would be too long ago to count from.
+// In ms. A time before 1970 becomes 0: it would be too long ago to count from.
 int64_t ReadTime(DumpReader* in) {
   return std::max<int64_t>(static_cast<int64_t>(in->Fixed64()), 0);
 }
@@ -181,7 +181,7 @@ class NodeReader {
       PutBytes(&entry.texts, Text());
       ok_ = ok_ && entry.texts.size() <= left_bytes_;
     }
-    Number();  // how many entries of the listpack this was
+    Number();  // the number of listpack entries in this entry
     if (!ok_ || (flags & kIsDeleted) != 0) return;
     ok_ = entries_->empty() || entries_->back().id <= entry.id;
     left_bytes_ -= std::min(left_bytes_, entry.texts.size() + kStoredEntryBytes);

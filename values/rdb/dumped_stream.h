@@ -1,14 +1,14 @@
-// DumpedStream: all that Redis stores of a stream, with its groups, and how it stands in a dump.
+// DumpedStream: all that Redis stores of a stream, including its groups, and its form in a dump.
 //
 // Grammar (count, string as in values/rdb/dump_reader.h):
 //   stream   := nodes:count { key:string listpack:string } length:count last:id [first:id
 //               max_deleted:id added:count] groups:count { group }
 //   id       := ms:count sequence:count
 //   key      := ms sequence                       8 bytes each, high bytes first; so is a packed id
-//   group    := name:string last:id [read:count] pending:count { key delivered:fixed64 times:count
-//   }
+//   group    := name:string last:id [read:count]
+//               pending:count { key delivered:fixed64 times:count }
 //               consumers:count { name:string seen:fixed64 pending:count { key } }
-// What stands in brackets is not in dumps of Redis 6.
+// Dumps of Redis 6 lack the parts in brackets.
 //
 // A node's listpack has these entries; the ids count from the node's key:
 //   node     := alive deleted fields:number { field } 0 { entry }
@@ -40,7 +40,7 @@ struct DumpedStream {
     StreamId id;
     int64_t delivered_ms = 0;
     uint64_t deliveries = 0;
-    size_t consumer = 0;  // which of the group's
+    size_t consumer = 0;  // index into the group's consumers
   };
   struct Group {
     std::string name;
@@ -55,13 +55,13 @@ struct DumpedStream {
   StreamId max_deleted;
   uint64_t added = 0;
   std::vector<Group> groups;
-  bool knows_reads = true;  // Redis 6 did not count what its groups read
+  bool knows_reads = true;  // Redis 6 did not count a group's reads
 };
 
-// About what a node stores for a pending entry: two elements, each with the names of the group and
-// the consumer.
+// Roughly the bytes that a node stores for a pending entry: two elements, each with the names of
+// the group and the consumer.
 inline uint64_t PendingBytes(size_t name_bytes) { return 2 * (64 + name_bytes); }
-// About what a node stores for the stream. That can be far more than its dump.
+// Roughly the bytes that a node stores for the stream. That can be far more than its dump.
 uint64_t RestoredBytes(const DumpedStream& stream);
 
 void WriteStream(const DumpedStream& stream, DumpWriter* out);

@@ -20,7 +20,7 @@ using Element = DumpedValue::Element;
 // False ends the walk.
 using Visit = std::function<bool(const Element&)>;
 
-// What stands in a dump beside that which DumpWriter writes.
+// Types that a dump may have besides those that DumpWriter writes.
 constexpr uint8_t kTextScores = 3;
 constexpr uint8_t kZipmapHash = 9;
 constexpr uint8_t kZiplistList = 10;
@@ -36,12 +36,12 @@ constexpr uint8_t kListpacksList = 18;
 constexpr uint64_t kPlainNode = 1;
 constexpr uint64_t kPackedNode = 2;
 
-// What an element takes at least where it is stored, beside its name and its value.
+// The least bytes that a stored element takes, besides its name and its value.
 constexpr uint64_t kElementBytes = 16;
-// The work of restoring a stream is that of one element for so many bytes.
+// Restoring this many bytes of a stream costs as much work as one element.
 constexpr uint64_t kStreamElementBytes = 64;
 
-// Nothing for what we do not have.
+// Returns nothing for a type that we do not have.
 std::optional<Type> TypeOfStored(uint8_t stored) {
   switch (stored) {
     case kDumpedString: return Type::kString;

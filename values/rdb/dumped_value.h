@@ -1,9 +1,9 @@
-// DumpedValue: a value in Redis's own format, as DUMP gives it and RESTORE takes it. Reads all that
-// Redis up to 7.0 has written, and writes the plainest form of each type.
+// DumpedValue: a value in Redis's own format, for DUMP and RESTORE. We read all forms of Redis up
+// to 7.0, and write the plainest form of each type.
 //
 // Grammar (count, string, score as in values/rdb/dump_reader.h):
-//   dump  := type:byte value version:fixed16 checksum:fixed64    the CRC64 of all that stands
-//   before value := string                                                             type 0
+//   dump  := type:byte value version:fixed16 checksum:fixed64    CRC64 of the bytes before it
+//   value := string                                                             type 0
 //          | count { element:string }                                           1: a list
 //          | count { member:string }                                            2: a set
 //          | count { field:string value:string }                                4: a hash
@@ -30,16 +30,17 @@ namespace cartwheel {
 class DumpedValue {
  public:
   enum class Type : uint8_t { kString, kList, kSet, kHash, kSortedSet, kStream };
-  // The views last until the next one.
+  // The views last until the next element.
   struct Element {
     std::string_view name;        // of a list: the element itself
     std::string_view value = {};  // of a hash
     double score = 0;             // of a sorted set
   };
 
-  // Looks at each byte, so nothing that comes later can fail. The dump must stay where it is.
-  // kCorrupt: damaged, or of a later Redis; kInvalid: no value of a type that we have; kTooMany: it
-  // would take more than `most_bytes`.
+  // Checks every byte, so later calls cannot fail. The dump must stay where it is. Errors:
+  //   kCorrupt: the dump is damaged, or from a later Redis.
+  //   kInvalid: it holds no valid value of a type that we have.
+  //   kTooMany: the value would take more than `most_bytes`.
   static Result<DumpedValue> Read(std::string_view dump, uint64_t most_bytes,
                                   WorkMeter* meter = nullptr);
 
@@ -49,7 +50,7 @@ class DumpedValue {
   // Of a string.
   std::string& text() { return text_; }
   const DumpedStream& stream() const { return stream_; }
-  // Of all others. There is one element at least, and no name comes twice but in a list.
+  // For all other types. There is at least one element. Only a list may have a name twice.
   void ForEach(const std::function<void(const Element&)>& visit) const;
 
  private:

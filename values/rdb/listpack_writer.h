@@ -18,7 +18,7 @@ class ListpackWriter {
   std::string Finish();
 
  private:
-  // Its own length stands behind each entry.
+  // Appends the entry's length, which follows each entry.
   void EndEntry(size_t begin);
 
   std::string entries_;

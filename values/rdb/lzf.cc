@@ -53,7 +53,7 @@ bool Unpack(std::string_view packed, uint64_t bytes, std::string* text) {
   ReadRuns(
       packed, [text](std::string_view literal) { text->append(literal); },
       [text](uint64_t distance, uint64_t length) {
-        // What it repeats may be shorter than itself, and doubles with each turn.
+        // The repeated bytes may be fewer than `length`. They double with each pass.
         const size_t begin = text->size() - distance;
         while (length > 0) {
           const size_t part = std::min(length, text->size() - begin);

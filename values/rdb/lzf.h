@@ -1,12 +1,12 @@
-// LZF: the compression of long strings in Redis's dumps, as LibLZF does it. Only to read.
+// LZF: the compression of long strings in Redis's dumps, as LibLZF does it. We only unpack it.
 //
 // Grammar:
 //   packed     := { literal | repetition }
 //   literal    := count - 1:byte bytes                        count: 1 to 32
 //   repetition := (length - 2) << 5 | high:byte low:byte      length: 3 to 8
 //               | 7 << 5 | high:byte length - 9:byte low:byte
-// A repetition says once more what stands high << 8 | low, and one, bytes before the end. It may
-// go on into what it writes itself.
+// A repetition copies from (high << 8 | low) + 1 bytes before the end of the output. It may run on
+// into the bytes that it writes itself.
 #pragma once
 
 #include <cstdint>
@@ -15,8 +15,8 @@
 
 namespace cartwheel {
 
-// Replaces `text` by what was packed. False unless that has exactly so many bytes; then nothing is
-// done, and no room is made.
+// Replaces `text` with the unpacked bytes. If their size is not exactly `bytes`, returns false
+// without changing or allocating anything.
 bool Unpack(std::string_view packed, uint64_t bytes, std::string* text);
 
 }  // namespace cartwheel

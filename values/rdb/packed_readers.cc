@@ -23,7 +23,7 @@ std::string_view TextOf(int64_t number, std::string* room) {
 
 uint16_t ReadFixed16(Reader* in) { return static_cast<uint16_t>(PackedInteger(in->Raw(2))); }
 
-// `high` and so many bytes after it.
+// Appends this many bytes of the input to `high`, high bytes first.
 uint64_t ReadHighFirst(uint64_t high, int bytes, Reader* in) {
   for (; bytes > 0; --bytes) high = high << 8 | in->Byte();
   return high;
@@ -34,7 +34,7 @@ uint32_t ReadShortLength(Reader* in) {
   return byte == kLongLength ? in->Fixed32() : byte;
 }
 
-// Whether the length of a listpack's entry follows.
+// Reads the `back` of a listpack's entry, and checks it against the entry's size.
 bool ReadBack(size_t entry_bytes, Reader* in) {
   std::string expected;
   AppendBackLength(entry_bytes, &expected);

@@ -5,7 +5,7 @@
 //   while (auto text = entries.Next(&room)) Use(*text);
 //   if (!entries.done()) ...   // the bytes are broken
 //
-// Grammars (integers are little-endian where nothing else is said):
+// Grammars (integers are little-endian unless noted):
 //   listpack := bytes:fixed32 count:fixed16 { entry back } 0xff
 //   entry    := 0xxxxxxx                          an integer of 7 bits
 //             | 10xxxxxx text                     length of 6 bits
@@ -13,9 +13,8 @@
 //             | 1110xxxx byte text                length of 12 bits, high bits first
 //             | 0xf0 length:fixed32 text
 //             | 0xf1..0xf4 integer                of 2, 3, 4 or 8 bytes
-//   back     := the entry's length in groups of 7 bits, high ones first; all but the first have
-//   0x80.
-//               16383, 2097151 and 268435455 have a group more than they need.
+//   back     := the entry's length in groups of 7 bits, high ones first; all but the first
+//               have 0x80. 16383, 2097151 and 268435455 have a group more than they need.
 //
 //   ziplist  := bytes:fixed32 last:fixed32 count:fixed16 { before entry } 0xff
 //               last: where the last entry begins
@@ -28,7 +27,7 @@
 //   length   := a byte below 0xfe, or 0xfe and fixed32
 //
 //   intset   := width:fixed32 count:fixed32 { integer }        of 2, 4 or 8 bytes, in order
-// A count of which all bits are set (of a zipmap: 254 or more) says nothing.
+// A count with all bits set (in a zipmap: 254 or more) means "unknown".
 #pragma once
 
 #include <cstddef>
@@ -44,15 +43,15 @@ namespace cartwheel {
 // A signed little-endian integer of 1 to 8 bytes.
 int64_t PackedInteger(std::string_view bytes);
 
-// What stands behind a listpack's entry of so many bytes.
+// Appends the `back` that follows a listpack's entry of this size.
 void AppendBackLength(size_t entry_bytes, std::string* out);
 
 class ListpackReader {
  public:
   explicit ListpackReader(std::string_view bytes);
-  // A view of the bytes, or of `room`. Nothing at the end, and where the bytes are broken.
+  // Returns a view of the bytes, or of `room`. Nothing at the end, or if the bytes are broken.
   std::optional<std::string_view> Next(std::string* room);
-  // Whether Next came to the end, and all was right.
+  // Whether Next reached the end without an error.
   bool done() const { return done_; }
 
  private:
