@@ -1,5 +1,4 @@
-// What is said about arguments that a command does not understand. A message is the whole error
-// line.
+// Errors for arguments that a command does not understand. A message is the whole error line.
 #pragma once
 
 #include <string>

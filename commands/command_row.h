@@ -1,6 +1,6 @@
-// CommandRow: one row describes one command. The row of a command on keys stands in commands/
-// beside its program; the others stand in server/commands/. Routing, arity, COMMAND, HELP, AUTH,
-// MULTI, the order of calls on a key and docs/redis-compatibility.md all read these rows.
+// CommandRow: one row describes one command. The row of a command on keys is in commands/, beside
+// its program. The other rows are in server/commands/. Routing, arity, COMMAND, HELP, AUTH, MULTI,
+// the order of calls on a key and docs/redis-compatibility.md all read these rows.
 #pragma once
 
 #include <algorithm>
@@ -31,7 +31,7 @@ struct Action {
 
 // Flags of a row.
 enum CommandFlag : uint32_t {
-  // Those that COMMAND shows, in Redis's sense.
+  // The flags that COMMAND shows, with Redis's meanings.
   kWrite = 1 << 0,
   kReadonly = 1 << 1,
   kDenyOom = 1 << 2,
@@ -52,10 +52,10 @@ enum CommandFlag : uint32_t {
   kNoAsyncLoading = 1 << 17,
   kAllowBusy = 1 << 18,
   kAskingFlag = 1 << 19,
-  // Ours: touches keys that its arguments do not name (FLUSHALL, DBSIZE, SCAN): with kWrite it
-  // waits for and holds up everything of its connection, with kReadonly all writes.
+  // Ours: touches keys that its arguments do not name (FLUSHALL, DBSIZE, SCAN). With kWrite it
+  // waits for and holds up all calls of its connection. With kReadonly it does so for all writes.
   kAllKeys = 1 << 24,
-  // Ours: begins when all calls of its connection are done, and none begins before it is.
+  // Ours: waits for all earlier calls of its connection, and all later calls wait for it.
   kBarrier = 1 << 25,
   // Ours: allowed to a RESP2 connection that has subscriptions.
   kWhileSubscribed = 1 << 26,
@@ -65,7 +65,7 @@ enum CommandFlag : uint32_t {
   kOneSlot = 1 << 29,
   // Ours: runs a script, which may call any other command.
   kRunsScript = 1 << 30,
-  // Ours: "@dangerous", which admin commands are anyway.
+  // Ours: is in "@dangerous". Admin commands are in it even without this flag.
   kDangerous = 1 << 28,
   // Ours: does not count as a use of its keys, for eviction.
   kPeeks = 1 << 23,
@@ -73,7 +73,7 @@ enum CommandFlag : uint32_t {
   kBatches = 1 << 22,
 };
 
-// What is done to keys, as COMMAND's key specifications say it.
+// How a command uses its keys, in the terms of COMMAND's key specifications.
 enum KeyFlag : uint32_t {
   kKeyRead = 1 << 0,       // RO
   kKeyReadWrite = 1 << 1,  // RW
@@ -88,19 +88,19 @@ enum KeyFlag : uint32_t {
   kKeyVariable = 1 << 10,
 };
 
-// Keys stand at arguments first, first + step, ... up to last.
+// The keys are the arguments first, first + step, ... up to last.
 struct KeyRange {
   int first = 0;  // 0: none
   int last = 0;   // from the end when negative
   int step = 1;
   uint32_t flags = 0;
   int count = 0;               // the argument that says how many there are; 0: all up to the last
-  std::string_view word = {};  // a key stands after this word only, which is at `first` or later
-  // XREAD: after the word stand keys and then an id for each, up to the last argument.
+  std::string_view word = {};  // if set, a key follows this word, which is at `first` or later
+  // XREAD: the keys follow the word, and then an id for each, up to the last argument.
   bool with_ids = false;
 };
 
-// What many rows share.
+// Flags that many rows share.
 inline constexpr uint32_t kAnytime = kLoading | kStale;
 inline constexpr uint32_t kOpening = kNoScript | kAnytime | kFast | kNoAuth | kAllowBusy;
 inline constexpr uint32_t kFastRead = kReadonly | kFast;
@@ -154,7 +154,7 @@ struct CommandRow {
   std::span<const CommandRow> subcommands = {};
 };
 
-// The rows of one file, which are of one group.
+// The rows of one file, which belong to one group.
 struct CommandFamily {
   std::string_view group;  // in Redis's words: "string"
   std::span<const CommandRow> rows;
@@ -168,8 +168,8 @@ inline bool ArityFits(const CommandRow& row, size_t arguments) {
                         : arguments >= static_cast<size_t>(-row.arity);
 }
 
-// Where the keys of XREAD and XREADGROUP begin; behind all words if there are none. A group or a
-// consumer may be called like an option.
+// The index of the first key of XREAD or XREADGROUP; words.size() if there is none. A group or a
+// consumer may have the name of an option.
 inline size_t FirstStreamOf(std::span<const std::string_view> words) {
   for (size_t index = 1; index < words.size(); ++index) {
     const std::string_view word = words[index];
@@ -183,7 +183,7 @@ inline size_t FirstStreamOf(std::span<const std::string_view> words) {
   return words.size();
 }
 
-// How many words follow this option of MIGRATE: a password, and a user before it.
+// How many words follow this option of MIGRATE: a password, or a user and a password.
 inline size_t SecretsAfter(std::string_view option) {
   if (EqualsIgnoreCase(option, "AUTH")) return 1;
   return EqualsIgnoreCase(option, "AUTH2") ? 2 : 0;

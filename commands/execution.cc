@@ -9,7 +9,7 @@
 namespace cartwheel {
 namespace {
 
-// Of a string.
+// The newest live value of a string.
 std::optional<Execution::Value> NewestValue(const Workspace::Entry& entry) {
   if (entry.changed) {
     for (const SiblingCopy& version : entry.versions) {
@@ -24,7 +24,7 @@ std::optional<Execution::Value> NewestValue(const Workspace::Entry& entry) {
   return Execution::Value{newest->bytes, newest->expires_at_ms};
 }
 
-// The live versions as they go on under another expiry or in a sum.
+// The live versions, to be written again with another expiry or a sum.
 Versions KeptVersions(const Workspace::Entry& entry) {
   if (!entry.changed) return CopiesOf(entry.object, entry.view);
   Versions versions = entry.versions;
@@ -264,7 +264,7 @@ bool Execution::HasRoomFor(size_t bytes) {
 Collection& Execution::Renew(const KeyName& key, ElementKind kind, size_t bytes) {
   Workspace::Entry* entry = Find(key);
   if (entry == nullptr || !HasRoomFor(bytes)) return OpenNothing(kind);
-  Change(entry, kind);  // notes what stood there
+  Change(entry, kind);  // notes the key's earlier state
   workspace_->Write(entry, {});
   return workspace_->Change(entry, kind);
 }
@@ -346,7 +346,7 @@ void Execution::Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms) {
   Write(key, std::move(versions));
 }
 
-// Slices cost a second confirmation, which only a very large copy is worth.
+// Slices cost a second confirmation. Only a very large copy is worth that.
 bool Execution::AffordsCopy(size_t bytes) { return bytes < 16 * Bytes::kLarge || Affords(bytes); }
 
 std::optional<std::string> Execution::Overlay(std::string_view value, size_t offset,

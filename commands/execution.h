@@ -15,9 +15,8 @@
 //     x.reply().Integer(set.Count() - before);
 //   }
 //
-// A program need not look at the type of its keys. If one has another type, the reply becomes
-// WRONGTYPE: from then on nothing that the program does has an effect, and keys read as if they had
-// no value.
+// A program need not check the type of its keys. If a key has another type, the reply becomes
+// WRONGTYPE. From then on the program has no effect, and keys read as if they had no value.
 //
 // A program may name keys late. A key that the workspace lacks reads as if it had no value. The
 // home then takes the run back, fetches the key, and runs the program again from its start. A
@@ -53,19 +52,19 @@ struct ProgramSettings {
   uint64_t hll_sparse_max_bytes = 3000;
   uint32_t siblings_max = 100;
   uint32_t databases = 16;
-  // Redis keeps collections with more elements, or longer ones, in another encoding. Here only
-  // OBJECT ENCODING knows of that. The options have these names.
+  // Redis keeps collections with more or longer elements in another encoding. Here only OBJECT
+  // ENCODING uses these limits. The options have the same names.
   uint64_t hash_max_listpack_entries = 512;
   uint64_t hash_max_listpack_value = 64;
   uint64_t set_max_intset_entries = 512;
   uint64_t zset_max_listpack_entries = 128;
   uint64_t zset_max_listpack_value = 64;
-  // XTRIM with ~ removes so many entries at a time.
+  // XTRIM with ~ removes this many entries at a time.
   uint64_t stream_node_max_entries = 100;
   int64_t busy_reply_threshold_ms = 5000;
   bool notes_uses = false;   // the engine knows when a key was used
   bool counts_uses = false;  // and how often: the policy is an LFU one
-  // A program may do so much work in one piece (base/work_meter.h). A longer one runs in slices.
+  // A program may do this much work in one piece (base/work_meter.h). A longer one runs in slices.
   uint64_t inline_work = 5'000'000;
   uint64_t slice_work = 1'000'000;
   ScriptEngine* scripts = nullptr;  // of the node; without one there are no scripts
@@ -83,12 +82,12 @@ struct KeyspaceEvent {
 // A program has found nothing, has written nothing, and its client waits (Execution::Wait). The
 // program runs again from its start when one of the keys may have something for it.
 struct Waiting {
-  // What a key must have become. kNone: the program runs again at every change of a key, and when
+  // The type that a key must get. kNone: the program runs again at every change of a key, and when
   // the key is gone. kStream: it runs again when its group has a new entry, or is gone.
   KeyType type = KeyType::kNone;
   std::vector<Key> keys;
   int64_t timeout_ms = 0;  // from when the client asked; 0: for ever
-  // These words of the command become others, as XREAD's "$" does: (index, word).
+  // Words of the command to replace, such as XREAD's "$": (index, new word).
   std::vector<std::pair<size_t, std::string>> words = {};
 
   bool operator==(const Waiting&) const = default;
@@ -98,13 +97,13 @@ struct Waiting {
 struct ProgramOutcome {
   std::string reply;
   bool changed = false;  // a key was written
-  uint32_t hits = 0;     // keys that were read and were there, or were not
+  uint32_t hits = 0;     // reads of keys that existed; `misses` counts the others
   uint32_t misses = 0;
-  std::vector<KeyspaceEvent> events;  // when they were asked for
-  std::vector<uint64_t> ends;         // of an EXEC: where in `reply` that of each command ends
-  // What scripts have published: channel and message.
+  std::vector<KeyspaceEvent> events;  // only if they were asked for
+  std::vector<uint64_t> ends;         // of an EXEC: where each command's reply ends in `reply`
+  // The messages that scripts have published: channel and message.
   std::vector<std::pair<std::string, std::string>> published;
-  // What they have logged: level and text. It stays on the node that runs them.
+  // The lines that scripts have logged: level and text. They stay on the node that runs them.
   std::vector<std::pair<int, std::string>> logged;
   Boxed<Waiting> waiting = {};  // set: there is no reply yet
 
@@ -143,7 +142,7 @@ class Execution {
   // After the program has run.
   void Finish();
 
-  // --- what was asked ---
+  // --- the command ---
   std::string_view name() const { return row_.name; }
   std::span<const std::string_view> words() const { return words_; }
   std::string_view word(size_t index) const { return words_[index]; }
@@ -156,13 +155,13 @@ class Execution {
   KeyName Key(size_t index) const { return {db_, words_[index]}; }
   int64_t now_ms() const { return setting_.now_ms; }
   Random* chance() const { return workspace_->chance(); }
-  // It is called by a script, which should see the same order of elements each time.
+  // Whether a script calls the command. A script should see the same order of elements each time.
   bool from_script() const { return setting_.from_script; }
   const ProgramSettings& settings() const { return *setting_.settings; }
 
   // --- long work ---
-  // A command asks before much work, and before its first write. If the answer is no, the command
-  // returns at once. It then runs again in slices.
+  // A command calls this before much work, and before its first write. After false the command must
+  // return at once. It then runs again in slices.
   bool Affords(uint64_t work) { return meter()->Affords(work); }
   // A long loop spends its work here. Collections do that by themselves.
   WorkMeter* meter() const { return workspace_->meter(); }
@@ -172,49 +171,48 @@ class Execution {
   bool may_wait() const { return setting_.may_wait; }
   // The client has waited before this run.
   bool has_waited() const { return setting_.has_waited; }
-  // Whether a key has the type that the command works on. It is an error if the key has another
-  // one, unless the client has waited: then it goes on waiting.
+  // Whether the key has the type that the command works on. Another type is an error, unless the
+  // client has waited: then it goes on waiting.
   bool Finds(const KeyName& key, KeyType type);
   // The last call of a program that has found nothing. It must not have changed anything.
   void Wait(Waiting waiting) { outcome_->waiting = std::move(waiting); }
 
   // --- keys of any type ---
-  // What TYPE shows. A command that reads counts a hit or a miss.
+  // The type that TYPE shows. For a read-only command, counts a hit or a miss.
   KeyType TypeOf(const KeyName& key);
   // The same without counting, to choose how to read the key.
   KeyType Peek(const KeyName& key);
   bool Exists(const KeyName& key) { return TypeOf(key) != KeyType::kNone; }
-  // 0: never, or there is nothing.
+  // 0 if the key never expires, or does not exist.
   int64_t ExpiryOf(const KeyName& key);
-  // Lets all that the key holds end then, 0: never. A time that is over deletes the key.
+  // Sets the expiry of the whole key, 0: never. A time in the past deletes the key.
   void SetExpiry(const KeyName& key, int64_t expires_at_ms);
   void Remove(const KeyName& key);
   // The bytes of the stored object, with all its versions.
   size_t StoredBytes(const KeyName& key);
   KeyUse UseOf(const KeyName& key);
-  // For subscribers to keyspace events. A key that is new is told of by itself, and so is one that
-  // goes with its last element.
+  // Notes a keyspace event. The events for a new key, and for a key that goes with its last
+  // element, need no call.
   void Note(uint32_t event_class, std::string_view name, const KeyName& key);
 
   // --- collections ---
-  // The hash, set or other collection of a key, to read, and to change if the command writes. It
-  // lasts until the key is removed, overwritten, or opened as another kind.
+  // The key's hash, set or other collection. If the command writes, it may change the collection.
+  // The result lasts until the key is removed, overwritten, or opened as another kind.
   Collection& Open(const KeyName& key, ElementKind kind);
   // The same for a key that the command only reads, while it writes others. It lasts until the key
   // is written.
   Collection& Read(const KeyName& key, ElementKind kind);
   // The same for a key that may hold any of these kinds: Collection::kind() tells which one it is.
   Collection& ReadAny(const KeyName& key, std::initializer_list<ElementKind> kinds);
-  // An empty collection in the place of all that the key holds. It will get about so many bytes.
+  // Replaces the key's contents with an empty collection, which will get about `bytes` bytes.
   Collection& Renew(const KeyName& key, ElementKind kind, size_t bytes = 0);
-  // Puts what one key holds, whatever it is, in the place of what the other one holds.
-  // Asks Affords by itself.
+  // Replaces the contents of `to` with those of `from`, of any type. Calls Affords by itself.
   void CopyKey(const KeyName& from, const KeyName& to);
 
   // --- strings ---
-  // What GET shows.
+  // The value that GET shows.
   std::optional<Value> Get(const KeyName& key);
-  // The same, and nothing if the key has another type.
+  // The same, but another type gives nothing instead of an error.
   std::optional<Value> GetIfString(const KeyName& key);
   // All live versions, newest first.
   std::vector<Value> GetVersions(const KeyName& key);
@@ -226,8 +224,8 @@ class Execution {
   // These replace all that the key holds.
   void Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms = 0);
   void PutVersions(const KeyName& key, Versions versions);
-  // Puts a number that is `amount` more than what Get shows, and keeps the expiry. What two sides
-  // of a partition add to a number adds up. Without an amount the sum is a plain value.
+  // Puts `sum`, which is `amount` more than Get shows, and keeps the expiry. Additions on two sides
+  // of a network partition add up. Without an amount the sum is a plain value.
   void PutSum(const KeyName& key, std::string sum, std::optional<Amount> amount);
 
   // --- the reply: one, or an error ---
@@ -243,9 +241,9 @@ class Execution {
   void Publish(std::string_view channel, std::string_view message);
   // For the log of the node that runs the program. The levels are those of redis.log.
   void Log(int level, std::string_view text);
-  // Whether it must run again, with keys that it has named late.
+  // Whether the program must run again, with keys that it has named late.
   bool misses_keys() const { return workspace_->misses(); }
-  // A place to which a program can take back all that it has done.
+  // A point in the run. TakeBack undoes all that the program has done since.
   struct Mark {
     size_t undo;
     size_t events;
@@ -255,12 +253,12 @@ class Execution {
   Mark SetMark();
   void TakeBack(const Mark& mark);
 
-  // All values that this run has written, also those that are gone again.
+  // The bytes of all values that this run has written, including those that are gone again.
   size_t written_bytes() const { return written_bytes_; }
-  // Past so many bytes keys read as if they had no value, and RunCall takes the program back.
+  // Past this bound keys read as if they had no value, and RunCall takes the program back.
   void set_most_read_bytes(size_t bytes) { most_read_bytes_ = bytes; }
   size_t read_bytes() const { return read_bytes_; }
-  // Refuses the program if a key would be too large with so many bytes.
+  // If `bytes` is too large for a key, refuses the program and returns false.
   bool HasRoomFor(size_t bytes);
   // For a program that shows an element many times.
   void NoteRead(size_t bytes) { read_bytes_ += bytes; }
@@ -276,12 +274,12 @@ class Execution {
   // A key whose elements the program may have changed.
   struct Opened {
     Workspace::Entry* entry;
-    uint64_t next;      // the counter of its next dot, before
+    uint64_t next;      // the counter of its next dot, when it was opened
     bool existed;       // known only if events are wanted
-    size_t event;       // where that of a new key belongs: before the first change
-    size_t sent_bytes;  // of its events, before
+    size_t event;       // the index for a "new" event: before the first change
+    size_t sent_bytes;  // of its events, when it was opened
   };
-  // What stands for a collection that is not here.
+  // An empty stand-in for a collection that is not here.
   struct Nothing {
     Object object = {};
     Events events = {.next = {{1, 1}, 1}};
@@ -297,7 +295,7 @@ class Execution {
   Workspace::Entry* FindOfKind(const KeyName& key, ElementKind kind);
   Collection& Change(Workspace::Entry* entry, ElementKind kind);
   Collection& OpenNothing(ElementKind kind);
-  // Refuses a key that is past object-max-bytes.
+  // Replaces all versions of the key.
   void Write(const KeyName& key, Versions&& versions);
 
   const CommandRow& row_;

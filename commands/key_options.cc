@@ -23,8 +23,8 @@ struct ExpiryName {
 constexpr ExpiryName kExpiryNames[] = {
     {"EX", true, false}, {"PX", false, false}, {"EXAT", true, true}, {"PXAT", false, true}};
 
-// True when words[*index] names an expiry that may stand here; its number is then taken as well. A
-// second expiry of the same name replaces the first, one of another name may not follow it.
+// If words[*index] names an allowed expiry, takes it with its number and returns true. A second
+// expiry of the same name replaces the first. One of another name is not allowed.
 bool TakeExpiry(std::span<const std::string_view> words, size_t* index, ExpiryWord* expiry) {
   if (*index + 1 >= words.size()) return false;
   for (const ExpiryName& known : kExpiryNames) {
@@ -37,7 +37,7 @@ bool TakeExpiry(std::span<const std::string_view> words, size_t* index, ExpiryWo
   return false;
 }
 
-// Takes a word that is a flag, unless one of `excluded` stands already.
+// Takes a word that is a flag, unless one of `excluded` is set already.
 bool TakeFlag(std::string_view word, std::string_view name, uint32_t flag, uint32_t excluded,
               uint32_t* flags) {
   if (!EqualsIgnoreCase(word, name) || (*flags & excluded) != 0) return false;
@@ -97,7 +97,7 @@ Result<int64_t> ExpireCommandTime(const ExpiryWord& expiry, std::string_view com
     return InvalidExpiry(command);
   }
   if (!expiry.absolute && __builtin_add_overflow(ms, wall_ms, &ms)) return InvalidExpiry(command);
-  // 0 would mean "never"; all of the past is one.
+  // 0 would mean "never". All past times have the same effect, so 1 will do.
   return ms > 0 ? ms : 1;
 }
 

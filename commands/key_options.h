@@ -1,5 +1,5 @@
-// Key options: the words after the key and value of SET, GETEX, EXPIRE, RESTORE and DYN.PUT, with
-// Redis's rules of which go together and its error lines. Pure: the time is an argument. A
+// Key options: parses the words after the key and value of SET, GETEX, EXPIRE, RESTORE and DYN.PUT.
+// The allowed combinations and the error lines are Redis's. Pure: the time is an argument. A
 // failure's message is the whole error line.
 #pragma once
 
@@ -18,7 +18,7 @@ struct ExpiryWord {
   std::string_view number;
 };
 
-// Conditions and wishes, or-ed together.
+// Conditions and other options, or-ed together.
 enum ValueOption : uint32_t {
   kIfAbsent = 1,     // NX of SET
   kIfPresent = 2,    // XX of SET
@@ -44,7 +44,7 @@ Result<StringOptions> ParseGetExOptions(std::span<const std::string_view> words)
 // The absolute time in ms of an expiry that must lie after 1970: SET, SETEX, GETEX. `command` is
 // the name in the error line.
 Result<int64_t> ExpiryTime(const ExpiryWord& expiry, std::string_view command, int64_t wall_ms);
-// The same for EXPIRE and its kin, which take the past as well: anything up to 1970 is 1.
+// The same for the EXPIRE commands, which also accept the past. Any time up to 1970 becomes 1.
 Result<int64_t> ExpireCommandTime(const ExpiryWord& expiry, std::string_view command,
                                   int64_t wall_ms);
 
@@ -58,7 +58,7 @@ struct RestoreOptions {
 
 // [REPLACE] [ABSTTL] [IDLETIME seconds | FREQ frequency] of RESTORE.
 Result<RestoreOptions> ParseRestoreOptions(std::span<const std::string_view> words);
-// RESTORE's ttl as an absolute time in ms: 0 for none, 1 for what is past every clock.
+// RESTORE's ttl as an absolute time in ms: 0 for none, and 1 (long past) if the sum overflows.
 Result<int64_t> RestoreTime(std::string_view ttl, bool absolute, int64_t wall_ms);
 
 // A database's number, as SELECT and COPY name it.

@@ -1,5 +1,5 @@
-// Programs that nodes start, and clients cannot name. A command over several slots runs where it
-// was asked, and leaves its writes to the homes of its keys: |overwrite for a string, |change for
+// Programs that nodes start, and clients cannot name. A command over several slots runs at the
+// coordinator. It leaves its writes to the homes of its keys: |overwrite for a string, |change for
 // elements.
 #pragma once
 
@@ -10,13 +10,13 @@
 
 namespace cartwheel {
 
-// Puts encoded copies (storage/sibling_copy.h) in the place of all that a key holds.
+// Replaces the key's contents with encoded copies (storage/sibling_copy.h).
 void OverwriteKey(Execution& x);
 inline constexpr CommandRow kOverwrite = {"|overwrite", 3,  kWrite, OneKey(kKeyOverwrite),
                                           OverwriteKey, "", ""};
 
-// What a program has done to the elements of a key, which are of this kind now. Without dots: the
-// home mints its own.
+// Encodes a program's changes to the elements of a key, which now has this kind. The encoding has
+// no dots: the home mints its own.
 //
 //   changes := replaces:byte kind:byte expires:byte [expires_at_ms:varint] { name:bytes put:byte
 //              [value:bytes] }*
@@ -25,7 +25,7 @@ void ChangeElements(Execution& x);
 inline constexpr CommandRow kChangeElements = {"|change",      3,  kWrite, OneKey(kChangesKey),
                                                ChangeElements, "", ""};
 
-// Deletes a collection whose time is over.
+// Deletes a collection that has expired.
 void ExpireKey(Execution& x);
 inline constexpr CommandRow kExpireKey = {"|expire", 2,  kWrite, OneKey(kKeyRemove),
                                           ExpireKey, "", ""};

@@ -1,5 +1,5 @@
 // Notification: the classes of keyspace events that notify-keyspace-events names, by Redis's
-// letters. What is published, and when, is server/execution/keyspace_events.h.
+// letters. server/execution/keyspace_events.h says which events are published, and when.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ enum Notification : uint32_t {
   kNotifyMiss = 1 << 12,      // m: a key that is not there
   kNotifyNew = 1 << 13,       // n: a key that was not there
 };
-// A: what is about the values of keys.
+// A: all classes about the values of keys.
 inline constexpr uint32_t kNotifyAll = (1 << 10) - 1;
 
 // Nothing when a letter is none of these.

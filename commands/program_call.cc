@@ -40,7 +40,7 @@ bool MayFail(const ProgramCall& call) {
   const ProgramCall::Command& command = call.commands[0];
   const CommandRow& row = *command.row;
   if (row.keys[0].with_ids) return command.words.size() - FirstStreamOf(command.words) > 2;
-  // LMPOP, BLPOP: they take from the first key that has something, and change no other.
+  // LMPOP and BLPOP take from the first key that has elements, and change no other.
   if ((row.keys[0].flags & kKeyDelete) != 0 && row.keys[1].first == 0) return false;
   return row.keys[0].last != row.keys[0].first || row.keys[1].first != 0 ||
          (row.flags & (kMovableKeys | kAllKeys)) != 0;
@@ -206,7 +206,7 @@ uint64_t GrowthOf(std::string_view bytes, const ProgramSettings& settings) {
   Reader in(bytes);
   const uint8_t flags = in.Byte();
   if ((flags & (kMayWait | kIsBatch)) != 0) return bytes.size();
-  // Most commands are told apart by their first letters.
+  // The first letters rule out most commands without decoding the call.
   if ((flags & kTransaction) == 0) {
     for (int number = 0; number < 4; ++number) in.Varint();
     const std::string_view name = in.Bytes();
@@ -273,7 +273,7 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
     read_bytes += x.read_bytes();
     written_bytes += x.written_bytes();
     if (written_bytes > kMostWrittenBytes) {
-      // Much of that may be gone again.
+      // Many of these bytes may have been replaced again.
       const bool leaves_much = workspace->WrittenBytes() > kMostWrittenBytes;
       replaced_bytes += std::exchange(written_bytes, 0);
       if ((leaves_much && workspace->CountValues() > 1) || replaced_bytes > kMostMovedBytes) {

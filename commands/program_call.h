@@ -1,5 +1,5 @@
-// ProgramCall: commands that run together where their keys live: one command, or all of an EXEC
-// with the keys that its client watches. RunCall runs it on a workspace.
+// ProgramCall: commands that run together at the home of their keys. A call is one command, or all
+// commands of an EXEC with the keys that its client watches. RunCall runs it on a workspace.
 //
 // Grammar (varint, fixed64, bytes as in base/coding.h):
 //   call    := flags:byte watched:count { db:varint key:bytes version:fixed64 }
@@ -54,8 +54,8 @@ struct ProgramCall {
   }
 };
 
-// Encodes several runs of one command on one key as one call. They may be of different clients.
-// Each is so short that it never needs slices, and none can take back what another has written.
+// Encodes several runs of one command on one key as one call. They may come from different clients.
+// Each is so short that it never needs slices. None can take back another's writes.
 class CallBatch {
  public:
   static constexpr size_t kMostCommands = 127;  // the count fits one byte
@@ -86,36 +86,36 @@ void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out);
 bool NeedsRoom(std::string_view call);
 // Whether its client may wait.
 bool MayWait(std::string_view call);
-// The reply to a client that has waited for too long.
+// The reply to a client whose timeout has passed.
 std::string ReplyOfTimeout(std::string_view call);
 // The call as it runs again, after its client has waited.
 std::string CallAfterWait(ProgramCall call, const Waiting& waiting);
 std::string CallAfterWait(std::string_view call);
-// The views point into `bytes`. False, with an empty call, for what EncodeCall would not have
-// written, or when this node does not know a command.
+// The views point into `bytes`. Returns false and an empty call if the bytes are malformed, or if
+// this node does not know a command.
 bool DecodeCall(std::string_view bytes, ProgramCall* call);
 
-// A hash of the live versions of a key: another one when the value is. 0 when nothing lives.
+// A hash of the key's live versions, which changes with the value. 0 if nothing is live.
 uint64_t LiveVersion(const Object& object, const View& view);
-// For WATCH: the same, but of a dead key the time of its last write.
+// For WATCH: the same, but a dead key's version comes from the time of its last write.
 uint64_t WatchedVersion(const Object& object, const View& view);
 // Takes either kind of version.
 bool HasChangedSince(uint64_t version, const Object& object, const View& view);
 
-// A program may leave so many bytes behind, or one value of any size.
+// A program may leave this many bytes behind, or one value of any size.
 inline constexpr size_t kMostWrittenBytes = 64 << 20;
-// A program may read so many bytes, and as many may be written and replaced again.
+// A program may read this many bytes. It may also write and replace as many.
 inline constexpr size_t kMostMovedBytes = 1 << 30;
 
-// How many bytes a command of the call can make of nothing, as SETBIT does.
+// The most bytes that a command of the call can create from nothing, as SETBIT does.
 uint64_t ReachOf(const ProgramCall& call, const ProgramSettings& settings);
-// About how many bytes the call brings, or makes of nothing as SETBIT can.
+// Roughly the bytes that the call carries, plus those that it can create from nothing.
 uint64_t GrowthOf(std::string_view call, const ProgramSettings& settings);
 
-// Runs the call. Of an EXEC the replies follow each other, without the array around them. An EXEC
-// that does not run, as after a watched key has changed, leaves its whole answer instead and no
-// `ends`. False when it needs keys that the workspace misses, or needs slices;
-// then nothing of it is left.
+// Runs the call. An EXEC's replies follow each other, without the array around them. If an EXEC
+// does not run, as after a watched key has changed, `reply` is its whole answer and `ends` is
+// empty. Returns false if the call needs keys that the workspace lacks, or needs slices. The call
+// then has no effect.
 bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
              Workspace* workspace, ProgramOutcome* outcome);
 

@@ -76,12 +76,12 @@ std::span<const CommandFamily> ProgramFamilies();
 // Whether the command gets -CROSSSLOT when its keys lie in several slots.
 bool NeedsOneSlot(const CommandRow& row, std::span<const std::string_view> words);
 
-// How many bytes SETBIT, SETRANGE and BITFIELD may make of nothing; 0 for what they refuse, and for
-// all other commands.
+// How many bytes SETBIT, SETRANGE and BITFIELD may create from nothing. 0 for arguments that they
+// refuse, and for all other commands.
 uint64_t ReachOf(std::string_view name, std::span<const std::string_view> words,
                  uint64_t max_value_bytes);
 
-// A subcommand of MEMORY, which is a command of the server otherwise.
+// A subcommand of MEMORY. The other subcommands are handlers in the server.
 void MemoryUsage(Execution& x);
 inline constexpr CommandRow kMemoryUsage = {
     "memory|usage",

@@ -1,4 +1,4 @@
-// RunningScript: what FUNCTION STATS shows of a script that runs in slices. Plain data.
+// RunningScript: a script that runs in slices, as FUNCTION STATS shows it. Plain data.
 #pragma once
 
 #include <cstdint>

@@ -6,13 +6,12 @@
 
 namespace cartwheel {
 
-// As C's strtoul reads a number, which is how Redis reads a cursor: a sign is taken, and nothing at
-// all is 0.
+// Redis reads a cursor with C's strtoul. So a sign is allowed, and an empty text is 0.
 std::optional<uint64_t> ParseCursor(std::string_view text) {
   if (text.empty()) return 0;
   const bool negative = text[0] == '-';
   if (negative || text[0] == '+') text.remove_prefix(1);
-  // More than one 0 before the others is no canonical number, but a cursor.
+  // Leading zeros are not canonical, but a cursor may have them.
   while (text.size() > 1 && text[0] == '0') text.remove_prefix(1);
   const auto number = ParseUnsigned(text);
   if (!number) return std::nullopt;

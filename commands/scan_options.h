@@ -23,8 +23,8 @@ struct ScanOptions {
   bool matches_all() const { return pattern == "*"; }
 };
 
-// [MATCH pattern] [COUNT count], and [TYPE type] if keys are scanned. The last word of a name
-// holds.
+// [MATCH pattern] [COUNT count], and [TYPE type] if keys are scanned. If an option comes twice, the
+// last one counts.
 Result<ScanOptions> ParseScanOptions(std::span<const std::string_view> words, bool of_keys);
 
 }  // namespace cartwheel

@@ -22,11 +22,11 @@ class SlicedCall {
   ~SlicedCall();
   SlicedCall(const SlicedCall&) = delete;
 
-  // If the call needs a Lua state, it takes *spare or makes one. At its end it leaves its own
-  // there.
+  // If the call needs a Lua state, it takes *spare or makes one. When it ends, it leaves its state
+  // in *spare.
   void RunSlice(std::unique_ptr<ScriptEngine>* spare);
-  // The results count no more. A script ends in its next slice; a command runs to its end.
-  // `reason` is a constant: the client's error, without a code.
+  // Discards the call's results. A script ends in its next slice; a command runs to its end.
+  // `reason` must be a constant: the client's error, without a code.
   void Kill(std::string_view reason);
 
   bool has_begun() const { return fiber_.has_value(); }

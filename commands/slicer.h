@@ -1,5 +1,5 @@
-// Slicer: the long calls of a node. Each tick runs one slice of one call, in turn. The owner of a
-// call looks every kPauseUs whether the call is done. If the owner drops its pointer, the call is
+// Slicer: runs the long calls of a node. Each tick runs one slice of one call, in turn. The owner
+// of a call checks every kPauseUs whether it is done. If the owner drops its pointer, the call is
 // killed. The loop's thread.
 #pragma once
 
@@ -19,7 +19,7 @@ class Slicer {
  public:
   // From the start of one slice to the next. A real slice takes longer, so the node never sleeps.
   static constexpr int64_t kPauseUs = 200;
-  // A write that waits for a slot tries again so often.
+  // A write that waits for a slot tries again at this interval.
   static constexpr int64_t kRetryUs = 5'000;
 
   struct Job {
@@ -28,10 +28,10 @@ class Slicer {
     std::optional<uint16_t> slot = {};  // if the call runs at the home of its keys
     int64_t holds_from_us = 0;          // from then on the slot's writes wait
   };
-  // What a slot does with a write.
+  // How a slot treats a write.
   struct Hold {
     bool waits = false;
-    ScriptKind busy = ScriptKind::kNone;  // else the write is refused
+    ScriptKind busy = ScriptKind::kNone;  // unless kNone, the write is refused
   };
 
   explicit Slicer(const ProgramSettings* settings);
@@ -51,7 +51,7 @@ class Slicer {
   void End() { ends_ = true; }
 
  private:
-  // So many scripts, and as many commands. Each has a stack. Further calls wait.
+  // At most this many scripts run, and as many commands. Each has a stack. Further calls wait.
   static constexpr size_t kMostAtOnce = 64;
 
   bool IsBusy(const Job& job, int64_t now_us) const;

@@ -20,7 +20,7 @@ std::optional<int64_t> ReadTimeout(Execution& x, size_t index) {
   const auto seconds = ParseFloat(x.word(index));
   if (!seconds) return Fail(x, "ERR timeout is not a float or out of range");
   const long double ms = std::ceil(*seconds * 1000);
-  // Redis calls what is too large negative, too.
+  // Redis also calls a timeout that is too large "negative".
   if (ms < 0 || ms >= 0x1p63L) return Fail(x, "ERR timeout is negative");
   return static_cast<int64_t>(ms);
 }

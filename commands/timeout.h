@@ -1,4 +1,4 @@
-// Timeout: what commands share that wait for keys (Execution::Wait).
+// Timeout: helpers for commands that wait for keys (Execution::Wait).
 #pragma once
 
 #include <cstddef>
@@ -9,14 +9,14 @@
 
 namespace cartwheel {
 
-// A word that says how many seconds the client waits, in ms; 0: for ever. Nothing when the error is
-// written.
+// Reads a word as a timeout in seconds, and returns it in ms; 0: for ever. For a bad word, writes
+// the error reply and returns nothing.
 std::optional<int64_t> ReadTimeout(Execution& x, size_t index);
-// The same of a word in ms, as XREAD has it.
+// The same for a word in ms, as XREAD has it.
 std::optional<int64_t> ReadTimeoutMs(Execution& x, size_t index);
 
-// The program has found no elements in the keys at these words: the client waits for some. If it
-// may not wait, the reply is a null array.
+// For a program that has found no elements: makes the client wait for the keys in the words [first,
+// end). If the client may not wait, the reply is a null array.
 void WaitForElements(Execution& x, KeyType type, size_t first, size_t end, int64_t timeout_ms);
 
 }  // namespace cartwheel

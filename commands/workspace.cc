@@ -11,7 +11,7 @@ namespace cartwheel {
 namespace {
 
 Events EventsOfNobody(const Workspace::Entry& entry) {
-  // Before the last flush of the database it would be dead at once.
+  // An event with a time before the database's last flush would be dead at once.
   const uint64_t time = std::max(entry.object.LatestTime() + 1, entry.view.flushed_before);
   return {.next = {Workspace::kNobody, 1}, .time = time, .operation = 1};
 }
@@ -127,7 +127,7 @@ size_t Workspace::CountValues() const {
   }));
 }
 
-// Notes what stands in the entry before this program's first write.
+// Saves the entry's state before this program's first write.
 Workspace::Undo* Workspace::Save(Entry* entry) {
   if (entry->program == program_) return &undo_[entry->undo];
   const uint64_t last = std::exchange(entry->program, program_);

@@ -1,6 +1,6 @@
-// Workspace: the keys that programs work on, and what they have made of them so far. The node that
-// runs programs puts in what it has confirmed, lets them run, and writes what has changed. Programs
-// of one run see what those before them have written. Only the loop's thread.
+// Workspace: the keys that programs work on, with their changes so far. The node that runs programs
+// adds the confirmed keys, runs the programs, and stores the changes. Programs of one run see the
+// writes of earlier ones. Only the loop's thread.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -33,20 +33,20 @@ class Workspace {
   static constexpr Actor kNobody = {1, 1};
   struct Entry {
     Key key;
-    View view;      // from where its liveness is judged
+    View view;      // the times that decide its liveness
     Object object;  // as it is stored, but with each number as one version
-    // When a program has written the key: what stands there now, newest first. Empty: nothing.
+    // Once a program has written the key: its new versions, newest first. Empty: it is deleted.
     bool changed = false;
     Versions versions = {};
-    // What programs have done to elements, for the other replicas. It is done in `object` as well.
+    // The programs' changes to elements, for the other replicas. `object` has them as well.
     Boxed<Events> events = {};
     std::unique_ptr<Collection> collection = {};  // the one that a program opened last
-    uint64_t program = 0;                         // the last one that has written it
-    size_t number = 0;                            // among all entries
-    size_t undo = 0;                              // the place of what stood there before that
+    uint64_t program = 0;                         // the last program that wrote the key
+    size_t number = 0;                            // its index among all entries
+    size_t undo = 0;                              // its index in undo_ for that program
     KeyUse use = {};                              // before these programs
 
-    // The type of what lives there now.
+    // The key's current type.
     KeyType type() const;
   };
 
@@ -71,8 +71,8 @@ class Workspace {
   // The program has given up, and must run again in slices (commands/sliced_call.h).
   bool needs_slices() const { return meter_.stopped() && !misses(); }
 
-  // Gives the events of a key their first dot and their time, when a program begins to change its
-  // elements. Without a minter the dots are nobody's: the events must not leave this node.
+  // Gives a key's events their first dot and their time, when a program begins to change its
+  // elements. Without a minter the dots belong to kNobody, and the events must not leave this node.
   using Minter = std::function<Events(const Entry& entry)>;
   void set_minter(Minter minter) { minter_ = std::move(minter); }
 
@@ -80,16 +80,16 @@ class Workspace {
   void Seed(uint64_t seed) { chance_ = Random(seed); }
   Random* chance() { return &chance_; }
 
-  // Around each program. What it writes can be taken back if it may fail after it has written.
+  // Call it before each program. With `may_fail`, Rollback can take back all its writes.
   void Begin(bool may_fail = true);
-  // Between its writes: Rollback(mark) takes back only what was written since.
+  // Marks a point between writes. Rollback(mark) takes back only the later writes.
   size_t SetMark();
   void Rollback(size_t mark = 0);
 
   // The values that the running program has left behind so far.
   size_t WrittenBytes() const;
   size_t CountValues() const;
-  // It has changed so many keys at most.
+  // The running program has changed at most this many keys.
   size_t CountTouched() const { return undo_.size(); }
   // Calls visit(Entry*) for each key that the running program has changed.
   template <typename Visit>
@@ -101,17 +101,17 @@ class Workspace {
 
   // Replaces all versions of the key.
   void Write(Entry* entry, Versions&& versions);
-  // The collection of a key that holds this kind, or nothing that lives.
+  // The collection of a key that holds this kind, or no live value.
   Collection& Read(Entry* entry, ElementKind kind);
   Collection& Change(Entry* entry, ElementKind kind);
 
-  // A program asked for a key that is not here: it must run again with that.
+  // A program asked for a key that is not here. It must run again with that key.
   void NoteMissing(const KeyName& key);
   std::vector<Key> TakeMissing();  // each key once, in the order in which they were named
   bool misses() const { return !missing_.empty(); }
 
  private:
-  // What stood in an entry before the program that runs now, or before its last mark.
+  // An entry's state before the running program, or before that program's last mark.
   struct Undo {
     Entry* entry;
     bool changed;
@@ -132,7 +132,7 @@ class Workspace {
   struct HashName {
     size_t operator()(const KeyName& key) const { return Hash64(key.bytes, key.db); }
   };
-  // So many are searched one by one.
+  // Up to this many entries are searched one by one.
   static constexpr size_t kFew = 8;
 
   std::deque<Entry> entries_;                               // they never move
