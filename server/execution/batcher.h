@@ -18,7 +18,7 @@ class Batcher {
  public:
   explicit Batcher(Server* server) : server_(server) {}
 
-  // Starts the call's program. Returns false if that must go by itself.
+  // Starts the call's program. Returns false if the program cannot join a batch.
   bool Take(Call& call, Continuation then);
   void Submit();
   // Passes an answer of the core to its call, or to all calls of its batch.
@@ -30,7 +30,7 @@ class Batcher {
   uint8_t r_ = 0;
   uint8_t w_ = 0;
   std::vector<uint64_t> ids_;  // of the operations in `batch_`
-  // The same for the batches in flight, which go under their first id.
+  // The operation ids of each batch in flight, by the batch's first id.
   absl::flat_hash_map<uint64_t, std::vector<uint64_t>> submitted_;
 };
 

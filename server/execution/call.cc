@@ -9,7 +9,7 @@
 namespace cartwheel {
 namespace {
 
-// What a call keeps for the next one that uses its slot.
+// A call keeps this much capacity for the next call in its slot.
 constexpr size_t kKeptReplyBytes = 4096;
 constexpr size_t kKeptAnswers = 16;
 
@@ -50,7 +50,7 @@ void Call::Join(Operation operation, Joined done) {
   if (outstanding_ <= kMostUnderWay) SubmitNext();
 }
 
-// Operations are counted anew once all before them are answered.
+// Operation indexes restart at 0 once all earlier operations are answered.
 void Call::BeginGroup() {
   then_.clear();
   events_.clear();
@@ -67,9 +67,9 @@ void Call::SubmitNext() {
 void Call::KeepJoined(Answer&& answer) {
   if (auto* read = std::get_if<ReadAnswer>(&answer.result)) {
     if (heads_only_) {
-      // Made anew: an assignment would keep the room of the bytes.
+      // Build a new object: an assignment would keep the memory of the values.
       Object heads = WithoutBytes(read->object);
-      // LiveVersion tells the versions of a number by its value.
+      // LiveVersion tells the versions of a number apart by their values.
       for (size_t i = 0; i < heads.siblings.size(); ++i) {
         if (heads.siblings[i].counter) heads.siblings[i].bytes = read->object.siblings[i].bytes;
       }
@@ -95,12 +95,12 @@ void Call::Submit(Operation&& operation) {
   server_->submit(ClientOp{uint64_t{slot_} << 32 | next_index_++, std::move(operation)});
 }
 
-// The operation that waits for keys is answered soon.
+// Makes the core answer the operation that waits for keys.
 void Call::EndWait(WaitEnd how) {
   server_->submit(ClientOp{kNobody, EndWaitOperation{uint64_t{slot_} << 32, how}});
 }
 
-// The time of the wait is not the command's own.
+// The wait does not count towards the command's duration.
 void Call::WakeUp() {
   asleep_ = false;
   begun_us_ += MonotonicUs() - slept_from_us_;
@@ -132,7 +132,7 @@ void Call::Error(std::string_view line) {
 
 void Call::ReplyFailure(const Answer& answer) {
   if (const auto* quorum = std::get_if<NoQuorum>(&answer.result)) {
-    // A program that could not read its R has written nothing.
+    // If a program misses its read quorum, it has written nothing.
     const char* const doubt = quorum->which == 'W' ? " (the write may still take effect)" : "";
     return Error(fmt::format("NOQUORUM {}={} needed, {} answered{}", quorum->which, quorum->needed,
                              quorum->answered, doubt));
@@ -156,7 +156,7 @@ void Call::ReplyFailure(const Answer& answer) {
     case ErrorCode::kBusy: return Error("BUSY " + status->message);
     case ErrorCode::kBadContext: return Error("BADCONTEXT " + status->message);
     case ErrorCode::kFull:
-      // In Redis's words, for the clients that know them.
+      // Use Redis's error texts, because clients recognize them.
       return server_->options.engine == EngineKind::kMemory
                  ? Error("OOM command not allowed when used memory > 'maxmemory'.")
                  : Error("MISCONF Errors writing to the disk: No space left on device: " +

@@ -44,7 +44,7 @@ void CallPool::NoteAsleep(uint64_t id) {
   if (call->pipeline_ == nullptr) return call->EndWait(WaitEnd::kGone);
   call->session_->blocked = true;
   call->session_->waits_for = id;
-  call->pipeline_->Wake();  // it reads on, to notice when its client is gone
+  call->pipeline_->Wake();  // keep reading, to notice a disconnect
 }
 
 void CallPool::LookAhead(const Answer& answer) const {
@@ -71,7 +71,7 @@ void CallPool::Deliver(Answer&& answer) {
   if (const auto* read = std::get_if<ReadAnswer>(&answer.result)) {
     call->read_bytes_ = std::max(call->read_bytes_, ByteSize(read->object));
   }
-  call->SubmitNext();  // also for a client that is gone: an MSET is not left half done
+  call->SubmitNext();                // even if the client is gone: an MSET must not stay half done
   if (call->pipeline_ == nullptr) {  // nobody waits for the reply any more
     if (call->outstanding_ == 0) Return(call);
     return;

@@ -1,5 +1,5 @@
 // CallPool: the calls in flight. A call keeps its slot until the last of its operations is
-// answered, also when its client is gone by then; slots and their buffers are reused.
+// answered, even if its client is gone by then. Slots and their buffers are reused.
 #pragma once
 
 #include <cstdint>
@@ -27,15 +27,15 @@ class CallPool {
 
   // Runs the continuation of the operation that `answer` is for.
   void Deliver(Answer&& answer);
-  // That answer is delivered soon.
+  // Prefetches the call of an answer that will be delivered soon.
   void LookAhead(const Answer& answer) const;
 
-  // The operation waits for keys. Until its answer comes, its client counts as blocked, and the
-  // operation not as one that the core has to do.
+  // The operation waits for keys. Until it is answered, its client counts as blocked, and the
+  // operation does not count towards kMaxOperations.
   void NoteAsleep(uint64_t id);
 
-  // Operations that the core has not answered. Past the bound no further command on data begins:
-  // clients wait for their turn, and what they send waits in their sockets.
+  // The limit on unanswered operations. At the limit no command on data begins. Clients then wait,
+  // and their input stays in their sockets.
   static constexpr size_t kMaxOperations = 4096;
   void NoteStarted() { ++operations_; }
   size_t operations() const { return operations_; }

@@ -14,7 +14,7 @@
 namespace cartwheel {
 namespace {
 
-// What CLIENT KILL's words ask for; nothing given fits all.
+// The filters of CLIENT KILL. An unset filter matches every client.
 struct KillFilter {
   std::optional<uint64_t> id;
   std::optional<ClientType> type;
@@ -30,7 +30,7 @@ struct KillFilter {
   }
 };
 
-// Closes all that fit; how many.
+// Closes the matching clients and returns their number.
 int64_t Kill(Call& call, const KillFilter& filter) {
   std::vector<uint64_t> ids;
   for (const auto& [id, session] : call.server().sessions) {
@@ -46,7 +46,7 @@ int64_t Kill(Call& call, const KillFilter& filter) {
   return static_cast<int64_t>(ids.size());
 }
 
-// One pair of words; the error line, or nothing when it is right.
+// Parses one filter. Returns an error line, or an empty string on success.
 std::string TakePair(std::string_view word, std::string_view value, KillFilter* filter) {
   if (EqualsIgnoreCase(word, "ID")) {
     const auto id = ParseInteger(value);
@@ -113,7 +113,7 @@ void ClientKillCommand(Call& call) {
   call.Reply().Integer(Kill(call, filter));
 }
 
-// A second PAUSE does not shorten the first, nor let pass what that holds up.
+// A second PAUSE never shortens the first, and never releases commands that the first holds up.
 void ClientPauseCommand(Call& call) {
   const auto timeout_ms = ParseInteger(call.arg(2));
   if (!timeout_ms || *timeout_ms > INT64_MAX / 2000) {

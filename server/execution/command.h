@@ -1,7 +1,6 @@
-// Call: one execution of a command. Handlers are free functions over a Call; they decode arguments,
-// start operations of the core and write the reply. What handlers never do: wait, touch sockets,
-// keep a Call. How a connection orders calls is server/execution/pipeline.h. The loop's thread
-// only.
+// Call: one execution of a command. Handlers are free functions over a Call. They decode arguments,
+// start operations of the core and write the reply. They never wait, touch sockets or keep a Call.
+// See server/execution/pipeline.h for how a connection orders calls. The loop's thread only.
 //
 //   void GetCommand(Call& call) {
 //     call.Start(ReadOperation{call.KeyAt(1), call.r()}, [](Call& c, Answer& answer) {
@@ -33,7 +32,7 @@ namespace cartwheel {
 
 class Pipeline;
 
-// What a handler may keep between its steps; derive from it.
+// Base class for the state that a handler keeps between its steps.
 struct CallState {
   virtual ~CallState() = default;
 };
@@ -65,36 +64,36 @@ class Call {
   Server& server() const { return *server_; }
   const Now& now() const { return server_->now; }
   Pipeline& pipeline() const { return *pipeline_; }
-  // It is run by EXEC: it may not wait for what others will do.
+  // Whether EXEC runs this call. Such a call must not wait for other clients.
   bool in_transaction() const { return replayed_; }
   // Whether its programs note keyspace events. NOLOOP learns from them which keys were written.
   bool wants_events() const {
     return KeyspaceEventsWanted(*server_) || session_->tracking.mode.no_loop;
   }
-  // What DYN.QUORUM set for this connection, 0: the default.
+  // The quorums that DYN.QUORUM set for this connection. 0 means the default.
   uint8_t r() const { return session_->r; }
   uint8_t w() const { return session_->w; }
 
   // --- operations of the core ---
   void Start(Operation&& operation, Continuation then);
-  // Keeps the answer in answers()[index]; not mixed with Start; `done` runs once, when no operation
-  // is outstanding.
-  // Only so many are under way at a time; the values that they bring may not be too large together.
+  // Keeps the answer in answers()[index]. Runs `done` once, when no operation is outstanding. Do
+  // not mix Join with Start. At most kMostUnderWay operations run at a time, and kMostJoinedBytes
+  // limits the total size of their values.
   void Join(Operation operation, Joined done);
-  // The same for reads of which nobody needs the values.
+  // As Join, for reads whose values are not needed.
   void JoinHead(ReadOperation operation, Joined done) {
     heads_only_ = true;
     Join(std::move(operation), done);
   }
-  // As Start; the answer is Done, once all that is applied here is on this node's disk.
+  // As Start. The answer is Done, once every write applied on this node is on its disk.
   void AwaitSync(Continuation then);
-  // As Start, for work outside the core. Returns the id under which that is to be answered.
+  // As Start, for work outside the core. Returns the id that the answer must carry.
   uint64_t Await(Continuation then);
   std::vector<Answer>& answers() { return answers_; }
   size_t outstanding() const { return outstanding_; }
 
-  // Runs `then` in a while. Until then the call is outstanding. That time is not the command's own:
-  // SLOWLOG and LATENCY do not count it, unless the command `works` meanwhile.
+  // Runs `then` after the delay. Until then the call is outstanding. SLOWLOG and LATENCY count the
+  // delay only if `works` is set.
   void Later(int64_t delay_us, Joined then, bool works = false);
 
   // --- scratch: empty at the start ---
@@ -114,7 +113,7 @@ class Call {
   // HELLO: this reply and all later ones of the connection are in `version`.
   void SwitchTo(Resp version) { session_->resp = resp_ = version; }
 
-  // The answer as a T; otherwise its failure is written as the reply and nullptr returned.
+  // Returns the answer as a T. If it is a failure, writes the error reply and returns nullptr.
   template <typename T>
   T* Expect(Answer& answer) {
     T* result = std::get_if<T>(&answer.result);
@@ -160,7 +159,7 @@ class Call {
   uint32_t next_index_ = 0;
   size_t outstanding_ = 0;
   absl::InlinedVector<Continuation, 2> then_;  // by index
-  std::vector<ExpectedEvent> events_;          // by index, where some are wanted
+  std::vector<ExpectedEvent> events_;          // by index; only if keyspace events are wanted
   std::unique_ptr<TrackedCall> tracked_;       // only if its client caches
   Joined joined_ = nullptr;
   std::vector<Answer> answers_;
@@ -169,17 +168,17 @@ class Call {
   size_t joined_bytes_ = 0;  // of the answers
   size_t read_bytes_ = 0;    // of the largest object that was read
 
-  Call* next_ = nullptr;  // the one after it on its connection
+  Call* next_ = nullptr;  // the connection's next call
   bool in_handler_ = false;
   bool muted_ = false;
   bool failed_ = false;
   bool asleep_ = false;  // its only operation waits for keys
   int64_t slept_from_us_ = 0;
   bool replayed_ = false;    // run by EXEC
-  bool ends_array_ = false;  // as the last one
+  bool ends_array_ = false;  // it is the last command of its EXEC
   int64_t begun_us_ = 0;
   std::string shown_words_;  // packed, for the slow log
-  bool registered_ = false;  // its keys are held up
+  bool registered_ = false;  // it holds up other calls on its keys
   bool finished_ = false;
   std::string* reply_ = nullptr;  // the connection's output while this call is its oldest
   std::string own_reply_;

@@ -50,7 +50,7 @@ bool IsKey(const KeyRange& range, int position) {
   return within && (position - range.first) % range.step == 0;
 }
 
-// One argument is itself; several are a group.
+// Returns a single part unchanged, and several parts as a group.
 Argument Together(std::string_view type, std::vector<Argument> parts) {
   CHECK(!parts.empty());
   if (parts.size() == 1) return std::move(parts[0]);
@@ -78,7 +78,7 @@ class SyntaxParser {
   }
 
  private:
-  // Steps to the next word; brackets and bars are words of their own. Returns the one before.
+  // Steps to the next word; brackets and bars are words of their own. Returns the previous word.
   std::string_view Next() {
     const std::string_view last = word_;
     rest_.remove_prefix(std::min(rest_.find_first_not_of(' '), rest_.size()));
@@ -101,7 +101,7 @@ class SyntaxParser {
     return arguments;
   }
 
-  // `first` is what stands before the first bar.
+  // `first` holds the arguments before the first bar.
   Argument Choice(std::vector<Argument> first) {
     std::vector<Argument> choices;
     choices.push_back(Together("block", std::move(first)));
@@ -170,7 +170,7 @@ class SyntaxParser {
     if (colon != word.npos && Contains(kTypes, word.substr(colon + 1))) {
       return {std::string(word.substr(0, colon)), word.substr(colon + 1), "", specification};
     }
-    // Behind keys that are counted a script has other arguments.
+    // A script's `arg` follows its counted keys, and is never a key.
     const bool may_be_key = word != "arg" && !specification;
     for (size_t i = 0; i < keys_.size() && may_be_key; ++i) {
       if (IsKey(keys_[i], position)) return {std::string(word), "key", "", static_cast<int>(i)};
@@ -193,7 +193,7 @@ std::string JoinedNames(std::span<const Argument> arguments, std::string_view be
   return text;
 }
 
-// Without what its flags say.
+// The usage without the marks for optional and repeated arguments.
 std::string PlainUsage(const Argument& argument) {
   if (argument.type == "pure-token") return std::string(argument.token);
   const std::string token = argument.token.empty() ? "" : std::string(argument.token) + " ";

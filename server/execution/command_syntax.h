@@ -1,19 +1,19 @@
-// The arguments of a command, read from the `syntax` of its row. COMMAND DOCS tells them, so that
-// redis-cli completes with them, and HELP shows them.
+// The arguments of a command, read from the `syntax` of its row. COMMAND DOCS reports them, which
+// lets redis-cli complete commands. HELP shows them too.
 //
 //     key value condition:[NX | XX] [EX seconds | KEEPTTL]
 //
-//     seconds          a value; its name says of which type
-//     offset:string    a value of another type than its name says
+//     seconds          a value; its name implies its type
+//     offset:string    a value with an explicit type
 //     pattern#1        a value that belongs to the second of Redis's key specifications; for keys
-//                      at fixed places the row's key ranges say it
+//                      at fixed places the row's key ranges decide
 //     EX seconds       a word that the client writes, and the values that belong to it
-//     auto='*'         a word that is not called as it is written
+//     auto='*'         a word whose name differs from its spelling
 //     a | b            one of them
 //     [a]              may be left out
 //     (a b)            belong together
 //     order:[a | b]    the group's name; without it the names of its parts: "a_b"
-//     a ...            once or more; "[a ...]" and "[a] ..." also never
+//     a ...            once or more; "[a ...]" and "[a] ..." mean zero or more
 //     [GET a b] ...    repeats GET as well
 #pragma once
 

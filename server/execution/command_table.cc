@@ -138,7 +138,7 @@ std::span<const Command> CommandTable() { return TheTable().commands(); }
 size_t CommandCount() { return TheTable().count(); }
 
 const Command* FindCommand(std::string_view name) {
-  // Longer names are no commands; hashing them would cost what their sender likes.
+  // No command has a longer name. A client must not make us hash input of any length.
   return name.size() <= kMostNameBytes ? TheTable().Find(name) : nullptr;
 }
 

@@ -18,7 +18,7 @@ struct Command : CommandRow {
   std::string_view group;            // of its family, "string"
   const Command* container;          // of a subcommand
   Handler handler;                   // nullptr: only its subcommands do something
-  std::vector<Argument> arguments;   // what the row's syntax says
+  std::vector<Argument> arguments;   // parsed from the row's syntax
   std::vector<Command> subcommands;  // in alphabetical order, HELP among them; hides the row's
 
   // A subcommand's name without its container's.
@@ -34,9 +34,9 @@ size_t CommandCount();
 // Case-insensitive; nullptr when there is none.
 const Command* FindCommand(std::string_view name);
 const Command* FindSubcommand(const Command& container, std::string_view name);
-// "config|get" is one as well.
+// Also accepts a subcommand's name, such as "config|get".
 const Command* FindByFullName(std::string_view name);
-// What the words of a command ask for: the subcommand where there is one, else the command.
+// Returns the subcommand that the words name, if there is one, else the command.
 const Command* FindCommand(std::span<const std::string_view> words);
 
 }  // namespace cartwheel

@@ -11,7 +11,7 @@ namespace {
 // The call for each key repeats all other words.
 constexpr size_t kMostBytesInTurn = 64 << 20;
 
-// The command with one of its keys only. Its keys stand side by side.
+// Returns the command with only one of its keys. The keys must be adjacent.
 ProgramCall::Command WithKey(const ProgramCall::Command& command, const std::vector<size_t>& keys,
                              size_t key) {
   ProgramCall::Command one{command.db, command.row, {}};
@@ -40,7 +40,7 @@ void StartInTurn(Call& call, std::string_view bytes, Continuation then) {
   size_t all_bytes = 0;
   for (const size_t key : keys) {
     program.commands[0] = WithKey(command, keys, key);
-    // BLMPOP 0 2 a LEFT: what should say from where is taken for a key.
+    // In BLMPOP 0 2 a LEFT, the direction counts as a key, so a word is missing.
     if (!ArityFits(*command.row, program.commands[0].words.size())) {
       return call.Error("ERR syntax error");
     }

@@ -1,5 +1,5 @@
-// Keys in turn: a command that takes from the first key that has something, and waits if none has
-// (BLPOP), when its keys lie in several slots.
+// Keys in turn: runs a command such as BLPOP when its keys lie in several slots. Such a command
+// takes from the first key that has data, and waits if no key has any.
 #pragma once
 
 #include <string>

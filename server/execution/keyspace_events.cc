@@ -28,7 +28,7 @@ void PublishEvent(Server* server, const Key& key, std::string_view name, uint32_
   }
 }
 
-// Whether what was asked for has happened; for a read, that nothing was there.
+// Whether the write took effect. For a read, whether the key was missing.
 bool CameTrue(const Server& server, const ExpectedEvent& event, const Answer& answer) {
   if (const auto* gone = std::get_if<DeleteAnswer>(&answer.result)) return gone->deleted;
   if (const auto* read = std::get_if<ReadAnswer>(&answer.result)) {
@@ -49,7 +49,7 @@ bool KeyspaceEventsWanted(const Server& server) {
 }
 
 ExpectedEvent EventOf(const Command& command, const Operation& operation) {
-  // Programs tell of what they do themselves.
+  // Programs report their own events.
   if (command.handler == RunProgram) return {};
   if (const auto* read = std::get_if<ReadOperation>(&operation)) {
     // WATCH, EXEC and WAIT look at keys, they do not read them.

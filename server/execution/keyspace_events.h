@@ -1,7 +1,7 @@
-// Keyspace events: what changes through this node, published to this node's subscribers on
+// Keyspace events: changes made through this node. Its subscribers get them on
 // __keyspace@<db>__:<key> and __keyevent@<db>__:<event>, as notify-keyspace-events asks
 // (https://redis.io/docs/latest/develop/pubsub/keyspace-notifications/). "expired" comes from every
-// node that holds a copy, when its sweep empties it.
+// node that holds a copy, when its sweep empties that copy.
 #pragma once
 
 #include <cstdint>
@@ -24,9 +24,9 @@ struct ExpectedEvent {
   bool expires = false;      // an "expire" follows
 };
 
-// Of an operation that the command starts now.
+// The event to expect from an operation that the command starts now.
 ExpectedEvent EventOf(const Command& command, const Operation& operation);
-// It was answered: publishes the event if it has come true.
+// Publishes the event if the answer shows that it happened.
 void NoteAnswer(Server* server, const ExpectedEvent& event, const Answer& answer);
 // Publishes an event that a program has noted.
 void PublishEvent(Server* server, const KeyspaceEvent& event);
@@ -34,7 +34,7 @@ void NoteExpired(Server* server, const Key& key);
 // This node has evicted its copy of the key.
 void NoteEvicted(Server* server, const Key& key);
 
-// Whether there is anybody to tell at all.
+// Whether notify-keyspace-events enables either channel.
 bool KeyspaceEventsWanted(const Server& server);
 
 }  // namespace cartwheel

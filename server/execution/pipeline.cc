@@ -46,7 +46,7 @@ bool HasLongKey(const Command& command, std::span<const std::string_view> args) 
   return found;
 }
 
-// What a web page can make a browser send: such a connection is closed without an answer.
+// A web page can make a browser send these words. We close such a connection without a reply.
 bool IsHttp(std::string_view name) {
   return EqualsIgnoreCase(name, "post") || EqualsIgnoreCase(name, "host:");
 }
@@ -69,7 +69,7 @@ Pipeline::~Pipeline() {
     if (call->finished_) {
       server_->calls.Return(call);
     } else {
-      call->pipeline_ = nullptr;  // returned with its last answer
+      call->pipeline_ = nullptr;  // the pool takes it back after its last answer
       if ((call->command_->flags & kBlocking) != 0) call->EndWait(WaitEnd::kGone);
     }
   }
@@ -77,7 +77,7 @@ Pipeline::~Pipeline() {
 }
 
 bool Pipeline::Full() const {
-  // With a hard limit set, a client that does not read is closed there, as in Redis.
+  // If a hard limit is set, a client that does not read is closed at that limit, as in Redis.
   const uint64_t hard_bytes = server_->options.output_limits.normal.hard_bytes;
   const uint64_t most_output = hard_bytes > 0 ? hard_bytes : kMaxOutputBytes;
   if (server_->NeedsAuth(session_) &&
@@ -147,13 +147,13 @@ bool Pipeline::NextCommand() {
   return false;
 }
 
-// The command in words_: refuses it, queues it, runs it, or leaves it there for later.
+// Refuses, queues or runs the command in words_, or leaves it there for later.
 void Pipeline::Dispatch() {
   const Command* const command = FindCommand(words_);
   if (command == nullptr || command->handler == nullptr || !ArityFits(*command, words_.size())) {
     return Refuse(words_);
   }
-  // What EXEC runs was looked at when it was queued.
+  // EXEC's commands were checked when they were queued.
   const std::string line = replay_.empty() ? WhyNot(*command) : std::string();
   if (!line.empty()) return Reject(*command, line);
   if (session_.transaction.open && (command->flags & kEndsMulti) == 0) return Queue(*command);
@@ -163,13 +163,13 @@ void Pipeline::Dispatch() {
   wants_room_ = !blocked_ && !HasRoom(*command);
   if (wants_room_ && !WaitedTooLong()) blocked_ = true;
   if (blocked_) return;
-  // What EXEC runs is not left half done.
+  // An EXEC must not stay half done.
   if (!wants_room_ || !replay_.empty()) return Execute(*command);
   ++server_->counters.busy_refusals;
   Reject(*command, "BUSY this node is overloaded, try again later");
 }
 
-// Commands on data wait while the core has its fill of operations. Others are always answered.
+// Commands on data wait while the core is at its limit of operations. Other commands always run.
 bool Pipeline::HasRoom(const Command& command) {
   if ((command.flags & (kWrite | kReadonly)) == 0) return true;
   if (!server_->calls.Full()) {
@@ -180,7 +180,7 @@ bool Pipeline::HasRoom(const Command& command) {
   return false;
 }
 
-// No command of ours, or not with so many words.
+// Refuses an unknown command, or one with the wrong number of arguments.
 void Pipeline::Refuse(std::span<const std::string_view> words) {
   const Command* const command = FindCommand(words[0]);
   if (command == nullptr) {
@@ -208,7 +208,7 @@ void Pipeline::Reject(const Command& command, std::string_view line) {
   ReplyError(fmt::format("EXECABORT Transaction discarded because of: {}", line));
 }
 
-// The error with which the command is refused as things are; empty: it may run.
+// Returns the error that refuses the command now, or an empty string if it may run.
 std::string Pipeline::WhyNot(const Command& command) const {
   if (server_->NeedsAuth(session_) && (command.flags & kNoAuth) == 0) {
     return "NOAUTH Authentication required.";
@@ -228,8 +228,8 @@ std::string Pipeline::WhyNot(const Command& command) const {
   return {};
 }
 
-// The option `moved`: where the first key's first live node is, when that is another one. After
-// READONLY a node that holds a copy serves reads.
+// For the option `moved`: returns a MOVED error if the first key's first live node is another node.
+// After READONLY, a replica serves reads itself.
 std::string Pipeline::Moved(const Command& command) const {
   const KeyRange& keys = command.keys[0];
   const Node& node = *server_->node;
@@ -259,8 +259,9 @@ bool WritesWith(const Server& server, const Command& command, const Words& words
 
 }  // namespace
 
-// True while CLIENT PAUSE holds the command up. Its own end is not held up by it, nor is what EXEC
-// runs: one that begins within a transaction begins for others and for what follows.
+// True while CLIENT PAUSE holds the command up. CLIENT UNPAUSE and the commands of a running EXEC
+// are exempt. So a pause that begins within a transaction affects only other clients and later
+// commands.
 bool Pipeline::IsPaused(const Command& command) {
   Pause& pause = server_->pause;
   if (pause.until_us == 0) return false;
@@ -320,7 +321,7 @@ void Pipeline::Execute(const Command& command) {
   if (session_.tracking.on) call->tracked_ = server_->tracking.Begin(*call);
   call->in_handler_ = true;
   if (Replaying() && replay_.front().reply) {
-    // EXEC has had it run at home.
+    // The command has already run at the home, as part of EXEC.
     call->failed_ = replay_.front().reply->starts_with('-');
     call->reply_->append(*replay_.front().reply);
   } else {
@@ -354,7 +355,7 @@ void Pipeline::ShowMonitors(const Command& command) {
     line += ' ';
     AppendQuoted(word, &line);
   }
-  // What EXEC runs is shown before it.
+  // MONITOR shows EXEC after the commands that it runs.
   if (command.name == "exec") {
     exec_line_ = std::move(line);
   } else {
@@ -362,7 +363,7 @@ void Pipeline::ShowMonitors(const Command& command) {
   }
 }
 
-// Once what it ran is shown.
+// Shows EXEC once its commands have been shown.
 void Pipeline::ShowExec() {
   if (!replay_.empty() || barrier_ != nullptr) return;
   for (Pipeline* const monitor : server_->monitors) monitor->PushLine(exec_line_);
@@ -373,7 +374,7 @@ void Pipeline::NoteWritten(const Command& command) {
   if (command.keys[0].first == 0) return;
   if (!session_.last_written) session_.last_written.emplace();
   auto written = static_cast<size_t>(command.keys[0].first);
-  // Of RENAME and COPY what they write, not what they read.
+  // For RENAME and COPY, note the destination rather than the source.
   const KeyRange& second = command.keys[1];
   if ((second.flags & kKeyOverwrite) != 0) {
     ForEachKey(second, words_, [&written](size_t index) { written = index; });

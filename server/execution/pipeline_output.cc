@@ -50,7 +50,7 @@ void Pipeline::NoteDuration(Call* call) {
                     .failed = call->failed_,
                     .words = {}};
   if (limit_us >= 0 && finished.duration_us >= limit_us) {
-    // Those of a call that waited were kept when it began to.
+    // If the call had to wait, its words were packed when the wait began.
     if (executing_ == call || !call->args_.empty()) PackWords(words_, &call->shown_words_);
     finished.words = call->shown_words_;
   }
@@ -155,7 +155,7 @@ std::string_view Pipeline::Writable(uint64_t stored) {
   size_t end = 0;
   while (ready < marks_.size() && marks_[ready].after <= stored) end = marks_[ready++].end;
   const bool all = ready == marks_.size();
-  // The last mark that is done stays when others follow: its end is how far writing may go.
+  // If other marks follow, keep the last completed mark: its end limits the writable output.
   if (all) {
     marks_.clear();
   } else if (ready > 1) {

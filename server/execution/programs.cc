@@ -18,10 +18,10 @@
 namespace cartwheel {
 namespace {
 
-// A program may name keys late, but not for ever.
+// A program may name more keys while it runs. This limits how often it then runs again.
 constexpr int kMostRuns = 16;
 
-// A command over several slots: what it was, what it needs, and what it writes.
+// The state of a command whose keys lie in several slots.
 struct ScatteredState : LocalRunState {
   std::string bytes;
   ProgramCall program;
@@ -63,7 +63,7 @@ void RemoveKeys(Call& call) {
   }
 }
 
-// Only when all else is written: a failure on the way leaves a key twice rather than not at all.
+// Delete only after all writes succeed. A failure then duplicates a key rather than losing it.
 void RemoveWhenWritten(Call& call) {
   if (call.ExpectAll<ProgramAnswer>()) RemoveKeys(call);
 }
@@ -82,12 +82,12 @@ ProgramOperation Overwrite(Call& call, Workspace::Entry& entry) {
   return {entry.key, std::move(bytes), call.r(), call.w()};
 }
 
-// Writes each key for itself.
+// Writes each key with its own operation.
 void WriteKeys(Call& call, Workspace* workspace) {
   auto& state = call.StateAs<ScatteredState>();
   std::vector<ProgramOperation> writes;
   for (Workspace::Entry& entry : workspace->entries()) {
-    // What was read may be large, and only its context counts from here on.
+    // The values may be large, and only their contexts are needed from here on.
     for (Sibling& sibling : entry.object.siblings) sibling.bytes.clear();
   }
   for (Workspace::Entry& entry : workspace->entries()) {
@@ -126,14 +126,13 @@ void FinishScattered(Call& call, Workspace* workspace, ProgramOutcome* outcome) 
   }
   state.outcome = std::move(*outcome);
   if (state.outcome.waiting) {
-    // Nothing is there yet: from now on the keys' home looks for it.
+    // The keys have no data yet, so the command now waits at their home.
     const std::string again = CallAfterWait(state.program, *state.outcome.waiting);
     if (ShareSlot(call.server(), state.program)) return StartAtHome(call, state.keys[0], again);
     return StartInTurn(call, again, ReplyFromHome);
   }
   if (!state.outcome.changed) return ReplyWith(call, state.outcome);
-  // One that is told to read and writes nevertheless, as PFCOUNT keeps its count, does that at
-  // home.
+  // Some reading commands also write, as PFCOUNT caches its count. They run again at the home.
   if (state.keys.size() == 1) return StartAtHome(call, state.keys[0], std::move(state.bytes));
   WriteKeys(call, workspace);
 }
@@ -270,7 +269,7 @@ void RunProgram(Call& call) {
     call.state = MakeState(std::move(bytes));
     return ReadKeys(call);
   }
-  // It may name keys of other slots late.
+  // While it runs, the program may name keys of other slots.
   if ((command.flags & kAllKeys) != 0 && !one_slot) call.state = MakeState(bytes);
   StartAtHome(call, *first, std::move(bytes));
 }
@@ -283,7 +282,7 @@ bool RunsAtHome(const Command& command) {
 }
 
 bool ShareSlot(const Server& server, const ProgramCall& program) {
-  if (!server.node->serves()) return true;  // the core says so
+  if (!server.node->serves()) return true;  // the core reports the error
   std::optional<uint16_t> slot;
   bool shared = true;
   program.ForEachKey([&](const KeyName& key) {

@@ -1,8 +1,7 @@
 // Programs of clients: the server carries out a command on keys (commands/).
 //   - A command that reads one key reads its replicas and runs on this node.
-//   - Any other command runs at the home of its slot, where several keys are one moment.
-//   - If its keys lie in several slots, this node reads them, runs the command, and writes each
-//   key.
+//   - Any other command runs at the home of its slot, atomically over all its keys.
+//   - If the keys lie in several slots, this node reads them, runs the command and writes each key.
 #pragma once
 
 #include <memory>
@@ -16,8 +15,8 @@ namespace cartwheel {
 
 // The handler of every command that has a program.
 void RunProgram(Call& call);
-// Whether RunProgram sends the command to the home of its one key, so that it may follow others
-// there without waiting for them.
+// Whether RunProgram sends the command to the home of its one key. Such a command need not wait for
+// earlier ones that go there.
 bool RunsAtHome(const Command& command);
 
 // The program has run. If the workspace misses keys, the program has done nothing.
@@ -32,9 +31,9 @@ void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, A
 
 // Whether all keys of the call share a slot. True for none.
 bool ShareSlot(const Server& server, const ProgramCall& program);
-// Answers the client with what came of its command, and does what NoteOutcome does.
+// Writes the outcome's reply, and calls NoteOutcome.
 void ReplyWith(Call& call, ProgramOutcome& outcome);
-// Counts what came of programs, and tells subscribers. The reply is not written.
+// Updates the counters and notifies subscribers. Writes no reply.
 void NoteOutcome(Call& call, const ProgramOutcome& outcome);
 // The settings with which programs run on this node.
 ProgramSettings SettingsOf(const Server& server);

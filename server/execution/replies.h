@@ -1,5 +1,4 @@
-// Replies: how the core's answers read as Redis's replies, where several command families need the
-// same.
+// Replies: turns the core's answers into Redis's replies, for several command families.
 #pragma once
 
 #include "server/execution/command.h"
@@ -14,18 +13,18 @@ void ReplyDone(Call& call, Answer& answer);
 // +OK for the Done of a change of the ring; it needs a majority of the members.
 void ReplyDecided(Call& call, Answer& answer);
 
-// Whether a hash or another collection lives there.
+// Whether the key holds a live collection, such as a hash.
 bool HoldsCollection(const Call& call, const ReadAnswer& read);
-// From where this call judges what is alive.
+// The view with which this call judges which versions are alive.
 View ViewOf(const Call& call);
-// What GET shows of a read, or nullptr. Counts the keyspace hit or miss.
+// Returns the sibling that GET shows, or nullptr. Counts the keyspace hit or miss.
 const Sibling* NewestOf(Call& call, const ReadAnswer& read);
 
-// What Redis says where a subcommand that takes more words or fewer was given too many.
+// Redis's error for too many arguments to a subcommand of variable arity.
 void ReplyWrongWords(Call& call);
 
-// -LOADING and false while the ring is not known: for commands that show the ring and start no
-// operation.
+// If the ring is not known yet, replies -LOADING and returns false. For commands that show the ring
+// and start no operation.
 bool RingKnown(Call& call);
 
 }  // namespace cartwheel

@@ -20,16 +20,16 @@ struct SlotRun {
   bool operator==(const SlotRun&) const = default;
 };
 
-// Slots with the same replicas, merged, in order. With `alive`, nodes for which it is false stand
-// last in their list, in the same order otherwise.
+// Merges adjacent slots with the same replicas into runs, in order. If `alive` is given, dead nodes
+// move to the end of each list. The order is otherwise kept.
 std::vector<SlotRun> ReplicaRuns(const Ring& ring,
                                  const std::function<bool(NodeId)>& alive = nullptr);
 
-// The runs of slots of which each node is the first replica; `nodes` is left empty. A node that is
-// first nowhere is missing.
+// The runs of slots of which each node is the first replica; `nodes` is left empty. A node without
+// such slots has no entry.
 std::map<NodeId, std::vector<SlotRun>> FirstReplicaRuns(const Ring& ring);
 
-// How many slots no live node is a replica of. What they held is out of reach.
+// The number of slots without a live replica. Their data is out of reach.
 uint32_t SlotsOutOfReach(const Ring& ring, const std::function<bool(NodeId)>& alive);
 
 }  // namespace cartwheel

@@ -22,19 +22,19 @@ struct Session {
   uint32_t db = 0;
   Resp resp = Resp::k2;
   bool authenticated = true;   // false until AUTH when a password is set
-  bool readonly = false;       // READONLY was given; it changes nothing here
+  bool readonly = false;       // after READONLY; matters only with the option `moved`
   bool asked_for_map = false;  // CLUSTER SLOTS, SHARDS or NODES: it can follow MOVED
   bool no_evict = false;
   bool no_touch = false;
   bool local = false;  // of a loopback address or a Unix socket
   // The connection closes once all replies so far are written (QUIT).
   bool close_after_reply = false;
-  // CLIENT REPLY: no command's reply is sent; the next one's is not.
+  // CLIENT REPLY OFF and CLIENT REPLY SKIP.
   bool reply_off = false;
   bool skip_next_reply = false;
   bool monitor = false;
   bool unix_socket = false;
-  // Its command waits: WAIT, or one that waits for keys, with this operation.
+  // The client's command waits, in WAIT or for keys. `waits_for` is the waiting operation.
   bool blocked = false;
   std::optional<uint64_t> waits_for;
   // How CLIENT UNBLOCK ended a WAIT.
@@ -68,7 +68,7 @@ struct Session {
   size_t input_bytes = 0;            // read and not yet consumed
   size_t input_allocated_bytes = 0;  // what the input buffer holds in memory
   size_t output_bytes = 0;           // not yet written
-  size_t kept_bytes = 0;             // besides: given to the socket, which has not taken them yet
+  size_t kept_bytes = 0;             // also handed to the socket, but not yet taken by it
 
   size_t BufferBytes() const {
     return input_allocated_bytes + output_bytes + kept_bytes + transaction.bytes;

@@ -23,16 +23,15 @@ struct QueuedCommand {
   std::string function = {};  // of an FCALL: a CalledFunction
 };
 
-// By database and key, what WATCH saw under it: WatchedVersion of the merge
-// (server/execution/replies.h).
+// The WatchedVersion that WATCH saw, by database and key.
 using WatchedKeys = std::map<std::pair<uint32_t, std::string>, uint64_t>;
 
 struct Transaction {
-  // All queued commands of a connection together.
+  // The limit for all queued commands of a connection together.
   static constexpr size_t kMaxBytes = size_t{1} << 30;
 
   bool open = false;
-  bool aborted = false;  // a command was refused when it was to be queued
+  bool aborted = false;  // a command was refused instead of queued
   std::vector<QueuedCommand> queue;
   size_t bytes = 0;
   WatchedKeys watched;
