@@ -1,4 +1,4 @@
-// The clocks, read at once: for what a loop turn's time (Server::now) is too coarse.
+// Reads the clocks directly, for cases where the turn's time (Server::now) is too coarse.
 #pragma once
 
 #include <chrono>

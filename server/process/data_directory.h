@@ -1,6 +1,6 @@
-// DataDirectory: this node's directory: its lock, and who the node is with the core's control image
-// (storage/control_file.h). Blocking calls: at the start, and when the control image changes, which
-// is rare.
+// DataDirectory: this node's directory, with its lock, the node id and the core's control image
+// (storage/control_file.h). Its calls block. They run at the start, and on the rare changes of the
+// control image.
 #pragma once
 
 #include <string>
@@ -14,8 +14,8 @@ namespace cartwheel {
 
 class DataDirectory {
  public:
-  // Makes the directory if need be, locks it for this process, reads who the node is or draws a new
-  // id. The error names the directory and what is wrong.
+  // Creates the directory if necessary and locks it for this process. Reads the node id, or draws a
+  // new one. The error names the directory and the problem.
   static Result<DataDirectory> Open(std::string path);
   ~DataDirectory();
   DataDirectory(DataDirectory&& other) noexcept;

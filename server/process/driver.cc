@@ -19,7 +19,7 @@ namespace {
 
 constexpr int64_t kStopTimeoutUs = 5'000'000;
 constexpr int64_t kSweepUs = 1'000'000;
-// Frames that wait for the engine to store what they tell of.
+// The limit for frames that wait until the engine has stored the writes they report.
 constexpr size_t kMaxWaitingBytes = 64 << 20;
 
 // A large frame shares its values with the engine. It must not push out all small ones.
@@ -28,7 +28,7 @@ size_t CountedBytes(const Send& send) { return send.large ? Bytes::kLarge : send
 }  // namespace
 
 int Driver::Run() {
-  EndTurn();  // what the start of the node asked for
+  EndTurn();  // carries out the effects of the node's start
   while (!stopped_) uv_run(&loop_, UV_RUN_ONCE);
   const Result<void> closed = CloseEngine();
   if (!closed) Fatal(closed.error());
@@ -114,7 +114,7 @@ void Driver::EndTurn() {
 }
 
 bool Driver::HoldMemory() {
-  // A closed client's buffers are free in the next turn. No key should go for them.
+  // A closed client's buffers are free in the next turn. No key should be evicted because of them.
   if (clients_->EvictLargest()) return false;
   return !memory_bound_ || memory_bound_->Hold(server_.now.mono_us,
                                                [this] { node_->MakeRoom(server_.now, &effects_); });
@@ -189,7 +189,7 @@ void Driver::ReleaseSends(const Sequences& reached) {
       Leave(send, std::move(frame));
       continue;
     }
-    // An engine that is so late makes this node late; to whoever asked the frame is lost.
+    // The engine is too far behind, so drop the frame. To the peer it looks like a lost message.
     if (waiting_bytes_ > 0 && waiting_bytes_ + CountedBytes(send) > kMaxWaitingBytes) {
       ++server_.bus.frames_dropped;
       ++frames_late_;
@@ -213,7 +213,7 @@ void Driver::ReleaseSyncs(const Sequences& reached) {
   });
 }
 
-// The timer is set anew only for an earlier deadline; one that fires too early does no harm.
+// Rearms the timer only for an earlier deadline. A timer that fires too early does no harm.
 void Driver::ArmTimer() {
   const int64_t deadline_us = std::min(node_->NextDeadline(), server_.timers.NextDue());
   if (deadline_us >= armed_for_us_) return;
@@ -299,12 +299,12 @@ void Driver::CloseConnections() {
   for (const auto& listener : listeners_) listener->Close();
 }
 
-// Whatever is open yet is closed, and the loop runs until all of it is.
+// Closes the remaining handles, and runs the loop until all are closed.
 void Driver::CloseLoop() {
   const auto close = [](uv_handle_t* handle, void*) {
     if (!uv_is_closing(handle)) uv_close(handle, nullptr);
   };
-  // A second SIGTERM, from here on, must not end what is ending well by its default.
+  // From here on, a second SIGTERM must not kill a process that is stopping cleanly.
   sigset_t stops;
   sigemptyset(&stops);
   for (const int number : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&stops, number);

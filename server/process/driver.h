@@ -39,7 +39,7 @@ class Driver {
   static Result<std::unique_ptr<Driver>> Open(CommandLine command_line);
   ~Driver();
 
-  // Serves until a signal, SHUTDOWN or the core ends it; the process's exit status.
+  // Serves until a signal, SHUTDOWN or the core ends it. Returns the process's exit status.
   int Run();
 
  private:
@@ -80,7 +80,7 @@ class Driver {
   bool HasWork() const;
   void EndTurn();
   void CarryOut();
-  // Returns false if the next turn must go on with it.
+  // Returns false if the next turn must free more memory.
   bool HoldMemory();
   void ReleaseSends(const Sequences& reached);
   void Leave(const Send& send, Rope frame);
@@ -105,7 +105,7 @@ class Driver {
   uv_check_t check_{};
   uv_timer_t deadline_timer_{};
   uv_timer_t sweep_timer_{};
-  uv_idle_t no_sleep_{};  // active while clients would go on at once
+  uv_idle_t no_sleep_{};  // active while work remains for the next turn
   uv_async_t engine_woke_{};
   uv_signal_t signals_[3]{};
 
@@ -115,7 +115,7 @@ class Driver {
   bool unix_bound_ = false;  // its file is ours to remove
   std::optional<DataDirectory> directory_;
   std::unique_ptr<StorageEngine> engine_;
-  MemoryEngine* memory_engine_ = nullptr;    // the same, where it is one
+  MemoryEngine* memory_engine_ = nullptr;    // engine_, if it is a memory engine
   std::optional<MemoryBound> memory_bound_;  // of that engine
   std::string may_have_lost_;  // why acknowledged writes may be missing, empty: none are
   std::unique_ptr<Node> node_;
@@ -125,13 +125,13 @@ class Driver {
   std::vector<std::unique_ptr<Listener>> listeners_;
 
   Effects effects_;
-  // Being carried out, which may lead to more: a link that breaks is an input.
+  // Effects that are being carried out. They may cause more: a link that breaks is an input.
   std::vector<Answer> answers_;
   Outbox outbox_;
   std::vector<SendToAddress> sends_to_address_;
   std::vector<WaitingSend> waiting_sends_;  // for the engine, in order
   size_t waiting_bytes_ = 0;
-  uint64_t frames_late_ = 0;  // dropped, as the disk was too late with what they tell
+  uint64_t frames_late_ = 0;  // dropped because the engine was too far behind
   std::vector<WaitingSync> waiting_syncs_;
   std::deque<MemoryWanted> memory_wanted_;  // by operations on large values, one at a time
   bool prepares_ = false;                   // for the first of them

@@ -1,4 +1,4 @@
-// The start of the process's parts, in the order that leaves nothing behind when one fails.
+// Starts the parts of the process, in an order that leaves nothing behind when one fails.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -134,7 +134,7 @@ Result<void> Driver::OpenDurable() {
   lmdb.fsync = options.fsync;
   lmdb.recover = options.recover;
   lmdb.wake = [this] {
-    // libuv 1.44 may miss what was written before a send that it merges with an earlier one.
+    // If libuv 1.44 merges this send with an earlier one, the loop may miss our preceding writes.
     std::atomic_thread_fence(std::memory_order_seq_cst);
     uv_async_send(&engine_woke_);
   };
@@ -333,10 +333,10 @@ void Driver::StartHandles() {
   uv_timer_init(&loop_, &deadline_timer_);
   uv_timer_init(&loop_, &sweep_timer_);
   prepare_.data = check_.data = deadline_timer_.data = sweep_timer_.data = this;
-  // Timers run before the poll and what they asked for must not wait for its end.
+  // Timers run before the poll. Their effects must not wait until the poll ends.
   uv_prepare_start(&prepare_, [](uv_prepare_t* handle) {
     auto* self = static_cast<Driver*>(handle->data);
-    const bool fired = self->armed_for_us_ == INT64_MAX;  // and is to be armed again
+    const bool fired = self->armed_for_us_ == INT64_MAX;  // and must be armed again
     if (fired || self->HasWork()) self->EndTurn();
   });
   uv_check_start(&check_,

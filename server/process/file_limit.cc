@@ -7,7 +7,8 @@
 namespace cartwheel {
 namespace {
 
-// Listeners, links to peers, log segments, LMDB, the log file. Half of a limit that is very low.
+// Reserved for listeners, links to peers, log segments, LMDB and the log file. If the limit is very
+// low, half of it is reserved.
 constexpr rlim_t kOwnFiles = 128;
 
 rlim_t OwnFiles(rlim_t limit) { return std::min(kOwnFiles, limit / 2); }

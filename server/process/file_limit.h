@@ -1,12 +1,12 @@
-// The process's limit of open files, and who may use them: clients leave some to peers, and both
-// leave some to the log, the engine and the data directory.
+// The process's limit of open files. Clients leave some descriptors to peers. Both leave some to
+// the log, the engine and the data directory.
 #pragma once
 
 #include <cstdint>
 
 namespace cartwheel {
 
-// Raises the limit so that `clients` fit beside what the process needs itself; how many fit.
+// Raises the limit so that `clients` fit beside the process's own files. Returns how many fit.
 uint32_t RaiseFileLimit(uint32_t clients);
 
 enum class FileUse : uint8_t { kClient, kPeer };

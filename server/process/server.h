@@ -43,13 +43,13 @@ struct ServerCounters {
   uint64_t errors_replied = 0;  // unknown commands, wrong arity, failed operations
   uint64_t input_bytes = 0;
   uint64_t output_bytes = 0;
-  uint64_t expired_keys = 0;  // of which this node held a copy
+  uint64_t expired_keys = 0;  // keys of which this node held a copy
   uint64_t evicted_keys = 0;  // likewise
   uint64_t evicted_clients = 0;
   uint64_t output_limit_closes = 0;
   uint64_t wrong_passwords = 0;
   uint64_t passwords_not_read = 0;  // their addresses had sent too many wrong ones
-  uint64_t busy_refusals = 0;       // commands on data, that would have waited for too long
+  uint64_t busy_refusals = 0;       // commands on data that waited too long
   uint64_t changes = 0;             // writes of this node's clients that changed something
   uint64_t keyspace_hits = 0;       // counted by the handlers of reads
   uint64_t keyspace_misses = 0;
@@ -71,10 +71,10 @@ struct LinkStats {
   uint64_t frames_in = 0;
   uint64_t frames_out = 0;
   uint64_t frames_dropped = 0;
-  uint64_t links_lost = 0;  // that were up, and did not end with this node
+  uint64_t links_lost = 0;  // links that were up and broke, except at this node's stop
 };
 
-// CLIENT PAUSE: commands that it names begin no earlier than its end.
+// CLIENT PAUSE: the affected commands do not begin before it ends.
 struct Pause {
   int64_t until_us = 0;  // mono; 0: there is none
   bool writes_only = false;
@@ -82,12 +82,12 @@ struct Pause {
   std::set<Pipeline*> waiting;
 };
 
-// What BGSAVE asked for, and when a save was done.
+// The state of BGSAVE, and the time of the last save.
 struct SaveProgress {
   bool running = false;
-  uint64_t sequence = 0;  // which it waits for
+  uint64_t sequence = 0;  // the save waits for this storage sequence
   int64_t began_ms = 0;
-  int64_t last_ms = 0;  // what was there at that time is on the disk; 0: none was asked for
+  int64_t last_ms = 0;  // all data of that time is on disk; 0: no save was requested
 };
 
 class Batcher;
@@ -97,7 +97,7 @@ struct Server {
   std::string config_file;
   Node* node = nullptr;             // set before the first client is served
   StorageEngine* engine = nullptr;  // likewise
-  Batcher* batcher = nullptr;       // without one, each program goes by itself
+  Batcher* batcher = nullptr;       // if null, programs are not batched
   Now now;                          // of this loop turn
   Now started;
   uint64_t startup_bytes = 0;  // allocated before the first client came
@@ -107,7 +107,7 @@ struct Server {
   Rates rates;
   LinkStats bus;
   SaveProgress save;
-  Random random{0};  // for what is left to chance (RANDOMKEY)
+  Random random{0};  // for random choices (RANDOMKEY)
   CallPool calls;
   PasswordGuard passwords;
   std::map<uint64_t, Session*> sessions;  // by id
@@ -120,7 +120,8 @@ struct Server {
   Pause pause;
   Workspace read_space;  // for one read of one key at a time; it keeps its memory
 
-  // As in Redis a password that is taken away lets everybody in, and a new one those who were in.
+  // As in Redis, removing the password admits everybody. A new password does not affect clients
+  // that are authenticated already.
   bool NeedsAuth(const Session& session) const {
     return !session.authenticated && !options.requirepass.empty();
   }
@@ -141,19 +142,20 @@ struct Server {
   // Hands an operation to the core. Its answer goes to CallPool::Deliver, at the earliest when
   // `deliver` is called.
   std::function<void(ClientOp&&)> submit;
-  // Hands on the answers that the core has given meanwhile.
+  // Delivers the answers that the core has given so far.
   std::function<void()> deliver;
-  // Answers an operation of that id with Done when all that the engine has applied by now is on
-  // this node's disk, whatever the fsync policy.
+  // Answers operation `id` with Done once every write applied so far is on this node's disk. This
+  // holds for every fsync policy.
   std::function<void(uint64_t id)> await_sync;
-  // Talks to another server. Answers an operation of that id with Done when the outcome is there.
+  // Talks to another server. Answers operation `id` with Done once the outcome is known.
   std::function<void(uint64_t id, std::shared_ptr<Conversation>)> converse;
-  // Begins the clean end of the process: nothing new is accepted, what is in flight is finished.
+  // Begins a clean stop: the node accepts no new work, and finishes the work in flight.
   std::function<void()> shut_down;
-  // Closes a client at once; false when there is none. Not the one that asks for it.
+  // Closes a client at once. Returns false if there is no such client. A client must not close
+  // itself this way.
   std::function<bool(uint64_t id)> close_client;
-  // What CONFIG SET does: makes changed options count from now on, all or none. The error is why,
-  // without the name of an option, which goes to `name`.
+  // For CONFIG SET: applies the changed options, all or none. On failure, the error gives the
+  // reason and `name` gets the option's name.
   std::function<Result<void>(Options changed, std::string_view* name)> change_options;
   // The connections on the bus; unset while there is no bus.
   std::function<std::vector<LinkInfo>()> list_links;

@@ -1,5 +1,5 @@
-// Timers: what the server wants done later, on the loop's thread: CLIENT PAUSE's end, WAIT's next
-// look. The driver runs what is due (it asks NextDue when it arms its own timer).
+// Timers: work that the server does later on the loop's thread, such as ending a CLIENT PAUSE or
+// repeating WAIT's check. The driver runs the due timers, and arms its own timer from NextDue.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@ class Timers {
     due_.emplace(last_, due_us);
     return last_;
   }
-  // Nothing when it has run or was cancelled.
+  // Does nothing if the timer has run or was cancelled.
   void Cancel(Id id) {
     const auto found = due_.find(id);
     if (found == due_.end()) return;
