@@ -1,5 +1,5 @@
-// ACL: there is one user, "default", who may do everything; requirepass is its password. What would
-// make or change users is an error.
+// ACL: there is one user, "default", who may do everything; requirepass is its password. Commands
+// that would create or change users fail.
 #include <fmt/format.h>
 
 #include <string>
@@ -23,7 +23,7 @@ constexpr std::string_view kNoFile =
 constexpr int64_t kMostPasswordBits = 4096;
 constexpr int64_t kPasswordBits = 256;
 
-// Of the password; empty when there is none.
+// The password's hash, or an empty string if there is no password.
 std::string PasswordHash(const Call& call) {
   const std::string& password = call.server().options.requirepass;
   if (password.empty()) return {};

@@ -1,4 +1,4 @@
-// CLIENT: what connections are called, and who is connected.
+// CLIENT: names, describes and lists connections.
 #include <fmt/format.h>
 
 #include <optional>
@@ -14,7 +14,7 @@
 namespace cartwheel {
 namespace {
 
-// As Redis's letters: what a connection is up to.
+// The connection's state, in Redis's flag letters.
 std::string FlagsOf(const Session& session) {
   std::string flags;
   if (session.monitor) flags += 'O';
@@ -68,7 +68,7 @@ void ClientSetName(Call& call) {
   call.Reply().Ok();
 }
 
-// As of Redis 7.2; today's clients send it unasked.
+// From Redis 7.2. Current client libraries send it automatically.
 void ClientSetInfo(Call& call) {
   const bool name = EqualsIgnoreCase(call.arg(2), "LIB-NAME");
   if (!name && !EqualsIgnoreCase(call.arg(2), "LIB-VER")) {

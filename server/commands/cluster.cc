@@ -25,8 +25,8 @@ constexpr int64_t kBusPortOffset = 10000;
 
 bool IsPort(int64_t number) { return number > 0 && number <= 65535; }
 
-// While fewer than W members live no write can succeed: some clients then refuse to connect. While
-// fewer than R do, nothing can be read.
+// With fewer than W live members no write can succeed, so the state is "fail". Some clients then
+// refuse to connect. With fewer than R, no read can succeed.
 void ClusterInfo(Call& call) {
   const Node& node = *call.server().node;
   const ClusterState& state = node.state();
@@ -59,8 +59,8 @@ void ClusterInfo(Call& call) {
 
 void ClusterMyId(Call& call) { call.Reply().Bulk(FormatNodeId(call.server().node->id())); }
 
-// One line a member. Its flags and its link's state are this node's opinion, the rest is the same
-// from every node.
+// One line per member. The flags and the link state are this node's opinion. The rest is the same
+// on every node.
 void ClusterNodes(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
@@ -85,8 +85,8 @@ void ClusterNodes(Call& call) {
   call.Reply().Verbatim("txt", text);
 }
 
-// Here, unlike in NODES and SHARDS, a node that is down from here does not head a list: a client
-// that follows the map then goes to a live one.
+// Unlike NODES and SHARDS, SLOTS lists live nodes first. So a client that follows the map reaches a
+// live node.
 void ClusterSlots(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
@@ -137,8 +137,8 @@ void WriteShard(ReplyWriter* reply, const Member& member, bool alive,
   reply->Bulk(alive ? "online" : "fail");
 }
 
-// A shard is a node and the slots it is first for. Its copies are spread over all other nodes, and
-// a node is in one shard only, so none is listed as a replica.
+// A shard is one node, with the slots whose preference list it heads. Their copies are spread over
+// all other nodes. A node belongs to only one shard, so none is listed as a replica.
 void ClusterShards(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
@@ -153,7 +153,7 @@ void ClusterShards(Call& call) {
   }
 }
 
-// REPLICAS and SLAVES of a node: every node is a master of its slots, nobody is a replica of one.
+// REPLICAS and SLAVES are always empty: every node is a master of its slots.
 void ClusterReplicas(Call& call) {
   if (!RingKnown(call)) return;
   const NodeId id = ParseNodeId(call.arg(2));
@@ -168,7 +168,7 @@ void ClusterKeySlot(Call& call) {
   call.Reply().Integer(call.server().node->state().settings.keys.SlotOf(call.db(), call.arg(2)));
 }
 
-// Of the copies that this node holds.
+// Counts only the copies on this node.
 void ClusterCountKeysInSlot(Call& call) {
   const auto slot = ParseInteger(call.arg(2));
   if (!slot) return call.Error("ERR value is not an integer or out of range");
@@ -177,7 +177,7 @@ void ClusterCountKeysInSlot(Call& call) {
       call.server().engine->ValueCount(call.db(), static_cast<uint16_t>(*slot))));
 }
 
-// A slot may hold millions of keys, and few of this db: other clients are served after so many.
+// A slot may hold millions of keys, with few in this db. Serve other clients after this many.
 constexpr uint32_t kSliceRecords = 10'000;
 constexpr int64_t kSlotPauseUs = 1000;
 
@@ -257,7 +257,7 @@ void ClusterMeet(Call& call) {
   if (!port) {
     return call.Error("ERR Invalid TCP base port specified: " + std::string(Shown(call.arg(3))));
   }
-  // Where the port is none the bus has none either.
+  // An invalid port gives an invalid bus port.
   int64_t bus_port = IsPort(*port) ? *port + kBusPortOffset : 0;
   if (call.arg_count() == 5) {
     const auto given = ParseInteger(call.arg(4));
@@ -273,7 +273,7 @@ void ClusterMeet(Call& call) {
   call.Start(JoinOperation{Address{call.CopyOf(2), static_cast<uint16_t>(bus_port)}}, ReplyDone);
 }
 
-// FORGET node-id: for the whole ring, and for good.
+// FORGET node-id: removes the node from the whole ring, permanently.
 void ClusterForget(Call& call) {
   if (!RingKnown(call)) return;
   const Node& node = *call.server().node;

@@ -105,7 +105,7 @@ void WriteBeginOfKeys(ReplyWriter* reply, const KeyRange& range) {
   WriteNumber(reply, "startfrom", range.first);
 }
 
-// How many arguments after the first key the last one stands.
+// The offset of the last key from the first one.
 int LastKeyOf(const KeyRange& range) {
   if (!range.word.empty()) return range.with_ids || range.first < 0 ? -1 : 0;
   return range.last >= 0 ? range.last - range.first : range.last;
@@ -136,7 +136,7 @@ void WriteKeySpec(ReplyWriter* reply, const KeyRange& range) {
   WriteNumber(reply, "limit", range.with_ids ? 2 : 0);
 }
 
-// The keys of SORT's patterns nobody can list, and STORE's stands anywhere among the words.
+// For SORT: its patterns name unknown keys, and STORE's key may be at any position.
 void WriteUnknownKeySpec(ReplyWriter* reply, uint32_t flags) {
   reply->Map(3);
   reply->Bulk("flags");
@@ -153,8 +153,8 @@ void WriteUnknownKeySpec(ReplyWriter* reply, uint32_t flags) {
 
 bool HasFixedPlace(const KeyRange& range) { return range.count == 0 && range.word.empty(); }
 
-// Whether some keys stand where no range says it. Those that an argument counts, or that follow a
-// word, are movable to Redis, too.
+// Whether the command has keys that no range describes. kMovableKeys alone does not tell: Redis
+// also calls keys movable if an argument counts them or they follow a keyword.
 bool HasUnknownKeys(const Command& command) {
   return (command.flags & kMovableKeys) != 0 &&
          std::all_of(command.keys.begin(), command.keys.end(), HasFixedPlace);
@@ -174,7 +174,7 @@ void WriteKeySpecs(ReplyWriter* reply, const Command& command) {
   if (stores) WriteUnknownKeySpec(reply, kStoredKey);
 }
 
-// One range that holds all keys, as Redis 6 told it.
+// One range that holds all keys, as Redis 6 reported it.
 KeyRange LegacyRange(const Command& command) {
   KeyRange all = command.keys[0];
   if (all.count != 0 || all.with_ids) return {.step = 0};
@@ -282,7 +282,7 @@ void CommandDocs(Call& call) {
   for (const Command* command : commands) WriteDoc(&reply, *command);
 }
 
-// Commands and their subcommands that are wanted.
+// The names of the commands and subcommands that pass `wanted`.
 std::vector<std::string_view> CommandNames(const std::function<bool(const Command&)>& wanted) {
   std::vector<std::string_view> names;
   for (const Command& command : CommandTable()) {
@@ -331,7 +331,7 @@ struct FoundKey {
   uint32_t flags;  // KeyFlag
 };
 
-// What the words of SET and BITFIELD make of flags that vary.
+// The key flags of SET and BITFIELD depend on the arguments. Returns the flags for these words.
 uint32_t FlagsHere(const KeyRange& range, std::span<const std::string_view> words) {
   if ((range.flags & kKeyVariable) == 0) return range.flags;
   const auto has = [words](std::string_view word) {
@@ -344,7 +344,7 @@ uint32_t FlagsHere(const KeyRange& range, std::span<const std::string_view> word
   return has("SET") || has("INCRBY") ? kChangesKey : kReadsKey;
 }
 
-// Where SORT's last STORE names its key; 0: nowhere.
+// The position of the key after SORT's last STORE, or 0 if there is none.
 size_t StoredKeyOf(std::span<const std::string_view> words) {
   size_t found = 0;
   for (size_t i = 2; i < words.size(); ++i) {
@@ -359,7 +359,7 @@ size_t StoredKeyOf(std::span<const std::string_view> words) {
   return found;
 }
 
-// The keys of the command that follows two words; nothing when an error is the reply.
+// The keys of the command that begins at the third word. On an error, replies and returns nothing.
 std::optional<std::vector<FoundKey>> KeysOf(Call& call) {
   const auto words = call.args().subspan(2);
   const Command* const command = FindCommand(words);

@@ -1,5 +1,5 @@
-// CONFIG: this node's options. GET also answers to what tools ask for by Redis's names where ours
-// say the same in other words, and to what is so here once and for all.
+// CONFIG: this node's options. For tools, GET also knows some of Redis's option names. Their values
+// either follow from our options or are fixed.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -40,7 +40,7 @@ ConfigValues Facts(const Options& options) {
           {"save", ""}};
 }
 
-// A name that is asked for without a pattern comes back as it was written.
+// If the client names an option without a pattern, the reply keeps the client's spelling.
 std::string_view NameShown(std::span<const std::string_view> patterns, std::string_view name) {
   for (const std::string_view pattern : patterns) {
     if (EqualsIgnoreCase(pattern, name)) return pattern;
@@ -77,8 +77,8 @@ std::string SetFailure(std::string_view name, std::string_view why) {
   return fmt::format("ERR CONFIG SET failed (possibly related to argument '{}') - {}", name, why);
 }
 
-// What cannot be changed may be set to what it is: so a tool can write back all that it read. What
-// it cannot read it cannot try out either.
+// A fixed option may be set to its current value, so that a tool can write back all it read. A
+// hidden option always counts as changed, so that a client cannot guess its value.
 bool Changes(const Options& options, std::string_view name, std::string_view value) {
   if (IsHiddenOption(name)) return true;
   if (const OptionRow* row = FindOption(name)) {
@@ -95,7 +95,7 @@ std::string_view UnknownName(Call& call, size_t index) {
   return IsSecretOption(name) ? name.substr(0, name.find_first_of("=: ")) : name;
 }
 
-// The first of the names that cannot be set at all; empty: all can.
+// Returns the error for the first name that cannot be set, or an empty string.
 std::string FirstBadName(Call& call) {
   const Options& options = call.server().options;
   const ConfigValues facts = Facts(options);
@@ -120,7 +120,7 @@ std::string FirstBadName(Call& call) {
   return {};
 }
 
-// All of the pairs or none.
+// Sets all of the pairs or none.
 void ConfigSet(Call& call) {
   if (call.arg_count() % 2 != 0) {
     return call.Error("ERR syntax error");
@@ -131,7 +131,7 @@ void ConfigSet(Call& call) {
   std::string_view last;
   for (size_t index = 2; index < call.arg_count(); index += 2) {
     const OptionRow* const row = FindOption(call.arg(index));
-    if (row == nullptr || !row->changeable) continue;  // it is so already
+    if (row == nullptr || !row->changeable) continue;  // it has this value already
     const std::string obstacle = TakeValue(&changed, *row, call.arg(index + 1));
     if (!obstacle.empty()) return call.Error(SetFailure(row->name, obstacle));
     last = row->name;

@@ -20,7 +20,7 @@
 namespace cartwheel {
 namespace {
 
-// What HELLO keeps while its password is looked at.
+// HELLO's state while its password is checked.
 struct HelloState : PasswordCheck {
   Resp version = Resp::k2;
   std::optional<std::string> name;
@@ -53,7 +53,7 @@ void PingCommand(Call& call) {
     return call.Error("ERR wrong number of arguments for 'ping' command");
   }
   const bool subscribed = call.session().resp == Resp::k2 && call.session().Subscriptions() > 0;
-  if (subscribed) {  // what comes on such a connection are arrays alone
+  if (subscribed) {  // such a connection receives only arrays
     ReplyWriter reply = call.Reply();
     reply.Array(2);
     reply.Bulk("pong");
@@ -67,7 +67,7 @@ void PingCommand(Call& call) {
 
 void EchoCommand(Call& call) { call.Reply().Bulk(call.arg(1)); }
 
-// All or nothing: the password was right, or there was none.
+// Runs if the password was right or none was given. Applies all of HELLO's options or none.
 void FinishHello(Call& call) {
   const HelloState& hello = call.StateAs<HelloState>();
   if (call.server().NeedsAuth(call.session())) {
@@ -96,7 +96,7 @@ void HelloCommand(Call& call) {
     }
     hello->version = *number == 3 ? Resp::k3 : Resp::k2;
   }
-  size_t auth = 0;  // where AUTH stands
+  size_t auth = 0;  // the position of AUTH
   for (size_t index = 2; index < call.arg_count(); ++index) {
     const std::string_view option = call.arg(index);
     const size_t left = call.arg_count() - index - 1;
@@ -143,7 +143,7 @@ void QuitCommand(Call& call) {
   call.Reply().Ok();
 }
 
-// The connection as it was when it came.
+// Returns the connection to its initial state.
 void ResetCommand(Call& call) {
   Session& session = call.session();
   session.db = 0;

@@ -26,14 +26,14 @@ bool Allowed(const Call& call) {
   return false;
 }
 
-// What cannot be read is 0, as in Redis.
+// Invalid text reads as 0, as in Redis.
 double ReadNumber(std::string_view text) {
   double number = 0;
   std::from_chars(text.data(), text.data() + text.size(), number);
   return number;
 }
 
-// The whole node stands still, as a process that hangs: for its clients and for its peers.
+// Freezes the whole node, for clients and peers, like a process that hangs.
 void DebugSleep(Call& call) {
   const double seconds = std::fmin(std::fmax(ReadNumber(call.arg(2)), 0), kMostSleepS);
   timespec left{};

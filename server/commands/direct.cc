@@ -1,6 +1,6 @@
 // Direct paths: GET, SET, DEL, MGET and MSET without a home. A plain SET needs no read, and each
-// key goes its own way. Several keys of one slot are one moment: then, and for all that decides by
-// what it reads, the command's program runs at home.
+// key gets its own operation. In two cases the command's program runs at the home instead. Either
+// its several keys share a slot and must be atomic, or it depends on what it reads.
 #include <algorithm>
 #include <string>
 #include <unordered_set>
@@ -45,7 +45,7 @@ void Set(Call& call) {
   StartSet(call, 2, *time);
 }
 
-// True when several keys share a slot: the program is one moment.
+// True if the command has several keys that all share a slot. Its program is then atomic.
 bool IsOneMoment(Call& call) {
   const KeyRange& keys = call.command().keys[0];
   const Node& node = *call.server().node;
@@ -96,7 +96,7 @@ void ReplyAllPut(Call& call) {
   if (call.ExpectAll<PutAnswer>()) call.Reply().Ok();
 }
 
-// The operations run side by side, so of a key that is named twice only the last value goes.
+// The operations run concurrently. So if a key is named twice, only its last value is written.
 void MSet(Call& call) {
   if (call.arg_count() % 2 == 0 || IsOneMoment(call)) return RunProgram(call);
   std::unordered_set<std::string_view> seen;

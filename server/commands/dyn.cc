@@ -34,7 +34,7 @@ std::string TokenOf(const Call& call, const Position& key, const CausalContext& 
   return EncodeToken(StateOf(call).context_key, key, context);
 }
 
-// Keeps the key for the continuation, which has to name contexts after it.
+// Keeps the key for the continuation, which needs it to encode context tokens.
 void StartRead(Call& call, uint8_t r, bool explain, Continuation then) {
   call.scratch = call.CopyOf(1);
   call.Start(ReadOperation{call.KeyAt(1), r, explain}, then);

@@ -35,9 +35,10 @@ CommandFamily VersionCommands();        // server/commands/dyn.cc
 CommandFamily RingCommands();           // server/commands/ring.cc
 CommandFamily ClusterCommands();        // server/commands/cluster.cc
 
-// How GET, SET, DEL, MGET and MSET go without their home (direct.cc); nullptr for all others.
+// The handler that runs GET, SET, DEL, MGET or MSET without a home (direct.cc), or else nullptr.
 Handler DirectPathOf(std::string_view name);
-// How EVAL, EVALSHA and their _RO forms go: the ring has to know the script (scripts.cc).
+// The handler of EVAL, EVALSHA, FCALL or an _RO form (scripts.cc), or else nullptr. It first makes
+// sure that the ring has the script.
 Handler ScriptPathOf(std::string_view name);
 
 }  // namespace cartwheel

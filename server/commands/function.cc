@@ -1,6 +1,5 @@
-// FUNCTION: the libraries of functions that the ring has. They are elements of one hash, so they
-// are replicated, and survive restarts, as all keys do. Each change is a transaction on what was
-// read.
+// FUNCTION: the ring's libraries of functions. They are elements of one hash, so they are
+// replicated and survive restarts like any key. Each change is a transaction that watches the hash.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -33,9 +32,9 @@ constexpr int kMostTries = 10;
 struct FunctionState : CallState {
   std::vector<std::string> words;
   void (*then)(Call& call, Texts& libraries);
-  uint64_t version = 0;  // of what was read
+  uint64_t version = 0;  // of the hash when it was read
   int tries = 0;
-  // Once the change is made.
+  // The reply and the libraries, for when the change has succeeded.
   std::string reply;
   Texts after;
 };
@@ -64,7 +63,7 @@ void NoteChange(Call& call, Answer& answer) {
   auto* const done = call.Expect<ProgramAnswer>(answer);
   if (done == nullptr) return;
   auto& state = call.StateAs<FunctionState>();
-  if (done->outcome.ends.empty()) {  // somebody else was faster
+  if (done->outcome.ends.empty()) {  // another client changed the libraries first
     if (++state.tries < kMostTries) return ReadLibraries(call);
     return call.Error("ERR other clients change the libraries all the time");
   }
@@ -84,7 +83,7 @@ std::optional<std::string> SharedFunction(Call& call, const Texts& libraries) {
   return std::nullopt;
 }
 
-// Stores `after` in the place of `before`. The reply is that of the command when it has worked.
+// Replaces `before` with `after`. Sends `reply` on success.
 void StoreChange(Call& call, const Texts& before, const Texts& after, std::string reply) {
   if (const auto shared = SharedFunction(call, after)) {
     return call.Error(fmt::format("ERR Function {} already exists", *shared));

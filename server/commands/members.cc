@@ -16,11 +16,11 @@
 namespace cartwheel {
 namespace {
 
-// What DYN.PLAN looks at to estimate how large records are: some of each of some partitions.
+// DYN.PLAN estimates the size of records from this many partitions, and this many records of each.
 constexpr uint32_t kSampledPartitions = 32;
 constexpr uint32_t kSampledRecords = 64;
 
-// The id in that argument; 0 when it is none, and the reply says so.
+// Returns the node id in that argument. If it is invalid, replies with an error and returns 0.
 NodeId NodeAt(Call& call, size_t index) {
   const NodeId node = ParseNodeId(call.arg(index));
   if (node == 0) call.Error(fmt::format("ERR invalid node id '{}'", Shown(call.arg(index))));
@@ -61,7 +61,7 @@ void DynRemoveCommand(Call& call) {
   call.Start(std::move(remove), ReplyDecided);
 }
 
-// As they were set, and what a ring of fewer nodes than N makes of them.
+// Shows N, R and W as set, and as in force. They differ if the ring has fewer than N nodes.
 void ReplySettings(Call& call) {
   const ClusterSettings& settings = call.server().node->state().settings;
   const Ring& ring = call.server().node->ring();
@@ -104,8 +104,7 @@ void DynSettingsCommand(Call& call) {
   call.Start(SettingsOperation{wanted}, ReplyDecided);
 }
 
-// What a copy of a partition takes, going by this node's own: the mean of some records, and how
-// many there are.
+// Estimates the size of a partition's copy, from this node's record count and mean record size.
 uint64_t BytesOfCopy(const Server& server) {
   const Ring& ring = server.node->ring();
   std::vector<uint32_t> held;
@@ -162,7 +161,7 @@ void DynPlanCommand(Call& call) {
   if (!RingKnown(call)) return;
   const ClusterState& state = call.server().node->state();
   if (EqualsIgnoreCase(call.arg(1), "JOIN") && call.arg_count() == 4) {
-    // As the options of the node that would join are read.
+    // Parse the arguments as the joining node would parse its options.
     Options joiner;
     for (const auto& [name, index] : {std::pair("weight", 2), std::pair("zone", 3)}) {
       const auto taken = SetOption(&joiner, name, call.arg(static_cast<size_t>(index)));

@@ -1,4 +1,4 @@
-// MEMORY: what keys and this process take.
+// MEMORY: the memory use of keys and of this process.
 #include <fmt/format.h>
 
 #include <string>

@@ -1,6 +1,6 @@
 // MIGRATE reads its keys, sends them to the target with RESTORE, and deletes them. Other clients go
-// on meanwhile. So it deletes a key only if that still has the version that was sent, as WATCH
-// would.
+// on meanwhile. So MIGRATE deletes a key only if the key still has the version that was sent, as
+// with WATCH.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,6 +1,6 @@
-// Pub/Sub. A subscription lives at the node that the client is connected to; what is published at
-// any node reaches the subscribers of all, best effort, as in Redis Cluster. Sharded channels are
-// channels of another name space: any node takes them, as any node serves any key.
+// Pub/Sub. A subscription lives at the client's own node. A message published at any node reaches
+// the subscribers of all nodes, best effort, as in Redis Cluster. Sharded channels are only another
+// name space: any node takes them, as any node serves any key.
 #include "server/connections/pubsub.h"
 
 #include <memory>
@@ -18,7 +18,7 @@ namespace {
 
 constexpr int64_t kLookAgainUs = 1000;
 
-// What CLIENT LIST and the replies count: sharded channels for themselves.
+// The subscription count in a reply. Sharded channels are counted separately.
 int64_t CountOf(const Session& session, Subscription kind) {
   if (kind == Subscription::kShard) return static_cast<int64_t>(session.subscriptions[2].size());
   return static_cast<int64_t>(session.subscriptions[0].size() + session.subscriptions[1].size());
@@ -26,7 +26,7 @@ int64_t CountOf(const Session& session, Subscription kind) {
 
 void ReplyChanged(Call& call, std::string_view what, const std::string_view* name,
                   Subscription kind) {
-  call.Mute(false);  // as a message it is no reply: CLIENT REPLY does not hold it back
+  call.Mute(false);  // this is a push, so CLIENT REPLY does not suppress it
   ReplyWriter reply = call.Reply();
   reply.Push(3);
   reply.Bulk(what);
@@ -84,7 +84,7 @@ void PublishMessage(Call& call, bool sharded) {
   auto state = std::make_unique<PublishState>();
   state->publication = call.server().pubsub.Publish(sharded, call.arg(1), call.arg(2));
   call.state = std::move(state);
-  // A node that knows no ring yet has nobody else to tell.
+  // Ignore a failure: a node without a ring has no peers to tell.
   call.Start(PublishOperation{sharded, call.CopyOf(1), call.CopyOf(2)},
              [](Call& told, Answer&) { ReplyReceivers(told); });
 }

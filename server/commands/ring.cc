@@ -24,8 +24,8 @@ std::string_view NameOf(MemberStatus status) {
   return "normal";
 }
 
-// Under `placement tokens` as many as a weight of 1 has, by weight (cluster/ring/placement.h); else
-// the partitions that it owns (Dynamo, section 6.2).
+// With `placement tokens`, the option `tokens` scaled by weight (cluster/ring/placement.h).
+// Otherwise, the number of partitions that the member owns (Dynamo, section 6.2).
 int64_t TokensOf(const Member& member, const ClusterSettings& settings, int64_t owned) {
   if (settings.placement != PlacementStrategy::kTokens) return owned;
   const uint64_t tokens = (uint64_t{settings.tokens} * member.weight_thousandths + 500) / 1000;

@@ -1,6 +1,6 @@
-// SAVE, BGSAVE, LASTSAVE. Every write is in the log as it is made, and synced as `fsync` says;
-// there is no snapshot to be written. What is left for SAVE is the sync: when it answers, all that
-// this node had applied is on its disk, whatever the policy.
+// SAVE, BGSAVE, LASTSAVE. There is no snapshot: every write goes to the log, which is synced as
+// `fsync` says. So SAVE only syncs. When it replies, every write that this node had applied is on
+// its disk, whatever the policy.
 #include <string>
 
 #include "base/text.h"

@@ -1,5 +1,6 @@
-// Commands over the keys of the whole ring: SCAN, KEYS, RANDOMKEY. Each page of keys is an
-// operation of the core, from a cursor on; cursors hold on every node and after restarts.
+// Commands over the keys of the whole ring: SCAN, KEYS, RANDOMKEY. Each page of keys is one
+// operation of the core, and starts at a cursor. Cursors are valid on every node and after
+// restarts.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -19,10 +20,10 @@ namespace {
 // One page of SCAN looks at no more than this, whatever COUNT says: a page is one turn's work.
 constexpr uint64_t kMaxScanCount = 10000;
 constexpr uint32_t kKeysPageCount = 1000;
-// RANDOMKEY chooses among so many neighbours: a key after a wide gap is not much likelier then.
+// RANDOMKEY picks among this many neighbours, so a key after a wide gap is not much likelier.
 constexpr uint32_t kRandomKeys = 16;
 
-// A long pattern against long keys takes seconds. Other clients are served after so many steps.
+// A long pattern against long keys takes seconds. Other clients are served after this many steps.
 constexpr int64_t kScanSteps = 2'000'000;
 constexpr int64_t kScanPauseUs = 1000;
 
@@ -30,7 +31,7 @@ constexpr int64_t kScanPauseUs = 1000;
 struct ScanState : CallState {
   std::string pattern;
   bool matches_all = true;
-  std::optional<std::string> type;  // the one that is wanted; nothing: all
+  std::optional<std::string> type;  // the TYPE filter; nothing: all types
   ScanAnswer page;
   size_t looked_at = 0;            // keys of the page
   std::optional<GlobMatch> match;  // of the next one, if it was interrupted
@@ -39,7 +40,7 @@ struct ScanState : CallState {
   bool LookOn();
 };
 
-// Moves the page's keys that are wanted to `found`. False when the slice ends before that is done.
+// Moves the page's matching keys to `found`. Returns false if the slice ends first.
 bool ScanState::LookOn() {
   int64_t steps = kScanSteps;
   for (; looked_at < page.keys.size(); ++looked_at) {
@@ -63,7 +64,7 @@ void SortAndUnite(std::vector<std::string>* keys) {
   keys->erase(std::unique(keys->begin(), keys->end()), keys->end());
 }
 
-// Looks through a page that has come, in slices, and goes on with `then`.
+// Filters the page in slices, then calls `then`.
 template <Joined then>
 void LookThrough(Call& call) {
   if (!call.StateAs<ScanState>().LookOn()) return call.Later(kScanPauseUs, LookThrough<then>);
@@ -164,7 +165,7 @@ uint64_t RandomCursor(const Call& call) {
   return CursorOfSlot(*slot) + server.random.Below(uint64_t{1} << kCursorHashBits);
 }
 
-// The next keys after a random place, and one of them by chance.
+// Reads the keys after a random place, and picks one of them at random.
 void RandomKeyCommand(Call& call) {
   auto state = std::make_unique<RandomKeyState>();
   state->start = RandomCursor(call);

@@ -20,7 +20,7 @@ namespace {
 struct ScriptState : LocalRunState {
   std::string sha;       // of the script, or of the library
   std::string function;  // for FCALL
-  // The home is asked by the SHA1 first.
+  // EVALSHA and FCALL first send only the SHA1 to the home.
   bool sends_text = false;
   std::string script;  // takes the place of the second word
   ProgramCall program;
@@ -28,7 +28,7 @@ struct ScriptState : LocalRunState {
   std::optional<Key> key;
 };
 
-// The call has to outlive the words of the client.
+// Copies the words, because the call outlives the client's input.
 std::unique_ptr<ScriptState> MakeScriptState(Call& call) {
   auto state = std::make_unique<ScriptState>();
   size_t size = 0;
@@ -49,7 +49,7 @@ std::unique_ptr<ScriptState> MakeScriptState(Call& call) {
 
 void RunAtHome(Call& call);
 
-// The home has forgotten the script, or has never run it.
+// If the home does not know the script, puts its text into the program and returns true.
 bool AsksForText(Call& call, const ProgramOutcome& outcome) {
   auto& state = call.StateAs<ScriptState>();
   if (state.sends_text || !outcome.reply.starts_with("-NOSCRIPT")) return false;
@@ -108,7 +108,7 @@ void RunScript(Call& call) {
   RunAtHome(call);
 }
 
-// Stores the script in the ring, unless this node knows that it is there. Then goes on.
+// Stores the script in the ring, unless this node knows that it is there. Then calls `then`.
 using ScriptThen = void (*)(Call&);
 template <ScriptThen then>
 void Store(Call& call, const Script& script) {
@@ -117,7 +117,7 @@ void Store(Call& call, const Script& script) {
   if (IsStored(call, script)) return then(call);
   call.Start(StoreOf(call, script), [](Call& stored, Answer& answer) {
     if (stored.Expect<PutAnswer>(answer) == nullptr) return;
-    // It may have been forgotten meanwhile.
+    // The engine may have dropped the script meanwhile.
     const Script* const known = ScriptsOf(stored).Find(stored.StateAs<ScriptState>().sha);
     if (known != nullptr) NoteStored(stored, *known);
     then(stored);

@@ -36,7 +36,7 @@ void InfoCommand(Call& call) {
 void TimeCommand(Call& call) {
   const int64_t own_us = WallUs();
   const Now own{MonotonicUs(), own_us / 1000};
-  // What the ring corrects, to the microsecond.
+  // Apply the ring's clock correction, but keep the microseconds.
   const int64_t ahead_ms = own.wall_ms - call.server().node->Corrected(own).wall_ms;
   const int64_t us = own_us - ahead_ms * 1000;
   ReplyWriter reply = call.Reply();
@@ -45,8 +45,8 @@ void TimeCommand(Call& call) {
   reply.Bulk(std::to_string(us % 1'000'000));
 }
 
-// SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: every end is the clean one, so the words only
-// have to be right. Without a reply, as in Redis: the connection closes.
+// SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: every shutdown is clean, so the options are only
+// validated. As in Redis, the connection closes without a reply.
 void ShutdownCommand(Call& call) {
   bool abort = false;
   bool save = false;
@@ -107,7 +107,7 @@ void DbSizeCommand(Call& call) { call.Start(CountOperation{call.db()}, ReplyCoun
 void FlushAllCommand(Call& call) { Flush(call, std::nullopt); }
 void FlushDbCommand(Call& call) { Flush(call, call.db()); }
 
-// Shows this connection every command of this node's clients, until RESET or the end.
+// Shows this connection every command of this node's clients, until RESET or a disconnect.
 void MonitorCommand(Call& call) {
   call.session().monitor = true;
   call.server().monitors.insert(&call.pipeline());

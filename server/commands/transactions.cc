@@ -1,5 +1,5 @@
-// MULTI, EXEC, DISCARD, WATCH, UNWATCH. What they mean here is told in
-// server/execution/transaction.h; the queueing is server/execution/pipeline.h's.
+// MULTI, EXEC, DISCARD, WATCH, UNWATCH. See server/execution/transaction.h for their meaning here,
+// and server/execution/pipeline.h for the queueing.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -32,7 +32,7 @@ void Run(Call& call) {
   call.pipeline().RunQueued();
 }
 
-// Whether a key that was read again is another one than WATCH saw.
+// Whether the key has changed since WATCH read it.
 bool Changed(Call& call, const WatchedKeys::value_type& watched, const Answer& now) {
   const View view = call.server().node->ViewOf(watched.first.first, call.now());
   return HasChangedSince(watched.second, std::get<ReadAnswer>(now.result).object, view);
@@ -87,7 +87,7 @@ const Script* ScriptOf(Call& call, const QueuedCommand& queued) {
   return script != nullptr && IsStored(call, *script) ? script : nullptr;
 }
 
-// The commands on keys, which run at home. SELECT counts for the commands behind it.
+// The program of the commands on keys, which run at the home. SELECT applies to later commands.
 ProgramCall ProgramOf(Call& call) {
   const Transaction& transaction = call.session().transaction;
   ProgramCall program;
@@ -106,7 +106,7 @@ ProgramCall ProgramOf(Call& call) {
     program.commands.push_back({db, queued.command, {queued.words.begin(), queued.words.end()}});
     if (IsFcall(queued)) program.commands.back().words[1] = queued.function;
     if (const Script* script = ScriptOf(call, queued)) {
-      // The home may not know it.
+      // The home may not know the script.
       ProgramCall::Command& command = program.commands.back();
       command.row = FindProgram(queued.command->name == "evalsha" ? "eval" : "eval_ro");
       command.words[1] = script->text;
@@ -115,7 +115,7 @@ ProgramCall ProgramOf(Call& call) {
   return program;
 }
 
-// The commands have run, unless a watched key had changed. Their replies take their places among
+// The commands have run, unless a watched key had changed. Merges their replies, in order, with
 // those of the commands that have no keys.
 void RunRest(Call& call, Answer& answer) {
   // A command named a key of another slot late, as MOVE does: nothing was done.
@@ -189,8 +189,8 @@ void LearnScripts(Call& call) {
   RunTransaction(call);
 }
 
-// Before scripts run, the ring has to have those that the client sends, and this node those that it
-// names. False if that is so.
+// Before scripts run, the ring must store those sent by EVAL, and this node must fetch those named
+// by EVALSHA. Returns false if there is nothing to store or fetch.
 bool ExchangeScripts(Call& call) {
   bool exchanges = false;
   for (const QueuedCommand& queued : call.session().transaction.queue) {
@@ -260,7 +260,7 @@ void NoteWatched(Call& call) {
   for (size_t i = 0; i < keys.size(); ++i) {
     const View view = call.server().node->ViewOf(keys[i].db, call.now());
     const auto& read = std::get<ReadAnswer>(call.answers()[i].result);
-    // Who watches a key twice is told of what changed since the first time.
+    // If a key is watched twice, the first version stays.
     watched.emplace(std::pair(keys[i].db, std::move(keys[i].bytes)),
                     WatchedVersion(read.object, view));
   }

@@ -37,7 +37,7 @@ void Conclude(Call& call) {
   call.Reply().Integer(state.holders);
 }
 
-// Who holds what all together know holds this connection's last write as well.
+// A replica that equals the merge of all answers also holds this connection's last write.
 void CountHolders(Call& call, Answer& answer) {
   const auto* read = std::get_if<ReadAnswer>(&answer.result);
   if (read != nullptr) {
@@ -64,7 +64,7 @@ void WaitCommand(Call& call) {
   auto state = std::make_unique<WaitState>();
   state->wanted = *wanted;
   if (*timeout_ms > 0) state->until_us = call.now().mono_us + *timeout_ms * 1000;
-  // Who has written nothing asks about a key that nobody holds: all agree.
+  // A client that has not written asks about a key that nobody holds, so all replicas agree.
   if (call.session().last_written) state->key = *call.session().last_written;
   call.session().unblocked = Session::Unblocked::kNo;
   call.state = std::move(state);
