@@ -35,7 +35,8 @@ std::string LineOf(const OptionRow& row, const Options& options) {
   return fmt::format("{} {}", row.name, Quoted(row.print(options)));
 }
 
-// The option that a line sets, nullptr for a comment or a blank one; `trial` gets its value.
+// Returns the option that the line sets, and puts its value into `trial`. Returns nullptr for a
+// comment or a blank line.
 const OptionRow* OptionOf(std::string_view line, Options* trial) {
   const size_t begin = line.find_first_not_of(" \t\r");
   if (begin == std::string_view::npos || line[begin] == '#') return nullptr;
@@ -52,8 +53,8 @@ const OptionRow* OptionOf(std::string_view line, Options* trial) {
 
 tl::unexpected<Status> Failed() { return Error(ErrorCode::kIo, std::strerror(errno)); }
 
-// A file's text and attributes. Through a symbolic link the node might copy what others may not
-// read.
+// Reads a file's text and attributes. Refuses a symbolic link: through one, the node might copy a
+// file that others may not read.
 Result<std::string> ReadRegular(const std::string& path, struct stat* attributes) {
   const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
   if (fd < 0 && errno == ELOOP) return Error(ErrorCode::kIo, "it is a symbolic link");
@@ -70,7 +71,7 @@ Result<std::string> ReadRegular(const std::string& path, struct stat* attributes
   return text;
 }
 
-// Writes a new file with the attributes of the old one, and puts it in its place.
+// Writes a new file with the attributes of the old one, and renames it over the old one.
 Result<void> Replace(const std::string& path, const std::string& text, const struct stat& old) {
   std::string made = path + ".XXXXXX";
   const int fd = mkostemp(made.data(), O_CLOEXEC);
@@ -100,7 +101,7 @@ std::string RewriteConfig(std::string_view text, const Options& options) {
     text.remove_prefix(std::min(length + 1, text.size()));
     Options trial;
     const OptionRow* const row = OptionOf(line, &trial);
-    // Of several lines for one option the last counts: they all say the same from now on.
+    // If several lines set one option, the last one counts. So all of them get the current value.
     const bool kept = row == nullptr || row->print(trial) == row->print(options);
     rewritten += kept ? std::string(line) : LineOf(*row, options);
     rewritten += '\n';

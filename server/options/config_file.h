@@ -1,6 +1,6 @@
-// ConfigFile: CONFIG REWRITE. The file keeps its comments, its order, and each line whose option
-// still has the value that the line gives it; other lines get the value in force, and options that
-// the file does not name, but that were set and differ from their defaults, follow at its end.
+// ConfigFile: CONFIG REWRITE. The file keeps its comments, its order, and each line whose value is
+// still current. Other lines get the current value. An option that the file lacks is appended, if
+// it was set and differs from its default.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@
 
 namespace cartwheel {
 
-// What a file of that text becomes.
+// Returns the rewritten text.
 std::string RewriteConfig(std::string_view text, const Options& options);
 
 // Reads, rewrites and replaces the file in one step: a crash leaves the old one or the new one. The

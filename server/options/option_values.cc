@@ -174,7 +174,7 @@ std::string PrintSeeds(const Options& options) {
   return text;
 }
 
-// Empty: nobody.
+// An empty value replaces no node.
 std::string ReadReplace(Options* options, Words words) {
   if (words.size() != 1) return std::string(kWrongCount);
   const NodeId replace = ParseNodeId(words[0]);
@@ -250,7 +250,7 @@ std::string ReadLogLevel(Options* options, Words words) {
 }
 std::string PrintLogLevel(const Options& options) { return PrintName(kLevels, options.loglevel); }
 
-// "CLASS HARD SOFT SECONDS", for as many classes as are named; the others stay.
+// "CLASS HARD SOFT SECONDS", repeated for each class. Classes that are not named keep their limits.
 std::string ReadOutputLimits(Options* options, Words words) {
   std::vector<std::string_view> parts;
   for (const std::string& word : words) {

@@ -1,7 +1,6 @@
-// Readers and printers of option values, one pair per kind of value; the rows of
-// server/options/options.cc name them with the member they fill. A reader says why a value cannot
-// be, in Redis's words where it has some, and changes nothing then; an empty answer means that the
-// value was taken.
+// Readers and printers of option values, one pair per kind of value. The rows of
+// server/options/options.cc name them, with the member they fill. On success, a reader returns an
+// empty string. Otherwise it changes nothing and returns the reason, in Redis's words if possible.
 #pragma once
 
 #include <algorithm>
@@ -68,7 +67,7 @@ std::string PrintYesNo(const Options& options) {
   return options.*kMember ? "yes" : "no";
 }
 
-// Any text up to kMostBytes; an empty one only where the option is off by default.
+// Any text up to kMostBytes. It may be empty only if the option is off by default.
 template <auto kMember, size_t kMostBytes, bool kMayBeEmpty>
 std::string ReadText(Options* options, Words words) {
   if (words.size() != 1) return std::string(kWrongCount);
@@ -78,7 +77,7 @@ std::string ReadText(Options* options, Words words) {
   return {};
 }
 
-// Text that stands between others in a line: printable, without blanks.
+// Text that is printed as one field of a line: printable, without blanks.
 template <auto kMember, size_t kMostBytes>
 std::string ReadName(Options* options, Words words) {
   const auto breaks = [](char c) { return static_cast<unsigned char>(c) <= ' ' || c == 0x7f; };

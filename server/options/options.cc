@@ -261,7 +261,7 @@ Result<std::string> ReadFile(const std::string& path) {
   if (std::filesystem::is_directory(path)) return failure(EISDIR);
   std::ostringstream text;
   text << file.rdbuf();
-  // An empty file sets the fail bit of `text`, so only the source is asked.
+  // An empty file sets the fail bit of `text`, so check only `file`.
   if (file.bad()) return failure(errno);
   return text.str();
 }
@@ -370,7 +370,7 @@ Result<void> CheckOptions(const Options& options) {
     return Error(ErrorCode::kInvalid,
                  fmt::format("option '{}': bad value '{}': {}", name, value, why));
   };
-  // r and w that were not given follow n down.
+  // If r or w was not given, CompleteOptions lowers it to n.
   if (options.Given("r") && options.r > options.n) return wrong("r", options.r, "more than n");
   if (options.Given("w") && options.w > options.n) return wrong("w", options.w, "more than n");
   if (options.replace != 0 && options.seeds.empty()) {

@@ -24,7 +24,7 @@ namespace cartwheel {
 
 enum class EngineKind : uint8_t { kLmdb, kMemory };
 
-// From where DEBUG is taken.
+// Which clients may use DEBUG.
 enum class DebugCommand : uint8_t { kNo, kYes, kLocal };
 
 // A limit of client-output-buffer-limit: 0 is no limit.
@@ -34,7 +34,7 @@ struct OutputLimit {
   int64_t soft_seconds = 0;
 };
 
-// By class of client. All that connect here are normal ones; the others are kept for who asks.
+// By class of client. No client here is a replica: that limit exists only for CONFIG.
 struct OutputLimits {
   OutputLimit normal;
   OutputLimit replica = {256 << 20, 64 << 20, 60};
@@ -56,7 +56,7 @@ struct Options {
   uint16_t announce_bus_port = 0;
   std::string dir = "./data";
   EngineKind engine = EngineKind::kLmdb;
-  MemoryShare maxmemory;  // its bytes are always set
+  MemoryShare maxmemory;  // `bytes` is set even for a percentage
   EvictionPolicy maxmemory_policy;
   uint32_t maxmemory_samples = 5;
   uint32_t lfu_log_factor = 10;
@@ -145,7 +145,7 @@ struct Options {
     return maxmemory.bytes == 0 ? proto_max_bulk_bytes
                                 : std::min(proto_max_bulk_bytes, maxmemory.bytes);
   }
-  // Of all clients' buffers together; 0: no bound.
+  // The bound for all clients' buffers together, or 0 for none.
   uint64_t MostClientBytes() const {
     return maxmemory_clients.bytes + maxmemory.bytes / 100 * maxmemory_clients.percent;
   }
@@ -156,7 +156,7 @@ struct OptionRow {
   std::string_view default_text;
   std::string_view help;
   bool changeable;  // by CONFIG SET
-  // Takes the value's words; not empty: why they cannot be. Nothing is changed then.
+  // Parses the value's words. If they are invalid, changes nothing and returns the reason.
   std::string (*parse)(Options* options, std::span<const std::string> words);
   std::string (*print)(const Options& options);
 };
@@ -178,16 +178,16 @@ Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments);
 Result<void> ParseConfig(std::string_view text, std::string_view path, Options* options);
 // One option from one string of blank-separated words.
 Result<void> SetOption(Options* options, std::string_view name, std::string_view value);
-// The same of a known row; not empty: why the value cannot be, without the option's name.
+// As SetOption, for a known row. On failure, returns the reason without the option's name.
 std::string TakeValue(Options* options, const OptionRow& row, std::string_view value);
 // Relations between options: r and w at most n, a bus port that exists, ...
 Result<void> CheckOptions(const Options& options);
-// Replaces what was left to follow other options (bus-port, announce-...).
+// Fills in the defaults that depend on other options (bus-port, announce-...).
 void CompleteOptions(Options* options);
 
 std::string HelpText();
 
-// "1gb", "64mb", "100": bytes, as redis.conf writes them. Nothing when it cannot be read.
+// Parses a size as redis.conf writes it: "1gb", "64mb", "100". Returns nothing if it is invalid.
 std::optional<uint64_t> ParseBytes(std::string_view text);
 
 }  // namespace cartwheel

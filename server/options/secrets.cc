@@ -53,7 +53,7 @@ void HideSecrets(const CommandRow& command, std::span<std::string> words) {
   }
   if (command.name == "migrate") return HideMigrateSecrets(words);
   if (command.name != "config|set") return;
-  // Also where the pairs are out of step.
+  // Check every word, in case the pairs are out of step.
   for (size_t i = words.size() - 1; i > 2; --i) {
     if (IsSecretOption(words[i - 1])) words[i] = kRedacted;
   }

@@ -1,4 +1,4 @@
-// Secrets: what no log, no error and no list of options may show.
+// Secrets: values that must not appear in logs, errors or lists of options.
 #pragma once
 
 #include <span>
@@ -12,12 +12,12 @@ namespace cartwheel {
 // Writes "(redacted)" over the passwords among a command's words.
 void HideSecrets(const CommandRow& command, std::span<std::string> words);
 
-// True when the option's value is a password, or when the name may be a mistyped one of those.
+// True if the option holds a password, or if the name may be a misspelling of such an option.
 bool IsSecretOption(std::string_view name);
 // True when not even CONFIG GET shows it. It does show requirepass, as in Redis.
 bool IsHiddenOption(std::string_view name);
 
-// An option's value for an error.
+// An option's value for an error message, with secrets redacted.
 std::string ShownValue(std::string_view name, std::span<const std::string> words);
 
 }  // namespace cartwheel
