@@ -57,7 +57,7 @@ void SetUpLargeBlocks() {
   if (error != 0) return;
   const std::string name = "arena." + std::to_string(arena);
   UseHugePages(name);
-  // The allocator's own thread gives back what is not used again, instead of whoever frees it.
+  // The allocator's background thread returns unused memory, not the thread that frees it.
   size_t at_once = SIZE_MAX;
   mallctl((name + ".oversize_threshold").c_str(), nullptr, nullptr, &at_once, sizeof(at_once));
   ssize_t kept_ms = kKeptMs;

@@ -16,7 +16,7 @@ constexpr uint64_t kEvictionStepBytes = 32 << 10;
 constexpr int64_t kEvictionSliceUs = 1000;
 
 constexpr int64_t kLookAtPagesUs = 50'000;
-// The allocator may hold so much beside `maxmemory`: in partly used pages, and in all.
+// The allocator may hold this much beyond `maxmemory`: in partly used pages, and in total.
 uint64_t UsualWaste(uint64_t max_bytes) { return max_bytes / 20 + (12 << 20); }
 uint64_t MostWaste(uint64_t max_bytes) { return max_bytes / 14 + (24 << 20); }
 

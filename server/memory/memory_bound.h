@@ -13,13 +13,13 @@ namespace cartwheel {
 
 class MemoryBound {
  public:
-  // To be made when the node has started, and is still empty.
+  // Construct it when the node has started and is still empty.
   explicit MemoryBound(MemoryEngine* engine);
 
   // Fails, and changes nothing, if `maxmemory` is below what the empty node needs.
   Result<void> Configure(const Options& options);
-  // Once in each turn. `evict` must make the node evict down to the engine's bound. Returns false
-  // if there is more to evict in the next turn.
+  // Call once in each turn. `evict` must make the node evict down to the engine's bound. Returns
+  // false if there is more to evict in the next turn.
   bool Hold(int64_t now_us, const std::function<void()>& evict);
 
  private:

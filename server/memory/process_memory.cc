@@ -10,7 +10,7 @@
 #include <fstream>
 #include <string_view>
 
-// jemalloc's, where the process is linked with it.
+// These functions exist only if the process is linked with jemalloc.
 extern "C" {
 __attribute__((weak)) int mallctl(const char* name, void* old_value, size_t* old_bytes,
                                   void* new_value, size_t new_bytes);
@@ -55,7 +55,7 @@ std::optional<uint64_t> AllocatedByLoop() {
 }
 
 ProcessMemory MeasureMemory(bool loop_only) {
-  // jemalloc's numbers stand still until its epoch is moved on.
+  // jemalloc refreshes its statistics only when its epoch advances.
   uint64_t epoch = 1;
   if (mallctl != nullptr) mallctl("epoch", nullptr, nullptr, &epoch, sizeof(epoch));
   rusage usage{};
@@ -83,7 +83,7 @@ uint64_t UsableMemoryBytes() {
     const bool is_unified = line.starts_with("0::/");
     if (!is_unified && line.find(":memory:/") == std::string::npos) continue;
     const std::filesystem::path root = is_unified ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory";
-    // The limits of the groups above hold, too.
+    // The limits of the parent groups apply too.
     for (std::filesystem::path group = line.substr(line.find('/') + 1);;
          group = group.parent_path()) {
       std::ifstream file(root / group / (is_unified ? "memory.max" : "memory.limit_in_bytes"));

@@ -11,15 +11,15 @@ namespace cartwheel {
 struct ProcessMemory {
   uint64_t resident = 0;       // bytes, as the kernel counts them
   uint64_t peak_resident = 0;  // since the start
-  // jemalloc's; without it all are `resident`.
+  // From jemalloc. Without jemalloc, all three equal `resident`.
   uint64_t allocated = 0;
   uint64_t active = 0;
   uint64_t mapped_resident = 0;
 };
 
-// `loop_only`: `allocated` is AllocatedByLoop, which `maxmemory` bounds.
+// With `loop_only`, `allocated` comes from AllocatedByLoop, which `maxmemory` bounds.
 ProcessMemory MeasureMemory(bool loop_only = false);
-// What the loop's thread has allocated and not freed. It is exact, and costs no time. Nothing
+// The bytes that the loop's thread has allocated and not freed. Exact and cheap. Returns nothing
 // without jemalloc. Only that thread may call this.
 std::optional<uint64_t> AllocatedByLoop();
 uint64_t SystemMemoryBytes();
@@ -28,7 +28,7 @@ uint64_t UsableMemoryBytes();
 
 // "jemalloc-5.3.0" or "libc".
 std::string AllocatorName();
-// What the allocator tells about itself; empty when it tells nothing.
+// The allocator's own report, or an empty string if it has none.
 std::string AllocatorReport();
 // Gives unused pages back to the kernel.
 void PurgeAllocator();

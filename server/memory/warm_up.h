@@ -1,5 +1,5 @@
-// WarmUp: has memory for a large value prepared by a thread of libuv's. Whoever needs the value
-// waits for that; the loop serves all others meanwhile. The loop's thread only.
+// WarmUp: prepares memory for a large value on a libuv thread. The operation that needs the value
+// waits, while the loop serves all others. The loop's thread only.
 #pragma once
 
 #include <uv.h>
@@ -22,8 +22,8 @@ class WarmUp {
   WarmUp(const WarmUp&) = delete;
   WarmUp& operator=(const WarmUp&) = delete;
 
-  // Calls `done`, once, when a command on a value of that size will not have to wait for memory,
-  // nor for the disk that has the `stored` ones; never when this is gone by then.
+  // Prepares memory for a value of that size, and reads the `stored` values from disk. Then calls
+  // `done` once, unless this object was destroyed meanwhile.
   void Begin(size_t bytes, std::function<void()> done, std::vector<std::string_view> stored = {});
   bool busy() const { return work_ != nullptr; }
 
