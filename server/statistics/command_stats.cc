@@ -58,7 +58,7 @@ void NoteError(Server* server, std::string_view line) {
 
 void ResetStats(Server* server) {
   ServerCounters counters;
-  // DYN.STATUS shows these, where numbers only grow.
+  // Keep these: DYN.STATUS shows them, and its counters only grow.
   counters.busy_refusals = server->counters.busy_refusals;
   counters.output_limit_closes = server->counters.output_limit_closes;
   counters.wrong_passwords = server->counters.wrong_passwords;

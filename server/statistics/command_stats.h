@@ -1,6 +1,6 @@
-// What is counted of commands: calls, times, refusals and errors, for INFO, SLOWLOG and LATENCY.
-// The pipeline calls these; the loop's thread only. A command's time goes from its begin until its
-// reply was complete, so the time that replicas took is in it.
+// Command statistics: calls, times, refusals and errors, for INFO, SLOWLOG and LATENCY. The
+// pipeline calls these functions, on the loop's thread only. A command's time runs from its start
+// until its reply is complete, so it includes the replicas' time.
 #pragma once
 
 #include <cstdint>
@@ -22,10 +22,9 @@ struct Session;
 struct Finished {
   const Command* command;
   const Session* session;
-  int64_t duration_us;  // from its begin until its reply was complete, replicas' time included
-  bool failed;          // it answered with an error
-  std::string_view
-      words;  // packed (server/statistics/shown_words.h), where it was slow; else empty
+  int64_t duration_us;     // from the start to the complete reply, replicas' time included
+  bool failed;             // it answered with an error
+  std::string_view words;  // packed (server/statistics/shown_words.h) if slow, else empty
 };
 
 struct CommandCounters {
@@ -37,7 +36,7 @@ struct CommandCounters {
 };
 
 struct CommandStats {
-  // Past so many kinds of error no new one is counted: their names may come from clients.
+  // At most this many kinds of error are counted, because clients may choose their names.
   static constexpr size_t kMostErrorKinds = 128;
 
   std::vector<CommandCounters> commands{CommandCount()};  // by Command::id
@@ -48,12 +47,12 @@ struct CommandStats {
 
 // Once for every command that was executed.
 void NoteFinished(Server* server, const Finished& finished);
-// It was refused before its handler ran.
+// For a command that was refused before its handler ran.
 void NoteRejected(Server* server, const Command& command);
-// Every error reply: its line without the '-'.
+// For every error reply. `line` has no leading '-'.
 void NoteError(Server* server, std::string_view line);
 
-// CONFIG RESETSTAT: counters begin anew. SLOWLOG and LATENCY's events have RESETs of their own.
+// CONFIG RESETSTAT: resets the counters. SLOWLOG and LATENCY's events have their own RESET.
 void ResetStats(Server* server);
 
 }  // namespace cartwheel

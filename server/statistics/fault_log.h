@@ -1,5 +1,5 @@
-// FaultLog: lines in the log for faults that are only counted where they are met. Of each kind one
-// line when it is first seen, and then at most one every kPauseUs, with how many there were.
+// FaultLog: turns the counters of faults into log lines. It logs each kind of fault when it first
+// occurs. After that it logs the kind at most once every kPauseUs, with a count.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ class FaultLog {
  public:
   static constexpr int64_t kPauseUs = 10'000'000;
 
-  // The lines that are due, by the counters as they are now.
+  // Returns the lines that are due, given the current counters.
   std::vector<std::string> Note(int64_t now_us, const std::vector<StatusEntry>& counters);
 
  private:

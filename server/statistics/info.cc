@@ -33,7 +33,7 @@ void ByteCount(std::string* out, std::string_view name, uint64_t bytes) {
   Field(out, std::string(name) + "_human", HumanBytes(bytes));
 }
 
-// What stands for a feature that does not exist here, as a Redis shows it that does not use it.
+// Fields of features that do not exist here. They show 0, as in a Redis that does not use them.
 void Resting(std::string* out, std::initializer_list<std::string_view> names) {
   for (const std::string_view name : names) Field(out, name, 0);
 }
@@ -89,7 +89,7 @@ void ClientsSection(const Server& server, std::string* out) {
     largest_input = std::max(largest_input, session->input_allocated_bytes);
     largest_output = std::max(largest_output, session->output_bytes + session->kept_bytes);
   }
-  // A client that CLIENT PAUSE holds up is one as well, as in Redis.
+  // As in Redis, a client that CLIENT PAUSE holds up counts as blocked.
   size_t blocked = server.pause.waiting.size();
   for (const auto& [id, session] : server.sessions) blocked += session->blocked ? 1 : 0;
   Field(out, "connected_clients", server.sessions.size());
@@ -143,7 +143,7 @@ void PersistenceSection(const Server& server, std::string* out) {
   const bool durable = server.options.engine == EngineKind::kLmdb;
   Field(out, "loading", server.node->ready() ? 0 : 1);
   Field(out, "async_loading", 0);
-  // Of this run: no save is ever due.
+  // Counts all changes of this run, because no save is ever due.
   Field(out, "rdb_changes_since_last_save", server.counters.changes);
   Field(out, "rdb_bgsave_in_progress", 0);
   Field(out, "rdb_last_save_time", server.started.wall_ms / 1000);
@@ -274,7 +274,7 @@ void ClusterSection(const Server& server, std::string* out) {
   if (!server.node->serves()) return;
   const ClusterSettings& settings = server.node->state().settings;
   const Ring& ring = server.node->ring();
-  // As they were set, and what a ring of fewer nodes than N makes of them.
+  // N, R and W as set, and as in force. They differ if the ring has fewer than N nodes.
   Field(out, "cartwheel_quorums",
         fmt::format("n={},r={},w={}", settings.n, settings.r, settings.w));
   Field(out, "cartwheel_quorums_in_force",

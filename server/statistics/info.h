@@ -1,5 +1,6 @@
-// Info: the text of INFO, in Redis 7's sections and fields as far as they mean something here. What
-// tools read of features that do not exist here (replication, forks) has its resting value.
+// Info: the text of INFO, in Redis 7's sections and fields as far as they mean something here.
+// Tools also read fields of features that do not exist here (replication, forks). These show idle
+// values.
 #pragma once
 
 #include <span>
@@ -11,7 +12,7 @@
 namespace cartwheel {
 
 // The named sections (lower or upper case; "all", "everything" and "default" too), each once, in
-// Redis's order. None named: the default ones. Unknown names give nothing.
+// Redis's order. Without names, gives the default sections. Unknown names give nothing.
 std::string InfoText(const Server& server, std::span<const std::string_view> sections);
 
 }  // namespace cartwheel

@@ -1,5 +1,5 @@
-// LatencyEvents: what took longer than latency-monitor-threshold, by kind, for LATENCY. The kinds
-// are Redis's "command" and "fast-command" (one that should take constant time).
+// LatencyEvents: commands that took longer than latency-monitor-threshold, by kind, for LATENCY.
+// The kinds are Redis's "command" and "fast-command" (one that should take constant time).
 #pragma once
 
 #include <algorithm>
@@ -19,12 +19,12 @@ struct LatencyEvent {
   static constexpr size_t kMostSamples = 160;
 
   std::deque<Sample> samples;  // the oldest first, never empty
-  int64_t most_ms = 0;         // of all there ever were
+  int64_t most_ms = 0;         // the longest sample ever
 };
 
 class LatencyEvents {
  public:
-  // Of one second the longest is kept.
+  // Keeps only the longest sample of each second.
   void Add(std::string_view kind, int64_t wall_s, int64_t ms) {
     auto found = events_.find(kind);
     if (found == events_.end()) found = events_.emplace(kind, LatencyEvent()).first;
@@ -37,7 +37,7 @@ class LatencyEvents {
     event.samples.push_back({wall_s, ms});
     if (event.samples.size() > LatencyEvent::kMostSamples) event.samples.pop_front();
   }
-  // How many kinds went.
+  // Returns the number of kinds removed.
   size_t Clear() {
     const size_t count = events_.size();
     events_.clear();

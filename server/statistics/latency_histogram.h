@@ -1,6 +1,6 @@
-// LatencyHistogram: how long the calls of one command took, in buckets whose widths grow with their
-// values: what is read from it is right to less than one percent (the layout is that of Gil Tene's
-// HdrHistogram with two digits). Made when the first value comes: 26 KiB.
+// LatencyHistogram: the durations of one command's calls, in buckets that widen with their values.
+// The error is below one percent. The layout is that of Gil Tene's HdrHistogram with two digits.
+// The first value allocates the 26 KiB of buckets.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@ namespace cartwheel {
 
 class LatencyHistogram {
  public:
-  // Longer ones count as this: about a minute.
+  // About a minute. Longer durations count as this.
   static constexpr uint64_t kMostNs = (uint64_t{1} << 36) - 1;
 
   void Add(uint64_t ns) {
@@ -19,15 +19,15 @@ class LatencyHistogram {
     ++total_;
   }
   uint64_t total() const { return total_; }
-  // The greatest value of the bucket in which that part of all values (0 to 100) has been seen.
+  // The upper bound of the bucket that holds the percentile (0 to 100).
   uint64_t AtPercentile(double percentile) const;
 
-  // So many took no more than `ns`.
+  // `values` calls took at most `ns`.
   struct Step {
     uint64_t ns;
     uint64_t values;
   };
-  // At about 1, 2, 4, 8 ... us, as far as there are values, without steps that add none.
+  // Steps at about 1, 2, 4, 8 ... us, up to the largest value. Omits steps that add no value.
   std::vector<Step> Steps() const;
 
  private:

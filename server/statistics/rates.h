@@ -6,12 +6,12 @@
 namespace cartwheel {
 
 struct Rates {
-  // A second.
+  // Per second.
   uint64_t commands = 0;
   uint64_t input_bytes = 0;
   uint64_t output_bytes = 0;
 
-  // The totals at a time, in mono_us; called about once a second. RESETSTAT may have reset them.
+  // Takes the totals at a time in mono_us, about once a second. RESETSTAT may have reset them.
   void Note(int64_t now_us, uint64_t total_commands, uint64_t total_input, uint64_t total_output) {
     const int64_t us = now_us - at_us_;
     const auto rate = [us](uint64_t total, uint64_t before) {

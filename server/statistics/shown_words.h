@@ -1,5 +1,5 @@
-// Shown words: a command's words cut to what SLOWLOG shows of them, packed into one string, so that
-// a call that waits for its replicas can keep them at little cost.
+// Shown words: a command's words, cut to what SLOWLOG shows and packed into one string. A call that
+// waits for its replicas can keep them cheaply.
 #pragma once
 
 #include <span>
@@ -9,7 +9,7 @@
 
 namespace cartwheel {
 
-// Of more than 32 words the first 31 are kept, of each 128 bytes.
+// Keeps up to 128 bytes of each word. If there are more than 32 words, keeps the first 31.
 void PackWords(std::span<const std::string_view> words, std::string* packed);
 // With "... (N more bytes)" and "... (N more arguments)" where they were cut.
 std::vector<std::string> UnpackWords(std::string_view packed);

@@ -11,7 +11,7 @@
 namespace cartwheel {
 
 struct SlowCommand {
-  int64_t id = 0;  // grows, over RESET too
+  int64_t id = 0;  // keeps growing after RESET
   int64_t wall_s = 0;
   int64_t duration_us = 0;
   const CommandRow* row = nullptr;
@@ -22,7 +22,7 @@ struct SlowCommand {
 
 class SlowLog {
  public:
-  // Numbers the entry; the oldest go while there are more than `most`.
+  // Gives the entry an id. Drops the oldest entries beyond `most`.
   void Add(SlowCommand&& command, uint64_t most) {
     command.id = next_id_++;
     commands_.push_front(std::move(command));
