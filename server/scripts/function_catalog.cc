@@ -14,8 +14,8 @@ void FunctionCatalog::Take(Texts&& texts, const Now& now, ScriptEngine* engine) 
   by_function_.clear();
   for (const auto& [name, text] : texts_) {
     const auto library = engine->LoadLibrary(text);
-    if (!library) continue;  // of a newer version
-    // Two sides of a partition may have given a name to two functions. The first library counts.
+    if (!library) continue;  // a newer version of Cartwheel stored it
+    // Two sides of a network partition may each define the same name. The first library wins.
     for (const auto& function : (*library)->functions) {
       by_function_.emplace(LowerCase(function.name), &text);
     }

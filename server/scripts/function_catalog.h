@@ -16,7 +16,7 @@ class FunctionCatalog {
  public:
   using Texts = std::map<std::string, std::string, std::less<>>;  // by the name of the library
 
-  // What another node has changed is seen after this time at the latest.
+  // This node sees another node's change after this time at the latest.
   static constexpr int64_t kFreshForMs = 1000;
 
   bool IsFresh(const Now& now) const { return now.mono_ms() < fresh_until_ms_; }
@@ -30,7 +30,7 @@ class FunctionCatalog {
  private:
   int64_t fresh_until_ms_ = 0;
   Texts texts_;
-  std::map<std::string, const std::string*> by_function_;  // by small letters
+  std::map<std::string, const std::string*> by_function_;  // by lowercase name
 };
 
 }  // namespace cartwheel

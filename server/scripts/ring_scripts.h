@@ -1,5 +1,5 @@
 // The ring stores every script that a client has sent, under its SHA1 in a database of its own. So
-// EVALSHA works through any node, also one that was away.
+// EVALSHA works through any node, even one that was away.
 #pragma once
 
 #include <string_view>
@@ -20,15 +20,15 @@ ReadOperation SearchFor(Call& call, std::string_view sha);
 // The text that a search has found; nullptr if there is none.
 const Sibling* FoundText(Call& call, const Answer& answer);
 
-// Whether the script or function that a command names has said so. False if this node does not know
-// it yet.
+// Whether the named script or function declares that it only reads. False if this node does not
+// know it yet.
 bool OnlyReads(const Server& server, const Command& command, std::string_view name);
 
 // SCRIPT KILL and FUNCTION KILL. As in Redis, the command waits until a running script has ended or
 // has reached busy-reply-threshold.
 void KillScripts(Call& call);
 
-// The libraries of functions are a hash of the ring: the text of each by its name.
+// The ring stores the libraries of functions in one hash, from name to text.
 ReadOperation SearchForLibraries(Call& call);
 FunctionCatalog::Texts FoundLibraries(Call& call, ReadAnswer* read);
 Key LibrariesKey();

@@ -10,7 +10,7 @@ namespace cartwheel {
 
 class StoredScripts {
  public:
-  // SCRIPT FLUSH, through any node, ends all that was stored before.
+  // A SCRIPT FLUSH through any node removes all scripts stored before it.
   void NoteFlush(uint64_t flushed_before) {
     if (flushed_before == flushed_before_) return;
     flushed_before_ = flushed_before;
