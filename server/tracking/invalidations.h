@@ -22,7 +22,7 @@ class Invalidations {
   // Without keys it invalidates all keys.
   void Send(Session* client, std::span<const std::string_view> keys);
   void Send(Session* client, std::string_view key) { Send(client, {&key, 1}); }
-  // Goes on with the connections that could not take their messages.
+  // Retries the connections that could not take their messages.
   void Tick();
   // The client of that id; nullptr if its connection is closed or closing.
   Session* Find(uint64_t id) const;

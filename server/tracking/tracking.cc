@@ -9,7 +9,7 @@ namespace cartwheel {
 namespace {
 
 constexpr int64_t kTrackingTickUs = 100'000;
-// Clients that come and go do not make the peers begin anew each time.
+// Keep following this long after the last client, so that peers need not restart for each new one.
 constexpr int64_t kFollowOnUs = 2'000'000;
 constexpr size_t kChangePlaces = 1 << 16;
 constexpr int kEvictionsAtOnce = 5000;

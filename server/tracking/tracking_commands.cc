@@ -15,7 +15,7 @@ namespace {
 
 constexpr int64_t kWaitForReportsUs = 1'000'000;
 constexpr int64_t kLookForReportsUs = 1000;
-// Each is compared with all others of its client.
+// A limit, because each prefix is compared with all others of its client.
 constexpr size_t kMostPrefixes = 1024;
 
 struct TrackingRequest : CallState {
@@ -24,7 +24,7 @@ struct TrackingRequest : CallState {
   int64_t until_us = 0;
 };
 
-// This and the next two return an error line, or nothing.
+// This function and the next two return an error line, or an empty string.
 std::string_view ReadTrackingOptions(const Call& call, TrackingRequest* request) {
   TrackingMode& mode = request->mode;
   for (size_t index = 3; index < call.arg_count(); ++index) {

@@ -22,7 +22,7 @@ struct TrackingMode {
 // A count of the changes that this node has heard of. A read is stale if its key has changed since
 // the read began.
 using ChangeCount = uint64_t;
-// A read that began then is always stale.
+// A read that began at this count is always stale.
 inline constexpr ChangeCount kBeforeAllChanges = 0;
 
 struct TrackingState {
@@ -45,13 +45,13 @@ struct TrackingState {
 
 struct TrackedCall {
   ChangeCount began = kBeforeAllChanges;
-  bool homes_know_flushes = false;  // when it began
+  bool homes_know_flushes = false;  // as of the call's start
   bool is_exec = false;
-  bool has_read = false;  // of a script only the answer tells it
+  bool has_read = false;  // for a script, only the answer shows this
   std::vector<std::string> read;
   // With NOLOOP: the keys that it may write, and whether a program has changed each.
   std::map<std::string, bool> written;
-  size_t puts = 0;  // that have succeeded: each has made a version of its own
+  size_t puts = 0;  // successful puts: each made its own version
 };
 
 }  // namespace cartwheel

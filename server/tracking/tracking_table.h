@@ -19,7 +19,7 @@ class TrackingTable {
   void Add(const std::string& key, uint64_t reader, const std::set<uint64_t>& clients);
   // Forgets the key.
   Readers Take(const std::string& key);
-  // Goes round the keys. At least one must exist.
+  // Cycles through the keys. At least one must exist.
   std::string NextToEvict();
 
   size_t keys() const { return readers_.size(); }
