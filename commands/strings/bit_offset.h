@@ -10,7 +10,8 @@ namespace cartwheel {
 inline constexpr std::string_view kBadBitOffset =
     "ERR bit offset is not an integer or out of range";
 
-// In bits; its byte must lie below `max_value_bytes`. With `bits`, "#n" is n times as many.
+// Returns the offset in bits. Its byte must lie below `max_value_bytes`. If `bits` is given, "#n"
+// means n times `bits`.
 std::optional<uint64_t> ParseBitOffset(std::string_view text, uint64_t max_value_bytes,
                                        std::optional<uint8_t> bits = {});
 

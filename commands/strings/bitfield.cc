@@ -78,7 +78,7 @@ void BitField(Execution& x) {
   const uint64_t most = x.settings().max_value_bytes;
   const auto steps = ParseSteps(x.words().subspan(2), most);
   if (!steps) return x.Error(steps.error().message);
-  // What the steps could write is made room for even where they are refused, as in Redis.
+  // As in Redis, the value grows to fit every write step, even one that then fails.
   const uint64_t reach = ReachOf(*steps);
   if (reach == 0) return ReadFields(x, *steps);
   // A field may begin in the last byte and end behind it.

@@ -22,7 +22,7 @@ struct BitSpan {
   int64_t first = 0;
   int64_t last = -1;
   bool last_given = false;
-  bool in_bits = false;  // first and last; else in bytes
+  bool in_bits = false;  // the unit of first and last; else bytes
   bool nothing = false;
 };
 
@@ -42,7 +42,7 @@ Result<BitSpan> ParseCountSpan(std::span<const std::string_view> words) {
   if (!first || !last) return NotAnInteger();
   span.first = *first;
   span.last = *last;
-  // Before the unit is looked at, as in Redis.
+  // Decide this before reading the unit, as Redis does.
   span.nothing = IsReversed(*first, *last);
   if (words.size() == 2 || span.nothing) return span;
   const auto unit = ParseUnit(words[2]);
@@ -80,8 +80,8 @@ IndexRange RangeOf(const BitSpan& span, std::string_view bytes) {
   return {range.begin * 8, range.end * 8};
 }
 
-// Calls visit(begin, end) for pieces of a range of bits, until it returns false or the meter says
-// no.
+// Calls visit(begin, end) for pieces of a range of bits, until it returns false or the work meter
+// refuses.
 template <typename Visit>
 void VisitBits(Execution& x, const IndexRange& range, Visit visit) {
   constexpr uint64_t kPieceBits = 1 << 21;
@@ -92,7 +92,7 @@ void VisitBits(Execution& x, const IndexRange& range, Visit visit) {
   }
 }
 
-// A key without a value has its answer whatever the span says.
+// A missing key gives 0 even if the span is invalid.
 void BitCount(Execution& x) {
   const auto span = ParseCountSpan(x.words().subspan(2));
   const auto value = x.Get(x.Key(1));
@@ -124,7 +124,7 @@ void BitPos(Execution& x) {
     return !found;
   });
   if (found) return x.reply().Integer(static_cast<int64_t>(*found));
-  // Behind the value all is zero, unless the caller said where to end.
+  // Bits past the value count as zero, unless the client gave an end.
   const bool behind = *bit == 0 && !span->last_given;
   x.reply().Integer(behind ? static_cast<int64_t>(range.end) : -1);
 }

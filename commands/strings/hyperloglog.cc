@@ -1,5 +1,5 @@
-// Commands on HyperLogLogs: PFADD, PFCOUNT, PFMERGE, PFDEBUG, PFSELFTEST. All of them take the
-// versions of a key together (commands/strings/hyperloglog_union.h).
+// Commands on HyperLogLogs: PFADD, PFCOUNT, PFMERGE, PFDEBUG, PFSELFTEST. All of them merge the
+// versions of a key (commands/strings/hyperloglog_union.h).
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view kNoKey = "ERR The specified key does not exist";
 
-// Adds a key to the union. Nothing when it holds something else: the error is written.
+// Adds a key to the union. If it holds no HyperLogLog, replies with an error and returns nothing.
 std::optional<HyperLogLogRead> Read(Execution& x, const KeyName& key, HyperLogLogUnion* all) {
   HyperLogLogRead read = AddVersions(x.GetVersions(key), all);
   if (read.error.empty()) return read;
@@ -23,7 +23,7 @@ std::optional<HyperLogLogRead> Read(Execution& x, const KeyName& key, HyperLogLo
   return std::nullopt;
 }
 
-// With the expiry that the value had.
+// Keeps the old value's expiry.
 void Write(Execution& x, const KeyName& key, const HyperLogLogUnion& all,
            const HyperLogLogRead& old) {
   const uint64_t count = StaleCount(old.newest ? RawCount(old.newest->bytes) : 0);
@@ -44,7 +44,7 @@ void PfAdd(Execution& x) {
   x.reply().Integer(changed ? 1 : 0);
 }
 
-// The count is kept with the value, so that the next one is quick.
+// Caches the count in the value, so that the next PFCOUNT is quick.
 void CountOne(Execution& x) {
   const KeyName key = x.Key(1);
   const auto value = x.Get(key);
@@ -56,7 +56,7 @@ void CountOne(Execution& x) {
   HyperLogLogUnion all;
   const auto old = Read(x, key, &all);
   if (!old) return;
-  // A peer may send versions of which none is the one to show.
+  // A peer may send versions of which none is visible.
   if (!old->newest) return x.reply().Integer(0);
   const uint64_t count = EstimateCount(all.registers);
   x.reply().Integer(static_cast<int64_t>(count));

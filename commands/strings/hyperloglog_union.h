@@ -1,6 +1,7 @@
-// HyperLogLog union: what PFADD, PFCOUNT and PFMERGE take a key for. Two sides of a cut that both
-// added elements leave versions; since the union of their registers is what one side would have
-// made of all, these commands take the versions together instead of the newest alone.
+// HyperLogLog union: how PFADD, PFCOUNT and PFMERGE read a key. If both sides of a network
+// partition add elements, the key has several versions. The union of their registers equals the
+// result of adding all elements on one side. So these commands merge all versions instead of using
+// the newest.
 #pragma once
 
 #include <cstdint>
@@ -15,17 +16,16 @@ namespace cartwheel {
 
 struct HyperLogLogUnion {
   HllRegisters registers{};
-  bool dense = false;  // one of those that came together was
+  bool dense = false;  // at least one merged version was dense
 };
 
 struct HyperLogLogRead {
   std::optional<Execution::Value> newest;
-  bool several = false;    // others were taken together with it
-  std::string_view error;  // the line, when the newest is none; empty otherwise
+  bool several = false;    // other versions were merged with the newest
+  std::string_view error;  // the error line if the newest is no valid HyperLogLog; else empty
 };
 
-// Adds the live versions of a key. Those beside the newest that are no HyperLogLogs, or damaged
-// ones, are left out.
+// Adds the live versions of a key. Skips older versions that are damaged or are not HyperLogLogs.
 HyperLogLogRead AddVersions(const std::vector<Execution::Value>& versions, HyperLogLogUnion* into);
 
 }  // namespace cartwheel

@@ -13,7 +13,7 @@
 namespace cartwheel {
 namespace {
 
-// What a cell of the table takes in Redis, whose bound we keep.
+// The size of one cell of Redis's LCS table. We keep Redis's limit.
 constexpr uint64_t kLcsCellBytes = 4;
 
 void GetRange(Execution& x) {

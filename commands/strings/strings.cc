@@ -83,7 +83,7 @@ void GetDel(Execution& x) {
   x.Note(kNotifyGeneric, "del", x.Key(1));
 }
 
-// Like EXPIRE and PERSIST it leaves every version: a read must not cost one.
+// Keeps every version, like EXPIRE and PERSIST: a read must not lose one.
 void GetEx(Execution& x) {
   const auto options = ParseGetExOptions(x.words().subspan(2));
   if (!options) return x.Error(options.error().message);
@@ -108,7 +108,7 @@ void MGet(Execution& x) {
     ReplyValue(x, x.GetIfString(x.Key(index)));
 }
 
-// False, with an error as the reply, when a key has no value.
+// If the last key lacks its value argument, replies with an error and returns false.
 bool HasPairs(Execution& x) {
   if (x.word_count() % 2 == 1) return true;
   x.Error(fmt::format("ERR wrong number of arguments for '{}' command", x.name()));
