@@ -1,5 +1,5 @@
-// DUMP and RESTORE: values in Redis's own format (values/rdb/dumped_value.h). Of several versions
-// only the one that clients see is dumped.
+// DUMP and RESTORE: values in Redis's own format (values/rdb/dumped_value.h). If a key has several
+// versions, DUMP writes only the one that clients see.
 #include <utility>
 
 #include "commands/execution.h"
@@ -12,7 +12,7 @@
 namespace cartwheel {
 namespace {
 
-// Of a dump with short elements.
+// The work per byte of a dump with short elements.
 constexpr uint64_t kDumpedByteWork = 8;
 
 uint8_t DumpedTypeOf(ElementKind kind) {
@@ -89,8 +89,8 @@ void PutDumped(Execution& x, DumpedValue* value, int64_t expires_at_ms) {
   }
 }
 
-// RESTORE key ttl dump [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]: of the last two
-// nothing is kept. Redis looks for the key before it reads what is to be restored.
+// RESTORE key ttl dump [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]. IDLETIME and FREQ
+// are ignored. As in Redis, the check for an existing key comes before reading the dump.
 void Restore(Execution& x) {
   const auto options = ParseRestoreOptions(x.words().subspan(4));
   if (!options) return x.Error(options.error().message);
@@ -106,7 +106,7 @@ void Restore(Execution& x) {
   if (!x.Affords(value->elements() * kWriteElementWork)) return;
   x.reply().Ok();
   if (taken) x.Remove(key);
-  // What is over by now is not written.
+  // A value that has already expired is not written.
   if (*expires_at_ms != 0 && *expires_at_ms <= x.now_ms()) {
     if (taken) x.Note(kNotifyGeneric, "del", key);
     return;

@@ -1,5 +1,5 @@
-// Commands that carry what a key holds elsewhere: RENAME, RENAMENX, COPY, MOVE. All live versions
-// of a string go along (storage/sibling_copy.h). Of an element, only the one that commands show.
+// Commands that move or copy a key: RENAME, RENAMENX, COPY, MOVE. They copy all live versions of a
+// string (storage/sibling_copy.h). For an element, they copy only the version that commands show.
 #include <string>
 #include <utility>
 
@@ -69,7 +69,7 @@ void Copy(Execution& x) {
   x.reply().Integer(1);
 }
 
-// Where a key is stored follows from its database: another number is another place for every key.
+// Refused: a key's place on the ring depends on its database, so a swap would move every key.
 void SwapDb(Execution& x) {
   uint32_t databases[2] = {};
   const char* const names[] = {"first", "second"};

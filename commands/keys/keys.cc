@@ -64,7 +64,7 @@ void ReplyTime(Execution& x, bool seconds, bool absolute) {
   const int64_t expires_at_ms = x.ExpiryOf(x.Key(1));
   if (expires_at_ms == 0) return x.reply().Integer(-1);
   const int64_t ms = std::max<int64_t>(0, expires_at_ms - (absolute ? 0 : x.now_ms()));
-  // Not by adding first: an expiry may be as late as a number can be.
+  // Round without adding 500 first, which could overflow.
   x.reply().Integer(seconds ? ms / 1000 + (ms % 1000 >= 500 ? 1 : 0) : ms);
 }
 void Ttl(Execution& x) { ReplyTime(x, true, false); }

@@ -1,6 +1,6 @@
-// OBJECT and MEMORY USAGE: what Redis tells of the inside of a value, by Redis's rules for what
-// clients wrote. Here a string is kept as its bytes, a collection in blocks, nothing is shared, and
-// no access is noted.
+// OBJECT and MEMORY USAGE: the internals of a value, as Redis would report them for the same data.
+// Cartwheel itself keeps a string as its bytes and a collection in blocks, and shares nothing. Only
+// the memory engine records accesses.
 #include "base/decimal.h"
 #include "base/text.h"
 #include "commands/execution.h"
@@ -9,14 +9,13 @@
 namespace cartwheel {
 namespace {
 
-// What Redis does with a string that SET wrote: a number is kept as one, a short string beside its
-// header.
+// After a SET, Redis keeps a number as an integer, and a short string beside its header.
 constexpr size_t kMostIntegerBytes = 20;
 constexpr size_t kMostEmbeddedBytes = 44;
-// Small numbers are shared by all who use them, and their count stands still.
+// Redis shares small numbers, and reports a fixed reference count for them.
 constexpr int64_t kSharedIntegers = 10000;
 constexpr int64_t kSharedCount = INT32_MAX;
-// Of a record's head: version, hash, checksum, flags, mark, db (storage/record.h).
+// The size of a record's head: version, hash, checksum, flags, mark, db (storage/record.h).
 constexpr size_t kRecordHeadBytes = 1 + 8 + 4 + 1 + 8 + 1;
 
 std::optional<int64_t> IntegerOf(std::string_view bytes) {
@@ -124,7 +123,7 @@ constexpr CommandRow kObjectPrograms[] = {
 
 }  // namespace
 
-// MEMORY USAGE key [SAMPLES n]: nothing is sampled, the whole is known.
+// MEMORY USAGE key [SAMPLES n]: SAMPLES is ignored, because the full size is known.
 void MemoryUsage(Execution& x) {
   for (size_t index = 3; index < x.word_count(); index += 2) {
     if (!EqualsIgnoreCase(x.word(index), "SAMPLES") || index + 1 == x.word_count()) {

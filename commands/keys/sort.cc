@@ -1,5 +1,5 @@
-// SORT and SORT_RO: the elements of a collection in another order, or what other keys say of them.
-// Those keys are named late (commands/execution.h).
+// SORT and SORT_RO: sort the elements of a collection, and look up other keys for them. Those keys
+// are named late (commands/execution.h).
 #include <algorithm>
 #include <cerrno>
 #include <cmath>
@@ -29,11 +29,11 @@ struct SortOptions {
   std::vector<std::string_view> gets;
   std::optional<KeyName> store;
 
-  // A pattern without '*' would say the same of each element.
+  // A pattern without '*' gives every element the same weight.
   bool Sorts() const { return !by || by->find('*') != std::string_view::npos; }
 };
 
-// An element, and what it is sorted by: its weight as a number or as a text.
+// An element and its sort weight, as a number or as a text.
 struct Weighed {
   std::string name;
   double number = 0;
@@ -92,7 +92,7 @@ Named NamedBy(std::string_view pattern, std::string_view element) {
   return named;
 }
 
-// What a pattern says of an element. The view lasts until the next look-up.
+// The pattern's value for an element. The view is valid until the next look-up.
 std::optional<std::string_view> LookUp(Execution& x, std::string_view pattern,
                                        std::string_view element) {
   x.meter()->Spend(kReadElementWork);
@@ -124,23 +124,23 @@ std::optional<double> ParseWeight(std::string_view text) {
   return weight;
 }
 
-// Which ranks LIMIT asks for, from the first to the one behind the last.
+// The half-open range of ranks that LIMIT selects.
 std::pair<size_t, size_t> LimitedRange(const SortOptions& options, size_t size) {
   const size_t first = std::min(static_cast<uint64_t>(std::max<int64_t>(options.offset, 0)), size);
   if (options.count < 0) return {first, size};
   return {first, first + std::min(static_cast<uint64_t>(options.count), size - first)};
 }
 
-// What is sorted: the values of a list, the names of all others.
+// The text to sort: the value of a list's element, else the element's name.
 std::string TextAt(const Collection& source, Collection::Cursor& at) {
   return std::string(source.kind() == ElementKind::kList ? at.value() : at.name());
 }
 
-// The elements as they stand.
+// The elements in their stored order.
 std::vector<std::string> Unsorted(const SortOptions& options, Collection* source) {
   const bool has_scores = source->kind() == ElementKind::kSortedSet;
   const auto order = has_scores ? Collection::Order::kScore : Collection::Order::kName;
-  // A set has no order that could be turned round.
+  // A set has no order to reverse.
   const bool backwards = options.descending && source->kind() != ElementKind::kSet;
   const size_t size = source->Count();
   const auto [first, last] = LimitedRange(options, size);
@@ -159,7 +159,7 @@ std::vector<std::string> Unsorted(const SortOptions& options, Collection* source
   return names;
 }
 
-// Nothing if a weight is no number.
+// Returns nothing if a weight is not a number.
 std::optional<std::vector<std::string>> Sorted(Execution& x, const SortOptions& options,
                                                Collection* source) {
   std::vector<Weighed> elements;
@@ -193,7 +193,7 @@ std::optional<std::vector<std::string>> Sorted(Execution& x, const SortOptions& 
 void ReplySorted(Execution& x, const SortOptions& options, const std::vector<std::string>& names) {
   x.reply().Array(names.size() * std::max<size_t>(options.gets.size(), 1));
   for (const std::string& name : names) {
-    // Many GETs may say the same again and again.
+    // Many GETs may repeat the same large value.
     if (x.reads_too_much()) return;
     if (options.gets.empty()) x.reply().Bulk(name);
     for (const std::string_view pattern : options.gets) {
@@ -207,7 +207,7 @@ void ReplySorted(Execution& x, const SortOptions& options, const std::vector<std
   }
 }
 
-// Stores a list. It has an empty text where a GET finds nothing.
+// Stores the result as a list. A GET that finds nothing gives an empty element.
 void StoreSorted(Execution& x, const SortOptions& options, const std::vector<std::string>& names) {
   const KeyName& key = *options.store;
   std::vector<std::string> texts;
@@ -256,7 +256,7 @@ void Sort(Execution& x) { SortKey(x, true); }
 void SortRo(Execution& x) { SortKey(x, false); }
 
 constexpr CommandRow kSortPrograms[] = {
-    // The keys of patterns and that of STORE stand anywhere among the words, or in none.
+    // STORE's key may be at any position, and the keys of patterns are not among the words.
     {"sort", -2, kValueWrite | kMovableKeys | kAllKeys | kDangerous, OneKey(kReadsKey), Sort,
      "1.0.0", "The elements of a key in an order, or what other keys say of them.",
      "key [BY pattern#1] [LIMIT offset count] [GET pattern#1] ... order:[ASC | DESC] "
