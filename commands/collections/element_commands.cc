@@ -20,17 +20,17 @@ namespace {
 // A cursor is the first 53 bits of a hash. Many clients keep it as a double.
 constexpr int kHashBitsLeftOut = 64 - 53;
 
-// Redis shows a small collection as one page, and some clients ask only for that.
+// Redis shows a small collection as one page, and some clients read only that page.
 constexpr size_t kSmallCount = 512;
 constexpr size_t kSmallBytes = 64 << 10;
 
-// So many steps of a GlobMatch end a page: other clients are waiting. A single name may take more.
+// A page ends after this many GlobMatch steps, to let other clients run. One name may take more.
 constexpr int64_t kPageSteps = 2'000'000;
 constexpr int64_t kNameSteps = 100'000'000;
 
-// Fewer than a second's work.
+// Less than a second of work.
 constexpr int64_t kMostRepeated = 10'000'000;
-// One walk over the collection finds so many.
+// One walk over the collection finds this many random elements.
 constexpr size_t kFoundTogether = 1000;
 
 // Nothing if the pattern takes too long.
@@ -58,7 +58,7 @@ void ReplyElement(ReplyWriter reply, Collection::Cursor& at, ReplyValue reply_va
   if (reply_value != nullptr) reply_value(reply, at);
 }
 
-// Elements by chance, each drawn from all.
+// Draws random elements. An element may be drawn several times.
 std::vector<Collection::Cursor> Draw(Collection& elements, size_t count, Random* random) {
   std::vector<std::pair<size_t, size_t>> draws(count);  // the rank, and which draw it was
   for (size_t i = 0; i < count; ++i) draws[i] = {random->Below(elements.Count()), i};

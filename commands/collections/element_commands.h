@@ -1,5 +1,5 @@
-// Element commands: what hashes, sets and sorted sets have alike. They show a page of a collection
-// or elements by chance, and they remove elements.
+// Element commands: the code that hashes, sets and sorted sets share. It shows a page of a
+// collection or random elements, and removes elements.
 #pragma once
 
 #include <cstddef>
@@ -10,15 +10,16 @@
 
 namespace cartwheel {
 
-// Writes what stands beside the name of an element: the value of a field, the score of a member.
+// Writes the value of a field, or the score of a member, after its name.
 using ReplyValue = void (*)(ReplyWriter reply, Collection::Cursor& at);
 
 // HSCAN, SSCAN and ZSCAN: key cursor [MATCH pattern] [COUNT count]. Without `reply_value` only the
-// names are shown. A cursor holds on every node: it is a place in the order of the names' hashes.
+// names are shown. A cursor is valid on every node: it is a position in the order of the names'
+// hashes.
 void ReplyPage(Execution& x, ElementKind kind, ReplyValue reply_value = nullptr);
 
-// HRANDFIELD, SRANDMEMBER and ZRANDMEMBER: key [count [WITHVALUES]]. `with_values` is that word;
-// empty: there is none. A negative count may show an element several times.
+// HRANDFIELD, SRANDMEMBER and ZRANDMEMBER: key [count [WITHVALUES]]. `with_values` is the name of
+// that option, or empty if there is none. A negative count may show an element several times.
 void ReplyByChance(Execution& x, ElementKind kind, std::string_view with_values = {},
                    ReplyValue reply_value = nullptr);
 
@@ -28,7 +29,7 @@ void RemoveElements(Execution& x, ElementKind kind, uint32_t event_class);
 // `count` different numbers below `size`, in their order. All choices are equally likely.
 std::vector<size_t> ChooseRanks(size_t count, size_t size, Random* random);
 
-// Calls visit(at) for `count` different elements by chance, or for all if there are not so many.
+// Calls visit(at) for `count` distinct random elements, or for all if there are fewer.
 template <typename Visit>
 void VisitByChance(Collection& elements, size_t count, Random* random, Visit visit) {
   auto at = elements.First();

@@ -22,7 +22,7 @@ namespace {
 enum class Form : uint8_t {
   kRadius,      // the centre and the radius come first; STORE key may follow
   kRadiusRead,  // the same without STORE
-  kSearch,      // all comes in any order
+  kSearch,      // the options come in any order
   kSearchStore,
 };
 enum class Sorting : uint8_t { kNone, kNearestFirst, kFarthestFirst };
@@ -40,16 +40,16 @@ struct Search {
   bool shows_code = false;
   bool shows_point = false;
   Sorting sorting = Sorting::kNone;
-  bool any = false;    // takes the first that it finds
+  bool any = false;    // stop at the first `count` matches
   uint64_t count = 0;  // 0: all
   std::optional<KeyName> destination = {};
   bool stores_distance = false;
 
-  // Whether the options say where and how far.
+  // Whether options, not fixed positions, give the centre and the shape.
   bool is_free() const { return form == Form::kSearch || form == Form::kSearchStore; }
 };
 
-// Reads the words of a search. Each function is false when it has replied an error.
+// Reads the words of a search. Each function returns false if it has replied with an error.
 class SearchReader {
  public:
   SearchReader(Execution& x, Collection& places, Search* search)
@@ -82,7 +82,7 @@ class SearchReader {
     return true;
   }
 
-  // What follows `index`.
+  // Reads the options from `index` on.
   bool ReadOptions(size_t index) {
     while (index < x_.word_count()) {
       const size_t words = ReadOption(index);
@@ -127,7 +127,7 @@ class SearchReader {
     return true;
   }
 
-  // What a word sets that stands alone; nullptr for other words.
+  // The flag that an option without a value sets, or nullptr for other words.
   bool* FindFlag(std::string_view word) const {
     if (EqualsIgnoreCase(word, "WITHDIST")) return &search_->shows_distance;
     if (EqualsIgnoreCase(word, "WITHHASH")) return &search_->shows_code;
@@ -137,7 +137,7 @@ class SearchReader {
     return stores && EqualsIgnoreCase(word, "STOREDIST") ? &search_->stores_distance : nullptr;
   }
 
-  // How many words the option has; 0 when an error is the reply.
+  // Returns the option's number of words. On an error, replies and returns 0.
   size_t ReadOption(size_t index) {
     const std::string_view word = x_.word(index);
     const size_t left = x_.word_count() - index - 1;
@@ -174,7 +174,7 @@ class SearchReader {
   Search* const search_;
 };
 
-// What is wrong with the options together, or nothing.
+// The error line for conflicting options, or an empty string.
 std::string ConflictIn(const Search& search, std::string_view command) {
   const bool shows = search.shows_distance || search.shows_code || search.shows_point;
   if (search.destination && shows) {
@@ -198,7 +198,7 @@ struct Place {
   double distance;  // in metres
 };
 
-// At most so many.
+// Finds at most `most` places. 0 means no limit.
 std::vector<Place> FindPlaces(Collection* places, const GeoShape& shape, uint64_t most) {
   std::vector<Place> found;
   for (const auto [begin, end] : CodesAround(shape)) {
@@ -245,7 +245,7 @@ void StorePlaces(Execution& x, const Search& search, std::vector<Place>* places)
                 search.is_free() ? "geosearchstore" : "georadiusstore");
 }
 
-// Once all words are read.
+// Runs the search after all words are read.
 void Find(Execution& x, Collection* places, Search search) {
   const std::string error = ConflictIn(search, x.name());
   if (!error.empty()) return x.Error(error);
@@ -253,7 +253,7 @@ void Find(Execution& x, Collection* places, Search search) {
   if (places->Count() > 0) {
     found = FindPlaces(places, search.shape, search.any ? search.count : 0);
   }
-  // The first few are the nearest.
+  // COUNT without ANY selects the nearest places.
   if (search.count > 0 && !search.any && search.sorting == Sorting::kNone) {
     search.sorting = Sorting::kNearestFirst;
   }

@@ -29,7 +29,7 @@ Result<double> ParseLengthUnit(std::string_view word) {
 
 GeoPoint PointOfScore(double score) {
   constexpr double kTooLarge = 0x1p63;
-  // Any sorted set may be asked for places.
+  // Geo commands accept any sorted set, so the score may not be a valid code.
   const bool is_code = std::fabs(score) < kTooLarge;
   return PointOfGeoCode(static_cast<uint64_t>(is_code ? static_cast<int64_t>(score) : INT64_MIN));
 }

@@ -18,10 +18,10 @@ Result<GeoPoint> ParsePoint(std::string_view longitude, std::string_view latitud
 // M, KM, FT or MI, in metres.
 Result<double> ParseLengthUnit(std::string_view word);
 
-// The middle of what the score of an element names.
+// The centre of the cell that the score encodes.
 GeoPoint PointOfScore(double score);
 
-// With four digits behind the point.
+// With four decimal places.
 void ReplyDistance(ReplyWriter reply, double distance);
 void ReplyPoint(ReplyWriter reply, const GeoPoint& point);
 

@@ -11,13 +11,14 @@
 namespace cartwheel {
 
 struct KeysToPop {
-  size_t first = 0;  // words that are keys
+  size_t first = 0;  // the keys are the words from `first` to before `end`
   size_t end = 0;
   std::string_view where;  // LEFT, MIN
   uint64_t count = 1;
 };
 
-// From a word on. Nothing when the error is written. `is_end` knows the words for an end.
+// Parses the words from `index` on. On an error, replies and returns nothing. `is_end` accepts the
+// valid words for WHERE.
 std::optional<KeysToPop> ReadKeysToPop(Execution& x, size_t index,
                                        bool (*is_end)(std::string_view word));
 

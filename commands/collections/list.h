@@ -1,4 +1,4 @@
-// List: what commands on one list and those that move elements between lists share.
+// List: helpers shared by commands on one list and commands that move elements between lists.
 #pragma once
 
 #include <cstdint>
@@ -15,13 +15,13 @@ enum class ListEnd : uint8_t { kLeft, kRight };
 std::optional<ListEnd> ParseListEnd(std::string_view word);
 
 void PushTo(Collection* list, ListEnd end, std::string_view element);
-// The element at an end of a list that has some.
+// The element at an end of a non-empty list.
 Collection::Cursor AtListEnd(Collection* list, ListEnd end);
 // Takes an element from one list and puts it into another, which may be the same. The reply is the
 // element, or null if there is none.
 void MoveElement(Execution& x, ListEnd from, ListEnd to);
 
-// What LMPOP and BLMPOP are told, from a word on. Nothing when the error is written.
+// Parses the words of LMPOP or BLMPOP from `index` on. On an error, replies and returns nothing.
 std::optional<KeysToPop> ReadListsToPop(Execution& x, size_t index);
 // False, without a reply, if no list has elements.
 bool PopFromFirst(Execution& x, const KeysToPop& lists);

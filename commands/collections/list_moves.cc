@@ -48,14 +48,14 @@ std::optional<ListEnd> ParseListEnd(std::string_view word) {
 void MoveElement(Execution& x, ListEnd from, ListEnd to) {
   Collection* source = &x.Open(x.Key(1), ElementKind::kList);
   if (source->Count() == 0) return x.reply().Null();
-  // An element that has no place to go to stays.
+  // If the destination has another type, the element stays in the source.
   const KeyType type = x.Peek(x.Key(2));
   if (type != KeyType::kNone && type != KeyType::kList) return x.Refuse(kWrongType);
   Collection* destination = &x.Open(x.Key(2), ElementKind::kList);
   auto at = AtListEnd(source, from);
   const std::string place(at.name());
   const std::string element(at.value());
-  // If it is alone in its list, the list must not end on the way.
+  // Push before removing, so that a list that rotates its only element never becomes empty.
   PushTo(destination, to, element);
   x.Note(kNotifyList, to == ListEnd::kLeft ? "lpush" : "rpush", x.Key(2));
   source->Remove(place);

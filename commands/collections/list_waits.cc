@@ -22,7 +22,7 @@ void PopWhenThere(Execution& x, ListEnd end) {
 void BLPop(Execution& x) { PopWhenThere(x, ListEnd::kLeft); }
 void BRPop(Execution& x) { PopWhenThere(x, ListEnd::kRight); }
 
-// Only the source is waited for. The type of the destination counts once there is an element.
+// Waits only for the source. Checks the destination's type once there is an element.
 void MoveWhenThere(Execution& x, ListEnd from, ListEnd to) {
   const auto timeout_ms = ReadTimeout(x, x.word_count() - 1);
   if (!timeout_ms) return;

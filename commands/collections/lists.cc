@@ -112,7 +112,7 @@ void RemovePlaces(Collection* list, const std::vector<std::string>& places) {
   for (const std::string& place : places) list->Remove(place);
 }
 
-// key count element: of the first, the last, or all that are equal.
+// key count element: removes the first `count`, the last `-count`, or (for 0) all equal elements.
 void LRem(Execution& x) {
   const auto count = ParseInteger(x.word(2));
   if (!count) return x.Error(kNotAnInteger);
@@ -162,7 +162,7 @@ struct PositionOptions {
   uint64_t most_compared = UINT64_MAX;
 };
 
-// [RANK rank] [COUNT count] [MAXLEN length]. An error is the reply, and nothing is returned.
+// [RANK rank] [COUNT count] [MAXLEN length]. On an error, replies and returns nothing.
 std::optional<PositionOptions> ReadPositionOptions(Execution& x) {
   const auto fail = [&x](std::string_view line) {
     x.Error(line);

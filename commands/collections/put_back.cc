@@ -12,7 +12,7 @@
 namespace cartwheel {
 namespace {
 
-// Empty if the call takes nothing away.
+// The command that undoes the call, or empty if the call takes nothing away.
 std::string_view OppositeOf(const ProgramCall& call) {
   if (call.transaction) return {};
   const auto& words = call.commands[0].words;

@@ -1,4 +1,4 @@
-// What undoes a blocking pop whose answer has not reached its client.
+// Put back: undoes a blocking pop whose answer has not reached its client.
 #pragma once
 
 #include <string>

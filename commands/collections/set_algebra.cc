@@ -1,4 +1,4 @@
-// Commands that combine sets: SDIFF, SINTER, SUNION, what stores their results, and SINTERCARD.
+// Commands that combine sets: SDIFF, SINTER, SUNION, their STORE forms, and SINTERCARD.
 #include <absl/container/flat_hash_set.h>
 
 #include <algorithm>
@@ -25,7 +25,7 @@ Sets ReadSets(Execution& x, size_t first, size_t count) {
 }
 Sets ReadSets(Execution& x, size_t first) { return ReadSets(x, first, x.word_count() - first); }
 
-// What only the first one has.
+// The members that only the first set has.
 Members DifferenceOf(Execution& x, const Sets& sets) {
   if (!x.Affords(sets[0]->Count() * sets.size() * kReadElementWork)) return {};
   Members members;
@@ -36,7 +36,7 @@ Members DifferenceOf(Execution& x, const Sets& sets) {
   return members;
 }
 
-// What all have. It looks at each member of the smallest one.
+// The members that all sets have. Looks at each member of the smallest set.
 Members IntersectionOf(Execution& x, Sets sets, size_t most = SIZE_MAX) {
   std::sort(sets.begin(), sets.end(),
             [](const Collection* a, const Collection* b) { return a->Count() < b->Count(); });
@@ -70,7 +70,7 @@ void SDiff(Execution& x) { ReplyMembers(x, DifferenceOf(x, ReadSets(x, 1))); }
 void SInter(Execution& x) { ReplyMembers(x, IntersectionOf(x, ReadSets(x, 1))); }
 void SUnion(Execution& x) { ReplyMembers(x, UnionOf(x, ReadSets(x, 1))); }
 
-// Puts the members in the place of all that the destination holds. It may be one of their sets.
+// Replaces the destination with the members. The destination may be one of the source sets.
 void StoreMembers(Execution& x, const Members& members) {
   if (!x.Affords(members.size() * kWriteElementWork)) return;
   const KeyName destination = x.Key(1);

@@ -15,7 +15,7 @@ Collection& SetOf(Execution& x) { return x.Open(x.Key(1), ElementKind::kSet); }
 void SAdd(Execution& x) {
   Collection& set = SetOf(x);
   const size_t before = set.Count();
-  // Also a member that is there: the other side of a partition may have removed it.
+  // Write existing members too: the other side of a network partition may have removed them.
   for (const std::string_view member : x.words().subspan(2)) set.Put(member);
   const size_t added = set.Count() - before;
   if (added > 0) x.Note(kNotifySet, "sadd", x.Key(1));
@@ -50,7 +50,7 @@ void SRandMember(Execution& x) {
   ReplyByChance(x, ElementKind::kSet);
 }
 
-// Removes members. The set goes with its last one, which costs the same for any number of members.
+// Removes members. If none is left, deletes the key instead, which takes constant time.
 void TakeMembers(Execution& x, const std::vector<std::string>& members, std::string_view event) {
   const KeyName key = x.Key(1);
   Collection& set = SetOf(x);
@@ -89,7 +89,7 @@ void SMove(Execution& x) {
   // Redis does not look at the destination if there is no source.
   if (SetOf(x).Count() == 0) return x.reply().Integer(0);
   x.Open(destination, ElementKind::kSet);
-  // Opened anew: it is empty now if the destination has another type.
+  // Open the source again: it reads as empty if the destination has another type.
   if (!SetOf(x).Has(member)) return x.reply().Integer(0);
   if (x.Key(1) == destination) return x.reply().Integer(1);
   if (!x.HasRoomFor(x.StoredBytes(destination) + member.size())) return;

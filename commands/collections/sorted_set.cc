@@ -29,7 +29,8 @@ void AddElements(Execution& x, const AddOptions& options, std::span<const NewSco
     if (std::isnan(score)) return x.Error(kNotANumber);
     if (old && !MayChange(options, *old, score)) continue;
     result = score;
-    // ZADD writes an equal score too: the other side of a partition may have removed the member.
+    // ZADD writes an equal score too: the other side of a network partition may have removed the
+    // member.
     const bool is_same = old && score == *old;
     if (is_same && options.add_up) continue;
     if (options.add_up) {

@@ -1,5 +1,5 @@
-// Sorted set: what several commands on sorted sets share, those on places (geo) among them: to add
-// elements, to reply them, and to store them under a key.
+// Sorted set: helpers shared by the commands on sorted sets, including the geo commands. They add
+// elements, write them as a reply, and store them under a key.
 #pragma once
 
 #include <cstddef>

@@ -16,7 +16,7 @@ namespace {
 
 enum class End : uint8_t { kLeast, kMost };
 
-// Removes up to `count` elements and passes each to reply(name, score) before.
+// Removes `count` elements, and passes each to reply(name, score) first.
 template <typename Reply>
 void Pop(Execution& x, const KeyName& key, Collection* set, End end, uint64_t count, Reply reply) {
   if (count > 0) x.Note(kNotifySortedSet, end == End::kLeast ? "zpopmin" : "zpopmax", key);
@@ -28,7 +28,7 @@ void Pop(Execution& x, const KeyName& key, Collection* set, End end, uint64_t co
   }
 }
 
-// The number of elements that a word asks for, or nothing when the error is written.
+// Parses a count of elements. On an error, replies and returns nothing.
 std::optional<uint64_t> PopCount(Execution& x, std::string_view word) {
   const auto count = ParseInteger(word);
   if (count && *count >= 0) return static_cast<uint64_t>(*count);

@@ -1,5 +1,5 @@
 // Commands on ranges of sorted sets: by rank, by score, or by name where all scores are equal. Each
-// range becomes one of ranks before anything is read.
+// range is converted to ranks before anything is read.
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
@@ -46,8 +46,8 @@ struct Between {
 
 using Range = std::variant<RankRange, Between<ScoreCut>, Between<NameCut>>;
 
-// A score, or "(" and a score that does not belong to the range. Other than in ZADD blanks may
-// stand in front, and what is too large is infinite.
+// A score, or "(" and a score that the range excludes. Unlike in ZADD, blanks may come first, and a
+// number that is too large is infinite.
 std::optional<ScoreCut> ParseScoreCut(std::string_view word, bool upper) {
   const bool open = word.starts_with('(');
   const std::string number(word.substr(open ? 1 : 0));
@@ -128,10 +128,10 @@ IndexRange RanksOf(Collection* set, const Range& range) {
 
 // --- ranges that are read
 
-// What a command of the ZRANGE family says after its range.
+// The options that follow the range in the ZRANGE family.
 struct RangeOptions {
-  std::optional<By> by = {};           // nothing: BYSCORE or BYLEX may say it
-  std::optional<bool> backwards = {};  // nothing: REV may say it
+  std::optional<By> by = {};           // nothing: BYSCORE or BYLEX may set it
+  std::optional<bool> backwards = {};  // nothing: REV may set it
   bool stores = false;
   bool with_scores = false;
   int64_t offset = 0;
@@ -233,7 +233,7 @@ void ZRevRangeByLex(Execution& x) { TakeRange(x, {.by = By::kName, .backwards = 
 
 // --- ranges that are counted or removed
 
-// The set and what lies between the second and third word; nothing when the error is written.
+// The ranks between the bounds in words 2 and 3. On an error, replies and returns nothing.
 std::optional<IndexRange> FindRange(Execution& x, By by) {
   const auto range = ParseRange(by, x.word(2), x.word(3));
   if (range) return RanksOf(&SortedSetOf(x), *range);

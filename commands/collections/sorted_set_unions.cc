@@ -38,7 +38,7 @@ struct JoinOptions {
   uint64_t limit = 0;  // of what is counted; 0: none
 };
 
-// Infinity less infinity is 0 here, and so is 0 times infinity.
+// Here infinity minus infinity is 0, and so is 0 times infinity.
 double NumberOr0(double score) { return std::isnan(score) ? 0 : score; }
 
 double ScoreAt(const Source& source, Collection::Cursor& at) {
@@ -46,7 +46,7 @@ double ScoreAt(const Source& source, Collection::Cursor& at) {
   return NumberOr0(source.weight * (has_scores ? at.score() : 1));
 }
 
-// It may be no number: then the sum will be 0.
+// The result may be NaN. A sum with NaN becomes 0.
 std::optional<double> ScoreIn(const Source& source, std::string_view name) {
   if (source.elements->kind() == ElementKind::kSet) {
     return source.elements->Has(name) ? std::optional(source.weight) : std::nullopt;
@@ -92,7 +92,7 @@ std::string_view ParseLimit(std::string_view word, uint64_t* limit) {
   return {};
 }
 
-// What follows the keys. The error line, or nothing.
+// Parses the options after the keys. Returns an error line, or an empty string.
 std::string_view ParseJoinOptions(Words words, JoinOptions* options, std::vector<Source>* sources) {
   const bool adds_up = options->joining != Joining::kDifference && !options->counts;
   for (size_t index = 0; index < words.size(); ++index) {
@@ -183,7 +183,7 @@ bool IsInAny(std::span<const Source> sources, std::string_view name) {
                      [name](const Source& source) { return source.elements->Has(name); });
 }
 
-// Calls visit(name, score) for what the first source has and the others decide on, until that
+// Calls visit(name, score) for each element of the intersection or difference. Stops when visit
 // returns false.
 template <typename Visit>
 void VisitChosen(const std::vector<Source>& sources, const JoinOptions& options, Visit visit) {
@@ -251,7 +251,7 @@ void JoinSets(Execution& x, JoinOptions options) {
   }
   const std::string_view error = ParseJoinOptions(x.words().subspan(end), &options, &sources);
   if (!error.empty()) return x.Error(error);
-  // Scores are added up in this order, too: another one would round otherwise.
+  // Smallest source first. Scores add up in this order too: another would round differently.
   if (options.joining != Joining::kDifference) {
     std::stable_sort(sources.begin(), sources.end(), [](const Source& a, const Source& b) {
       return a.elements->Count() < b.elements->Count();

@@ -13,7 +13,7 @@
 namespace cartwheel {
 namespace {
 
-// Nothing for what is no decimal fraction: infinity, or a number that is too large.
+// Returns nothing for infinity, or for a number that is too large to be kept exactly.
 std::optional<Amount> ExactAmount(std::string_view word) {
   const auto number = ParseFloat(word);
   return number && std::isfinite(*number) ? ParseAmount(FormatFloat(*number)) : std::nullopt;
@@ -28,7 +28,7 @@ bool* FindAddOption(std::string_view word, AddOptions* options) {
   return EqualsIgnoreCase(word, "INCR") ? &options->add_up : nullptr;
 }
 
-// What is wrong with the options, or nothing.
+// The error line for conflicting options, or an empty string.
 std::string_view ConflictOf(const AddOptions& options, size_t elements) {
   if (options.if_absent && options.if_present) {
     return "ERR XX and NX options at the same time are not compatible";
@@ -107,7 +107,7 @@ void ZRandMember(Execution& x) {
 }
 
 void ZScan(Execution& x) {
-  // Bytes in RESP3, too.
+  // The score is a bulk string, even in RESP3.
   ReplyPage(x, ElementKind::kSortedSet, [](ReplyWriter reply, Collection::Cursor& at) {
     reply.Bulk(FormatDouble(at.score()));
   });
