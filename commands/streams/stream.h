@@ -27,7 +27,7 @@ inline constexpr std::string_view kInvalidStreamId =
 struct StreamHead {
   StreamId last;         // no entry gets this id or an earlier one
   StreamId max_deleted;  // the latest entry that XDEL removed
-  // A node that has added entries, and how many. The counts of two sides of a partition add up.
+  // A node that has added entries, and how many. The counts add up across a network partition.
   struct Adder {
     Actor actor;
     StreamId since;  // all its entries have later ids
@@ -56,7 +56,7 @@ class Stream {
   Collection& elements() { return *elements_; }
 
   // --- the head
-  // On two sides of a partition it may have been written twice. This is what both sides know.
+  // Both sides of a network partition may have written the head. Returns the merge of its versions.
   StreamHead ReadHead();
   void PutHead(const StreamHead& head);
 
@@ -67,15 +67,15 @@ class Stream {
   StreamId LastId();
   void Add(StreamId id, std::span<const std::string_view> fields);
   bool Has(const StreamPlace& place) { return elements_->Has(StreamEntryName(place)); }
-  // The event that added the entry; 0 if there is none.
+  // The dot of the write that added the entry, or a zero dot if there is no such entry.
   Dot DotOf(const StreamPlace& place);
-  // Two sides of a partition may give one id to two entries.
+  // Two sides of a network partition may give one id to two entries.
   std::vector<StreamPlace> PlacesOf(StreamId id);
   void Remove(const StreamPlace& place) { elements_->Remove(StreamEntryName(place)); }
   void RemoveFirst(uint64_t count);
 
-  // Writes up to `count` entries, 0: all. Those of one id come together: a client that asks for all
-  // behind that id must not miss one. Returns where they stand.
+  // Writes up to `count` entries, or all for 0, and returns their places. Entries with the same id
+  // stay together, or a client that continues after that id would miss one.
   std::vector<StreamPlace> Write(ReplyWriter reply, const StreamRange& range, uint64_t count,
                                  bool backwards = false);
   void WriteOne(ReplyWriter reply, const StreamPlace& place);
@@ -93,7 +93,7 @@ class Stream {
   Collection* elements_;
 };
 
-// Calls visit(cursor) for the elements whose names begin so, while it returns true.
+// Calls visit(cursor) for the elements whose names begin with `prefix`, while it returns true.
 template <typename Visit>
 void ForEachIn(Stream* stream, std::string_view prefix, const Visit& visit) {
   for (auto at = stream->At(prefix); !at.AtEnd() && at.name().starts_with(prefix); at.Next()) {
@@ -103,7 +103,7 @@ void ForEachIn(Stream* stream, std::string_view prefix, const Visit& visit) {
 
 Stream OpenStream(Execution& x, const KeyName& key);
 
-// Words of a command. An error is the reply, and nothing is returned.
+// These parse the words of a command. On an error, they reply and return nothing.
 std::optional<StreamId> ReadStreamId(Execution& x, std::string_view word);
 // "-", "+", "5-1" and "(5-1", which leaves the id out.
 std::optional<StreamRange> ReadStreamRange(Execution& x, std::string_view from,

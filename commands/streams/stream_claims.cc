@@ -20,8 +20,8 @@ struct ClaimOptions {
   int64_t least_idle_ms = 0;
   int64_t delivered_ms = 0;
   std::optional<uint64_t> deliveries;
-  StreamId last;        // the group is at least as far
-  bool forces = false;  // takes entries, too, that are not pending
+  StreamId last;        // LASTID: the group advances at least to this id
+  bool forces = false;  // also claims entries that are not pending
   bool only_ids = false;
 };
 
@@ -68,15 +68,15 @@ class Claims {
   size_t count_ = 0;
 };
 
-// min-idle-time, which is nothing if it is negative.
+// Reads min-idle-time. A negative value counts as 0.
 bool ReadLeastIdle(Execution& x, std::string_view error, ClaimOptions* options) {
   const auto least_ms = IntegerOrError(x, x.word(4), error);
   options->least_idle_ms = std::max<int64_t>(least_ms.value_or(0), 0);
   return least_ms.has_value();
 }
 
-// [IDLE ms] [TIME ms] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]. False: the reply is an
-// error.
+// [IDLE ms] [TIME ms] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]. On an error, replies and
+// returns false.
 bool ReadClaimOptions(Execution& x, size_t index, ClaimOptions* options) {
   std::optional<int64_t> delivered_ms;
   std::optional<int64_t> deliveries;
@@ -109,7 +109,7 @@ bool ReadClaimOptions(Execution& x, size_t index, ClaimOptions* options) {
       return false;
     }
   }
-  // A time that cannot be comes from a client whose clock is wrong.
+  // An impossible time comes from a client whose clock is wrong.
   const bool is_sound = delivered_ms && *delivered_ms >= 0 && *delivered_ms <= x.now_ms();
   options->delivered_ms = is_sound ? *delivered_ms : x.now_ms();
   if (deliveries.value_or(-1) >= 0) options->deliveries = static_cast<uint64_t>(*deliveries);
@@ -117,7 +117,7 @@ bool ReadClaimOptions(Execution& x, size_t index, ClaimOptions* options) {
 }
 
 void ClaimId(StreamId id, const ClaimOptions& options, StreamGroup* group, Claims* claims) {
-  // What was deleted cannot be done any more.
+  // Nobody can process a deleted entry, so it stops being pending.
   for (const StreamPlace& place : group->PendingAt(id)) {
     const auto entry = group->Pending(place);
     if (group->IsGone(place, entry->dot)) {
@@ -170,14 +170,14 @@ void XClaim(Execution& x) {
   claims.Reply();
 }
 
-// Looks at ten times as many entries as it may claim.
+// XAUTOCLAIM looks at ten times as many entries as it may claim.
 constexpr uint64_t kLooksForEach = 10;
 constexpr int64_t kMostClaims = INT64_MAX / 16;
 
 // What XAUTOCLAIM finds in a group.
 struct Findings {
   std::vector<Claimed> idle;
-  std::vector<Claimed> absent;  // they have not come to this node
+  std::vector<Claimed> absent;  // pending, but not yet on this node
   std::vector<StreamPlace> deleted;
   StreamId next;  // where the next call goes on; 0-0 at the end
 };
@@ -191,7 +191,7 @@ Findings FindIdle(const StreamRange& range, uint64_t most, const Claims& claims,
       std::nullopt, range, [&](const StreamPlace& place, const PendingEntry& entry) {
         const bool full =
             looks == most * kLooksForEach || found.idle.size() + found.deleted.size() >= most;
-        // Two entries with one id are not parted: the next call could not begin between them.
+        // Keep entries with the same id together: the next call could not begin between them.
         if (full && place.id != last) {
           found.next = place.id;
           return false;

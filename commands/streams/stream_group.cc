@@ -26,7 +26,7 @@ Dot DotFrom(Reader* in) {
   return dot;
 }
 
-// In ms. With a negative one from a peer, an idle time would overflow.
+// In ms. A negative time from a peer would make an idle time overflow.
 int64_t StoredTime(uint64_t number) { return std::max<int64_t>(static_cast<int64_t>(number), 0); }
 
 PendingEntry PendingFrom(std::string_view value) {
@@ -70,8 +70,9 @@ void StreamGroup::Advance(StreamId last, std::optional<uint64_t> entries_read) {
   Save();
 }
 
-// Walks back from where the group is, to where the first of the strangers began. The ids that an
-// actor gives grow. So once the group knows all that one did, it has got its earlier entries, too.
+// Walks back from the group's position to where the earliest stranger began. Each actor's ids grow.
+// So once the group knows all of an actor's writes up to an entry, it has that actor's earlier
+// entries too.
 std::vector<std::pair<StreamPlace, Dot>> StreamGroup::FindLate() {
   std::vector<std::pair<StreamPlace, Dot>> late;
   const std::vector<Actor> strangers = progress_.Strangers(stream_.elements().seen());
@@ -124,7 +125,7 @@ void StreamGroup::Postpone(const StreamPlace& place, const Dot& dot) {
   RemovePending(place);
 }
 
-// An entry that was lost with its node never comes.
+// Counts only entries that are here: an entry that was lost with its node never arrives.
 uint64_t StreamGroup::LateCount() {
   uint64_t count = 0;
   ForEachIn(&stream_, names_.Late(), [&](Stream::Cursor& at) {
@@ -192,8 +193,7 @@ uint64_t StreamGroup::RemoveConsumer(std::string_view consumer) {
     places.push_back(place);
     return true;
   });
-  // In the order of their names: an element in the middle of a large delta would move all behind
-  // it.
+  // Go in name order: an insertion in the middle of a large delta would move all later elements.
   for (const StreamPlace& place : places) {
     RemoveFromConsumers(place, consumer);
     stream_.elements().Remove(names_.Pending(place));
@@ -211,7 +211,7 @@ std::optional<PendingEntry> StreamGroup::Pending(const StreamPlace& place) {
   return PendingFrom(*value);
 }
 
-// Two sides of a partition may have given the entry to two consumers.
+// Two sides of a network partition may have given the entry to two consumers.
 void StreamGroup::RemoveFromConsumers(const StreamPlace& place,
                                       std::optional<std::string_view> but) {
   std::vector<std::string> consumers;
@@ -228,7 +228,7 @@ bool StreamGroup::IsGone(const StreamPlace& place, const Dot& dot) {
   return dot.counter == 0 || stream_.elements().seen().Contains(dot);
 }
 
-// Both elements are always written together. So neither can survive an XACK elsewhere alone.
+// Always write both elements together, so that neither survives an XACK on another node alone.
 void StreamGroup::PutPending(const StreamPlace& place, const PendingEntry& entry) {
   RemoveFromConsumers(place, entry.consumer);
   std::string value;

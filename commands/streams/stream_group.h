@@ -1,9 +1,9 @@
-// StreamGroup: a consumer group of a stream. It knows up to which id its consumers have got the
-// entries, and which of them wait for an XACK.
+// StreamGroup: a consumer group of a stream. It knows up to which id it has delivered the entries,
+// and which entries wait for an XACK.
 //
-// Entries may come from the other side of a partition with ids that the group has passed already.
-// It delivers these as well (commands/streams/stream_progress.h): each entry at least once, and
-// none again after its XACK.
+// Entries may come from the other side of a network partition with ids that the group has passed
+// already. The group delivers these as well (commands/streams/stream_progress.h): each entry at
+// least once, and none again after its XACK.
 #pragma once
 
 #include <cstdint>
@@ -37,19 +37,18 @@ class StreamGroup {
   // --- how far it is
   // The greatest id that was delivered, or that the group was told to begin behind.
   StreamId last() const { return progress_.last(); }
-  // How many entries of all that were ever added its consumers have got. Nothing when that is not
-  // known.
+  // How many of all entries ever added the group has delivered, if that is known.
   std::optional<uint64_t> entries_read() const { return progress_.entries_read(); }
-  // Creates the group, or lets it go on elsewhere.
+  // Creates the group, or moves its position.
   void Set(StreamId last, std::optional<uint64_t> entries_read);
   // Whether there is an entry to deliver.
   bool HasNew();
   bool HasDelivered(const StreamPlace& place);
-  // Finds what came from elsewhere behind the group's back. Call it before Advance.
+  // Finds entries that arrived late, with ids that the group has passed. Call it before Advance.
   void CatchUp();
   // The group has got all entries up to that id.
   void Advance(StreamId last, std::optional<uint64_t> entries_read);
-  // Takes up to so many entries that are to be delivered although later ones were.
+  // Takes up to `most` late entries: undelivered ones with ids that the group has passed.
   std::vector<StreamPlace> TakeLate(uint64_t most);
   uint64_t LateCount();
   // The entry is pending, and has not come to this node yet. The group delivers it anew when it
@@ -62,7 +61,7 @@ class StreamGroup {
   bool HasConsumer(std::string_view consumer);
   int64_t SeenAt(std::string_view consumer);
   void PutConsumer(std::string_view consumer, int64_t seen_ms);
-  // The consumer is at work now. True if it is new.
+  // Records that the consumer is active now. Returns true if it is new.
   bool Greet(std::string_view consumer, int64_t now_ms);
   // Returns how many entries were pending.
   uint64_t RemoveConsumer(std::string_view consumer);
@@ -71,13 +70,14 @@ class StreamGroup {
   std::optional<PendingEntry> Pending(const StreamPlace& place);
   void PutPending(const StreamPlace& place, const PendingEntry& entry);
   // Whether the entry was deleted. A node may know that an entry is pending before the entry itself
-  // has come from the other side of a partition.
+  // has come from the other side of a network partition.
   bool IsGone(const StreamPlace& place, const Dot& dot);
   // False if it was not pending.
   bool RemovePending(const StreamPlace& place);
   // The pending entries of this id.
   std::vector<StreamPlace> PendingAt(StreamId id);
-  // Calls visit(place, entry) for those of a range, while it returns true; of one consumer, or all.
+  // Calls visit(place, entry) for the pending entries in the range, while it returns true. If
+  // `consumer` is given, visits only that consumer's entries.
   template <typename Visit>
   void ForEachPending(std::optional<std::string_view> consumer, const StreamRange& range,
                       const Visit& visit) {
@@ -89,7 +89,7 @@ class StreamGroup {
       const StreamPlace place = PlaceIn(at.name());
       if (place.id > range.to) return;
       const auto entry = Pending(place);
-      // Another side of a partition may have given it to another consumer.
+      // Another side of a network partition may have given it to another consumer.
       if (!entry || (consumer && entry->consumer != *consumer)) continue;
       if (!visit(place, *entry)) return;
     }
@@ -107,20 +107,20 @@ class StreamGroup {
   bool exists_ = false;
 };
 
-// Asks before a command makes so many entries pending. Each holds the names of its group and its
-// consumer, which have `name_bytes` together. If this returns false, the command must return.
+// Call before making `count` entries pending. Each stores the names of its group and its consumer,
+// `name_bytes` in total. If this returns false, the command must return.
 bool AffordsPending(Execution& x, const KeyName& key, uint64_t count, size_t name_bytes);
 
-// All groups of a stream by their names.
+// The names of all groups of a stream.
 std::vector<std::string> GroupsOf(Stream* stream);
 // The group that a valid XREADGROUP names.
 std::string_view GroupNamedIn(std::span<const std::string_view> words);
 
-// The group of a command that names its key and then the group does not exist.
+// Replies NOGROUP, for a command whose arguments begin with the key and the group.
 void RefuseGroup(Execution& x);
 // The same for a subcommand.
 void RefuseNamedGroup(Execution& x);
-// A subcommand's words are wrong.
+// Replies that a subcommand's arguments are wrong.
 void RefuseSubcommand(Execution& x);
 
 }  // namespace cartwheel

@@ -1,4 +1,4 @@
-// XGROUP, XACK and XPENDING: groups, their consumers, and what waits for an XACK.
+// XGROUP, XACK and XPENDING: groups, their consumers, and the entries that wait for an XACK.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -22,7 +22,7 @@ struct GroupOptions {
   bool makes_stream = false;
 };
 
-// [MKSTREAM] [ENTRIESREAD count]. An error is the reply, and nothing is returned.
+// [MKSTREAM] [ENTRIESREAD count]. On an error, replies and returns nothing.
 std::optional<GroupOptions> ReadGroupOptions(Execution& x, bool creates) {
   GroupOptions options;
   for (size_t index = 5; index < x.word_count(); ++index) {
@@ -45,8 +45,7 @@ std::optional<GroupOptions> ReadGroupOptions(Execution& x, bool creates) {
   return options;
 }
 
-// The group that a subcommand names, which must exist. An error is the reply, and nothing is
-// returned.
+// The group that a subcommand names, which must exist. On an error, replies and returns nothing.
 std::optional<StreamGroup> NamedGroup(Execution& x) {
   const Stream stream = OpenStream(x, x.Key(2));
   if (!stream.exists()) {
@@ -126,7 +125,7 @@ void DeleteConsumer(Execution& x) {
   x.Note(kNotifyStream, "xgroup-delconsumer", x.Key(2));
 }
 
-// key group id ...: the first pending entry of each id.
+// key group id ...: acknowledges the first pending entry of each id.
 void XAck(Execution& x) {
   StreamGroup group(OpenStream(x, x.Key(1)), x.word(2));
   if (!group.exists()) return x.reply().Integer(0);
@@ -180,7 +179,7 @@ struct PendingFilter {
   std::optional<std::string_view> consumer;
 };
 
-// [IDLE ms] first last count [consumer]. An error is the reply, and nothing is returned.
+// [IDLE ms] first last count [consumer]. On an error, replies and returns nothing.
 std::optional<PendingFilter> ReadPendingFilter(Execution& x) {
   PendingFilter filter;
   size_t index = 3;

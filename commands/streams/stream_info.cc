@@ -1,4 +1,4 @@
-// XINFO: what a stream, its groups and their consumers are like.
+// XINFO: describes a stream, its groups and their consumers.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -44,7 +44,7 @@ std::optional<int64_t> EntriesReadOf(const StreamGroup& group) {
   return static_cast<int64_t>(*group.entries_read());
 }
 
-// Where the stream must exist. An error is the reply, and nothing is returned.
+// Opens the stream. If it does not exist, replies with an error and returns nothing.
 std::optional<Stream> ExistingStream(Execution& x) {
   const Stream stream = OpenStream(x, x.Key(2));
   if (stream.exists()) return stream;
@@ -52,7 +52,7 @@ std::optional<Stream> ExistingStream(Execution& x) {
   return std::nullopt;
 }
 
-// What XINFO STREAM says with FULL and without. Redis keeps entries in the nodes of a radix tree.
+// XINFO STREAM's fields with or without FULL. Redis keeps entries in the nodes of a radix tree.
 void ReplyOutline(Execution& x, Stream* stream) {
   Facts facts(x);
   const StreamHead head = stream->ReadHead();
@@ -75,8 +75,7 @@ void ReplyEdge(Execution& x, Stream* stream, bool last) {
   stream->WriteOne(x.reply(), last ? places.back() : places.front());
 }
 
-// Writes the pending entries of a group, or of one consumer. Then it leaves out the consumer's
-// name.
+// Writes the pending entries of a group, or of one consumer. For one consumer, it omits the name.
 void ReplyPendingOf(Execution& x, StreamGroup* group, std::optional<std::string_view> consumer,
                     uint64_t most) {
   uint64_t count = 0;
@@ -104,7 +103,7 @@ void ReplyFullConsumer(Execution& x, StreamGroup* group, std::string_view consum
   ReplyPendingOf(x, group, consumer, most);
 }
 
-// How far a group is, and how many entries the stream has beyond.
+// A group's position, and how many entries it has still to get.
 void ReplyProgress(Execution& x, StreamGroup* group) {
   Facts facts(x);
   auto lag = StreamLag(&group->stream()).Of(group->last(), group->entries_read());

@@ -1,5 +1,6 @@
-// StreamLag: how far a group is behind its stream, as Redis 7.0 estimates it. Redis counts what was
-// ever added and what a group has read. After an XDEL in between it does not know.
+// StreamLag: how far a group is behind its stream, as Redis 7.0 estimates it. Redis counts the
+// entries ever added, and those that a group has read. After an XDEL among the unread entries, the
+// lag is unknown.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,7 @@ class StreamLag {
   uint64_t added() const { return added_; }
   // How many entries were ever added up to an id.
   std::optional<uint64_t> CountTo(StreamId id) const;
-  // What a group has read once it gets the next entry, which has this id.
+  // A group's count of entries read after it gets the next entry, which has this id.
   std::optional<uint64_t> Next(std::optional<uint64_t> entries_read, StreamId id) const;
   // How many entries a group has still to get.
   std::optional<int64_t> Of(StreamId last, std::optional<uint64_t> entries_read) const;

@@ -1,4 +1,4 @@
-// Stream names: how the elements of a stream's collection are called. A collection is ordered by
+// Stream names: the names of the elements of a stream's collection. A collection is ordered by
 // these names. So entries stand in the order of their ids, and each part of a group can be sought.
 //
 //   head     := 1 zeros:7
@@ -12,7 +12,7 @@
 //   place    := ms:8 sequence:8 who:4          big endian
 //   text     := bytes, with 0 255 for each 0, and 0 1 behind them
 //
-// Two sides of a partition may give one id to two entries. `who` tells them apart.
+// Two sides of a network partition may give one id to two entries. `who` tells them apart.
 #pragma once
 
 #include <compare>
@@ -38,8 +38,7 @@ std::string StreamEntryName(const StreamPlace& place);
 // Of an entry's name, or of any other that ends with a place.
 StreamPlace PlaceIn(std::string_view name);
 
-// A prefix is what the names of some elements begin with. Where the first of them may stand, and
-// where the first element behind all of them may.
+// The bounds of the names that begin with a prefix: BeginOf is inclusive, EndOf is exclusive.
 std::string BeginOf(std::string_view prefix);
 std::string EndOf(std::string_view prefix);
 inline constexpr std::string_view kStreamGroups = "\x02";

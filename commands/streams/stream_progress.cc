@@ -43,7 +43,7 @@ std::string StreamProgress::Encode() const {
   return value + reaches;
 }
 
-// A node that lacks events cannot speak for one that had them. So what that one said stays.
+// An old reach stays unless the new one covers both its id and all the writes it had seen.
 void StreamProgress::Advance(Reach reach, std::optional<uint64_t> entries_read) {
   std::erase_if(reaches_, [&](const Reach& old) {
     return old.last <= reach.last && reach.seen.Covers(old.seen);

@@ -1,5 +1,5 @@
-// StreamProgress: which entries of a stream a group has got. An id alone cannot say it: entries may
-// come from the other side of a partition, and stand before that id.
+// StreamProgress: which entries of a stream a group has got. An id alone is not enough: entries
+// with smaller ids may arrive from the other side of a network partition.
 //
 // Grammar of its value (elements in storage/collection/element.h):
 //   progress := read:varint actors { reach }       read: 0, or one more than the entries read
@@ -19,32 +19,33 @@ namespace cartwheel {
 
 class StreamProgress {
  public:
-  // How far a node had brought the group. The group has got an entry if its id is not greater, and
-  // if the node knew it. The node's own entries of later are behind the id.
+  // How far one node had advanced the group. The group has got an entry if its id is at most `last`
+  // and the node knew it. The node's own later entries have greater ids.
   struct Reach {
     StreamId last;
     Actor writer;
     CausalContext seen;
 
     bool Knows(const Dot& dot) const { return dot.actor == writer || seen.Contains(dot); }
-    // All that the actor did up to this event.
+    // Whether the node knew all of the actor's writes up to this dot.
     bool KnowsAllTo(const Dot& dot) const {
       return dot.actor == writer || seen.ContainsRun({dot.actor, 1, dot.counter});
     }
   };
 
-  // Two sides of a partition may have written the group. The group has got what either side says.
+  // Two sides of a network partition may have written the group. The group has got what either side
+  // says.
   void Join(std::string_view value);
   std::string Encode() const;
 
   StreamId last() const { return reaches_.empty() ? StreamId() : reaches_.front().last; }
-  // How many entries of all that were ever added the group has got; nothing when that is not known.
+  // How many of all entries ever added the group has got, if that is known.
   const std::optional<uint64_t>& entries_read() const { return entries_read_; }
   // A node has brought the group to an id.
   void Advance(Reach reach, std::optional<uint64_t> entries_read);
   void Clear() { reaches_.clear(); }
 
-  // Who did something that the furthest writers did not know. Their entries may be late.
+  // The actors with writes that the furthest writers did not know. Their entries may be late.
   std::vector<Actor> Strangers(const CausalContext& seen) const;
   bool HasGot(StreamId id, const Dot& dot) const;
   bool HasGotAllTo(StreamId id, const Dot& dot) const;

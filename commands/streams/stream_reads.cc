@@ -94,7 +94,7 @@ class ReadOptionsParser {
   ReadOptions options_;
 };
 
-// What was found in the streams, to be written once it is known in how many.
+// Collects the entries of each stream. The reply needs the number of streams first.
 class StreamReplies {
  public:
   explicit StreamReplies(Execution& x) : x_(x) {}
@@ -108,7 +108,7 @@ class StreamReplies {
     return out;
   }
 
-  // A command may name one stream many times, so it asks between two streams.
+  // A command may name one stream many times, so it checks the limit between streams.
   bool AffordsMore() {
     return x_.AffordsToShow(found_.size() - std::exchange(shown_bytes_, found_.size()));
   }
@@ -130,7 +130,8 @@ class StreamReplies {
   size_t shown_bytes_ = 0;
 };
 
-// There is nothing to read: the client waits, if it wants to and may. "$" stands for an id of now.
+// Nothing is there to read: waits, if the client asked to and may. `ids` replace each "$" with the
+// stream's current last id.
 void WaitForEntries(Execution& x, const ReadOptions& options, KeyType type,
                     std::vector<std::pair<size_t, std::string>> ids = {}) {
   if (!options.block_ms || !x.may_wait()) return x.reply().NullArray();
@@ -150,7 +151,7 @@ void XRead(Execution& x) {
   std::vector<std::pair<size_t, std::string>> ids;
   for (size_t i = options->first; i < options->first + options->streams; ++i) {
     std::optional<Stream> stream;
-    // A client that waits does not mind what else the key holds meanwhile.
+    // A waiting client ignores a key that holds another type meanwhile.
     if (!x.has_waited() || x.Peek(x.Key(i)) == KeyType::kStream) stream = OpenStream(x, x.Key(i));
     const size_t place = i + options->streams;
     const std::string_view word = x.word(place);
@@ -181,7 +182,7 @@ class GroupRead {
   GroupRead(Execution& x, const ReadOptions& options, size_t key, StreamGroup group)
       : x_(x), options_(options), key_(key), group_(std::move(group)) {}
 
-  // Entries that the consumer has got before, behind an id.
+  // Delivers the consumer's pending entries after `last` again.
   void Repeat(StreamId last, StreamReplies* replies) {
     Greet();
     std::string entries;
@@ -217,8 +218,8 @@ class GroupRead {
     }
   }
 
-  // Entries that no consumer has got, if the group has some: those that came late, and then those
-  // behind the last one.
+  // Delivers entries that no consumer has got: first the late ones, then those after the group's
+  // last id.
   void Deliver(StreamReplies* replies) {
     group_.CatchUp();
     const uint64_t most = options_.count == 0 ? UINT64_MAX : options_.count;
@@ -263,7 +264,7 @@ class GroupRead {
   StreamGroup group_;
 };
 
-// To look at. A command that opens a stream to change it would wake up those who wait for it.
+// Opens the group only for reading. Opening a stream for a change would wake its waiting clients.
 StreamGroup ReadGroup(Execution& x, const KeyName& key, std::string_view group) {
   return {Stream(&x.Read(key, ElementKind::kStream)), group};
 }

@@ -7,8 +7,8 @@
 namespace cartwheel {
 namespace {
 
-// How many whole nodes Redis would remove, in entries. A node takes so many entries in the order in
-// which they were added.
+// The number of entries in the whole nodes that Redis would remove. Each node holds `node_entries`
+// entries, in the order in which they were added.
 uint64_t WholeNodes(uint64_t doomed, uint64_t length, uint64_t node_entries, uint64_t most_removed,
                     Stream* stream) {
   if (node_entries == 0) node_entries = UINT64_MAX;
@@ -44,7 +44,7 @@ class TrimParser {
   }
   bool Is(std::string_view option) const { return EqualsIgnoreCase(x_.word(index_), option); }
   bool HasValue() const { return index_ + 1 < x_.word_count(); }
-  // What is no option of XADD is its id.
+  // The first word of XADD that is not an option is the id.
   bool IsId() const {
     const bool takes_value = Is("MAXLEN") || Is("MINID") || Is("LIMIT");
     return !Is("NOMKSTREAM") && !(takes_value && HasValue());
@@ -81,7 +81,7 @@ class TrimParser {
     return true;
   }
 
-  // The word, and "~" or "=" behind it.
+  // Reads MAXLEN or MINID, and an optional "~" or "=" after it.
   bool BeginLimit(StreamTrim::Limit by) {
     if (options_.trim.by != StreamTrim::Limit::kNone) {
       return Fail("ERR syntax error, MAXLEN and MINID options at the same time are not compatible");

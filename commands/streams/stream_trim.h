@@ -1,4 +1,4 @@
-// StreamTrim: what XADD and XTRIM say about the entries that a stream may keep.
+// StreamTrim: the options of XADD and XTRIM that limit the entries of a stream.
 #pragma once
 
 #include <cstddef>
@@ -13,8 +13,9 @@ struct StreamTrim {
   enum class Limit : uint8_t { kNone, kLength, kId };
   Limit by = Limit::kNone;
   uint64_t most = 0;  // entries that may stay
-  StreamId from;      // of the first one that may stay
-  // Removes whole nodes only, as Redis does to save time, and so many entries at most; 0: all.
+  StreamId from;      // the least id that may stay
+  // With "~": removes only whole nodes, as Redis does to save time. `most_removed` then limits the
+  // entries removed. 0 means no limit.
   bool roughly = false;
   uint64_t most_removed = 0;
 };
@@ -28,9 +29,9 @@ uint64_t TrimStream(const StreamTrim& trim, uint64_t node_entries, Stream* strea
 struct StreamTrimOptions {
   StreamTrim trim;
   bool must_exist = false;  // NOMKSTREAM
-  size_t next = 0;          // where the id of XADD stands
+  size_t next = 0;          // the position of XADD's id
 };
-// An error is the reply, and nothing is returned.
+// On an error, replies and returns nothing.
 std::optional<StreamTrimOptions> ReadTrimOptions(Execution& x, bool adds);
 
 }  // namespace cartwheel

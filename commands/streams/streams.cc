@@ -18,7 +18,7 @@ namespace {
 constexpr std::string_view kIdTooSmall =
     "ERR The ID specified in XADD is equal or smaller than the target stream top item";
 
-// The id that XADD names: whole, or a time whose next number is wanted, or nothing.
+// The id that XADD names: a full id, a time without a sequence number, or neither.
 struct WantedId {
   std::optional<StreamId> id;
   std::optional<uint64_t> ms;
@@ -31,7 +31,7 @@ std::optional<WantedId> ParseWantedId(std::string_view word) {
   return std::nullopt;
 }
 
-// Ids grow, also when the clock goes back. Nothing if there is none.
+// Ids grow even if the clock goes back. Returns nothing if no greater id fits the request.
 std::optional<StreamId> NextIdFor(const WantedId& wanted, StreamId last, int64_t now_ms) {
   const auto now = static_cast<uint64_t>(now_ms);
   if (!wanted.id && !wanted.ms) return now > last.ms ? StreamId{now, 0} : IdAfter(last);
@@ -83,7 +83,6 @@ void XTrim(Execution& x) {
   x.reply().Integer(static_cast<int64_t>(removed));
 }
 
-// key id ...
 // How many deliveries and XACKs the entry still awaits, in all groups.
 size_t StepsLeft(Stream* stream, const StreamPlace& place) {
   size_t steps = 0;
@@ -94,7 +93,8 @@ size_t StepsLeft(Stream* stream, const StreamPlace& place) {
   return steps;
 }
 
-// Two homes may have given one id. A worker that deletes its finished job must spare the other one.
+// Two homes may have given one id to two entries. A worker that deletes its finished job must spare
+// the other entry.
 size_t RemoveEntries(Stream* stream, StreamId id) {
   std::vector<StreamPlace> places = stream->PlacesOf(id);
   if (places.size() > 1) {
@@ -106,6 +106,7 @@ size_t RemoveEntries(Stream* stream, StreamId id) {
   return places.size();
 }
 
+// key id ...
 void XDel(Execution& x) {
   Stream stream = OpenStream(x, x.Key(1));
   if (!stream.exists()) return x.reply().Integer(0);
@@ -133,7 +134,7 @@ void XLen(Execution& x) {
   x.reply().Integer(static_cast<int64_t>(OpenStream(x, x.Key(1)).Length()));
 }
 
-// key first last [COUNT count]; backwards the last one comes first.
+// key first last [COUNT count]; if `backwards`, `last` precedes `first`.
 void ReplyEntries(Execution& x, bool backwards) {
   const auto range = ReadStreamRange(x, x.word(backwards ? 3 : 2), x.word(backwards ? 2 : 3));
   if (!range) return;
@@ -159,7 +160,7 @@ struct SetIdOptions {
   StreamId max_deleted;
 };
 
-// [ENTRIESADDED count] [MAXDELETEDID id]. An error is the reply, and nothing is returned.
+// [ENTRIESADDED count] [MAXDELETEDID id]. On an error, replies and returns nothing.
 std::optional<SetIdOptions> ReadSetIdOptions(Execution& x, StreamId last) {
   const auto fail = [&x](std::string_view line) {
     x.Error(line);
