@@ -26,7 +26,7 @@ struct FunctionLibrary {
   std::string text;
   std::vector<Function> functions;
 
-  // Upper and lower case are the same in the names of functions.
+  // Function names are case-insensitive.
   const Function* Find(std::string_view function) const;
 };
 
@@ -42,7 +42,7 @@ struct CalledFunction {
   std::string_view text;
 };
 
-// What stands between separators; no empty parts.
+// Splits the text at the separator, and omits empty parts.
 std::vector<std::string_view> WordsIn(std::string_view text, char separator);
 
 // Reads the first line. Leaves the rest in *text, with the end of that line. The error is a line

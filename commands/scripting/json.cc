@@ -13,7 +13,7 @@ namespace cartwheel {
 namespace {
 
 constexpr uint64_t kMostJsonBytes = 64 << 20;
-// Each value counts so much, beside the bytes of a string.
+// Each value counts as this many bytes, plus the length of a string.
 constexpr uint64_t kJsonValueBytes = 16;
 constexpr uint64_t kJsonByteWork = 4;
 constexpr int kMostJsonDepth = 1000;
@@ -63,7 +63,7 @@ class JsonMeasure {
     Add(static_cast<uint64_t>(std::min(last, LongestArray(items)) - items) * kJsonValueBytes);
   }
 
-  // The library refuses a longer array of so many items, or writes it as an object.
+  // The library refuses a longer array with this many items, or writes it as an object.
   lua_Number LongestArray(lua_Number items) {
     lua_pushvalue(lua_, kSparseSetting);
     lua_call(lua_, 0, 3);

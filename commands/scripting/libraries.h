@@ -6,7 +6,7 @@
 
 namespace cartwheel {
 
-// The source of what is Lua in the sandbox itself. An error of a script is never told to be there.
+// The chunk name of the sandbox's own Lua code. Errors of scripts never point to that code.
 inline constexpr char kSandboxSource[] = "=sandbox";
 
 void OpenJson(lua_State* lua);

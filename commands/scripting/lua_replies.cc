@@ -14,7 +14,7 @@ namespace {
 
 // Deeper values are cut off by an error.
 constexpr int kMostNested = 1000;
-// A reply fails after so many cuts. A table that contains itself twice would need 2^1000.
+// A reply fails after this many cuts. A table that contains itself twice would need 2^1000.
 constexpr int kMostCuts = 1000;
 constexpr size_t kChargedBytes = 16 << 10;
 constexpr uint64_t kReplyByteWork = 4;
@@ -81,7 +81,7 @@ class ValueWriter {
   ValueWriter(lua_State* lua, bool tells_booleans, ReplyWriter reply)
       : lua_(lua), tells_booleans_(tells_booleans), reply_(reply) {}
 
-  // Of the value at the top, which stays.
+  // Writes the value at the top, and leaves it on the stack.
   void Write(int depth) {
     if (reply_.out()->size() >= charged_bytes_ + kChargedBytes) Charge();
     if (depth > kMostNested || lua_checkstack(lua_, 4) == 0) {

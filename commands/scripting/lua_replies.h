@@ -10,7 +10,7 @@
 
 namespace cartwheel {
 
-// Of a string; a number becomes one.
+// The text of a string on the stack. Converts a number to a string in place.
 std::string_view TextAt(lua_State* lua, int index);
 // Pushes {name = text}.
 int PushField(lua_State* lua, const char* name, std::string_view text);

@@ -10,7 +10,7 @@
 namespace cartwheel {
 namespace {
 
-// A table inside so many others is packed as nil, which also ends one that contains itself.
+// A table at this depth is packed as nil. This also ends a table that contains itself.
 constexpr int kMostPacked = 16;
 constexpr int kMostUnpacked = 200;
 
@@ -76,8 +76,8 @@ Shape ShapeOf(lua_State* lua) {
   return shape;
 }
 
-// Packing pushes the bytes of a value as a string, and pops the value. A buffer may not have
-// anything of others above it on the stack, so each value has one of its own.
+// Replaces the value at the top with its packed bytes. A Lua buffer allows no other values above it
+// on the stack, so each value gets its own buffer.
 void PackValue(lua_State* lua, int depth);
 
 void PackTable(lua_State* lua, int depth) {
@@ -163,7 +163,7 @@ int PackAll(lua_State* lua) {
   return 1;
 }
 
-// Reads one value after another. What it cannot read is an error of the script.
+// Reads one value after another. Invalid input raises an error in the script.
 class Unpacker {
  public:
   Unpacker(lua_State* lua, std::string_view bytes) : lua_(lua), rest_(bytes) {}
@@ -239,7 +239,7 @@ class Unpacker {
     lua_newtable(lua_);
     for (; count > 0; --count) {
       PushValue(depth + 1);
-      const bool is_key = !lua_isnil(lua_, -1) && lua_rawequal(lua_, -1, -1) != 0;  // NaN is none
+      const bool is_key = !lua_isnil(lua_, -1) && lua_rawequal(lua_, -1, -1) != 0;  // rejects NaN
       if (!is_key) luaL_error(lua_, "Bad data format in input.");
       PushValue(depth + 1);
       lua_rawset(lua_, -3);

@@ -172,7 +172,7 @@ int RedisLibrary::Log(lua_State* lua) {
   lua_pop(lua, 1);
   lua_concat(lua, lua_gettop(lua) - count);
   Execution* const x = EngineOf(lua)->running_->x;
-  // Who loads a library sees what is wrong with it.
+  // While a library loads, nothing is logged. The client that loads it sees any error.
   if (x != nullptr) x->Log(static_cast<int>(level), TextAt(lua, -1));
   return 0;
 }

@@ -14,7 +14,7 @@ class RedisLibrary {
  public:
   // Pushes the table.
   static void Open(lua_State* lua, ScriptEngine* engine);
-  // What a library of functions finds there while it is loaded (register_function.cc).
+  // Pushes the table that a library of functions sees while it loads (register_function.cc).
   static void OpenForLibraries(lua_State* lua, ScriptEngine* engine);
 
  private:
@@ -36,10 +36,10 @@ class RedisLibrary {
   using Functions = std::span<const luaL_Reg>;
   static void PushTable(lua_State* lua, ScriptEngine* engine, Functions functions);
 
-  // Runs the command whose words are on the stack. The reply is in `running_->reply` then.
+  // Runs the command whose words are on the stack. Leaves the reply in `running_->reply`.
   static void RunWords(lua_State* lua, ScriptEngine* engine);
   static void RunCommand(ScriptEngine* engine, std::span<const std::string_view> words);
-  // False if scripts may not run it.
+  // Runs a command without keys. Returns false if scripts may not run it.
   static bool RunWithoutKeys(ScriptEngine* engine, std::string_view name,
                              std::span<const std::string_view> words);
 };

@@ -1,4 +1,4 @@
-// redis.register_function: how a library tells its functions while it is loaded.
+// redis.register_function: how a library declares its functions while it is loaded.
 //
 //   redis.register_function('name', function(keys, args) ... end)
 //   redis.register_function{function_name = 'name', callback = function(keys, args) ... end,
@@ -17,7 +17,7 @@ namespace {
 constexpr std::string_view kFlags[] = {"no-writes", "allow-oom", "allow-stale", "no-cluster",
                                        "allow-cross-slot-keys"};
 
-// Of the table at the top.
+// Reads the flags from the table at the top.
 void ReadFlags(lua_State* lua, FunctionLibrary::Function* function) {
   if (lua_type(lua, -1) != LUA_TTABLE) {
     Raise(lua,
@@ -50,14 +50,14 @@ void ReadNamed(lua_State* lua, FunctionLibrary::Function* function) {
     if (lua_isstring(lua, -2) == 0) {
       Raise(lua, "ERR named argument key given to redis.register_function is not a string");
     }
-    // A number must stay one, for the walk goes on from it.
+    // Do not convert a numeric key in place: lua_next continues from it.
     const std::string_view name = lua_type(lua, -2) == LUA_TSTRING ? TextAt(lua, -2) : "";
     if (name == "function_name" || name == "description") {
       if (lua_isstring(lua, -1) == 0) {
         Raise(lua, "ERR " + std::string(name) +
                        " argument given to redis.register_function must be a string");
       }
-      // A number becomes a text in a copy, for the walk goes on.
+      // Convert a copy, so that a number stays unchanged during the walk.
       lua_pushvalue(lua, -1);
       const std::string text(TextAt(lua, -1));
       lua_pop(lua, 1);

@@ -18,8 +18,8 @@ constexpr size_t kMostIdleBytes = 32 << 20;
 constexpr size_t kLeastMeteredBytes = 32 << 10;
 
 // Makes the globals of scripts. Gets the libraries that are made in C++. Returns the table in which
-// scripts run, the real globals behind it, all views, and two functions: those behind
-// Reset and ShowLibraryGlobals.
+// scripts run, the real globals behind it, all views, and the Lua functions for Reset and
+// ShowLibraryGlobals.
 constexpr std::string_view kPrelude = R"lua(
 local libraries, redis_of_libraries, insert = ...
 local raw_next, raw_type, raw_error, raw_load = next, type, error, load
@@ -194,7 +194,7 @@ end
 return scope, globals, views, reset, show_library_globals
 )lua";
 
-// table.insert. The built-in moves every index from the position on, also two billion negative
+// table.insert. The built-in shifts every index from the position on, even two billion negative
 // ones.
 int InsertIntoTable(lua_State* lua) {
   constexpr int kLeastPosition = -1000;
@@ -273,7 +273,7 @@ void Sandbox::ShowLibraryGlobals(bool loads) {
   lua_call(lua(), 1, 0);
 }
 
-// A refusal is an error in the script. Outside of one Lua would end the process.
+// Refuses memory only in a script, where that raises an error. Elsewhere Lua would end the process.
 void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t bytes) {
   auto* const self = static_cast<Sandbox*>(sandbox);
   const bool grows = bytes > old_bytes;

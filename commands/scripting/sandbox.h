@@ -18,26 +18,26 @@ namespace cartwheel {
 
 class Sandbox {
  public:
-  // The function pushes the table `redis`, first that of scripts, then that of a library of
-  // functions while it is loaded.
+  // `push_redis` pushes the table `redis`. It is called first for scripts, then for libraries of
+  // functions that are being loaded.
   explicit Sandbox(const std::function<void(lua_State*, bool loads)>& push_redis);
 
   lua_State* lua() const { return state_.get(); }
   // Pops a value, which scripts see under this name from now on.
   void SetGlobal(const char* name);
-  // Compiles a text, and pushes its function. Otherwise returns why not.
+  // Compiles a text and pushes its function. On failure, returns the reason.
   std::string Compile(std::string_view text, const char* name);
-  // A library that is loaded sees its own `redis`, and nothing else.
+  // While a library loads, it sees its own `redis` and nothing else.
   void ShowLibraryGlobals(bool loads);
   // Before a script: seeds math.random, and undoes what the last script has set in the libraries.
   void Reset(uint64_t seed);
-  // Around a script: from Begin on it may have so much memory that its node does not run out of it.
-  // The meter, if there is one, counts its large strings and tables as work.
+  // Call before a script. Limits its memory, so that the node does not run out. If there is a
+  // meter, it counts large strings and tables as work.
   void Begin(WorkMeter* meter) {
     is_bounded_ = true;
     meter_ = meter;
   }
-  // Ends what a script has left behind in the views: table.insert does not ask whether it may.
+  // Call after a script. Clears its writes to the views, which table.insert does not refuse.
   void End();
 
  private:

@@ -18,17 +18,17 @@ namespace {
 
 constexpr size_t kMostScripts = 5000;
 constexpr size_t kMostLibraries = 1000;
-// Between two looks at a script.
+// The interpreter's steps between two checks of a script.
 constexpr int kStepsAtOnce = 500;
 constexpr uint64_t kStepWork = 4;
 constexpr size_t kMostRunBytes = size_t{1} << 30;
 // LuaJIT does not bound a recursion through functions in C, such as string.gsub.
 constexpr uintptr_t kMostStackBytes = 2 << 20;
-// To load a library takes this share of what a script may take.
+// Loading a library may take a script's steps divided by this.
 constexpr uint64_t kLoadingShare = 10;
 constexpr char kScriptSource[] = "@user_script";
 constexpr char kFunctionSource[] = "@user_function";
-// Its address is the place of the engine in the registry.
+// Its address is the engine's key in the registry.
 constexpr char kEngineKey = 0;
 
 uintptr_t StackAddress() { return reinterpret_cast<uintptr_t>(__builtin_frame_address(0)); }
@@ -71,8 +71,8 @@ Result<void> ReadHeader(std::string_view* text, Script* script) {
   return {};
 }
 
-// LuaJIT has forgotten the place of "return redis.call(...)" when that fails. It is known if only
-// one line returns something; else this is 0.
+// If "return redis.call(...)" fails, LuaJIT no longer knows its line. Returns that line if only one
+// line has a `return`, else 0.
 int LineOfReturn(std::string_view text) {
   const size_t place = text.find("return");
   if (place == std::string_view::npos) return 0;
@@ -233,7 +233,7 @@ int ScriptEngine::RunCode(lua_State* lua) {
   return 0;
 }
 
-// Makes the line that clients get of an error: with the script, and the place in it.
+// Builds the client's error line, with the script's name and the line number.
 int ScriptEngine::NoteError(lua_State* lua) {
   auto* const engine = static_cast<ScriptEngine*>(lua_touserdata(lua, lua_upvalueindex(1)));
   Running& running = *engine->running_;

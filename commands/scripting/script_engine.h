@@ -2,8 +2,8 @@
 // run. It never waits, and sees no node, no file and no clock.
 //
 // If a script names a key that is not confirmed, it is ended at once, and the home runs it again
-// from its start with that key. A script that fails leaves nothing behind: Redis keeps what such a
-// script has written until then.
+// from its start with that key. A script that fails leaves nothing behind, whereas Redis keeps its
+// earlier writes.
 //
 // One engine for each node, and one for each script that runs in slices; the loop's thread.
 #pragma once
@@ -28,7 +28,7 @@ namespace cartwheel {
 class Sandbox;
 
 struct Script {
-  std::string sha;  // 40 small hex digits
+  std::string sha;  // 40 lowercase hex digits
   std::string text;
   bool only_reads = false;  // it says "#!lua flags=no-writes"
   int function = 0;         // its place in the registry
@@ -44,12 +44,12 @@ class ScriptEngine {
   ScriptEngine(const ScriptEngine&) = delete;
   void set_find_row(FindRow find_row) { find_row_ = find_row; }
   FindRow row_finder() const { return find_row_; }
-  // A script that cannot pause is ended after so many steps of the interpreter.
+  // A script that cannot pause is ended after this many steps of the interpreter.
   void set_most_steps(uint64_t steps) { most_steps_ = steps; }
 
   // Compiles the script, unless it is here already. The error is a line for the client.
   Result<const Script*> Load(std::string_view text);
-  // nullptr if the script was not loaded, or long ago.
+  // Returns nullptr if the script was never loaded, or has been dropped since.
   const Script* Find(std::string_view sha) const;
   // The same for libraries of functions.
   Result<const FunctionLibrary*> LoadLibrary(std::string_view text);
@@ -60,13 +60,13 @@ class ScriptEngine {
     std::span<const std::string_view> arguments;
     bool only_reads = false;
   };
-  // The reply of `x` becomes that of the script, or of the function.
+  // Runs a script or a function, and writes its result as the reply of `x`.
   void Run(Execution& x, const Script& script, const Request& request);
   void Call(Execution& x, const FunctionLibrary& library, const FunctionLibrary::Function& function,
             const Request& request);
 
-  // A function in C counts its work here, for the interpreter sees only one step. The script may
-  // pause. If the script is stopped, this raises an error.
+  // A function in C counts its work here, because the interpreter sees only one step. The script
+  // may pause. If the script is stopped, this raises an error.
   static void Charge(lua_State* lua, uint64_t work);
 
  private:
@@ -82,8 +82,8 @@ class ScriptEngine {
     int arguments = 0;  // on the stack
     uint32_t db = 0;
     bool only_reads = false;
-    FunctionLibrary* library = nullptr;  // which gets what is registered
-    Resp resp = Resp::k2;                // in which it gets replies
+    FunctionLibrary* library = nullptr;  // receives the registered functions
+    Resp resp = Resp::k2;                // the version of the replies that the script gets
     bool stopped = false;                // nothing that it does has an effect any more
     uint64_t steps = 0;
     uint64_t most_steps = 0;
@@ -100,7 +100,7 @@ class ScriptEngine {
   // Runs code whose arguments are on the stack.
   bool RunProtected(Running* running);
   void RunProgram(Running* running);
-  // Ends the script, whatever it catches.
+  // Ends the script, even if it catches errors.
   void Stop(std::string_view error);
   // Counts the work of a script. The script may pause here, or be stopped.
   void Spend(uint64_t work);

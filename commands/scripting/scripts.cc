@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view kBadKeyCount = "ERR Bad number of keys provided";
 
-// numkeys [key ...] [arg ...], from the third word on. Nothing when there is an error.
+// numkeys [key ...] [arg ...], from the third word on. On an error, replies and returns nothing.
 std::optional<ScriptEngine::Request> ReadRequest(Execution& x, bool only_reads,
                                                  std::string_view no_number) {
   const auto keys = ParseInteger(x.word(2));
@@ -33,7 +33,7 @@ std::optional<ScriptEngine::Request> ReadRequest(Execution& x, bool only_reads,
   return ScriptEngine::Request{rest.first(count), rest.subspan(count), only_reads};
 }
 
-// nullptr, and the reply is an error, where no node runs the program.
+// If the program runs without a node, replies with an error and returns nullptr.
 ScriptEngine* EngineOf(Execution& x) {
   ScriptEngine* const engine = x.settings().scripts;
   if (engine == nullptr) x.Error("ERR there is no engine for scripts");
@@ -55,7 +55,7 @@ void RunText(Execution& x, bool only_reads) {
 void Eval(Execution& x) { RunText(x, false); }
 void EvalRo(Execution& x) { RunText(x, true); }
 
-// The node that was asked sends the text if this node does not know it.
+// If this node does not know the script, the coordinator then sends its text.
 void RunKnown(Execution& x, bool only_reads) {
   ScriptEngine* const engine = EngineOf(x);
   if (engine == nullptr) return;
@@ -66,8 +66,7 @@ void RunKnown(Execution& x, bool only_reads) {
 void EvalSha(Execution& x) { RunKnown(x, false); }
 void EvalShaRo(Execution& x) { RunKnown(x, true); }
 
-// The first word is a CalledFunction, which the node that was asked has put in the place of the
-// function's name.
+// The coordinator has replaced the function's name in word 1 with a CalledFunction.
 void CallFunction(Execution& x, bool only_reads) {
   ScriptEngine* const engine = EngineOf(x);
   if (engine == nullptr) return;

@@ -1,9 +1,9 @@
 // struct: values packed as a C compiler lays them out. A format is a list of letters:
 //
-//   < >      little or big end first, from here on       !n       align to at most n bytes
+//   < >      little or big endian, from here on          !n       align to at most n bytes
 //   b B      one byte, signed or not                      h H      two bytes
-//   i I      four bytes, or in of n                       l L T    eight bytes
-//   f d      float, double                                x        one byte that says nothing
+//   i I      four bytes; "in": n bytes                    l L T    eight bytes
+//   f d      float, double                                x        one byte of padding
 //   s        a string and a zero                          cn       a string of n bytes; c0: as long
 //                                                                  as the number before it says
 #include <bit>
@@ -25,7 +25,7 @@ struct Field {
   size_t padding = 0;  // before it
 };
 
-// Reads a format, field by field. Errors leave the function that lua has called.
+// Reads a format, field by field. An invalid format raises a Lua error.
 class FormatReader {
  public:
   FormatReader(lua_State* lua, int index) : lua_(lua), rest_(luaL_checkstring(lua, index)) {}
@@ -172,7 +172,7 @@ void PushInteger(lua_State* lua, const Field& field, uint64_t bits) {
   lua_pushnumber(lua, static_cast<lua_Number>(static_cast<int64_t>(bits << unused) >> unused));
 }
 
-// The number before a string says how long it is. It is no value of its own then.
+// For "c0": pops the preceding number, which is the string's length and not a result.
 size_t TakeLength(lua_State* lua, int results) {
   if (results == 0 || lua_type(lua, -1) != LUA_TNUMBER) {
     luaL_error(lua, "format 'c0' needs a previous size");
