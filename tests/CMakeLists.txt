@@ -28,6 +28,13 @@ foreach(test unit_storage unit_server)
   endif()
 endforeach()
 
+if(NOT SANITIZE)
+  add_executable(unit_allocator allocator_test.cc)
+  target_link_libraries(unit_allocator server PkgConfig::JEMALLOC)
+  add_test(NAME unit_allocator COMMAND unit_allocator)
+  set_tests_properties(unit_allocator PROPERTIES LABELS unit TIMEOUT 30)
+endif()
+
 # Who may include whom, and what the core may not do.
 set(rules ${CMAKE_CURRENT_SOURCE_DIR}/rules_test.py)
 add_test(NAME rules COMMAND /usr/bin/python3 ${rules} ${CMAKE_SOURCE_DIR})

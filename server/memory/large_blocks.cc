@@ -35,12 +35,17 @@ void* Allocate(extent_hooks_t* hooks, void* address, size_t bytes, size_t alignm
   return block;
 }
 
+// Allows every merge, as jemalloc's own hook does on Linux. That hook first sets up the thread's
+// cache, under the arena's lock. So a thread that has only freed so far would wait for itself.
+bool Merge(extent_hooks_t*, void*, size_t, void*, size_t, bool, unsigned) { return false; }
+
 void UseHugePages(const std::string& arena) {
   extent_hooks_t* inner = nullptr;
   size_t size = sizeof(inner);
   if (mallctl((arena + ".extent_hooks").c_str(), &inner, &size, nullptr, 0) != 0) return;
   auto* hooks = new Hooks{*inner, inner};  // the allocator uses them to the end
   hooks->alloc = Allocate;
+  hooks->merge = Merge;
   extent_hooks_t* given = hooks;
   mallctl((arena + ".extent_hooks").c_str(), nullptr, nullptr, &given, sizeof(given));
 }
