@@ -52,10 +52,10 @@ std::string CallThatPutsBack(std::string_view call, std::string_view reply) {
   const std::string_view name = OppositeOf(pop);
   if (name.empty() || texts.size() < 2) return {};
 
+  // ZADD gets no NX. It must also write on a copy that missed the pop and still has the member.
   ProgramCall push;
   push.commands.push_back({pop.commands[0].db, FindProgram(name), {name, texts[0]}});
   auto& words = push.commands[0].words;
-  if (name == "zadd") words.push_back("nx");
   // Backwards: the first element returns to the end of its list, and a score precedes its member.
   words.insert(words.end(), texts.rbegin(), texts.rend() - 1);
   std::string bytes;

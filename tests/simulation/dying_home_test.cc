@@ -12,11 +12,19 @@
 namespace cartwheel::sim {
 namespace {
 
+WorldOptions ThreeNodes(const ClusterSettings& settings) {
+  WorldOptions options;
+  options.nodes = 3;
+  options.spares = 1;
+  options.settings = settings;
+  return options;
+}
+
 class DyingHome : public testing::Test {
  protected:
   using Words = std::vector<std::string_view>;
 
-  DyingHome() {
+  explicit DyingHome(const ClusterSettings& settings = {}) : ring_(ThreeNodes(settings)) {
     const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
     const auto nodes = ring_.world.node(0).ring().Replicas(slot);
     home_ = ring_.world.IndexOf(nodes[0]);
@@ -33,7 +41,7 @@ class DyingHome : public testing::Test {
     });
   }
   void Begin(const Words& words) {
-    ring_.Begin(asked_, {0, MakeProgram(key_, words, words[0] == "blpop")});
+    ring_.Begin(asked_, {0, MakeProgram(key_, words, words[0].starts_with('b'))});
     ring_.Run(15);
   }
   void KillHome(Loss loss = Loss::kNothing) {
@@ -57,9 +65,14 @@ class DyingHome : public testing::Test {
   }
 
   const Key key_ = {1, "key"};  // its database stays together
-  SmallWorld ring_{3, false, 1};
+  SmallWorld ring_;
   int home_ = 0;
   int asked_ = 0;
+};
+
+class DyingHomeThatReadsAlone : public DyingHome {
+ protected:
+  DyingHomeThatReadsAlone() : DyingHome({.r = 1}) {}
 };
 
 // The second move empties the list. Its delta would end the first element, too, which no replica
@@ -148,6 +161,20 @@ TEST_F(DyingHome, ANodeThatWasCutOffPutsTheElementBack) {
   ring_.Run(10'000);
   EXPECT_EQ(Ask({"lpop", "key"}), "a");
   EXPECT_EQ(Ask({"llen", "key"}), "1");
+}
+
+// With R = 1, the node that is cut off from the home confirms nothing. Its copy missed the pop.
+TEST_F(DyingHomeThatReadsAlone, AMemberGoesBackThroughACopyThatStillHasIt) {
+  ASSERT_EQ(Ask({"zadd", "key", "1", "a"}), "1");
+  const int witness = std::exchange(asked_, 3 - home_ - asked_);
+  for (const int from : {home_, witness}) ring_.world.network().Swallow(from, asked_, true);
+  EXPECT_EQ(Ask({"bzpopmin", "key", "0"}), "unknown");
+  ring_.Run(5000);
+  ring_.world.network().Swallow(witness, asked_, false);
+  ring_.Run(5000);
+  ring_.world.network().Swallow(home_, asked_, false);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"zcard", "key"}), "1");
 }
 
 TEST_F(DyingHome, AHomeWithoutAQuorumPutsTheElementBack) {
