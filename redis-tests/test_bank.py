@@ -1,9 +1,18 @@
 """A bank in db 1, where all keys share a slot: clients move money between accounts through all
-nodes, by MULTI alone and with WATCH, while nodes are killed and stopped. Whoever reads all accounts
-in one transaction sees the same total.
+nodes, by MULTI alone and with WATCH, while nodes are killed and stopped.
+
+An audit follows each fault. Each account must hold exactly what the acknowledged transfers have
+moved, and perhaps what transfers with an unknown outcome have. Whoever has read all accounts in one
+transaction must have seen the same total.
+
+One case changes the total. A home stops after it has run a transfer, and before it has sent it. Its
+client hears that the outcome is unknown. If the next home SETs one of the two accounts, only the
+other half of the transfer survives. The test counts these cases.
 
 BANK_SECONDS: how long (default: 20). `make soak` runs it for ten minutes."""
 
+import collections
+import contextlib
 import os
 import random
 import signal
@@ -19,18 +28,30 @@ CLIENTS = 20
 SECONDS = float(os.environ.get("BANK_SECONDS", "20"))
 
 
+def sums_of(amounts):
+    """The sum of each choice among the amounts."""
+    sums = {0}
+    for amount in amounts:
+        sums |= {before + amount for before in sums}
+    return sums
+
+
 class Client(threading.Thread):
     """Moves money, or reads all accounts."""
 
-    def __init__(self, nodes, number):
+    def __init__(self, nodes, number, is_open):
         super().__init__(daemon=True)
         self.nodes = nodes
-        self.number = number
+        self.is_open = is_open  # clear during an audit
+        self.at_work = threading.Lock()
         self.random = random.Random(number)
         self.connection = None
         self.ends = False
         self.moved = self.moved_watched = self.conflicts = self.unknown = self.refused = 0
-        self.totals = []  # (when it was asked, the total)
+        # Since the last audit:
+        self.totals = []
+        self.booked = []  # (account, amount) of acknowledged transfers
+        self.in_doubt = []  # the same of those with an unknown outcome
         self.wrong = []
 
     def connect(self):
@@ -47,40 +68,54 @@ class Client(threading.Thread):
 
     def run(self):
         self.connect()
-        while not self.ends:
-            try:
-                kind = self.random.random()
-                if kind < 0.2:
-                    self.read_all()
-                else:
-                    source, target = self.random.sample(ACCOUNTS, 2)
-                    amount = self.random.randrange(1, 50)
-                    (self.move_watched if kind < 0.6 else self.move)(source, target, amount)
-            except OSError:  # the node has died or stands still: the outcome is unknown
-                self.unknown += 1
-                self.connection.close()
-                self.connect()
+        while self.is_open.wait() and not self.ends:
+            with self.at_work:
+                try:
+                    self.work()
+                except OSError:  # the node has died or stands still
+                    self.connection.close()
+                    self.connect()
         self.connection.close()
 
-    def exec(self, *commands):
-        """The replies of a transaction. None if it did not run, or if its outcome is unknown."""
-        for words in (("MULTI",), *commands, ("EXEC",)):
-            self.connection.send(*words)
-        replies = [self.connection.read()[1] for _ in range(len(commands) + 2)][-1]
+    def work(self):
+        kind = self.random.random()
+        if kind < 0.2:
+            self.read_all()
+        else:
+            source, target = self.random.sample(ACCOUNTS, 2)
+            amount = self.random.randrange(1, 50)
+            (self.move_watched if kind < 0.6 else self.move)(source, target, amount)
+
+    def exec(self, commands, entries=()):
+        """The replies of a transaction. None if it did not run, or if its outcome is unknown.
+        `entries` are the (account, amount) that it moves."""
+        try:
+            for words in (("MULTI",), *commands, ("EXEC",)):
+                self.connection.send(*words)
+            replies = [self.connection.read()[1] for _ in range(len(commands) + 2)][-1]
+        except OSError:
+            self.doubt(entries)
+            raise
         if isinstance(replies, list):
+            self.booked += entries
             return replies
         if replies is None:
             self.conflicts += 1
         elif "may still take effect" in str(replies):
-            self.unknown += 1
+            self.doubt(entries)
         elif str(replies).startswith("NOQUORUM"):
             self.refused += 1
         else:
             self.wrong.append(str(replies))
         return None
 
+    def doubt(self, entries):
+        self.unknown += bool(entries)
+        self.in_doubt += entries
+
     def move(self, source, target, amount):
-        done = self.exec(("DECRBY", source, amount), ("INCRBY", target, amount))
+        done = self.exec([("DECRBY", source, amount), ("INCRBY", target, amount)],
+                         [(source, -amount), (target, amount)])
         self.moved += done is not None
 
     def move_watched(self, source, target, amount):
@@ -90,60 +125,108 @@ class Client(threading.Thread):
             self.refused += 1
             self.connection.ask("UNWATCH")
             return
-        done = self.exec(("SET", source, int(balances[0]) - amount),
-                         ("SET", target, int(balances[1]) + amount))
+        done = self.exec([("SET", source, int(balances[0]) - amount),
+                          ("SET", target, int(balances[1]) + amount)],
+                         [(source, -amount), (target, amount)])
         self.moved_watched += done is not None
 
     def read_all(self):
-        asked = time.monotonic()
-        balances = self.exec(*[("GET", account) for account in ACCOUNTS])
-        if balances is not None:
-            self.totals.append((asked, sum(int(balance) for balance in balances)))
+        """The balances, or None."""
+        replies = self.exec([("GET", account) for account in ACCOUNTS])
+        if replies is None:
+            return None
+        balances = [int(reply) for reply in replies]
+        self.totals.append(sum(balances))
+        return balances
 
 
 class Bank(unittest.TestCase):
 
-    def disturb(self, ring, until):
-        """Kills a node, or lets it stand still, one at a time."""
-        chance = random.Random(1)
-        while time.monotonic() < until:
-            time.sleep(chance.uniform(0.5, 2))
-            node = chance.choice(ring.nodes)
-            if chance.random() < 0.5:
-                node.kill()
-                time.sleep(chance.uniform(0, 1))
-                node.start()
-            else:
-                node.process.send_signal(signal.SIGSTOP)
-                time.sleep(chance.uniform(0.1, 3))
-                node.process.send_signal(signal.SIGCONT)
-            ring.wait_ready()
+    def setUp(self):
+        self.balances = dict.fromkeys(ACCOUNTS, BALANCE)  # at the last audit
+        self.in_doubt = []  # of the last audit: such a transfer may arrive after it
+        self.reads = self.halves = 0
 
-    def test_money_is_neither_made_nor_lost(self):
+    def disturb(self, ring, chance):
+        """Kills a node, or lets it stand still."""
+        node = chance.choice(ring.nodes)
+        if chance.random() < 0.5:
+            node.kill()
+            time.sleep(chance.uniform(0, 1))
+            node.start()
+        else:
+            node.process.send_signal(signal.SIGSTOP)
+            time.sleep(chance.uniform(0.1, 3))
+            node.process.send_signal(signal.SIGCONT)
+        ring.wait_ready()
+
+    def audit(self, clients):
+        """Compares the accounts with what the clients were told. The clients must rest."""
+        found = None
+        for _ in range(10):
+            clients[0].connection.close()
+            clients[0].connect()
+            if found := clients[0].read_all():
+                break
+        self.assertIsNotNone(found)
+        total = sum(self.balances.values())
+        totals, in_doubt = [], []
+        for client in clients:
+            for account, amount in client.booked:
+                self.balances[account] += amount
+            totals += client.totals
+            in_doubt += client.in_doubt
+            client.totals, client.booked, client.in_doubt = [], [], []
+        doubts = collections.defaultdict(list)
+        for account, amount in self.in_doubt + in_doubt:
+            doubts[account].append(amount)
+        unbooked = []
+        for account, balance in zip(ACCOUNTS, found):
+            unbooked.append(balance - self.balances[account])
+            self.assertIn(unbooked[-1], sums_of(doubts[account]), account)
+            self.balances[account] = balance
+        # If no unknown transfer has taken effect, only one total is possible.
+        self.assertLessEqual({seen - total for seen in totals}, sums_of(unbooked))
+        self.in_doubt = in_doubt
+        self.reads += len(totals)
+        self.halves += sum(found) != total
+
+    def test_no_acknowledged_transfer_is_lost_or_seen_in_part(self):
+        chance = random.Random(1)
+        is_open = threading.Event()
         with Cluster(3) as ring:
             with ring.nodes[0].connect() as connection:
                 connection.call("SELECT", 1)
                 connection.call("MSET", *[word for account in ACCOUNTS
                                           for word in (account, BALANCE)])
-            clients = [Client(ring.nodes, i) for i in range(CLIENTS)]
+            clients = [Client(ring.nodes, i, is_open) for i in range(CLIENTS)]
             for client in clients:
                 client.start()
+            until = time.monotonic() + SECONDS
             try:
-                self.disturb(ring, time.monotonic() + SECONDS)
+                while time.monotonic() < until:
+                    is_open.set()
+                    time.sleep(chance.uniform(0.3, 1))
+                    self.disturb(ring, chance)
+                    time.sleep(chance.uniform(0.3, 1))
+                    is_open.clear()
+                    with contextlib.ExitStack() as rest:
+                        for client in clients:
+                            rest.enter_context(client.at_work)
+                        self.audit(clients)
             finally:
                 for client in clients:
                     client.ends = True
+                is_open.set()
                 for client in clients:
                     client.join()
             self.assertEqual([line for client in clients for line in client.wrong], [])
-            totals = sorted(entry for client in clients for entry in client.totals)
             counts = {name: sum(getattr(client, name) for client in clients)
                       for name in ("moved", "moved_watched", "conflicts", "refused", "unknown")}
             print(counts)
-            print("all accounts were read %d times" % len(totals))
-            wrong = [total for _, total in totals if total != len(ACCOUNTS) * BALANCE]
-            self.assertEqual(wrong[:10], [])
-            self.assertGreater(min(len(totals), counts["moved"], counts["moved_watched"]), 10)
+            print("all accounts were read %d times" % self.reads)
+            print("after %d faults, an unknown transfer had survived in part" % self.halves)
+            self.assertGreater(min(self.reads, counts["moved"], counts["moved_watched"]), 10)
 
 
 if __name__ == "__main__":
