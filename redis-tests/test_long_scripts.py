@@ -36,10 +36,23 @@ class OneNode(unittest.TestCase):
         self.assertRegex(str(self.other.ask(family, "KILL")), "^NOTBUSY")
         self.assertEqual(self.other.call("APPEND", "k", ""), len("old"))
 
+    def expect_busy(self, writes):
+        """If the home answers a plain write late, another replica takes it. Then the next is tried."""
+        for write in writes:
+            retries = self.ring.nodes[-1].status("mint-retries")
+            reply = self.other.ask(*write)
+            if self.ring.nodes[-1].status("mint-retries") == retries:
+                break
+        self.assertRegex(str(reply), "^BUSY .* SCRIPT KILL")
+
     def test_only_its_slot_is_busy_and_a_kill_leaves_no_trace(self):
+        neighbours = [f"{{k}}{i}" for i in range(40)]
+        self.other.call("MSET", *(word for key in neighbours for word in (key, "old")))
         self.begin("EVAL", ENDLESS, 1, "k")
-        for command in (("APPEND", "k", "x"), ("SET", "k", "x"), ("DEL", "k"), ("FUNCTION", "KILL")):
+        for command in (("APPEND", "k", "x"), ("FUNCTION", "KILL")):
             self.assertRegex(str(self.other.ask(*command)), "^BUSY .* SCRIPT KILL")
+        self.expect_busy(("SET", key, "x") for key in neighbours[:20])
+        self.expect_busy(("DEL", key) for key in neighbours[20:])
         self.other.call("MULTI")
         self.other.call("APPEND", "k", "x")
         self.assertRegex(str(self.other.ask("EXEC")), "^EXECABORT .* BUSY")

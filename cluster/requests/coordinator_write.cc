@@ -97,7 +97,9 @@ void Coordinator::TryNextMinter(const Turn& turn, Operation* op) {
   // If this node is not up to date, it leaves plain writes to another live replica, if any.
   const NodeId other = op->version.plain ? NextCandidate(*op, false, node) : 0;
   const bool may_pass = other != 0 && Replicates(*op, other) && context_->liveness.IsAlive(other);
-  if (may_pass && node == context_->self() && !context_->MintsPlain(op->position.slot)) {
+  // But the other replica knows nothing of a script that holds the slot here.
+  if (may_pass && node == context_->self() && !context_->MintsPlain(op->position.slot) &&
+      !context_->HoldOf(op->position.slot, op->version.attempt, turn.now).waits) {
     ++context_->counters.mints_passed_on;
     node = other;
   }

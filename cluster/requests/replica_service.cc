@@ -179,17 +179,17 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
     return;
   }
   KeyRef key = context_->Locate(request.db, request.key);
-  if (request.plain && request.may_pass && !context_->MintsPlain(key.position.slot)) {
-    ++context_->counters.mints_passed_on;
-    response.status = MintStatus::kPassed;
-    turn.Respond(from, response);
-    return;
-  }
   if (const auto hold = context_->HoldOf(key.position.slot, request.attempt, turn.now);
       hold.waits) {
     response.status = hold.busy == ScriptKind::kNone ? MintStatus::kHeld : MintStatus::kBusy;
     if (hold.busy != ScriptKind::kNone) response.error = BusyText(hold.busy);
     return turn.Respond(from, response);
+  }
+  if (request.plain && request.may_pass && !context_->MintsPlain(key.position.slot)) {
+    ++context_->counters.mints_passed_on;
+    response.status = MintStatus::kPassed;
+    turn.Respond(from, response);
+    return;
   }
   NewVersion version{.operation = request.operation,
                      .attempt = request.attempt,

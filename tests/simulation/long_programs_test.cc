@@ -19,14 +19,15 @@ constexpr char kEndless[] = "redis.call('set', KEYS[1], 'trace') while true do e
 
 class LongPrograms : public testing::Test {
  protected:
-  static WorldOptions Options() {
+  static WorldOptions Options(bool anti_entropy) {
     WorldOptions options;
+    options.anti_entropy = anti_entropy;
     options.nodes = 3;
     options.spares = 1;
     options.programs = {.busy_reply_threshold_ms = 3000, .inline_work = 10'000, .slice_work = 2000};
     return options;
   }
-  LongPrograms() {
+  explicit LongPrograms(bool anti_entropy = true) : ring_(Options(anti_entropy)) {
     const Node& node = ring_.world.node(0);
     home_ = ring_.world.IndexOf(node.ring().PreferenceList(node.SlotOf(key_))[0]);
     other_ = (home_ + 1) % 3;
@@ -62,7 +63,7 @@ class LongPrograms : public testing::Test {
   }
 
   const Key key_{0, "k"};
-  SmallWorld ring_{Options()};
+  SmallWorld ring_;
   int home_ = 0;
   int other_ = 0;
   std::map<uint64_t, Answer> answers_;
@@ -91,6 +92,22 @@ TEST_F(LongPrograms, APlainSetWaits) {
     EXPECT_EQ(Await(script), "old");
     EXPECT_EQ(ring_.Get(node, "k"), "new");
   }
+}
+
+// A home that has not compared with its peers passes other plain writes on to the next replica.
+class LongProgramsAfterAStart : public LongPrograms {
+ protected:
+  LongProgramsAfterAStart() : LongPrograms(false) {}
+};
+
+TEST_F(LongProgramsAfterAStart, APlainSetWaits) {
+  for (const int node : {home_, other_}) {
+    ASSERT_TRUE(ring_.Set(node, "k", "old"));
+    const uint64_t script = Eval(kSlowAppend, "300");
+    EXPECT_EQ(Await(Put(node, "new")), "OK");
+    EXPECT_EQ(Await(script), "old");
+  }
+  EXPECT_GT(ring_.world.node(home_).counters().mints_passed_on, 0U);
 }
 
 TEST_F(LongPrograms, AChainOfThemStarvesNoSet) {
