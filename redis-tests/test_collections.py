@@ -61,7 +61,9 @@ class CollectionsTest(PartitionTest):
             replicas = pairs(here.call("DYN.EXPLAIN", "order"))["replicas"]
             return [pairs(replica).get("different-elements") for replica in replicas]
         wait_until(lambda: differences() == [0, 0, 0], "the replicas agree")
-        self.assertEqual(versions(), [b"large", b"small"])
+        self.assertCountEqual(versions(), [b"large", b"small"])
+        # The newest comes first. Within one millisecond, either write may count as the newest.
+        self.assertEqual(versions()[0], here.call("HGET", "order", "size"))
         self.assertEqual(here.call("DYN.SIBLINGS", "order", "ELEMENT", "colour"), [])
         for command in (("DYN.GET", "order"), ("DYN.PUT", "order", "", "v")):
             self.assertRegex(str(here.ask(*command)), "^WRONGTYPE .*DYN.SIBLINGS key ELEMENT")
