@@ -44,7 +44,7 @@ void Losses::GoForGood(int node) {
 
 void Losses::Crash(int node, Loss loss) {
   last_ = node;
-  for (const std::string& hint : world_->Crash(node, loss)) Miss(hint, kNobody);
+  for (const std::string& image : world_->Crash(node, loss)) Miss(image, kNobody);
 }
 
 void Losses::Flip(int node) {
@@ -58,7 +58,7 @@ void Losses::Blackout() {
   last_ = kAll;
   for (int i = 0; i < world_->size(); ++i) {
     if (!world_->IsUp(i)) continue;
-    for (const std::string& hint : world_->Crash(i, Loss::kTail)) Miss(hint, kNobody);
+    for (const std::string& image : world_->Crash(i, Loss::kTail)) Miss(image, kNobody);
   }
 }
 
@@ -81,7 +81,7 @@ bool Losses::IsBack(const Missing& missing) const {
   for (int i = 0; i < world_->size() && ring == nullptr; ++i) {
     if (world_->IsUp(i) && world_->node(i).ready()) ring = &world_->node(i).ring();
   }
-  if (ring == nullptr) return false;
+  if (ring == nullptr || !ring->OtherReplicas(missing.position.slot).empty()) return false;
   uint64_t holders = 0;
   bool any = false;
   for (const NodeId id : ring->Replicas(missing.position.slot)) {

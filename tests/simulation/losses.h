@@ -4,9 +4,9 @@
 // holds (cluster/context/catch_up.h) and has its damaged record back; and while what a removed node
 // held is still on its way to others, nobody's may: a slot may have but one copy then. Copies that
 // a node keeps for others are in no comparison, so nobody else may lose data while there are hints
-// or left-overs, and hints that were lost count until W of the N hold what was in them. What is
-// asked of the nodes is only what they themselves say: a node that gives up a copy too early is not
-// spared.
+// or left-overs. A lost hint counts until W of the N hold what was in it. So does a lost record of
+// a slot that its node was giving away, because that node never fetches it again. What is asked of
+// the nodes is only what they themselves say: a node that gives up a copy too early is not spared.
 #pragma once
 
 #include <string_view>
@@ -37,7 +37,7 @@ class Losses {
   struct Missing {
     Position position;
     CausalContext context;
-    int node = kNobody;  // whose own copy it was; a hint's was nobody's
+    int node = kNobody;  // whose own copy it was; nobody's if it was kept for others
   };
   static constexpr int kNobody = -1;
   static constexpr int kAll = -2;

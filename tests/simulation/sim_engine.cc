@@ -146,11 +146,13 @@ bool SimEngine::HasDamaged() const {
                      [](const auto& record) { return !record.second.written.empty(); });
 }
 
-std::vector<std::string> SimEngine::Crash(Loss loss) {
-  std::vector<std::pair<Position, std::string>> hints;
-  for (auto it = contents_.records.lower_bound({kSlotCount, 0, 0}); it != contents_.records.end();
-       ++it) {
-    hints.emplace_back(it->first, it->second.whole());
+std::vector<std::string> SimEngine::Crash(Loss loss,
+                                          const std::function<bool(uint16_t)>& gives_away) {
+  std::vector<std::pair<Position, std::string>> for_others;
+  for (const auto& [position, stored] : contents_.records) {
+    if (IsHint(position) || (gives_away && gives_away(position.slot))) {
+      for_others.emplace_back(position, stored.whole());
+    }
   }
   const uint64_t kept = loss == Loss::kNothing ? written_ : synced_;
   while (!undo_.empty() && undo_.back().sequence > kept) {
@@ -168,7 +170,7 @@ std::vector<std::string> SimEngine::Crash(Loss loss) {
   if (loss == Loss::kAll) contents_ = {};
   if (loss == Loss::kSinceCopy) contents_ = copy_;
   std::vector<std::string> lost;
-  for (auto& [position, image] : hints) {
+  for (auto& [position, image] : for_others) {
     if (Written(position) != image) lost.push_back(std::move(image));
   }
   // What survived is replayed from the log and synced before the node serves.

@@ -67,8 +67,9 @@ class SimEngine : public StorageEngine {
   void set_full(bool full) { full_ = full; }
   // The disk is copied as it is.
   void Copy() { copy_ = contents_; }
-  // The process dies and starts again: sequences begin anew. The hints that it takes along.
-  std::vector<std::string> Crash(Loss loss);
+  // The process dies and starts again, so sequences begin anew. Returns the lost copies that the
+  // node kept for others: hints, and records of the slots that it gives away.
+  std::vector<std::string> Crash(Loss loss, const std::function<bool(uint16_t)>& gives_away = {});
   uint64_t hints() const { return contents_.hints; }
   // The record as it was written, whatever the disk made of it; empty: there is none.
   std::string_view Written(const Position& position) const;

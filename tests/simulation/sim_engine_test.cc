@@ -102,6 +102,17 @@ TEST(SimEngineTest, AFlippedRecordIsDamagedUntilItIsDroppedAndComesBackWithALost
   EXPECT_EQ(engine.LeafSum(one.position.leaf()), sum);
 }
 
+TEST(SimEngineTest, ALostRecordCountsLikeAHintIfItsSlotIsGivenAway) {
+  const Written one = RecordOf("k", 1);
+  for (const bool given_away : {false, true}) {
+    SimEngine engine(SyncPolicy::kEverySecond);
+    engine.Put(one.position, one.image);
+    ASSERT_TRUE(engine.Flush());
+    const auto lost = engine.Crash(Loss::kAll, [&](uint16_t) { return given_away; });
+    EXPECT_EQ(lost.size(), given_away ? 1U : 0U);
+  }
+}
+
 TEST(SimEngineTest, AWipedDiskHasNothingAndSaysWhichHintsWentWithIt) {
   SimEngine engine(SyncPolicy::kEverySecond);
   const Written one = RecordOf("k", 1);

@@ -12,6 +12,16 @@
 #include "tests/simulation/world.h"
 
 namespace cartwheel::sim {
+namespace {
+
+// Whether the node is a replica of the slot once the ring is at rest.
+bool WillHold(const Ring& ring, uint16_t slot, NodeId node) {
+  const auto target = ring.OtherReplicas(slot);
+  const bool moves = ring.phase() == Phase::kFetch && !target.empty();
+  return Contains(moves ? target : ring.Replicas(slot), node);
+}
+
+}  // namespace
 
 void World::CopyDisk(int node) {
   Trace("node " + std::to_string(node + 1) + " is copied");
@@ -31,8 +41,11 @@ std::vector<std::string> World::Crash(int node, Loss loss) {
   const bool was_behind = n.node->MayHaveLost();
   pops_repeated_ += n.node->counters().pops_repeated;
   last_end_us_ = now_us_;
+  std::optional<Ring> ring;
+  if (n.node->ready() && loss != Loss::kNothing) ring = n.node->ring();
   n.node.reset();
-  std::vector<std::string> lost_hints = n.engine.Crash(loss);
+  std::vector<std::string> lost_for_others = n.engine.Crash(
+      loss, [&](uint16_t slot) { return ring && !WillHold(*ring, slot, IdOf(node)); });
   if (loss == Loss::kSinceCopy) n.control = n.copied_control;
   n.options.may_have_lost = n.engine.TakeDroppedDamaged() || loss != Loss::kNothing;
   n.went_with_losses = was_behind || n.options.may_have_lost;
@@ -49,7 +62,7 @@ std::vector<std::string> World::Crash(int node, Loss loss) {
   n.ends = false;
   network_.NodeDown(now_us_, node);
   observer_->OnNodeDown(node);
-  return lost_hints;
+  return lost_for_others;
 }
 
 void World::CrashInCommit(int node, int stage) {
