@@ -6,12 +6,17 @@
 #include "base/coding.h"
 #include "base/decimal.h"
 #include "values/rdb/crc64.h"
+#include "values/rdb/lzf.h"
 
 namespace cartwheel {
 namespace {
 
 // The longest text that may be written in the integer form.
 constexpr size_t kMostDigits = 11;
+// Redis compresses no shorter string. A longer one would hold up the node.
+constexpr size_t kLeastCompressed = 21;
+constexpr size_t kMostCompressed = 1 << 20;
+constexpr uint64_t kCompressWork = 10;  // for each byte
 
 template <typename Integer>
 bool Fits(int64_t number) {
@@ -43,6 +48,7 @@ void DumpWriter::Count(uint64_t count) {
 void DumpWriter::String(std::string_view text) {
   const auto number = text.size() <= kMostDigits ? ParseInteger(text) : std::nullopt;
   if (!number || !Fits<int32_t>(*number)) {
+    if (TryCompressed(text)) return;
     Count(text.size());
     AppendMetered(meter_, text, &out_);
     return;
@@ -50,6 +56,19 @@ void DumpWriter::String(std::string_view text) {
   const int width = Fits<int8_t>(*number) ? 0 : Fits<int16_t>(*number) ? 1 : 2;
   out_.push_back(static_cast<char>(0xc0 | width));
   PutLowBytes(static_cast<uint64_t>(*number), size_t{1} << width, &out_);
+}
+
+// Returns false, and writes nothing, if compression would not save room.
+bool DumpWriter::TryCompressed(std::string_view text) {
+  if (text.size() < kLeastCompressed || text.size() > kMostCompressed) return false;
+  const std::string packed = Pack(text);
+  Spend(meter_, kCompressWork * text.size());
+  if (packed.size() + kMostCountBytes >= text.size()) return false;
+  out_.push_back(static_cast<char>(0xc3));
+  Count(packed.size());
+  Count(text.size());
+  out_.append(packed);
+  return true;
 }
 
 void DumpWriter::Score(double score) { PutFixed64(&out_, std::bit_cast<uint64_t>(score)); }

@@ -1,5 +1,5 @@
-// DumpWriter: makes the bytes of a DUMP. Redis 7.0 and all later ones restore them. Nothing is
-// packed or compressed: Redis chooses its encodings anew when it restores a value.
+// DumpWriter: makes the bytes of a DUMP. Redis 7.0 and all later ones restore them. Collections
+// have their plain forms: Redis chooses its encodings anew when it restores a value.
 //
 //   DumpWriter out(kDumpedSet);
 //   out.Count(1);
@@ -42,7 +42,7 @@ class DumpWriter {
   }
   void Type(uint8_t type) { out_.push_back(static_cast<char>(type)); }
   void Count(uint64_t count);
-  // Writes a small integer in the integer form, as Redis does.
+  // Writes a small integer in the integer form, and compresses a long string, as Redis does.
   void String(std::string_view text);
   void Score(double score);
   void Fixed64(uint64_t value);
@@ -50,6 +50,8 @@ class DumpWriter {
 
  private:
   static constexpr size_t kMostCountBytes = 9;
+
+  bool TryCompressed(std::string_view text);
 
   std::string out_;
   WorkMeter* meter_ = nullptr;

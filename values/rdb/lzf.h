@@ -1,4 +1,4 @@
-// LZF: the compression of long strings in Redis's dumps, as LibLZF does it. We only unpack it.
+// LZF: the compression of long strings in Redis's dumps, in the format of LibLZF.
 //
 // Grammar:
 //   packed     := { literal | repetition }
@@ -14,6 +14,9 @@
 #include <string_view>
 
 namespace cartwheel {
+
+// The result may be longer than the text, which must be shorter than 4 GiB.
+std::string Pack(std::string_view text);
 
 // Replaces `text` with the unpacked bytes. If their size is not exactly `bytes`, returns false
 // without changing or allocating anything.

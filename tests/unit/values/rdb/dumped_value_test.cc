@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/coding.h"
+#include "base/random.h"
 #include "values/rdb/crc64.h"
 #include "values/rdb/dump_writer.h"
 
@@ -323,10 +324,30 @@ TEST(DumpWriterTest, WritesWhatRedisWrites) {
                     "ff0a00a8e60b53bbb4cd6a"));
 }
 
+std::string Noise(size_t bytes) {
+  Random random(1);
+  std::string text;
+  while (text.size() < bytes) text.push_back(static_cast<char>(random.Next()));
+  return text;
+}
+
+TEST(DumpWriterTest, CompressesWhatRepeats) {
+  for (const size_t period : {1, 7, 300, 8192, 8193}) {
+    std::string text = Noise(period);
+    while (text.size() < 40'000) text.push_back(text[text.size() - period]);
+    DumpWriter out(kDumpedString);
+    out.String(text);
+    const std::string dump = out.Finish();
+    EXPECT_TRUE(Show(dump) == "string: " + text) << period;
+    // A repetition reaches back 8192 bytes.
+    EXPECT_EQ(dump.size() < text.size() / 2, period <= 8192) << period;
+  }
+}
+
 TEST(DumpWriterTest, LengthsOfEachForm) {
   for (const size_t length : {0, 63, 64, 16383, 16384, 70000}) {
     DumpWriter out(kDumpedString);
-    const std::string text(length, 'x');
+    const std::string text = Noise(length);
     out.String(text);
     EXPECT_EQ(Show(out.Finish()), "string: " + text);
   }
