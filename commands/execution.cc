@@ -33,6 +33,12 @@ Versions KeptVersions(const Workspace::Entry& entry) {
   return versions;
 }
 
+bool HoldsCollection(const Workspace::Entry& entry) {
+  if (!entry.object.elements) return false;
+  const KeyType type = entry.type();
+  return type != KeyType::kNone && type != KeyType::kString;
+}
+
 }  // namespace
 
 Workspace::Entry* Execution::Find(const KeyName& key) {
@@ -292,8 +298,7 @@ void Execution::CopyKey(const KeyName& from, const KeyName& to) {
 std::optional<Execution::Value> Execution::Get(const KeyName& key) {
   const Workspace::Entry* entry = Find(key);
   if (entry == nullptr) return std::nullopt;
-  const KeyType type = entry->object.elements ? entry->type() : KeyType::kString;
-  if (type != KeyType::kNone && type != KeyType::kString) Refuse(kWrongType);
+  if (HoldsCollection(*entry)) Refuse(kWrongType);
   return GetIfString(key);
 }
 
@@ -312,6 +317,10 @@ std::vector<Execution::Value> Execution::GetVersions(const KeyName& key) {
   std::vector<Value> values;
   const Workspace::Entry* entry = Find(key);
   if (entry == nullptr) return values;
+  if (HoldsCollection(*entry)) {
+    Refuse(kWrongType);
+    return values;
+  }
   if (entry->changed) {
     for (const SiblingCopy& version : entry->versions) {
       if (version.LiveAt(entry->view.wall_ms)) {
