@@ -81,6 +81,21 @@ class SameBytesAsRedis(unittest.TestCase):
         self.compare(3)
 
 
+class LongWatch(unittest.TestCase):
+
+    def test_a_missing_key_is_not_watched_for_longer_than_its_tombstone_stays(self):
+        ring = self.enterContext(Cluster(1, tombstone_min_age=1))
+        clients = [self.enterContext(ring.nodes[0].connect()) for _ in range(3)]
+        clients[0].call("SET", "there", 1)
+        for client, key in zip(clients, ("there", "missing", "missing")):
+            client.call("WATCH", key)
+        clients[2].call("UNWATCH")
+        time.sleep(1.1)
+        for client, reply in zip(clients, (b"*0\r\n", b"*-1\r\n", b"*0\r\n")):
+            client.call("MULTI")
+            self.assertEqual(client.raw("EXEC"), reply)
+
+
 class InARing(unittest.TestCase):
 
     @classmethod

@@ -237,6 +237,13 @@ void ExecCommand(Call& call) {
     transaction = {};
     return call.Error("EXECABORT Transaction discarded because of previous errors.");
   }
+  // A missing key may have come and gone. After this long its tombstone may be gone, too.
+  const int64_t min_age_us = call.server().options.tombstone_min_age_s * 1'000'000;
+  if (transaction.missing_since_us &&
+      call.now().mono_us - *transaction.missing_since_us >= min_age_us) {
+    transaction = {};
+    return call.Reply().NullArray();
+  }
   const bool calls_functions = std::ranges::any_of(transaction.queue, IsFcall);
   if (calls_functions) return call.Start(SearchForLibraries(call), RunWithFunctions);
   RunWithScripts(call);
@@ -255,14 +262,17 @@ struct WatchState : CallState {
 
 void NoteWatched(Call& call) {
   if (!call.ExpectAll<ReadAnswer>()) return;
-  WatchedKeys& watched = call.session().transaction.watched;
+  Transaction& transaction = call.session().transaction;
   std::vector<Key>& keys = call.StateAs<WatchState>().keys;
   for (size_t i = 0; i < keys.size(); ++i) {
     const View view = call.server().node->ViewOf(keys[i].db, call.now());
     const auto& read = std::get<ReadAnswer>(call.answers()[i].result);
+    if (!transaction.missing_since_us && LiveVersion(read.object, view) == 0) {
+      transaction.missing_since_us = call.now().mono_us;
+    }
     // If a key is watched twice, the first version stays.
-    watched.emplace(std::pair(keys[i].db, std::move(keys[i].bytes)),
-                    WatchedVersion(read.object, view));
+    transaction.watched.emplace(std::pair(keys[i].db, std::move(keys[i].bytes)),
+                                WatchedVersion(read.object, view));
   }
   call.Reply().Ok();
 }
@@ -281,6 +291,7 @@ void WatchCommand(Call& call) {
 
 void UnwatchCommand(Call& call) {
   call.session().transaction.watched.clear();
+  call.session().transaction.missing_since_us.reset();
   call.Reply().Ok();
 }
 

@@ -35,6 +35,7 @@ struct Transaction {
   std::vector<QueuedCommand> queue;
   size_t bytes = 0;
   WatchedKeys watched;
+  std::optional<int64_t> missing_since_us;  // when WATCH first found a key missing
 };
 
 }  // namespace cartwheel
