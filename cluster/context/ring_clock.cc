@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 namespace cartwheel {
 namespace {
@@ -20,8 +21,9 @@ bool RingClock::Jumped(const Now& own) const {
 }
 
 Now RingClock::Correct(const Now& own) const {
-  if (correction_ms_ == 0 || Jumped(own)) return own;
-  return {own.mono_us, own.wall_ms + correction_ms_, correction_ms_};
+  int64_t correction_ms = correction_ms_;
+  if (Jumped(own)) correction_ms = follows_peers_ ? correction_ms_ + *offset_ - OffsetOf(own) : 0;
+  return {own.mono_us, own.wall_ms + correction_ms, correction_ms};
 }
 
 void RingClock::Heard(NodeId peer, int64_t wall_ms, int64_t asked_us, const Now& now) {
@@ -40,32 +42,34 @@ void RingClock::Heard(NodeId peer, int64_t wall_ms, int64_t asked_us, const Now&
 
 bool RingClock::NoticeJump(const Now& now) {
   const bool jumped = !offset_ || Jumped(now);
+  if (jumped) {
+    clocks_.clear();
+    median_ms_ = correction_ms_ = Correct({now.mono_us, now.own_wall_ms()}).correction_ms;
+  }
   offset_ = OffsetOf(now);
   is_set_ = IsSet(now.own_wall_ms());
-  if (!jumped) return false;
-  clocks_.clear();
-  median_ms_ = correction_ms_ = 0;
-  return true;
+  return jumped;
 }
 
 bool RingClock::Judge(std::span<const NodeId> members, size_t live) {
   std::erase_if(clocks_, [members](const Clock& clock) {
     return !std::binary_search(members.begin(), members.end(), clock.node);
   });
-  if (!clocks_.empty() && clocks_.size() < std::min(live, kEnoughClocks)) return false;
+  is_alone_ = members.size() <= 1;
+  if (!is_alone_ && clocks_.size() < std::clamp<size_t>(live, 1, kEnoughClocks)) return false;
+  follows_peers_ = !is_alone_;
   std::vector<int64_t> ahead;
   if (is_set_ || clocks_.empty()) ahead.push_back(0);
   for (const Clock& clock : clocks_) ahead.push_back(clock.ahead_ms);
   const auto middle = ahead.begin() + static_cast<ptrdiff_t>((ahead.size() - 1) / 2);
   std::nth_element(ahead.begin(), middle, ahead.end());
   median_ms_ = *middle;
-  const int64_t before = correction_ms_;
-  if (std::abs(median_ms_) <= (before == 0 ? kTolerableMs : kTolerableMs / 2)) {
+  if (std::abs(median_ms_) <= (judged_ms_ == 0 ? kTolerableMs : kTolerableMs / 2)) {
     correction_ms_ = 0;
-  } else if (std::abs(median_ms_ - before) > kFollowMs) {
+  } else if (std::abs(median_ms_ - correction_ms_) > kFollowMs) {
     correction_ms_ = median_ms_;
   }
-  return std::abs(correction_ms_ - before) > kTolerableMs / 2;
+  return std::abs(correction_ms_ - std::exchange(judged_ms_, correction_ms_)) > kTolerableMs / 2;
 }
 
 std::optional<int64_t> RingClock::SkewOf(NodeId peer) const {

@@ -4,6 +4,8 @@
 //
 // A few wrong or lying clocks do not move the median. With an even number of clocks, the earlier
 // middle one counts. So two nodes use the earlier clock: neither can know which is wrong.
+//
+// If the machine's clock jumps, the ring's time goes on as before until the peers have answered.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +32,8 @@ class RingClock {
 
   // Asked at `asked_us`, the peer has answered that its clock shows `wall_ms`.
   void Heard(NodeId peer, int64_t wall_ms, int64_t asked_us, const Now& now);
+  // Whether this machine's clock has jumped since the last NoticeJump.
+  bool Jumped(const Now& own) const;
   // Call it a few times a second. Returns true if this machine's clock has jumped. Earlier answers
   // are then void, and the caller must ask all peers again.
   bool NoticeJump(const Now& now);
@@ -37,6 +41,8 @@ class RingClock {
   // correction changed.
   bool Judge(std::span<const NodeId> members, size_t live);
 
+  // False until the peers have confirmed or corrected this machine's clock. It may be hours wrong.
+  bool is_known() const { return is_alone_ || follows_peers_; }
   // Whether Correct goes by the median.
   bool corrects() const { return correction_ms_ != 0; }
   // How far a peer's clock is ahead of the median; nothing while it was not heard.
@@ -52,13 +58,15 @@ class RingClock {
   };
 
   static int64_t OffsetOf(const Now& own) { return own.own_wall_ms() - own.mono_ms(); }
-  bool Jumped(const Now& own) const;
 
   std::vector<Clock> clocks_;      // by node
   std::optional<int64_t> offset_;  // this machine's wall clock minus its monotonic clock
   bool is_set_ = true;             // this machine's wall clock shows a plausible date
   int64_t median_ms_ = 0;          // ahead of this machine's clock
   int64_t correction_ms_ = 0;      // what Correct adds
+  int64_t judged_ms_ = 0;          // the correction after the last Judge
+  bool is_alone_ = false;          // the ring has no other member
+  bool follows_peers_ = false;     // the peers' clocks have counted in a median
 };
 
 }  // namespace cartwheel

@@ -71,6 +71,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   parts->last_step_us = now.mono_us;
   parts->probe_us = now.mono_us;
   parts->context.witness = Witness(now.mono_us);
+  parts->context.replica.set_knows_time(false);
   parts->cache.SetEvicts(parts->context.options.evicts, now, !control.empty());
   parts->NoteData();
   parts->membership.Start(now, effects);

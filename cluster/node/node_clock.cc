@@ -27,7 +27,9 @@ void Node::Parts::JudgeClock(const Turn& turn) {
   const auto live = std::count_if(members.begin(), members.end(), [this](NodeId member) {
     return member != context.self() && context.liveness.IsAlive(member);
   });
-  if (!context.ring_clock.Judge(members, static_cast<size_t>(live))) return;
+  const bool changed = context.ring_clock.Judge(members, static_cast<size_t>(live));
+  context.replica.set_knows_time(context.ring_clock.is_known());
+  if (!changed) return;
   const Member& self = context.options.self;
   const std::string name =
       fmt::format("node {} ({}:{})", FormatNodeId(context.self()), self.host, self.bus_port);

@@ -169,7 +169,12 @@ void Node::Parts::Dispatch(const Turn& turn, const MemoryReady& ready) {
   coordinator.OnMemoryReady(turn, ready.id);
 }
 
-void Node::Parts::Dispatch(const Turn&, const LinkUp&) { coordinator.ForgetCompared(); }
+void Node::Parts::Dispatch(const Turn& turn, const LinkUp& link) {
+  coordinator.ForgetCompared();
+  if (membership.ready() && !context.ring_clock.is_known()) {
+    turn.Request(link.peer, MakePing(turn.now));
+  }
+}
 
 void Node::Parts::Dispatch(const Turn& turn, const LinkLost& link) {
   context.liveness.Suspect(link.peer);

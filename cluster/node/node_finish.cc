@@ -116,7 +116,10 @@ void Node::Parts::Finish(const Turn& turn) {
   AdoptState(turn);
   if (std::exchange(context.wrote_left_over, false)) handoff.NoteLeftOver(turn.now);
   NoticeComplete(turn);
-  if (membership.ready()) duty.Finish(turn);
+  if (membership.ready()) {
+    duty.Finish(turn);
+    if (context.ring_clock.Jumped(turn.now)) AskClocks(turn);
+  }
   if (Serves()) coordinator.FinishWaits(turn);
   if (context.replica.is_cache()) context.replica.MakeRoom(&turn.effects->evicted);
   if (context.replica.notes_changes()) PassOnChanges(turn);

@@ -49,7 +49,7 @@ class ExpirySweep {
   }
   // In mono_us; INT64_MAX while nothing that is stored expires.
   int64_t NextDeadline() const {
-    if (!active_) return std::numeric_limits<int64_t>::max();
+    if (!active_ || !replica_->knows_time()) return std::numeric_limits<int64_t>::max();
     const bool idle = !later_ && from_ == Position() && replica_->expiring_stored() == seen_;
     return idle ? std::numeric_limits<int64_t>::max() : next_us_;
   }

@@ -347,7 +347,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   }
   PutInto(&next, version.context, std::move(sibling));
   minted.delta = DeltaOf(version.context, *next.Find(version.operation));
-  DropDeadBytes(&next, view);
+  EmptyDead(&next, view);
   if (PastBounds(next, siblings_before, bytes_before)) {
     return Error(ErrorCode::kTooMany, "the key has too many siblings: merge them first");
   }
@@ -385,7 +385,7 @@ VersionHead Replica::Before(const KeyRef& key, StoredVersion* current) {
 
 uint64_t Replica::Rewrite(const KeyRef& key, StoredVersion&& current, const View& view) {
   const VersionHead before = Before(key, &current);
-  DropDeadBytes(&current.object, view);
+  EmptyDead(&current.object, view);
   return Store(key, current.object, VersionHash(key.position, current.object), current.mark,
                before);
 }

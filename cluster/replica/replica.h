@@ -179,6 +179,10 @@ class Replica {
   Result<VersionHead> Merge(const KeyRef& key, Object&& incoming, const View& view,
                             std::string_view encoded = {});
 
+  // While the node's clock may be wrong, it empties no expired values. Nothing brings them back.
+  void set_knows_time(bool knows) { knows_time_ = knows; }
+  bool knows_time() const { return knows_time_; }
+
   // Whether the engine has no room for such a write.
   bool Refuses(bool has_value) const {
     return engine_->Full() && (has_value || engine_->TakesNothing());
@@ -290,6 +294,10 @@ class Replica {
   void CountSinceFlush(const KeyRef& key, const Object* object);
   void CountHint(const Position& place, size_t bytes_before, size_t bytes_after);
   bool PastBounds(const Object& next, size_t siblings_before, size_t bytes_before) const;
+  // Empties the values that are surely dead. Returns whether there were any.
+  bool EmptyDead(Object* object, const View& view) const {
+    return DropDeadBytes(object, {knows_time_ ? view.wall_ms : 0, view.flushed_before});
+  }
   void NoteMany(const KeyRef& key, const Object& next);
   bool IsStale(const Position& place, const RecordView& record) const;
   // The merge of a cache: the later of two versions replaces the other whole.
@@ -310,6 +318,7 @@ class Replica {
   ReapedVersions reaped_;
   ValuesSinceFlush since_flush_;
   uint64_t expiring_stored_ = 0;
+  bool knows_time_ = true;
   bool notes_changes_ = false;
   std::vector<KeyChange> changes_;
   std::vector<Position> set_aside_;

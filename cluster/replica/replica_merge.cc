@@ -61,7 +61,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
       current.object.context.empty() && !current.object.elements && !incoming.elements;
   Object& merged = is_all ? incoming : current.object;
   if (!is_all) MergeInto(&merged, std::move(incoming));
-  if (DropDeadBytes(&merged, view) || !is_all) encoded = {};
+  if (EmptyDead(&merged, view) || !is_all) encoded = {};
   const uint64_t hash = VersionHash(key.position, merged);
   if (hash == current.hash && mark == current.mark) {
     return VersionHead{hash, current.sequence, current.record_bytes};

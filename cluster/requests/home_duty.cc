@@ -56,11 +56,13 @@ void HomeDuty::Tell(const Turn& turn) {
 }
 
 // Whether every live peer has pinged this node. The answer tells the peer that this node lives.
+// If a peer lives, this node must also know the time. Otherwise a program could take a key for
+// expired, and overwrite it.
 bool HomeDuty::HasHeardAll() const {
   return std::all_of(
       context_->state->members.begin(), context_->state->members.end(), [&](const Member& member) {
         return member.id == context_->self() || !context_->liveness.IsAlive(member.id) ||
-               Contains(askers_, member.id);
+               (Contains(askers_, member.id) && context_->ring_clock.is_known());
       });
 }
 

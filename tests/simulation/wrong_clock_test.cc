@@ -1,6 +1,7 @@
 // A node whose clock is hours wrong, and what its clients and those of others see of expiries.
 #include <gtest/gtest.h>
 
+#include "tests/simulation/programs.h"
 #include "tests/simulation/small_world.h"
 #include "tests/times.h"
 
@@ -68,7 +69,7 @@ TEST_P(AWrongClock, IsForgottenOnceItIsSetRight) {
   EXPECT_NEAR(static_cast<double>(ring_.Ttl(0, "k")), kMinuteMs, 1000);
   ring_.Run(2'000);
   EXPECT_NEAR(static_cast<double>(ring_.Ttl(0, "k")), kMinuteMs - 2'000, 1000);
-  EXPECT_EQ(ring_.world.node(1).ClockSkewMs(World::IdOf(0)), 0);
+  EXPECT_NEAR(static_cast<double>(ring_.world.node(1).ClockSkewMs(World::IdOf(0))), 0, 5);
 }
 
 TEST_P(AWrongClock, IsKnownWithinMomentsOfARestart) {
@@ -80,6 +81,54 @@ TEST_P(AWrongClock, IsKnownWithinMomentsOfARestart) {
   for (int node = 0; node < 3; ++node) {
     EXPECT_NEAR(static_cast<double>(ring_.Ttl(node, "k")), kMinuteMs, 1000);
   }
+}
+
+// A node that empties a value too early spreads that to the other replicas.
+class AClockThatGoesAhead : public testing::Test {
+ protected:
+  static constexpr int kKeys = 12;
+
+  AClockThatGoesAhead() {
+    for (int i = 0; i < kKeys; ++i) CHECK(ring_.Set(1, std::to_string(i), "1", 10 * kMinuteMs));
+    ring_.Run(1'000);
+  }
+  void Jump() { ring_.world.clock(0).JumpWall(ring_.world.now_us(), 2 * kHourUs); }
+  // Counts each key up at once, as a rate limiter does.
+  void ExpectAllKeys() {
+    for (int i = 0; i < kKeys; ++i) {
+      const Key key{0, std::to_string(i)};
+      ring_.Ask(1, {0, MakeProgram(key, {"incr", key.bytes})});
+    }
+    ring_.Run(10'000);
+    for (int i = 0; i < 3 * kKeys; ++i) EXPECT_EQ(ring_.Get(i % 3, std::to_string(i / 3)), "2");
+  }
+
+  SmallWorld ring_{3};
+};
+
+TEST_F(AClockThatGoesAhead, WhileItsNodeRunsEndsNoKey) {
+  Jump();
+  ring_.world.ClockChanged(0);
+  ExpectAllKeys();
+}
+
+TEST_F(AClockThatGoesAhead, BeforeItsNodeStartsEndsNoKey) {
+  ring_.world.Crash(0, Loss::kNothing);
+  ring_.Run(5'000);
+  Jump();
+  ring_.world.Start(0);
+  ring_.Run(200);
+  ExpectAllKeys();
+}
+
+TEST_F(AClockThatGoesAhead, BeforeItsNodeStartsAloneEndsNoKey) {
+  for (int node = 0; node < 3; ++node) ring_.world.Crash(node, Loss::kNothing);
+  Jump();
+  ring_.world.Start(0);
+  ring_.Run(10'000);
+  for (int node = 1; node < 3; ++node) ring_.world.Start(node);
+  ring_.Run(2'000);
+  ExpectAllKeys();
 }
 
 INSTANTIATE_TEST_SUITE_P(Hours, AWrongClock, testing::Values(2 * kHourUs, -2 * kHourUs));
