@@ -64,11 +64,18 @@ struct ProgramSettings {
   int64_t busy_reply_threshold_ms = 5000;
   bool notes_uses = false;   // the engine knows when a key was used
   bool counts_uses = false;  // and how often: the policy is an LFU one
+  bool in_memory = false;    // the engine has no disk
   // A program may do this much work in one piece (base/work_meter.h). A longer one runs in slices.
   uint64_t inline_work = 5'000'000;
   uint64_t slice_work = 1'000'000;
   ScriptEngine* scripts = nullptr;  // of the node; without one there are no scripts
 };
+
+// The error for a write without room. These are Redis's texts, because clients recognize them.
+constexpr std::string_view NoRoomError(bool in_memory) {
+  return in_memory ? "OOM command not allowed when used memory > 'maxmemory'."
+                   : "MISCONF Errors writing to the disk: No space left on device";
+}
 
 // A message to subscribers of keyspace events.
 struct KeyspaceEvent {
@@ -165,6 +172,10 @@ class Execution {
   bool Affords(uint64_t work) { return meter()->Affords(work); }
   // A long loop spends its work here. Collections do that by themselves.
   WorkMeter* meter() const { return workspace_->meter(); }
+  // Whether the engine is full. A call that has begun to write may finish, as in Redis.
+  bool lacks_room() const {
+    return workspace_->room() != Workspace::Room::kEnough && workspace_->CountTouched() == 0;
+  }
 
   // --- waiting, for commands with kBlocking ---
   // Whether the client may wait. Not in an EXEC: there the program answers that it found nothing.

@@ -137,9 +137,8 @@ Bytes CallBatch::TakeCall() {
 bool NeedsRoom(std::string_view call) { return (Reader(call).Byte() & kNeedsRoom) != 0; }
 
 void EncodeCall(const ProgramCall& call, std::string* out) {
-  const bool needs_room = std::any_of(
-      call.commands.begin(), call.commands.end(),
-      [](const ProgramCall::Command& command) { return (command.row->flags & kDenyOom) != 0; });
+  const auto grows = [](const auto& command) { return (command.row->flags & kDenyOom) != 0; };
+  const bool needs_room = call.needs_room || std::ranges::any_of(call.commands, grows);
   const int flags = (call.resp == Resp::k3 ? kResp3 : 0) | (call.wants_events ? kWantsEvents : 0) |
                     (call.transaction ? kTransaction : 0) | (needs_room ? kNeedsRoom : 0) |
                     (call.may_wait ? kMayWait : 0) | (call.has_waited ? kHasWaited : 0) |
@@ -254,7 +253,8 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
                                    .may_wait = call.may_wait,
                                    .has_waited = call.has_waited,
                                    .source = &call.source};
-  workspace->Begin(MayFail(call));
+  const bool takes_nothing = workspace->room() == Workspace::Room::kNone;
+  workspace->Begin(takes_nothing || MayFail(call));
   if (call.is_batch) *workspace->meter() = {};
   const bool changed = std::any_of(
       call.watched.begin(), call.watched.end(),
@@ -285,6 +285,9 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
     workspace->meter()->Spend(end - (outcome->ends.empty() ? 0 : outcome->ends.back()));
     outcome->ends.push_back(end);
     if (end > kMostMovedBytes) refusal = kReadsTooMuch;
+  }
+  if (takes_nothing) {
+    workspace->ForEachWritten([&](const auto*) { refusal = NoRoomError(settings.in_memory); });
   }
   if (!refusal.empty()) workspace->TakeMissing();  // more keys would not make it smaller
   const bool runs_again = workspace->misses() || workspace->needs_slices();

@@ -37,6 +37,7 @@ struct ProgramCall {
   bool is_batch = false;    // a transaction that CallBatch has made
   bool may_wait = false;    // Execution::may_wait; not with an EXEC
   bool has_waited = false;  // Execution::has_waited
+  bool needs_room = false;  // whatever its commands are; only for EncodeCall
   std::vector<Watched> watched;
   absl::InlinedVector<Command, 1> commands;
   Bytes source;  // of a large call: its encoding, which the words point into

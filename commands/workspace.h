@@ -76,6 +76,11 @@ class Workspace {
   using Minter = std::function<Events(const Entry& entry)>;
   void set_minter(Minter minter) { minter_ = std::move(minter); }
 
+  // What the node's engine still takes.
+  enum class Room : uint8_t { kEnough, kForRemovals, kNone };
+  void set_room(Room room) { room_ = room; }
+  Room room() const { return room_; }
+
   // For commands that choose by chance: seeded by the node.
   void Seed(uint64_t seed) { chance_ = Random(seed); }
   Random* chance() { return &chance_; }
@@ -142,6 +147,7 @@ class Workspace {
   uint64_t program_ = 0;  // a mark begins a new one
   uint64_t begun_ = 0;    // `program_` at the last Begin
   bool may_fail_ = true;
+  Room room_ = Room::kEnough;
   Minter minter_;
   Loader loader_;
   WorkMeter meter_;

@@ -41,6 +41,8 @@ class FullDiskTest(unittest.TestCase):
         nodes.start()
         taken = set()
         with node.connect() as connection:
+            connection.call("RPUSH", "list", *range(10))
+            connection.call("PFADD", "log", "a")
             disk.fill()
             for number in range(20000):
                 key = "k%d" % number
@@ -50,6 +52,7 @@ class FullDiskTest(unittest.TestCase):
                     break
                 taken.add(key)
             self.assertIsInstance(reply, cluster.ReplyError, "never full")
+            self.check_programs(connection)
             # Deletions go on until the log is full, too. More of both changes nothing.
             for _ in range(3):
                 for key in sorted(taken)[:500]:
@@ -65,6 +68,7 @@ class FullDiskTest(unittest.TestCase):
             with node.connect() as connection:
                 self.check(connection, taken)
                 self.refused(connection, "SET", "new", "v")
+                self.check_programs(connection)
             self.assertEqual(node.stop(), 0)
         node.start()
         nodes.wait_ready()
@@ -82,8 +86,19 @@ class FullDiskTest(unittest.TestCase):
         with open(node.options["logfile"], encoding="utf-8") as log:
             return log.read()
 
+    def check_programs(self, connection):
+        self.refused(connection, "COPY", "list", "another slot")
+        self.refused(connection, "EVAL", "return redis.call('set', KEYS[1], 'v')", 1, "new")
+        self.assertEqual(connection.call("PFCOUNT", "log"), 1)
+        # A pop is taken while the log has room. Neither it nor a later read waits for room.
+        length = connection.call("LLEN", "list")
+        popped = connection.ask("LPOP", "list")
+        self.assertRegex(str(popped), "^b'|^MISCONF")
+        self.assertEqual(connection.call("EVAL", "return redis.call('llen', KEYS[1])", 1, "list"),
+                         length - isinstance(popped, bytes))
+
     def check(self, connection, keys):
-        self.assertEqual(connection.call("DBSIZE"), len(keys))
+        self.assertEqual(connection.call("DBSIZE"), len(keys) + len(["list", "log"]))
         for key in sorted(keys)[::50]:
             self.assertIsNotNone(connection.call("GET", key), key)
 

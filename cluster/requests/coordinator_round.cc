@@ -21,6 +21,11 @@ bool WroteSeveralKeys(Workspace* workspace) {
   return keys > 1;
 }
 
+Workspace::Room RoomIn(const StorageEngine& engine) {
+  if (!engine.Full()) return Workspace::Room::kEnough;
+  return engine.TakesNothing() ? Workspace::Room::kNone : Workspace::Room::kForRemovals;
+}
+
 // A script's log lines go to the log of the node that runs it.
 void LogScripts(const Turn& turn, ProgramOutcome* outcome) {
   for (auto& [level, text] : std::exchange(outcome->logged, {})) {
@@ -322,6 +327,7 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
   }
   std::vector<StoredVersion> versions;
   if (!LoadKeys(turn, op, &versions)) return;
+  round.workspace.set_room(RoomIn(*context_->replica.engine()));
   if (round.IsLong() && !Slices(this, turn, op).TakeResults(versions)) return;
   round.workspace.set_minter([&](const Workspace::Entry& entry) {
     const uint64_t mark = versions[entry.number].mark;

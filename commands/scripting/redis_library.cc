@@ -78,6 +78,9 @@ void RedisLibrary::RunCommand(ScriptEngine* engine, std::span<const std::string_
   }
   if (allowed && row->action.program != nullptr) {
     Execution& x = *running.x;
+    if ((row->flags & kDenyOom) != 0 && !running.allows_oom && x.lacks_room()) {
+      return reply.Error(NoRoomError(x.settings().in_memory));
+    }
     x.Run(*row, words, running.db, running.resp, &running.reply);
     if (x.misses_keys()) engine->Stop("ERR the script needs another key");
     return;

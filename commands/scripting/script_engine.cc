@@ -62,8 +62,9 @@ Result<void> ReadHeader(std::string_view* text, Script* script) {
     for (const std::string_view flag : WordsIn(parts[i].substr(kOption.size()), ',')) {
       if (flag == "no-writes") {
         script->only_reads = true;
-      } else if (flag != "allow-oom" && flag != "allow-stale" && flag != "no-cluster" &&
-                 flag != "allow-cross-slot-keys") {
+      } else if (flag == "allow-oom") {
+        script->allows_oom = true;
+      } else if (flag != "allow-stale" && flag != "no-cluster" && flag != "allow-cross-slot-keys") {
         return refuse("ERR Unexpected flag in script shebang: ", flag);
       }
     }
@@ -303,6 +304,7 @@ void ScriptEngine::Run(Execution& x, const Script& script, const Request& reques
   running.text = script.text;
   running.place = script.function;
   running.only_reads = request.only_reads || script.only_reads;
+  running.allows_oom = script.allows_oom;
   PushWords(request.keys);
   sandbox_->SetGlobal("KEYS");
   PushWords(request.arguments);
@@ -319,6 +321,7 @@ void ScriptEngine::Call(Execution& x, const FunctionLibrary& library,
   running.place = function.place;
   running.arguments = 2;
   running.only_reads = request.only_reads || function.only_reads();
+  running.allows_oom = std::ranges::count(function.flags, "allow-oom") > 0;
   for (const char* const name : {"KEYS", "ARGV"}) {
     lua_pushnil(sandbox_->lua());
     sandbox_->SetGlobal(name);

@@ -31,6 +31,7 @@ struct Script {
   std::string sha;  // 40 lowercase hex digits
   std::string text;
   bool only_reads = false;  // it says "#!lua flags=no-writes"
+  bool allows_oom = false;  // it may write although the engine is full
   int function = 0;         // its place in the registry
 };
 
@@ -82,6 +83,7 @@ class ScriptEngine {
     int arguments = 0;  // on the stack
     uint32_t db = 0;
     bool only_reads = false;
+    bool allows_oom = false;
     FunctionLibrary* library = nullptr;  // receives the registered functions
     Resp resp = Resp::k2;                // the version of the replies that the script gets
     bool stopped = false;                // nothing that it does has an effect any more

@@ -60,6 +60,7 @@ void CountOne(Execution& x) {
   if (!old->newest) return x.reply().Integer(0);
   const uint64_t count = EstimateCount(all.registers);
   x.reply().Integer(static_cast<int64_t>(count));
+  if (x.lacks_room()) return;
   std::string bytes(old->newest->bytes);
   if (old->several) bytes = EncodeHyperLogLog(all.registers, all.dense, UINT64_MAX, 0);
   KeepCount(&bytes, count);

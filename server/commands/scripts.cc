@@ -116,6 +116,10 @@ void Store(Call& call, const Script& script) {
   state.sha = script.sha;
   if (IsStored(call, script)) return then(call);
   call.Start(StoreOf(call, script), [](Call& stored, Answer& answer) {
+    // A full ring still runs the text of an EVAL.
+    const auto* const status = std::get_if<Status>(&answer.result);
+    const bool is_full = status != nullptr && status->code == ErrorCode::kFull;
+    if (is_full && stored.StateAs<ScriptState>().sends_text) return then(stored);
     if (stored.Expect<PutAnswer>(answer) == nullptr) return;
     // The engine may have dropped the script meanwhile.
     const Script* const known = ScriptsOf(stored).Find(stored.StateAs<ScriptState>().sha);

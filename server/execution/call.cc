@@ -156,11 +156,8 @@ void Call::ReplyFailure(const Answer& answer) {
     case ErrorCode::kBusy: return Error("BUSY " + status->message);
     case ErrorCode::kBadContext: return Error("BADCONTEXT " + status->message);
     case ErrorCode::kFull:
-      // Use Redis's error texts, because clients recognize them.
-      return server_->options.engine == EngineKind::kMemory
-                 ? Error("OOM command not allowed when used memory > 'maxmemory'.")
-                 : Error("MISCONF Errors writing to the disk: No space left on device: " +
-                         status->message);
+      if (server_->options.engine == EngineKind::kMemory) return Error(NoRoomError(true));
+      return Error(std::string(NoRoomError(false)) + ": " + status->message);
     case ErrorCode::kInvalid:
     case ErrorCode::kCorrupt:
     case ErrorCode::kDamaged:

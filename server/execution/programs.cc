@@ -76,6 +76,7 @@ ProgramOperation Overwrite(Call& call, Workspace::Entry& entry) {
       changes ? Rope(EncodeChanges(entry.events->delta, static_cast<ElementKind>(entry.type())))
               : EncodeCopies(std::exchange(entry.versions, {}));
   ProgramCall program;
+  program.needs_room = (call.command().flags & kDenyOom) != 0;
   program.commands.push_back({entry.key.db, &row, {row.name, entry.key.bytes, {}}});
   std::string bytes;
   EncodeCall(program, what, &bytes);
