@@ -8,6 +8,8 @@ namespace cartwheel {
 namespace {
 
 constexpr int64_t kFollowMs = 250;  // a correction is renewed when it is this far off
+// A live peer may never give a useful answer: it is far away, or its clock was never set.
+constexpr int64_t kPatienceUs = 5'000'000;
 // A machine without a battery for its clock starts in 1970: its clock was not set yet.
 constexpr int64_t kFirstSetMs = 1'577'836'800'000;  // 2020
 constexpr int64_t kLastSetMs = int64_t{1} << 45;    // in the year 3084
@@ -44,10 +46,13 @@ bool RingClock::NoticeJump(const Now& now) {
   const bool jumped = !offset_ || Jumped(now);
   if (jumped) {
     clocks_.clear();
+    asked_us_ = now.mono_us;
     median_ms_ = correction_ms_ = Correct({now.mono_us, now.own_wall_ms()}).correction_ms;
   }
   offset_ = OffsetOf(now);
   is_set_ = IsSet(now.own_wall_ms());
+  is_early_ = now.own_wall_ms() < kFirstSetMs;
+  awaits_all_ = now.mono_us - asked_us_ < kPatienceUs;
   return jumped;
 }
 
@@ -56,7 +61,8 @@ bool RingClock::Judge(std::span<const NodeId> members, size_t live) {
     return !std::binary_search(members.begin(), members.end(), clock.node);
   });
   is_alone_ = members.size() <= 1;
-  if (!is_alone_ && clocks_.size() < std::clamp<size_t>(live, 1, kEnoughClocks)) return false;
+  const size_t awaited = awaits_all_ ? std::clamp<size_t>(live, 1, kEnoughClocks) : 1;
+  if (!is_alone_ && clocks_.size() < awaited) return false;
   follows_peers_ = !is_alone_;
   std::vector<int64_t> ahead;
   if (is_set_ || clocks_.empty()) ahead.push_back(0);

@@ -41,8 +41,8 @@ class RingClock {
   // correction changed.
   bool Judge(std::span<const NodeId> members, size_t live);
 
-  // False until the peers have confirmed or corrected this machine's clock. It may be hours wrong.
-  bool is_known() const { return is_alone_ || follows_peers_; }
+  // Whether this machine's clock may be hours ahead, and no peer has told this node yet.
+  bool may_be_ahead() const { return !is_alone_ && !follows_peers_ && !is_early_; }
   // Whether Correct goes by the median.
   bool corrects() const { return correction_ms_ != 0; }
   // How far a peer's clock is ahead of the median; nothing while it was not heard.
@@ -65,6 +65,9 @@ class RingClock {
   int64_t median_ms_ = 0;          // ahead of this machine's clock
   int64_t correction_ms_ = 0;      // what Correct adds
   int64_t judged_ms_ = 0;          // the correction after the last Judge
+  int64_t asked_us_ = 0;           // the start, or the last jump
+  bool awaits_all_ = true;         // that was only moments ago
+  bool is_early_ = false;          // this machine's wall clock shows a date long past
   bool is_alone_ = false;          // the ring has no other member
   bool follows_peers_ = false;     // the peers' clocks have counted in a median
 };

@@ -28,7 +28,7 @@ void Node::Parts::JudgeClock(const Turn& turn) {
     return member != context.self() && context.liveness.IsAlive(member);
   });
   const bool changed = context.ring_clock.Judge(members, static_cast<size_t>(live));
-  context.replica.set_knows_time(context.ring_clock.is_known());
+  context.replica.set_knows_time(!context.ring_clock.may_be_ahead());
   if (!changed) return;
   const Member& self = context.options.self;
   const std::string name =

@@ -171,7 +171,7 @@ void Node::Parts::Dispatch(const Turn& turn, const MemoryReady& ready) {
 
 void Node::Parts::Dispatch(const Turn& turn, const LinkUp& link) {
   coordinator.ForgetCompared();
-  if (membership.ready() && !context.ring_clock.is_known()) {
+  if (membership.ready() && context.ring_clock.may_be_ahead()) {
     turn.Request(link.peer, MakePing(turn.now));
   }
 }

@@ -62,7 +62,7 @@ bool HomeDuty::HasHeardAll() const {
   return std::all_of(
       context_->state->members.begin(), context_->state->members.end(), [&](const Member& member) {
         return member.id == context_->self() || !context_->liveness.IsAlive(member.id) ||
-               (Contains(askers_, member.id) && context_->ring_clock.is_known());
+               (Contains(askers_, member.id) && context_->replica.knows_time());
       });
 }
 

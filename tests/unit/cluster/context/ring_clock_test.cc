@@ -95,6 +95,23 @@ TEST_F(RingClockTest, AllWhoLiveAreAwaited) {
   EXPECT_EQ(ErrorWith(0), 0);
 }
 
+TEST_F(RingClockTest, APeerWithoutAUsefulAnswerIsNotAwaitedForEver) {
+  HearAll(kHourMs, {0, -kWallMs});
+  EXPECT_TRUE(clock_.may_be_ahead());
+  for (int i = 0; i < 10; ++i) HearAll(kHourMs, {0, -kWallMs});
+  EXPECT_FALSE(clock_.may_be_ahead());
+  EXPECT_NEAR(ErrorWith(kHourMs), 0, 5);
+}
+
+TEST_F(RingClockTest, AJumpDoesNotMoveTheRingsTime) {
+  HearAll(0, {0, 0});
+  EXPECT_EQ(ErrorWith(kHourMs), 0);
+  EXPECT_TRUE(clock_.NoticeJump(clock_.Correct(Own(kHourMs))));
+  const NodeId members[] = {1, 2, 3};
+  clock_.Judge(members, 0);
+  EXPECT_EQ(ErrorWith(kHourMs), 0) << "although nobody answers";
+}
+
 TEST_F(RingClockTest, OfTwoClocksTheEarlierCounts) {
   HearAll(kHourMs, {0});
   EXPECT_NEAR(ErrorWith(kHourMs), 0, 5);

@@ -93,6 +93,17 @@ TEST_F(HomeDutyTest, WhoReturnsBeginsWhenTheOthersHaveFinished) {
   EXPECT_GT(sent_[ConfirmRequest::kType], 0);
 }
 
+TEST_F(HomeDutyTest, WhoReturnsFirstLearnsTheTime) {
+  duty_.emplace(&context_, &coordinator_, true);
+  context_.replica.set_knows_time(false);
+  HearAll();
+  Tick(100 * kMs);
+  EXPECT_NE(context_.HomeOf(SlotOf(key_)), kSelf);
+  context_.replica.set_knows_time(true);
+  Tick(200 * kMs);
+  EXPECT_EQ(context_.HomeOf(SlotOf(key_)), kSelf);
+}
+
 TEST_F(HomeDutyTest, WhoReturnsWaitsForNobodyForEver) {
   duty_.emplace(&context_, &coordinator_, true);
   Tick(kMs);
