@@ -1,5 +1,5 @@
-# The simulator (docs/testing.md, "The simulator"): a library, the program
-# cartwheel-sim in the build root, the tests of its own parts, and runs of it as tests.
+# The simulator (docs/testing.md, "The simulator"). This builds a library, the program cartwheel-sim
+# in the build root, and the tests of the simulator's parts. It also adds runs as tests.
 file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(FILTER simulation_sources EXCLUDE REGEX "(main|_test)\\.cc$")
 add_library(simulation STATIC ${simulation_sources})
@@ -21,7 +21,7 @@ use_googletest(unit_simulation)
 add_test(NAME unit_simulation COMMAND unit_simulation)
 set_tests_properties(unit_simulation PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)
 
-# The runs themselves, in halves that run side by side: fewer seeds where the build is slow.
+# The runs, in two halves that run side by side. A slow build plays fewer seeds.
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   set(simulation_seeds 100)
 else()
@@ -38,7 +38,7 @@ add_test(NAME simulation_repeats
 add_test(NAME simulation_ring_matrix
          COMMAND cartwheel-sim --seed 200000 --matrix 1 --seconds 60)
 set(simulation_tests simulation simulation_second_half simulation_three_nodes simulation_repeats simulation_ring_matrix)
-# Broken on purpose: a run that finds nothing in 50 seeds fails.
+# Mutants are broken on purpose. A run fails if it finds nothing in 50 seeds.
 foreach(mutant ack-before-stored newest-sibling-wins sibling-lost control-forgotten
         nothing-repaired half-a-batch not-confirmed nobody-called)
   add_test(NAME simulation_finds_${mutant} COMMAND cartwheel-sim --mutant ${mutant} --seeds 50)
@@ -50,7 +50,7 @@ foreach(mutant eviction-unnoted tombstone-forgotten misses-untold)
   add_test(NAME simulation_finds_${mutant} COMMAND cartwheel-sim --cache --mutant ${mutant} --seeds 300)
   list(APPEND simulation_tests simulation_finds_${mutant})
 endforeach()
-# It shows only where two sides have written the same keys.
+# This mutant shows only when two sides have written the same keys.
 add_test(NAME simulation_finds_times-apart
          COMMAND cartwheel-sim --mutant times-apart --faults two-way-cut --seeds 150)
 list(APPEND simulation_tests simulation_finds_times-apart)

@@ -151,7 +151,7 @@ bool Carts::MayEnd(size_t cart) const {
          });
 }
 
-// Nobody tells whether it will still happen.
+// The operation's outcome is unknown, and it may still run.
 void Carts::NoteUnknown(const Asked& asked) {
   Cart& cart = carts_[asked.cart];
   const int64_t until_us = world_->now_us() + kLongestLifeUs;
@@ -169,7 +169,7 @@ bool Carts::OnAnswer(int node, const Answer& answer) {
     const View view{world_->NowOf(node).wall_ms, 0};
     Check(carts_[asked.cart], read->object, view, answer.sloppy ? 0 : asked.began_us);
   } else if (const auto* program = std::get_if<ProgramAnswer>(&answer.result)) {
-    // What was minted before a loss may be gone, whenever it was acknowledged.
+    // A write minted before a loss may be gone, whenever it was acknowledged.
     if (asked.began_us > lost_us_) {
       TakeReply(asked, !answer.sloppy, program->outcome.reply);
     } else {
@@ -200,7 +200,7 @@ void Carts::TakeReply(const Asked& asked, bool sure, std::string_view reply) {
     return;
   }
   if (sure && asked.what == What::kSum) cart.sums.push_back(now_us);
-  // With 0 there was nothing to end.
+  // A reply of 0 means that there was nothing to end.
   if (!sure || asked.what == What::kSum || TextOf(reply) == "0") return;
   if (asked.what == What::kRemove) {
     Item& item = cart.items[asked.item];

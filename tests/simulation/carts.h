@@ -1,12 +1,11 @@
-// Carts: clients of a simulation that use hashes, sets and sorted sets, and what must be true of
-// these:
-//   - an element whose addition was acknowledged is there until somebody tries to end it;
-//   - an element that somebody has removed does not come back, unless it is added again;
-//   - an element that nobody added is never there, and each has the value that it was added with;
-//   - a sum that only HINCRBYs and ZINCRBYs write contains each acknowledged one, and none twice;
-//   - the order by score holds the same elements;
-//   - an expiry ends the elements that were there, and no element before its time or after it.
-// Some carts are deleted as a whole, or overwritten by another type, and some expire.
+// Carts: simulated clients that use hashes, sets and sorted sets. They check these rules:
+//   - After an acknowledged addition, the element stays until a client tries to end it.
+//   - A removed element does not come back, unless a client adds it again.
+//   - A cart holds only elements that clients added, each with the value that it was added with.
+//   - If only HINCRBYs and ZINCRBYs write a sum, it has each acknowledged one, and none twice.
+//   - The order by score holds the same elements.
+//   - An expiry ends the elements that were there. No element ends too early or too late.
+// Clients delete some carts as a whole, or overwrite them with another type. Some carts expire.
 #pragma once
 
 #include <cstdint>
@@ -27,17 +26,17 @@ class Carts {
 
   void Begin();
   void Stop() { going_ = false; }
-  // False if the answer is for somebody else.
+  // Returns false if the answer is for another client.
   bool OnAnswer(int node, const Answer& answer);
   void OnNodeDown(int node);
-  // Disks lose what they have not synced: what was acknowledged since then may be gone.
+  // Disks lose their unsynced data. Writes acknowledged since `since_us` may be gone.
   void Lost(int64_t since_us);
 
   // Whether the record is that of a cart.
   static bool Owns(std::string_view image);
   size_t key_count() const { return carts_.size(); }
   const Key& key(size_t cart) const { return carts_[cart].key; }
-  // What a cart is at the end, after all replicas were found equal.
+  // Checks a cart's final state. Call it after all replicas were found equal.
   void Final(size_t cart, const Object& object);
   bool pending() const { return !asked_.empty(); }
   const std::optional<std::string>& failure() const { return failure_; }
@@ -46,20 +45,20 @@ class Carts {
   static constexpr int64_t kNever = INT64_MAX;
 
   enum class Use : uint8_t { kExact, kDeleted, kExpiring };
-  // A write is sure if nodes that every read meets have acknowledged it.
+  // A write is "sure" if the nodes that acknowledged it overlap with every read quorum.
   struct Item {
     std::string value;
     int adds = 0;
     int unsure_adds = 0;
     int unanswered_removals = 0;
-    int64_t asked_us = 0;              // the last addition
-    int64_t acknowledged_us = kNever;  // the same, sure or not
+    int64_t asked_us = 0;              // when a client last asked to add it
+    int64_t acknowledged_us = kNever;  // when that addition was acknowledged, sure or not
     int64_t added_us = kNever;         // the same, if it is sure
     bool may_have_ended = false;
     int64_t removed_us = kNever;  // by a sure write
     bool expires = false;         // a sure PEXPIREAT has found it
 
-    // Whether a sure program that began then has seen all its additions.
+    // Whether a sure program that began at `us` has seen all additions of this item.
     bool IsKnownAt(int64_t us) const { return unsure_adds == 0 && added_us < us; }
   };
   // A PEXPIREAT. It deletes the cart if it runs after its deadline.
@@ -72,7 +71,7 @@ class Carts {
     ElementKind kind;
     Use use;
     std::map<std::string, Item> items;
-    int64_t unknown_until_us = 0;  // something that may end all of it is still under way
+    int64_t unknown_until_us = 0;  // until then a pending command may end the whole cart
     uint64_t sums_asked = 0;
     std::vector<int64_t> sums;  // when each was acknowledged
     std::vector<Expiry> expiries = {};
@@ -100,7 +99,8 @@ class Carts {
   bool ClocksJumped() const { return world_->hits().Of(FaultKind::kClockJump) > 0; }
   bool MayHaveExpired(const Cart& cart, const Item& item) const;
   bool AllExpiriesAreOver(const Cart& cart) const;
-  // `began_us`: sure writes before then must be seen. kNever: all acknowledged additions, too.
+  // The object must show the sure writes from before `began_us`. With kNever, it must also show all
+  // acknowledged additions.
   void Check(const Cart& cart, const Object& object, const View& view, int64_t began_us);
   void Fail(const Cart& cart, const std::string& what);
 

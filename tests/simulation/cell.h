@@ -1,5 +1,5 @@
-// Cell: one cell of the matrix of ring changes and faults. Again and again the ring changes in one
-// way, and while it is in motion one fault strikes a node in one role. Nothing else goes wrong.
+// Cell: one cell of the matrix of ring changes and faults. The ring repeats one kind of change.
+// During each change, one fault strikes a node in one role. Nothing else goes wrong.
 #pragma once
 
 #include <array>

@@ -197,8 +197,8 @@ void Checker::EndPut(const Operation& op, const PutAnswer& answer, int64_t now_u
     return;
   }
   if (plain) {
-    // Several: a write that was minted twice, of which one was stored W times. Its answer does not
-    // say which.
+    // If there are several versions, the write was minted twice, and one version was stored W
+    // times. The answer does not say which.
     const bool only = found.size() == 1;
     if (only || state.versions[found.front()].bytes_hash == op.bytes_hash) {
       Acknowledge(&state, found.front(), now_us, op.sloppy, only);
@@ -245,7 +245,8 @@ void Checker::EndDelete(const Operation& op, const DeleteAnswer& answer, int64_t
     Acknowledge(&state, found.front(), now_us, op.sloppy);
   } else {
     if (state.versions[found.back()].minted_us <= lost_us_) return;
-    // One of them is this delete's: it covers at least what all of them cover, but not itself.
+    // One of the versions belongs to this delete. So the delete covers every other version that all
+    // of them cover.
     for (const size_t index : found) state.versions[index].may_be_acknowledged = true;
     Cover(&state, now_us, op.sloppy, [&](size_t other) {
       const bool is_one = std::find(found.begin(), found.end(), other) != found.end();
@@ -301,8 +302,8 @@ void Checker::OnDrop(const Position& position, std::string_view image, int64_t n
     version.dropped = version.acknowledged = version.covers = true;
     version.acknowledged_us = std::min(version.acknowledged_us, now_us);
     version.sloppy = false;
-    // Those of a RENAME came with one write: each covers what that replaced, but not another of
-    // them.
+    // The siblings of a RENAME came with one write. Each covers the versions that this write
+    // replaced, but they do not cover each other.
     Cover(&state, now_us, false, [&](size_t other) {
       const Dot& dot = state.versions[other].sibling.dot;
       return other != known->second && version.cover.Contains(dot) &&
@@ -319,7 +320,7 @@ void Checker::OnPrune(const Position& position, std::string_view image) {
   if (it != key_by_position_.end()) Forget(&keys_[it->second], object->context);
 }
 
-// Reads know no more what a copy had seen; whether it had a right to is for Final.
+// Reads no longer know the dots that a copy had seen. Final checks whether forgetting was right.
 void Checker::Forget(KeyState* state, const CausalContext& context) {
   std::erase_if(state->unseen_acknowledged,
                 [&](size_t other) { return Knows(*state, context, state->versions[other]); });
@@ -334,7 +335,7 @@ void Checker::Lost(int64_t since_us, int64_t now_us) {
     const auto is_lost = [&](const Version& version) {
       if (version.dropped) return false;
       if (version.acknowledged) return version.acknowledged_us >= since_us;
-      // One of several that an acknowledged delete may be was minted a little before its answer.
+      // A candidate for an acknowledged delete was minted shortly before the answer.
       return version.may_be_acknowledged && version.minted_us >= since_us - kLongestAnswerUs;
     };
     if (std::none_of(state.versions.begin(), state.versions.end(), is_lost)) continue;
@@ -348,7 +349,7 @@ void Checker::Lost(int64_t since_us, int64_t now_us) {
       version.covered_us = version.strictly_covered_us = INT64_MAX;
       state.uncovered.push_back(i);
     }
-    // What only they covered is not covered any more.
+    // A version that only lost writes covered is now uncovered.
     for (size_t i = 0; i < state.versions.size(); ++i) {
       const Version& version = state.versions[i];
       if (version.acknowledged) Cover(&state, i, version.acknowledged_us);
@@ -404,14 +405,14 @@ void Checker::Final(size_t key, const Object& object) {
     ++counts_.twins_back;
     if (sibling.dot == object.siblings[0].dot) ++counts_.twins_shown;
   }
-  // What was dropped is as if it were there: it covers what it covered.
-  // An INCR without an expiry is dropped, too, when its number ends by that of another sibling.
+  // A dropped version counts as present, so it still covers the same versions. Replicas also drop
+  // an INCR without an expiry, if another sibling's expiry ends its number.
   for (size_t i = 0; i < state.versions.size(); ++i) {
     const Version& version = state.versions[i];
     const bool counts = version.acknowledged || version.may_be_acknowledged;
     if (version.dropped || (counts && MayBeDropped(version.sibling))) mark_safe(i);
   }
-  // A write covers what was minted before it, so one pass from the newest nearly always is enough.
+  // A write covers only earlier versions, so one pass from the newest is nearly always enough.
   for (bool changed = true; changed;) {
     changed = false;
     for (size_t i = state.versions.size(); i-- > 0;) {

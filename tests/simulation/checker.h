@@ -1,23 +1,24 @@
-// Checker: what must be true of a run, whatever happened. It hears of every client operation, every
-// image that any replica stores, and at the end of the copies that are left. Every version's dot is
-// in one map from the moment it is minted, with the context that its write covers, so that each
-// check costs a constant per operation:
-//   - a dot has one value, and is minted by the node it names;
-//   - no value that nobody wrote;
-//   - a DYN.PUT is answered with the context it gave and its own dot, no more;
-//   - what an acknowledged write covered is not read again and is not there at the end;
-//   - an acknowledged write that nothing acknowledged covers is in the context of every later read
-//     (R + W > N, and all who answer either are of the N, and up to date if they lost their tail);
-//   - at the end an acknowledged write is there, or covered by a write that is there or so covered
-//     in turn;
-//   - a number that only INCRs write contains each acknowledged one, and none twice;
-//   - a program has read every write that was acknowledged before it began;
-//   - of keys that EXECs write together, a program that began after the answer of an EXEC sees it,
-//     or a later one, in each of them (checker_programs.cc);
-//   - an EXEC has replaced nothing that its client had not seen when it watched the key;
-//   - every operation is answered by its deadline.
-// What a loss of power may take that was acknowledged is unknown from then on (Lost).
-// The first violation is kept; the run is over then.
+// Checker: checks the rules that hold in every run, whatever the faults. It sees every client
+// operation, every image that a replica stores, and the final copies. One map holds the dot of
+// every minted version, with the context that its write covers. So each check takes constant time
+// per operation. The rules are:
+//   - A dot has one value, and the node that it names is its minter.
+//   - Every value comes from a client's write.
+//   - The answer to a DYN.PUT holds exactly the given context and the put's own dot.
+//   - If an acknowledged write covers a version, later reads and the final copies lack it.
+//   - Every later read has an acknowledged write in its context, unless an acknowledged write
+//     covers it. This needs R + W > N. It also needs all answers to both operations to come from
+//     replicas. A replica that lost its tail must have caught up.
+//   - At the end, an acknowledged write is there, or a chain of covering writes leads to one that
+//     is.
+//   - If only INCRs write a number, it contains each acknowledged one, and none twice.
+//   - A program has read every write that was acknowledged before it began.
+//   - EXECs write some keys together. A program that begins after an EXEC's answer sees that EXEC,
+//     or a later one, in each key (checker_programs.cc).
+//   - An EXEC replaces only versions that its client had seen when it watched the key.
+//   - Every operation gets its answer by its deadline.
+// If a loss of power may take an acknowledged write, that write counts as unknown (see Lost).
+// The checker keeps the first violation, which ends the run.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -40,64 +41,65 @@ namespace cartwheel::sim {
 
 class Checker {
  public:
-  // `tombstones_go`: dead versions may be dropped for good within the run.
+  // `tombstones_go`: replicas may drop dead versions for good within the run.
   explicit Checker(bool tombstones_go) : tombstones_go_(tombstones_go) {}
 
-  // A key that the clients will use; the number of it.
+  // Adds a key that the clients will use, and returns its number.
   size_t AddKey(const Key& key, const Position& position);
 
   // Clients write the key by INCR alone.
   void CountExactly(size_t key) { keys_[key].exact = true; }
 
-  // Programs write these keys only together, each time one value under all of them. They are next
-  // to each other. Some count in `counter` as well.
+  // Programs write these `count` adjacent keys only together, with one value for all of them. Some
+  // of the programs also increment the key `counter`.
   void AddGroup(size_t first, size_t count, size_t counter);
-  // A key that a client watches since it has read it with this context.
+  // A key that a client watches, with the context of the client's read.
   struct Watched {
     size_t key = 0;
     CausalContext read;
   };
-  // Once Final has seen all keys.
+  // Call this after Final has seen all keys.
   void FinalGroups();
 
-  // What a client is about to do. Exactly one End, or Abandoned, for each.
+  // Notes an operation that a client is about to send. Exactly one End or Abandoned must follow.
   void Begin(uint64_t id, size_t key, const ClientOp& op, int64_t now_us, int64_t deadline_us);
-  // `late_us`: how much of the time its node stood still.
+  // `late_us`: how long the operation's node stood still meanwhile.
   void End(uint64_t id, const Answer& answer, int64_t now_us, int64_t late_us);
-  // After Begin: of an EXEC.
+  // Notes the keys that an EXEC watches. Call it after Begin.
   void Watch(uint64_t id, std::vector<Watched> watched) {
     pending_.at(id).watched = std::move(watched);
   }
-  // Its node died: it may or may not have happened.
+  // The operation's node died, so its outcome is unknown.
   void Abandoned(uint64_t id);
 
-  // An image that node stores. `given`: the context of the write that this step mints, if known.
+  // Notes an image that `node` stores. `given`: the context of the write that this step mints, if
+  // known.
   void OnPut(uint64_t node, const Position& position, std::string_view image,
              const CausalContext* given, int64_t now_us);
 
-  // A replica drops its copy for good, for all of them know that it is dead: what was in it is as
-  // good as acknowledged.
+  // A replica drops its copy for good, because all replicas know that it is dead. The versions in
+  // the copy now count as acknowledged.
   void OnDrop(const Position& position, std::string_view image, int64_t now_us);
 
-  // A replica forgets most of its long context, for all of them hold the same.
+  // A replica forgets most of a long context, because all replicas hold the same object.
   void OnPrune(const Position& position, std::string_view image);
 
-  // Disks lose what they have not synced: whatever was acknowledged since then, or is acknowledged
-  // from now on and was minted before, may be gone.
+  // Disks lose their unsynced data. Writes acknowledged since `since_us` may be gone. So may writes
+  // that are minted already and are acknowledged later.
   void Lost(int64_t since_us, int64_t now_us);
 
-  // Until when values whose time is over may be dropped for good, by the clocks of so many replicas
-  // of the key that no vote of all can go without one of them.
+  // `ripe_ms` returns the latest expiry that allows a key's replicas to drop a value for good. It
+  // goes by the clocks of so many replicas that every unanimous vote includes one of them.
   void set_ripe_ms(std::function<int64_t(size_t key)> ripe_ms) { ripe_ms_ = std::move(ripe_ms); }
 
-  // What one key is at the end, after all replicas were found equal.
+  // Checks a key's final state. Call it after all replicas were found equal.
   void Final(size_t key, const Object& object);
 
   bool failed() const { return failure_.has_value(); }
   const std::optional<std::string>& failure() const { return failure_; }
   void Fail(std::string what);
   size_t pending() const { return pending_.size(); }
-  // The ids of what was not answered, for the message.
+  // The ids of the unanswered operations, for the failure message.
   std::vector<uint64_t> Pending() const;
 
   struct Counts {
@@ -107,7 +109,7 @@ class Checker {
     uint64_t reads = 0;
     uint64_t failed_reads = 0;
     uint64_t versions = 0;
-    uint64_t dropped = 0;       // dead versions, by their replicas, since these last started
+    uint64_t dropped = 0;       // dead versions that replicas dropped since they last started
     uint64_t sloppy = 0;        // answers with the help of fallbacks
     uint64_t transactions = 0;  // EXECs and MSETs of several keys that were acknowledged
     uint64_t watches_kept = 0;  // of them, those that watched
@@ -115,7 +117,7 @@ class Checker {
     uint64_t whole_reads = 0;   // programs that read several keys, and had to see an EXEC
     uint64_t popped = 0;        // elements, by clients that waited for them
     uint64_t twins = 0;         // writes that were minted twice under one operation id
-    // Values there at the end of which an acknowledged write covered a twin (decision 9).
+    // Final values that have a twin which an acknowledged write covered (decision 9).
     uint64_t twins_back = 0;
     uint64_t twins_shown = 0;  // those that a GET shows
   };
@@ -126,19 +128,19 @@ class Checker {
   struct Version {
     Sibling sibling;  // without its bytes
     uint64_t bytes_hash = 0;
-    int64_t number = 0;      // what the bytes say, if they are one
-    bool rewritten = false;  // by EXPIRE or PERSIST, from another of the same value
-    bool dead = false;       // only copies whose bytes expired were met so far
-    CausalContext cover;     // what its write replaces; its own dot may be in it
+    int64_t number = 0;      // the bytes as a number, if they are one
+    bool rewritten = false;  // EXPIRE or PERSIST made it from a version of the same value
+    bool dead = false;       // in all copies seen so far, the bytes had expired
+    CausalContext cover;     // the versions that its write replaces; may hold its own dot
     int64_t minted_us = 0;
-    bool may_be_acknowledged = false;  // one of several that an acknowledged delete may be
+    bool may_be_acknowledged = false;  // one of several candidates for an acknowledged delete
     bool acknowledged = false;
     int64_t acknowledged_us = INT64_MAX;
     bool sloppy = false;             // it was acknowledged with the help of fallbacks
-    bool covers = false;             // when it was acknowledged, what it covers was
+    bool covers = false;             // its acknowledgement also proves that `cover` is replaced
     bool dropped = false;            // for good, by some replica
-    int64_t covered_us = INT64_MAX;  // by an acknowledged write
-    // By one that no fallback was needed for: a read of R of the N cannot miss it.
+    int64_t covered_us = INT64_MAX;  // when an acknowledged write covered it
+    // The same for a write that needed no fallback. A read of R replicas cannot miss that write.
     int64_t strictly_covered_us = INT64_MAX;
   };
   struct WrittenValue {
@@ -159,8 +161,8 @@ class Checker {
     size_t first = 0;
     size_t count = 0;
     size_t counter = 0;
-    std::vector<Settled> settled;  // EXECs that W of the N hold
-    uint64_t latest = 0;           // of their times
+    std::vector<Settled> settled;  // EXECs that W replicas hold
+    uint64_t latest = 0;           // the latest of their times
   };
   struct KeyState {
     Key key;
@@ -175,7 +177,7 @@ class Checker {
     int64_t expiry_asked_us = INT64_MIN / 2;
     bool exact = false;
     std::vector<CountedIncr> counted;
-    std::vector<size_t> uncovered;  // by acknowledged writes
+    std::vector<size_t> uncovered;  // versions that no acknowledged write covers
     std::vector<size_t> unseen_acknowledged;
     std::optional<size_t> group;
     uint64_t last_hash = 0;  // of the bytes of the newest version at the end
@@ -191,7 +193,7 @@ class Checker {
     bool sloppy = false;  // it was answered with the help of fallbacks
     CausalContext given;
     std::vector<std::string> words;  // of a program
-    // Of a program over the keys of a group. `bytes_hash`, if it writes, is that of its value.
+    // For a program over the keys of a group. If it writes, `bytes_hash` is the hash of its value.
     bool reads = false;
     bool counts = false;
     uint64_t must_see = 0;  // the time of the latest EXEC that was answered before it began
@@ -220,32 +222,32 @@ class Checker {
   void CheckProgram(const KeyState& state, const Operation& op, const Version& written);
   void ForgetSettled(int64_t since_us);
   void EndDelete(const Operation& op, const DeleteAnswer& answer, int64_t now_us);
-  // The versions of the key that were minted since and that `wanted` accepts, newest first.
+  // The key's versions minted since `since_us` that `wanted` accepts, newest first.
   static std::vector<size_t> MintedSince(const KeyState& state, int64_t since_us,
                                          absl::FunctionRef<bool(const Version&)> wanted);
   // An acknowledged write covers those versions for which `covers(index)` holds.
   static void Cover(KeyState* state, int64_t now_us, bool sloppy,
                     absl::FunctionRef<bool(size_t index)> covers);
-  // `covers`: it is known that this very version was stored, and so what it covered is gone.
+  // `covers`: exactly this version is known to be stored, so the versions that it covers are gone.
   void Acknowledge(KeyState* state, size_t version, int64_t now_us, bool sloppy,
                    bool covers = true);
   void Forget(KeyState* state, const CausalContext& context);
-  // What the version covers, acknowledged at that time, is over.
+  // Marks the versions that `version` covers as replaced, by a write acknowledged at `now_us`.
   void Cover(KeyState* state, size_t version, int64_t now_us);
   bool Knows(const KeyState& state, const CausalContext& context, const Version& version) const;
   std::string Describe(const KeyState& state, const Version& version) const;
 
-  // All replicas may forget it in time, together: nothing shows whether it is there.
+  // Whether all replicas may drop the sibling together one day. Nothing then shows that it existed.
   bool MayBeDropped(const Sibling& sibling) const {
     return tombstones_go_ && (sibling.kind == Kind::kTombstone || sibling.expires_at_ms != 0);
   }
-  // Not before its time is over where it counts.
+  // Like MayBeDropped, but an expiry must also have passed by the clocks that decide (`ripe_ms_`).
   bool MayBeGone(const KeyState& state, const Sibling& sibling) const;
   static bool HasCoveredTwin(const KeyState& state, const Sibling& sibling);
 
   const bool tombstones_go_;
   std::function<int64_t(size_t key)> ripe_ms_;
-  int64_t lost_us_ = -1;  // when the last disk lost what was acknowledged
+  int64_t lost_us_ = -1;  // when a disk last lost acknowledged writes
   std::vector<KeyState> keys_;
   std::vector<Group> groups_;
   absl::flat_hash_map<uint64_t, size_t> key_by_position_;

@@ -1,5 +1,5 @@
-// Checker: what programs were answered (docs/guarantees.md, "Programs"): those on one key, and
-// those over the keys of a group.
+// Checker: the rules for the answers of programs (docs/guarantees.md, "Programs"). A program uses
+// one key, or the keys of a group.
 #include <algorithm>
 #include <utility>
 
@@ -12,7 +12,7 @@
 namespace cartwheel::sim {
 namespace {
 
-// Of |overwrite, by its words.
+// The hashes of the copies in the words of an |overwrite.
 std::vector<uint64_t> HashesOfCopies(const std::vector<std::string>& words) {
   std::vector<uint64_t> hashes;
   const auto copies = DecodeCopies(words[2]);
@@ -37,11 +37,11 @@ void Checker::BeginProgram(Operation* op, const ProgramOperation& program) {
   if (name == "pexpireat") state.expiry_asked_us = op->began_us;
 }
 
-// Programs that ran together leave one version of a key: what the last of them made.
+// Programs that ran together leave one version of a key: the result of the last one.
 void Checker::EndProgram(const Operation& op, const std::string& reply, int64_t now_us) {
   KeyState& state = keys_[op.key];
   const std::string& name = op.words[0];
-  // A new expiry is a new version of what is there: nothing is lost with it but the time.
+  // A new expiry makes a new version of the same value. If that is lost, only the time is lost.
   if (name == "pexpireat" || name == "persist") return;
   const std::string text = TextOf(reply);
   if (reply.starts_with('-') || text == "(nil)") return;
@@ -59,8 +59,8 @@ void Checker::EndProgram(const Operation& op, const std::string& reply, int64_t 
   });
   const bool kept = !found.empty() && state.versions[found.back()].minted_us > lost_us_;
   if (counts && kept) state.counted.push_back({now_us, op.sloppy});
-  // What is over by its expiry may be deleted in the same round. If there was nothing before, the
-  // round leaves no version then.
+  // A round may delete an expired value. If the key held nothing before, that round leaves no
+  // version.
   constexpr int64_t kLongestRoundUs = 5'000'000;
   const bool may_leave_none = state.expiry_asked_us + kLongestRoundUs > op.began_us;
   if (found.empty() && (state.exact || (others == 0 && !may_leave_none))) {
@@ -71,8 +71,8 @@ void Checker::EndProgram(const Operation& op, const std::string& reply, int64_t 
   }
 }
 
-// All of its versions are there, and cover together what was there before: not each other. Or none
-// is, when a program that ran together with it has replaced them.
+// Usually all the program's versions are there. They cover the earlier versions, but not each
+// other. If a program of the same round replaced them, none is there.
 void Checker::EndReplace(const Operation& op, int64_t now_us) {
   ++counts_.acknowledged_writes;
   KeyState& state = keys_[op.key];
@@ -97,8 +97,8 @@ void Checker::EndReplace(const Operation& op, int64_t now_us) {
   });
 }
 
-// Its home has asked R of the N after the program began. An earlier write that W of them hold is in
-// what the program acted on.
+// The program's home asked R replicas after the program began. So the program has seen every
+// earlier write that W replicas hold.
 void Checker::CheckProgram(const KeyState& state, const Operation& op, const Version& written) {
   if (op.sloppy) return;
   for (const size_t index : state.unseen_acknowledged) {
@@ -158,8 +158,8 @@ void Checker::EndTogether(const Operation& op, const std::string& reply, int64_t
   }
 }
 
-// A program sees each EXEC that was answered before it began, or a later one, in every key. Of
-// others it may see parts.
+// A program sees each EXEC that was answered before it began, or a later one, in every key. It may
+// see parts of other EXECs.
 void Checker::CheckTogether(const Operation& op, const std::vector<std::string>& values) {
   const Group& group = groups_[*keys_[op.key].group];
   const KeyState& first = keys_[group.first];
@@ -173,7 +173,7 @@ void Checker::CheckTogether(const Operation& op, const std::vector<std::string>&
         return Fail("a program read what nobody wrote: key " + key + " \"" + values[i] + "\"");
       }
       time = written->second.time;
-      // A program before it in its round wrote this, and one behind it something else.
+      // An earlier program of the same round wrote this value, and a later one replaced it.
       if (time == 0) {
         const bool whole =
             std::all_of(values.begin(), values.begin() + static_cast<ptrdiff_t>(group.count),
@@ -190,8 +190,8 @@ void Checker::CheckTogether(const Operation& op, const std::vector<std::string>&
   }
 }
 
-// All its versions are there, or none is: then a program that ran together with it has replaced
-// them.
+// Usually all the program's versions are there. If a program of the same round replaced them, none
+// is there.
 void Checker::EndWritten(const Operation& op, int64_t now_us) {
   Group& group = groups_[*keys_[op.key].group];
   ++counts_.acknowledged_writes;
@@ -225,8 +225,8 @@ void Checker::EndWritten(const Operation& op, int64_t now_us) {
   group.latest = std::max(group.latest, time);
 }
 
-// What an EXEC has replaced, its client has seen when it watched the key: no update is lost that
-// the home knew.
+// An EXEC replaces only versions that its client saw when it watched the key. So it loses no update
+// that the home knew.
 void Checker::CheckWatched(const Operation& op, size_t key, const Version& written) {
   for (const Watched& watched : op.watched) {
     if (watched.key != key) continue;
@@ -255,7 +255,7 @@ void Checker::ForgetSettled(int64_t since_us) {
   }
 }
 
-// One time for all that an EXEC writes: so the same EXEC wins in every key when two sides meet.
+// All writes of an EXEC have one time. So the same EXEC wins in every key when two sides meet.
 void Checker::FinalGroups() {
   for (const Group& group : groups_) {
     const KeyState& first = keys_[group.first];

@@ -1,4 +1,4 @@
-// EXECs over two keys, right and wrong: the checker must pass the first and name the others.
+// Right and wrong EXECs over two keys. The checker must pass the right ones and name the others.
 #include <gtest/gtest.h>
 
 #include "storage/record.h"

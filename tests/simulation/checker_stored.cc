@@ -1,5 +1,5 @@
-// Checker: what nodes store. Every version is known from when it is first stored, by its minter;
-// what is stored under its dot later has to be the same.
+// Checker: the rules for stored images. The checker learns of a version when its minter first
+// stores it. Every later copy under that dot must be the same.
 #include <utility>
 
 #include "base/decimal.h"
@@ -10,8 +10,8 @@
 namespace cartwheel::sim {
 namespace {
 
-// A value whose time was over where it was stored: its bytes are gone, and it counts as deleted. Of
-// a number, the time may be that of another sibling.
+// Whether the value had expired on the node that stored it. Its bytes are then gone, and it counts
+// as deleted. A number may expire by the time of another sibling.
 bool IsDead(const Sibling& sibling) {
   return sibling.kind == Kind::kTombstone && (sibling.expires_at_ms != 0 || sibling.counter);
 }
@@ -22,7 +22,7 @@ void Checker::OnPut(uint64_t node, const Position& position, std::string_view im
                     const CausalContext* given, int64_t now_us) {
   if (failed()) return;
   const auto record = ParseRecord(image);
-  // A hint stands elsewhere than the key's own record.
+  // A hint has a different position than the key's own record.
   const Position of_key =
       record ? PositionOf(record->db, record->key, Partitioner::kSlot) : position;
   const auto it = key_by_position_.find(HashOf(of_key));
@@ -46,7 +46,7 @@ bool Checker::KnownValue(const KeyState& state, std::string_view bytes) const {
     const auto number = ParseInteger(bytes);
     return number && *number >= 1 && *number <= state.increments;
   }
-  // What APPEND made: tokens that were sent, each once.
+  // A value that APPEND made holds only tokens that clients sent, each once.
   absl::flat_hash_set<uint64_t> met;
   while (!bytes.empty()) {
     const size_t length = bytes.find(';') + 1;  // 0: a token without an end
@@ -107,7 +107,7 @@ void Checker::MeetAgain(const KeyState& state, const Sibling& sibling, Version* 
   if (same && !IsDead(sibling)) {
     const uint64_t hash = Hash64(sibling.bytes);
     if (known->dead) {
-      // Its minter found it expired already, a slower clock does not.
+      // The minter found the value expired already, but a node with a slower clock does not.
       same = sibling.kind == Kind::kValue && KnownValue(state, sibling.bytes);
       known->sibling.kind = sibling.kind;
       known->bytes_hash = hash;

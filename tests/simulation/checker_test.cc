@@ -1,4 +1,5 @@
-// Histories made by hand, right and wrong: the checker must pass the first and name the others.
+// Right and wrong histories, made by hand. The checker must pass the right ones and name the
+// others.
 #include "tests/simulation/checker.h"
 
 #include <gtest/gtest.h>
@@ -119,7 +120,7 @@ TEST_F(CheckerTest, WhatPowerTookIsUnknownAndWhatItCoveredIsNot) {
 TEST_F(CheckerTest, AWriteCoveredByAChainOfWritesIsNotLost) {
   Object object;
   const CausalContext one = Put(&object, {}, At(kNode1, 1), "one");
-  // Not acknowledged, but it covers the first and is covered itself.
+  // This put is not acknowledged, but it covers the first and is covered itself.
   BeginPut(one, "two");
   PutInto(&object, one, Version(At(kNode2, 1), "two"));
   Store(kNode2, object, &one);

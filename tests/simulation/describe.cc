@@ -154,7 +154,7 @@ struct Words {
   std::string operator()(const TicketsResponse& m) const {
     return m.same ? "tickets" : "other tickets";
   }
-  // What a story about a key has no words for.
+  // The messages that a story about a key does not describe.
   template <typename Other>
   std::string operator()(const Other&) const {
     return "message " + std::to_string(Other::kType);

@@ -1,6 +1,6 @@
-// Describer: versions and messages in words a reader of a trace can follow. Nodes are 1, 2, 3 ...,
-// an actor is its node and a letter for each of its births in the order they were met: the first
-// dot of node 1 for a key is 1a:1, after a restart 1b:1.
+// Describer: turns versions and messages into words for the reader of a trace. Nodes are 1, 2, 3
+// and so on. An actor is its node plus a letter for its birth, in order of appearance. Node 1's
+// first dot for a key is 1a:1. After a restart it is 1b:1.
 #pragma once
 
 #include <map>
@@ -20,7 +20,7 @@ class Describer {
   std::string Of(const Object& object);          // {context} sibling sibling elements
   // item1(1a:1) item2(1a:2)dead{1a:1}
   std::string Of(const Elements& elements);
-  // "merge k {1a:1} v(1a:1)"; messages that are not about data by their type's number.
+  // "merge k {1a:1} v(1a:1)". A message that is not about data shows as the number of its type.
   std::string OfFrame(std::span<const std::string_view> fields);
 
  private:

@@ -31,7 +31,7 @@ class DyingHome : public testing::Test {
     asked_ = ring_.world.IndexOf(nodes[2]);
   }
 
-  // No message of that type arrives from now on; 0: all do.
+  // Drops all messages of that type from now on. With 0, all messages arrive.
   void Lose(uint8_t type) {
     ring_.world.set_tamper([type](Delivery* delivery) {
       std::string& frame = delivery->frame;

@@ -1,5 +1,6 @@
-// EventQueue: what will happen when, in simulated microseconds. Events of one time come out in the
-// order they went in, so that a run depends on its seed alone. A binary heap of small values.
+// EventQueue: the future events of a run, in simulated microseconds. Events with equal times come
+// out in the order they went in, so a run depends only on its seed. The queue is a binary heap of
+// small values.
 #pragma once
 
 #include <algorithm>

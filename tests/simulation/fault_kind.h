@@ -1,5 +1,5 @@
-// FaultKind: what may happen to a ring in a simulation, and how often each did (its hits): what
-// goes wrong, and what its operators do.
+// FaultKind: the faults that can strike a simulated ring, and the actions of its operators.
+// FaultHits counts how often each kind happened.
 #pragma once
 
 #include <array>
@@ -75,7 +75,7 @@ class FaultSet {
   uint32_t bits_ = 0;
 };
 
-// No fault of the set makes two homes of one slot: a node that is down is down for all.
+// Whether no fault of the set can give a slot two homes. All nodes then agree which nodes are down.
 inline bool HomesAgree(FaultSet faults) {
   for (const FaultKind harmless :
        {FaultKind::kDuplicate, FaultKind::kReorder, FaultKind::kCrash, FaultKind::kRestart,

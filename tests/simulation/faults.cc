@@ -127,7 +127,7 @@ void Nemesis::Strike(FaultKind kind) {
     case FaultKind::kTailLoss: LoseTails(); return;
     case FaultKind::kFlippedRecord:
     case FaultKind::kWipedData:
-      // With W = 1 what was acknowledged may be on this disk alone.
+      // With W = 1, an acknowledged write may be on this disk alone.
       if (w_ > 1) LoseWhenAllowed(kind, a, world_->now_us() + kPatienceUs);
       return;
     case FaultKind::kBlackout:
@@ -170,7 +170,7 @@ void Nemesis::CutPair(int a, int b, FaultKind why, int64_t lasts_us, bool dials_
 }
 
 void Nemesis::CutSets(FaultKind why) {
-  // Every node is on one side or the other; with a bridge one is on both.
+  // Every node is on one side or the other. A bridge node is on both.
   const int bridge = why == FaultKind::kBridgeCut ? AnyNode() : -1;
   std::vector<bool> left;
   for (int i = 0; i < world_->size(); ++i) left.push_back(random_.Chance(1, 2));
@@ -188,7 +188,7 @@ void Nemesis::LoseTails() {
     LoseWhenAllowed(FaultKind::kTailLoss, AnyNode(), world_->now_us() + kPatienceUs);
     return;
   }
-  // Nothing that was acknowledged is unsynced: any number of nodes may lose their power.
+  // All acknowledged writes are synced, so any number of nodes may lose their power.
   for (int i = 0; i < world_->size(); ++i) {
     if (!random_.Chance(1, 2) || !world_->IsUp(i)) continue;
     if (world_->engine(i).HasUnsynced()) world_->hits().Count(FaultKind::kTailLoss);
@@ -217,8 +217,8 @@ void Nemesis::LoseWhenAllowed(FaultKind kind, int node, int64_t until_us) {
   losses_.Crash(node, loss);
 }
 
-// A copy is restored while it is younger than tombstone-min-age: an older one brings back what was
-// deleted since and is forgotten everywhere else.
+// Restores a copy only while it is younger than tombstone-min-age. An older copy would bring back
+// deleted values that all other nodes have forgotten.
 void Nemesis::CopyAndRestore(int node) {
   if (w_ == 1 || !world_->IsUp(node) || copied_until_us_ > world_->now_us()) return;
   const int64_t lasts_us = std::min(world_->tombstone_min_age_us() / 2, 20 * kSecond);
@@ -252,7 +252,7 @@ void Nemesis::Blackout() {
   losses_.Blackout();
 }
 
-// A node is away for much longer than a tombstone's age: dead, or alone.
+// A node is dead or cut off for much longer than a tombstone's age.
 void Nemesis::BeginOutage() {
   if (outage_until_us_ > world_->now_us()) return;
   const int node = AnyNode();
@@ -276,7 +276,7 @@ void Nemesis::OnNodeDown(int node) {
   const auto start = [this, node] {
     if (!world_->IsUp(node) && !world_->IsOut(node)) world_->Start(node);
   };
-  // One that was told to end before the world was whole again may take its time.
+  // A node that was told to end before the world was whole again may end late.
   if (over_) return world_->Call(world_->now_us() + 50 * kMs, start);
   const int64_t away_us = away_until_us_[static_cast<size_t>(node)] - world_->now_us();
   Later(std::max(away_us, LogBetween(50 * kMs, 10 * kSecond)), start);
@@ -287,7 +287,7 @@ void Nemesis::Stop() {
   world_->Trace("the world is whole again");
   world_->network().Heal();
   world_->ResumeAll();
-  // A start looks through all records at once: what is still damaged is found.
+  // A starting node checks all its records at once, so it finds any remaining damage.
   for (int i = 0; i < world_->size(); ++i) {
     const bool restarts = world_->engine(i).HasDamaged() || world_->Ends(i);
     if (restarts && world_->IsUp(i)) world_->Crash(i, Loss::kNothing);

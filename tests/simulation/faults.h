@@ -1,6 +1,6 @@
 // Nemesis: plays the fault kinds of one run against a world. Every kind has episodes at random
-// times and of random length; what began ends, at the latest with Stop, which makes the world whole
-// again: paths mended, clocks right, every node up.
+// times and of random length. Every episode ends, at the latest with Stop. Stop makes the world
+// whole again: it mends the paths, sets the clocks right and starts every node.
 #pragma once
 
 #include <cstdint>
@@ -21,18 +21,17 @@ class Nemesis {
  public:
   Nemesis(World* world, FaultSet kinds, const WorldOptions& options, uint64_t seed);
 
-  // To be told before a disk loses what may have been the only copy of writes that were
-  // acknowledged a moment ago.
+  // `on_loss` runs before a disk loses data that may be the only copy of just acknowledged writes.
   void set_on_loss(std::function<void()> on_loss) { on_loss_ = std::move(on_loss); }
 
   void Begin();
-  // The change of the cell, again and again, and its fault in the midst of each.
+  // Repeats the cell's change, and strikes with the cell's fault in the middle of each.
   void Begin(const Cell& cell);
-  // A node went down, by whatever kind: it comes again, unless it is gone.
+  // A node went down, for any reason. Starts it again later, unless it is gone for good.
   void OnNodeDown(int node);
-  // An answer to an operator's word. False when it is none.
+  // Takes the answer to an operator's command. Returns false for any other answer.
   bool OnAnswer(const Answer& answer);
-  // What operators began and the ring has not taken yet.
+  // Whether operators have begun a change that the ring has not accepted yet.
   bool RingIsAsked() const { return !gone_members_.empty(); }
   void Stop();
 
@@ -43,10 +42,10 @@ class Nemesis {
   void CutPair(int a, int b, FaultKind why, int64_t lasts_us, bool dials_pass);
   void CutSets(FaultKind why);
   void LoseTails();
-  // Takes the node's data as soon as it may; gives up after a while.
+  // Destroys the node's data as soon as Losses allows it. Gives up at `until_us`.
   void LoseWhenAllowed(FaultKind kind, int node, int64_t until_us);
   void CopyAndRestore(int node);
-  // All power goes, best while hints are being handed over.
+  // Cuts the power of all nodes, preferably while they hand over hints.
   void AwaitBlackout(uint64_t delivered_before, int64_t until_us);
   void Blackout();
   void BeginOutage();
@@ -67,7 +66,7 @@ class Nemesis {
   int AnyNode() { return static_cast<int>(random_.Below(static_cast<uint64_t>(world_->size()))); }
   int AnyOther(int node);
   int64_t Between(int64_t low, int64_t high);
-  // Small values as likely as large ones.
+  // Small values are as likely as large ones.
   int64_t LogBetween(int64_t low, int64_t high);
   void Say(FaultKind kind, const std::string& what);
 
@@ -79,11 +78,11 @@ class Nemesis {
   Random random_;
   bool over_ = false;
   std::function<void()> on_loss_;
-  std::vector<int64_t> away_until_us_;  // by node: it is started no sooner
+  std::vector<int64_t> away_until_us_;  // by node: the earliest time of its next start
   int64_t outage_until_us_ = 0;
-  int64_t copied_until_us_ = 0;    // a copy may be restored
-  std::vector<int> gone_members_;  // that the ring still has to let go
-  uint64_t last_word_ = 0;         // an operator's
+  int64_t copied_until_us_ = 0;    // until then a disk's copy may be restored
+  std::vector<int> gone_members_;  // the ring still has to remove these
+  uint64_t last_word_ = 0;         // numbers the operators' commands
 };
 
 }  // namespace cartwheel::sim

@@ -79,14 +79,14 @@ void Feeds::Ask(Asked asked, const std::vector<std::string>& words) {
   CHECK(world_->Submit(node, {id, MakeProgram(key, {words.begin(), words.end()}, waits)}));
 }
 
-// While the world is being closed, everything is asked until it is answered.
+// During Close, a client repeats each request until it gets an answer.
 void Feeds::AskAnew(const Asked& asked) {
   if (!asked.closes) return;
   const size_t feed = asked.feed;
   world_->Call(world_->now_us() + kAskAnewUs, [this, feed] { Claim(feed, true); });
 }
 
-// Takes over what others have got and not acknowledged.
+// Takes over the entries that other consumers got and did not acknowledge.
 void Feeds::Claim(size_t feed, bool closes) {
   Ask({.what = What::kClaim, .feed = feed, .closes = closes},
       {"xautoclaim", keys_[feed].bytes, kGroup, "heir", closes ? "0" : "1000", "0", "COUNT",
@@ -128,7 +128,7 @@ void Feeds::TakeReply(const Asked& asked, const std::string& reply) {
     case What::kAdd:
       if (!reply.starts_with('$')) return Fail(asked.feed, "XADD answers " + TextOf(reply));
       feed.items[asked.item].id = TextOf(reply);
-      // What was minted before a loss may be gone, whenever it was acknowledged.
+      // A write minted before a loss may be gone, whenever it was acknowledged.
       if (asked.began_us > lost_us_) feed.items[asked.item].added_us = world_->now_us();
       return;
     case What::kCreate:
@@ -151,7 +151,7 @@ void Feeds::TakeReply(const Asked& asked, const std::string& reply) {
   feed.closed = true;
 }
 
-// A key or an id, and then of each entry its id, its field and its value.
+// `texts` holds a key or an id, and then each entry's id, field and value.
 std::vector<std::string> Feeds::TakeEntries(size_t feed, const std::vector<std::string>& texts) {
   std::vector<std::string> ids;
   for (size_t i = 1; i + 2 < texts.size(); i += 3) {
@@ -191,7 +191,7 @@ void Feeds::Final(size_t feed, const Object& object) {
   std::map<std::string, int> with_id;
   for (const auto& [name, item] : feeds_[feed].items) ++with_id[item.id];
   for (const auto& [name, item] : feeds_[feed].items) {
-    // If both sides of a partition gave one id, an XACK for one entry may have ended the other one.
+    // If both sides of a network partition gave one id, one XACK may have ended both entries.
     if (item.added_us != kNever && !item.taken && with_id[item.id] == 1) {
       Fail(feed, "nobody got " + name + ", which is " + item.id);
     }

@@ -1,8 +1,8 @@
-// Feeds: clients of a simulation that add entries to streams, and clients that share these by a
-// group. What must be true:
-//   - nobody gets an entry that was not added;
-//   - somebody gets each acknowledged entry, on whatever side of a partition it was added;
-//   - in the end every entry can be acknowledged, and then none is pending.
+// Feeds: simulated clients that add entries to streams, and clients that share the entries through
+// a group. They check these rules:
+//   - Consumers get only entries that a client added.
+//   - A consumer gets each acknowledged entry, whichever side of a network partition added it.
+//   - In the end consumers can acknowledge every entry, and then none is pending.
 #pragma once
 
 #include <cstdint>
@@ -24,17 +24,17 @@ class Feeds {
 
   void Begin();
   void Stop() { going_ = false; }
-  // Once the world is whole: takes and acknowledges all that is left.
+  // Takes and acknowledges all remaining entries. Call it once the world is whole.
   void Close();
-  // False if the answer is for somebody else.
+  // Returns false if the answer is for another client.
   bool OnAnswer(const Answer& answer);
   void OnNodeDown(int node);
-  // Disks lose what they have not synced: what was acknowledged since then may be gone.
+  // Disks lose their unsynced data. Writes acknowledged since `since_us` may be gone.
   void Lost(int64_t since_us);
 
   static bool Owns(std::string_view image);
   const std::vector<Key>& keys() const { return keys_; }
-  // What a stream is at the end, after all replicas were found equal.
+  // Checks a stream's final state. Call it after all replicas were found equal.
   void Final(size_t feed, const Object& object);
   const std::optional<std::string>& failure() const { return failure_; }
 
@@ -42,7 +42,7 @@ class Feeds {
   static constexpr int64_t kNever = INT64_MAX;
 
   struct Item {
-    int64_t added_us = kNever;  // when that was acknowledged
+    int64_t added_us = kNever;  // when its addition was acknowledged
     std::string id;
     bool taken = false;
   };
@@ -56,7 +56,7 @@ class Feeds {
     size_t feed;
     bool closes = false;    // for Close
     bool waits = false;     // until there is an entry
-    std::string item = {};  // that is added
+    std::string item = {};  // the item to add
     int node = 0;
     int64_t began_us = 0;
   };

@@ -1,4 +1,4 @@
-// A whole ring that is told of versions which nobody has written.
+// Forged frames tell a whole ring about versions that nobody wrote.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -14,12 +14,12 @@ constexpr int kForgedNodes = 3;
 
 class ForgedFramesTest : public testing::Test {
  protected:
-  // What all replicas have.
+  // Reads the key from all replicas.
   Object Read(const std::string& key) {
     const Answer answer = ring_.Ask(0, {0, ReadOperation{.key = {0, key}, .r = kForgedNodes}});
     return std::get<ReadAnswer>(answer.result).object;
   }
-  // Each node is told by another one that it holds this object.
+  // Each node hears from another node that the sender holds this object.
   void TellAll(const std::string& key, const Object& object) {
     std::string encoded;
     EncodeObject(object, &encoded);
@@ -53,7 +53,7 @@ TEST_F(ForgedFramesTest, ACounterThatNobodyReachesIsRefusedAndTheNextSetStays) {
   }
 }
 
-// As a DYN.DEL under a made-up context would have spread it.
+// A DYN.DEL with a made-up context would spread such an object.
 TEST_F(ForgedFramesTest, VersionsToComeThatAllReplicasHaveSeenDoNotHideSixtySets) {
   constexpr int kKeys = 60;
   std::vector<Actor> last;  // of each node

@@ -23,7 +23,7 @@ void ExpectAllThere(SmallWorld& ring) {
   }
 }
 
-// Of a ring that belongs to the sender alone, has forgotten everything, and so on.
+// Forged states: the ring belongs to the sender alone, it has forgotten everything, and so on.
 std::vector<std::string> Forgeries(const ClusterState& real) {
   const NodeId sender = World::IdOf(1);
   std::vector<ClusterState> states;

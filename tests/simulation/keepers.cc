@@ -7,7 +7,7 @@
 namespace cartwheel::sim {
 namespace {
 
-// Nothing where there is no record.
+// Returns an empty object if there is no record.
 Object ObjectIn(std::string_view image) {
   if (image.empty()) return {};
   return *DecodeObject(ParseRecord(image)->object);
@@ -37,8 +37,8 @@ std::optional<std::string> Keepers::Judge(int node, const Position& place,
          *wrong;
 }
 
-// By the ring as the node itself knows it, or by the newest that anybody knows: who was of the N
-// when it was asked may have given its copy up since, to those who are of the N now.
+// Judges by the node's own ring, or by the newest ring that any node knows. A replica that the node
+// asked may since have handed its copy to the new replicas.
 std::optional<std::string> Keepers::JudgeKept(int node, const Position& key,
                                               const Object& object) const {
   const auto wrong = JudgeBy(world_->node(node).ring(), key, object);

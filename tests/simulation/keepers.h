@@ -1,13 +1,10 @@
-// Keepers: judges, by what is on all the disks at that moment, whether a node may give up a copy.
-// What comes of giving one up too early shows only when the right disks fail soon after, which
-// hardly any run meets; the promise is broken at once.
-//   - A hint goes when W of the key's N have what is in it on their disks, so that it outlives any
-//     W - 1 of them.
-//   - A dead version goes when no disk has anything that it replaces: neither a copy of a node's
-//   own
-//     nor a hint, of nodes that are down as well. Otherwise that could come back.
-// A node that knows it may have lost something counts as one that has it: that is what others
-// repair.
+// Keepers: judges whether a node may give up a copy, by looking at all disks at that moment. Giving
+// up a copy too early breaks the promise at once. But clients notice it only if the right disks
+// fail soon after, and hardly any run does that.
+//   - A hint may go when W replicas have its contents on disk. It then outlives any W - 1 of them.
+//   - A dead version may go when no disk has a version that it replaces, which could come back.
+//     This includes hints, and the disks of nodes that are down.
+// If a node knows that it may have lost data, it counts as having the copy. Its peers repair it.
 #pragma once
 
 #include <optional>
@@ -23,7 +20,7 @@ class Keepers {
  public:
   explicit Keepers(World* world) : world_(world) {}
 
-  // What is wrong with dropping that record from that node's disk now.
+  // Returns why the node must not drop this record from its disk now, or nothing if it may.
   std::optional<std::string> Judge(int node, const Position& place, std::string_view image) const;
 
  private:

@@ -20,7 +20,7 @@ WorldOptions OneSlotForAllDatabases() {
   return options;
 }
 
-// In one moment: in how many of the two databases the ball is.
+// Counts atomically how many of the two databases hold the ball.
 ProgramOperation CountBalls() {
   ProgramCall call;
   call.transaction = true;

@@ -25,7 +25,7 @@ bool Losses::IsWhole(int node) const {
   return world_->IsUp(node) && world_->node(node).ready() && !world_->MayHaveLost(node);
 }
 
-// All know that the node is gone, and what it held is elsewhere.
+// Whether all nodes know that the node is gone, and its data is elsewhere.
 bool Losses::IsMadeUpFor(int gone) const {
   for (int i = 0; i < world_->size(); ++i) {
     if (world_->IsOut(i)) continue;

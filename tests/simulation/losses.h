@@ -1,12 +1,14 @@
-// Losses: which node's disk may take data next. Cartwheel promises to keep what it acknowledged
-// while one disk at a time loses what it has (W - 1 = 1 of the copies), so a disk may lose
-// something only while every other one that did is whole again: it is up, has compared what it
-// holds (cluster/context/catch_up.h) and has its damaged record back; and while what a removed node
-// held is still on its way to others, nobody's may: a slot may have but one copy then. Copies that
-// a node keeps for others are in no comparison, so nobody else may lose data while there are hints
-// or left-overs. A lost hint counts until W of the N hold what was in it. So does a lost record of
-// a slot that its node was giving away, because that node never fetches it again. What is asked of
-// the nodes is only what they themselves say: a node that gives up a copy too early is not spared.
+// Losses: decides which node's disk may lose data next. Cartwheel promises to keep acknowledged
+// writes while one disk at a time loses data (W - 1 = 1 of the copies). So these rules apply:
+//   - A disk may lose data only when every other node that lost data is whole again. A whole node
+//     is up, has compared its data (cluster/context/catch_up.h) and has its damaged record back.
+//   - While a removed node's data is still on its way to others, no disk may lose data. A slot may
+//     have only one copy then.
+//   - While there are hints or left-overs, no other disk may lose data. No comparison covers them.
+//   - A lost hint counts until W replicas hold its contents. So does a lost record of a slot that
+//     its node was giving away, because that node never fetches it again.
+// Losses believes the nodes' own reports. So it does not spare a node that gives up a copy too
+// early.
 #pragma once
 
 #include <string_view>
@@ -23,13 +25,13 @@ class Losses {
 
   bool MayStrike(int node);
 
-  // The process dies, and takes that along.
+  // The process dies and loses the data that `loss` names.
   void Crash(int node, Loss loss);
-  // It never comes back.
+  // The node never comes back.
   void GoForGood(int node);
-  // A record on its disk changes, if there is one.
+  // Damages a record on the node's disk, if there is one.
   void Flip(int node);
-  // All processes die at once, tails and all.
+  // All processes die at once and lose their unsynced tails.
   void Blackout();
 
  private:
@@ -37,7 +39,7 @@ class Losses {
   struct Missing {
     Position position;
     CausalContext context;
-    int node = kNobody;  // whose own copy it was; nobody's if it was kept for others
+    int node = kNobody;  // the node whose own copy it was; kNobody if it was kept for others
   };
   static constexpr int kNobody = -1;
   static constexpr int kAll = -2;
@@ -50,7 +52,7 @@ class Losses {
 
   World* world_;
   int last_ = kNobody;
-  std::vector<int> gone_;  // whose data is not all elsewhere yet
+  std::vector<int> gone_;  // nodes whose data is not all elsewhere yet
   std::vector<Missing> missing_;
 };
 

@@ -1,5 +1,6 @@
-// cartwheel-sim: plays seeds of the simulation and says what it saw. Exit status 0 when all is
-// well; with --mutant when some seed failed, as it must. The last line of a failure replays it.
+// cartwheel-sim: plays seeds of the simulation and reports the results. It exits with status 0 if
+// all seeds pass. With --mutant, it exits with 0 if some seed fails, as one must. The last line of
+// a failure is the command that replays it.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -251,7 +252,7 @@ void PrintTotals(const Totals& totals, double seconds) {
   std::printf("trace hash %016llx\n", static_cast<unsigned long long>(totals.hash));
 }
 
-// A kind that was asked for and never struck in so many seeds is not tested.
+// If a requested kind of fault never struck in this many seeds, the run has not tested it.
 bool AllStruck(const Arguments& arguments, const Totals& totals) {
   if (arguments.cache) return true;
   if (totals.seeds < 100 || arguments.matrix_seeds > 0 || arguments.one.cell) return true;
@@ -265,7 +266,7 @@ bool AllStruck(const Arguments& arguments, const Totals& totals) {
   return true;
 }
 
-// Plays a seed; false when it failed.
+// Plays a seed. Returns false if it failed.
 bool Play(const Arguments& arguments, uint64_t seed, Totals* totals) {
   SimulationOptions options = arguments.one;
   options.seed = seed;
@@ -280,8 +281,8 @@ bool Play(const Arguments& arguments, uint64_t seed, Totals* totals) {
   return false;
 }
 
-// Every change with every fault of every role, each cell its own seeds; a table of how many of them
-// were well, and of how often the cell's change was made and its fault struck.
+// Plays every change with every fault in every role. Each cell has its own seeds. Prints a table of
+// how many seeds passed, and how often each cell's change and fault happened.
 void PlayMatrix(Arguments arguments, Totals* totals) {
   std::string table = "change  fault        ";
   for (const std::string_view role : kRoleNames) table += " " + std::string(role);

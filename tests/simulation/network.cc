@@ -8,12 +8,12 @@
 namespace cartwheel::sim {
 namespace {
 
-// How long a SYN without an answer is waited for, and how long until unacknowledged data ends a
-// connection.
+// How long a dialler waits for the answer to a SYN.
 constexpr int64_t kDialTimeoutUs = 1000 * kMs;
-// The connection is there, and how long the process at its other end may take to say who it is.
+// Once the connection is open, the process at the other end has this long to identify itself.
 constexpr int64_t kHandshakeTimeoutUs = 2000 * kMs;
 constexpr int64_t kHandshakeStepUs = 5 * kMs;
+// How long it takes until unacknowledged data ends a connection.
 constexpr int64_t kMinNoticeUs = 200 * kMs;
 constexpr int64_t kMaxNoticeUs = 8000 * kMs;
 constexpr size_t kMaxWaiting = 10000;
@@ -197,7 +197,7 @@ void Network::NodeDown(int64_t now_us, int node) {
     Close(&connection(node, peer));
     Connection& inbound = connection(peer, node);
     if (inbound.state != State::kUp) continue;
-    // The last that was sent may still arrive; what the peer sends meets nobody.
+    // The node's last frames may still arrive. The peer's frames reach nobody.
     inbound.outward.broken = inbound.back.broken = true;
     inbound.reset_due = false;
     ResetLater(now_us + Latency(), &inbound);

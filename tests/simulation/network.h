@@ -1,9 +1,9 @@
-// Network: the connections of a simulated cluster, as TCP would give them. One connection per
-// ordered pair of nodes, dialled by the sender when first needed: requests go out on it, responses
-// come back on it. What is sent on one connection arrives in order, unless the weather reorders; a
-// connection that lost a piece to a cut delivers nothing after it and is noticed to be lost later;
-// what was in flight on a lost connection is gone. It moves frames and knows nothing of their
-// meaning; the world hands its events back to it.
+// Network: the connections of a simulated cluster, which behave like TCP. Each ordered pair of
+// nodes has one connection. The sender dials it when it first needs it. Requests go out on it, and
+// responses come back on it. Frames on one connection arrive in order, unless the weather reorders
+// them. If a cut drops a frame, the connection delivers nothing after it. The nodes notice the lost
+// connection later. A lost connection loses its frames in flight. The network moves frames and does
+// not know their meaning. The world hands the network's events back to it.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@
 
 namespace cartwheel::sim {
 
-// What every message meets. Chances are in parts of a million.
+// The conditions that every message meets. Chances are in parts per million.
 struct Weather {
   int64_t min_latency_us = 100;
   int64_t max_latency_us = 1500;
@@ -44,7 +44,7 @@ struct LinkEvent {
   bool up = false;
 };
 
-// What the processes at both ends do of themselves when a connection is made.
+// How the processes at both ends behave when a connection opens.
 struct Processes {
   std::function<bool(int node)> stands_still;    // it answers no hello then
   std::function<std::string(int node)> opening;  // the dialler's first frame; empty: none
@@ -56,27 +56,27 @@ class Network {
 
   void Send(int64_t now_us, int from, int to, bool response, std::string frame);
 
-  // The events of kinds kDial, kDeliver and kReset. Nothing comes of those that are out of date.
+  // Handle the events kDial, kDeliver and kReset. An outdated event has no effect.
   std::optional<LinkEvent> Dialled(int64_t now_us, const Event& event);
   std::optional<Delivery> Delivered(const Event& event);
   std::optional<LinkEvent> Reset(const Event& event);
 
-  // A process that ended: its connections are gone, peers notice after a round trip.
+  // The node's process ended. Its connections are gone, and its peers notice after a round trip.
   void NodeDown(int64_t now_us, int node);
   void NodeUp(int node) { alive_[static_cast<size_t>(node)] = true; }
 
-  // Nothing gets from one to the other until Heal. With `dials_pass` new connections in the other
-  // direction can still be made.
+  // Nothing gets from `from` to `to` until Heal. With `dials_pass`, new connections can still open
+  // in the other direction.
   void Cut(int from, int to, FaultKind why, bool dials_pass = false);
   void Mend(int from, int to);
   bool IsCut(int from, int to) const { return path(from, to).cut; }
-  // What is sent vanishes, and the connection stays: the scripts' way to lose chosen messages.
+  // Frames vanish, but the connection stays. Scripts use this to lose chosen messages.
   void Swallow(int from, int to, bool on) { path(from, to).swallows = on; }
-  // What is sent until then is held back, and arrives after it in any order.
+  // Holds frames back until `until_us`. They then arrive in any order.
   void Clog(int from, int to, int64_t until_us);
-  // Both ends keep the connection, nothing passes; it is noticed after `noticed_us`.
+  // Both ends keep the connection, but nothing passes. They notice after `noticed_us`.
   void HalfOpen(int64_t now_us, int dialer, int peer, int64_t noticed_us);
-  // All connections of the node are reset, with what is on its way; they may be made again.
+  // Resets all the node's connections and drops their frames in flight. They may open again.
   void Break(int64_t now_us, int node);
   // Forgets every cut and clog. Broken connections stay broken until they are noticed.
   void Heal();
@@ -89,7 +89,7 @@ class Network {
   struct Direction {
     int64_t last_arrival_us = 0;
     bool broken = false;
-    FaultKind why = FaultKind::kCrash;  // it broke
+    FaultKind why = FaultKind::kCrash;  // why it broke
   };
   struct Connection {
     int dialer = 0;

@@ -25,7 +25,8 @@ class NetworkTest : public testing::Test {
     network_.Send(now_us_, from, to, response, std::move(frame));
   }
 
-  // Plays everything; what arrived, in order, as "from>to:frame", links as "1+2" and "1-2".
+  // Plays all events. Returns the arrivals in order: frames as "from>to:frame", links as "1+2" and
+  // "1-2".
   std::string Play(int64_t until_us = INT64_MAX) {
     std::string seen;
     while (!events_.empty() && events_.next_us() <= until_us) {

@@ -1,4 +1,4 @@
-// Nodes that are stopped and started again, as an upgrade does it, while clients count.
+// Nodes stop and start again, as in an upgrade, while clients count.
 #include <gtest/gtest.h>
 
 #include <set>
@@ -15,7 +15,7 @@ constexpr int kKeys = 20;
 
 class APlannedRestart : public testing::Test {
  protected:
-  // Through all nodes but one, two programs a millisecond.
+  // Each millisecond, sends one INCR through every node but `except`.
   void Count(int ms, int except = -1) {
     for (int i = 0; i < ms; ++i) {
       for (int node = 0; node < kNodes; ++node) {

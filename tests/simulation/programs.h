@@ -1,4 +1,4 @@
-// Programs for the simulator's clients: operations made of words, and replies read back.
+// Programs for the simulator's clients: builds operations from words, and parses their replies.
 #pragma once
 
 #include <string>
@@ -26,7 +26,7 @@ inline ProgramOperation MakeProgram(const Key& key, const std::vector<std::strin
   return program;
 }
 
-// An EXEC of these commands in the key's db, unless a watched key has changed.
+// An EXEC of these commands in the key's db. It runs unless a watched key has changed.
 inline ProgramOperation MakeTransaction(const Key& key,
                                         const std::vector<std::vector<std::string>>& commands,
                                         std::vector<ProgramCall::Watched> watched = {}) {
@@ -59,7 +59,7 @@ inline std::string TextOf(std::string_view reply) {
   return std::string(reply.substr(1, end - 1));
 }
 
-// The same of replies that follow each other, and of each element of an array.
+// TextOf for consecutive replies, and for each element of an array.
 inline std::vector<std::string> TextsOf(std::string_view replies) {
   std::vector<std::string> texts;
   while (!replies.empty()) {

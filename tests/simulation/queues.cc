@@ -16,7 +16,7 @@ constexpr size_t kConsumers = 8;
 constexpr int64_t kPushGapUs = 700 * kMs;
 constexpr int64_t kPopGapUs = 300 * kMs;
 constexpr int64_t kRetryUs = 200 * kMs;
-// As for other operations, after the client's own time.
+// The same deadline as for other operations. It begins after the client's own timeout.
 constexpr int64_t kLatestAnswerUs = 1160 * kMs;
 
 // A command that waits, on the keys of one slot.
@@ -200,7 +200,7 @@ void Queues::Take(const Asked& asked, const std::string& reply) {
   const int64_t now_us = world_->now_us();
   if (asked.pushes) {
     Item& item = queues_[asked.queues[0]].items[asked.item];
-    // What was minted before a loss may be gone, whenever it was acknowledged.
+    // A write minted before a loss may be gone, whenever it was acknowledged.
     if (!reply.starts_with('-') && asked.began_us > lost_us_) item.pushed_us = now_us;
     return;
   }

@@ -1,11 +1,11 @@
-// Queues: clients of a simulation that push elements to lists and sorted sets, and clients that
-// wait for them at any node. What must be true:
-//   - nobody gets an element that was not pushed;
-//   - each acknowledged element is popped, unless the client that popped it never heard of it and a
-//     process has ended since; one
-//     that is moved to another list is there, unless a disk lost data after such a move;
-//   - it is popped once, and after those that its producer pushed before it, while homes agree;
-//   - a wait ends in time, and nobody waits for ever while there is an element.
+// Queues: simulated clients that push elements to lists and sorted sets, and clients that wait for
+// the elements at any node. They check these rules:
+//   - Clients get only elements that were pushed.
+//   - A client pops each acknowledged element. One may be missing if its client never heard of the
+//     pop and a process has ended since.
+//   - A moved element is in the other list, unless a disk lost data after such an unheard move.
+//   - While homes agree, clients pop each element once, and in the order of its producer.
+//   - A wait ends in time. No client waits for ever while there is an element.
 #pragma once
 
 #include <cstdint>
@@ -24,42 +24,42 @@ namespace cartwheel::sim {
 
 class Queues {
  public:
-  // `homes_agree`: no fault makes two homes of one slot. `grace_us`: what slow disks may add to an
-  // operation's deadline.
+  // `homes_agree`: no fault gives a slot two homes. `grace_us`: the time that slow disks may add to
+  // an operation's deadline.
   Queues(World* world, uint64_t seed, bool homes_agree, int64_t grace_us);
 
   // Producers push until Stop. Clients wait for elements until EndWaits.
   void Begin();
   void Stop() { pushes_ = false; }
-  // Once the world is whole: each producer pushes one more element.
+  // Each producer pushes one more element. Call it once the world is whole.
   void PushLast();
   void EndWaits();
-  // False if the answer is for somebody else.
+  // Returns false if the answer is for another client.
   bool OnAnswer(int node, const Answer& answer);
   void OnNodeDown(int node);
-  // Disks lose what they have not synced: what was acknowledged since then may be gone.
+  // Disks lose their unsynced data. Writes acknowledged since `since_us` may be gone.
   void Lost(int64_t since_us);
 
   static bool Owns(std::string_view image);
   // The queues, and the lists that elements are moved to.
   const std::vector<Key>& keys() const { return keys_; }
-  // What a key is at the end, after all replicas were found equal.
+  // Checks a key's final state. Call it after all replicas were found equal.
   void Final(size_t key, const Object& object);
-  // Once Final has seen all keys.
+  // Call this after Final has seen all keys.
   const std::optional<std::string>& Judge();
   const std::optional<std::string>& failure() const { return failure_; }
   uint64_t popped() const { return popped_; }
 
  private:
   struct Item {
-    int64_t pushed_us = INT64_MAX;  // when that was acknowledged
+    int64_t pushed_us = INT64_MAX;  // when its push was acknowledged
     int popped = 0;
   };
   struct Queue {
     ElementKind kind = ElementKind::kList;
-    bool moves = false;  // to the key behind it
+    bool moves = false;  // clients move its elements to the next key
     std::map<std::string, Item> items;
-    // When each client began that may have popped an element and never heard of it.
+    // The start times of the clients that may have popped an element and never heard of it.
     std::vector<int64_t> unheard_us = {};
     bool may_put_back = false;  // a node has told a client that the outcome is unknown
   };
@@ -74,10 +74,10 @@ class Queues {
     int node = 0;
     bool pushes = false;
     size_t client = 0;
-    std::vector<size_t> queues;  // that a consumer waits for
-    std::string item;            // that a producer pushes
+    std::vector<size_t> queues;  // the queues that a consumer waits for
+    std::string item;            // the item that a producer pushes
     int64_t began_us = 0;
-    int64_t stood_still_us = 0;  // of the node, when it was asked
+    int64_t stood_still_us = 0;  // the node's PausedUs when the client asked
     int64_t timeout_us = 0;      // 0: for ever
   };
 

@@ -1,5 +1,5 @@
-// What the ring's operators do while all else goes wrong: nodes join, leave, are removed once they
-// are gone, and are replaced. The part of Nemesis that changes the ring.
+// The part of Nemesis that changes the ring, as its operators would, while other faults strike.
+// Nodes join and leave. Operators remove or replace the nodes that are gone.
 #include <algorithm>
 #include <iterator>
 
@@ -10,7 +10,7 @@ namespace cartwheel::sim {
 namespace {
 
 constexpr uint64_t kFirstWord = uint64_t{1} << 60;  // clients' operations are below
-// The ring keeps so many, that it has replicas to lose.
+// The ring keeps this many members, so that it has replicas to lose.
 constexpr size_t kFewestMembers = 3;
 
 }  // namespace
@@ -38,7 +38,7 @@ void Nemesis::StartSpare() {
   world_->Start(*spare);
 }
 
-// Those of the members that live whom nobody knows to leave.
+// The live members that no node knows to be leaving.
 std::vector<int> Nemesis::Staying() const {
   const std::vector<int> members = MembersUp();
   std::vector<int> staying;
@@ -60,8 +60,8 @@ void Nemesis::TellToLeave() {
   world_->Submit(node, {kFirstWord + ++last_word_, LeaveOperation{}});
 }
 
-// A node dies for good, once it may, and its operator has the ring let it go, or starts another in
-// its place.
+// A node dies for good as soon as Losses allows it. Its operator then removes it from the ring, or
+// starts another node in its place.
 void Nemesis::TakeOut(FaultKind kind, int node, int64_t until_us) {
   const auto spare = Spare();
   if (world_->IsOut(node) || (kind == FaultKind::kReplace && !spare)) return;
@@ -82,8 +82,8 @@ void Nemesis::TakeOut(FaultKind kind, int node, int64_t until_us) {
   AskToRemove(node);
 }
 
-// Again and again, also when the world is whole, until those who are asked know it no more. Whoever
-// replaces it asks by itself.
+// Repeats the request until the asked members no longer know the node, even when the world is
+// whole. A node that replaces it asks by itself.
 void Nemesis::AskToRemove(int node) {
   world_->Call(world_->now_us() + Between(500 * kMs, 3 * kSecond), [this, node] {
     const std::vector<int> members = MembersUp();
@@ -137,7 +137,7 @@ void Nemesis::AwaitMotion(const Cell& cell, int64_t until_us) {
   Later(kMs, [this, cell, until_us] { AwaitMotion(cell, until_us); });
 }
 
-// Of the motion under way, or, when it is over, of the ring.
+// Picks a node by its role in the current motion. If no node has that role, picks any member.
 std::optional<int> Nemesis::InRole(Role role) {
   const std::vector<int> members = MembersUp();
   if (members.empty()) return std::nullopt;

@@ -1,5 +1,5 @@
 // SimClock: one node's clocks over simulated time. The monotonic clock may run too fast or too slow
-// (drift) but never jumps; the wall clock drifts with it and may be set to anything.
+// (drift), but it never jumps. The wall clock drifts with it and may be set to any time.
 #pragma once
 
 #include <algorithm>
@@ -37,13 +37,13 @@ class SimClock {
     peak_wall_ms_ = LatestWallMs(time_us);
     wall_offset_us_ += by_us;
   }
-  // What a time daemon does at last: the wall clock is right again.
+  // Sets the wall clock right again, as a time daemon eventually does.
   void SetWallRight(int64_t time_us) {
     peak_wall_ms_ = LatestWallMs(time_us);
     wall_offset_us_ = time_us - (MonoAt(time_us) - mono_base_zero_us_);
   }
 
-  // The highest that the wall clock has shown.
+  // The latest time that the wall clock has ever shown.
   int64_t LatestWallMs(int64_t time_us) const {
     return std::max(peak_wall_ms_, At(time_us).wall_ms);
   }
@@ -57,11 +57,11 @@ class SimClock {
   }
 
   int64_t mono_base_us_;
-  int64_t mono_base_zero_us_ = mono_base_us_;  // what it showed at simulated time 0
+  int64_t mono_base_zero_us_ = mono_base_us_;  // its reading at simulated time 0
   int64_t since_us_ = 0;
   int64_t drift_ppm_ = 0;
   int64_t wall_offset_us_ = 0;
-  int64_t peak_wall_ms_ = 0;  // before it was set last
+  int64_t peak_wall_ms_ = 0;  // the wall clock's peak before it was last set
 };
 
 }  // namespace cartwheel::sim

@@ -173,7 +173,7 @@ std::vector<std::string> SimEngine::Crash(Loss loss,
   for (auto& [position, image] : for_others) {
     if (Written(position) != image) lost.push_back(std::move(image));
   }
-  // What survived is replayed from the log and synced before the node serves.
+  // Before it serves, the node replays the surviving writes from the log and syncs them.
   undo_.clear();
   for (auto& [position, stored] : contents_.records) stored.sequence = 0;
   applied_ = written_ = synced_ = wanted_ = 0;

@@ -1,7 +1,7 @@
-// SimEngine: a StorageEngine over a simulated disk. Writes are applied at once, written by Flush,
-// and on the disk once the simulation says so (MarkSynced). Crash undoes what a crash would lose:
-// what was not flushed, and when the disk loses its tail all that was not synced. Flip damages what
-// is stored. It has no time of its own: the world decides how long a sync takes.
+// SimEngine: a StorageEngine over a simulated disk. The engine applies a write at once, and Flush
+// writes it. The write is on the disk once the simulation calls MarkSynced. Crash undoes the
+// unflushed writes. If the disk loses its tail, Crash undoes all unsynced writes. Flip damages a
+// stored record. The engine has no clock: the world decides how long a sync takes.
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -23,8 +23,8 @@ namespace cartwheel::sim {
 
 // When a write counts as stored. kAlways: once synced. kEverySecond: once written.
 enum class SyncPolicy : uint8_t { kAlways, kEverySecond };
-// What a process that dies takes along: what is not synced, all that its disk had, or what came
-// there since it was copied.
+// The data that a dying process loses. kTail: the unsynced writes. kAll: its whole disk.
+// kSinceCopy: all writes since its disk was copied.
 enum class Loss : uint8_t { kNothing, kTail, kAll, kSinceCopy };
 
 class SimEngine : public StorageEngine {
@@ -45,8 +45,8 @@ class SimEngine : public StorageEngine {
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override;
   std::optional<uint64_t> SumOfFineLeaves(uint16_t slot, uint32_t first,
                                           uint32_t end) const override;
-  // A damaged record keeps its share in the sums until it is dropped or replaced, and then takes
-  // all of it away, as with the lmdb engine: they are never wrong.
+  // A damaged record keeps its share in the sums until it is dropped or replaced. Then its whole
+  // share goes, as in the lmdb engine. So the sums are never wrong.
   Result<void> Recount(const Position&) override { return {}; }
   uint64_t ValueCount(uint32_t db, uint16_t slot) const override;
   bool Full() const override { return full_; }
@@ -60,48 +60,48 @@ class SimEngine : public StorageEngine {
     return policy_ == SyncPolicy::kEverySecond && wanted_ > synced_ && HasUnsynced();
   }
   void MarkSynced(uint64_t sequence);
-  // The disk changes a byte of a record that is synced; `choice` says which. Nothing when there is
-  // none.
+  // Changes a byte of a synced record, which `choice` selects. Returns nothing if there is none.
   std::optional<Position> Flip(uint64_t choice);
   void set_victim(const Position& position) { victim_ = position; }
   void set_full(bool full) { full_ = full; }
-  // The disk is copied as it is.
+  // Copies the disk as it is now.
   void Copy() { copy_ = contents_; }
   // The process dies and starts again, so sequences begin anew. Returns the lost copies that the
   // node kept for others: hints, and records of the slots that it gives away.
   std::vector<std::string> Crash(Loss loss, const std::function<bool(uint16_t)>& gives_away = {});
   uint64_t hints() const { return contents_.hints; }
-  // The record as it was written, whatever the disk made of it; empty: there is none.
+  // The record as it was written, without later damage. Empty if there is none.
   std::string_view Written(const Position& position) const;
-  // The same of what is synced.
+  // Like Written, but sees only synced writes.
   std::string_view OnDisk(const Position& position) const;
   bool IsDamaged(const Position& position) const;
   bool HasDamaged() const;
-  // Whether a damaged record was dropped since the last call: the next start hears of it.
+  // Whether the engine dropped a damaged record since the last call. The next start learns of it.
   bool TakeDroppedDamaged() { return std::exchange(dropped_damaged_, false); }
 
   void set_put_observer(PutObserver observer) { observer_ = std::move(observer); }
-  // Records that are dropped; damaged ones are not told.
+  // The observer sees each dropped record, except damaged ones.
   void set_drop_observer(PutObserver observer) { drop_observer_ = std::move(observer); }
-  // Every image passes through this after it was observed: how mutants break the engine on purpose.
+  // Every image passes through `mutation` after the observer saw it. Mutants use this to break the
+  // engine on purpose.
   void set_put_mutation(std::function<std::string(const Position&, std::string)> mutation) {
     mutation_ = std::move(mutation);
   }
 
  private:
-  // From so many values of a db on, a slot has fine leaves.
+  // A slot has fine leaves once it holds this many values of one db.
   static constexpr uint64_t kManyValues = 4;
 
   struct Stored {
     std::string image;
     uint64_t sequence = 0;
-    std::string written = "";  // before the disk changed it; empty: it has not
+    std::string written = "";  // the image before the damage; empty if undamaged
     const std::string& whole() const { return written.empty() ? image : written; }
   };
   struct Undo {
     uint64_t sequence;
     Position position;
-    std::optional<Stored> old;  // what was there before
+    std::optional<Stored> old;  // the record before the write
   };
 
   void Account(const Position& position, std::string_view image, bool add);
@@ -110,16 +110,16 @@ class SimEngine : public StorageEngine {
     absl::btree_map<Position, Stored> records;
     absl::btree_map<uint32_t, uint64_t> leaf_sums;
     absl::flat_hash_map<uint64_t, uint64_t> value_counts;  // by db << 16 | slot
-    uint64_t hints = 0;                                    // of the records
-    // Most slots are empty, and all are asked for their sums all the time.
+    uint64_t hints = 0;                                    // how many of the records are hints
+    // Most slots are empty, and nodes ask for the sums of all slots all the time.
     std::bitset<kSlotCount> used_slots;
-    std::bitset<kSlotCount> fine_slots;  // with many keys, for a simulation
+    std::bitset<kSlotCount> fine_slots;  // slots that have reached kManyValues
   };
 
   const SyncPolicy policy_;
   Contents contents_;
   Contents copy_;
-  std::deque<Undo> undo_;  // of what is not synced, oldest first
+  std::deque<Undo> undo_;  // for the unsynced writes, oldest first
   uint64_t applied_ = 0;
   uint64_t written_ = 0;
   uint64_t synced_ = 0;

@@ -30,7 +30,7 @@ struct Quorum {
 };
 constexpr Quorum kQuorums[] = {{3, 2, 2}, {3, 2, 2}, {3, 2, 2}, {3, 2, 2},
                                {3, 2, 2}, {3, 2, 2}, {3, 3, 1}, {3, 1, 3}};
-// A disk syncs once a second, and takes a while; what was acknowledged before is on W disks.
+// A disk syncs once a second, which takes a while. Older acknowledged writes are on W disks.
 constexpr int64_t kUnsyncedUs = 1200 * kMs;
 
 WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
@@ -48,7 +48,7 @@ WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
   world.max_latency_us = 300 + static_cast<int64_t>(random->Below(5000));
   const int64_t disks_us[] = {kMs, 10 * kMs, 80 * kMs};
   world.max_sync_us = disks_us[random->Below(3)];
-  // Most of the runs see tombstones go, many so soon that a disk may not have synced in between.
+  // Most runs drop tombstones. Many drop them so soon that a disk may not have synced in between.
   const int64_t ages_ms[] = {1500, 1500, 10'000, 600'000};
   world.tombstone_min_age_ms = ages_ms[random->Below(std::size(ages_ms))];
   // In some of the runs most programs wait for memory.
@@ -56,7 +56,7 @@ WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
   if (options.seed % 2 == 0) world.programs = kSmallSlices;
   world.mutant = options.mutant;
   if (options.cell) {
-    // Every change has whom it needs, and takes a while.
+    // Every change has the nodes that it needs, and takes a while.
     world.nodes = 5;
     world.spares = 6;
     world.settings.n = 3;
@@ -65,7 +65,7 @@ WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
     world.transfer_rate_bytes = rates[random->Below(3)];
   }
   world.seed = random->Next();
-  // Every third seed each: as by default, none, all.
+  // Seeds take turns in which databases stay together: the default ones, none, all.
   const TogetherSet together[] = {{1, 15}, {}, {0, 15}};
   world.settings.keys.together = together[options.seed % 3];
   return world;
@@ -74,7 +74,7 @@ WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
 FaultSet FaultsOf(const SimulationOptions& options, Random* random) {
   if (!options.swarm) return options.faults;
   FaultSet set = options.faults;
-  // One seed in sixteen sees fair weather.
+  // One seed in sixteen has no faults.
   const bool none = random->Chance(1, 16);
   for (size_t i = 0; i < kFaultKinds; ++i) {
     if (random->Chance(1, 2) || none) set.Remove(static_cast<FaultKind>(i));
@@ -82,7 +82,7 @@ FaultSet FaultsOf(const SimulationOptions& options, Random* random) {
   return set;
 }
 
-// What a replica holds, values that expire aside: when their bytes go is each replica's clock.
+// A replica's object without the bytes of expiring values, which each replica drops by its clock.
 std::string Comparable(const SimEngine& engine, const Position& position, Object* object) {
   std::string image;
   CHECK(engine
@@ -217,7 +217,7 @@ class Run : public WorldObserver {
     return Carts::Owns(image) || Feeds::Owns(image) || Queues::Owns(image);
   }
   bool TombstonesGo() const { return world_options_.tombstone_min_age_ms < 60'000; }
-  // Where it happened, in the trace; the run ends a little later.
+  // Marks the place of the failure in the trace. The run ends a little later.
   void TraceFailure() {
     if (!checker_.failed() || failure_traced_) return;
     failure_traced_ = true;
@@ -243,7 +243,7 @@ class Run : public WorldObserver {
   }
   const Node& AnyMember() const { return world_.node(Members().front()); }
 
-  // All who should be in it agree on a ring that rests.
+  // Returns nothing if all expected members agree on a ring that is at rest.
   std::optional<std::string> Unformed() const {
     const std::vector<int> members = Members();
     for (const int i : members) {
@@ -289,7 +289,7 @@ class Run : public WorldObserver {
     queues_.Stop();
   }
 
-  // In pieces, so that a failure ends it.
+  // Runs in pieces, so that a failure ends the run.
   void RunFor(int64_t us) {
     const int64_t end_us = world_.now_us() + us;
     while (Fine() && world_.now_us() < end_us) {
@@ -303,7 +303,7 @@ class Run : public WorldObserver {
       checker_.Fail("operation " + std::to_string(checker_.Pending().front()) +
                     " was never answered");
     }
-    // Nobody reads: what was missed is repaired by anti-entropy alone.
+    // No client reads, so anti-entropy alone must repair the missed writes.
     for (int i = 0; Fine() && (nemesis_.RingIsAsked() || !Formed()) && i < kMoveSeconds; ++i) {
       RunFor(kSecond);
     }
@@ -314,7 +314,7 @@ class Run : public WorldObserver {
       difference = Difference();
     }
     if (difference && Fine()) checker_.Fail(*difference);
-    // Times that a clock which was ahead gave out have to pass.
+    // A clock that was ahead gave out future times, and these have to pass.
     std::optional<std::string> dead = DeadVersion();
     for (int i = 0; Fine() && dead && i < kDropSeconds; ++i) {
       RunFor(kSecond);
@@ -403,8 +403,8 @@ class Run : public WorldObserver {
     return clocks[clocks.size() / 2] + kErrorMs;
   }
 
-  // Every vote of all that hold a version has one replica that took it for dead by this time. It
-  // went by its own clock, or by the median.
+  // Every unanimous vote on a version includes a replica that took it for dead by this time. That
+  // replica went by its own clock, or by the median.
   int64_t RipeMs(size_t key) {
     const int64_t median_ms = LatestMedianMs();
     std::vector<int64_t> latest;
@@ -417,7 +417,7 @@ class Run : public WorldObserver {
     }
     if (latest.empty()) return INT64_MAX;
     std::sort(latest.begin(), latest.end());
-    // W of a ring of fewer nodes are all of them.
+    // If the ring has fewer than W nodes, W means all of them.
     const size_t w = std::min<size_t>(world_options_.settings.w, latest.size());
     return latest[latest.size() - w];
   }

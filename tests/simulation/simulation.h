@@ -1,6 +1,7 @@
-// Simulation: one seed. A ring forms; in the safety phase clients work while faults strike; in the
-// liveness phase the world is whole, clients read every key through every node, and then replicas
-// must be equal, members agree and nothing be left in flight. Everything follows from the options.
+// Simulation: the run of one seed. First a ring forms. In the safety phase, clients work while
+// faults strike. In the liveness phase, the world is whole and clients read every key through every
+// node. Then replicas must be equal, members must agree, and nothing may be in flight. The options
+// determine the whole run.
 #pragma once
 
 #include <functional>
@@ -16,11 +17,11 @@ namespace cartwheel::sim {
 
 struct SimulationOptions {
   uint64_t seed = 1;
-  int nodes = 0;          // 0: by the seed
+  int nodes = 0;          // 0: the seed chooses
   int64_t seconds = 120;  // of the safety phase
   uint32_t ops_per_second = 50;
   FaultSet faults = FaultSet::All();
-  std::optional<Cell> cell;  // in the place of the faults
+  std::optional<Cell> cell;  // replaces `faults`
   bool swarm = true;         // a random subset of the faults for each seed; else all of them
   Mutant mutant = Mutant::kNone;
   std::function<void(const std::string&)> trace;  // lines with the time in front

@@ -1,4 +1,4 @@
-// SmallWorld: a World of a few whole nodes for tests that ask one thing after the other.
+// SmallWorld: a World of a few healthy nodes, for tests that send one operation after another.
 #pragma once
 
 #include <map>
@@ -22,7 +22,7 @@ class SmallWorld : public WorldObserver {
 
   void Run(int64_t ms) { world.RunUntil(world.now_us() + ms * 1000); }
 
-  // The answer, once it is there; a node answers everything within two seconds.
+  // Runs until the answer arrives, and returns it. A node answers everything within two seconds.
   Answer Ask(int node, ClientOp op) {
     op.id = ++last_id_;
     const uint64_t id = op.id;
@@ -32,7 +32,7 @@ class SmallWorld : public WorldObserver {
     return answers_.extract(id).mapped();
   }
 
-  // Its answer comes to Take.
+  // Sends the operation and does not wait. Take returns its answer.
   uint64_t Begin(int node, ClientOp op) {
     op.id = ++last_id_;
     CHECK(world.Submit(node, std::move(op)));
@@ -40,7 +40,7 @@ class SmallWorld : public WorldObserver {
   }
   std::map<uint64_t, Answer> Take() { return std::exchange(answers_, {}); }
 
-  // SET, which expires after `ttl_ms` by the node's time (0: never), and whether it was taken.
+  // SET. The value expires after `ttl_ms` by the node's time (0: never). Returns true on success.
   bool Set(int node, const std::string& key, const std::string& value, int64_t ttl_ms = 0) {
     PutOperation put;
     put.key = {0, key};

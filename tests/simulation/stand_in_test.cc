@@ -1,5 +1,5 @@
-// A write that a node has acknowledged in the place of replicas that it cannot reach, while it
-// still fetches the slot.
+// A node acknowledges a write in the place of replicas that it cannot reach. Meanwhile it still
+// fetches the slot.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -17,7 +17,7 @@ constexpr int kGainer = 3;
 TEST(StandIn, AWriteOutlivesOneDiskAfterTheOther) {
   SmallWorld ring(4);
   World& world = ring.world;
-  // The gainer is the one that does not store it yet.
+  // The gainer is the node that does not store the key yet.
   std::string key;
   Position position;
   for (int i = 0; key.empty(); ++i) {

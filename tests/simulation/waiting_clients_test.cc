@@ -38,7 +38,7 @@ class WaitingClients : public testing::Test {
     const Answer answer = ring_.Ask(node, {0, MakeProgram(kQueue, {"rpush", "queue", element})});
     ASSERT_TRUE(std::holds_alternative<ProgramAnswer>(answer.result));
   }
-  // Who has been answered since the last call: the element, or the error.
+  // The clients that got an answer since the last call, each with its element or error.
   std::map<uint64_t, std::string> Served() {
     std::map<uint64_t, std::string> served;
     for (const auto& [id, answer] : ring_.Take()) {

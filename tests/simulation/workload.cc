@@ -10,7 +10,7 @@ namespace {
 
 constexpr int kClients = 6;
 constexpr size_t kRestingKeys = 12;
-// 2 x replica-timeout + 100 ms; what clocks and a turn may add.
+// The deadline is 2 x replica-timeout + 100 ms. Clocks and a turn may add the grace.
 constexpr int64_t kDeadlineUs = 1100 * kMs;
 constexpr int64_t kGraceUs = 60 * kMs;
 // An expiry that no clock reaches.
@@ -65,7 +65,7 @@ Workload::Workload(World* world, Checker* checker, uint32_t ops_per_second, uint
     AddKey(0, name, Use::kExactCounter);
     checker_->CountExactly(keys_.size() - 1);
   }
-  // Its expiry is never reached: it stays exact.
+  // No clock reaches this key's expiry, so its number stays exact.
   AddKey(0, "expiring", Use::kExpiringCounter);
   checker_->CountExactly(keys_.size() - 1);
   AddGroup();
@@ -81,7 +81,7 @@ void Workload::AddKey(uint32_t db, std::string name, Use use) {
   keys_.push_back({key, use, std::nullopt, 0});
 }
 
-// By a hash tag, or in a database that stays together.
+// The keys share a slot through a hash tag, or through a database that stays together.
 void Workload::AddGroup() {
   const auto db = static_cast<uint32_t>(random_.Below(2));
   const std::string name = world_->keys().SlotOfAll(db) ? "group:" : "{group}:";

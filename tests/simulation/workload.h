@@ -1,8 +1,8 @@
-// Workload: the clients of a simulation. A few clients use few keys of several dbs through every
-// node: reads, blind puts, puts with the context of a read or of an earlier put, plain SETs,
-// deletes of both kinds, programs, expiring puts. The keys of a group share a slot. EXECs write and
-// read a whole group, some of them after a WATCH. Every value is unique. The workload gives all
-// answers to the checker.
+// Workload: the clients of a simulation. A few clients use a few keys of several dbs through every
+// node. They send reads, plain SETs, deletes of both kinds, programs and puts. A put is blind, or
+// has the context of a read or of an earlier put. Some puts expire. The keys of a group share a
+// slot. EXECs write and read a whole group, some of them after a WATCH. Every value is unique. The
+// workload gives all answers to the checker.
 #pragma once
 
 #include <map>
@@ -18,8 +18,9 @@ namespace cartwheel::sim {
 
 class Workload {
  public:
-  // `grace_us`: what slow disks may add to an operation's deadline. `resting`: half of the shared
-  // keys are written for moments only, and deleted often, so that what is dead gets old.
+  // `grace_us`: the time that slow disks may add to an operation's deadline.
+  // `resting`: clients write half of the shared keys only in short bursts, and delete them often.
+  // This lets dead versions grow old.
   Workload(World* world, Checker* checker, uint32_t ops_per_second, uint64_t seed, int64_t grace_us,
            bool resting);
 
@@ -27,20 +28,20 @@ class Workload {
   void Begin();
   void Stop() { going_ = false; }
 
-  // To be called with every answer of the world, and when a node's process ended.
+  // Call these with every answer of the world, and whenever a node's process ends.
   void OnAnswer(int node, const Answer& answer);
   void OnNodeDown(int node);
 
-  // Every key is read once through every node.
+  // Reads every key once through every node.
   void ReadAll();
-  // One client SETs each private key so often, each time through another node once the last was
-  // answered. Done when ordered_done().
+  // One client SETs each private key `rounds` times. It waits for each answer, then uses another
+  // node. ordered_done() says when it has finished.
   void BeginOrdered(int rounds);
   bool ordered_done() const { return ordered_left_ == 0; }
 
   size_t key_count() const { return keys_.size(); }
   const Key& key(size_t index) const { return keys_[index].key; }
-  // What a private key must hold at the end; nothing for shared ones.
+  // The value that a private key must hold at the end. Returns nothing for a shared key.
   const std::optional<std::string>& last_ordered(size_t index) const {
     return keys_[index].last_ordered;
   }
@@ -73,7 +74,7 @@ class Workload {
     int node = 0;
     int client = 0;
     size_t key = 0;
-    int64_t stood_still_us = 0;  // of the node, when it was asked
+    int64_t stood_still_us = 0;  // the node's PausedUs when the client asked
     bool ordered = false;
   };
 
@@ -82,11 +83,11 @@ class Workload {
   void Next();
   void AskSomething();
   ClientOp SharedOp(int client, size_t key, int node);
-  // Nothing while it sleeps, but now and then a read.
+  // While the key sleeps, returns nothing, or now and then a read.
   std::optional<ClientOp> RestingOp(int client, size_t key, int node);
   ClientOp ProgramOp(size_t key, int node);
   ClientOp GroupOp(size_t key);
-  // An EXEC over the group. It runs unless `watched`, as the client has read it, has changed.
+  // An EXEC over the group. It runs unless the key `watched` has changed since the client read it.
   ClientOp GroupTransaction(std::optional<size_t> watched, int client);
   void AskWatched(int client, size_t key);
   PutOperation Put(size_t key, std::optional<CausalContext> context);
@@ -103,7 +104,7 @@ class Workload {
   const int64_t grace_us_;
   bool going_ = false;
   std::vector<ClientKey> keys_;
-  size_t group_ = 0;  // the first of its keys; behind the last is its counter
+  size_t group_ = 0;  // the group's first key; its counter follows its last key
   size_t group_size_ = 0;
   bool has_scripts_ = false;             // some EXECs of the group travel as long scripts
   std::vector<std::vector<Seen>> seen_;  // by client and key

@@ -10,12 +10,12 @@
 namespace cartwheel::sim {
 namespace {
 
-// So long a thread takes to find memory for a large value.
+// A thread takes this long to find memory for a large value.
 constexpr int64_t kWarmUpUs = 3000;
-// The driver gives a stopping node so much time.
+// The driver gives a stopping node this much time.
 constexpr int64_t kStopTimeoutUs = 5'000'000;
 
-// In the trace hash.
+// The number of an input's type in the trace hash.
 template <typename Input>
 constexpr uint64_t kNumberOf = 0;
 template <>
@@ -106,7 +106,7 @@ void World::Start(int node) {
   SimNode& n = at(node);
   CHECK(n.node == nullptr && !n.is_gone);
   if (!n.was_started && node >= founders()) {
-    // Its operator names those who are there now.
+    // The node's operator names the current members as seeds.
     n.options.seeds.clear();
     for (int seed = 0; seed < size(); ++seed) {
       if (!IsOut(seed)) n.options.seeds.push_back(BusAddress(seed));
@@ -257,7 +257,7 @@ void World::Resume(int node) {
     Trace("node " + std::to_string(node + 1) + " goes on");
   }
   effects_.Clear();
-  // All that a process finds when it wakes comes in one turn; a slow one does it piece by piece.
+  // A process that wakes takes all waiting inputs in one turn. A slow one takes them one by one.
   while (!n.deferred.empty()) {
     Deferred input = std::move(n.deferred.front());
     n.deferred.pop_front();
@@ -291,7 +291,7 @@ void World::Apply(int node, Deferred input) {
   if (auto* op = std::get_if<ClientOp>(&input)) {
     const auto* put = std::get_if<PutOperation>(&op->operation);
     const bool has_context = put != nullptr && put->context.has_value();
-    // The node consumes the operation: the observer's copy is made before.
+    // The node consumes the operation, so copy the context for the observer first.
     const CausalContext given = has_context ? *put->context : CausalContext();
     observer_->OnStep(node, has_context ? &given : nullptr);
     n.node->Step(NowOf(node), std::move(*op), &effects_);
@@ -368,7 +368,7 @@ void World::End(int node) {
   AwaitEnd(node, incarnation, now_us_ + kStopTimeoutUs);
 }
 
-// As the driver does: what the node has sent leaves before the process ends.
+// As in the driver, the node's last frames leave before the process ends.
 void World::AwaitEnd(int node, uint64_t incarnation, int64_t until_us) {
   const SimNode& n = at(node);
   if (n.node == nullptr || n.incarnation != incarnation) return;

@@ -1,8 +1,9 @@
-// World: a whole cluster in one thread. Real Nodes over simulated engines, clocks and network,
-// driven as the contract of cluster/api/effects.h says: the control image is durable first, the
-// engine is flushed, and whatever waits for a write leaves once it is stored. Frames are really
-// encoded and parsed. Everything follows from the seed. It knows nothing of clients and of what is
-// right: an observer gets the answers and sees every image that is stored.
+// World: a whole cluster in one thread. It runs real Nodes over simulated engines, clocks and a
+// network. It drives them by the contract in cluster/api/effects.h. First it makes the control
+// image durable, then it flushes the engine. An effect that waits for a write leaves once that
+// write is stored. The world really encodes and parses frames. The seed determines everything. The
+// world knows nothing of clients or of correctness. An observer gets the answers and sees every
+// stored image.
 #pragma once
 
 #include <deque>
@@ -26,7 +27,7 @@
 
 namespace cartwheel::sim {
 
-// What is broken on purpose, to see the checker fail.
+// Deliberate bugs, which show that the checker can fail.
 enum class Mutant : uint8_t {
   kNone,
   kAckBeforeStored,    // effects leave before anything is stored
@@ -38,18 +39,18 @@ enum class Mutant : uint8_t {
   kHalfABatch,         // a replica stores a part of a program's writes, now and then
   kNotConfirmed,       // programs run on what their home has, whatever the others know
   kNobodyCalled,       // clients that wait for keys do not hear that there is something
-  // Of a cache.
+  // Mutants of a cache.
   kEvictionUnnoted,     // a value is evicted, and its floor stays
   kTombstoneForgotten,  // the same with a tombstone
   kMissesUntold,        // a node does not learn of the writes that it has missed
 };
 
-// With these a script of 25,000 steps is long, and so costs little processor time.
+// With these settings a script of 25,000 steps counts as long, yet costs little processor time.
 inline constexpr ProgramSettings kSmallSlices{.inline_work = 100'000, .slice_work = 30'000};
 
 struct WorldOptions {
   int nodes = 5;
-  int spares = 0;  // that may join later
+  int spares = 0;  // nodes that may join later
   uint64_t seed = 1;
   ClusterSettings settings;
   SyncPolicy sync = SyncPolicy::kEverySecond;
@@ -60,8 +61,8 @@ struct WorldOptions {
   uint64_t transfer_rate_bytes = 64ULL << 20;
   size_t large_value_bytes = MemoryWanted::kLeastBytes;
   ProgramSettings programs;
-  bool anti_entropy = true;  // false: nobody is asked to compare, for what is told of the rest
-  bool expects_forgeries = false;  // a node that refuses a cluster state is right
+  bool anti_entropy = true;  // false: no node is asked to compare, so a test sees the rest alone
+  bool expects_forgeries = false;  // a node may refuse a cluster state
   Evicts evicts = Evicts::kNothing;
   Mutant mutant = Mutant::kNone;
 };
@@ -70,13 +71,13 @@ class WorldObserver {
  public:
   virtual ~WorldObserver() = default;
   virtual void OnAnswer(int node, const Answer& answer) = 0;
-  // The process ended: operations that it had not answered never will be.
+  // The node's process ended. Its unanswered operations never get an answer.
   virtual void OnNodeDown(int node) = 0;
   virtual void OnPut(int node, const Position& position, std::string_view image) = 0;
-  // A node drops its own copy of a key, or one that it kept for another, for good.
+  // A node drops a copy for good: its own, or one that it kept for another node.
   virtual void OnDrop(int node, const Position& position, std::string_view image) = 0;
-  // The next images stored by `node` come of this step. `given` is the context of the write that it
-  // may mint, when that is known.
+  // The next images that `node` stores come from this step. `given` is the context of the write
+  // that the step may mint, if known.
   virtual void OnStep(int node, const CausalContext* given) = 0;
 };
 
@@ -92,65 +93,64 @@ class World {
   int founders() const { return options_.nodes; }
   const KeyPlacement& keys() const { return options_.settings.keys; }
   const ProgramSettings& programs() const { return options_.programs; }
-  // Not of the ring: a spare that was never started, or a node that left it or was removed for
-  // good.
+  // Whether the node is outside the ring: it never started, or it left or was removed for good.
   bool IsOut(int node) const { return !at(node).was_started || at(node).is_gone; }
   bool IsGone(int node) const { return at(node).is_gone; }
   bool Replaces(int node, int member) const { return at(node).options.replaces == IdOf(member); }
   int64_t now_us() const { return now_us_; }
-  // As the node takes it, which may go by the clocks of others.
+  // The time as the node sees it. The node may correct its clock by those of its peers.
   Now NowOf(int node) const {
     const Now own = at(node).clock.At(now_us_);
     return IsUp(node) ? at(node).node->Corrected(own) : own;
   }
-  // What a request of the node says of when it was sent, now.
+  // The stamp that the node would put on a request now.
   Stamp StampOf(int node);
 
-  // Starts a node for the first time, or again from what its disk holds.
+  // Starts a node for the first time, or restarts it from its disk.
   void Start(int node);
-  // The same for a spare, in the place of a member that is gone.
+  // Starts a spare in the place of a member that is gone.
   void StartInPlaceOf(int node, int member);
   bool IsUp(int node) const { return at(node).node != nullptr; }
   const Node& node(int node) const { return *at(node).node; }
-  // As if a client of the node tracked keys, until the node stops.
+  // Makes the node act as if one of its clients tracked keys, until the node stops.
   void Follow(int node) { at(node).node->SetFollowing(true); }
-  // It lost something, now or when it died, that the others have not given back yet.
+  // Whether the node may have lost data, now or when it died, that its peers have not given back.
   bool MayHaveLost(int node) const {
     return IsUp(node) ? at(node).node->MayHaveLost() : at(node).went_with_losses;
   }
   const SimEngine& engine(int node) const { return at(node).engine; }
-  // A partition that is not the node's, as it knows the ring, and of which it has a copy.
+  // A partition of which the node has a copy, although by its own ring it is no replica.
   std::optional<uint32_t> LeftOver(int node) const;
 
-  // Steps the node with a client's operation. False when it is down; its answer comes to the
-  // observer.
+  // Steps the node with a client's operation. Returns false if the node is down. The observer gets
+  // the answer.
   bool Submit(int node, ClientOp op);
 
-  // Runs all that is due until then.
+  // Runs all events that are due until `time_us`.
   void RunUntil(int64_t time_us);
-  // False when nothing is left to happen.
+  // Returns false if no event is left.
   bool RunOne();
   void Call(int64_t time_us, std::function<void()> call);
 
   // --- faults ---
   Network& network() { return network_; }
   SimClock& clock(int node) { return at(node).clock; }
-  // After the clock was changed: what was planned by it is planned anew.
+  // Plans the node's tick again. Call it after changing the node's clock.
   void ClockChanged(int node) { PlanTick(node); }
-  // The images of the hints that it had and has no more.
   int64_t tombstone_min_age_us() const { return options_.tombstone_min_age_ms * 1000; }
-  // Its disk is copied, for a crash with Loss::kSinceCopy: its directory is restored from there.
+  // Copies the node's disk. A crash with Loss::kSinceCopy restores the node's directory from it.
   void CopyDisk(int node);
+  // Returns the images of the copies that the node kept for others and has now lost.
   std::vector<std::string> Crash(int node, Loss loss);
-  // It is told to end, and ends when nobody needs it any more: a planned stop.
+  // A planned stop: tells the node to end. It ends when nobody needs it any more.
   void End(int node);
   bool Ends(int node) const { return at(node).ends; }
-  // The node dies in its next turn that writes: before its control image is durable, before its
-  // batch is written, or before anything is sent.
+  // The node dies in its next turn that writes. Stage 0 is before its control image is durable.
+  // Stage 1 is before it writes its batch. Stage 2 is before it sends anything.
   void CrashInCommit(int node, int stage);
-  // It never comes back; the ring's operators have to know.
+  // The node never comes back. The ring's operators have to know that.
   void GoForGood(int node) { at(node).is_gone = true; }
-  // The node's disk changes a record that is stored there, if there is one: which.
+  // Damages a record on the node's disk, if there is one. Returns its position.
   std::optional<Position> FlipRecord(int node);
   // The node's disk has no room for new values, or has it again.
   void SetFull(int node, bool full);
@@ -163,26 +163,26 @@ class World {
   int64_t PausedUs(int node) const;
 
   FaultHits& hits() { return hits_; }
-  // Of all nodes, in all their lives.
+  // The sum over all nodes and all their lives.
   uint64_t PopsRepeated() const;
   // When a process last ended; -1: never.
   int64_t last_end_us() const { return last_end_us_; }
   // When a disk last lost something; -1: never.
   int64_t last_loss_us() const { return last_loss_us_; }
-  // Over all that happened so far; equal seeds, equal hashes.
+  // A hash of all that happened so far. Equal seeds give equal hashes.
   uint64_t trace_hash() const { return trace_hash_; }
   uint64_t events() const { return steps_; }
-  // Told of every message that arrives and every fault; the hook of --trace and of the scripts.
-  // false: comparisons go unheard.
+  // With false, nodes ignore requests to compare.
   void set_anti_entropy(bool on) { options_.anti_entropy = on; }
-  // Sees every message just before it arrives, and may change it: a node that lies.
+  // `tamper` sees every message just before it arrives, and may change it like a node that lies.
   void set_tamper(std::function<void(Delivery*)> tamper) { tamper_ = std::move(tamper); }
+  // `trace` hears of every arriving message and every fault. --trace and the scripts use it.
   void set_trace(std::function<void(const std::string&)> trace) { trace_ = std::move(trace); }
   void Trace(const std::string& line) const {
     if (trace_) trace_(line);
   }
   Describer& describer() { return describer_; }
-  // The first thing that no driver may see: a node that stops or a Start that fails.
+  // The first failure that no driver may ever see: a node stops, or a Start fails.
   const std::optional<std::string>& broken() const { return broken_; }
 
  private:
@@ -223,10 +223,10 @@ class World {
     bool early_sync_planned = false;
     uint64_t refused_for_room = 0;  // by this incarnation
     std::optional<int> crash_stage;
-    bool ends = false;  // it was told to
+    bool ends = false;  // the node was told to end
     bool was_started = false;
     bool is_gone = false;
-    bool went_with_losses = false;  // what it had lost when it died was not repaired yet
+    bool went_with_losses = false;  // the node died with losses that were not repaired yet
   };
 
   SimNode& at(int node) { return *nodes_[static_cast<size_t>(node)]; }
@@ -239,7 +239,7 @@ class World {
   void Resume(int node);
   void Apply(int node, Deferred input);
   void Take(int node, Delivery delivery);
-  // What a mutant makes of a message, encoded; empty: it stays as it is.
+  // The message as the mutant changes it, encoded. Empty if the message stays as it is.
   std::string Spoilt(std::span<const std::string_view> fields);
   template <typename Input>
   void Feed(int node, const Input& input);
@@ -248,7 +248,7 @@ class World {
   void AwaitEnd(int node, uint64_t incarnation, int64_t until_us);
   void BreakEngine(int node);
   bool CrashesAt(int node, int stage) const;
-  // The fields of a whole frame, until the next one is read; none when it does not parse.
+  // The fields of a whole frame, valid until the next call. Empty if the frame does not parse.
   std::span<const std::string_view> FieldsOf(std::string_view frame);
   bool IsIgnored(std::span<const std::string_view> fields) const;
   void Dispatch(int node, Packet packet);

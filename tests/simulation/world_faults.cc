@@ -1,5 +1,5 @@
-// What goes wrong in the world: the part of World that takes nodes down, stops them, slows them and
-// spoils their disks. When it happens is for faults.cc to say.
+// The part of World that takes nodes down, pauses them, slows them and damages their disks.
+// faults.cc decides when that happens.
 #include <algorithm>
 #include <optional>
 #include <string>

@@ -20,8 +20,8 @@ std::string WithoutSibling(const Position& position, std::string image, bool kee
   return EncodeRecord(position, record->db, record->key, *object, record->mark);
 }
 
-// The same time for the same version of a key, on every node and however often it is stored: up to
-// four seconds later than it was.
+// Makes a version's time up to four seconds later. One version of a key always gets the same time,
+// on every node.
 std::string WithTimesOfItsOwn(const Position& position, std::string image) {
   constexpr uint64_t kIsChanged = 1 << 15;  // of the hybrid time's logical part
   const auto record = ParseRecord(image);

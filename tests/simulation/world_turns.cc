@@ -1,6 +1,6 @@
-// The end of a node's turn in the world, as the driver does it (cluster/api/effects.h): stores what
-// the node has written, sends its messages and answers once they may leave, and plans its next
-// tick.
+// The end of a node's turn, as the driver does it (cluster/api/effects.h). The world stores the
+// node's writes. It sends the node's messages and answers once they may leave. Then it plans the
+// next tick.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -59,7 +59,7 @@ void World::EndTurn(int node) {
         break;
       }
     }
-    // Answers leave last, for the observer may ask for more.
+    // Answers leave last, because the observer may submit more operations.
     const std::vector<Answer> answers = std::move(effects_.answers);
     effects_.answers.clear();
     for (const Answer& answer : answers) {
@@ -125,7 +125,7 @@ void World::PlanTick(int node) {
   SimNode& n = at(node);
   if (n.node == nullptr) return;
   const int64_t due_us = std::max(n.clock.WhenMono(n.node->NextDeadline()), now_us_ + 1);
-  // A deadline that moved away is found out when the old one comes.
+  // If the deadline moved to a later time, the old tick finds that out.
   if (n.tick_planned_us <= due_us) return;
   n.tick_planned_us = due_us;
   events_.Push({.time_us = due_us,
@@ -148,7 +148,7 @@ void World::PlanSync(int node) {
                 .c = n.engine.written()});
 }
 
-// Under everysec a disk is asked sooner only when somebody waits for it.
+// Under everysec, a disk syncs early only if somebody waits for it.
 void World::PlanEarlySync(int node) {
   SimNode& n = at(node);
   if (n.early_sync_planned || !n.engine.SyncIsWanted()) return;

@@ -20,7 +20,8 @@ class CacheClients : public WorldObserver {
 
   // One operation on some key.
   void Act(int node);
-  // From when on a write binds that the node acknowledges now with the help of a fallback.
+  // Suppose that the node acknowledges a write now, with a fallback's help. Returns the time from
+  // which that write binds.
   std::function<int64_t(int node)> sloppy_binds_us;
 
   std::optional<std::string> Violation() const;

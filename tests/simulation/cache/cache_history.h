@@ -1,6 +1,6 @@
-// CacheHistory: what the clients of a simulated cache were told of one key, and whether that may
-// be. A read may always miss. It must not show a version that an acknowledged write has replaced,
-// nor one that no write has left: half a hash, or the sum of two counters.
+// CacheHistory: the answers that clients of a simulated cache got for one key, and their rules. A
+// read may always miss. It must not show a version that an acknowledged write has replaced. It must
+// not show a value that no write left, such as half a hash or the sum of two counters.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ struct CacheHistory {
   struct Write {
     int64_t began_us = 0;
     int64_t acknowledged_us = kNever;
-    int64_t binds_us = kNever;  // from then on no read may show what it has replaced
+    int64_t binds_us = kNever;  // from then on no read may show the versions that it replaced
     std::string left = {};      // the key's value after it; empty: none, or not known
   };
   struct Read {

@@ -1,4 +1,4 @@
-// What a cache must keep. The seeds check only what it must not show.
+// Tests that a cache keeps values. The seeds check only that it shows no wrong ones.
 #include <gtest/gtest.h>
 
 #include "tests/simulation/programs.h"
