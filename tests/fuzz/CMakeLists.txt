@@ -1,10 +1,10 @@
-# One fuzz target per *_fuzz.cc, named fuzz_<name>. With -DFUZZERS=ON (clang) each is a libFuzzer
-# program; otherwise replay_corpus.cc is its main, and it is two tests under any compiler and
-# sanitizer: fuzz_<name>_corpus feeds it the files of corpus/<name>/, so that what fuzzing ever found
-# stays found, and fuzz_<name> goes on with mutations of them for its share of `fuzz_seconds`.
+# One fuzz target per *_fuzz.cc, named fuzz_<name>. With -DFUZZERS=ON (clang), each is a libFuzzer
+# program. Otherwise replay_corpus.cc is its main, and it makes two tests under any compiler and
+# sanitizer. fuzz_<name>_corpus feeds it the files of corpus/<name>/, which keep all past findings.
+# fuzz_<name> goes on with mutations of them, for its share of `fuzz_seconds`.
 set(fuzz_seconds 60)
 file(GLOB fuzz_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_fuzz.cc)
-# The commands are as much as two others, and get what division leaves.
+# The commands target gets two shares, and the remainder of the division.
 list(LENGTH fuzz_sources fuzz_count)
 math(EXPR fuzz_share "${fuzz_seconds} / (${fuzz_count} + 1)")
 math(EXPR fuzz_commands_share "${fuzz_seconds} - (${fuzz_count} - 1) * ${fuzz_share}")
@@ -44,7 +44,7 @@ foreach(source ${fuzz_sources})
       --findings ${CMAKE_BINARY_DIR}/findings ${corpus})
     set_tests_properties(${target} PROPERTIES LABELS fuzz TIMEOUT 300 PROCESSORS 2)
   endif()
-  # What it includes: fuzzing a parser should not build the server.
+  # Links only the libraries that the source includes: fuzzing a parser should not build the server.
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
   target_link_libraries(${target} base)
   use_headers(${target} headers)

@@ -1,12 +1,12 @@
-// A ring of three real nodes in simulated time, of which one lies on the bus: it sends frames of
-// every type that it has made up, and what it says of itself is changed on its way. Clients go on
-// meanwhile. Nothing may end one of the others; afterwards they agree about the ring without the
-// liar, serve a SET and a GET, and start again from what they had made durable.
+// A ring of three real nodes in simulated time. One of them lies on the bus: it sends made-up
+// frames of every type. Its real frames are changed on their way, too. Clients keep working
+// meanwhile. The other two nodes must survive. Afterwards they must agree about the ring without
+// the liar. They must also serve a SET and a GET, and restart from their durable data.
 //
-// An input is a list of steps, three bytes each: what, and the seed of its details. Its first byte
-// also says whether the ring is a cache. At the end the target prints for each message type how
-// many frames a handler got, and fails when one got none. Ten million frames: --seconds 86400
-// --inputs 650
+// An input is a list of steps. A step has three bytes: the action, and the seed of its details. The
+// input's first byte also says whether the ring is a cache. At the end, the target prints how many
+// frames of each message type reached a handler. It fails if a type has none.
+// For ten million frames: --seconds 86400 --inputs 650
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -34,7 +34,7 @@ constexpr size_t kStepBytes = 3;
 // Operations with ids from here on need no answer.
 constexpr uint64_t kUnbounded = uint64_t{1} << 32;
 
-// The first byte of a step; what is below is the number of a message type, several times over.
+// Values of a step's first byte. Lower values name a message type, and each type has several.
 constexpr uint8_t kClient = 3 * Forger::kTypes;
 constexpr uint8_t kTamper = 235;
 constexpr uint8_t kWait = 244;
@@ -70,7 +70,7 @@ class Coverage {
   }
 
  private:
-  // An input alone need not have all.
+  // A single input need not reach all types.
   static constexpr uint64_t kEnoughFrames = 10'000;
 
   uint64_t all_ = 0;
@@ -185,8 +185,8 @@ class Play : public sim::WorldObserver {
   void Say(int to, std::string frame) {
     world_.network().Send(world_.now_us(), kLiar, to, false, std::move(frame));
   }
-  // Waits, restarts and the end of an input cost as much as thousands of frames. So a step says
-  // many: the first of its own type, and the others mostly of cheap types.
+  // Waits, restarts and the end of an input cost as much as thousands of frames. So a step sends
+  // many frames. The first has the step's own type, and most others have cheap types.
   void SayBurst(size_t number, uint64_t seed) {
     constexpr int kBurstFrames = 24;
     const int to = static_cast<int>(seed % kVictims);
@@ -223,9 +223,9 @@ class Play : public sim::WorldObserver {
   const Evicts evicts_;
   sim::World world_;
   Forger forger_;
-  uint64_t to_change_ = 0;  // so many of the liar's next frames
+  uint64_t to_change_ = 0;  // how many of the liar's next frames to change
   uint64_t last_id_ = 0;
-  std::map<uint64_t, int> unanswered_;  // and whom they were asked
+  std::map<uint64_t, int> unanswered_;  // each with the node that was asked
   std::optional<Answer> answer_;        // the last
 };
 
@@ -280,7 +280,7 @@ void Describe(int node, const ClusterState& state) {
   for (const Change& change : state.history) std::fprintf(stderr, "  %s\n", change.what.c_str());
 }
 
-// Whatever the liar has told each of them.
+// The victims must agree on one state, whatever the liar has told each of them.
 void Play::ExpectOneState() {
   const ClusterState& state = world_.node(0).state();
   if (world_.node(1).state() == state) return;

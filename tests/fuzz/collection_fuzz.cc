@@ -1,5 +1,5 @@
-// Feeds arbitrary bytes to the decoder of collections. What is taken must be what the encoder
-// writes. Programs read and change it, and it merges with whatever else was taken.
+// Feeds arbitrary bytes to the decoder of collections. Accepted bytes must equal the encoder's
+// output. Programs then read and change the collection, and it merges with the other accepted one.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -30,7 +30,7 @@ void MustDecode(const Object& object) {
   CHECK(VersionHash({}, *again) == VersionHash({}, object));
 }
 
-// All that a program reads.
+// Reads everything that a program can read.
 void Walk(ElementKind kind, Object object) {
   Collection collection(kind, kView, &object);
   size_t count = 0;

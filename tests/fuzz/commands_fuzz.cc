@@ -1,11 +1,12 @@
-// Every command's arguments: a client's bytes through a Pipeline and a ring of one. Each command
-// must get exactly one reply, well-formed in the protocol version in force, whether the commands
-// come one by one or all at once; and nothing is left behind when the client goes.
+// Fuzzes the arguments of every command. A client's bytes go through a Pipeline and a ring of one.
+// Each command must get exactly one reply, well-formed in the current protocol version. This holds
+// whether the commands come one by one or all at once. The client must leave nothing behind.
 //
-// The first byte of an input holds the flags below, the second the length of reads. The rest is
-// what the client sends, or with kListed numbers: of a command (two bytes, of all that the table
-// has, subcommands included), of how many arguments, and of each argument a word of kWords or how
-// many bytes it takes from the input.
+// An input's first byte holds the flags below, and its second byte the length of reads. The client
+// sends the rest. With kListed, the rest holds these numbers instead:
+//   - a command: two bytes that choose from the whole table, subcommands included;
+//   - the number of its arguments;
+//   - for each argument, a word of kWords or the number of bytes that it takes from the input.
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
@@ -33,7 +34,7 @@ constexpr size_t kMaxListedArguments = 8;
 constexpr size_t kMostWordsBeforeAuth = 10;  // in an array: protocol/request_parser.cc
 constexpr uint64_t kLittleMemoryBytes = 2048;
 
-// What commands read as something, and keys. The first ones are plain: keys, small numbers.
+// Keys, and words that mean something to commands. The first ones are plain: keys, small numbers.
 constexpr size_t kPlainWords = 6;
 constexpr std::string_view kWordList =
     "a b 0 1 3 -1 2 7 8 10 16383 -0 +1 1.5 -2.25 1e400 nan inf -inf 0x10 4294967295 4294967296 "
@@ -116,7 +117,7 @@ std::string Listed(std::string_view in) {
   return bytes;
 }
 
-// Takes one reply in RESP2 from the front: no other type, null arrays and bulks as they are there.
+// Takes one RESP2 reply from the front. Accepts only RESP2's types, null arrays and null bulks.
 bool TakeResp2(std::string_view* bytes) {
   const size_t end = bytes->find("\r\n");
   if (end == std::string_view::npos) return false;
@@ -140,7 +141,7 @@ bool TakeResp2(std::string_view* bytes) {
   return true;
 }
 
-// How many replies they are, pushes left out. They must be well-formed and whole.
+// Counts the replies, without pushes. They must be well-formed and whole.
 size_t CountReplies(std::string_view bytes, Resp resp) {
   ReplyParser parser;
   parser.Feed(bytes);
@@ -167,8 +168,8 @@ size_t CountReplies(std::string_view bytes, Resp resp) {
 
 enum class Answers {
   kOne,
-  kAny,        // but later commands have one
-  kUncounted,  // nor have later commands: they may be silent, held up or mixed with other lines
+  kAny,        // any number of replies, but later commands have one each
+  kUncounted,  // later commands may be silent, held up or mixed with other lines, too
 };
 
 Answers AnswersTo(std::span<const std::string_view> words, bool in_transaction) {
@@ -199,8 +200,8 @@ bool ClosesSilently(std::string_view name) {
          EqualsIgnoreCase(name, "host:");
 }
 
-// One by one: each has its reply before the next is sent. How many replies these were; nothing when
-// they cannot be counted.
+// Sends each command after the previous reply. Returns the number of replies, or nothing if they
+// cannot be counted.
 std::optional<size_t> RunOneByOne(std::string_view bytes, uint64_t engine_max_bytes, Resp resp) {
   OneNode node(engine_max_bytes);
   FuzzClient client(&node, resp);
@@ -225,7 +226,7 @@ std::optional<size_t> RunOneByOne(std::string_view bytes, uint64_t engine_max_by
       }
       const std::vector<std::string_view> words(parser.arguments().begin(),
                                                 parser.arguments().end());
-      // Before AUTH an inline command may be longer than the array that it is sent as here.
+      // Before AUTH, an inline command may have more words than the array that this test sends.
       if (client.NeedsAuth() && words.size() > kMostWordsBeforeAuth) return std::nullopt;
       const bool queued = client.session().transaction.open;
       const Answers answers = AnswersTo(words, queued);
@@ -268,7 +269,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       if (expected) CHECK(CountReplies(answer, Resp::k3) == *expected);
     }
   }
-  // What the client left is let go when its operations are answered.
+  // The server frees the client's remaining state once its operations are answered.
   for (int i = 0; i < 100 && node.server()->calls.in_flight() > 0; ++i) {
     node.Deliver();
     node.Wait();
@@ -277,8 +278,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   return 0;
 }
 
-// Each command of the table with up to kSweptArguments arguments, each word of kWords as the last
-// of them and as the one before: an option that lacks its value is where a parser reads too far.
+// Seeds each command of the table with up to kSweptArguments arguments. Each word of kWords appears
+// as the last argument, and as the one before. A parser reads too far when an option lacks its
+// value.
 extern "C" size_t FuzzSeed(size_t number, uint8_t* out, size_t room) {
   constexpr size_t kRounds = 2;
   constexpr size_t kSweptArguments = 5;

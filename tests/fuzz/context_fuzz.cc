@@ -1,5 +1,5 @@
-// Feeds arbitrary bytes to the decoders of contexts and of clients' tokens. What is taken must be
-// what the encoder writes.
+// Feeds arbitrary bytes to the decoders of contexts and of clients' tokens. Accepted bytes must
+// equal the encoder's output.
 #include <cstddef>
 #include <cstdint>
 #include <string>

@@ -1,5 +1,6 @@
-// Feeds arbitrary bytes to the reader of dumps, which clients RESTORE: as they are, and with the
-// right end. What is taken is not larger than it may be, and can be written and read again.
+// Feeds arbitrary bytes to the reader of dumps, which clients RESTORE. It tries them unchanged, and
+// with a valid trailer. An accepted value must stay within its size limit. Writing it and reading
+// it again must work.
 #include <cstddef>
 #include <cstdint>
 #include <string>

@@ -10,9 +10,10 @@
 
 #include "base/check.h"
 
-// Where a sanitizer is built in: what it calls before it ends the process, without a signal.
+// Exists only with a sanitizer, which runs the callback before it ends the process without a
+// signal.
 extern "C" __attribute__((weak)) void __sanitizer_set_death_callback(void (*callback)());
-// GCC's UBSan has a runtime of its own, which knows nothing of that: it is to end with SIGABRT.
+// GCC's UBSan has its own runtime, which ignores that callback. So it must end with SIGABRT.
 extern "C" const char* __ubsan_default_options();
 extern "C" const char* __ubsan_default_options() { return "abort_on_error=1"; }
 
@@ -27,7 +28,7 @@ void Say(std::string_view text) {
   [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, text.data(), text.size());
 }
 
-// Only what a signal handler may call.
+// Uses only the calls that are safe in a signal handler.
 void WriteInput() {
   if (g_data == nullptr) return;
   const int file = open(g_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
@@ -75,7 +76,7 @@ void WriteFailingInputTo(const std::string& path) {
 void NoteInput(const uint8_t* data, size_t size) {
   g_data = data;
   g_size = size;
-  // Of processor time: a busy machine is no finding.
+  // The timer counts processor time, so a busy machine causes no finding.
   const itimerval end{{}, {kMaxInputSeconds, 0}};
   setitimer(ITIMER_PROF, &end, nullptr);
 }

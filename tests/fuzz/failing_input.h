@@ -1,5 +1,5 @@
-// FailingInput: keeps the input that a fuzz target is at, and writes it to a file when the process
-// dies of it: a CHECK, a signal, a sanitizer's report, or no end within a time. One per process.
+// FailingInput: keeps the fuzz target's current input, and writes it to a file if the process dies.
+// The cause may be a CHECK, a signal, a sanitizer's report or a timeout. One per process.
 #pragma once
 
 #include <cstddef>
@@ -8,9 +8,9 @@
 
 namespace cartwheel {
 
-// From now on; the file is made only then.
+// Takes effect from now on. The file is created only when an input fails.
 void WriteFailingInputTo(const std::string& path);
-// The bytes that the target is given next; they outlive its run. It may take so long.
+// Notes the target's next input. The bytes must outlive the run, which may take kMaxInputSeconds.
 void NoteInput(const uint8_t* data, size_t size);
 inline constexpr unsigned kMaxInputSeconds = 60;
 

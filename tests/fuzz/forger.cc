@@ -160,7 +160,7 @@ uint64_t Forger::Number() {
 
 uint64_t Forger::Request() {
   if (requests_.empty() || Chance(1, 8)) return Number();
-  // Of an operation's next step, which it has not told anybody.
+  // Sometimes guesses the id of an operation's next step, which the victim has not sent yet.
   const uint64_t ahead = Chance(1, 8) ? uint64_t{1} << 24 : 0;
   return requests_[random_.Below(requests_.size())] + ahead;
 }
@@ -204,7 +204,7 @@ Position Forger::Place() {
   return PositionOf(0, Key(), known_.state->settings.keys);
 }
 
-// What a peer has, with more in its context than anybody has seen; or something of its own.
+// Returns a peer's object with unseen dots added to its context, or a made-up object.
 Object Forger::AnyObject() {
   Object object;
   if (!objects_.empty() && Chance(7, 8)) {
@@ -245,7 +245,7 @@ Object Forger::AnyObject() {
   return object;
 }
 
-// As a program would, on a node that has seen anything that a node takes.
+// Changes elements as a program would. Starts from any object that a node would accept.
 void Forger::ChangeElements(Object* object) {
   std::string bytes;
   EncodeObject(*object, &bytes);

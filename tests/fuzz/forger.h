@@ -1,7 +1,7 @@
-// Forger: frames that a member of a ring could send if it were broken or wanted to do harm. It
-// makes a frame of any type out of what that member has heard (its peers' questions, keys, versions
-// and states) and of numbers that no node sends, or changes a frame that a real node has made.
-// Every type has its Fill: a message type without one does not compile.
+// Forger: makes the frames that a broken or hostile member of a ring could send. It builds a frame
+// of any type from things that the member has heard: its peers' requests, keys, versions and
+// states. It mixes in numbers that no node sends. It can also change a real node's frame. Every
+// message type needs a Fill, or the code does not compile.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@
 
 namespace cartwheel {
 
-// What the victim knows, so that a frame is not turned away at its first number.
+// The victim's knowledge. Without it, the victim would refuse a frame at its first number.
 struct Known {
   const ClusterState* state = nullptr;
   uint64_t placement = 0;
@@ -35,7 +35,7 @@ class Forger {
   // The frame's type when a node can decode it, or 0.
   static uint8_t DecodedType(std::string_view frame);
 
-  // The member has got this frame.
+  // Notes a frame that the member has received.
   void Hear(std::string_view frame);
   std::string Make(size_t number, const Known& known, uint64_t seed);
   // The frame with a number or a field of it changed.
@@ -119,10 +119,10 @@ class Forger {
   T Small(T last) {
     return static_cast<T>(random_.Below(static_cast<uint64_t>(last) + 1));
   }
-  // Any number, the odd ones often.
+  // Any number, and often an unusual one.
   uint64_t Number();
   int64_t Signed() { return static_cast<int64_t>(Number()); }
-  // The right one mostly.
+  // Usually returns `right`.
   uint64_t Mostly(uint64_t right) { return Chance(15, 16) ? right : Number(); }
   uint64_t Request();
   uint64_t Epoch() { return Mostly(known_.state->epoch); }
@@ -136,9 +136,9 @@ class Forger {
   uint32_t Db() { return Chance(15, 16) ? 0 : static_cast<uint32_t>(Number()); }
   std::string_view Key();
   Position Place();
-  // Bytes that live until the frame is made.
+  // Keeps the bytes alive until the frame is made.
   std::string_view Keep(std::string bytes);
-  // The same, a few of them damaged.
+  // Like Keep, but may damage a few of the bytes.
   std::string_view KeepEncoded(std::string bytes);
   std::string_view Bytes();
   Object AnyObject();
@@ -152,7 +152,7 @@ class Forger {
   std::string_view AnyDump();
   std::vector<std::string_view> AnyCommand(std::string_view key);
   std::string_view EncodedCall(std::string_view key);
-  // The number of a client that waits, as this member has heard it.
+  // The number of a waiting client, as this member has heard it.
   uint64_t Ticket();
   std::string_view Tickets();
   std::string_view Names();

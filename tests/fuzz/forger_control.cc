@@ -18,7 +18,7 @@ Member Forger::AnyMember() {
   return member;
 }
 
-// What an operator's word could make of the victim's state, or something that none could.
+// The victim's state after an operator's command, or a state that no command could make.
 std::string_view Forger::EncodedState() {
   ClusterState state = *known_.state;
   const Author author{Node(), Signed()};

@@ -238,13 +238,13 @@ void Forger::Fill(ReapCommit* m) {
   *m = {Epoch(), SentNow(), request.entries};
 }
 
-// With a key, at the depth of a slot's leaves or at another.
+// A bucket that holds a key, at the depth of a slot's leaves or at another depth.
 uint64_t Forger::AnyBucket() {
   const int depth = Flag() ? Bucket::kFineDepth : 1 + static_cast<int>(random_.Below(7));
   return Bucket(Place(), depth).number();
 }
 
-// Of a level: some of what there is at the place of a key, with any sums.
+// Some entries of a tree level near a key's position, with arbitrary sums.
 std::string_view Forger::TreeEntries(TreeLevel level) {
   const Position place = Place();
   const uint64_t above[] = {0, place.slot / (kSlotCount / known_.state->settings.partitions),

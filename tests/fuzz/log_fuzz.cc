@@ -1,7 +1,7 @@
-// Arbitrary bytes as segments of the log: replay must end with records or with a Status, with and
-// without recover, and what it accepted once it must accept again. The first byte says where the
-// input is cut into two segments and whether their headers and checksums are made right first, so
-// that the fuzzer gets past them.
+// Feeds arbitrary bytes to the log as segments. Replay must end with records or with a Status, with
+// and without recover. If it accepts a log once, it must accept it again. The first byte says where
+// to cut the input into two segments. It also says whether to correct their headers and checksums
+// first, so that the fuzzer gets past them.
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -57,8 +57,8 @@ class MemoryFiles final : public FileSystem {
   std::map<std::string, std::string> files;
 };
 
-// A segment of valid records: each byte of the script is the length of an image, or for the
-// greatest a lie about what is synced; zero leaves a hole.
+// A segment of valid records. Each byte of the script is the length of an image. The greatest
+// values lie about the synced sequence instead. Zero leaves a hole.
 std::string SegmentFrom(std::string_view script, uint64_t number, uint64_t* sequence) {
   std::string segment = EncodeSegmentHeader({number, kSalt});
   uint64_t synced = 0;

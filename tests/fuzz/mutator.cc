@@ -93,7 +93,7 @@ void Mutator::Change(std::string* input) {
   }
 }
 
-// The front of one and the end of another, or a piece of another in the middle.
+// Joins the input's front to another file's end, or inserts a piece of another file.
 void Mutator::Splice(std::string* input) {
   const std::string_view other = Pick();
   const std::string_view rest = other.substr(Place(other));
@@ -113,7 +113,7 @@ void Mutator::ReplaceNumber(std::string* input) {
   input->replace(begin, end, kNumbers[random_.Below(std::size(kNumbers))]);
 }
 
-// In the place of a word, or anywhere.
+// Puts a dictionary word in the place of another word, or anywhere.
 void Mutator::PutWord(std::string* input) {
   if (words_.empty()) return;
   const std::string_view word = words_[random_.Below(words_.size())];

@@ -1,7 +1,7 @@
-// Mutator: new inputs for a fuzz target from the files of its corpus, where no libFuzzer is: flips,
-// insertions, deletions, two files spliced, words and numbers put in the place of others. It sees
-// no coverage; the corpus has to bring the target to the interesting places. The same seed gives
-// the same inputs.
+// Mutator: makes new inputs for a fuzz target from its corpus, in builds without libFuzzer. It
+// flips, inserts and deletes bytes, splices two files, and replaces words and numbers. It sees no
+// coverage, so the corpus must bring the target to the interesting places. The same seed gives the
+// same inputs.
 #pragma once
 
 #include <cstddef>
@@ -16,11 +16,11 @@ namespace cartwheel {
 
 class Mutator {
  public:
-  // Inputs get no longer than this, or than the longest of the corpus.
+  // Inputs grow no longer than this, or than the longest file of the corpus.
   static constexpr size_t kMaxBytes = 4096;
 
-  // Half of the inputs come from each list; `others` may be empty, `corpus` may not, and its words
-  // are the dictionary. Both outlive it.
+  // Half of the inputs come from each list. `others` may be empty, but `corpus` may not. The words
+  // of `corpus` are the dictionary. Both lists must outlive the mutator.
   Mutator(uint64_t seed, const std::vector<std::string>* corpus,
           const std::vector<std::string>* others);
 

@@ -1,5 +1,5 @@
-// Feeds arbitrary bytes to the decoders of objects and records. What is taken must be what the
-// encoder writes, and must still be that after it was merged with whatever else was taken.
+// Feeds arbitrary bytes to the decoders of objects and records. Accepted bytes must equal the
+// encoder's output. This must still hold after a merge with the other accepted object.
 #include <cstddef>
 #include <cstdint>
 #include <string>

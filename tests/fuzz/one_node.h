@@ -1,6 +1,6 @@
-// OneNode: a ring of one as the commands of a client see it: a Server over a Node with the memory
-// engine, without sockets and without a clock of its own. It carries out of the node's effects what
-// a client can notice. FuzzClient: one connection to it.
+// OneNode: a ring of one node, as a client's commands see it. It is a Server over a Node with the
+// memory engine. It has no sockets and no clock of its own. It carries out only those effects of
+// the node that a client can notice. FuzzClient: one connection to it.
 #pragma once
 
 #include <cstdint>
@@ -18,21 +18,21 @@ namespace cartwheel {
 
 class OneNode {
  public:
-  // The longest argument and value: small, so that no input takes much memory.
+  // The longest argument and value. It is small, so that no input takes much memory.
   static constexpr uint64_t kMaxBulkBytes = 96 << 10;
 
-  // `engine_max_bytes` as `maxmemory`, 0: no bound.
+  // `engine_max_bytes` acts as `maxmemory`. 0 means no bound.
   explicit OneNode(uint64_t engine_max_bytes);
   OneNode(const OneNode&) = delete;
 
   Server* server() { return &server_; }
-  // Hands on the answers that are there.
+  // Delivers the answers that are ready.
   void Deliver();
-  // Lets the time pass until the node has something to do.
+  // Advances the time until the node has something to do.
   void Wait();
 
  private:
-  // What goes to the disk, to peers and to the log has no reader.
+  // Ignores the effects for the disk, for peers and for the log.
   void CarryOut();
 
   Server server_;
@@ -47,17 +47,17 @@ class FuzzClient {
   ~FuzzClient();
   FuzzClient(const FuzzClient&) = delete;
 
-  // Sends the bytes in reads of at most `read_bytes`, waits until nothing more is to be done, and
-  // gives what came back meanwhile.
+  // Sends the bytes in reads of at most `read_bytes`. Waits until no work is left, and returns the
+  // bytes that came back.
   std::string Send(std::string_view bytes, size_t read_bytes = SIZE_MAX);
-  // The same without waiting for answers.
+  // Like Send, but does not wait for answers.
   void Push(std::string_view bytes, size_t read_bytes);
   bool closing() const { return pipeline_.closing(); }
   const Session& session() { return pipeline_.session(); }
   bool NeedsAuth() { return node_->server()->NeedsAuth(session()); }
 
  private:
-  // Goes on with what it was woken for, and takes what may be written; false: nothing was to do.
+  // Resumes the work that woke the client, and collects its output. Returns false if it was idle.
   bool Turn();
   void Settle();
 

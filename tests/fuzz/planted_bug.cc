@@ -1,6 +1,6 @@
-// A fuzz target with bugs, to see that replay_corpus.cc finds them and writes the input down
-// (planted_bug_test.py). How it fails is in the first byte of the input, that it fails takes a word
-// of one file of the corpus as the last of another.
+// A fuzz target with planted bugs. replay_corpus.cc must find them and save the input
+// (planted_bug_test.py). The input's first byte chooses how the target fails. It fails only if a
+// word from one corpus file becomes the last word of another.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -12,7 +12,7 @@ namespace {
 int g_depth = 0;
 volatile int* volatile g_nowhere = nullptr;
 
-// Not a loop: the compiler may not see that nothing ends it.
+// Not a loop: the compiler must not see that the recursion never ends.
 int Recurse(volatile const char* bytes, int depth) {
   volatile char room[1024];
   room[0] = bytes[0];

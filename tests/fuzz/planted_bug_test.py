@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The fuzz targets' main without libFuzzer: finds what planted_bug.cc hides, writes the input to a
-file, and fails with that file again.
+"""Tests the fuzz targets' main without libFuzzer. It must find the bugs in planted_bug.cc and write
+the input to a file. With that file it must fail again.
 
     planted_bug_test.py PROGRAM"""
 

@@ -1,6 +1,7 @@
-// Runs arbitrary commands on arbitrary values, as a peer could send them. None may make a value
-// beyond its bound, or write where it answers with an error. An EXEC of them answers as they do one
-// by one. The decoder of calls also gets the input as it is.
+// Runs arbitrary commands on arbitrary values, as a peer could send them. No command may grow a
+// value beyond its bound. A command that answers with an error must not write. An EXEC of the
+// commands must give the same answers as they do one by one. The decoder of calls also gets the
+// unchanged input.
 //
 // Grammar (bytes as in base/coding.h):
 //   input := value:bytes value:bytes { command }       the versions of "k"; the second is "other"'s
@@ -49,7 +50,7 @@ constexpr std::string_view kWords[] = {
 
 void AddRows(std::span<const CommandRow> rows, std::vector<const CommandRow*>* all) {
   for (const CommandRow& row : rows) {
-    // It takes no words and half a second.
+    // PFSELFTEST takes no arguments and runs for half a second.
     if (row.action.program != nullptr && row.name != "pfselftest") all->push_back(&row);
     AddRows(row.subcommands, all);
   }
@@ -95,7 +96,7 @@ Object ObjectOf(const std::vector<std::string_view>& versions) {
   return object;
 }
 
-// As the home does: with the keys that the call names, and again with those that it names late.
+// Runs the call as the home does: first with the keys that it names, then with its late keys too.
 ProgramOutcome Run(const ProgramCall& call, Workspace* workspace) {
   const View view{kWall, 0};
   call.ForEachKey([&](const KeyName& key) {

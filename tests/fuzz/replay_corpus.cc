@@ -1,9 +1,9 @@
 // The main of a fuzz target that is built without libFuzzer.
 //   fuzz_NAME [--seconds N] [--inputs N] [--seed N] [--findings DIRECTORY] FILE_OR_DIRECTORY...
-// Feeds the target every file named, those of a directory in order of name, then its own inputs if
-// it has some, then mutations of them all, for so many seconds or so many of them, whichever is
-// first. An input that fails is written to DIRECTORY, by default the current one. An empty or
-// missing corpus fails: such a test would test nothing.
+// First it feeds the target every named file, and a directory's files in order of name. Then it
+// feeds the target's own inputs, if there are any. Then it feeds mutations of them all, until it
+// reaches --seconds or --inputs. It writes a failing input to DIRECTORY, by default the current
+// one. An empty or missing corpus fails, because such a test would test nothing.
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -21,7 +21,8 @@
 #include "tests/fuzz/mutator.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);
-// What a target may bring besides its files: writes its input of that number to `out`, 0: no more.
+// A target may define inputs besides its files. Writes input `number` to `out`. Returns 0 if there
+// are no more.
 extern "C" __attribute__((weak)) size_t FuzzSeed(size_t number, uint8_t* out, size_t room);
 
 namespace {

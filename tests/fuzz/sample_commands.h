@@ -10,7 +10,7 @@ namespace cartwheel {
 
 // The words of a command on the key. The first is the name of its program.
 std::vector<std::string_view> SampleCommand(std::string_view key, Random* random);
-// The same for a command that may wait, for half a second at most.
+// Like SampleCommand, but the command may wait, for half a second at most.
 std::vector<std::string_view> SampleWait(std::string_view key, Random* random);
 
 }  // namespace cartwheel

@@ -1,7 +1,6 @@
-// Scripts, and what clients let them unpack. The first byte of an input says what the rest is:
+// Fuzzes scripts, and the data that clients let them unpack. The first byte says what the rest is:
 // 0: a script, 1: a library of functions, 2: MessagePack, 3: a format of struct, a zero, and data.
-// Whatever it is, the engine must answer with one reply, and run the next script as a new one
-// would.
+// The engine must always answer with one reply. It must then run the next script like a new engine.
 #include <cstdint>
 #include <string>
 #include <string_view>

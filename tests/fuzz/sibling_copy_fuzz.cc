@@ -1,5 +1,5 @@
-// Feeds arbitrary bytes to the decoder of copies, which peers send. What is taken must be what the
-// encoder writes.
+// Feeds arbitrary bytes to the decoder of copies, which peers send. Accepted bytes must equal the
+// encoder's output.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
