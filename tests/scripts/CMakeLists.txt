@@ -1,5 +1,5 @@
-# Stories: text scripts of protocol races, each a test of its own. REWRITE=1 rewrites what they
-# expect: REWRITE=1 ctest -L script.
+# Stories: text scripts of protocol races. Each is a test of its own. To rewrite their expected
+# output, run: REWRITE=1 ctest -L script.
 add_executable(story story.cc story_main.cc)
 target_link_libraries(story simulation)
 file(GLOB stories CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/stories/*.txt)

@@ -170,7 +170,7 @@ class Stage : public WorldObserver {
     });
     for (int i = 0; i < options.nodes; ++i) world_->Start(i);
     for (int i = 0; i < 600 && !Formed(); ++i) world_->RunUntil(world_->now_us() + 100 * kMs);
-    // All have compared what they do not hold yet.
+    // Lets all nodes finish their first comparison, while they still hold no data.
     world_->RunUntil(world_->now_us() + 3 * kSecond);
     world_->set_anti_entropy(line.options.contains("anti-entropy"));
     Say(Formed() ? "a ring of " + line.words.at(1) : "no ring");
@@ -278,7 +278,7 @@ class Stage : public WorldObserver {
     if (!later && asked_.erase(id) > 0) Say("no answer in 10 s");
   }
 
-  // What the server does for COPY and RENAME.
+  // Acts as the server does for COPY and RENAME.
   void Carry(const Line& line) {
     const Key from{0, line.words.at(2)};
     const Key to{0, line.words.at(3)};
@@ -364,7 +364,7 @@ class Stage : public WorldObserver {
     }
     if (const auto* put = std::get_if<PutAnswer>(&answer.result)) {
       Keep(asked, put->context);
-      // Whoever SET without a context is not told one.
+      // A SET without a context gets no context back.
       return put->context.empty() ? "OK" : "OK " + world_->describer().Of(put->context);
     }
     if (const auto* deleted = std::get_if<DeleteAnswer>(&answer.result)) {

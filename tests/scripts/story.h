@@ -1,36 +1,37 @@
 // Story: a text script of commands to a small simulated cluster, in the manner of etcd's. A block
-// is command lines, a line of four dashes, and what they print, up to a blank line; lines that
-// begin with # are the teller's. Nothing in it is random: each message takes one millisecond.
+// has command lines, a line of four dashes, and the expected output. A blank line ends it. Lines
+// that begin with # are comments. Nothing is random: each message takes one millisecond.
 //
-//   nodes COUNT [n=N] [r=R] [w=W]       a ring of so many nodes, numbered from 1; with
-//                                       anti-entropy=on they compare what they hold, with
-//                                       tombstone-age=10s dead versions are dropped so early
-//   set NODE KEY VALUE                  a plain SET through that node; get, del NODE KEY;
-//                                       incr NODE KEY [AMOUNT];
+//   nodes COUNT [n=N] [r=R] [w=W]       Starts a ring of COUNT nodes, numbered from 1.
+//                                       With anti-entropy=on, they compare their data.
+//                                       With tombstone-age=10s, they drop dead versions that early.
+//   set NODE KEY VALUE                  Sends a plain SET through that node. Likewise:
+//                                       get, del NODE KEY; incr NODE KEY [AMOUNT];
 //                                       append, setnx NODE KEY VALUE; expire NODE KEY TIME
-//   put NODE KEY ctx=NAME VALUE [as=NAME]    DYN.PUT with a context that was named, or ctx=none;
-//   the
-//                                       answer's context gets a name; dyndel NODE KEY ctx=NAME
-//   siblings NODE KEY [as=NAME]         every version that a read sees, the read's context named
-//   carry NODE FROM TO [nx]             every version of a key in the place of another's, as COPY
-//                                       does; rename NODE FROM TO [nx] then deletes what was read
-//   later COMMAND                       asks and does not wait; the answer is printed when it comes
-//   copies KEY                          what each node's disk holds, hints too, nobody asked
-//   prefers KEY                         the key's preference list
-//   drop A->B, cut A->B, cut A<->B      messages vanish; with cut the connection breaks, too
-//   clog A->B TIME                      what is sent in that time arrives at its end
-//   skew NODE TIME, skew NODE -TIME     its wall clock jumps
-//   break NODE                          all its connections are reset; they may be made again
-//   heal                                ends all drops and cuts
-//   crash NODE [tail|data], start NODE  a process ends (and loses that), and comes again
-//   copy NODE                           its disk is copied; `crash NODE copied` restores that
-//   crash-in-commit NODE STAGE          it ends in its next turn that writes: 0 before the control
-//                                       image, 1 before the batch is written, 2 before anything
-//                                       leaves
-//   flip NODE                           its disk changes a record, whichever is there
-//   full NODE, room NODE                its disk takes no new values; takes them again
-//   pause NODE TIME, tick TIME          50ms, 10s
-//   trace on, trace off                 whether messages about keys are printed as they arrive
+//   put NODE KEY ctx=NAME VALUE [as=NAME]
+//                                       Sends a DYN.PUT with a named context, or with ctx=none.
+//                                       as= names the answer's context. Likewise:
+//                                       dyndel NODE KEY ctx=NAME
+//   siblings NODE KEY [as=NAME]         Prints all versions of a read. as= names its context.
+//   carry NODE FROM TO [nx]             Replaces TO with every version of FROM, as COPY does.
+//   rename NODE FROM TO [nx]            Carries, and then deletes the versions that it read.
+//   later COMMAND                       Does not wait. Prints the answer when it comes.
+//   copies KEY                          Prints each disk's copy, hints too. It asks no node.
+//   prefers KEY                         Prints the key's preference list.
+//   drop A->B, cut A->B, cut A<->B      Messages vanish. With cut, the connection breaks too.
+//   clog A->B TIME                      Messages sent in that time arrive at its end.
+//   skew NODE TIME, skew NODE -TIME     The node's wall clock jumps.
+//   break NODE                          Resets all the node's connections. They may open again.
+//   heal                                Ends all drops and cuts.
+//   crash NODE [tail|data], start NODE  The process ends, losing its tail or data, or starts again.
+//   copy NODE                           Copies the node's disk. `crash NODE copied` restores it.
+//   crash-in-commit NODE STAGE          The node ends in its next turn that writes: 0 before the
+//                                       control image, 1 before it writes the batch, 2 before
+//                                       anything leaves.
+//   flip NODE                           Damages any one record on the node's disk.
+//   full NODE, room NODE                The disk refuses new values, or takes them again.
+//   pause NODE TIME, tick TIME          A TIME looks like 50ms or 10s.
+//   trace on, trace off                 Prints messages about keys as they arrive, or stops that.
 #pragma once
 
 #include <string>
@@ -48,7 +49,7 @@ struct StoryBlock {
 std::vector<StoryBlock> ParseStory(std::string_view text);
 std::string FormatStory(const std::vector<StoryBlock>& blocks);
 
-// The same blocks, with what the commands really print.
+// Returns the same blocks, with the commands' real output.
 std::vector<StoryBlock> PlayStory(const std::vector<StoryBlock>& blocks);
 
 }  // namespace cartwheel::sim

@@ -1,5 +1,5 @@
-// Plays story files and compares what they print with what they expect; REWRITE=1 in the
-// environment writes what they print instead, for a reviewer to read as a diff.
+// Plays story files and compares their output with the expected output. With REWRITE=1 in the
+// environment, it writes the real output into the files. A reviewer then reads the diff.
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
