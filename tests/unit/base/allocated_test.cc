@@ -10,7 +10,7 @@ namespace {
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
 TEST(Allocated, IsWhatTheAllocatorHolds) {
-  constexpr size_t kAlignment = 16;  // libc may give so much more, when no other block would fit
+  constexpr size_t kAlignment = 16;  // libc may add this much if no other block would fit
   for (size_t bytes = 1; bytes < 5000; bytes += 7) {
     void* const block = ::operator new(bytes);
     const size_t held = malloc_usable_size(block) + sizeof(size_t);

@@ -96,7 +96,7 @@ TEST(GlobTest, AThousandStarsAreTheMost) {
   const std::string text(3000, 'a');
   EXPECT_TRUE(GlobMatches(pattern(1000), text));
   EXPECT_FALSE(GlobMatches(pattern(1001), text));
-  // What stands side by side is one, and the last matches by itself.
+  // Adjacent stars count as one, and a final star does not count.
   EXPECT_TRUE(GlobMatches(std::string(5000, '*') + "a", text));
   EXPECT_TRUE(GlobMatches(pattern(1000) + "*", text));
 }
@@ -173,7 +173,7 @@ TEST(GlobTest, RandomPatternsMatchWhatTheRulesSay) {
   EXPECT_GT(matches, 30'000);
 }
 
-// Counted in steps, not in time: a tenth of a million texts of such a kind would take minutes.
+// The test counts steps, not time. A slow matcher would take minutes for 100,000 such texts.
 TEST(GlobTest, LongLettersAfterAStarAreFoundInOnePass) {
   const std::string text(64 << 10, 'a');
   const std::string half(32 << 10, 'a');

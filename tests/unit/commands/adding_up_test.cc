@@ -1,5 +1,5 @@
-// What INCR and its like leave for other nodes, so that numbers add up when two sides of a
-// partition meet (storage/counter/counter.h).
+// The data that INCR and similar commands leave for other nodes. With it, numbers add up when two
+// sides of a network partition meet (storage/counter/counter.h).
 #include <gtest/gtest.h>
 
 #include <string>
@@ -10,10 +10,10 @@
 namespace cartwheel {
 namespace {
 
-// Of the SET that key_runner.h holds.
+// A counter whose base is the SET that key_runner.h holds.
 const Counter kOnSet{.base = 1};
 
-// A key "k" and what stands there after some commands.
+// A key "k" and its state after some commands.
 struct NumberRunner : KeyRunner {
   explicit NumberRunner(const Object& object) : KeyRunner({{"k", object}, {"other", {}}}) {}
   const SiblingCopy& Left(std::string_view key = "k") {

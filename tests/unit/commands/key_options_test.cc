@@ -143,7 +143,7 @@ TEST(KeyOptionsTest, RestoreTimes) {
   EXPECT_EQ(RestoreTime("0", true, 5000), 0);
   EXPECT_EQ(RestoreTime("10", false, 5000), 5010);
   EXPECT_EQ(RestoreTime("10", true, 5000), 10);
-  // Past every clock is over at once, as in Redis.
+  // A time beyond every clock is over at once, as in Redis.
   EXPECT_EQ(RestoreTime("9223372036854775807", false, 5000), 1);
   EXPECT_EQ(RestoreTime("9223372036854775807", true, 5000), INT64_MAX);
   EXPECT_FALSE(RestoreTime("-1", false, 5000).has_value());

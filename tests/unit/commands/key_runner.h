@@ -68,7 +68,7 @@ inline ProgramCall CallOf(const Words& words) {
   return call;
 }
 
-// What clients see of that which commands have made of a key; nothing when they left it alone.
+// The versions that clients see after commands wrote a key. Nothing if they left the key alone.
 using Written = std::optional<Versions>;
 inline const Written kLeft = std::nullopt;
 inline const Written kRemoved = Versions();
@@ -109,7 +109,7 @@ class KeyRunner {
     return events;
   }
 
-  // With what commands have done to elements.
+  // The object, with the commands' changes to its elements.
   const Object& ObjectOf(std::string_view key) { return workspace_.Find({0, key})->object; }
   Written WrittenTo(std::string_view key) {
     const Workspace::Entry* entry = workspace_.Find({0, key});

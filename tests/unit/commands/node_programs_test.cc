@@ -7,7 +7,7 @@
 namespace cartwheel {
 namespace {
 
-// What a command does elsewhere, and the home of "k" takes over.
+// The changes that a command makes on another node. The home of "k" takes them over.
 std::string ChangesOf(const Object& object, const Words& words) {
   KeyRunner elsewhere({{"k", object}, {"other", {}}});
   elsewhere.Run(words);

@@ -52,7 +52,7 @@ TEST(ProgramCallTest, AKeyThatIsMissingTakesTheWholeCallBack) {
   const ProgramCall call =
       Transaction({{"incr", "a"}, {"del", "b"}, {"sort", "late", "STORE", "later"}});
   EXPECT_EQ(runner.Run(call), std::nullopt);
-  // What the program before it has written stays.
+  // The write of the previous program stays.
   EXPECT_EQ(runner.WrittenTo("a"), One("2"));
   EXPECT_EQ(runner.WrittenTo("b"), kLeft);
   EXPECT_EQ(runner.outcome(), ProgramOutcome());
@@ -219,7 +219,7 @@ TEST(ProgramCallTest, WhatNoNodeWouldWriteIsRefused) {
   const auto taken = [](std::string_view bytes) {
     ProgramCall call;
     const bool decoded = DecodeCall(bytes, &call);
-    // Whoever asks a refused call for its keys gets none.
+    // A refused call has no keys.
     EXPECT_EQ(decoded, !call.commands.empty());
     return decoded;
   };
@@ -228,7 +228,8 @@ TEST(ProgramCallTest, WhatNoNodeWouldWriteIsRefused) {
     EXPECT_FALSE(taken(std::string_view(bytes).substr(0, length))) << length;
   }
   EXPECT_FALSE(taken(bytes + "x"));
-  // One command alone unless it is a transaction; one that exists; with as many words as it takes.
+  // A call has one command, unless it is a transaction. The command must exist, and its arity must
+  // fit.
   ProgramCall two = Transaction({{"get", "a"}, {"get", "b"}});
   EXPECT_TRUE(taken(Encoded(two)));
   two.transaction = false;
@@ -262,7 +263,7 @@ TEST(ProgramCallTest, GrowthIsWhatACommandMakesOfNothing) {
   EXPECT_EQ(GrowthBy({"bitfield", "k", "SET", "u8", "80", "1"}), 11U);
   EXPECT_EQ(GrowthBy({"append", "k", "abc"}), 0U);
   EXPECT_EQ(GrowthBy({"set", "k", "abc"}), 0U);
-  // Where the database's number, or that of the words, takes two bytes.
+  // Here the database's number, or the number of words, takes two bytes.
   EXPECT_EQ(GrowthBy({"setbit", "k", "80", "1"}, 200), 11U);
   Words many = {"bitfield", "k", "SET", "u8", "80", "1"};
   for (int i = 0; i < 50; ++i) many.insert(many.end(), {"GET", "u8", "0"});

@@ -33,7 +33,7 @@ class SlicedCallTest : public testing::Test {
     return keys;
   }
 
-  // The call gives up in one piece. In slices it does what it does without a budget.
+  // In one piece, the call gives up. In slices, it has the same effect as without a budget.
   void ExpectSliced(const Words& words) {
     SCOPED_TRACE(std::string(words[0]) + " " + std::string(words[1]));
     const auto whole = LargeKeys();

@@ -11,7 +11,7 @@ constexpr char kNullArray[] = "*-1\r\n";
 class WaitsTest : public testing::Test {
  protected:
   std::string Run(const Words& words) { return keys_.Run(words); }
-  // What a client waits for that may wait; nothing when it gets a reply.
+  // Runs a command that may wait. Returns its wait, or nothing if it gets a reply.
   std::optional<Waiting> Wait(const Words& words, bool has_waited = false) {
     ProgramCall call = CallOf(words);
     call.may_wait = true;
@@ -69,7 +69,7 @@ TEST_F(WaitsTest, AnotherTypeIsAnErrorUnlessTheClientHasWaited) {
   EXPECT_EQ(Wait({"blpop", "s", "l", "0"}), std::nullopt);
   EXPECT_EQ(reply_, wrong_type);
   EXPECT_EQ(Wait({"blpop", "s", "l", "0"}, true), For(KeyType::kList, {{0, "s"}, {0, "l"}}, 0));
-  // What it moves to counts once there is an element, which stays.
+  // The destination's type counts only once there is an element. The element stays.
   Run({"rpush", "l", "a"});
   EXPECT_EQ(Wait({"brpoplpush", "l", "s", "0"}, true), std::nullopt);
   EXPECT_EQ(reply_, wrong_type);

@@ -17,7 +17,7 @@ namespace {
 using namespace std::string_literals;
 using Command = std::vector<std::string>;
 
-// What a parser said about some bytes: commands and skipped ones in order, and how it ended.
+// A parser's results for some bytes: commands and skipped ones in order, and how it ended.
 struct Said {
   std::vector<Command> commands;  // a skipped one is {"<too large>", error}
   std::string error;              // of the kError that ended it
@@ -210,7 +210,7 @@ TEST(RequestParserTest, LittleIsAllowedBeforeAuth) {
             "Protocol error: invalid multibulk length");
   EXPECT_EQ(ParseWhole("*1\r\n$16385\r\n", Unauthenticated()).error,
             "Protocol error: unauthenticated bulk length");
-  // Over the bulk limit nobody waits for the bytes of a stranger.
+  // Above the bulk limit, the parser does not wait for an unauthenticated client's bytes.
   EXPECT_EQ(ParseWhole("*1\r\n$536870913\r\n", Unauthenticated()).error,
             "Protocol error: invalid bulk length");
 }

@@ -17,7 +17,7 @@ constexpr size_t kRoom = 1024;
 
 class ControlFileTest : public testing::Test {
  protected:
-  // What a process that starts now reads.
+  // Reads the file as a process would that starts now.
   Result<std::string> ReadAgain() { return ControlFile(&files_, "d", kRoom).Read(); }
 
   void WriteVersions(int count) {
@@ -79,8 +79,8 @@ TEST_F(ControlFileTest, LargerVersionsNeedNoRoomOnAFullDisk) {
   }
 }
 
-// Neither a process that dies in a write nor a power loss leaves anything but the last version or
-// the one that was on its way; and what was read once stays.
+// After a crash in a write or a power loss, the file has the last version or the new one. A version
+// that was read once stays.
 TEST_F(ControlFileTest, AWriteIsWholeOrNotThereWheneverItEnds) {
   size_t kept = 0;
   size_t whole = 0;
@@ -130,7 +130,7 @@ TEST_F(ControlFileTest, DamageToOneCopyDoesNoHarm) {
   }
 }
 
-// Or what was promised would be forgotten. The first write is in both files.
+// Otherwise the node would forget its promises. The first write is in both files.
 TEST_F(ControlFileTest, DamageToAllOfAFileIsAnError) {
   for (const int count : {1, 2, 3, 4}) {
     files_ = FaultyFileSystem();

@@ -1,4 +1,4 @@
-// A key on which tests count: what SET and INCR write at one node, as the home of a key mints it.
+// A key on which tests count. The helpers mint SET and INCR at one node, as a key's home does.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +17,7 @@ inline const Sibling* ShownIn(const Object& object, const View& view, Object* ro
   return room->Newest(view);
 }
 
-// What GET answers.
+// The answer to a GET.
 inline std::string Shown(const Object& object, const View& view) {
   Object room;
   const Sibling* number = ShownIn(object, view, &room);
@@ -47,13 +47,13 @@ inline Sibling Incremented(const Object& object, const Dot& dot, Amount amount, 
   return sibling;
 }
 
-// What some random schedules came to.
+// The result of some random schedules.
 struct Outcome {
   int failed = 0;
   std::string example;
 };
 
-// `play` runs the schedule of a seed and says what went wrong, or nothing.
+// `play` runs the schedule of a seed. It returns the failure, or nothing.
 template <typename Play>
 Outcome RunSeeds(uint64_t seeds, const Play& play) {
   Outcome outcome;

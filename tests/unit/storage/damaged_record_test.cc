@@ -1,4 +1,5 @@
-// The disk changes a record under the durable engine: it says so, and its leaf sums stay exact.
+// The disk changes a record under the durable engine. The engine reports it, and its leaf sums stay
+// exact.
 #include <chrono>
 #include <filesystem>
 #include <fstream>
@@ -12,8 +13,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Flips a bit in the tree's file, `offset` bytes into where the text stands (pages that are no
-// longer used have it, too).
+// Flips a bit in the tree's file, `offset` bytes into the text. Pages that are no longer used hold
+// the text, too.
 void DamageTree(const fs::path& tree, const std::string& text, int offset) {
   std::fstream file(tree, std::ios::in | std::ios::out | std::ios::binary);
   const std::string bytes{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
@@ -28,7 +29,7 @@ void DamageTree(const fs::path& tree, const std::string& text, int offset) {
   ASSERT_GT(copies, 0);
 }
 
-// The sums are of what is there, whatever byte was damaged: of the head or behind it.
+// The sums match the stored records, whether the damaged byte is in the head or behind it.
 TEST_F(LmdbEngineTest, SaysWhatIsDamagedAndCountsItsSlotAnew) {
   const std::string key = "{tag}5";
   const std::string image = TestRecord(key, 1, std::string(40, 'v'));
@@ -73,7 +74,8 @@ TEST_F(LmdbEngineTest, SaysWhatIsDamagedAndCountsItsSlotAnew) {
   }
 }
 
-// There only the sum of the fine leaf is taken anew. The count of values believes the damaged head.
+// In such a slot, the engine recounts only the fine leaf. The count of values believes the damaged
+// head.
 TEST_F(LmdbEngineTest, MendsTheSumsOfASlotWithManyKeys) {
   constexpr uint64_t kKeys = 5000;
   const auto key = [](uint64_t number) { return "{tag}" + std::to_string(number); };
@@ -117,7 +119,7 @@ TEST_F(LmdbEngineTest, MendsTheSumsOfASlotWithManyKeys) {
   }
 }
 
-// Memory still has what the disk has damaged: a scan meets it, and who drops it knows.
+// Memory still has the record that the disk damaged. A scan meets it, and the drop knows of it.
 TEST_F(LmdbEngineTest, DropsWhatTheTreeHas) {
   LmdbOptions options = Options();
   options.checkpoint_interval = std::chrono::milliseconds(30);

@@ -1,5 +1,6 @@
-// The disk changes bits of LMDB's own file: reads say so, find nothing, or find a record whose
-// checksum fails. None ends the process with a signal, and none shows bytes that nobody wrote.
+// The disk changes bits of LMDB's own file. A read reports the damage, finds nothing, or finds a
+// record whose checksum fails. No read ends the process with a signal or shows bytes that nobody
+// wrote.
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -17,7 +18,7 @@ namespace cartwheel {
 namespace {
 
 constexpr int kRecords = 300;
-// Few enough bytes for a unit test, odd so that all places of a page have their turn.
+// The step is large enough for a unit test. It is odd, so that it hits all places of a page.
 constexpr size_t kStep = 331;
 
 std::string KeyOf(int i) { return "key" + std::to_string(i); }
@@ -105,8 +106,7 @@ TEST(DamagedTree, IsReadWithoutASignalAndWithoutWrongBytes) {
   EXPECT_GT(seen.damaged, 100);
 }
 
-// A page that the disk cannot read is a signal for who looks at it through a map: here the file
-// ends before it.
+// Reading an unreadable page through a map raises a signal. Here the file ends before the page.
 TEST(DamagedTree, SaysWhenAPageCannotBeRead) {
   ScratchDirectory directory;
   const std::string path = directory.path() + "/tree.mdb";

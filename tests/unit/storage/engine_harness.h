@@ -1,5 +1,5 @@
-// What the tests of the engines share: a scratch directory, a wait for helper threads without
-// sleeping, and the check that leaf sums and value counts are what the records say.
+// Shared by the tests of the engines: a scratch directory, and a wait for helper threads that does
+// not sleep. Also a check that leaf sums and value counts match the records.
 #pragma once
 
 #include <gtest/gtest.h>

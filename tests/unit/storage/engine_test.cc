@@ -154,7 +154,7 @@ TYPED_TEST(EngineTest, CountsValuesAndNotTombstones) {
   EXPECT_EQ(this->engine().stats().records, 0u);
 }
 
-// What a slot's fine leaves should sum to, from its records.
+// The expected sums of a slot's fine leaves, computed from its records.
 std::vector<uint64_t> FineSumsOf(const StorageEngine& engine, uint16_t slot) {
   std::vector<uint64_t> sums(kFineLeavesPerSlot);
   EXPECT_TRUE(engine.Scan({slot, 0, 0}, {slot, UINT64_MAX, UINT64_MAX},
@@ -232,7 +232,7 @@ TYPED_TEST(EngineTest, HoldsLongKeysAndLargeValues) {
   EXPECT_EQ(this->ImageAt(TestPosition("small")), small);
 }
 
-// Random operations against a std::map; every reopen and every few thousand steps all is compared.
+// Random operations against a std::map. Compares all at each reopen and every few thousand steps.
 TYPED_TEST(EngineTest, BehavesAsAMapThatRemembers) {
   Random random(20070);
   RecordMap model;

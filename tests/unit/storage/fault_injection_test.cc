@@ -1,6 +1,6 @@
-// The log and the whole engine die at every call they make to the file layer, the machine loses
-// what was not synced, and the next start must show a prefix of what was written: all of it that
-// had been reported stored, and leaf sums that are exact.
+// The log and the whole engine die at every call that they make to the file layer. The machine
+// loses its unsynced data. The next start must show a prefix of the writes. The prefix must include
+// every write that was reported stored, and the leaf sums must be exact.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -24,8 +24,8 @@ namespace {
 
 class LogUnderFaults {
  public:
-  // Appends records in turns, syncing and rolling now and then, until done or dead. Goes on from
-  // what an earlier life left.
+  // Appends records in turns until it is done or dead, and syncs and rolls now and then. It
+  // continues the log of an earlier life.
   void Live(uint64_t turns) {
     replayed_.clear();
     LogOptions options;
@@ -73,7 +73,7 @@ class LogUnderFaults {
     ASSERT_LE(replayed_.size(), written_.size());
     written_.resize(replayed_.size());
     ASSERT_EQ(replayed_, written_);
-    synced_ = replayed_.size();  // what a start shows is there to stay
+    synced_ = replayed_.size();  // records that a start shows must stay
     ++life_;
   }
 
@@ -117,7 +117,7 @@ TEST(LogFaults, SurviveDeathAndPowerLossAtEveryCall) {
 
 TEST(LogFaults, NothingIsWrittenAfterAFailedWrite) {
   LogUnderFaults run;
-  // Of all the calls one fails, and only that one: the log must not go on as if nothing were.
+  // Exactly one call fails. The log must not go on as if nothing had happened.
   for (uint64_t call = 1; call <= 40; ++call) {
     run.files.FailOnce(call);
     run.Live(12);
@@ -152,7 +152,7 @@ class EngineUnderFaults {
       for (int i = 0; i < 6; ++i) WriteOne(&engine);
       const bool alive =
           turn % 4 == 3 ? waker_.FlushUntilStored(&engine) : engine.Flush().has_value();
-      // At the very end this is what a client could have been told.
+      // At the very end, a client could have been told that these writes are stored.
       stored_ = base_ + engine.sequences().stored;
       if (!alive) break;
     }
@@ -182,7 +182,7 @@ class EngineUnderFaults {
     options.dir = directory_.path();
     options.fsync = fsync_;
     options.wake = [this] { waker_.Wake(); };
-    // On a full disk the segment is to be full before the buffer is.
+    // On a full disk, the segment must fill up before the buffer does.
     options.buffer_bytes = is_full_ ? 1 << 20 : 6 << 10;
     options.segment_bytes = 4 << 10;
     options.reserve_bytes = 1 << 10;
@@ -207,7 +207,7 @@ class EngineUnderFaults {
     history_.push_back(std::move(next));
   }
 
-  // The state is that after some prefix of the writes, no shorter than what was reported stored.
+  // The state must match a prefix of the writes. The prefix includes all that were reported stored.
   void CheckStart(const LmdbEngine& engine) {
     ASSERT_TRUE(engine.replay().damaged.empty());
     const RecordMap records = AllRecords(engine);

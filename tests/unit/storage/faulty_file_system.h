@@ -1,6 +1,6 @@
-// FaultyFileSystem: files in memory that remember what a disk would hold: a power loss forgets,
-// tears or keeps each thing that was not synced, as a seed decides. Any call that changes something
-// can be made to fail, and all after it with it, as if the process had died there. Thread-safe.
+// FaultyFileSystem: files in memory that track the contents of a real disk. A power loss forgets,
+// tears or keeps each unsynced change, as a seed decides. A test can fail any call that changes
+// something, and all later calls, as if the process died there. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -22,14 +22,14 @@ class FaultyFileSystem final : public FileSystem {
   // The call with this number (1: the next one that changes something) and all after it fail. With
   // `tear` the first half of a failing write reaches the file.
   void DieAt(uint64_t call, bool tear);
-  // Only that call fails. A sync that does is the last that hears of what it was to write.
+  // Only that call fails. If it is a sync, no later sync writes its data.
   void FailOnce(uint64_t call);
   uint64_t calls() const;
   // The process is started again: handles of the last one stay dead.
   void Revive();
-  // What was not synced is kept, lost or torn. Revives.
+  // Keeps, loses or tears each unsynced change. Then revives.
   void LosePower(Random* random);
-  // Nothing that was not synced is kept. Revives.
+  // Loses all unsynced changes. Then revives.
   void LosePowerCompletely();
   // How much all files may take; Allocate fails with kFull beyond it.
   void SetCapacity(uint64_t bytes);

@@ -1,5 +1,5 @@
-// Images that go into the log in parts: others do not wait for them, and a crash between two parts
-// leaves what was there before.
+// Images that go into the log in parts. Other writes do not wait for them. A crash between two
+// parts leaves the old record.
 #include "storage/lmdb/log/large_writes.h"
 
 #include "tests/unit/storage/faulty_file_system.h"
@@ -100,8 +100,8 @@ TEST_F(LargeWritesTest, ACloseWritesAllParts) {
   EXPECT_EQ(ImageOf(engine.get(), "large"), Large("large", 1));
 }
 
-// Dies at every call that the engine makes of its log's disk. What was stored is there after that,
-// and every key has a version that it had.
+// The engine dies at every call to its log's disk. Afterwards all stored writes are there, and
+// every key has one of its versions.
 TEST_F(LargeWritesTest, SurviveDeathAtEveryCall) {
   for (uint64_t call = 1; call < 90; ++call) {
     SCOPED_TRACE("call " + std::to_string(call));
@@ -112,7 +112,7 @@ TEST_F(LargeWritesTest, SurviveDeathAtEveryCall) {
     options.part_bytes = kPartBytes;
     options.files = &files;
     files.DieAt(call, call % 2 == 0);
-    uint64_t stored[3] = {};  // the highest version of each key that was
+    uint64_t stored[3] = {};  // the highest stored version of each key
     if (auto engine = LmdbEngine::Open(options)) {
       std::vector<std::pair<int, uint64_t>> written;  // key and sequence, the version is the index
       for (uint64_t turn = 1; turn <= 30; ++turn) {

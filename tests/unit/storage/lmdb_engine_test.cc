@@ -1,5 +1,6 @@
-// What only the durable engine does: crash between checkpoint transactions, refuse what it must
-// not open, bound its memory, die of a failed sync. lmdb_full_disk_test.cc fills its disk.
+// Tests of the durable engine alone. It crashes between checkpoint transactions, refuses files that
+// it must not open, bounds its memory, and dies of a failed sync. lmdb_full_disk_test.cc fills its
+// disk.
 #include "storage/lmdb/lmdb_engine.h"
 
 #include <gtest/gtest.h>
@@ -24,8 +25,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// The hook runs on the checkpoint thread before each commit: what lies on the disk then is what a
-// kill -9 there would leave.
+// The hook runs on the checkpoint thread before each commit. The disk then looks as if a kill -9
+// had struck there.
 TEST_F(LmdbEngineTest, KeepsSumsExactWhenKilledBetweenCheckpointTransactions) {
   ScratchDirectory snapshots;
   std::atomic<int> commits{0};
@@ -123,7 +124,7 @@ TEST_F(LmdbEngineTest, SaysWhenAStartMayHaveLostSomething) {
   EXPECT_EQ(live(false), "it is not known how the last run ended");
 }
 
-// Nothing else has it synced under this policy, so that whoever waits would wait for good.
+// Under this policy nothing else syncs the write, so a waiter would wait for ever.
 TEST_F(LmdbEngineTest, SyncsWhatWasAskedForBeforeItWasWritten) {
   LmdbOptions options = Options();
   options.fsync = FsyncPolicy::kNo;
@@ -146,7 +147,7 @@ TEST_F(LmdbEngineTest, NoticesThatItsTreeIsGoneOrItsDirectoryACopy) {
   ASSERT_TRUE(waker_.FlushUntil(engine.get(), [&] { return engine->stats().checkpoints > 0; }));
   Put(engine.get(), 1, 1);
   ASSERT_TRUE(engine->Flush());
-  // What a kill -9 leaves now, restored whole and without its tree.
+  // Copies the files as a kill -9 would leave them. Restores them whole, and without the tree.
   const ScratchDirectory copies;
   for (const bool whole : {true, false}) {
     const fs::path copy = fs::path(copies.path()) / (whole ? "whole" : "part");
@@ -315,7 +316,7 @@ TEST_F(LmdbEngineTest, ReadsTheNewestOfAllItsPlaces) {
   CheckSums(*engine, AllRecords(*engine));
 }
 
-// Whoever needs only a record's head does not read hundreds of MiB from the disk.
+// A caller that needs only a record's head does not read hundreds of MiB from the disk.
 TEST_F(LmdbEngineTest, PeeksAtALargeRecordWithoutReadingIt) {
   const Position at = TestPosition("key");
   const std::string image = TestRecord("key", 1, std::string(8 << 20, 'v'));
@@ -333,7 +334,7 @@ TEST_F(LmdbEngineTest, PeeksAtALargeRecordWithoutReadingIt) {
   ASSERT_TRUE(read && read->has_value());
   EXPECT_FALSE((*read)->unread || (*read)->damaged);
   EXPECT_TRUE((*read)->image == image);
-  // A write finds out itself what the old record had added to the sums.
+  // A write itself finds out the old record's share in the sums.
   EXPECT_NE(engine->LeafSum(at.leaf()), 0U);
   ASSERT_TRUE(engine->Peek(at));
   engine->Drop(at);

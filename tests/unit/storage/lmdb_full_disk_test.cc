@@ -30,7 +30,7 @@ TEST_F(LmdbFullDisk, RefusesValuesOnAFullDiskAndHeals) {
     ASSERT_TRUE(engine->Flush());
   }
   EXPECT_TRUE(engine->Full());
-  // What was accepted stays, tombstones and drops still go.
+  // Accepted writes stay. Tombstones and drops still work.
   engine->Drop(TestPosition("key1"));
   ASSERT_TRUE(waker_.FlushUntilStored(engine.get()));
   EXPECT_EQ(AllRecords(*engine).size(), static_cast<size_t>(puts) - 1);

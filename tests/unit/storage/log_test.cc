@@ -16,7 +16,7 @@ constexpr uint64_t kSalt = 0x5a175a175a175a17;
 
 class LogTest : public testing::Test {
  protected:
-  // What a replay showed: the images by sequence.
+  // The result of a replay: the images by sequence.
   struct Opened {
     std::unique_ptr<Log> log;
     std::vector<std::pair<uint64_t, std::string>> records;
@@ -245,8 +245,7 @@ TEST_F(LogTest, RefusesADamagedHeaderAndReadsPastItWithTheSaltOfOthers) {
   EXPECT_EQ(Open(true).records, Images({1, 2, 3, 4}));
 }
 
-// Unsynced pages reach a disk in any order: a hole that nobody knows to have been synced is the
-// end.
+// Unsynced pages reach a disk in any order. The log ends at a hole not known to be synced.
 TEST_F(LogTest, EndsAtAnUnsyncedHoleAndForgetsWhatIsBehind) {
   auto opened = Open();
   WriteTo(opened.log.get(), 3);
@@ -265,7 +264,7 @@ TEST_F(LogTest, EndsAtAnUnsyncedHoleAndForgetsWhatIsBehind) {
   ASSERT_NE(cut.log, nullptr) << cut.error.message;
   EXPECT_EQ(cut.records, Images(UpTo(4)));
   EXPECT_EQ(cut.log->report().cut, path + " at offset " + std::to_string(hole));
-  // The sequences are used again; what was cut off must not come back among them.
+  // The log uses the sequences again. The records that were cut off must not come back among them.
   WriteTo(cut.log.get(), 7);
   Sync(cut.log.get());
   WriteTo(cut.log.get(), 8);
@@ -308,7 +307,7 @@ TEST_F(LogTest, IsNotDeceivedByRecordsInsideValues) {
   ASSERT_NE(cut.log, nullptr) << cut.error.message;
   EXPECT_EQ(cut.records, Images({1}));
 
-  // With the log's own salt it would be believed: the salt is what protects.
+  // With the log's own salt, replay would believe the record. So the salt is the protection.
   forged.clear();
   AppendLogHead({50, 49, TestPosition("x"), {}}, kSalt, &forged);
   auto knowing = Open();

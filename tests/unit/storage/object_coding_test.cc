@@ -23,7 +23,7 @@ std::string Encoded(const CausalContext& context) {
   return bytes;
 }
 
-// What is taken must be what the encoder writes: equal versions have equal bytes.
+// Accepted bytes must equal the encoder's output: equal versions have equal bytes.
 template <typename Decode>
 void ExpectRefusedOrExact(std::string_view bytes, const Decode& decode) {
   const auto decoded = decode(bytes);

@@ -151,8 +151,8 @@ TEST(Object, ARetriedOperationIsShownAsOneSiblingAndReplacedAsOne) {
   }
 }
 
-// p was minted twice, and so was q: p over one q, q over the other p. Only the last takes a twin
-// along, of what it was minted over: both may not be gone.
+// p and q were each minted twice: p over one q, and q over the other p. Only the last write removes
+// a twin of the version that it replaced. At least one of p and q must stay.
 TEST(Object, TwoRetriedWritesThatMetEachOthersTwinsAreNotBothGone) {
   const auto of = [](const Dot& dot, uint64_t time, uint64_t operation, uint8_t attempt) {
     Sibling sibling = Value(dot, time, operation == 1 ? "p" : "q");
@@ -169,7 +169,7 @@ TEST(Object, TwoRetriedWritesThatMetEachOthersTwinsAreNotBothGone) {
   EXPECT_EQ(Merged(Merged(q4, q2), Merged(p1, p2)), met);
 }
 
-// One write, minted by Sx, which gave no answer, and by Sy; and what replaced it there.
+// Sx minted a write and gave no answer, so Sy minted it too. A later write replaced it at Sy.
 struct Twins {
   Twins() {
     Sibling again = Value({kSy, 1}, 3, "v");
@@ -214,7 +214,7 @@ TEST(Object, OfTheSameAttemptTheEarlierGoes) {
   EXPECT_EQ(ValuesOf(Merged(twins.later, twins.first)), (Values{"v", "later"}));
 }
 
-// It may have been minted over writes that nothing here has replaced.
+// A later attempt may have been minted over writes that nothing here has replaced.
 TEST(Object, LaterAttemptsStayWhateverTheClocksSay) {
   Twins twins;
   twins.first.siblings[0].attempt = 2;
@@ -390,7 +390,7 @@ TEST(ObjectProperty, MergeIsCommutativeIdempotentAndAssociative) {
   EXPECT_GT(several, 1000);
 }
 
-// The rule in words: alive afterwards is what a side has and no side has seen and lost.
+// The rule in words: a version survives if a side has it, and no side has seen and lost it.
 TEST(ObjectProperty, MergeKeepsExactlyWhatNoSideHasReplaced) {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     History history(seed);
@@ -419,8 +419,8 @@ TEST(ObjectProperty, MergeKeepsExactlyWhatNoSideHasReplaced) {
   }
 }
 
-// Replicas that were given the same objects in different orders are equal after they have met, with
-// retried operations too, and none of these is shown twice.
+// Replicas get the same objects in different orders, and must be equal after they have met. This
+// holds with retried operations too, and none of those shows twice.
 TEST(ObjectProperty, ReplicasConvergeWhateverTheOrder) {
   int differed = 0;
   for (uint64_t seed = 1; seed <= 500; ++seed) {

@@ -15,7 +15,7 @@ inline Position TestPosition(std::string_view key, uint32_t db = 0) {
   return PositionOf(db, key, Partitioner::kSlot);
 }
 
-// A record with one sibling; `version` makes dot and so the version hash another one.
+// A record with one sibling. Each `version` gives another dot, and so another version hash.
 inline std::string TestRecord(std::string_view key, uint64_t version, std::string value,
                               uint32_t db = 0, Kind kind = Kind::kValue) {
   Sibling sibling;

@@ -76,7 +76,7 @@ TEST(Shown, ANumberStaysInRange) {
             "9223372036854775807");
 }
 
-// What EXPIRE writes.
+// The object that EXPIRE writes.
 Object Expiring(const Object& one, const Actor& actor, int64_t expires_at_ms) {
   Sibling sibling = one.siblings[0];
   sibling.dot = Next(one, actor);
@@ -123,7 +123,7 @@ TEST(Shown, AnEmptiedSideCountsAgainUnderALaterExpiry) {
   }
 }
 
-// Two of three sides are emptied before the third is heard of, which is older and lives on.
+// Two of three sides are emptied before they hear of the third, which is older and lives on.
 TEST(Shown, AllEmptiedSidesCountAgain) {
   const Actor c{3, 5};
   const Object one = Count({}, kLeft, "1");

@@ -1,11 +1,11 @@
-// The rules of docs/architecture.md, "Versions", as a random model check: who may mint which dot,
-// what contexts say, when a copy may be given up. Five nodes, N=3, W=2, two keys, all in this file
-// but for the objects. Writes are blind, on top of a read, of an earlier put, or plain, at replicas
-// and at fallbacks. Messages are lost, late and doubled; one node at a time loses its unsynced tail
-// or a record; hints, pairwise repair, dropped tombstones.
+// A random model check of the rules in docs/architecture.md, "Versions". They govern minting,
+// contexts, and giving up a copy. The model has five nodes, N=3, W=2 and two keys. Only the objects
+// come from outside this file. Replicas and fallbacks mint writes: blind, plain, or on top of a
+// read or an earlier put. Messages are lost, late and doubled. One node at a time loses its
+// unsynced tail or a record. The model also has hints, pairwise repair and dropped tombstones.
 //
-// In the end no acknowledged write may be lost, none that an acknowledged write covered may be
-// back, and no dot may stand for two writes. Each rule broken on purpose must be noticed.
+// In the end, no acknowledged write may be lost, and no write that one covered may be back. No dot
+// may stand for two writes. The checks must notice each rule that is broken on purpose.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -102,7 +102,7 @@ class Model {
     LoseRecord(Below(kNodes), key);
   }
 
-  // --- who is where
+  // --- placement
 
   int Below(int bound) { return static_cast<int>(random_.Below(static_cast<uint64_t>(bound))); }
   static size_t Index(int i) { return static_cast<size_t>(i); }
@@ -158,8 +158,7 @@ class Model {
 
   // --- writes
 
-  // What a writer may have seen: nothing, a read, the answer of an earlier put, what the minting
-  // replica holds.
+  // A writer has seen nothing, a read, the answer to an earlier put, or the minter's copy.
   Seen WhatTheWriterSaw(int key, const Copy& current) {
     const int mode = Below(5);
     if (mode == 0) return {};
@@ -259,7 +258,7 @@ class Model {
     return held;
   }
 
-  // --- what else happens
+  // --- other events
 
   void DeliverLate() {
     if (late_.empty()) return;
@@ -410,8 +409,8 @@ class Model {
       const bool kept = accounted.contains(operation) ||
                         (dropped_ && (write.tombstone || covered.contains(operation)));
       if (write.acknowledged && !kept) return name + " is lost";
-      // A retried write may come back as a sibling of what replaced its other attempt: seen in one
-      // of seven runs. Nothing is lost by it.
+      // A retried write may come back beside the write that replaced its other attempt. One run in
+      // seven shows this. It loses nothing.
       if (rules_ != Rules::kRetries && present.contains(operation) && !write.tombstone &&
           covered_by_acknowledged.contains(operation)) {
         return name + " is back";
@@ -420,7 +419,7 @@ class Model {
     return "";
   }
 
-  // The present writes, what they cover, what that covers, and so on.
+  // The present writes, and all writes that they cover directly or indirectly.
   std::set<uint64_t> WithWhatTheyCover(const std::set<uint64_t>& present) const {
     std::set<uint64_t> all = present;
     std::vector<uint64_t> todo(present.begin(), present.end());
@@ -477,7 +476,7 @@ TEST(VersionRules, AnActorPerNodeReusesDots) {
 
 TEST(VersionRules, WithoutErasDotsAreReused) { EXPECT_GT(Failures(Rules::kNoEra, 50), 10); }
 
-// It takes a target that loses the same write twice: 2 of 6,000 seeds, of which this is one.
+// This needs a target that loses the same write twice. Only 2 of 6,000 seeds do, and this is one.
 TEST(VersionRules, HintsThatGoTooEarlyLoseWrites) {
   EXPECT_EQ(Model(663, Rules::kEagerHints).Run(kSteps), "write 106 is lost");
   EXPECT_EQ(Model(663, Rules::kAsDesigned).Run(kSteps), "");

@@ -75,7 +75,7 @@ TEST(BitfieldTest, TheReachIsTheLastByteThatIsWritten) {
   EXPECT_EQ(ReachOf({&step, 1}), 2U);
 }
 
-// A bit string as a list of bools, and numbers of any size: what a field must be.
+// The reference for fields: a bit string as a list of bools, and numbers of any size.
 class Model {
  public:
   explicit Model(size_t bits) : bits_(bits) {}

@@ -16,7 +16,7 @@ using namespace std::string_literals;
 std::string RandomBytes(Random* random, size_t most) {
   std::string bytes(random->Below(most + 1), '\0');
   for (char& byte : bytes) {
-    // Long runs of equal bits are what the search skips.
+    // The search skips long runs of equal bits.
     const uint64_t kind = random->Below(4);
     byte = static_cast<char>(kind == 0 ? random->Next() : kind == 1 ? 0xff : 0);
   }

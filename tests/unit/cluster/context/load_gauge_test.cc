@@ -5,7 +5,7 @@
 namespace cartwheel {
 namespace {
 
-// A second of operations that take so long, but for one in fifty.
+// One second of operations. Each takes `usual_us`, but one in fifty takes `slow_us`.
 void Second(LoadGauge* gauge, int64_t* now_us, int64_t usual_us, int64_t slow_us, bool work) {
   for (int i = 0; i < 100; ++i) {
     *now_us += 10'000;
@@ -67,7 +67,7 @@ TEST(LoadGauge, WhatIsUsualIsLearntWithoutBackgroundWorkOnly) {
   EXPECT_GT(gauge.BoundUs(), 9000);
 }
 
-// The load has changed since the work began: it is not the work that clients wait for.
+// The load has changed since the work began, so the work is not the reason that clients wait.
 TEST(LoadGauge, WhoIsSlowForOtherReasonsHoldsNothingUpForLong) {
   LoadGauge gauge;
   int64_t now_us = 1;

@@ -14,7 +14,7 @@ constexpr int64_t kHourMs = 3'600'000;
 class RingClockTest : public testing::Test {
  protected:
   Now Own(int64_t ahead_ms) const { return {time_us_, kWallMs + time_us_ / 1000 + ahead_ms}; }
-  // All others answer, after `way_us` there and none back.
+  // All peers answer. The request takes `way_us`, and the answer takes no time.
   bool HearAll(int64_t own_ahead_ms, const std::vector<int64_t>& others, int64_t way_us = 0) {
     time_us_ += 500'000;
     clock_.NoticeJump(clock_.Correct(Own(own_ahead_ms)));
@@ -28,7 +28,7 @@ class RingClockTest : public testing::Test {
     }
     return clock_.Judge(members, others.size());
   }
-  // How far the time that the node takes is from the true one.
+  // The difference between the node's corrected time and the true time.
   int64_t ErrorWith(int64_t own_ahead_ms) const {
     return clock_.Correct(Own(own_ahead_ms)).wall_ms - Own(0).wall_ms;
   }

@@ -17,7 +17,7 @@ ClusterState RingWith(uint32_t members, uint32_t partitions) {
   return LargeRing(settings, MakeMembers(members, 1));
 }
 
-// The rounds until all know what one was told.
+// Counts the rounds until all nodes know a state that only one node was told.
 uint32_t RoundsToSpread(GossipRing* ring, size_t first) {
   const ClusterState next = WithFlush(ring->state(first), kAllDbs, 1, {1, 0});
   ring->Tell(first, next);
@@ -51,7 +51,7 @@ TEST(GossipConvergence, WhoHasNothingNewSendsNoStates) {
   const GossipRing::Traffic before = ring.traffic();
   ring.Run(10 * kRoundMs);
   EXPECT_EQ(ring.traffic().states, before.states);
-  // A digest a second each, and now and then a seed that answers.
+  // Each node sends one digest a second, and now and then a seed answers.
   const uint64_t messages = ring.traffic().messages - before.messages;
   EXPECT_EQ(ring.warnings(), 0U);
   EXPECT_GE(messages, 900U);

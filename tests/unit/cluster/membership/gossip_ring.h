@@ -1,6 +1,6 @@
-// GossipRing: the Memberships of one settled ring of any size, in memory, and a network that delays
-// what they send. It counts what passes, and when each node came to know of an epoch. Small rings
-// that form, lose and decide are in membership_cluster.h.
+// GossipRing: the Memberships of one settled ring of any size, in memory. A network delays their
+// messages and counts them. The ring notes when each node learned of an epoch. For small rings that
+// form, lose nodes and decide, see membership_cluster.h.
 #pragma once
 
 #include <algorithm>
@@ -42,10 +42,10 @@ class GossipRing {
   const ClusterState& state(size_t node) const { return nodes_[node]->membership.state(); }
   int64_t now_us() const { return now_us_; }
   const Traffic& traffic() const { return traffic_; }
-  // The longest that one call of a member has taken, by that clock; 0 without one.
+  // Measures the longest call of a member with this clock. Without a clock, longest_ms() is 0.
   void SetProcessorClock(double (*ms)()) { processor_ms_ = ms; }
   double longest_ms() const { return longest_ms_; }
-  // That members have logged.
+  // The number of warnings that members have logged.
   uint64_t warnings() const { return warnings_; }
 
   // The node alone learns of a newer state, as if its decider had reached nobody else.
@@ -55,12 +55,12 @@ class GossipRing {
     const NodeId from = state_.members[node == 0 ? 1 : 0].id;
     Deliver({from, node, EncodeControl(StatePush{false, false, bytes})});
   }
-  // The node has a FLUSHALL decided, and pushes it to all.
+  // The node gets a FLUSHALL decided, and pushes it to all.
   void Flush(size_t node) {
     Call(node,
          [this](Membership* m, Effects* effects) { m->Flush(Time(), 1, std::nullopt, effects); });
   }
-  // Of the pushes and everything else that is sent.
+  // The loss applies to pushes and to all other messages.
   void SetLossPercent(uint64_t percent) { loss_percent_ = percent; }
 
   void Run(int64_t ms) {
@@ -85,7 +85,7 @@ class GossipRing {
           return node->membership.state().epoch >= epoch;
         }));
   }
-  // When the last node came to know what it knows.
+  // When a node last learned of a new state.
   int64_t last_learnt_us() const { return last_learnt_us_; }
 
  private:
@@ -124,7 +124,7 @@ class GossipRing {
   }
   Now Time() const { return {now_us_, 1'700'000'000'000 + now_us_ / 1000}; }
 
-  // A fresh node that a member tells at once that it is one, too.
+  // Starts a fresh node. A member tells it at once that it is a member, too.
   void Start(size_t index) {
     nodes_[index]->started = true;
     Call(index, [this](Membership* m, Effects* effects) { m->Start(Time(), effects); });

@@ -1,4 +1,5 @@
-// Settled rings of any size, made at once: for tests and measurements of what grows with a ring.
+// Settled rings of any size, made at once. They serve tests and measurements of costs that grow
+// with a ring.
 #pragma once
 
 #include <fmt/format.h>
@@ -23,7 +24,7 @@ inline Member MakeMember(NodeId id, uint32_t number) {
   return member;
 }
 
-// By id, the ids from all of 64 bits.
+// The members are sorted by id. The ids use all 64 bits.
 inline std::vector<Member> MakeMembers(uint32_t count, uint64_t seed) {
   Random random(seed);
   std::vector<NodeId> ids;

@@ -1,5 +1,5 @@
-// The largest rings: that a change of one does not hold up the loop for long. bench/ring_lab prints
-// what each step takes.
+// A change of the largest rings must not hold up the loop for long. bench/ring_lab prints the time
+// of each step.
 #include "tests/unit/cluster/membership/large_ring.h"
 
 #include <gtest/gtest.h>
@@ -13,14 +13,14 @@
 namespace cartwheel {
 namespace {
 
-// Several times what it takes. Where every index is checked it holds nobody up.
+// Several times the usual time. A build that checks every index serves no clients and gets more.
 #if defined(NDEBUG) && !defined(_GLIBCXX_ASSERTIONS)
 constexpr double kMostMs = 120;
 #else
 constexpr double kMostMs = 200;
 #endif
 
-// Processor time, the least of a few: others work here as well.
+// The least processor time of a few runs, because other processes work on this machine too.
 template <typename Work>
 double LeastMs(Work work) {
   double least_ms = 1e9;

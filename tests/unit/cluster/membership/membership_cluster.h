@@ -1,5 +1,5 @@
-// Small clusters of Membership in memory: a network that delays and loses, a clock that jumps from
-// event to event, disks that keep what was durable before anything left.
+// Small clusters of Membership in memory. The network delays and loses messages. The clock jumps
+// from event to event. A disk keeps the data that was durable before any message left.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -109,7 +109,7 @@ class Cluster {
   void Set(NodeId id, uint64_t op, const QuorumSettings& settings) {
     Call(id, [&](Membership* m, Effects* effects) { m->Set(now(), op, settings, effects); });
   }
-  // As its Motion and that of nobody else: every phase ends once it is known here.
+  // Acts as this node's Motion, and no other node's. Ends every phase once this node knows of it.
   void MoveOn(NodeId id, int64_t ms = 2'000) {
     for (int64_t passed = 0; passed < ms && nodes_.at(id).state().in_motion(); passed += 100) {
       Call(id, [&](Membership* m, Effects* effects) {
@@ -122,7 +122,7 @@ class Cluster {
     Call(id, [&](Membership* m, Effects* effects) { m->Flush(now(), op, db, effects); });
   }
 
-  // Some member tells states that nobody has decided.
+  // Allows a member to send states that nobody has decided.
   void ExpectLies() { has_liar_ = true; }
   // A message that arrives as if `from` had sent it.
   void Forge(NodeId from, NodeId to, const ControlMessage& message) {
@@ -209,7 +209,7 @@ class Cluster {
       // Our own link is dialled at the address that our state has for the peer.
       if (!send.response) {
         const Member* member = node.state().Find(send.to);
-        // The link to who was a member is still up.
+        // The link to a former member is still up.
         EXPECT_TRUE(member != nullptr || node.state().WasRemoved(send.to))
             << "a request to a node whose address is not known";
         if (!nodes_.contains(send.to)) continue;
@@ -242,7 +242,7 @@ class Cluster {
   }
 
   void Deliver(const Packet& packet) {
-    if (!nodes_.contains(packet.to)) return;  // an answer to who forged the question
+    if (!nodes_.contains(packet.to)) return;  // an answer to the forger of the request
     Node& node = nodes_.at(packet.to);
     if (!node.up ||
         cuts_.contains({std::min(packet.from, packet.to), std::max(packet.from, packet.to)})) {

@@ -10,7 +10,7 @@ namespace {
 
 constexpr NodeId kForger = 66;
 
-// A ring of the stranger's own, said to be this one, years ahead.
+// The stranger's own ring. It claims to be this ring, years ahead.
 ClusterState MadeUp(const ClusterState& real) {
   Member member = real.members[0];
   member.id = kForger;
@@ -60,7 +60,7 @@ TEST(MembershipForged, AMadeUpStateIsDroppedWhereverItArrives) {
   ExpectAllGoesOn(cluster, before);
 }
 
-// Whoever knows the ring's key can write a state that follows.
+// Anybody who knows the ring's key can write a state that follows.
 TEST(MembershipForged, NobodyStopsOnOneWordThatItWasRemoved) {
   Cluster cluster;
   MakeThree(cluster);
@@ -76,7 +76,7 @@ TEST(MembershipForged, NobodyStopsOnOneWordThatItWasRemoved) {
   ExpectAllGoesOn(cluster, before);
 }
 
-// Node 2 tells each of the others another flush, and is gone.
+// Node 2 tells each of the others a different flush, and then goes away.
 TEST(MembershipForged, NodesThatWereToldOtherStatesOfOneEpochAgreeAgain) {
   const std::vector<NodeId> told = {1, 3, 4, 5};
   for (uint64_t seed = 1; seed <= 20; ++seed) {

@@ -95,7 +95,7 @@ TEST(MembershipLeave, ANodeThatCrashedAsItDepartedTellsTheOthers) {
   cluster.Leave(4, 1);
   cluster.Run(200);
   cluster.MoveOn(1);
-  // Only its own vote and what the others have accepted know of it.
+  // Only the node's own vote and the others' accepted values record the departure.
   cluster.Call(4, [&](Membership* m, Effects* effects) { m->Depart(cluster.now(), effects); });
   while (cluster[4].state().Find(4) != nullptr) cluster.Run(1);
   cluster.Crash(4);
@@ -154,7 +154,7 @@ TEST(MembershipRemove, IsRefusedWhileSomebodyHearsTheMember) {
   cluster.Remove(1, 1, {4});
   EXPECT_NE(ErrorOf(cluster, 1, 1).find("still heard by node " + FormatNodeId(1)),
             std::string::npos);
-  // Only node 3 does: node 1 has to ask.
+  // Only node 3 still hears the member, so node 1 has to ask.
   cluster.Notice(1, 4, false);
   cluster.Notice(2, 4, false);
   cluster.Remove(1, 2, {4});
@@ -297,7 +297,7 @@ TEST(MembershipForce, AMajorityThatRemovedThemDoesNotFollow) {
   ASSERT_EQ(cluster[1].state().parent_ring_id, ring);
   cluster.Heal();
   notice(true);
-  // What a client asks of node 1 for keys, and its pings, name its epoch.
+  // Node 1's pings, and the requests for its clients' keys, name its epoch.
   for (const NodeId id : {2, 3}) {
     cluster.Call(id, [&](Membership* m, Effects* effects) {
       m->SawEpoch(cluster.now(), 1, cluster[1].state().epoch, effects);

@@ -1,6 +1,6 @@
-// PeerNetwork: parts of nodes that talk to each other, without membership and clients; what a Peer
-// is made of, and which messages it takes, says the harness that derives from it. A network that
-// takes one millisecond a message and counts them; a clock that jumps from event to event.
+// PeerNetwork: parts of nodes that talk to each other, without membership and clients. A derived
+// harness defines the parts of a Peer and the messages that it takes. The network counts messages,
+// and each takes one millisecond. The clock jumps from event to event.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -47,7 +47,7 @@ class PeerNetwork {
     }
     now_us_ = end_us;
   }
-  // False when it is not so within that time.
+  // Returns false if `is` does not hold within `ms`.
   template <typename Is>
   bool RunUntil(int64_t ms, Is is) {
     const int64_t end_us = now_us_ + ms * 1000;
@@ -76,7 +76,7 @@ class PeerNetwork {
   struct Packet {
     NodeId from;
     NodeId to;
-    uint64_t start;  // what was under way to an earlier start never comes
+    uint64_t start;  // a message for an earlier start never arrives
     std::string frame;
   };
 

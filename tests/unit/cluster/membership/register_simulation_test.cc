@@ -1,7 +1,7 @@
-// The register under a hostile network: messages are lost, doubled, delayed and reordered, nodes
-// crash at any point of a step and come back with what was durable, several propose at once, and
-// the members change as they go. Whatever happens, each epoch has one value, each value was made
-// from the one before, and once the network behaves a change is decided.
+// The register under a hostile network, which loses, doubles, delays and reorders messages. Nodes
+// crash at any point of a step and come back with their durable data. Several nodes propose at
+// once, and the members change meanwhile. Each epoch must have one value, made from the previous
+// value. Once the network behaves, the register must decide a change.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -23,7 +23,7 @@ constexpr uint64_t kRegister = 42;
 constexpr NodeId kNodes = 6;
 constexpr int64_t kRoundUs = 200'000;
 
-// What the register decides here.
+// The value that the register decides here.
 struct Value {
   uint64_t epoch = 0;
   uint64_t parent = 0;  // hash of the value before
@@ -65,7 +65,7 @@ class World {
     }
   }
 
-  // Runs a hostile phase and a calm one; says what went wrong, if anything.
+  // Runs a hostile phase and a calm one. Returns the failure, if any.
   std::optional<std::string> Run() {
     hostile_ = true;
     while (now_ < 20 * kSecond && !violation_) NextEvent();
@@ -135,8 +135,7 @@ class World {
     node->reg.reset();
   }
 
-  // One step of a node: its work, then what is durable, then what is sent; a crash may come
-  // between.
+  // One step of a node: it works, then stores, then sends. It may crash in between.
   template <typename Work>
   void Step(Node* node, Work work) {
     Register::Output out;
@@ -151,7 +150,7 @@ class World {
       node->disk.acceptor.clear();
       EncodeAcceptor(node->reg->acceptor(), &node->disk.acceptor);
     }
-    // A decision counts once it can be told.
+    // A decision counts once the node can tell it to others.
     if (out.decision) Check(out.decision->value);
     for (Register::Send& send : out.sends) {
       if (hostile_ && random_.Chance(1, 400)) return Crash(node);
@@ -185,7 +184,7 @@ class World {
   }
 
   void Post(Packet packet) {
-    // What is decided is learnt late, so that others decide about the same epoch.
+    // Nodes learn of decisions late, so that others decide about the same epoch.
     const uint64_t loss_percent = packet.push ? 70 : 15;
     int copies = 1;
     if (hostile_) copies = random_.Chance(loss_percent, 100) ? 0 : random_.Chance(1, 10) ? 2 : 1;
@@ -245,7 +244,7 @@ class World {
     });
   }
 
-  // Timers are looked at every 5 ms, and something may happen to some node then.
+  // Checks the timers every 5 ms. A fault may strike a node then.
   void NextEvent() {
     if (!packets_.empty() && packets_.begin()->first.first < next_timer_) {
       now_ = packets_.begin()->first.first;

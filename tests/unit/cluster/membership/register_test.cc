@@ -45,7 +45,7 @@ class RegisterTest : public testing::Test {
     }
   }
   Register& Of(NodeId id) { return *registers_[id - 1]; }
-  // Gives the messages to those that `reached` names; what they say is returned.
+  // Delivers the messages to the nodes in `reached`, and returns their answers.
   Register::Output Pass(NodeId from, const Register::Output& output, std::set<NodeId> reached) {
     Register::Output said;
     for (const Register::Send& send : output.sends) {

@@ -10,7 +10,7 @@
 namespace cartwheel {
 namespace {
 
-// What the other side reads: the fields live in the parser's buffer, so they are copied out.
+// The frame as the other side reads it. Copies the fields out of the parser's buffer.
 class Wire {
  public:
   explicit Wire(const std::string& frame) : parser_(ParserLimits{}) {
@@ -52,7 +52,7 @@ struct Side {
     self.node = node;
     self.nonce.clear();
   }
-  // The answer to a frame; `end` is "sure" or the reason when there is nothing more to say.
+  // Returns the answer to a frame. When the handshake is over, `end` is "sure" or the reason.
   std::string Take(const std::string& frame) {
     if (frame.empty() || !end.empty()) return {};
     const Wire wire(frame);
@@ -74,7 +74,7 @@ Side Acceptor(std::string secret = "secret") {
   return {HelloRole::kAcceptor, 2, std::move(secret)};
 }
 
-// Both sides say all that they have to say; somebody in between may change it.
+// Both sides talk until they are done. Somebody in between may change the frames.
 using Change = std::function<std::string(const std::string& frame)>;
 void Converse(
     Side* dialler, Side* acceptor, const Change& change = [](const auto& f) { return f; }) {
@@ -186,7 +186,7 @@ TEST(HandshakeTest, AClientPortIsNamedAsOne) {
   }
 }
 
-// The address of a dead node is dialled. A stranger listens there, and passes all on to a live one.
+// A node dials a dead node's address. A stranger listens there, and relays all to a live node.
 TEST(HandshakeTest, AStrangerWhoRelaysItToAnotherNodeIsRefusedByBoth) {
   Side dialler = Dialler();
   dialler.self.address = kDead;
@@ -236,7 +236,7 @@ TEST(HandshakeTest, AProofIsGoodForOneConnectionRoleAndPairOfNodesOnly) {
   Side other = Acceptor();  // to another node at that address
   other.self.node = 3;
   EXPECT_EQ(taken(std::move(other)), refused);
-  Side reflected = Dialler();  // back to who said it, as if an acceptor had
+  Side reflected = Dialler();  // back to its sender, as if from an acceptor
   reflected.Take(first.handshake.Open(first.self));
   EXPECT_EQ(taken(std::move(reflected)), refused);
 }

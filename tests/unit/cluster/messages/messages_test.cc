@@ -17,7 +17,7 @@ std::string FrameOf(const DataMessage& message) {
   return frame;
 }
 
-// What was read from the fields, written again; nothing when they are refused.
+// Decodes the fields and encodes them again. Returns nothing if the decoder refuses them.
 std::optional<std::string> ReadAndWrite(Fields fields) {
   std::string frame;
   const Decoding decoding =

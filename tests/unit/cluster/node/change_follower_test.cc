@@ -21,7 +21,7 @@ class ChangeFollowerTest : public testing::Test, protected RingOfThree {
   }
 
   Turn turn() { return {{now_us_, 1}, &effects_}; }
-  // What the follower has announced since the last call; "*" for all keys.
+  // The keys that the follower has announced since the last call. "*" means all keys.
   std::string Announced() {
     const ChangedKeys changed = std::exchange(effects_.changed, {});
     std::string text = changed.all ? "*" : "";

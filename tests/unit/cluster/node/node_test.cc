@@ -114,7 +114,7 @@ TEST_F(NodeTest, TakesWritesOnlyOfKeysThatClientsCanName) {
   EXPECT_FALSE(takes(0, std::string(kMaxKeyBytes + 1, 'k')));
 }
 
-// What is in database 1 decides whether database 2 is looked at: each is named late.
+// The contents of database 1 decide whether the program reads database 2. It names each key late.
 TEST_F(NodeTest, RunsAProgramThatNamesOneKeyLateAfterAnother) {
   const auto run = [&](std::initializer_list<std::initializer_list<std::string_view>> commands) {
     ProgramCall call;

@@ -1,5 +1,5 @@
-// RingOfThree: a node's context in a ring of nodes 1 to 3, of which it is 1, for tests of one part
-// that hears nothing but what the test says.
+// RingOfThree: the context of node 1 in a ring of nodes 1 to 3. It serves tests of a single part,
+// which gets messages only from the test.
 #pragma once
 
 #include "cluster/context/node_context.h"

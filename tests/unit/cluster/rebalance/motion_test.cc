@@ -1,5 +1,5 @@
-// One node's Motion, which hears nothing but what the test says: when it reports, when it takes a
-// phase for over, and when it proposes that.
+// One node's Motion, which gets messages only from the test. The tests check when it reports, when
+// it takes a phase to be over, and when it proposes the phase's end.
 #include "cluster/rebalance/motion.h"
 
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 namespace cartwheel {
 namespace {
 
-// All of `first` nodes hold all; then so many join, who are to hold all as well.
+// Each of `first` nodes holds all data. Then `joiners` nodes join, which will hold all data too.
 ClusterState Joining(NodeId first, NodeId joiners) {
   ClusterSettings settings;
   settings.n = 5;
@@ -65,9 +65,9 @@ class MotionNode {
   std::vector<NodeId> WaitsFor() const { return motion_.WaitsFor(); }
   bool Rests() const { return motion_.NextDeadline() == INT64_MAX; }
 
-  bool sources_answer = false;  // that they have nothing
+  bool sources_answer = false;  // they answer that they have nothing
   int proposals = 0;            // of a change of the state
-  std::vector<NodeId> reports;  // who was told that this node's part is done
+  std::vector<NodeId> reports;  // the nodes that heard that this node's part is done
 
  private:
   static NodeOptions OptionsOf(NodeId self) {

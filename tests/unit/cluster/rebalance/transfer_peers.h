@@ -1,7 +1,7 @@
-// TransferPeers: nodes that fetch from each other what a ring in motion gives them, and give up
-// what it took from them, without membership and clients: each has an engine in memory, its
-// Transfer and its Handoff. A network that takes one millisecond a message, or as long as its bytes
-// do, and counts them; a clock that jumps from event to event.
+// TransferPeers: nodes of a ring in motion, without membership and clients. They fetch the data
+// that they gain from each other, and give up the data that they lose. Each has an engine in
+// memory, a Transfer and a Handoff. The network counts messages. Each takes one millisecond, or as
+// long as its bytes need. The clock jumps from event to event.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -62,7 +62,7 @@ class TransferPeers : public PeerNetwork<TransferPeer> {
  public:
   using Peer = TransferPeer;
 
-  // Its members, of whom those with sources in it gain.
+  // Makes a peer for each member of the state. The members that have sources gain data.
   explicit TransferPeers(const ClusterState& state) {
     for (const Member& member : state.members) {
       peers_[member.id] = std::make_unique<Peer>(member.id);

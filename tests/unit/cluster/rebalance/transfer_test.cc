@@ -21,7 +21,7 @@ ClusterState ThreeSources() {
 }
 std::string KeyOf(int i) { return "key:" + std::to_string(i); }
 
-// So many keys of 8 KiB at these nodes.
+// Stores `keys` keys of 8 KiB at these nodes.
 uint64_t Fill(TransferPeers* peers, const std::vector<NodeId>& nodes, int keys) {
   for (int i = 0; i < keys; ++i) peers->Set(nodes, KeyOf(i), std::string(8192, 'v'));
   return static_cast<uint64_t>(keys) * 8192;

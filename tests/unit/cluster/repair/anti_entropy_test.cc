@@ -70,7 +70,7 @@ TEST(AntiEntropyTest, WhatIsWrittenMeanwhileWaitsForTheNextTime) {
   peers.Set(1, "first", "v");
   peers.Repair(1, 1);
   peers.Run(100);
-  // The same leaf, met only when it is asked about again.
+  // A key of the same leaf. The comparison meets it only when it asks about the leaf again.
   const uint32_t leaf = ReplicaPeers::At("first").position.leaf();
   int i = 0;
   while (ReplicaPeers::At("{first}" + Numbered(i)).position.leaf() != leaf) ++i;
@@ -131,7 +131,7 @@ TEST(AntiEntropyTest, ALeafOfManyKeysIsComparedPieceByPiece) {
   }
 }
 
-// Nodes 2 and 3 repair each other for long: who wants to compare with both waits between attempts.
+// Nodes 2 and 3 repair each other for long. A node that needs both waits between its attempts.
 TEST(AntiEntropyTest, WhoFindsTwoPeersBusyAsksEachNowAndThen) {
   ReplicaPeers peers(3, 256, [](NodeOptions* options) { options->repair_rate_bytes = 1 << 20; });
   for (const NodeId id : {1, 2, 3}) {
@@ -172,7 +172,7 @@ TEST(AntiEntropyTest, TheRateIsKeptByWhoeverSends) {
   }
 }
 
-// Longer than the patience for one answer: every object that comes is news.
+// The repair outlasts the patience for one answer. Every object that arrives counts as progress.
 TEST(AntiEntropyTest, ASlowPeerIsWaitedForAsLongAsObjectsCome) {
   ReplicaPeers peers(2, 256, [](NodeOptions* options) { options->repair_rate_bytes = 10'000; });
   for (int i = 0; i < 20; ++i) peers.Set(1, Numbered(i), std::string(15'000, 'v'));
@@ -184,7 +184,7 @@ TEST(AntiEntropyTest, ASlowPeerIsWaitedForAsLongAsObjectsCome) {
 TEST(AntiEntropyTest, AnotherPlacementEndsAComparisonUntilItHasSpread) {
   ReplicaPeers peers;
   peers.Set(1, "k", "v");
-  ++peers[1].state.epoch;  // that of a flush does not
+  ++peers[1].state.epoch;  // a flush's new epoch does not end it
   const auto move = [&](NodeId id) {
     ++peers[id].state.placement_version;
     peers[id].context.ring.emplace(peers[id].state);
@@ -313,7 +313,7 @@ TEST(AntiEntropyTest, ClientsThatAskTogetherAreAnsweredTogether) {
 }
 
 TEST(AntiEntropyTest, WhoMissedMuchGetsItOnceFromWhomeverIsFirst) {
-  // The others all come to repair node 1, which has compared with them (false: which has to).
+  // All others come to repair node 1. With `compared`, node 1 has already compared with them.
   for (const bool compared : {true, false}) {
     ReplicaPeers peers(3, 16, [](NodeOptions* options) { options->repair_rate_bytes = 100'000; });
     for (const NodeId id : {1, 2, 3}) {
@@ -354,7 +354,7 @@ TEST(AntiEntropyTest, WhoHasToCatchUpIsLetInByAll) {
   EXPECT_TRUE(peers[3].context.catch_up.HasCompared(1));
 }
 
-// Else it may lose its power the next moment, and the one it had it from its disk.
+// Otherwise the node might lose its power the next moment, while its source loses its disk.
 TEST(AntiEntropyTest, WhoCaughtUpSaysSoWhenItIsOnTheDisk) {
   ReplicaPeers peers;
   peers.Set(1, "k", "v");
@@ -431,7 +431,7 @@ TEST(AntiEntropyTest, WhatRottedDoesNotSpread) {
     EXPECT_EQ(peers.Get(2, "rotten"), "");
     EXPECT_EQ(peers.Get(2, "sound"), "v");
   }
-  // Nor is it given to who saw it listed before it rotted.
+  // A peer that saw the record listed before it rotted does not get it either.
   std::string positions;
   PutPosition(position, &positions);
   peers.Call(2, [&](const Turn& turn) {

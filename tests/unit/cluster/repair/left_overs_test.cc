@@ -33,7 +33,7 @@ class LeftOversTest : public testing::Test {
     }
     return nodes;
   }
-  // Exactly those of the N have it.
+  // Whether exactly the key's N replicas have it.
   bool IsWhereItBelongs(const std::string& key) {
     return std::all_of(kAll.begin(), kAll.end(),
                        [&](NodeId node) { return peers_.Has(node, key) == IsHolder(node, key); });

@@ -43,7 +43,7 @@ TEST(MissedWritesTest, WhoWasAwayGetsWhatItMissedAndLittleElse) {
     Meet(&peers);
     EXPECT_TRUE(peers.Equal());
     EXPECT_EQ(peers.sent[MergeRequest::kType], 0U);
-    // The sums that are compared weigh about as much as objects that are so small.
+    // The compared sums take about as many bytes as these small objects.
     EXPECT_LT(peers.wire_bytes, 2 * bytes + (32 << 10));
     EXPECT_LT(peers.largest_frame, 64U << 10);
     EXPECT_EQ(peers[2].counters().anti_entropy_keys_repaired,

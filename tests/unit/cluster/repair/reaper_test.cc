@@ -56,7 +56,7 @@ class ReaperTest : public PeerNetwork<ReaperPeer>, public testing::Test {
     }
   }
 
-  // So many siblings, and a context that knows `actors` more.
+  // An object with `siblings` siblings. Its context knows `actors` more actors.
   static Object WithLongContext(uint64_t siblings, uint64_t actors, Kind kind = Kind::kValue) {
     Object object;
     for (uint64_t birth = 1; birth <= siblings; ++birth) {
@@ -174,7 +174,7 @@ TEST_F(ReaperTest, AReplicaWithoutTheKeyAgreesToDropADeadVersion) {
   EXPECT_EQ(Dropped(), 2U);
 }
 
-// As a queue leaves them in a database that stays together: one node proposes them all.
+// A queue leaves such tombstones in a database that stays together. One node proposes them all.
 TEST_F(ReaperTest, ManyTombstonesOfOneSlotGoAtOnce) {
   constexpr uint64_t kKeys = 40'000;
   const Object object = WithLongContext(1, 0, Kind::kTombstone);

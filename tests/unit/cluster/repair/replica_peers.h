@@ -1,5 +1,5 @@
-// ReplicaPeers: nodes that compare what they hold: each has an engine in memory, the service that
-// peers ask and its anti-entropy.
+// ReplicaPeers: nodes that compare their data. Each has an engine in memory, the service that peers
+// ask, and its anti-entropy.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -126,7 +126,7 @@ class ReplicaPeers : public PeerNetwork<ReplicaPeer> {
 
   // When set, messages of this type vanish.
   std::optional<uint8_t> swallowed;
-  // When set, what is done to the last field of every tree message on its way.
+  // When set, changes the last field of every tree message on its way.
   std::function<void(std::string*)> damage;
 
  private:

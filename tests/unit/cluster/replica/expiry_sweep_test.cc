@@ -31,7 +31,7 @@ class ExpirySweepTest : public testing::Test {
     }
     return values;
   }
-  // Ticks when they are due, until nothing is or the time is over.
+  // Runs each tick when it is due, until none is left or the time is over.
   void RunUntil(int64_t ms) {
     while (sweep_.NextDeadline() <= ms * 1000) {
       now_us_ = std::max(now_us_, sweep_.NextDeadline());
@@ -73,7 +73,7 @@ TEST_F(ExpirySweepTest, EmptiesWhatIsOverWithinSecondsAndRestsThen) {
   EXPECT_EQ(sweep_.NextDeadline(), kNever);
 }
 
-// A node whose clock is ahead has emptied the one that has the expiry.
+// A node whose clock is ahead has emptied the sibling that has the expiry.
 TEST_F(ExpirySweepTest, EmptiesAllSiblingsOfANumber) {
   Object number;
   for (const uint64_t node : {1, 2}) {
@@ -131,7 +131,7 @@ TEST_F(ExpirySweepTest, NamesACollectionThatIsOverUntilItsHomeDeletesIt) {
   EXPECT_EQ(sweep_.NextDeadline(), kNever);
 }
 
-// Two sides of a partition have removed what the other one kept.
+// Each side of a network partition has removed the elements that the other side kept.
 TEST_F(ExpirySweepTest, NamesAKeyThatLacksATombstone) {
   const KeyRef ref{PositionOf(0, "hash", Partitioner::kSlot), 0, "hash"};
   Object object;

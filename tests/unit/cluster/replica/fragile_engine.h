@@ -1,5 +1,5 @@
-// FragileEngine: a MemoryEngine whose scans or one of whose records fail when told to, and whose
-// disk is late or full.
+// FragileEngine: a MemoryEngine that fails on demand. Its scans or one of its records can fail, and
+// its disk can be late or full.
 #pragma once
 
 #include "storage/memory/memory_engine.h"

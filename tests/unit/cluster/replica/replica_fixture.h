@@ -35,7 +35,7 @@ class ReplicaTest : public testing::Test {
             .expires_at_ms = 0,
             .bytes = std::move(bytes)};
   }
-  // As a program does that writes several versions.
+  // Writes several versions, as a program does.
   Minted Overwrite(std::string_view key, std::vector<SiblingCopy> copies) {
     StoredVersion current = Get(key);
     uint64_t covered = 0;

@@ -134,7 +134,7 @@ TEST_F(ReplicaTest, AnOperationIsMintedOnce) {
   EXPECT_EQ(Get("k").object.siblings.size(), 1U);
 }
 
-// Of a large value that is replaced the bytes are not read: those that stay must be whole.
+// The replica does not read the bytes of a replaced large value. Values that stay must be whole.
 TEST_F(ReplicaTest, LargeValuesThatAreNotReplacedKeepTheirBytes) {
   const std::string large(100 << 10, 'x');
   const Object first = Put("k", Value(large + "1"));
@@ -149,7 +149,7 @@ TEST_F(ReplicaTest, LargeValuesThatAreNotReplacedKeepTheirBytes) {
   incoming.siblings.erase(incoming.siblings.begin());
   ASSERT_TRUE(replica_->Merge(Ref("k"), Object(incoming), view_));
   EXPECT_EQ(Get("k").object, incoming);
-  // One that knows less changes nothing.
+  // An object that knows less changes nothing.
   ASSERT_TRUE(replica_->Merge(Ref("k"), Object(first), view_));
   EXPECT_EQ(Get("k").object, incoming);
 }
@@ -218,7 +218,7 @@ TEST_F(ReplicaTest, AContextThatNamesBirthsToComeHidesNoLaterWrite) {
   EXPECT_FALSE(forged.context.Contains(OnlyDot(Put("merged", Value("v", {}, true)))));
   const Object delta = Put("minted", Value("v", forged.context));
   EXPECT_FALSE(forged.context.Contains(OnlyDot(delta)));
-  // Who knows the forged context alone takes the write.
+  // A replica that knows only the forged context accepts the write.
   MergeInto(&forged, delta);
   EXPECT_NE(forged.Find(operation_), nullptr);
 }

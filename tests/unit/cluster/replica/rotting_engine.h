@@ -1,5 +1,5 @@
-// RottingEngine: a memory engine whose disk rots: it says of every record whether its checksum
-// holds, as the lmdb engine does, and its leaf sums can be made wrong until they are recounted.
+// RottingEngine: a memory engine whose disk rots. Like the lmdb engine, it reports whether each
+// record's checksum holds. A test can make its leaf sums wrong until they are recounted.
 #pragma once
 
 #include <map>

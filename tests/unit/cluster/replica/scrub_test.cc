@@ -91,7 +91,7 @@ TEST_F(ScrubTest, LooksAtHintsAsWellWhichHaveNoSums) {
   EXPECT_EQ(counters_.scrub_rot_found, 2U);
 }
 
-// The checksum holds, but the record is not that of the place it stands at.
+// The checksum holds, but the record belongs at another position.
 TEST_F(ScrubTest, FindsARecordThatIsNotWhereItBelongs) {
   Set("a");
   const std::string image((*engine_.Get(Ref("a").position))->image);
@@ -130,7 +130,7 @@ TEST_F(ScrubTest, TakesALargeSlotInSlicesAndDoesNotJudgeWhatChangedMeanwhile) {
     engine_.SpoilSum(slot * kBucketsPerSlot + bucket);
   }
   Round();
-  // What the first slice found wrong had the whole slot recounted.
+  // The first slice found an error, and that caused a recount of the whole slot.
   EXPECT_GE(counters_.leaf_sums_mended, 1U);
   EXPECT_LT(counters_.leaf_sums_mended, kBucketsPerSlot);
   const uint64_t mended = counters_.leaf_sums_mended;

@@ -25,7 +25,7 @@ class CoordinatorHandoverTest : public LoneCoordinator {
     Know(*WithNextPhase(fetches, fetches.placement_version, kAuthor));
     TakeKey(0);  // this node is the first of it now
   }
-  // A key that moves, and whose list has this node there.
+  // Picks a key that moves, and whose preference list has this node at `place`.
   void TakeKey(size_t place) {
     while (context_.ring->PreferenceList(SlotOf(key_))[place] != kCoordinator ||
            context_.ring->OtherReplicas(SlotOf(key_)).empty()) {
@@ -60,7 +60,7 @@ class CoordinatorHandoverTest : public LoneCoordinator {
     ProgramOperation program = sim::MakeProgram({0, key_}, {"incr", key_});
     Call(1000, [&](const Turn& turn) { coordinator_.Start(turn, 1, std::move(program)); });
   }
-  // Another node passes one on to this one.
+  // Another node passes a program on to this node.
   void PassOn(NodeId from, uint64_t request) {
     const ProgramOperation program = sim::MakeProgram({0, key_}, {"incr", key_});
     const ProgramRequest passed{.request = request,
@@ -135,7 +135,8 @@ TEST_F(CoordinatorHandoverTest, ARefusedProgramGoesOutUnderANewId) {
   EXPECT_NE(asked_[1].request, asked_[0].request);
 }
 
-// Who asks may take another node for the first, or know an older ring: two nodes would act at once.
+// The sender may take another node for the first, or know an older ring. Two nodes would then act
+// at once.
 TEST_F(CoordinatorHandoverTest, OnlyTheFirstNodeTakesAProgramOfAKeyThatMoves) {
   PassOn(1, 1);
   EXPECT_TRUE(answers_.empty());

@@ -1,4 +1,4 @@
-// Reads of a ring in motion of which members were removed, so that fewer than R serve a key.
+// Reads in a ring in motion that has lost members, so that fewer than R replicas serve a key.
 #include <gtest/gtest.h>
 
 #include "tests/unit/cluster/messages/frame_reader.h"
@@ -13,7 +13,7 @@ class CoordinatorMotionReadTest : public LoneCoordinator {
   CoordinatorMotionReadTest() : LoneCoordinator(1) {}
 
   void SetUp() override {
-    // Two join three, of whom two die: node 1 alone serves, and all are to.
+    // Two nodes join three, and two of the three die. Only node 1 serves. Later all of them will.
     const ClusterState joining =
         *WithMember(*WithMember(RingOf(3), MemberOf(4), 0, kAuthor), MemberOf(5), 0, kAuthor);
     Know(*WithRemoved(joining, std::vector<NodeId>{2, 3}, kAuthor));

@@ -1,4 +1,4 @@
-// What a coordinator does about a peer that stands still, hearing nothing but what the test says.
+// How a coordinator handles a peer that stands still. It gets messages only from the test.
 #include <gtest/gtest.h>
 
 #include "tests/times.h"

@@ -1,4 +1,4 @@
-// Deadlines of operations in flight, at a coordinator that hears nothing but what the test says.
+// Deadlines of operations in flight, at a coordinator that gets messages only from the test.
 #include "cluster/requests/coordinator.h"
 
 #include <gtest/gtest.h>
@@ -24,7 +24,7 @@ class CoordinatorTest : public testing::Test, public RingOfThree {
     const auto* program = std::get_if<ProgramAnswer>(&answer.result);
     return program != nullptr ? program->outcome.reply : "no answer of a program";
   }
-  // The replica that was asked last answers with what it knows more.
+  // The replica that was asked last answers with the objects that the home lacks.
   void Confirm(int64_t ms, std::string_view objects) {
     const auto [node, request] = asked_.back();
     At(ms, [&, from = node, id = request](const Turn& turn) {
@@ -54,7 +54,7 @@ class CoordinatorTest : public testing::Test, public RingOfThree {
       }
     }
   }
-  // One that has this node at that place of its preference list.
+  // A key whose preference list has this node at `place`.
   Key KeyWhere(int place) const {
     int i = 0;
     const auto own_place = [&] {
@@ -276,7 +276,7 @@ TEST_F(CoordinatorTest, WhoseLinksWereLostIsAskedAgainAndNotBlamedTwice) {
   ASSERT_EQ(asked_.size(), 4U);
   EXPECT_EQ(asked_[2], asked_[0]);
   EXPECT_EQ(asked_[3], asked_[1]);
-  EXPECT_TRUE(context_.liveness.IsAlive(2));  // as it is again, by what else is heard
+  EXPECT_TRUE(context_.liveness.IsAlive(2));  // other messages show it alive again
   Nothing(1510, 2);
   Nothing(1510, 3);
   EXPECT_TRUE(Answered());
@@ -343,7 +343,7 @@ TEST_F(CoordinatorTest, AHotKeyAsksOneQuestionForManyPrograms) {
   }
 }
 
-// The others' answers name what they have more than this node's copy, which is as good as read.
+// Peers answer only with the data that this node's copy lacks, so that copy counts as read.
 TEST_F(CoordinatorTest, AProgramWhoseOwnCopyIsGoneMeanwhileAsksAnew) {
   const Key key = KeyWhere(0);
   for (const uint8_t r : {1, 2}) {

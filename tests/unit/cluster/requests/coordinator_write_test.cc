@@ -1,5 +1,5 @@
-// How many copies a write needs, at rest and in motion, at a coordinator that mints it itself and
-// hears nothing but what the test says.
+// How many copies a write needs, at rest and in motion. The coordinator mints the write itself, and
+// gets messages only from the test.
 #include <gtest/gtest.h>
 
 #include "tests/simulation/programs.h"
@@ -33,7 +33,7 @@ class CoordinatorWriteTest : public LoneCoordinator {
       requests_[send.to] = merge.request;
     }
   }
-  // With a context, so that it is minted here; node 1 stays a replica by either placement.
+  // The put has a context, so this node mints it. Node 1 is a replica in both placements.
   void Put() {
     int i = 0;
     const auto moves = [&] {
@@ -127,8 +127,8 @@ TEST_F(CoordinatorWriteTest, AnAnswerOfALaterPlacementHoldsItUntilThatIsKnown) {
   EXPECT_TRUE(done_);
 }
 
-// What serves is a ring of one: its own copy alone would be acknowledged by both placements, and be
-// met by no read of the two others.
+// The serving placement is a ring of one. Suppose that both placements accepted its copy alone.
+// Then a read of the two other nodes would miss the write.
 TEST_F(CoordinatorWriteTest, AsARingGrowsTheTargetNeedsItsOwnW) {
   ClusterState state = *WithMember(RingOf(1), MemberOf(2), 0, kAuthor);
   Know(*WithMember(state, MemberOf(3), 0, kAuthor));

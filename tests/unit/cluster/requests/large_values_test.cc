@@ -1,5 +1,5 @@
-// What operations on large values ask for before they run, and what they leave. A program sees such
-// a value where the engine has it.
+// The memory that operations on large values ask for before they run, and their results. A program
+// reads such a value in place, where the engine has it.
 #include <gtest/gtest.h>
 
 #include "cluster/requests/coordinator.h"
@@ -89,7 +89,7 @@ TEST_F(LargeValuesTest, ProgramsReadAndChangeAValueWhereItStands) {
   EXPECT_EQ(Stored().bytes, "small");
 }
 
-// The commands of an EXEC see what those before them have written.
+// Each command of an EXEC sees the writes of the commands before it.
 TEST_F(LargeValuesTest, AnExecSeesTheValueUntilItWritesAnother) {
   ProgramOperation program = sim::MakeTransaction(
       key_, {{"strlen", key_.bytes}, {"set", key_.bytes, "small"}, {"get", key_.bytes}});

@@ -1,5 +1,5 @@
-// LoneCoordinator: a test with the coordinator of one node, which knows a ring and hears nothing
-// but what the test says.
+// LoneCoordinator: a test with the coordinator of one node. It knows a ring, and gets messages only
+// from the test.
 #pragma once
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// Scans and counts over the ring, at a coordinator that hears nothing but what the test says.
+// Scans and counts over the ring, at a coordinator that gets messages only from the test.
 #include "cluster/requests/range_coordinator.h"
 
 #include <gtest/gtest.h>

@@ -9,11 +9,11 @@ namespace {
 
 constexpr int64_t kOldestMs = 60'000;
 
-// Node 1's copy of "k", as node 2 is sent it: what it is told then is the answer's `stored`.
+// Node 1 sends its copy of "k" to node 2. Deliver's result becomes the answer's `stored`.
 class LateMergeTest : public testing::Test {
  protected:
   LateMergeTest() : peers_(2) {
-    // What is quick shows how far the two clocks are apart.
+    // Quick messages show how far the two clocks are apart.
     peers_.Set(1, "before", "v");
     peers_.Repair(1, 1);
     peers_.Run(1000);

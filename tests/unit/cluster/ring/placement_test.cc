@@ -44,7 +44,7 @@ Placement Without(const PlacementRule& rule, const Placement& present, NodeId le
   return Next(rule, std::move(seats), present);
 }
 
-// One after the other, from a ring of one.
+// Adds the seats one after the other, beginning with a ring of one.
 Placement Grown(const PlacementRule& rule, const std::vector<Seat>& seats) {
   Placement placement;
   for (const Seat& seat : seats) placement = With(rule, placement, seat);
@@ -376,7 +376,7 @@ TEST(PlaceEqually, KeepsItsPromisesThroughAnyChanges) {
       ASSERT_NO_FATAL_FAILURE(ExpectQuotas(after));
       ASSERT_EQ(Next(ring.rule, after.seats, before), after);
       ASSERT_EQ(Next(ring.rule, after.seats, after), after);
-      // Up to n seats hold everything, whoever owns it.
+      // With up to n seats, every seat holds everything, whichever seat is the owner.
       if (before.seats.empty() || after.seats.size() <= ring.rule.n) continue;
       const uint32_t least = LeastMoves(before, after);
       ASSERT_GE(OwnersMoved(before, after), least);
@@ -389,7 +389,7 @@ PlacementRule Tokens(uint32_t partitions, uint32_t tokens) {
   return {PlacementStrategy::kTokens, partitions, tokens, 3};
 }
 
-// Where the owner changes as one goes round.
+// Counts the places around the ring where the owner changes.
 uint32_t Arcs(const Placement& placement) {
   const size_t count = placement.owners.size();
   uint32_t arcs = 0;

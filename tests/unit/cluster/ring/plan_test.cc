@@ -51,7 +51,7 @@ std::set<NodeId> ReplicasOf(const ClusterState& state, uint32_t partition) {
   return {replicas.begin(), replicas.end()};
 }
 
-// Replicas that a state has and another had not, and of how many partitions.
+// Counts the replicas that `after` has and `before` lacks, and the partitions that gain any.
 std::pair<uint64_t, uint32_t> Gained(const ClusterState& before, const ClusterState& after) {
   uint64_t replicas = 0;
   uint32_t partitions = 0;

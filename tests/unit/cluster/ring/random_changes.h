@@ -1,5 +1,5 @@
-// Random changes of a cluster state, one after the other, and what must hold of every state that a
-// node takes over.
+// Random changes of a cluster state, one after the other. Also the checks for every state that a
+// node adopts.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -19,7 +19,7 @@ namespace cartwheel {
 
 class RandomChanges {
  public:
-  // Of a state that somebody gave.
+  // Begins with the given state.
   RandomChanges(uint64_t seed, ClusterState state, NodeId last_id = 1000)
       : random_(seed), last_id_(last_id), state_(std::move(state)) {}
   explicit RandomChanges(uint64_t seed) : random_(seed) {
@@ -82,7 +82,7 @@ inline void ExpectMembersAlone(const ClusterState& state, std::span<const NodeId
   ASSERT_EQ(std::set<NodeId>(nodes.begin(), nodes.end()).size(), nodes.size());
 }
 
-// Every list has somebody, members alone, and each of them once.
+// Every list has at least one node. It holds only members, and each of them once.
 inline void ExpectUsable(const ClusterState& state) {
   const Ring ring(state);
   for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {

@@ -1,4 +1,4 @@
-// Random changes, one after the other: what holds of every state that they can make.
+// Random changes, one after the other. The tests check every state that the changes make.
 #include "tests/unit/cluster/ring/random_changes.h"
 
 #include <gtest/gtest.h>
@@ -66,8 +66,8 @@ TEST(RandomChangesOfAState, EndWithTheRingAtRestAndEverybodyInIt) {
   }
 }
 
-// Nobody who was removed comes back, no flush is undone, and no member is lost unless its place is
-// taken.
+// No removed node comes back, and no flush is undone. A member is lost only if another takes its
+// place.
 void ExpectNothingLost(const ClusterState& joined, const ClusterState& branch) {
   ASSERT_GT(joined.epoch, branch.epoch);
   ASSERT_GE(joined.placement_version, branch.placement_version);

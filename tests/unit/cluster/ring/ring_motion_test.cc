@@ -1,4 +1,4 @@
-// Rings in motion, and without those who were removed: who is a replica, who gains, from whom.
+// Rings in motion, and rings with removed members: their replicas, gainers and sources.
 #include <gtest/gtest.h>
 
 #include "cluster/ring/ring.h"
@@ -19,7 +19,7 @@ class RingMotionTest : public testing::Test {
     for (NodeId id = 1; id <= 5; ++id) everybody_.push_back(MemberOf(id));
     state_.members = everybody_;
   }
-  // Of all five members; the seats are those that own something.
+  // A placement of the five members. Only the members that own a partition have seats.
   Placement Owned(uint8_t n, const NodeIds& owners) const {
     std::vector<Member> seated;
     for (const Member& member : everybody_) {
@@ -159,7 +159,7 @@ TEST_F(RingMotionTest, AJoinerStandsInForOthersAndALeaverWithoutASeatDoesNot) {
   EXPECT_EQ(ring.Walk(Slot(ring, 0)), (NodeIds{1, 2, 3, 4, 5}));
 }
 
-// --- those who were removed ---
+// --- removed members ---
 
 TEST_F(RingMotionTest, WhoWasRemovedIsInNoListAndNobodyTakesItsPlaceInReads) {
   MoveFourToFive();

@@ -11,7 +11,7 @@
 
 namespace cartwheel {
 
-// Who makes the changes of a state.
+// The author of a state's changes.
 inline constexpr Author kAuthor{1, 0};
 
 inline Member MemberOf(NodeId id, std::string zone = "default", uint32_t weight = 1000) {
@@ -28,7 +28,7 @@ inline Member MemberOf(NodeId id, std::string zone = "default", uint32_t weight 
 // The state after every phase of its motion is over.
 inline ClusterState Settled(ClusterState state) {
   for (int phases = 0; state.in_motion(); ++phases) {
-    CHECK(phases < 4);  // that of the motion, and one for what was put off
+    CHECK(phases < 4);  // those of the motion, and one for changes that were put off
     state = *WithNextPhase(state, state.placement_version, {state.members.front().id, 0});
   }
   return state;
@@ -38,7 +38,7 @@ inline ClusterState NextPhase(const ClusterState& state) {
   return *WithNextPhase(state, state.placement_version, kAuthor);
 }
 
-// At rest after each of them has joined.
+// A ring that came to rest after each member joined.
 inline ClusterState RingOf(const ClusterSettings& settings, const std::vector<Member>& members) {
   ClusterState state = NewRing(7, settings, members.front(), 0);
   for (size_t i = 1; i < members.size(); ++i) {
@@ -58,7 +58,7 @@ inline std::string Encoded(const ClusterState& state) {
   return bytes;
 }
 
-// One with these owners, in which all of the members have seats (by id).
+// A placement with these owners. All the members have seats, sorted by id.
 inline Placement PlacementOf(uint8_t n, const std::vector<Member>& members,
                              const std::vector<NodeId>& owners) {
   Placement placement;

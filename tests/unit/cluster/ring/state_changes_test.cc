@@ -24,7 +24,7 @@ ClusterState Removed(const ClusterState& state, std::vector<NodeId> gone) {
 // Reads of a ring of five switch to a placement with a sixth.
 ClusterState Switching() { return NextPhase(Joined(RingOf(5), 6)); }
 
-// In kSwitch nothing moves but the version: what was decided comes about in a motion of its own.
+// In kSwitch only the version changes. The decided change gets a motion of its own later.
 void ExpectPutOff(const ClusterState& before, const ClusterState& after) {
   EXPECT_EQ(after.phase, Phase::kSwitch);
   EXPECT_EQ(after.serving, before.serving);
@@ -188,7 +188,7 @@ TEST(Remove, OfAnOldOneInAJoinGoesOnWithoutIt) {
 
 TEST(Remove, WhileReadsSwitchIsPutOff) {
   const ClusterState state = Switching();
-  const ClusterState next = Removed(state, {6});  // who is in the target
+  const ClusterState next = Removed(state, {6});  // a member of the target
   EXPECT_EQ(next.Find(6), nullptr);
   ExpectPutOff(state, next);
   EXPECT_FALSE(HasSeat(NextPhase(next).target, 6));
@@ -223,7 +223,7 @@ TEST(Force, MakesARingOfItsOwn) {
   EXPECT_NE(forced.history.front().what.find("FORCE"), std::string::npos);
 }
 
-// In that of `old` sits the joiner, and all else is as it was.
+// The joiner has the seat of `old`, and nothing else has changed.
 void ExpectReseated(const Placement& before, const Placement& after, NodeId old, NodeId joiner) {
   ASSERT_EQ(after.owners.size(), before.owners.size());
   for (uint32_t p = 0; p < before.owners.size(); ++p) {
@@ -294,7 +294,7 @@ TEST(Update, OfAnAddressMovesNothing) {
   const ClusterState state = RingOf(3);
   Member moved = MemberOf(3);
   moved.bus_port = 3333;
-  moved.status = MemberStatus::kLeaving;  // not an update's to say
+  moved.status = MemberStatus::kLeaving;  // an update may not set this
   const ClusterState next = *WithUpdatedMember(state, moved, kAuthor);
   EXPECT_EQ(next.Find(3)->bus_port, 3333);
   EXPECT_EQ(StatusOf(next, 3), MemberStatus::kNormal);

@@ -14,7 +14,7 @@ namespace {
 constexpr int64_t kAnyTime = INT64_MAX;
 constexpr int64_t kNowMs = 1'800'000'000'000;
 
-// What a node makes of a state that arrives.
+// A node's verdict on a state that arrives.
 Result<void> Judge(const ClusterState& known, const ClusterState& sent, int64_t latest_ms) {
   std::string bytes;
   EncodeState(sent, &bytes);
@@ -23,7 +23,7 @@ Result<void> Judge(const ClusterState& known, const ClusterState& sent, int64_t 
   return CheckFollows(known, *state, latest_ms);
 }
 
-// Whoever was away, for one change or for all of them, may follow.
+// A node may follow after it missed one change, or all of them.
 TEST(StateRules, LetEveryChangeFollowFromEveryStateBeforeIt) {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     RandomChanges changes(seed);
@@ -42,7 +42,7 @@ TEST(StateRules, LetEveryChangeFollowFromEveryStateBeforeIt) {
   }
 }
 
-// The list of those who were removed is full, and forgets the first.
+// The list of removed nodes is full, and forgets the first.
 TEST(StateRules, LetARingFollowThatHasRemovedMoreThanItRemembers) {
   ClusterSettings settings;
   settings.partitions = 4;
@@ -80,7 +80,7 @@ struct Forgery {
   std::function<void(ClusterState*)> make;
 };
 
-// As many changes later, with a history of them.
+// Moves the state `epochs` changes ahead, with a history of them.
 void Leap(ClusterState* state, uint64_t epochs) {
   for (Change& change : state->history) change.epoch += epochs;
   state->epoch += epochs;
@@ -194,7 +194,7 @@ void Change1(Random* random, ClusterState* state) {
   }
 }
 
-// Whatever passes can be used: rings, plans and further changes are made of it without a CHECK.
+// Every state that passes is usable: it makes rings, plans and further changes without a CHECK.
 TEST(StateRules, LetNothingPassThatCannotBeUsed) {
   Random random(5);
   int passed = 0;

@@ -37,7 +37,7 @@ TEST(ElementCommandsTest, PagesShowEachElementOnce) {
     EXPECT_LT(std::stoull(page.cursor), uint64_t{1} << 53);  // a double holds it
     shown.insert(page.names.begin(), page.names.end());
     cursor = page.cursor;
-    // What comes and goes does not disturb the others.
+    // Members that come and go do not disturb the others.
     keys.Run({"srem", "s", "x" + std::to_string(pages)});
     keys.Run({"sadd", "s", "x" + std::to_string(++pages)});
   } while (cursor != "0");

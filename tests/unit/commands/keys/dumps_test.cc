@@ -1,4 +1,4 @@
-// DUMP and RESTORE. What their payloads may look like is in tests/unit/values/rdb/.
+// DUMP and RESTORE. tests/unit/values/rdb/ tests the forms of their payloads.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -15,7 +15,7 @@ std::string DumpOf(std::string_view text) {
   return out.Finish();
 }
 
-// What stands between the header and the end of a bulk reply.
+// The bytes between the header and the end of a bulk reply.
 std::string BytesOf(const std::string& bulk) {
   const size_t begin = bulk.find('\n') + 1;
   return bulk.substr(begin, bulk.size() - begin - 2);
@@ -32,7 +32,7 @@ TEST(DumpsTest, RestoreMakesWhatDumpGave) {
   Expect(Apply({"restore", "k", "5", dump}, Holding("v")),
          ErrorLine("BUSYKEY Target key name already exists."), kLeft);
   Expect(Apply({"restore", "k", "0", dump, "REPLACE"}, Holding("v", kWall + 9)), kOk, One("a"));
-  // What is over by now deletes what it would have replaced.
+  // A value that has already expired deletes the value that it would have replaced.
   Expect(Apply({"restore", "k", "5", dump, "REPLACE", "ABSTTL"}, Holding("v")), kOk, kRemoved);
   Expect(Apply({"restore", "k", "5", dump, "ABSTTL"}, {}), kOk, kLeft);
 }

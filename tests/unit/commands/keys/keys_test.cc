@@ -45,7 +45,7 @@ TEST(KeyProgramsTest, ExpireConditions) {
       {{"LT"}, some, 99, 1},
       {{"XX", "GT"}, some, 101, 1},
       {{"XX", "LT"}, none, 50, 0},
-      // The past deletes only where the condition holds.
+      // A time in the past deletes the key only if the condition holds.
       {{"GT"}, some, -1, 0},
       {{"LT"}, some, -1, 1},
   };

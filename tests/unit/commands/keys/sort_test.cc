@@ -45,7 +45,7 @@ class SortTest : public testing::Test {
     Run({"set", "H_z", "1"});
   }
 
-  // As the home does it: again with the keys that were named late.
+  // Runs the command as the home does: again with the keys that it named late.
   std::string Run(const Words& words) {
     const ProgramCall call = CallOf(words);
     call.ForEachKey([&](const KeyName& key) { Add(key); });
@@ -111,11 +111,11 @@ TEST_F(SortTest, ByWhatOtherKeysSay) {
   EXPECT_EQ(Sort({"s", "by", "w_*"}), List({"y", "z", "x"}));
   EXPECT_EQ(Sort({"s", "by", "w_*", "desc"}), List({"x", "z", "y"}));
   EXPECT_EQ(Sort({"s", "by", "w_*", "limit", "0", "1"}), List({"y"}));
-  // Who has no weight weighs nothing, and equal weights are sorted by name.
+  // An element without a weight weighs 0. Equal weights are sorted by name.
   EXPECT_EQ(Sort({"s", "by", "nosuch_*", "desc"}), List({"z", "y", "x"}));
   EXPECT_EQ(Sort({"s", "by", "o_*"}), kNoNumber);
   EXPECT_EQ(Sort({"s", "by", "e_*"}), List({"x", "y", "z"}));
-  // No text comes before an empty one.
+  // A missing text sorts before an empty one.
   EXPECT_EQ(Sort({"s", "by", "e_*", "alpha"}), List({"y", "z", "x"}));
   EXPECT_EQ(Sort({"s", "by", "H_*->f"}), List({"z", "y", "x"}));
   EXPECT_EQ(Sort({"s", "by", "w_*->"}), List({"x", "y", "z"}));

@@ -25,7 +25,7 @@ class Side {
   Ids Read(std::string_view count = "100") {
     return Values(Run({"xreadgroup", "GROUP", "g", "c", "COUNT", count, "STREAMS", "s", ">"}));
   }
-  // What it takes over from consumers that are gone.
+  // The values that a consumer takes over from consumers that are gone.
   Ids Claim(std::string_view count) {
     return Values(Run({"xautoclaim", "s", "g", "c", "0", "0", "COUNT", count}));
   }
@@ -38,7 +38,7 @@ class Side {
     return ids;
   }
   const Object& object() { return keys_.ObjectOf("s"); }
-  // What the other replicas are told of the last command.
+  // The delta that the other replicas get for the last command.
   Object Delta() {
     const auto& events = keys_.workspace().Find({0, "s"})->events;
     return events ? events->delta : Object();
@@ -135,8 +135,8 @@ TEST(StreamMerges, ANewHomeDeliversNothingTwice) {
   EXPECT_EQ(got, expected);
 }
 
-// Some of the nodes have all from before, and some know only what they hear from now on: single
-// events, in any order, and now and then all that another node has.
+// Some nodes have all earlier data. Others know only the data that they get from now on. That is
+// single events in any order, and now and then another node's whole object.
 class RandomSides {
  public:
   explicit RandomSides(uint64_t seed) : random_(seed), objects_(3, Before()) { objects_.resize(5); }
@@ -199,7 +199,7 @@ TEST(StreamMerges, WhateverTheSidesDoEachEntryIsDelivered) {
     sides.added.insert("1-0");
     EXPECT_EQ(sides.got, sides.added) << seed;
     EXPECT_EQ(last.Read(), Ids()) << seed;
-    // All can be acknowledged, and then nothing is left but the head, the group and its consumer.
+    // Consumers can acknowledge all entries. Then only the head, the group and its consumer remain.
     for (const std::string& id : last.Pending()) last.Run({"xack", "s", "g", id});
     EXPECT_EQ(last.Pending(), Ids()) << seed;
     EXPECT_EQ(last.object().elements->size(), last.Entries().size() + 3) << seed;

@@ -44,7 +44,7 @@ TEST_F(AuthenticationTest, AWrongOneIsAnsweredLateAndHoldsUpItsConnection) {
 
 TEST_F(AuthenticationTest, AfterManyGuessesTheRightOneWaitsForItsTurn) {
   for (uint64_t guess = 1; guess <= 8; ++guess) core_.server()->passwords.NoteWrong("", guess, 0);
-  // What follows is read with the limits of a client that has authenticated.
+  // The parser reads the next command with the limits of an authenticated client.
   Send("AUTH secret\r\n*2\r\n$4\r\nECHO\r\n$20000\r\n" + std::string(20000, 'x') + "\r\n");
   EXPECT_EQ(Output(), "");
   Pass(PasswordGuard::kGuessEveryUs);

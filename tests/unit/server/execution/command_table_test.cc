@@ -47,7 +47,7 @@ TEST(CommandTableTest, AKeyIsAlwaysWithinTheLeastArity) {
       // PFMERGE does without sources.
       EXPECT_LT(range.first, least + (command->name == "pfmerge" ? 1 : 0)) << command->name;
     }
-    // A row either reads or writes where it touches keys at all.
+    // A row that touches keys either reads or writes.
     const bool marked = (command->flags & (kReadonly | kWrite | kRunsScript)) != 0;
     const bool looks = command->name == "dyn.preflist" || command->name == "watch";
     EXPECT_TRUE(!touches || marked || looks) << command->name;

@@ -21,7 +21,7 @@ TEST_F(PipelineTest, ACommandThatCannotBeQueuedAbortsTheTransaction) {
   EXPECT_EQ(Output(),
             "+OK\r\n+QUEUED\r\n-ERR wrong number of arguments for 'get' command\r\n"
             "-EXECABORT Transaction discarded because of previous errors.\r\n+PONG\r\n");
-  // An error outside of a transaction is none of the next one's.
+  // An error outside a transaction does not count against the next transaction.
   Send("GET\r\nMULTI\r\nEXEC\r\n");
   EXPECT_EQ(Output(), "-ERR wrong number of arguments for 'get' command\r\n+OK\r\n*0\r\n");
 }
@@ -56,7 +56,7 @@ TEST_F(PipelineTest, AnExecWhoseClientIsGoneRunsOut) {
   EXPECT_FALSE(pipeline_->Replaying());
   core_.AnswerAll();
   Turn();
-  EXPECT_EQ(core_.Waiting(), "");  // what came behind the EXEC does not begin
+  EXPECT_EQ(core_.Waiting(), "");  // the command behind the EXEC does not begin
 }
 
 TEST_F(PipelineTest, PushesGoBetweenReplies) {
@@ -98,7 +98,7 @@ TEST_F(PipelineTest, APauseHoldsCommandsUpUntilItEnds) {
   Send("CLIENT PAUSE 1000 WRITE\r\nPING\r\nSET a 1\r\nPING\r\n");
   EXPECT_EQ(Output(), "+OK\r\n+PONG\r\n");
   EXPECT_EQ(core_.Waiting(), "");
-  // More may come, for that a client has gone is read as well; but not without bound.
+  // The pipeline keeps reading, to notice a client that has gone. But it reads only up to a bound.
   EXPECT_TRUE(pipeline_->HeldUp());
   EXPECT_TRUE(pipeline_->WantsInput());
   std::string more;

@@ -42,7 +42,7 @@ class FakeCore {
   }
 
   Server* server() { return &server_; }
-  // As one node alone does: every operation is answered before the next command is looked at.
+  // Acts like a single node: answers every operation before the pipeline reads the next command.
   void AnswerAtOnce() { at_once_ = true; }
 
   static const std::string& KeyOf(const ClientOp& op) {
@@ -82,7 +82,7 @@ class FakeCore {
   }
 
  private:
-  // Writes take effect when they are answered, deletes find what is there.
+  // Writes take effect when they are answered. Deletes see the current values.
   decltype(cartwheel::Answer::result) Result(const ClientOp& op) {
     if (const auto* put = std::get_if<PutOperation>(&op.operation)) {
       values_[put->key.bytes] = put->bytes;

@@ -120,7 +120,7 @@ TEST_F(PipelineTest, CommandsInFlightAreBounded) {
 
 TEST_F(PipelineTest, OperationsOfAllConnectionsTogetherAreBounded) {
   Pipeline other(core_.server(), [] {});
-  // A command has no more than 128 under way.
+  // A command has no more than 128 operations under way.
   std::string load;
   for (size_t i = 0; i < CallPool::kMaxOperations; ++i) {
     load += i % 128 == 0 ? "MSET" : "";

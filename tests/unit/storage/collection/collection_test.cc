@@ -17,7 +17,7 @@ namespace {
 
 constexpr auto kByScore = Collection::Order::kScore;
 
-// A node, and what it has of the key.
+// A node and its copy of the key.
 struct Node {
   explicit Node(uint64_t id) : next{{id, 1}, 1} {}
 
@@ -173,7 +173,7 @@ TEST(Collection, TheKeyHasTheTypeOfItsNewestVersion) {
   EXPECT_EQ(a.Type(), KeyType::kString);
   a.Receive(set);
   EXPECT_EQ(a.Type(), KeyType::kSet);
-  // The next write ends what is hidden: it must not turn up when the set is gone.
+  // The next write ends the hidden elements. They must not turn up when the set is gone.
   a.time = 20;
   const Object delta = a.Run(ElementKind::kSet, [](Collection* members) {
     members->Put("other");
@@ -202,7 +202,7 @@ TEST(CollectionExpiry, BelongsToTheKey) {
   a.view.wall_ms = 5000;
   EXPECT_EQ(a.Show(), "");
   EXPECT_EQ(a.Type(), KeyType::kNone);
-  // The next write deletes what has ended, by an event.
+  // The next write deletes the ended elements, by an event.
   Node b(2);
   b.Receive(a.object);
   b.Receive(a.Put("cup", "1"));
@@ -366,7 +366,8 @@ TEST(Collection, RanksSkipElementsThatHaveOnlyACover) {
   a.Put("gone", "1");
   const Object removal = a.Remove("gone");
   const Object others = a.Put("x", "1");
-  // The removal arrives before what it has removed. The last element's DEL covers the whole key.
+  // The removal arrives before the put that it removed. The last element's DEL covers the whole
+  // key.
   Node c(3);
   c.Receive(a.Put("y", "1"));
   const Object gone = c.Put("z", "1");

@@ -1,8 +1,8 @@
-// Does the merge of collections hold? Clients put and remove elements, and replace or delete the
-// whole key, at any node. Deltas are lost, late and repeated. Nodes send each other all that they
-// have, and lose it. Each replica is compared with a plain one, which holds sets of dots and
-// merges as the rule says. Each schedule runs as designed, and with one rule broken: then the
-// checks must find it.
+// A model check of the merge of collections. At any node, clients put and remove elements, and
+// replace or delete the whole key. Deltas are lost, late and repeated. Nodes send each other all
+// their data, and lose it. The test compares each replica with a plain one, which holds sets of
+// dots and follows the merge rule. Each schedule runs as designed, and with one rule broken. The
+// checks must find the broken rule.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -36,7 +36,7 @@ ElementKey PlainName(size_t element) { return KeyOf(KindOf(element), kNames[elem
 struct Plain {
   Dots known;                           // every effect of these events is here
   Dots cover;                           // these are dead in every element
-  std::array<Dots, kElements> entries;  // what lives
+  std::array<Dots, kElements> entries;  // the live puts
   std::array<Dots, kElements> covers;   // these are dead in one element
 
   Dots Heard(size_t element) const { return known | cover | covers[element]; }
@@ -128,7 +128,7 @@ class Sides {
       if (luck < 55) Receive(i, sent);
       if (luck >= 55 && luck < 85) late_.push_back({i, sent});
     }
-    // The minter has applied its events already. To merge them changes nothing.
+    // The minter has applied its events already. Merging them changes nothing.
     if (random_.Chance(1, 3)) Receive(node, sent);
   }
 
@@ -179,8 +179,7 @@ class Sides {
     puts_[element] |= event;
   }
 
-  // Between the writes deltas arrive late, or twice. Nodes lose what they have, and begin a new
-  // birth.
+  // Between the writes, deltas arrive late or twice. Nodes lose their data and begin a new birth.
   void Disturb(size_t node) {
     const uint64_t luck = random_.Below(100);
     if (luck < 60 && !late_.empty()) {
@@ -293,7 +292,7 @@ class Sides {
       if (VersionHash({1, 2, 3}, copy.object) != VersionHash({1, 2, 3}, copies_[0].object)) {
         Fail("the nodes differ at the end");
       }
-      // What reached nobody before its node lost all is gone.
+      // A write is gone if it reached no other node before its own node lost all data.
       for (size_t i = 0; i < kElements; ++i) {
         if (copy.plain.entries[i] != (puts_[i] & copy.plain.known & ~ended_)) {
           Fail("at the end the nodes lack a value, or show one that has ended");

@@ -1,5 +1,6 @@
-// Programs run at all nodes of a ring that loses, delays and repeats what they send. In the end
-// every node shows the same, numbers contain each HINCRBY once, and the orders fit the elements.
+// Programs run at all nodes of a ring that loses, delays and repeats their messages. In the end
+// every node must show the same. Numbers must contain each HINCRBY once, and the orders must fit
+// the elements.
 #include <gtest/gtest.h>
 
 #include <algorithm>

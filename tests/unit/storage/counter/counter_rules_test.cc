@@ -1,6 +1,6 @@
-// Do counters add up? Clients count on all sides of lost, late and repeated messages, while nodes
-// restart and lose the end of their logs. Each schedule runs with the rules of storage/, and with
-// one rule broken: then the checks must find it.
+// A model check that counters add up. Clients count on all sides of lost, late and repeated
+// messages. Nodes restart and lose the end of their logs. Each schedule runs with the rules of
+// storage/, and with one rule broken. The checks must find the broken rule.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -31,7 +31,7 @@ Amount Digit(int digit) {
   return amount;
 }
 
-// What a node stores, and what it has seen. (The context in the object may be pruned.)
+// A node's stored object, and the dots that it has seen. (The object's context may be pruned.)
 struct CounterCopy {
   Object object;
   CausalContext seen;
@@ -122,7 +122,7 @@ class Ring {
     }
   }
 
-  // As the reaper does when all hold the same. The word does not reach every node.
+  // Prunes as the reaper does when all nodes hold the same. Its message does not reach every node.
   void Prune() {
     for (size_t node = 0; node < kCounterNodes; ++node) {
       Object& object = copies_[node].object;
@@ -148,7 +148,7 @@ class Ring {
     }
   }
 
-  // All nodes get all that is under way, and all that the others have.
+  // All nodes get the messages in flight, and all data of the others.
   void Meet() {
     for (const Message& message : late_) Receive(message.to, message.delta);
     late_.clear();
@@ -222,7 +222,7 @@ class Ring {
     const auto set = sets_.find(base);
     return set == sets_.end() ? kNoSet : set->second;
   }
-  // What clients see, and its base.
+  // The number that clients see, and its base.
   std::pair<std::string, uint64_t> Number(size_t node) const {
     Object room;
     const Sibling* shown = ShownIn(copies_[node].object, {}, &room);

@@ -1,5 +1,5 @@
-// The payloads are what DUMP of redis-server 7.0.15 gave, or, for encodings of older ones, what it
-// restores to the content that is shown.
+// The payloads come from DUMP of redis-server 7.0.15. For older encodings, that server restores the
+// payload to the content that is shown.
 #include "values/rdb/dumped_value.h"
 
 #include <fmt/format.h>
