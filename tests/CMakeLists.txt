@@ -1,7 +1,7 @@
-# Labels: unit, script, rules, simulation, process, fuzz; "threads" besides for what TSan should see,
-# and "soak" for what `make test` leaves out.
-# scripts/run-tests runs two tests for each processor, as those of processes mostly wait. A test that
-# computes all the time says that it takes two places.
+# Labels: unit, script, rules, simulation, process, fuzz. In addition, "threads" marks the tests for
+# TSan, and "soak" marks those that `make test` leaves out. scripts/run-tests runs two tests for
+# each processor, because process tests mostly wait. A test that computes all the time declares that
+# it takes two places.
 
 # One test program per folder under unit/, named unit_<folder>.
 function(unit_test folder)
@@ -35,7 +35,7 @@ if(NOT SANITIZE)
   set_tests_properties(unit_allocator PROPERTIES LABELS unit TIMEOUT 30)
 endif()
 
-# Who may include whom, and what the core may not do.
+# Checks the rules for includes, and the calls that are banned in the core.
 set(rules ${CMAKE_CURRENT_SOURCE_DIR}/rules_test.py)
 add_test(NAME rules COMMAND /usr/bin/python3 ${rules} ${CMAKE_SOURCE_DIR})
 add_test(NAME rules_find_what_is_planted COMMAND /usr/bin/python3 ${rules} --self-test)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What the documents say must be there is there: commands, files that are linked to, make targets.
+"""Checks that the commands, linked files and make targets in the documents exist.
 
     docs_test.py SOURCE_DIRECTORY
 """

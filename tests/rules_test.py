@@ -1,19 +1,19 @@
 #!/usr/bin/python3
-"""The rules of the house that a compiler does not know, by reading the sources.
+"""Reads the sources and checks the project's rules that a compiler does not know.
 
     rules_test.py SOURCE_DIRECTORY    all findings, one a line; status 1 if there is any
     rules_test.py --self-test         plants violations and expects each to be found
 
-1. Who may include whom: every folder names what is below it, and one library each sees uv.h, lmdb.h
-   and the like.
-2. The core (base, protocol, storage, values, commands, cluster, without storage/lmdb) does no I/O, has no
-   clock, no chance of its own, no threads, no logging, no environment, and keeps nothing static that
-   changes.
-3. The core does not walk hash maps: their order would leak into what nodes do, and a simulation
-   would not repeat. Where order provably stays inside, a comment `// order stays inside: why` on
-   the line or the one above says so.
-4. A library, or a test program, compiles several files as one, so what its files name in unnamed
-   namespaces differs from file to file.
+1. A folder includes only the folders below it. Only one library sees each foreign header, such as
+   uv.h or lmdb.h.
+2. The core is base, protocol, storage, values, commands and cluster, without storage/lmdb. It has
+   no I/O, clock, randomness of its own, threads, logging or environment. It keeps nothing static
+   that changes.
+3. The core does not walk hash maps. Their order would change how nodes act, and a simulation would
+   not repeat. If the order provably stays inside, say so with `// order stays inside: why`. Put
+   that comment on the line or the one above.
+4. A library, or a test program, compiles several files as one. So the names in their unnamed
+   namespaces must differ from file to file.
 5. No folder of the source has more than 30 files, and no file more than 500 lines.
 """
 
@@ -105,7 +105,7 @@ EXCUSE = "order stays inside:"
 MOST_FILES = 30
 MOST_LINES = 500
 
-# What stands at the left margin and defines a type, a constant or a function.
+# A line that begins at the left margin and defines a type, a constant or a function.
 OWN_NAME = re.compile(r"(?!TEST|return\b|namespace\b|template\b|using namespace\b)"
                       r"(?:(?:struct|class|enum|enum class|using) (\w+)\b(?! \w)|"
                       r"\w[\w:<>,*& ]*[ *&](\w+)(?:\(|\[| =|\{))")
@@ -232,7 +232,7 @@ def program_of(path):
 
 def own_names(code):
     """(name, line) of what an unnamed namespace of a file defines."""
-    # Its end is a bracket with a comment, of which strip() leaves the room.
+    # The namespace ends with a bracket and a comment. strip() leaves the comment's room.
     for space in re.finditer(r"^namespace \{\n(.*?)^\} +$", code, re.M | re.S):
         first = line_of(code, space.start(1))
         for number, line in enumerate(space.group(1).split("\n"), first):
@@ -341,7 +341,7 @@ PLANTS = [
     ("storage/b.cc", TWICE, "kTwice is also in storage/a.cc"),
     ("storage/b.cc", TWICE.replace("constexpr int kTwice = 1;", "std::string kTwice(int a) {\n}"),
      "kTwice is also in storage/a.cc"),
-    # What must not be found.
+    # These must cause no finding.
     ("values/b.cc", TWICE, None),
     ("storage/b.cc", TWICE.replace("kTwice", "kOnce").replace("F()", "G()"), None),
     ("cluster/node/a.cc", '#include <absl/container/flat_hash_map.h>\n\n#include "cluster/node/node.h"\n'
