@@ -1,6 +1,6 @@
-# Black box: real processes, real clients. Every test_*.py is one ctest test, run with Debian's
-# Python, whose modules Debian's packages bring.
-# Small programs: each file is compiled by itself.
+# Black box tests with real processes and real clients. Every test_*.py is one ctest test. It runs
+# with Debian's Python, because Debian's packages provide the modules.
+# The programs are small, so each file is compiled by itself.
 set(CMAKE_UNITY_BUILD OFF)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 add_executable(smoke smoke.cc)
@@ -46,21 +46,21 @@ foreach(script ${scripts})
     SKIP_RETURN_CODE 77
     ENVIRONMENT "CARTWHEEL=$<TARGET_FILE:cartwheel>;CARTWHEEL_SMOKE=$<TARGET_FILE:smoke>;CARTWHEEL_HIREDIS_ASYNC=$<TARGET_FILE:hiredis_async>;CARTWHEEL_CART=$<TARGET_FILE:cart>;CARTWHEEL_CHAOS=$<TARGET_FILE_DIR:chaos_client>;CARTWHEEL_POWER_LOSS=${shim};CARTWHEEL_BUILD=${CMAKE_BINARY_DIR};CARTWHEEL_SANITIZE=${SANITIZE};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
-# Most wait most of the time, so they run beside others. These measure how soon clients are answered or
-# how much memory that takes, and have the machine for themselves.
+# Most tests mainly wait, so they run side by side. These tests run alone, because they measure
+# response times or memory.
 foreach(name authentication chaos large_values overload recovery ring_errors stalls unusual_clients)
   if(TEST process_${name})
     set_tests_properties(process_${name} PROPERTIES RUN_SERIAL TRUE)
   endif()
 endforeach()
-# On a machine that has not run it before, redis-server runs all of it, too.
+# The first run on a machine also runs the whole suite on redis-server.
 if(TEST process_redis_suite)
   set_tests_properties(process_redis_suite PROPERTIES TIMEOUT 900)
 endif()
 # They install the same packages of npm.
 set_tests_properties(process_examples process_node process_sessions PROPERTIES
   RESOURCE_LOCK node_packages)
-# What takes longest begins first.
+# The longest tests begin first.
 foreach(name redis_suite ring_changes cache power_loss dynamo bank)
   if(TEST process_${name})
     set_tests_properties(process_${name} PROPERTIES COST 1000)

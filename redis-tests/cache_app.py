@@ -1,16 +1,16 @@
 #!/usr/bin/python3
-"""A cache over redis-py, as web sites keep one before what is slow to compute, and a load on it:
+"""A cache over redis-py, as web sites use for slow computations, and a load on it.
 
     cache_app.py SECONDS PORT...
 
-Threads ask for keys of which some are popular; what is not in the cache is computed and kept for
-one to three seconds. Everything is checked against the clock and against what an ideal cache would
-do, and a JSON object says what was seen:
+Threads ask for keys, and some keys are popular. After a miss, a thread computes the value and
+caches it for one to three seconds. The program checks every result against the clock and against an
+ideal cache. It prints these counts as a JSON object:
 
-    requests, hits, computed  of all requests; hits and computed are all of them
-    stale                     hits whose time was over before they were asked for
-    wrong                     hits whose value is not what computing gives
-    lost                      misses of what had been stored, acknowledged, and was still to live
+    requests, hits, computed  each request is either a hit or computed
+    stale                     hits on an entry that had expired before the request
+    wrong                     hits whose value differs from the computed one
+    lost                      misses of an acknowledged entry that had not expired
     retries                   tries that went to another node because the first failed
 """
 
@@ -32,7 +32,7 @@ def compute(key):
 
 
 class Cache:
-    """Get-or-compute over any of some nodes: one that fails is left for the next."""
+    """Gets or computes values through several nodes. If a node fails, it uses the next."""
 
     def __init__(self, ports):
         self.clients = [redis.Redis(port=port, socket_timeout=3, decode_responses=True)
@@ -46,7 +46,7 @@ class Cache:
             try:
                 return self.clients[number].execute_command(*command)
             except (redis.ConnectionError, redis.TimeoutError, redis.ResponseError) as error:
-                # Error replies that pass: a node that starts, or that waits for a dead one.
+                # These errors are temporary: the node is starting, or it waits for a dead node.
                 if isinstance(error, redis.ResponseError) and not isinstance(
                         error, redis.BusyLoadingError) and not str(error).startswith(
                         ("BUSY ", "NOQUORUM ", "LOADING ")):
@@ -57,19 +57,19 @@ class Cache:
         raise RuntimeError("no node answers")
 
     def get(self, key):
-        """The kept (value, the second until which it may be served), or None."""
+        """Returns the cached (value, expiry time in seconds), or None."""
         kept = self.ask("GET", "cache:" + key)
         return None if kept is None else tuple(json.loads(kept))
 
     def put(self, key, value, until):
-        # An absolute time: a second try does not live longer.
+        # The time is absolute, so a retry does not extend the entry's life.
         self.ask("SET", "cache:" + key, json.dumps([value, until]), "PXAT", int(until * 1000))
 
 
 class Load:
-    """What one thread saw, against what all of them stored."""
+    """Compares one thread's results with the entries that all threads stored."""
 
-    stored = {}  # key: until when an ideal cache would have it
+    stored = {}  # key: its expiry time in an ideal cache
     lock = threading.Lock()
 
     def __init__(self, ports, seed):
@@ -97,7 +97,7 @@ class Load:
         until = time.time() + self.random.uniform(*TTL_SECONDS)
         self.cache.put(key, value, until)
         with self.lock:
-            # Of two threads that stored at once either may have won.
+            # If two threads stored at once, either may have won.
             known = self.stored.get(key, 0)
             self.stored[key] = until if known <= asked else min(known, until)
         return value

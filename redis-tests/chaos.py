@@ -1,10 +1,16 @@
 #!/usr/bin/python3
-"""Chaos: five real nodes whose buses a proxy joins (fault_proxy.cc), clients that write all the
-while (chaos_client.cc), and faults by a seeded schedule. After each kind of fault everything is
-healed, hints must get where they belong, the clients go on for a moment in which nothing may fail,
-the nodes must agree, and what the clients were told is checked. At the end a table; the exit status
-is 1 when anything was violated. Of the table: "stale" are reads that missed something where
-fallbacks may have taken part, which is allowed; "stale-read" those that must not (quorum_watch.h).
+"""Runs five real nodes under load, and injects faults by a seeded schedule.
+
+A proxy joins the nodes' buses (fault_proxy.cc). Clients write all the time (chaos_client.cc).
+After each kind of fault, the run takes these steps:
+
+1. It heals everything. The hints must reach their replicas.
+2. The clients go on for a moment, in which nothing may fail.
+3. The nodes must agree, and the checker examines the replies that the clients got.
+
+At the end the run prints a table. After any violation, the exit status is 1. The column "stale"
+counts reads that missed a write while fallbacks may have taken part. That is allowed. The column
+"stale-read" counts reads that missed a write which they had to see (quorum_watch.h).
 
     redis-tests/chaos.py [--seed S] [--minutes M] [--kills N] [--faults KIND,...]
 
@@ -28,18 +34,18 @@ NODES = 5
 PROGRAMS = os.environ.get("CARTWHEEL_CHAOS", os.path.join(cluster.ROOT, "build", "redis-tests"))
 AGREE_SECONDS = 60
 CALM_SECONDS = 0.5
-# The longest that an operation takes: what began during a fault may still fail.
+# The longest time that an operation takes. An operation that began during a fault may still fail.
 OPERATION_SECONDS = 1.1
-# Of the checker's findings, those that have a column of their own.
+# These findings of the checker have a column of their own.
 COLUMNS = ("lost", "resurrected", "stale-read")
 OTHERS = ("invented", "two-values", "wrong-answer", "unexpected")
-# Kinds during which one node of five at most is not there: nobody else refuses anything.
+# These faults take away at most one node of five. The other nodes must refuse nothing.
 ONE_GONE = ("kill-cycles", "kill", "terminate")
 FAILURES = ("unknown", "refused", "unreachable", "failed-reads")
 
 
 class Program:
-    """A child that answers each line with lines, the last of which begins with "ok"."""
+    """A child process that answers each line with some lines. The last one begins with "ok"."""
 
     def __init__(self, name, *arguments):
         self.name = name
@@ -130,7 +136,7 @@ class Faults:
 
     @contextlib.contextmanager
     def victims(self, chance, count=1):
-        """So many nodes, or fewer, whose processes no other fault has in hand."""
+        """Reserves up to `count` nodes whose processes no other fault is using."""
         with self.lock:
             free = [i for i in range(NODES) if i not in self.busy]
             numbers = chance.sample(free, min(count, len(free)))
@@ -142,7 +148,7 @@ class Faults:
                 self.busy.difference_update(numbers)
 
     def last(self, chance, least=0.3):
-        """Some time, short ones as likely as long ones."""
+        """Sleeps for a random time. Short times are as likely as long ones."""
         time.sleep(min(self.longest, least * (self.longest / least) ** chance.random()))
 
     def restart(self, nodes):
@@ -166,7 +172,7 @@ class Faults:
             self.kill_and_restart(nodes, lambda: self.last(chance))
 
     def kill_many(self, chance):
-        """Also all of them at once: under the same kernel nothing that was written is lost."""
+        """May kill all nodes at once. The kernel keeps running, so no written data is lost."""
         with self.victims(chance, chance.randint(2, NODES)) as nodes:
             self.kill_and_restart(nodes, lambda: self.last(chance))
 
@@ -188,7 +194,7 @@ class Faults:
                     node.process.send_signal(signal.SIGCONT)
 
     def on_ways(self, chance, ways, *rule):
-        """`rule` is a command and its amount, for [(from, to)]."""
+        """Applies `rule`, a proxy command and its amount, to each (from, to) in `ways`."""
         for way in ways:
             self.proxy.ask(rule[0], *way, *rule[1:])
         self.last(chance)
@@ -196,7 +202,7 @@ class Faults:
             self.proxy.ask("heal", *way)
 
     def some_way(self, chance):
-        """From one node to another, to all, or from all."""
+        """Picks a way: from one node to another, from one to all, or from all to one."""
         one, other = chance.sample(range(NODES), 2)
         return chance.choice([(one, other), (one, "*"), ("*", one)])
 
@@ -210,7 +216,7 @@ class Faults:
         self.on_ways(chance, [self.some_way(chance)], chance.choice(["hold", "swallow"]))
 
     def cut(self, chance):
-        """One node, or two, from all others."""
+        """Cuts one or two nodes off from all others."""
         side = chance.sample(range(NODES), chance.choice([1, 2]))
         rest = [i for i in range(NODES) if i not in side]
         ways = [way for a in side for b in rest for way in ((a, b), (b, a))]
@@ -228,7 +234,7 @@ class Faults:
             time.sleep(chance.random() * min(self.longest, 1))
 
     def mixed(self, chance):
-        """Two or three at once."""
+        """Runs two or three faults at once."""
         failures = []
 
         def bring_about(kind, seed):
@@ -300,7 +306,7 @@ class Chaos:
         return collections.Counter(numbers(self.client.ask("counts")[-1]))
 
     def episode(self, kind, times, bring_about):
-        """Load, `times` faults of a kind, then peace and the check."""
+        """Starts the load, injects `times` faults of one kind, lets the ring calm, and checks."""
         self.episodes += 1
         row = self.rows[kind]
         self.client.ask("begin", "s%d-e%d-%s" % (self.seed, self.episodes, kind),
@@ -331,7 +337,7 @@ class Chaos:
         print(line, flush=True)
 
     def calm(self, kind):
-        """All is healed: hints get home, and from then on nothing is refused."""
+        """Runs after healing. Hints must reach their replicas. Then no node may refuse anything."""
         healed = time.monotonic()
         drained_ms = numbers(self.client.ask("drain", AGREE_SECONDS)[-1])["drained-ms"]
         if drained_ms < 0:
@@ -356,7 +362,7 @@ class Chaos:
                              victim, lambda: time.sleep(self.chance.random() * 0.5)))
 
     def play(self, kinds, seconds):
-        """Kinds of faults in turn, until the time is over."""
+        """Injects each kind of fault in turn, until the time is over."""
         faults = Faults(self.nodes, self.proxy, self.longest)
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
@@ -386,7 +392,7 @@ class Chaos:
 
 
 def main():
-    # Whoever ends a long run gets its nodes ended as well.
+    # SIGTERM ends the nodes of a long run as well.
     signal.signal(signal.SIGTERM, lambda *unused: sys.exit("chaos: terminated"))
     parser = argparse.ArgumentParser()
     parser.add_argument("--seed", type=int, default=int(time.time()))

@@ -2,18 +2,19 @@
 //
 //   chaos_client HISTORY_DIRECTORY OPERATIONS_PER_SECOND PORT ...
 //
-//   begin PREFIX SEED  clients start on keys of this prefix         -> "ok"
+//   begin PREFIX SEED  Starts the clients on keys with this prefix. -> "ok"
 //   counts             -> "ok acknowledged=N unknown=N refused=N unreachable=N reads=N ..."
-//   drain SECONDS      clients go on, until every node has shown that it keeps no hint of what was
-//                      written before, so long at most             -> "ok drained-ms=N"
-//                      (-1: some are left)
-//   finish SECONDS     clients stop; all nodes are asked with R = N until they agree and keep no
-//                      hints, so long at most; every key's history is checked
-//                                                                  -> "ok agreed-ms=N lost=N ..."
-//                      (-1: they did not agree). Each violation is a line "violation ..." before
-//                      it, and what happened to its key a file in HISTORY_DIRECTORY.
+//   drain SECONDS      Waits at most SECONDS until every node has shown that it keeps no hint of
+//                      an earlier write. The clients go on.         -> "ok drained-ms=N"
+//                      N is -1 if hints are left.
+//   finish SECONDS     Stops the clients. Reads from all nodes with R = N until they agree and keep
+//                      no hints, for at most SECONDS. Then checks every key's history.
+//                                                                   -> "ok agreed-ms=N lost=N ..."
+//                      agreed-ms is -1 if the nodes did not agree. Before that line, each violation
+//                      gets a line "violation ...". Its key's history goes to a file in
+//                      HISTORY_DIRECTORY.
 //
-// It ends when stdin does.
+// The program ends when stdin does.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -80,7 +81,7 @@ class Run {
     return text.str();
   }
 
-  // The milliseconds that it took, or -1.
+  // Returns how many milliseconds the hints took to drain, or -1.
   int64_t Drain(int64_t seconds) const {
     const int64_t began_us = NowUs();
     while (NowUs() < began_us + seconds * 1'000'000) {
@@ -157,7 +158,7 @@ class Run {
     for (const Violation& violation : verdict.violations) file << violation.what << "\n";
   }
 
-  // What one node says of all keys with R = N; nothing when it does not answer for one.
+  // Reads all keys through one node with R = N. Returns nothing if any read fails.
   std::optional<std::vector<FinalState>> Ask(int port) {
     disagreement_ = "port " + std::to_string(port) + " does not answer";
     RedisClient client(port, kPollTimeoutMs);
@@ -188,8 +189,8 @@ class Run {
     return states;
   }
 
-  // Until all nodes said the same twice in turn: what a node that stood still has yet to carry out
-  // comes then, too.
+  // Waits until all nodes give the same answers twice in a row. Meanwhile a node that stood still
+  // runs its remaining commands.
   bool Agree(int64_t deadline_us, std::vector<FinalState>* finals) {
     const int64_t clients_ended_us = NowUs();
     std::optional<std::vector<FinalState>> last;
@@ -202,7 +203,7 @@ class Run {
         }
         if (states != common) common.reset();
       }
-      // A hint may be all there is of a write whose replicas were away.
+      // If a write's replicas were away, a hint may be its only copy.
       if (common && common == last && watch_.DrainedAfter(clients_ended_us)) {
         *finals = *std::move(common);
         return true;
@@ -217,7 +218,7 @@ class Run {
   const int64_t gap_us_;
   const std::vector<int> ports_;
   std::string prefix_;
-  std::string disagreement_;  // what was met last
+  std::string disagreement_;  // the latest obstacle to agreement
   std::vector<ChaosKey> keys_;
   Counters counters_;
   std::vector<std::unique_ptr<ChaosWorker>> workers_;

@@ -13,7 +13,7 @@ namespace {
 
 // A node answers within 2 x replica-timeout + 100 ms; the machine is busy.
 constexpr int64_t kTimeoutMs = 1500;
-// Who waits for the same node again and again leaves the others without load.
+// A worker that keeps waiting for one node would leave the other nodes without load.
 constexpr int64_t kAvoidUs = 1'000'000;
 
 bool StartsWith(const std::string& text, std::string_view start) {

@@ -1,6 +1,7 @@
-// ChaosWorker: one thread of clients. It writes and reads keys through all nodes at a given rate:
-// with contexts it was given, blind, plain, deletes; values are unique. What it did and was told it
-// keeps as histories, for the checker to look at when it has stopped.
+// ChaosWorker: one thread of clients. It writes and reads keys through all nodes at a given rate.
+// It sends puts with contexts that it received, blind puts, plain writes and deletes. Every value
+// is unique. The worker records its commands and their replies as histories. The checker reads them
+// after the worker has stopped.
 #pragma once
 
 #include <atomic>
@@ -16,11 +17,13 @@
 
 namespace cartwheel::chaos {
 
-// Microseconds of one clock that only moves on.
+// Returns microseconds of a monotonic clock.
 int64_t NowUs();
 
-// How a key is used. kContexts: DYN. commands only, of whose contexts all is known. kMixed: plain
-// ones as well. kOwn: plain writes of one worker, one after the other.
+// How a key is used:
+//   kContexts  gets only DYN. commands, whose contexts are fully known.
+//   kMixed     gets plain commands as well.
+//   kOwn       gets plain writes from one worker, one after the other.
 enum class Use : uint8_t { kContexts, kMixed, kOwn };
 
 struct ChaosKey {
@@ -32,7 +35,7 @@ struct ChaosKey {
 struct Counters {
   std::atomic<uint64_t> acknowledged{0};
   std::atomic<uint64_t> unknown{0};      // no answer
-  std::atomic<uint64_t> refused{0};      // -NOQUORUM: unknown as well, but said
+  std::atomic<uint64_t> refused{0};      // -NOQUORUM: answered, but the outcome is unknown
   std::atomic<uint64_t> unreachable{0};  // not even sent, or -LOADING
   std::atomic<uint64_t> reads{0};
   std::atomic<uint64_t> failed_reads{0};   // no answer, or an error
@@ -47,7 +50,7 @@ class ChaosWorker {
   void Start();
   void Stop();
 
-  // After Stop. By key, in the order of `keys`.
+  // Call it after Stop. Returns one history for each key, in the order of `keys`.
   const std::vector<KeyHistory>& histories() const { return histories_; }
   // Replies that no fault excuses.
   const std::vector<std::string>& unexpected() const { return unexpected_; }
@@ -55,7 +58,7 @@ class ChaosWorker {
  private:
   struct Node {
     RedisClient client;
-    int64_t avoided_until_us = 0;  // it gave no good answer lately
+    int64_t avoided_until_us = 0;  // the node failed to answer well lately
   };
 
   void Run();
@@ -63,20 +66,20 @@ class ChaosWorker {
   void ActWithContexts(size_t key, uint64_t dice);
   bool PickNode();
   std::string UniqueValue(size_t key);
-  // The token and context that the key is read with; false when the read failed.
+  // Reads the key's token and context. Returns false if the read failed.
   bool Get(size_t key, std::string* token, CausalContext* context);
   void Siblings(size_t key);
   void PlainGet(size_t key);
   void Put(size_t key, const std::string& token, const CausalContext& given);
   void Delete(size_t key, const std::string& token, const CausalContext& given);
   void Plain(size_t key, Verb verb);
-  // Sends it, keeps in `write` what became of it; the reply if it is no error.
+  // Sends the command and records its outcome in `write`. Returns the reply unless it is an error.
   Reply Send(size_t key, const Words& words, Write* write);
   void TakeAnswer(size_t key, Write* write, const redisReply& reply);
   Reply Ask(size_t key, const Words& words, Read* read);
   void Unexpected(size_t key, const Words& words, const std::string& reply);
 
-  // What the last own put of the key was answered with.
+  // The answer to this worker's last put of a key.
   struct Answered {
     std::string token;
     CausalContext context;
@@ -84,13 +87,13 @@ class ChaosWorker {
 
   const size_t number_;
   const std::vector<ChaosKey>* keys_;
-  std::vector<size_t> own_;     // of the keys, those that it has for itself
-  std::vector<size_t> shared_;  // and those that all use
+  std::vector<size_t> own_;     // the keys that only this worker uses
+  std::vector<size_t> shared_;  // the keys that all workers use
   Random random_;
   const int64_t gap_us_;
   Counters* counters_;
   std::vector<Node> nodes_;
-  size_t node_ = 0;  // that the present command goes through
+  size_t node_ = 0;  // the current command goes through this node
   std::vector<Answered> answered_;
   std::vector<KeyHistory> histories_;
   std::vector<std::string> unexpected_;

@@ -1,6 +1,8 @@
-"""Real Cartwheel nodes for the black box tests: starts them on free ports, waits until they serve,
-ends them by pid, removes their directories. And a bare RESP connection that keeps replies as the
-bytes they were, so that tests can compare them exactly.
+"""Runs real Cartwheel nodes for the black box tests.
+
+This module starts nodes on free ports and waits until they serve. Afterwards it ends them by pid
+and removes their directories. It also has a bare RESP connection. That connection keeps the bytes
+of each reply, so that tests can compare them exactly.
 
 CARTWHEEL names the binary (default: build/cartwheel of this checkout)."""
 
@@ -20,7 +22,7 @@ SECRET = "the tests' own secret"
 
 
 def free_ports(count):
-    """Ports nobody listens on now. All are held at once, so that they differ."""
+    """Returns ports that are free now. Holds them all at once, so that they differ."""
     held = []
     try:
         for _ in range(count):
@@ -34,7 +36,7 @@ def free_ports(count):
 
 
 def wait_until(true, what="that", seconds=20):
-    """Asks `true` again and again. `what` is said when it stays false."""
+    """Calls `true` until it returns true. After `seconds`, fails with the message `what`."""
     deadline = time.monotonic() + seconds
     while not true():
         if time.monotonic() > deadline:
@@ -106,7 +108,7 @@ class Connection:
         return data
 
     def skip(self, count):
-        """Reads so many bytes and keeps none."""
+        """Reads `count` bytes and discards them."""
         count -= len(self.buffer)
         if count < 0:
             self.buffer = self.buffer[count:]
@@ -120,7 +122,7 @@ class Connection:
             count -= received
 
     def read(self):
-        """(raw bytes, value) of one reply. An error is a ReplyError as value."""
+        """Reads one reply and returns (raw bytes, value). The value of an error is a ReplyError."""
         line = self.read_line()
         raw = line + b"\r\n"
         kind, text = line[:1], line[1:]
@@ -168,14 +170,14 @@ class Connection:
         return self.read()[0]
 
     def call(self, *arguments):
-        """The reply's value; an error reply raises."""
+        """Returns the reply's value. Raises an error reply."""
         value = self.ask(*arguments)
         if isinstance(value, ReplyError):
             raise value
         return value
 
     def ask(self, *arguments):
-        """The reply's value, an error reply as a value too."""
+        """Returns the reply's value. Returns an error reply too, and does not raise it."""
         self.send(*arguments)
         return self.read()[1]
 
@@ -198,7 +200,7 @@ class Node:
         self.options = {"cluster_secret": SECRET, **options}
         self.process = None
         self.log_path = directory + ".log"
-        self.environment = {}  # besides what this process has
+        self.environment = {}  # added to this process's environment
 
     def start(self):
         command = [BINARY, "--port", str(self.port), "--bus-port", str(self.bus_port),
@@ -234,7 +236,7 @@ class Node:
         return self.wait_end()
 
     def wait_end(self, seconds=15):
-        """The exit status of a process that ends by itself; None when it had to be killed."""
+        """Returns the exit status. If the process outlasts `seconds`, kills it and returns None."""
         try:
             status = self.process.wait(seconds)
         except subprocess.TimeoutExpired:
@@ -245,7 +247,7 @@ class Node:
         return status
 
     def serves(self):
-        """True when it takes commands on data."""
+        """True if the node accepts commands on data."""
         if self.process.poll() is not None:
             raise RuntimeError("node on port %d ended:\n%s" % (self.port, self.log()))
         try:
@@ -259,12 +261,12 @@ class Node:
             return connection.call("CLUSTER", "MYID").decode()
 
     def status(self, name):
-        """A number of DYN.STATUS."""
+        """Returns one field of DYN.STATUS."""
         with self.connect() as connection:
             return pairs(connection.call("DYN.STATUS"))[name]
 
     def ready(self, members):
-        """True when it serves data, and its ring is at rest, with `members` nodes that are alive."""
+        """True if the node serves, and its ring is at rest with `members` live nodes."""
         if not self.serves():
             return False
         try:
@@ -278,8 +280,8 @@ class Node:
 
 
 class Cluster:
-    """`count` nodes in a temporary directory; a context manager. An option that is a list has a
-    value for each node."""
+    """A context manager that runs `count` nodes in a temporary directory. If an option is a list,
+    each node gets its own value from it."""
 
     def __init__(self, count=3, **options):
         self.directory = tempfile.mkdtemp(prefix="cartwheel-test-")
@@ -312,8 +314,8 @@ class Cluster:
         return self
 
     def new_node(self, seeds=None, **options):
-        """A node that is not started yet, nor one of `nodes`, which are its seeds if there are no
-        others."""
+        """Returns a new node, without starting it or adding it to `nodes`. By default, `nodes` are
+        its seeds."""
         self.added += 1
         port, bus_port = free_ports(2)
         if seeds is None:
@@ -322,7 +324,7 @@ class Cluster:
                     options)
 
     def add(self, **options):
-        """A further node, started: it joins the ring."""
+        """Starts and returns one more node, which joins the ring."""
         node = self.new_node(**options)
         self.nodes.append(node)
         node.start()
@@ -359,7 +361,7 @@ class WithThreeNodes(unittest.TestCase):
         cls.cluster.stop()
 
     def run_tool(self, *command, text=None, timeout=120):
-        """What a program that must succeed prints."""
+        """Runs a program that must succeed, and returns its output."""
         words = [str(word) for word in command]
         done = subprocess.run(words, input=text, capture_output=True, text=True, timeout=timeout,
                               check=False)

@@ -1,13 +1,14 @@
 #!/usr/bin/python3
-"""The table of docs/redis-compatibility.md: which commands of Redis 7.0 work. It is made of what
-both servers say: a redis-server which commands there are, a Cartwheel node which it has and how
-they differ (COMMAND INFO and COMMAND DOCS, which read the command table's rows).
+"""Writes the table of docs/redis-compatibility.md, which lists the Redis 7.0 commands that work.
+
+A redis-server says which commands exist. A Cartwheel node says which of them it has, and how they
+differ. The program asks with COMMAND INFO and COMMAND DOCS, which read the command table's rows.
 
     compatibility.py           writes the table
-    compatibility.py --check   only says, with status 1, when the document has another
+    compatibility.py --check   writes nothing; exits with 1 if the document has another table
 
-Why a command is not there stands in this file. The status is 2 when that is missing, or when it
-explains a command that is there; 77 without a redis-server."""
+This file gives the reason for each missing command. The status is 2 if a reason is missing, or if
+it explains a command that exists. Without a redis-server the status is 77."""
 
 import argparse
 import os
@@ -34,7 +35,7 @@ EQUAL = "nodes are equal, there are no masters and replicas"
 SLOTS = "which nodes hold a slot follows from the members"
 MODULES = "no modules"
 
-# Why a command is not there: by its name, its container's, or its group.
+# The reason for each missing command, by its name, its container's name, or its group.
 REASONS = {
     "restore-asking": "slots do not migrate, and nobody is asked to import one",
     "module|load": MODULES, "module|loadex": MODULES, "module|unload": MODULES,
@@ -52,8 +53,8 @@ REASONS = {
 
 
 class Server:
-    """What a server says about its commands: {name: summary, group, difference}, subcommands as
-    "config|get" among them."""
+    """A server's description of its commands: {name: summary, group, difference}. It includes
+    subcommands, with names such as "config|get"."""
 
     def __init__(self, connection):
         connection.call("HELLO", "3")
@@ -78,7 +79,7 @@ class Server:
 
 
 def reason(redis, name):
-    """Why the command is not there; None when nobody wrote that down."""
+    """Returns why the command is missing, or None if REASONS has no entry for it."""
     for key in (name, name.partition("|")[0], redis.text(name, "group")):
         if key in REASONS:
             return REASONS[key]
@@ -118,7 +119,7 @@ def table(redis, ours):
 
 
 def mistakes(redis, ours):
-    """Reasons that are missing, and those that explain what is there."""
+    """Lists the missing reasons, and the reasons for commands that exist."""
     found = ["%s: no reason says why it is not there" % name for name in sorted(redis.commands)
              if name not in ours.names and reason(redis, name) is None]
     found += ["%s: there is a reason why it is not there, and it is" % name

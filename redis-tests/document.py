@@ -1,8 +1,8 @@
-"""Tables in a document that programs write: each stands between two lines, which are comments."""
+"""Lets programs write tables into a document. Each table stands between two comment lines."""
 
 
 def put_between(text, begin, end, table):
-    """`text` with what stands between the two lines replaced."""
+    """Returns `text` with `table` between the lines `begin` and `end`."""
     if text.count(begin) != 1 or text.count(end) != 1:
         raise ValueError("no place for the table: %s" % begin)
     head, _, rest = text.partition(begin)
@@ -15,7 +15,7 @@ def read(path):
 
 
 def write(path, begin, end, table):
-    """True when the document is another now."""
+    """Returns True if the document has changed."""
     old = read(path)
     new = put_between(old, begin, end, table)
     if new != old:

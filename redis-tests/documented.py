@@ -1,5 +1,5 @@
-"""Documents whose commands are tried: a directory where they do what they do in a checkout, on other
-ports, so that they disturb nobody who follows the document on this machine."""
+"""Provides a directory in which a document's commands work as they do in a checkout. The commands
+use other ports, so they disturb nobody who follows the document on this machine."""
 
 import os
 import random
@@ -21,14 +21,14 @@ def is_free(port):
 
 
 def ports_with_buses(count):
-    """Ports that are free as their buses' are, below those that the system gives away."""
+    """Returns free ports whose bus ports are free too, below the ports that the system assigns."""
     found = [port for port in random.sample(range(11000, 22000), 500)
              if is_free(port) and is_free(port + BUS)]
     return found[:count]
 
 
 def commands_of(document):
-    """[command, what it answers or nothing] of each `$` line, in order."""
+    """Returns [command, its answer or nothing] for each `$` line, in order."""
     found = []
     for line in re.findall(r"^    (.*)$", document, re.M):
         if line.startswith("$ "):
@@ -39,7 +39,7 @@ def commands_of(document):
 
 
 class Checkout:
-    """`ports` are what the document's 7001 to 7006 are here, by last digit."""
+    """`ports` replaces the document's ports 7001 to 7006. Its keys are their last digits."""
 
     def __init__(self, directory, files):
         self.directory = directory
@@ -54,7 +54,7 @@ class Checkout:
         os.symlink(BINARY, os.path.join(directory, "build/cartwheel"))
 
     def read(self, path):
-        """A file of the real checkout, with this one's ports."""
+        """Returns a file of the real checkout, with the ports replaced."""
         def moved_port(match):
             port = self.ports[match[2]]
             return str(port + BUS if match[1] else port)

@@ -1,25 +1,26 @@
-// fault_proxy: a TCP proxy on loopback between the nodes of a chaos run, which delays, throttles,
-// holds or swallows what one node sends another, and breaks connections.
+// fault_proxy: a TCP proxy on loopback between the nodes of a chaos run. It delays, throttles,
+// holds or swallows the bytes that one node sends to another. It also breaks connections.
 //
 //   fault_proxy LISTEN_PORT:BUS_PORT ...     one pair per node, numbered 0, 1, ... in this order
 //
-// A node announces the proxy's port to all others, so the port says for whom a connection is; by
-// whom it was dialled says the hello (cluster/messages/hello.h), which the proxy reads as it
-// passes. (Nodes do not bind what they dial from, so distinct loopback addresses would not tell
-// them apart.) Commands are lines on stdin, each answered with a line "ok" or "error ..."; FROM and
-// TO are numbers of nodes or "*", and name the way that bytes travel, on connections of either
-// dialler:
+// A node announces the proxy's port to all others, so the port identifies a connection's target.
+// The hello (cluster/messages/hello.h) identifies the dialler, and the proxy reads it as it passes.
+// Distinct loopback addresses would not identify diallers, because nodes do not bind their outgoing
+// sockets.
 //
-//   node NUMBER ID         the node of this number has this id (the first 16 of its hex digits)
-//   delay FROM TO MS       bytes arrive so much later
+// Commands are lines on stdin. The proxy answers each with a line "ok" or "error ...". FROM and TO
+// are node numbers or "*". They name the direction of the bytes, whichever node dialled.
+//
+//   node NUMBER ID         gives the id of this node (its first 16 hex digits)
+//   delay FROM TO MS       bytes arrive MS later
 //   throttle FROM TO RATE  bytes per second
 //   hold FROM TO           a cut: connections stay open, bytes wait where they are
-//   swallow FROM TO        a cut: bytes vanish; connections that lost some are reset when it heals
-//   half-open TO           TO is accepted for, and that is all; its present connections are reset
-//   reset FROM TO          connections between the two are reset, now
-//   heal FROM TO           all of the above is over for these ways; half-open ends for TO
+//   swallow FROM TO        a cut: bytes vanish; healing resets the connections that lost some
+//   half-open TO           accepts connections for TO but forwards nothing; resets its present ones
+//   reset FROM TO          resets the connections between the two now
+//   heal FROM TO           ends all of the above for these ways, and half-open for TO
 //
-// It ends when stdin does. One thread.
+// The proxy has one thread. It ends when stdin does.
 #include <uv.h>
 
 #include <array>
@@ -67,7 +68,7 @@ void Listen(Listener* listener, int port) {
   }
 }
 
-// A node's number; kAnyNode for "*"; nothing else.
+// Accepts only a node's number, or "*" for kAnyNode.
 bool ParseNode(const Proxy& proxy, const std::string& text, int* number) {
   if (text == "*") {
     *number = kAnyNode;

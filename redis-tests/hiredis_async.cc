@@ -1,7 +1,7 @@
-// hiredis as an event-driven program uses it: its asynchronous API on libuv's loop, over two
-// running nodes. One connection subscribes at the first node, another publishes at the second; a
-// third sends a transaction and many commands at once. The nodes' ports are the arguments;
-// redis-tests/test_smoke.py starts the nodes.
+// Tests the asynchronous API of hiredis on libuv's loop, as an event-driven program uses it. One
+// connection subscribes at the first node, and another publishes at the second. A third sends a
+// transaction and many commands at once. The arguments are the ports of the two nodes, which
+// redis-tests/test_smoke.py starts.
 #include <hiredis/adapters/libuv.h>
 #include <hiredis/async.h>
 #include <hiredis/hiredis.h>
@@ -18,7 +18,7 @@ constexpr int kMessages = 100;
 constexpr int kCommands = 2000;
 constexpr int kPatienceMs = 20000;
 
-// What the callbacks, which get it as their context's data, have seen so far.
+// The events that the callbacks have seen so far. They get it as their context's data.
 struct Story {
   redisAsyncContext* subscriber = nullptr;
   redisAsyncContext* publisher = nullptr;

@@ -1,5 +1,6 @@
-// History: what the clients of a chaos run did to one key and what they were told, as a black box
-// shows it: contexts that tokens decode to, dots that DYN.SIBLINGS lists, and times of one clock.
+// History: the commands that the clients of a chaos run sent for one key, and the replies. It holds
+// only facts that are visible from outside. These are contexts decoded from tokens, dots from
+// DYN.SIBLINGS, and times of one clock.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,7 @@ namespace cartwheel::chaos {
 
 enum class Verb : uint8_t { kPut, kDelete, kPlainSet, kPlainDelete };  // DYN.PUT, DYN.DEL, SET, DEL
 
-// kUnknown: no answer, or one that says so (-NOQUORUM). kNotDone: refused before anything was done.
+// kUnknown: no answer came, or -NOQUORUM. kNotDone: the write was refused before it had any effect.
 enum class Outcome : uint8_t { kAcknowledged, kUnknown, kNotDone };
 
 struct Write {
@@ -24,9 +25,9 @@ struct Write {
   CausalContext answer;  // of an acknowledged kPut, kDelete
   int64_t began_us = 0;
   int64_t ended_us = 0;
-  int node = 0;  // through which it went
-  // What is known of its quorums (quorum_watch.h). From when on a read of R of the N sees it, when
-  // it was acknowledged; whether what a DEL read first were R of the N.
+  int node = 0;  // the coordinator
+  // quorum_watch.h sets these two. From `visible_us` on, a read of R replicas sees an acknowledged
+  // write. `saw_all` is true if a DEL first read R replicas, and no fallback.
   int64_t visible_us = 0;
   bool saw_all = true;
 };
@@ -39,8 +40,8 @@ struct SeenSibling {
   auto operator<=>(const SeenSibling&) const = default;
 };
 
-// An answered DYN.GET has a context and values, an answered DYN.SIBLINGS siblings, an answered GET
-// one value or none.
+// An answered DYN.GET has a context and values. An answered DYN.SIBLINGS has siblings. An answered
+// GET has one value or none.
 struct Read {
   bool plain = false;  // GET
   std::optional<CausalContext> context;
@@ -49,7 +50,7 @@ struct Read {
   int64_t began_us = 0;
   int64_t ended_us = 0;
   int node = 0;
-  bool certain = true;  // R of the N answered (quorum_watch.h)
+  bool certain = true;  // R replicas answered, and no fallback (quorum_watch.h)
 };
 
 struct KeyHistory {
@@ -58,7 +59,7 @@ struct KeyHistory {
   std::vector<Read> reads;
 };
 
-// What all nodes agree on in the end.
+// The state on which all nodes agree in the end.
 struct FinalState {
   CausalContext context;
   std::vector<SeenSibling> siblings;

@@ -7,8 +7,8 @@
 namespace cartwheel::chaos {
 namespace {
 
-// Nodes that disagree on who lives mint siblings, and which is the newest is a matter of clocks
-// that count milliseconds.
+// If nodes disagree on which nodes are alive, they mint siblings. Their clocks decide which sibling
+// is the newest, and count only milliseconds.
 constexpr int64_t kClockUs = 2000;
 
 bool IsDelete(const Write& write) {
@@ -19,12 +19,12 @@ bool IsPlain(const Write& write) {
   return write.verb == Verb::kPlainSet || write.verb == Verb::kPlainDelete;
 }
 
-// A node that stood still carries out what it finds when it goes on: there is no bound.
+// An unacknowledged write has no bound: a node that stood still runs it when it goes on.
 int64_t LatestMint(const Write& write) {
   return write.outcome == Outcome::kAcknowledged ? write.ended_us : INT64_MAX;
 }
 
-// The one dot that `answer` has and `given` has not; nothing when it is not one.
+// Returns the dot that `answer` adds to `given`. Returns nothing unless it adds exactly one.
 std::optional<Dot> NewDot(const CausalContext& given, const CausalContext& answer) {
   std::vector<Dot> fresh;
   for (const auto& entry : answer.vector()) {
@@ -101,7 +101,7 @@ bool HistoryChecker::WasContended(size_t index) const {
 void HistoryChecker::LearnAnswer(size_t index) {
   const Write& write = history_.writes[index];
   if (write.outcome != Outcome::kAcknowledged || IsPlain(write)) return;
-  // One that was minted twice may be replaced already, by a write that was under way as well.
+  // If the write was minted twice, a concurrent write may have replaced it already.
   if (write.answer == write.given && WasContended(index)) return;
   const std::optional<Dot> dot = NewDot(write.given, write.answer);
   if (!dot) {
@@ -195,7 +195,7 @@ std::optional<std::string> HistoryChecker::StalePlain(const Read& read,
     const bool before = write.outcome == Outcome::kAcknowledged && write.*since < read.began_us;
     if (before && (last == nullptr || write.began_us > last->began_us)) last = &write;
   }
-  // A delete leaves what it has not met: a twin of an older write.
+  // A delete may miss a twin of an older write, and then that twin stays.
   if (last == nullptr || last->verb != Verb::kPlainSet) return std::nullopt;
   const std::string shown = read.values.empty() ? "" : read.values.front();
   const bool may_be =
@@ -223,8 +223,8 @@ void HistoryChecker::CheckResurrected() {
   }
 }
 
-// A DEL reads R replicas and covers what they hold: every write that such a read was certain to see
-// before it began.
+// A DEL reads R replicas and covers their versions. So it covers every write that such a read was
+// certain to see when the DEL began.
 void HistoryChecker::CheckReturnAfterDelete(const SeenSibling& sibling, size_t index) {
   const Write& write = history_.writes[index];
   if (write.outcome != Outcome::kAcknowledged || IsDelete(write)) return;
@@ -263,7 +263,7 @@ bool HistoryChecker::MayBeThere(size_t index) const {
                      [&](const SeenSibling& sibling) {
                        if (std::find(dots.begin(), dots.end(), sibling.dot) != dots.end())
                          return true;
-                       // A tombstone that no answer named may be of any delete, as its twin.
+                       // If no answer named a tombstone, it may be the twin of any delete.
                        return IsDelete(history_.writes[index]) && sibling.deleted &&
                               !writes_by_dot_.contains(sibling.dot);
                      });
@@ -276,7 +276,7 @@ bool HistoryChecker::ExplainedBy(const Cover& cover, size_t index, int64_t* late
     return true;
   }
   const bool dots_known = !standings_[index].dots.empty();
-  // Whatever covered it, all who agreed in the end have heard of it.
+  // Even if the write was covered, the final context must contain its dot.
   if (dots_known && !AnyDotIn(index, final_.context)) return false;
   const int64_t until_us =
       dots_known ? cover.plain_until_us : std::max(cover.plain_until_us, cover.context_until_us);
@@ -302,8 +302,8 @@ void HistoryChecker::CheckLost() {
     standings_[i].latest_us = LatestMint(history_.writes[i]);
     AddTo(&cover, i);
   }
-  // A write mostly covers earlier ones, so from the newest on few rounds are enough. One that is
-  // safe may turn out to have been minted later than first found, and explain more.
+  // A write mostly covers earlier ones, so the loop starts at the newest and needs few rounds. A
+  // later round may raise a safe write's `latest_us`. That write may then explain more writes.
   for (bool changed = true; changed;) {
     changed = false;
     for (size_t i = history_.writes.size(); i-- > 0;) {

@@ -1,19 +1,27 @@
-// HistoryChecker: what must be true of one key's history, seen from outside. The rules are those of
-// tests/simulation/checker.h, which hears of every image that a replica stores; here only clients
-// speak, so a dot is known when an answer or DYN.SIBLINGS showed it, and what a plain write covers
-// is not known at all: it may cover whatever may have been minted before it.
-//   - a DYN.PUT or DYN.DEL is answered with the context it gave and one new dot, no more;
-//   - a dot has one value, no value is there that nobody wrote;
-//   - a read has seen every write acknowledged before it began, and shows nothing that such a write
-//     covered; a DEL covers all of them;
-//   - a GET after an acknowledged SET shows its value, or a later one, one of the same millisecond,
-//     or one of unknown outcome, where one client alone uses the key and only by plain commands;
-//   - at the end an acknowledged write is there, or covered by a write that is there or so covered
-//     in turn, and nothing that a write covered is back.
-// A write that two nodes minted has two dots: it is known under either, and may stay under one when
-// only the other was covered (docs/guarantees.md says so); such a return is counted, and no
-// violation. Reads keep their two rules only where it is known that the quorums were of the key's N
-// (R + W > N); where fallbacks may have stood in, a stale one is counted, and no violation.
+// HistoryChecker: checks one key's history from outside. It has the rules of
+// tests/simulation/checker.h, which sees every image that a replica stores. This checker sees only
+// the clients. It knows a dot only if an answer or DYN.SIBLINGS showed it. It never knows which
+// writes a plain write covers. So a plain write may cover any write that may have been minted
+// before it.
+//
+// The rules:
+//   - The answer to a DYN.PUT or DYN.DEL is the given context plus exactly one new dot.
+//   - A dot has one value. Every value comes from a client's write.
+//   - A read has seen every write that was acknowledged before it began. It shows nothing that such
+//     a write covered. A DEL covers all of those writes.
+//   - This rule is for a key that only one client uses, and only with plain commands. A GET after
+//     an acknowledged SET shows that SET's value or a later one. It may also show a write of the
+//     same millisecond, or of unknown outcome.
+//   - At the end, each acknowledged write is present, or a present write covers it, directly or
+//     through other writes. No covered write is back.
+//
+// If two nodes minted a write, it has two dots, and either identifies it. If only one dot was
+// covered, the write may stay under the other (docs/guarantees.md). The checker counts such a
+// return, but not as a violation.
+//
+// The two rules for reads rest on R + W > N. They apply only if the quorums are known to consist of
+// the key's N replicas. If fallbacks may have stood in, the checker counts a stale read, but not as
+// a violation.
 #pragma once
 
 #include <cstdint>
@@ -38,8 +46,8 @@ struct Violation {
 struct Verdict {
   std::vector<Violation> violations;
   uint64_t returned_twins = 0;
-  uint64_t certain_reads = 0;  // that were held to the rules
-  uint64_t stale_reads = 0;    // that were not, and would have broken them
+  uint64_t certain_reads = 0;  // reads that had to keep the rules
+  uint64_t stale_reads = 0;    // reads that were exempt from the rules and broke them
 };
 
 class HistoryChecker {
@@ -49,21 +57,22 @@ class HistoryChecker {
   Verdict Check();
 
  private:
-  // How a write stands at the end. `latest_us`: it cannot have been minted after this, if what is
-  // there at the end is to be explained by it.
+  // A write's state at the end. To explain the final state, the write must have been minted by
+  // `latest_us`.
   struct Standing {
-    std::vector<Dot> dots;  // that are known, several if it was minted more than once
+    std::vector<Dot> dots;  // the known dots; several if it was minted more than once
     bool safe = false;
     int64_t latest_us = 0;
   };
-  // What safe writes cover: exactly the dots of contexts, and whatever was minted up to then.
+  // Safe writes cover exactly the dots of their contexts, and all writes minted up to these times.
   struct Cover {
     CausalContext dots;
     int64_t plain_until_us = INT64_MIN;
     int64_t context_until_us = INT64_MIN;  // by contexts, for writes whose dots nobody saw
   };
 
-  // What the writes stored and covered that were acknowledged before a time, by one of their times.
+  // The dots that acknowledged writes stored and covered before a given time. `since` selects which
+  // of a write's times counts.
   class Past {
    public:
     Past(const KeyHistory& history, int64_t Write::*since);
@@ -86,7 +95,7 @@ class HistoryChecker {
   void LearnValue(const std::string& value, const std::string& where);
   void CheckReads();
   void CheckRead(const Read& read, const Past& promised, const Past& all);
-  // What is stale about it, given what was known up to then; nothing when it is not.
+  // Returns why the read is stale, given `past`. Returns nothing if it is not stale.
   std::optional<std::string> StaleIn(const Read& read, const Past& past) const;
   std::optional<std::string> StalePlain(const Read& read, int64_t Write::*since) const;
   void CheckResurrected();

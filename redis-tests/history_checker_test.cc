@@ -1,4 +1,4 @@
-// Histories made by hand, right and doctored: the checker passes the first and names the others.
+// Handmade histories. The checker must pass the right ones and name the fault in the others.
 #include "redis-tests/history_checker.h"
 
 #include <gtest/gtest.h>

@@ -1,9 +1,9 @@
-"""Brings what the tests of Node.js clients run with: the packages that node/package-lock.json pins,
-and a Node.js young enough for them.
+"""Installs the packages that node/package-lock.json pins, and a Node.js that is new enough.
 
-`npm ci` installs into the build directory, once per lock file. The packages want Node.js 22; where
-the machine's own is older (Debian 12 has 18), npm brings the one that node/runtime pins. Without
-npm, or without its registry, a test is skipped and says so."""
+The tests of Node.js clients need both. `npm ci` installs into the build directory, once per lock
+file. The packages need Node.js 22. If the machine's version is older (Debian 12 has 18), npm
+installs the one that node/runtime pins. Without npm or its registry, a test is skipped and says
+so."""
 
 import hashlib
 import os
@@ -19,13 +19,13 @@ import cluster
 HERE = pathlib.Path(__file__).resolve().parent / "node"
 BUILD = pathlib.Path(os.environ.get("CARTWHEEL_BUILD", os.path.join(cluster.ROOT, "build")))
 PACKAGES = BUILD / "node-clients"
-LEAST_NODE = 22  # what connect-redis asks for; the others do with 20
-SKIPPED = 77  # ctest's word for it
+LEAST_NODE = 22  # connect-redis needs 22; the other packages need 20
+SKIPPED = 77  # ctest's exit status for a skipped test
 UNREACHABLE = ("ENOTFOUND", "EAI_AGAIN", "ECONNREFUSED", "ECONNRESET", "ETIMEDOUT", "ENETUNREACH")
 
 
 class Missing(Exception):
-    """What this machine lacks."""
+    """This machine lacks something that the tests need."""
 
 
 def npm_ci(source, target):
@@ -65,7 +65,7 @@ def find_node():
 
 
 def prepare():
-    """Installs what is not there yet; the path of the Node.js to use."""
+    """Installs the missing parts. Returns the path of the Node.js to use."""
     if shutil.which("npm") is None:
         raise Missing("npm is not installed (apt-get install npm, or Node.js 22 from nodejs.org)")
     npm_ci(HERE, PACKAGES)
@@ -73,12 +73,13 @@ def prepare():
 
 
 def environment():
-    """What node/harness.mjs finds the packages by."""
+    """Returns the environment in which node/harness.mjs finds the packages."""
     return dict(os.environ, NODE_CLIENTS=str(PACKAGES))
 
 
 def main(test_case):
-    """Runs a file's tests, whose class gets the path as `node`; or says that they were skipped."""
+    """Runs a file's tests, or reports them as skipped. Their class gets Node.js's path as
+    `node`."""
     try:
         test_case.node = prepare()
     except Missing as missing:

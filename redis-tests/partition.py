@@ -1,4 +1,4 @@
-"""Tests of what two sides of a partition do: three real nodes, whose buses a proxy joins and cuts."""
+"""A base for tests of a network partition: three real nodes, whose buses a proxy joins and cuts."""
 
 import unittest
 
@@ -24,14 +24,14 @@ class PartitionTest(unittest.TestCase):
         return [connection.call(*command) for connection in self.connections]
 
     def expect(self, value, *command):
-        """What every node answers in the end. Of maps the order does not count."""
+        """Waits until every node answers `value`. The order within a map does not count."""
         def same(answer):
             return pairs(answer) == value if isinstance(value, dict) else answer == value
         wait_until(lambda: all(same(answer) for answer in self.everywhere(*command)),
                    "%s answers %r everywhere" % (" ".join(command), value))
 
     def alive(self, number):
-        """How many nodes are alive as this one sees it."""
+        """Returns how many nodes this node considers alive."""
         nodes = self.connections[number].call("DYN.NODES")
         return sum(pairs(node)["alive"] for node in nodes)
 

@@ -1,21 +1,27 @@
-// A shim for LD_PRELOAD that remembers what a disk would not have yet. For the files under
-// $POWER_LOSS_DIR every write, change of size, creation, removal and renaming is noted in the file
-// $POWER_LOSS_JOURNAL, with the bytes before and after, and every sync as well; power_loss.py
-// undoes or tears after a kill -9 what no sync had reached. O_DSYNC writes count as synced.
+// A shim for LD_PRELOAD that records the changes which a disk would not have yet. It watches the
+// files under $POWER_LOSS_DIR. It notes every write, resize, creation, removal, renaming and sync
+// in the file $POWER_LOSS_JOURNAL. An entry has the bytes before and after the change. After a kill
+// -9, power_loss.py undoes or tears the changes that no sync had reached. O_DSYNC writes count as
+// synced.
 //
 //   journal := entry*
 //   entry   := kind:u8 file:u32 a:u64 b:u64 old:u64 new:u64 bytes   (old + new bytes)
-//     'F' a file: its path in `new`                     'W' a write at a, size before b
-//     'R' a size: a now, b before; what was cut in old  'S' file synced up to the entry with number
-//     a 'C' made, 'U' removed (kept as link a in $POWER_LOSS_JOURNAL.d), 'M' renamed to `new` (what
-//     that was before is link a, if a is not 0)         'D' the names up to entry a are synced
-// `old` and `new` with their highest bit set are that many zeros, which are not written out.
+//     'F' a file; `new` is its path
+//     'W' a write at offset a; b is the size before
+//     'R' a resize from b to a; `old` has the bytes that were cut off
+//     'S' the file is synced up to entry number a
+//     'C' the file was created
+//     'U' the file was removed; link a in $POWER_LOSS_JOURNAL.d keeps it
+//     'M' the file was renamed to `new`; if a is not 0, link a keeps the file that it replaced
+//     'D' the names are synced up to entry number a
+// If the highest bit of `old` or `new` is set, the bytes are that many zeros and are left out.
 //
-// For tests of failures: while $POWER_LOSS_JOURNAL.fail holds one of these words, calls fail:
-//   full: no room when something is to be allocated, and a write ends where its file did;
-//   sync: syncing;  read: pread.
-// $POWER_LOSS_BOOT names a file that is read instead of the kernel's boot id; with
-// $POWER_LOSS_LIES=1 the disk lies: syncs are not noted.
+// Tests of failures put one of these words into $POWER_LOSS_JOURNAL.fail:
+//   full  allocations find no room, and a write stops at the end of its file
+//   sync  syncs fail
+//   read  pread fails
+// $POWER_LOSS_BOOT names a file that replaces the kernel's boot id. With $POWER_LOSS_LIES=1 the
+// disk lies: the shim notes no syncs.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -53,7 +59,7 @@ struct Shim {
   uint32_t files = 0;
   std::map<int, uint32_t> numbers;  // by descriptor
   std::map<ino_t, uint32_t> known;  // by inode
-  std::map<int, bool> directories;  // open ones under ours
+  std::map<int, bool> directories;  // open directories under $POWER_LOSS_DIR
 
   Shim() {
     const char* const dir = getenv("POWER_LOSS_DIR");
@@ -67,7 +73,7 @@ struct Shim {
 };
 
 Shim& TheShim() {
-  static Shim* const shim = new Shim;  // outlives all that still writes
+  static Shim* const shim = new Shim;  // outlives every writer
   return *shim;
 }
 
@@ -94,7 +100,7 @@ void Note(char kind, uint32_t file, uint64_t a, uint64_t b, std::string_view old
   if (!IsZero(new_bytes)) entry += new_bytes;
   ++shim.entries;
   if (REAL(write)(shim.journal, entry.data(), entry.size()) != static_cast<ssize_t>(entry.size())) {
-    abort();  // a test that knows half of it would lie
+    abort();  // an incomplete journal would make the test lie
   }
 }
 
@@ -127,7 +133,7 @@ bool Ours(const std::string& path) {
   return shim.journal >= 0 && path.starts_with(shim.directory + "/");
 }
 
-// The number of the file behind a descriptor, 0: not one of ours.
+// Returns the number of a descriptor's file, or 0 if the shim does not watch that file.
 uint32_t FileOf(int fd) {
   Shim& shim = TheShim();
   const auto found = shim.numbers.find(fd);
@@ -149,7 +155,7 @@ uint64_t SizeOf(int fd) {
 
 void NoteWrite(int fd, uint64_t offset, std::string_view bytes) {
   const uint32_t file = FileOf(fd);
-  // The meta page's descriptor of LMDB: what it writes is on the disk when the call returns.
+  // LMDB writes its meta page with O_DSYNC. Those bytes are on the disk when the call returns.
   if (file == 0 || (fcntl(fd, F_GETFL) & O_DSYNC) != 0) return;
   Note('W', file, offset, SizeOf(fd), Bytes(fd, offset, bytes.size()), bytes);
 }
@@ -250,7 +256,7 @@ int SyncNoted(int fd, const Call& call) {
   std::unique_lock<std::recursive_mutex> lock(shim.mutex);
   const uint32_t file = FileOf(fd);
   const bool names = shim.directories.contains(fd);
-  // Only what was written before the call is on the disk after it.
+  // A sync covers only the writes that came before the call.
   const uint64_t reached = shim.entries;
   lock.unlock();
   if (file == 0 && !names) return call();
@@ -264,7 +270,7 @@ int SyncNoted(int fd, const Call& call) {
   return result;
 }
 
-// Keeps what a name stands for now: its number, 0 when there is nothing.
+// Keeps a hard link to the file at `path`. Returns the link's number, or 0 if there is no file.
 uint64_t KeepLink(const std::string& path) {
   Shim& shim = TheShim();
   const std::string to = shim.journal_path + ".d/" + std::to_string(shim.links + 1);

@@ -1,9 +1,11 @@
-"""What a power loss does to the files of a node that ran under power_loss.cc: after a kill -9, lose()
-reads the shim's journal and undoes, keeps or tears each change that no sync had reached.
+"""Simulates a power loss on the files of a node that ran under power_loss.cc.
 
-The names of a directory (made, removed, renamed files) come back as a journalling file system leaves
-them: up to some point. The contents of files do not keep an order: each sector of each write that
-was not synced reached the disk or did not."""
+After a kill -9, lose() reads the shim's journal. It undoes, keeps or tears each change that no sync
+had reached.
+
+Changes of names (creation, removal, renaming) survive in order up to some point, as in a
+journalling file system. Changes of contents keep no order: each sector of each unsynced write may
+or may not survive."""
 
 import os
 import shutil
@@ -37,13 +39,13 @@ def read_journal(path):
                 parts.append(data[at:at + length])
                 at += length
         if at > len(data):
-            break  # the kill came in the middle of it: the change itself was not made
+            break  # the kill cut this entry short, so its change was not made
         entries.append(Entry(kind.decode(), file, a, b, *parts))
     return entries
 
 
 class Disk:
-    """The files of a directory, as the journal says that they came to be."""
+    """The files of a directory, with their history from the journal."""
 
     def __init__(self, journal):
         self.links = journal + ".d"
@@ -81,7 +83,7 @@ class Disk:
             self._move(before, after)
 
     def lose_names(self, random):
-        """Undoes the last of the changes of names that were not synced."""
+        """Undoes a random number of the latest unsynced changes of names."""
         changes = [entry for number, entry in enumerate(self.entries, 1)
                    if entry.kind in "CUM" and number > self.names_synced]
         for entry in reversed(changes[random.randint(0, len(changes)):]):
@@ -101,7 +103,7 @@ class Disk:
                     self._move(self._kept(entry.a), after)
 
     def lose_contents(self, random, chance):
-        """Of what was not synced each sector is kept with this chance. Returns how many were lost."""
+        """Keeps each unsynced sector with this chance. Returns the number of losses."""
         lost = 0
         for file, path in sorted(self.paths.items()):
             pending = [entry for number, entry in enumerate(self.entries, 1)
@@ -138,7 +140,7 @@ def redo(stream, entry, random, chance):
 
 
 def lose(journal, random):
-    """Does to the disk what a power loss may do, forgets the journal, and returns how many sectors
+    """Applies a possible power loss to the disk, and forgets the journal. Returns how many sectors
     and sizes were lost."""
     disk = Disk(journal)
     disk.lose_names(random)
@@ -148,7 +150,7 @@ def lose(journal, random):
 
 
 def forget(journal):
-    """The disk has all of it: a new journal begins."""
+    """Begins a new journal. All earlier changes count as synced."""
     shutil.rmtree(journal + ".d", ignore_errors=True)
     os.mkdir(journal + ".d")
     if os.path.exists(journal):

@@ -10,7 +10,7 @@
 namespace cartwheel::chaos {
 namespace {
 
-constexpr size_t kMaxQueuedBytes = 256 << 10;  // of one way; past that its source is not read
+constexpr size_t kMaxQueuedBytes = 256 << 10;  // per way; above it, the proxy stops reading
 
 bool Names(int wanted, int number) { return wanted == kAnyNode || wanted == number; }
 
@@ -46,7 +46,7 @@ void Proxy::Heal(int from, int to) {
     if (Names(to, i)) half_open[static_cast<size_t>(i)] = false;
   }
   for (const auto& link : links) {
-    // A stream with a hole in it is no use, and who was only accepted for must dial again.
+    // A stream that lost bytes is useless. The dialler of a half-open link must dial again.
     const bool broken = link->swallowed() ? link->Between(from, to) : !link->connected();
     if (broken) link->Reset();
   }
@@ -107,7 +107,7 @@ void Link::Reset() {
   };
   for (End& end : ends_) {
     uv_close(reinterpret_cast<uv_handle_t*>(&end.timer), closed);
-    // Refused where the descriptor was never opened.
+    // libuv refuses the reset if the descriptor was never opened.
     if (uv_tcp_close_reset(&end.tcp, closed) != 0) {
       uv_close(reinterpret_cast<uv_handle_t*>(&end.tcp), closed);
     }

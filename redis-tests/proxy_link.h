@@ -1,7 +1,7 @@
-// Proxy and Link: what fault_proxy does with bytes. A link is one accepted connection and the one
-// dialled for it; what it does to the bytes of each of its two ways is the rule for (from, to),
-// where one of the two is the node that listens behind the port and the other is known once its
-// hello has passed. One thread, one uv loop.
+// Proxy and Link: they forward the bytes for fault_proxy, in one thread with one uv loop. A link is
+// an accepted connection and the connection that the proxy dialled for it. Each of its two ways
+// follows the rule for (from, to). One end is the node that listens behind the port. The other end
+// is known once its hello has passed.
 #pragma once
 
 #include <uv.h>
@@ -22,7 +22,7 @@ namespace cartwheel::chaos {
 
 inline constexpr int kAnyNode = -1;
 
-// What happens to bytes on one way.
+// The faults that apply to the bytes of one way.
 struct Rule {
   int64_t delay_us = 0;
   int64_t bytes_per_second = 0;  // 0: no bound
@@ -32,11 +32,11 @@ struct Rule {
 
 class Link;
 
-// What all links share.
+// The state that all links share.
 struct Proxy {
   Proxy(uv_loop_t* the_loop, size_t nodes);
 
-  // The number of who is not known yet.
+  // The number that stands for a dialler which is not known yet.
   int stranger() const { return static_cast<int>(ids.size()); }
   int NumberOf(NodeId id) const;
   int64_t now_us() const { return static_cast<int64_t>(uv_now(loop)) * 1000; }
@@ -57,7 +57,7 @@ class Link {
   Link(Proxy* proxy, int target);
 
   void Accept(uv_stream_t* listener, int bus_port);
-  // The rules, or what is known of the dialler, changed.
+  // Call it after the rules have changed, or the dialler has become known.
   void Apply();
   void Reset();
 

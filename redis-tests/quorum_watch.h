@@ -1,11 +1,14 @@
-// QuorumWatch: what the nodes' counters say about which operations kept the promise of R + W > N,
-// that a read meets every write acknowledged before. It holds where both quorums were of the key's
-// N; a fallback that takes part in either may break it, and no reply tells. But the node that
-// carried the operation out counts it in DYN.STATUS: while sloppy-reads and sloppy-writes stand
-// still there, none of its operations was one. And once every node has shown no hints after a write
-// was acknowledged, W of the N hold it however it began.
+// QuorumWatch: finds out from the nodes' counters which operations kept the promise of R + W > N.
+// The promise is that a read meets every write acknowledged before it. It holds if both quorums
+// consisted of the key's N replicas. A fallback in either quorum may break it, and no reply shows
+// that.
 //
-// Polls come in from one thread for each node; what they mean is asked by others.
+// But the coordinator counts such operations in DYN.STATUS. While its sloppy-reads and
+// sloppy-writes stay the same, none of its operations used a fallback. Also, every node may show no
+// hints at some time after a write was acknowledged. From then on W replicas hold that write,
+// however it began.
+//
+// One thread for each node adds the polls. Other threads ask for the conclusions.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +24,7 @@ namespace cartwheel::chaos {
 struct StatusPoll {
   int64_t began_us = 0;
   int64_t ended_us = 0;
-  uint64_t connection = 0;  // another one: the node may be another process
+  uint64_t connection = 0;  // if it changes, the node may be another process
   uint64_t sloppy_reads = 0;
   uint64_t sloppy_writes = 0;
   uint64_t hints_pending = 0;
@@ -33,9 +36,10 @@ class QuorumWatch {
 
   void Add(size_t node, const StatusPoll& poll);
 
-  // From when on no node keeps a hint that was there at `us`; nothing when that is not known yet.
+  // Returns the time from which no node keeps a hint that existed at `us`. Returns nothing if that
+  // is not known yet.
   std::optional<int64_t> DrainedAfter(int64_t us) const;
-  // Sets what the checker wants to know of each read and write.
+  // Sets the facts about quorums that the checker needs in each read and write.
   void Judge(KeyHistory* history) const;
 
  private:

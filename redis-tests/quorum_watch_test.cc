@@ -1,4 +1,4 @@
-// What polls of two nodes' counters prove of the operations between them.
+// Tests the conclusions that QuorumWatch draws from polls of two nodes' counters.
 #include "redis-tests/quorum_watch.h"
 
 #include <gtest/gtest.h>

@@ -1,11 +1,16 @@
 #!/usr/bin/python3
-"""How a node catches up: clients write at a fixed rate over a set of keys, one node is killed, is
-away for a while and is started again, the load going on. Measures how long after its start it
-agrees with its peers (they keep no more hints for it, and DYN.REPAIR finds nothing to repair) and
-how many bytes hints and anti-entropy took for that, against the keys and objects that differed. Then
-every key written in its absence is read from it alone. The exit status is 1 when it took too long or
-too much. Before that it measures SCAN under the same load: in a database that stays together all keys
-share a slot.
+"""Measures how a node catches up after an absence.
+
+Clients write at a fixed rate over a set of keys. First the program measures SCAN under this load,
+because all keys share a slot in a database that stays together. Then it kills one node, waits, and
+starts the node again. The load goes on.
+
+The program measures the time from the node's start until it agrees with its peers. They agree when
+the peers keep no hints for it, and DYN.REPAIR finds nothing to repair. The program compares the
+bytes that hints and anti-entropy sent with the keys and objects that differed. Then it reads from
+that node alone every key that was written in its absence.
+
+If the recovery took too long or sent too much, the exit status is 1.
 
     redis-tests/recovery.py [--nodes 5] [--keys 100000] [--rate 2000] [--away 30]
                             [--db 0] [--value-bytes 1024]
@@ -21,11 +26,11 @@ import time
 from cluster import Cluster, ReplyError, pairs
 
 VALUE_BYTES = 1024
-VERSION_BYTES = 41  # what an object has besides its value, at least: a context, a dot, a time
+VERSION_BYTES = 41  # an object's least overhead: a context, a dot, a time
 BATCH = 20
 SCANS = 1000
 AGREE_SECONDS = 10
-# Nobody asks for a repair before: what the nodes do of themselves is to be measured.
+# The program asks for no repair during this time, so that it measures the nodes' own work.
 UNDISTURBED_SECONDS = 3
 MOST_TIMES_THE_DIFFERENCE = 2
 COUNTERS = ("hints-bytes-sent", "anti-entropy-bytes-sent", "anti-entropy-keys-repaired",
@@ -39,8 +44,8 @@ def connect(node, db, timeout=20):
 
 
 class Writer:
-    """One thread that writes through one node. `last` is the number that each of its keys was last
-    acknowledged with; a key has one writer, so that what stays is known."""
+    """One thread that writes through one node. `last` has the last acknowledged number of each of
+    its keys. A key has only one writer, so its final value is known."""
 
     def __init__(self, node, db, value_bytes, keys, rate, chance):
         self.node = node
@@ -57,7 +62,7 @@ class Writer:
         self.thread = threading.Thread(target=self.work)
 
     def fill(self):
-        """Every key once, as fast as it goes."""
+        """Writes every key once, as fast as possible."""
         with connect(self.node, self.db) as connection:
             for first in range(0, len(self.keys), 200):
                 self.write(connection, self.keys[first:first + 200])
@@ -100,7 +105,7 @@ class Recovery:
         self.nodes = cluster.nodes
 
     def counters(self):
-        """Of the others: the victim's begin anew."""
+        """Sums the counters of all nodes. The victim's counters begin at 0 after its restart."""
         sums = dict.fromkeys(COUNTERS, 0)
         for node in self.nodes:
             with node.connect() as connection:
@@ -117,7 +122,7 @@ class Recovery:
             thread.join()
 
     def measure(self, away):
-        """The figures."""
+        """Runs the experiment and returns its figures."""
         for writer in self.writers:
             writer.thread.start()
         time.sleep(1)
@@ -156,14 +161,14 @@ class Recovery:
             "serves-after": serves,
             "drained-after": drained,
             "agreed-after": agreed,
-            # What a comparison is answered with counts as read repair.
+            # The nodes count the answer to a comparison as a read repair.
             "bytes": sent["hints-bytes-sent"] + sent["anti-entropy-bytes-sent"] +
                      sent["read-repairs"] * self.value_bytes,
             **sent,
         }
 
     def time_scans(self):
-        """SCANs of ten keys, one after the other, in ms."""
+        """Returns the times in ms of consecutive SCANs of ten keys."""
         times = []
         cursor = b"0"
         with connect(self.others[0], self.db) as connection:
@@ -189,14 +194,15 @@ class Recovery:
                 for key, number in list(writer.last.items()) if then.get(key) != number]
 
     def copies_of_victim(self, missed):
-        """Of these keys, those that the victim replicates."""
+        """Returns the entries of `missed` whose keys the victim replicates."""
         with connect(self.victim, self.db) as connection:
             identity = connection.call("CLUSTER", "MYID")
             lists = self.ask_all(connection, [("DYN.PREFLIST", key) for key, _ in missed])
         return [pair for pair, nodes in zip(missed, lists) if identity in (n[0] for n in nodes)]
 
     def keys_of_victim(self):
-        """About; all of a thousand share its slots, or are spread as the others are."""
+        """Estimates the victim's keys from a sample of a thousand, which is spread like the
+        rest."""
         sample = [(key, 0) for key in self.writers[0].keys[:1000]]
         keys = sum(len(writer.keys) for writer in self.writers)
         return keys * len(self.copies_of_victim(sample)) // len(sample)
@@ -226,7 +232,7 @@ class Recovery:
 
 
 def run(nodes, keys, rate, away, db=0, value_bytes=VALUE_BYTES):
-    """(figures, what is wrong with them)"""
+    """Returns (figures, complaints about them)."""
     with Cluster(nodes) as cluster:
         recovery = Recovery(cluster, keys, rate, db, value_bytes)
         recovery.fill()

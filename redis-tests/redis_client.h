@@ -1,5 +1,5 @@
-// RedisClient: one hiredis connection to a node as the chaos clients use it: made when first needed
-// and again after a failure, and replies as values. Used by one thread at a time.
+// RedisClient: one hiredis connection from a chaos client to a node. It connects at the first use,
+// and again after a failure. It returns replies as values. Only one thread may use it at a time.
 #pragma once
 
 #include <hiredis/hiredis.h>
@@ -22,11 +22,11 @@ class RedisClient {
  public:
   RedisClient(int port, int64_t timeout_ms) : port_(port), timeout_ms_(timeout_ms) {}
 
-  // False when the node takes no connection: nothing was sent then.
+  // Returns false if the node accepts no connection. Nothing was sent then.
   bool Connect();
-  // nullptr when no answer came; the connection is given up then.
+  // If no answer came, closes the connection and returns nullptr.
   Reply Call(const Words& words);
-  // The replies to all of them, in order; empty when one did not come.
+  // Returns the replies in order. If one is missing, returns none.
   std::vector<Reply> Pipeline(std::span<const Words> commands);
 
  private:

@@ -1,22 +1,24 @@
 #!/usr/bin/python3
-"""Redis 7.0.15's own test suite, black box, against a ring of three Cartwheel nodes: a harness
-process and a fresh ring for each unit. The suite works in database 9, whose keys share a slot.
+"""Runs Redis 7.0.15's own test suite, as a black box, against a ring of three Cartwheel nodes.
+
+Each unit gets a harness process and a fresh ring. The suite works in database 9, whose keys share a
+slot.
 
     redis_suite.py [UNIT]...          default: all; a unit is named as in the table, e.g. `string`
                    --quick            without the tests that take most of the time
                    --baseline         on redis-server instead
-                   --check-reasons    the skip file instead: a test that is left out since it needs,
-                                      say, lists, must fail on a redis-server without them
+                   --check-reasons    checks the skip file instead: if a skipped test needs, say,
+                                      lists, it must fail on a redis-server without them
                    --skip FILE        default: redis_suite.skip beside this
                    --jobs N           units run at a time; default 1
                    --write DOCUMENT   puts the table into it, after a run of all units
                    --logs DIRECTORY   default: logs in the cache (suite_sources.py)
 
-Which tests redis-server passes is found out once and kept in the cache. A test of those that was
-neither left out nor passed counts as failed, also when it never ran.
+The program finds out once which tests redis-server passes, and caches that list. If such a test is
+neither skipped nor passed, it counts as failed, even if it never ran.
 
-The exit status is 1 when a test failed, 2 when the skip file is wrong, 77 when
-the suite could not be had."""
+The exit status is 1 if a test failed, and 2 if the skip file is wrong. It is 77 if the suite is not
+available."""
 
 import argparse
 import collections
@@ -34,8 +36,8 @@ from cluster import BINARY, Cluster, RedisServer
 Unit = collections.namedtuple("Unit", "name path without at_home", defaults=[None, False])
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-# All units of which redis-server passes a test. `without` is why none of a unit's tests are tried:
-# a reason as in the skip file. `at_home`: its tests set options of the node that writes their keys.
+# All units in which redis-server passes a test. `without` skips a whole unit, with a reason as in
+# the skip file. `at_home` marks a unit whose tests set options at the home of their keys.
 UNITS = [
     Unit("string", "unit/type/string"),
     Unit("incr", "unit/type/incr"),
@@ -72,7 +74,7 @@ UNITS = [
     Unit("functions", "unit/functions"),
     Unit("tracking", "unit/tracking"),
 ]
-# Run although it is left out of the count: the next test needs the key that it moves.
+# This test runs but does not count. The next test needs the key that it moves.
 RUN_ANYWAY = {"MOVE basic usage"}
 # These take most of their units' time: --quick leaves them out.
 SLOW = [
@@ -96,8 +98,8 @@ SLOW = [
     "EVAL does not leak in the Lua stack",
 ]
 
-# The commands that a redis-server must do without to be without a thing: those of the ACL
-# categories, and these. FUNCTION FLUSH stays, with which the harness begins.
+# To take a feature from a redis-server, we disable these ACL categories and these commands.
+# FUNCTION FLUSH stays, because the harness begins with it.
 WITHOUT = {
     "RDB": ([], ["save", "bgsave"]),
     "replication": ([], ["sync", "psync", "replicaof", "slaveof", "failover"]),
@@ -110,14 +112,14 @@ END = "<!-- end of the table -->"
 
 
 class Row:
-    """What became of a unit's tests."""
+    """The results of a unit's tests."""
 
     def __init__(self, unit, baseline, skips, outcome):
         self.unit = unit
         self.total = sum(baseline.values())
         self.skipped = collections.Counter()
         self.passed = 0
-        self.failed = []  # (test, what was said)
+        self.failed = []  # (test, failure message)
         self.early = outcome.early
         self.seconds = outcome.seconds
         for name, times in baseline.items():
@@ -138,7 +140,7 @@ class Row:
 
 
 def home_of(ring):
-    """The node that writes the keys of the database in which the suite works."""
+    """Returns the home of the database in which the suite works."""
     with ring.nodes[0].connect() as connection:
         connection.call("SELECT", 9)
         port = connection.call("DYN.PREFLIST", "key")[0][2]
@@ -146,14 +148,14 @@ def home_of(ring):
 
 
 def ring_options():
-    """Options for the ring that this build of Cartwheel has, as the suite's redis-server has."""
+    """Returns the options of the suite's redis-server that this build of Cartwheel has too."""
     text = subprocess.run([BINARY, "--help"], capture_output=True, text=True, check=True).stdout
     return {"enable_debug_command": "yes"} if "--enable-debug-command" in text else {}
 
 
 class Suite:
-    """The suite's sources, the logs, and what redis-server passes. `slow` are tests that are not run
-    at all."""
+    """The suite's sources, the logs, and the tests that redis-server passes. The tests in `slow` do
+    not run at all."""
 
     def __init__(self, source, logs, skips, slow=()):
         self.source = source
@@ -174,7 +176,7 @@ class Suite:
                                           **choice)
 
     def baseline(self, unit):
-        """How often redis-server passes each test of the unit; found out once."""
+        """Returns how often redis-server passes each test of the unit. Caches the result."""
         path = os.path.join(self.source, "passed-quick" if self.slow else "passed",
                             unit.name + ".json")
         if os.path.exists(path):
@@ -193,13 +195,14 @@ class Suite:
         return collections.Counter(tests)
 
     def skips_of(self, unit):
-        """{test: reason} of those that are not tried."""
+        """Returns {test: reason} for the skipped tests."""
         if unit.without:
             return dict.fromkeys(self.baseline(unit), unit.without)
         return self.skips.get(unit.path, {})
 
     def on_ring(self, unit):
-        """The Outcome of a run through one node of a fresh ring: not always the same one."""
+        """Runs the unit through one node of a fresh ring, and returns the Outcome. The node
+        varies."""
         if unit.without:
             return suite_harness.Outcome()
         skips = self.slow | set(self.skips_of(unit)) - RUN_ANYWAY
@@ -213,8 +216,8 @@ class Suite:
         return outcome
 
     def rows(self, units, jobs):
-        """Runs the units, so many at a time, and says what became of them."""
-        # This one takes as long as many others together: it does not stand at the end of the queue.
+        """Runs the units, `jobs` at a time, and reports their results."""
+        # This unit takes as long as many others together, so it starts first.
         queue = sorted(units, key=lambda unit: unit.name != "hyperloglog")
         with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
             outcomes = {unit: pool.submit(self.on_ring, unit) for unit in queue}
@@ -228,14 +231,15 @@ class Suite:
                 for name in self.skips.get(unit.path, {}) if name not in self.baseline(unit)]
 
     def wrong_reasons(self, unit):
-        """Tests of the unit that pass without what they are said to need."""
+        """Lists the unit's skipped tests that pass without the feature that they supposedly
+        need."""
         skips = {name: reason.split(", ") for name, reason in
                  self.skips.get(unit.path, {}).items()
                  if not reason.startswith(suite_harness.DIFFERENCE)}
         baseline = self.baseline(unit)
         if not skips:
             return []
-        # A test that fails may leave a mess for the next, so run those alone that can be.
+        # A failed test may leave a mess for the next. So run alone the tests that can run alone.
         outcome = self.on_redis(unit, "with all", only=skips)
         alone = {name for name in skips if outcome.passed[name] == baseline[name]}
         wrong = []
@@ -251,7 +255,7 @@ class Suite:
 
 
 def without(thing):
-    """The options of a redis-server that has not the thing's commands."""
+    """Returns the options for a redis-server without the commands of `thing`."""
     categories, commands = WITHOUT[thing]
     with RedisServer() as server, server.connect() as connection:
         for category in categories:
@@ -264,8 +268,8 @@ def without(thing):
 
 
 def said(detail):
-    """A failure in a line. Of an error that is no failed assertion the harness cuts ten characters
-    off, and repeats it in full."""
+    """Returns a failure as one line. If an error is no failed assertion, the harness prints it
+    twice: without its first ten characters, then in full."""
     lines = detail.strip().splitlines() or [""]
     full = len(lines) > 1 and lines[1].endswith(lines[0]) and lines[1]
     return "".join(c if c.isprintable() else "?" for c in (full or lines[0])[:150])
@@ -299,7 +303,7 @@ def print_rows(rows):
 
 
 def markdown(rows):
-    """The table for the document, and the sum of it."""
+    """Returns the table for the document, with its total."""
     lines = ["Cartwheel passes **%d of the %s tests** that redis-server passes." %
              (sum(row.passed for row in rows), format(sum(row.total for row in rows), ",")),
              "",

@@ -29,7 +29,7 @@ std::optional<Dot> ParseDot(std::string_view text) {
   return dot;
 }
 
-// One map of DYN.SIBLINGS: in RESP2 names and values in turn.
+// Parses one map of DYN.SIBLINGS. In RESP2, names and values alternate.
 std::optional<SeenSibling> ParseSibling(const redisReply& reply) {
   SeenSibling sibling;
   std::optional<Dot> dot;

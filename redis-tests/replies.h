@@ -1,4 +1,4 @@
-// What DYN.GET, DYN.SIBLINGS and DYN.STATUS answer, as the chaos checker takes it.
+// Parses the replies of DYN.GET, DYN.SIBLINGS and DYN.STATUS for the chaos checker.
 #pragma once
 
 #include <hiredis/hiredis.h>
@@ -18,10 +18,10 @@ struct Versions {
   std::vector<std::string> values;
 };
 
-// Nothing when the reply is not of that form, or its token has no context in it.
+// These return nothing if the reply has another form, or if its token holds no context.
 std::optional<Versions> ParseVersions(const redisReply& reply);
 std::optional<std::vector<SeenSibling>> ParseSiblings(const redisReply& reply);
-// The counters of the poll; false when the reply has them not.
+// Sets the counters of `poll`. Returns false if the reply lacks them.
 bool ParseStatus(const redisReply& reply, StatusPoll* poll);
 
 }  // namespace cartwheel::chaos

@@ -1,25 +1,26 @@
-"""A load on a ring that changes: threads that write and read through all nodes and know what they
-were told. Each has counters of its own, which it SETs to rising numbers, and adds to carts that it
-shares with the others: DYN.GET, the union of the siblings and one thing more, DYN.PUT with the
-context. What was acknowledged must be there whatever became of the ring meanwhile."""
+"""A load on a changing ring: threads write and read through all nodes, and remember the replies.
+
+Each thread SETs its own counters to rising numbers. It also adds to carts that all threads share.
+For that it reads with DYN.GET, unites the siblings, adds one thing, and sends DYN.PUT with the
+context. Every acknowledged write must survive any change of the ring."""
 
 import random
 import threading
 
 from cluster import ReplyError
 
-COUNTERS = 40  # of each thread
-CARTS = 30     # of all
+COUNTERS = 40  # for each thread
+CARTS = 30     # shared by all threads
 
 
 def things(values):
-    """What is in a cart, all siblings together."""
+    """Returns the union of a cart's siblings."""
     return {thing for value in values for thing in value.split()}
 
 
 class RingLoad:
-    """A context manager. Errors are in `failures`, but for those on connections to nodes that
-    `excuse` named: such a node is left alone from then on, and what it was asked is unknown."""
+    """A context manager. It collects errors in `failures`, except errors from nodes passed to
+    `excuse`. The load no longer uses such a node, and its open commands have unknown outcomes."""
 
     def __init__(self, nodes, threads=6):
         self.nodes = list(nodes)
@@ -51,7 +52,8 @@ class RingLoad:
         self.nodes = [other for other in self.nodes if other is not node]
 
     def let_go(self, node):
-        """It is told to leave: it serves until its process ends, and may only hang up then."""
+        """Marks a node as leaving. It must serve until its process ends, and may hang up only
+        then."""
         self.leaving.add(node)
 
     def add(self, node):
@@ -105,7 +107,7 @@ class RingLoad:
             self.carts[cart].add(thing)
 
     def lost(self, connection):
-        """What was acknowledged and is not there at R = 1 for who asks this node, in lines."""
+        """Returns a line for each key that lacks acknowledged writes when read here with R = 1."""
         lines = []
         for key, (acknowledged, tried) in sorted(self.counters.items()):
             values = connection.call("DYN.GET", key, "R", "1")[1]

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
-"""Programs that people run on top of Redis, each with its real job, on a ring of three. When half of
-the jobs are done, the node with the jobs' slot is killed, and started again. docs/applications.md has their settings."""
+"""Runs programs that people use on top of Redis, each with its real job, on a ring of three.
+
+When half of the jobs are done, the test kills the home of their slot and starts it again.
+docs/applications.md has the programs' settings."""
 
 import json
 import os
@@ -47,7 +49,8 @@ class Applications(unittest.TestCase):
         return process, log
 
     def supervise(self, *command, **environment):
-        """Starts a worker, and again whenever it ends. Some end at their first error reply."""
+        """Starts a worker, and restarts it whenever it ends. Some end at their first error
+        reply."""
         self.start_worker = lambda: self.start(*command, **environment)[0]
         self.worker = self.start_worker()
 
@@ -68,13 +71,13 @@ class Applications(unittest.TestCase):
             time.sleep(0.02)
 
     def finish(self, client):
-        """What the client says at its end."""
+        """Waits for the client's final report, and returns it."""
         line = self.line_of(client, "{")
         print(self.id(), line)
         return json.loads(line)
 
     def finish_without_home(self, client):
-        """The same, while the jobs' home dies and comes back."""
+        """Like `finish`, but kills and restarts the jobs' home meanwhile."""
         self.line_of(client, "half")
         self.home.kill()
         time.sleep(2)

@@ -1,4 +1,4 @@
-"""Commands run against redis-server and against Cartwheel, whose replies must be the same bytes."""
+"""Runs commands against redis-server and Cartwheel. The replies must be the same bytes."""
 
 import re
 import shlex
@@ -14,7 +14,7 @@ def words_of(line):
 
 
 def commands_of(table):
-    """One command a line; blank lines and lines that begin with # are none."""
+    """Parses one command a line. Skips blank lines and lines that begin with #."""
     return [words_of(line) for line in table.splitlines()
             if line.strip() and not line.startswith("#")]
 
@@ -36,9 +36,9 @@ def is_same(command, expected, got):
 
 
 def differences(theirs, ours, commands, others=(), compared=lambda reply: reply):
-    """A text for each command whose replies differ. Both connections begin with an empty server.
-    `others`: connections to further nodes of ours, which are configured alike. `compared` takes what
-    is to be the same out of a reply."""
+    """Returns a text for each command whose replies differ. Empties both servers first. `others`
+    are connections to further Cartwheel nodes, which are configured alike. `compared` extracts the
+    part of a reply that must be the same."""
     theirs.call("FLUSHALL")
     ours.call("FLUSHALL")
     found = []

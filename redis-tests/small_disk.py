@@ -19,7 +19,7 @@ class SmallDisk:
             raise PermissionError(done.stderr.strip())
 
     def fill(self):
-        """From now on others take all room, also what becomes free later."""
+        """Takes all free room from now on, including room that becomes free later."""
         self.filling = threading.Event()
         threading.Thread(target=self._keep_full, args=(self.filling,), daemon=True).start()
         while not self.is_full():

@@ -126,7 +126,7 @@ void RepliesComeInOrderAndSoDoWrites(const std::vector<Connection>& nodes) {
     const std::string number = std::to_string(i);
     Append(node, {"SET", "smoke:same", number});  // one key: order of effects
     Append(node, {"GET", "smoke:same"});
-    Append(node, {"ECHO", number});  // answered at once, yet not before those above
+    Append(node, {"ECHO", number});  // answered at once, but after the commands above
     Append(node, {"SET", "smoke:" + number, number});
   }
   bool in_order = true;

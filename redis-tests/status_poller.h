@@ -1,5 +1,5 @@
-// StatusPoller: asks every node for DYN.STATUS all the while, each in a thread of its own, and
-// tells a QuorumWatch.
+// StatusPoller: keeps asking every node for DYN.STATUS, with one thread for each node. It passes
+// the answers to a QuorumWatch.
 #pragma once
 
 #include <atomic>

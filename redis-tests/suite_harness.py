@@ -1,7 +1,7 @@
-"""Runs one unit of Redis's Tcl suite against a server that listens, and reads what it printed. A
-harness process for each unit: one that hangs or dies takes no other with it.
+"""Runs one unit of Redis's Tcl suite against a running server, and parses the output. Each unit has
+its own harness process, so a hang or a crash affects no other unit.
 
-And the skip file: which tests are left out, and why."""
+This module also reads the skip file, which lists the skipped tests and the reasons."""
 
 import collections
 import os
@@ -12,7 +12,7 @@ import signal
 import subprocess
 import time
 
-# Which tests run: not those that need replicas' streams, RDB files or Redis's memory limit.
+# These flags leave out the tests that need replicas' streams, RDB files or Redis's memory limit.
 FLAGS = ["--ignore-encoding", "--ignore-digest", "--no-latency", "--tags",
          "-slow -needs:repl -needs:debug -needs:save -needs:config-maxmemory"]
 # Seconds without progress until the harness gives up. The unit `sort` writes 30,000 times between
@@ -23,25 +23,25 @@ COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 MARK = re.compile(r"^\[(ok|err|skip|ignore|exception|TIMEOUT|ready|testing|\d+/\d+ done)\]: ?(.*)$")
 TOOK = re.compile(r" \(\d+ ms\)$")
 
-# A reason is one of these, or several, separated by commas; a "difference" says which.
+# A reason is one or more of these, separated by commas. A "difference" describes itself.
 REASONS = ("RDB", "replication")
 DIFFERENCE = "difference: "
 
 
 class Outcome:
-    """What one run of a unit did: how often each test passed, how it failed, and whether tests
-    were lost since the unit's own code, between tests, raised an error."""
+    """The result of one run of a unit: how often each test passed, and how it failed. It also says
+    whether tests were lost because the unit's own code raised an error between tests."""
 
     def __init__(self):
         self.passed = collections.Counter()
-        self.failed = {}  # name: what the harness said, once for each time
+        self.failed = {}  # name: the harness's message for each failure
         self.skipped = collections.Counter()
         self.ignored = 0  # by a tag
         self.early = []  # errors outside tests
         self.seconds = 0.0
 
     def names(self):
-        """Of all tests that ran, with how often."""
+        """Returns how often each test ran."""
         ran = collections.Counter(self.passed)
         for name, details in self.failed.items():
             ran[name] += len(details)
@@ -49,7 +49,7 @@ class Outcome:
 
 
 def parse(path, text):
-    """The Outcome in a harness's output about the unit of that path."""
+    """Returns the Outcome of the unit at `path`, from the harness's output."""
     outcome = Outcome()
     finished = False
     entries = []
@@ -95,7 +95,7 @@ def run_unit(source, unit, port, log_path, skip=(), only=()):
         command += ["--only", name]
     start = time.monotonic()
     with open(log_path, "wb") as log:
-        # A session of its own: what the harness leaves behind ends with it.
+        # The harness gets its own session, so its remaining processes end with it.
         harness = subprocess.Popen(command, cwd=source, stdout=log, stderr=subprocess.STDOUT,
                                    stdin=subprocess.DEVNULL, start_new_session=True,
                                    env=dict(os.environ, LC_ALL="C.UTF-8"))
@@ -116,7 +116,7 @@ def run_unit(source, unit, port, log_path, skip=(), only=()):
 
 
 class SkipFileError(Exception):
-    """A line that is not right."""
+    """The skip file has a wrong line."""
 
 
 def read_skips(path):
@@ -145,10 +145,10 @@ def read_skips(path):
 
 
 def kind(reason):
-    """What a skipped test is counted under: the first thing it needs, or "difference"."""
+    """Returns the category of a skipped test: the first feature that it needs, or "difference"."""
     return "difference" if reason.startswith(DIFFERENCE) else reason.split(", ")[0]
 
 
 def missing_tools():
-    """What is not installed of what the harness needs."""
+    """Returns the tools that the harness needs and this machine lacks."""
     return [tool for tool in ("tclsh", "redis-server") if shutil.which(tool) is None]

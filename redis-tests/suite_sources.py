@@ -1,6 +1,7 @@
-"""The sources of Redis 7.0.15, for its test suite: fetched once with `apt-get source` into a cache
-outside this repository. apt works on lists and a configuration of its own there, so that nothing
-under /etc or /var changes and no root is needed.
+"""Fetches the sources of Redis 7.0.15, for its test suite.
+
+`apt-get source` downloads them once, into a cache outside this repository. apt uses its own lists
+and configuration there. So nothing under /etc or /var changes, and no root is needed.
 
 REDIS_SUITE_DIR names the cache (default: cartwheel/redis-suite in the user's cache directory)."""
 
@@ -17,7 +18,7 @@ KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 
 
 class SourcesMissing(Exception):
-    """Why there are none."""
+    """The sources are not available. The message says why."""
 
 
 def cache_directory():
@@ -31,7 +32,7 @@ def entry(uris, suites):
 
 
 def source_entries():
-    """This machine's Debian mirrors as deb-src entries, those of other vendors left out."""
+    """Returns this machine's Debian mirrors as deb-src entries. Skips other vendors' mirrors."""
     lines = []  # each of the old form: deb [options] URI suite component...
     for path in ["/etc/apt/sources.list", *glob.glob("/etc/apt/sources.list.d/*.list")]:
         if os.path.exists(path):
@@ -81,8 +82,8 @@ def unpack(cache, log):
 
 
 def leave_out_list_sizes(source):
-    """Cartwheel has no options for how Redis packs lists. The tests of lists set them, but what they
-    expect is the same with any value."""
+    """Cartwheel has no options for how Redis packs lists. The tests of lists set them, but expect
+    the same results with any value."""
     option = re.compile(r"list-(max-ziplist-size|compress-depth)")
     for name in ("type/list", "type/list-2", "type/list-3", "sort"):
         path = os.path.join(source, "tests", "unit", name + ".tcl")
@@ -95,7 +96,7 @@ def leave_out_list_sizes(source):
 
 
 def fetch():
-    """The directory of the unpacked sources; at the first call they are downloaded."""
+    """Returns the directory of the unpacked sources. The first call downloads them."""
     cache = os.path.abspath(cache_directory())
     source = os.path.join(cache, "src")
     suite = os.path.join(source, "tests", "test_helper.tcl")

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""What clients without the password cost a node that has one: little memory, little time, no slots
-for long. And how many passwords they can try."""
+"""Clients without the password must cost a node little memory and little time. They must not hold
+client slots for long. The tests also count how many passwords they can try."""
 
 import socket
 import threading
@@ -14,7 +14,7 @@ NONSENSE = 4000 * encoded("x")  # each is answered with six times its bytes
 
 
 def queued(port):
-    """Bytes that the kernel keeps for connections of that local port: received, and sent."""
+    """Returns the bytes (received, sent) that the kernel keeps for this port's connections."""
     with open("/proc/net/tcp", encoding="ascii") as table:
         rows = [line.split() for line in table.readlines()[1:]]
     own = [row[4].split(":") for row in rows if row[1].endswith(":%04X" % port) and row[3] == "01"]
@@ -41,7 +41,8 @@ class Strangers(unittest.TestCase):
         return pairs(self.owner.call("DYN.STATUS"))[name]
 
     def memory_of_clients(self):
-        """Of each but the owner: what the node holds of its input and output."""
+        """Returns the bytes of input and output that the node holds for each client but the
+        owner."""
         lines = [dict(word.split("=", 1) for word in line.split())
                  for line in self.owner.call("CLIENT", "LIST").decode().splitlines()]
         own = str(self.owner.call("CLIENT", "ID"))
@@ -66,7 +67,7 @@ class Strangers(unittest.TestCase):
             sum(held), received, sent))
         self.assertEqual(len(held), 50)
         self.assertLessEqual(max(held), 64 << 10)
-        # The kernel takes one window before it hears that this is a stranger.
+        # The kernel accepts one window before it learns that the client is a stranger.
         self.assertLess(received + sent, 50 * (128 << 10))
 
     def test_who_authenticates_gets_large_buffers_again(self):
@@ -106,7 +107,7 @@ class Strangers(unittest.TestCase):
         for guest in (self.owner, *guests, guest):
             self.assertEqual(guest.call("PING"), "PONG")
         self.assertEqual(int(self.owner.call("CLIENT", "LIST").count(b"\n")), 20)
-        # Among clients who have it nobody gives way.
+        # The node never drops an authenticated client to make room.
         guests = self.connections(13)
         for guest in guests:
             self.assertEqual(guest.call("AUTH", PASSWORD), "OK")
@@ -118,7 +119,7 @@ class Strangers(unittest.TestCase):
             answers.append(str(connection.ask("AUTH", make_guess())))
 
     def attack(self, seconds, clients, make_guess, meanwhile):
-        """The answers that so many clients get who all guess at once."""
+        """Lets the clients guess passwords all at once, and returns their answers."""
         answers = []
         until = time.monotonic() + seconds
         threads = [threading.Thread(target=self.guess, args=(client, until, answers, make_guess))
@@ -150,7 +151,7 @@ class Strangers(unittest.TestCase):
         self.assertEqual(read, self.status("wrong-passwords"))
         self.assertLessEqual(read, 8 + 4 * seconds + 1)
         self.assertLess(len(answers), 40 * seconds)
-        # In a moment an honest client of the same address is let in.
+        # The node soon admits an honest client from the same address.
         late, = self.connections(1)
         begun = time.monotonic()
         self.assertEqual(late.call("AUTH", PASSWORD), "OK")

@@ -1,16 +1,15 @@
-"""A bank in db 1, where all keys share a slot: clients move money between accounts through all
-nodes, by MULTI alone and with WATCH, while nodes are killed and stopped.
+"""A bank in db 1, where all keys share a slot. Clients move money between accounts through all
+nodes, by MULTI alone and with WATCH. Meanwhile the test kills and stops nodes.
 
-An audit follows each fault. Each account must hold exactly what the acknowledged transfers have
-moved, and perhaps what the transfers in doubt have. Whoever has read all accounts in one
-transaction must have seen the same total.
+An audit follows each fault. Each account must reflect exactly the acknowledged transfers, and
+perhaps the transfers in doubt. Every transaction that reads all accounts must see the same total.
 
 One case changes the total: the slot has two homes. The first stops after it has run a transfer, and
 before it has sent it. If the next home SETs one of the two accounts, only the other half of the
 transfer survives. So a transfer is in doubt if its outcome is unknown, or if its answer took long
 enough for a second home. The test counts how often the total changes.
 
-BANK_SECONDS: how long (default: 20). `make soak` runs it for ten minutes."""
+BANK_SECONDS sets the length of the run (default: 20). `make soak` runs it for ten minutes."""
 
 import collections
 import contextlib
@@ -31,7 +30,7 @@ SECONDS = float(os.environ.get("BANK_SECONDS", "20"))
 
 
 def sums_of(amounts):
-    """The sum of each choice among the amounts."""
+    """Returns the sum of each subset of the amounts."""
     sums = {0}
     for amount in amounts:
         sums |= {before + amount for before in sums}
@@ -169,7 +168,7 @@ class Bank(unittest.TestCase):
         ring.wait_ready()
 
     def audit(self, clients):
-        """Compares the accounts with what the clients were told. The clients must rest."""
+        """Compares the accounts with the clients' replies. The clients must be idle."""
         found = None
         for _ in range(10):
             clients[0].connection.close()

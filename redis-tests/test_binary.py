@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""How a node is protected against mistakes with memory: what the ELF headers and symbols of its
-binary show, and that it does not like to run as root."""
+"""Tests a node's protection against memory errors, as its ELF headers and symbols show it. Also
+tests that a node warns if it runs as root."""
 
 import os
 import subprocess
@@ -18,7 +18,7 @@ def readelf(*flags):
 class Protection(unittest.TestCase):
 
     def show(self, text, *words):
-        """The first line with all the words, which must be there."""
+        """Prints the first line that has all the words. Fails if there is none."""
         lines = [line.strip() for line in text.splitlines() if all(word in line for word in words)]
         self.assertTrue(lines, words)
         print(lines[0])

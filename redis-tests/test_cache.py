@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Runs cache_app.py, a cache whose entries live for seconds, over three nodes of which one is
-killed meanwhile, with both engines: nothing is served after its time, nothing stored is missed
-before it, and in the end nothing is left."""
+"""Runs cache_app.py, a cache whose entries live for seconds, over three nodes with both engines.
+
+The test kills one node meanwhile. The cache must serve no expired entry, and miss no live one. In
+the end it must be empty."""
 
 import importlib.util
 import json

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Short runs of chaos.py, which make soak runs long, and what its proxy does to links."""
+"""Short runs of chaos.py, and tests of its proxy's faults on links. `make soak` runs it longer."""
 
 import os
 import time
@@ -8,7 +8,7 @@ import unittest
 import chaos
 import cluster
 
-# Another one each day, said in the failure; CHAOS_SEED repeats it.
+# The seed changes each day, and a failure prints it. CHAOS_SEED repeats it.
 SEED = int(os.environ.get("CHAOS_SEED", int(time.time()) // 86400))
 
 
@@ -31,7 +31,7 @@ class ChaosTest(unittest.TestCase):
     def test_a_peer_whose_newest_link_breaks_is_answered_on_the_older(self):
         with chaos.Chaos(SEED) as run:
             asker, answerer = self.pair_with_two_links(run)
-            # Answers take the newest link; where bytes are missing, the proxy resets when healed.
+            # Answers take the newest link. On healing, the proxy resets links that lost bytes.
             run.proxy.ask("swallow", answerer, asker)
             with run.nodes[asker].connect() as connection:
                 for i in range(20):
@@ -42,7 +42,7 @@ class ChaosTest(unittest.TestCase):
                     connection.call("DYN.GET", "key:%d" % i, "R", "3")
 
     def pair_with_two_links(self, run):
-        """(from, to): a node that has a link by node and one by a seed's address."""
+        """Returns (from, to), where `from` has dialled `to` both as a member and as a seed."""
         identities = []
         for node in run.nodes:
             with node.connect() as connection:

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Hashes on two sides of a partition merge by themselves. Three real nodes, whose buses a proxy joins
-and cuts."""
+"""Hashes on two sides of a network partition merge by themselves. The tests use three real nodes,
+whose buses a proxy joins and cuts."""
 
 import os
 import subprocess

@@ -1,5 +1,8 @@
-"""COMMAND INFO and COMMAND DOCS of every command that Redis 7.0.15 has too, subcommands included, say
-what redis-server says: arity, flags, key positions, ACL categories, key specifications, arguments."""
+"""COMMAND INFO and COMMAND DOCS must match redis-server for every command that Redis 7.0.15 has
+too.
+
+That includes subcommands. The tests compare arity, flags, key positions, ACL categories, key
+specifications and arguments."""
 
 import unittest
 
@@ -8,7 +11,7 @@ from cluster import Cluster, RedisServer
 FIELDS = {1: "arity", 2: "flags", 3: "first key", 4: "last key", 5: "step", 6: "ACL categories",
           8: "key specifications"}
 
-# (command, field): what ours says, and why.
+# (command, field): Cartwheel's value, and the reason.
 DIFFERENCES = {
 }
 
@@ -58,7 +61,7 @@ def without_notes(specifications):
 
 
 def commands(server):
-    """By full name: what COMMAND says of each command and subcommand."""
+    """Returns COMMAND's entry for each command and subcommand, by full name."""
     found = {}
 
     def add(row):
@@ -77,8 +80,8 @@ def as_map(value):
 
 
 def told(arguments):
-    """COMMAND DOCS' arguments in a line: "key:key#0 EX seconds:integer{optional}". Since when Redis
-    has an argument is left out: our rows do not say it."""
+    """Writes COMMAND DOCS' arguments as a line: "key:key#0 EX seconds:integer{optional}". Omits the
+    version that introduced an argument, because our rows lack it."""
     words = []
     for argument in map(as_map, arguments):
         argument = dict(argument)
@@ -114,7 +117,7 @@ def documents(server, protocol):
 
 
 def bytes_of_arguments(server, protocol):
-    """SORT's arguments have everything but groups in groups, and no versions."""
+    """SORT's arguments use every feature except nested groups, and have no versions."""
     with server.connect() as connection:
         connection.call("HELLO", protocol)
         reply = connection.raw("COMMAND", "DOCS", "sort")

@@ -1,7 +1,7 @@
 """Every command's replies, good and bad, in RESP2 and RESP3.
 
-Where redis-server is installed, one list of commands runs against it and against Cartwheel, and the
-replies must be the same bytes. What is ours alone, or cannot be the same, is tested by itself."""
+If redis-server is installed, one list of commands runs against it and against Cartwheel. The
+replies must be the same bytes. Our own commands and differing replies have separate tests."""
 
 import os
 import re
@@ -1053,7 +1053,7 @@ class Passwords(OneNode):
 
     @classmethod
     def setUpClass(cls):
-        # The node refuses what tells whether it is ready, so this waits by itself.
+        # Without the password the node refuses wait_ready's commands, so wait here instead.
         cls.cluster = Cluster(1, **cls.options)
         cls.node = cls.cluster.nodes[0]
         cls.node.start()
@@ -1130,7 +1130,7 @@ class UnixSocket(unittest.TestCase):
             self.assertIn("unixsocket", second.log())
             self.assertEqual(ping(), b"+PONG\r\n")
             node.kill()
-            node.start()  # over what the killed one left
+            node.start()  # with the killed process's data
             cluster.wait_ready()
             self.assertEqual(ping(), b"+PONG\r\n")
 

@@ -1,4 +1,4 @@
-"""docs/redis-compatibility.md says of every command of Redis 7.0 what the servers say."""
+"""docs/redis-compatibility.md must agree with the servers about every command of Redis 7.0."""
 
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Counters on two sides of a partition add up."""
+"""Counters on two sides of a network partition add up."""
 
 import unittest
 
@@ -55,14 +55,14 @@ class CountersTest(PartitionTest):
         # A plain write is a version of its own.
         self.expect_versions([b"100", b"6"], "set")
         self.expect_versions([b"50", b"6"], "appended")
-        # The DYN. commands show one version, too. Its context covers all that was stored.
+        # The DYN. commands show one version, too. Its context covers all stored writes.
         self.expect_versions([b"25"], "n")
         context = there.call("DYN.GET", "n")[0]
         self.assertEqual(there.call("INCR", "n"), 26)
         self.expect(b"26", "GET", "n")
         here.call("DYN.PUT", "x", here.call("DYN.GET", "x")[0], "1")
         self.expect_versions([b"1"], "x")
-        # The INCR came after that context, so it stays beside what is put now.
+        # The INCR came after that context, so it stays beside the new put.
         here.call("DYN.PUT", "n", context, "7")
         self.expect_versions([b"26", b"7"], "n")
 

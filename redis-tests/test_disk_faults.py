@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Real nodes whose disk is full, fails, or changes what was written. The shim power_loss.cc makes
-calls fail on demand."""
+"""Real nodes whose disk is full, fails, or corrupts data. The shim power_loss.cc makes calls fail
+on demand."""
 
 import os
 import sys
@@ -123,7 +123,7 @@ class RotTest(unittest.TestCase):
             self.settle(nodes, ("read", low))
 
     def settle(self, nodes, keys):
-        """Waits until all three hold the same of each key."""
+        """Waits until all three replicas hold the same object for each key."""
         def same(connection, key):
             explained = cluster.pairs(connection.call("DYN.EXPLAIN", key))
             replicas = [cluster.pairs(replica) for replica in explained["replicas"]]

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""What redis-server dumps a ring restores, and the other way round. The values that came over so are
-then sorted, and OBJECT asked about them, on both: the replies must be the same bytes."""
+"""A ring restores redis-server's dumps, and redis-server restores the ring's. The tests then run
+SORT and OBJECT on the restored values at both. The replies must be the same bytes."""
 
 import random
 import shutil
@@ -9,7 +9,7 @@ import unittest
 from cluster import Cluster, RedisServer
 from same_bytes import commands_of
 
-# How Redis is to keep its collections: all packed, all not, and as it does by itself.
+# Encodings for Redis's collections: all packed, none packed, and its defaults.
 ENCODINGS = [{"entries": 1000, "value": 100000}, {"entries": 0, "value": 0}, {}]
 
 # SORT gives a sorted set another encoding in Redis, so OBJECT comes first.
@@ -92,7 +92,7 @@ def random_text(chance):
 
 
 def random_value(chance):
-    """The words that make it, behind the key."""
+    """Returns the words that create a random value, without the key."""
     names = list({random_text(chance) for _ in range(chance.choice([1, 3, 40, 300]))})
     kind = chance.randrange(6)
     if kind == 0:
@@ -136,7 +136,8 @@ class Dumps(unittest.TestCase):
         cls.cluster.stop()
 
     def setUp(self):
-        # One for each test: after a score such as 5e-324 its SORT refuses all numbers for a while.
+        # Each test gets its own server. After a score like 5e-324, SORT refuses all numbers for a
+        # while.
         redis = RedisServer()
         self.addCleanup(redis.stop)
         self.theirs = redis.connect()
@@ -145,7 +146,7 @@ class Dumps(unittest.TestCase):
             self.addCleanup(connection.close)
 
     def encode(self, entries=None, value=None):
-        """Says to all servers how large a packed collection may be."""
+        """Sets the largest size of a packed collection on all servers."""
         for connection in [self.theirs, *self.nodes]:
             for kind, most in (("hash", 512), ("zset", 128)):
                 connection.call("CONFIG", "SET", kind + "-max-listpack-entries",

@@ -1,5 +1,5 @@
-"""What makes this a Dynamo, on three real processes: siblings, contexts, plain writes in turn, and
-what a kill -9 leaves."""
+"""Tests Dynamo's features on three real processes: siblings, contexts, plain writes in turn, and
+the data that survives a kill -9."""
 
 import base64
 import os
@@ -177,8 +177,8 @@ class ThreeNodes(unittest.TestCase):
             if cursor == b"0":
                 break
         self.assertEqual(found, names)
-        # A majority has a second to sync its promise and its vote: a disk that others keep busy may
-        # take longer, and the answer is then that the outcome is unknown.
+        # A majority has a second to sync its promise and its vote. A busy disk may take longer.
+        # Then the reply says that the outcome is unknown.
         self.wait_for(lambda: self.nodes[1].ask("FLUSHDB") == "OK", "FLUSHDB is decided")
         for node in self.nodes:
             self.wait_for(lambda n=node: n.call("DBSIZE") == 0, "FLUSHDB reaches every node")
@@ -266,7 +266,7 @@ class Crashes(unittest.TestCase):
             cluster.wait_ready()
             for node in cluster.nodes:
                 with node.connect() as connection:
-                    # What the third has missed does not make the ring smaller.
+                    # DBSIZE also counts the keys that the third node has missed.
                     self.assertEqual(connection.call("DBSIZE"), 200)
                     for i in range(100):
                         self.assertEqual(connection.call("GET", "before:%d" % i), b"%d" % i)
@@ -379,8 +379,8 @@ class Crashes(unittest.TestCase):
                     connection.call("SET", key, "first")
                 second.process.send_signal(signal.SIGSTOP)
                 try:
-                    # The first of these is asked of the node that stands still, and minted by
-                    # another after replica-timeout.
+                    # The first of these writes goes to the node that stands still. Another replica
+                    # mints it after replica-timeout.
                     for key in keys:
                         for value in ("old", "new"):
                             self.assertEqual(connection.call("SET", key, value), "OK")

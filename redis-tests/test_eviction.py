@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The memory engine as a cache: the bound, what its users look at, and bad input."""
+"""Tests the memory engine as a cache: the bound, the figures that users watch, and bad input."""
 
 import contextlib
 import subprocess

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What fault_proxy does to bytes, with a server behind it that echoes."""
+"""Tests the faults that fault_proxy applies to bytes, with an echo server behind it."""
 
 import socket
 import threading
@@ -11,7 +11,7 @@ import cluster
 
 
 class Echo:
-    """Sends back what comes, one connection at a time."""
+    """Echoes all bytes, one connection at a time."""
 
     def __init__(self):
         self.listener = socket.create_server(("127.0.0.1", 0))
@@ -55,7 +55,7 @@ class FaultProxyTest(unittest.TestCase):
         return connection
 
     def echoed(self, data, connection=None):
-        """Seconds until it came back."""
+        """Sends the data and returns the seconds until its echo arrived."""
         connection = connection or self.connection
         start = time.monotonic()
         connection.sendall(data)

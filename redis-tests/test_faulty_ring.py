@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Queues and collections on a ring of three whose nodes are killed, paused and cut off, one at a time.
-Clients work through all nodes. At the end they compare what they were told with what is there.
+"""Queues and collections on a ring of three. The test kills, pauses and cuts off one node at a
+time. Clients work through all nodes. At the end they compare their replies with the stored data.
 
 FAULT_SECONDS sets the length of the run: `make soak` takes ten minutes. FAULTS chooses among
 kill, pause and cut."""
@@ -107,7 +107,7 @@ class Popped(Jobs):
         return client.call("LRANGE", "popped", 0, -1)
 
     def most_lost(self):
-        """A node puts back what it could not deliver, unless it or the last witness is killed."""
+        """A node puts back undelivered jobs, unless it or the last witness is killed."""
         return len(self.unanswered) if "kill" in FAULTS else 0
 
 
@@ -149,7 +149,7 @@ class Streamed(Jobs):
         return job
 
     def unfinished(self, client):
-        """The group delivers the rest. Then all that nobody finished is pending."""
+        """The group delivers the rest. Then every unfinished job is pending."""
         ids = [entry for entry in self.ids.values() if entry is not UNKNOWN]
         print("Streamed  %d ids were given twice" % (len(ids) - len(set(ids))))
         self.read(client, ">")
@@ -157,7 +157,7 @@ class Streamed(Jobs):
 
 
 class Cart:
-    """A collection that gets new names, and loses its oldest ones. `add` has None for the name."""
+    """A collection that gains new names and loses its oldest. None in `add` stands for the name."""
 
     KEPT = 50
 

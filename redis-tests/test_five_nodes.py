@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Five physical nodes: docs/five-nodes.md, command by command, on other ports and with a load beside
-it. What the document shows as an answer has to be the answer. And the circle is as the document says:
-it is reckoned here anew, from the nodes' ids."""
+"""Runs docs/five-nodes.md command by command, on other ports and under load.
+
+Each answer must match the document. The circle must match it too: the test computes the circle anew
+from the nodes' ids."""
 
 import hashlib
 import os
@@ -69,7 +70,7 @@ class FiveNodes(unittest.TestCase):
         self.addCleanup(self.terminals.stop)
 
     def say(self, count=1):
-        """Runs the document's next commands; what the last one printed."""
+        """Runs the document's next commands, and returns the last one's output."""
         for _ in range(count):
             command, answer = self.terminals.commands.pop(0)
             done = subprocess.run(["bash", "-c", command], capture_output=True, text=True,
@@ -88,7 +89,7 @@ class FiveNodes(unittest.TestCase):
             time.sleep(0.05)
 
     def circle(self):
-        """Per partition its nodes' ids, the first at its hash or clockwise above."""
+        """Returns each partition's replica ids. The first is at its hash, or next clockwise."""
         places = {}  # partition: node
         ids = [node.id() for node in self.terminals.nodes]
         for place, name in sorted((hashlib.md5(b"%s:0" % name[:16].encode()).digest()[:8], name)
@@ -105,7 +106,7 @@ class FiveNodes(unittest.TestCase):
         return lists
 
     def assert_circle(self):
-        """Every node shows that circle, as arcs and for each key; it is returned."""
+        """Checks that every node shows that circle, as arcs and for each key. Returns it."""
         lists = self.circle()
         for node in self.terminals.nodes:
             with node.connect() as connection:
@@ -125,8 +126,9 @@ class FiveNodes(unittest.TestCase):
                 self.assertEqual(connection.call("SET", key, text + key), "OK")
 
     def assert_all_same(self, text):
-        """Each key is on its three, and nowhere else: the same on each."""
-        for node in self.terminals.nodes:  # what is kept for others goes when it is on their disks
+        """Each key must be the same on its three replicas, and exist nowhere else."""
+        # hints and left-overs go once the replicas have them on disk
+        for node in self.terminals.nodes:
             self.wait_for(lambda: node.status("hints-pending") == 0, "hints stay")
             self.wait_for(lambda: node.status("left-over-slots") == 0, "left-overs stay")
         lists = self.circle()
@@ -205,7 +207,8 @@ class FiveNodes(unittest.TestCase):
         for old, now in changed:
             self.assertIn(new, now)
             self.assertEqual([name for name in now if name != new], old[:2])
-        # Owned: only what was the successor's. Besides it succeeds the two nodes before it.
+        # The new node owns only partitions that its successor owned. It also follows the two nodes
+        # before it in their lists.
         neighbours = [{old[0] for old, now in changed if now[place] == new} for place in range(3)]
         self.assertEqual([len(nodes) for nodes in neighbours], [1, 1, 1])
         self.assertEqual({now[1] for _, now in changed if now[0] == new}, neighbours[0])

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Real nodes on a small file system that others fill to the last byte. Where nothing may be
-mounted, test_disk_faults.py has a full disk that a shim pretends."""
+"""Real nodes on a small file system that others fill to the last byte. If mounting is not allowed,
+test_disk_faults.py still tests a full disk with a shim."""
 
 import os
 import sys
@@ -90,7 +90,8 @@ class FullDiskTest(unittest.TestCase):
         self.refused(connection, "COPY", "list", "another slot")
         self.refused(connection, "EVAL", "return redis.call('set', KEYS[1], 'v')", 1, "new")
         self.assertEqual(connection.call("PFCOUNT", "log"), 1)
-        # A pop is taken while the log has room. Neither it nor a later read waits for room.
+        # The node accepts a pop while the log has room. Neither the pop nor a later read waits for
+        # room.
         length = connection.call("LLEN", "list")
         popped = connection.ask("LPOP", "list")
         self.assertRegex(str(popped), "^b'|^MISCONF")

@@ -1,5 +1,5 @@
-"""Hashes and sets: the same commands against redis-server and Cartwheel, and the replies must be the
-same bytes, but for the order of elements. First those that were thought of, then many that are drawn."""
+"""Hashes and sets: redis-server and Cartwheel must reply with the same bytes, apart from the order
+of elements. Handwritten commands come first, then many random ones."""
 
 import random
 import shutil
@@ -8,7 +8,7 @@ import unittest
 from cluster import Cluster, RedisServer
 from same_bytes import commands_of, differences
 
-# What is chosen by chance is all that there is.
+# Commands that pick at random get all elements here, so their replies are comparable.
 TABLE = r"""
 HSET h a
 HSET h a 1 b

@@ -1,6 +1,6 @@
-"""CONFIG, INFO, SLOWLOG, LATENCY, MEMORY, ACL, DEBUG, FUNCTION, MODULE, ROLE and COMMAND's
-subcommands: what can be the same is compared with redis-server byte for byte, the rest by what it
-must say."""
+"""Tests CONFIG, INFO, SLOWLOG, LATENCY, MEMORY, ACL, DEBUG, FUNCTION, MODULE, ROLE and COMMAND's
+subcommands. Where possible, a reply must match redis-server's byte for byte. The tests check the
+other replies by their content."""
 
 import hashlib
 import os

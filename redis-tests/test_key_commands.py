@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""Commands on keys: RENAME, COPY, MOVE, DUMP, RESTORE and what they carry; RANDOMKEY, OBJECT, SORT,
-SAVE; the cluster's maps. On a ring of three, each step through another node.
+"""Commands on keys: RENAME, COPY, MOVE, DUMP, RESTORE and the data they carry; RANDOMKEY, OBJECT,
+SORT, SAVE; the cluster's maps. Each step goes through another node of a ring of three.
 
-Where redis-server is installed, one list of commands runs against both, and the replies must be the
-same bytes."""
+If redis-server is installed, one list of commands runs against both. The replies must be the same
+bytes."""
 
 import collections
 import os
@@ -239,7 +239,7 @@ SCAN 0x1
 SCAN 18446744073709551616
 """
 
-# COMMAND INFO must say of these what Redis says: clients route by it.
+# COMMAND INFO must match Redis's for these commands, because clients route by it.
 ROUTED = """copy dump expiretime lastsave pexpiretime rename renamenx restore touch""".split()
 
 
@@ -288,7 +288,7 @@ class SameBytesAsRedis(RingOfThree):
         self.compare(self.nodes[1], "3")
 
     def test_pipelined(self):
-        """All at once: also what one command does to another database is seen by the next."""
+        """Sends all at once. Each command must see earlier changes, also in another database."""
         with self.redis.connect() as theirs:
             for connection in (theirs, self.nodes[2]):
                 connection.call("FLUSHALL")
@@ -307,7 +307,7 @@ class SameBytesAsRedis(RingOfThree):
 
 
 class Carried(RingOfThree):
-    """Concurrent versions stay two wherever a key goes; a dump has the newest alone."""
+    """Two siblings stay two wherever a key goes. A dump has only the newest."""
 
     def put_two(self, key, first_ttl=None):
         options = [] if first_ttl is None else ["PX", first_ttl]
@@ -315,7 +315,7 @@ class Carried(RingOfThree):
         self.nodes[1].call("DYN.PUT", key, "", "pears")
 
     def versions(self, node, key):
-        """The live ones, newest first, with their ttl."""
+        """Returns the live siblings, newest first, with their ttl."""
         found = [pairs(sibling) for sibling in self.nodes[node].call("DYN.SIBLINGS", key)]
         return [(s["value"], s["ttl"]) for s in found if not s["deleted"]]
 
@@ -377,7 +377,7 @@ class Carried(RingOfThree):
         far = 4102444800123
         self.assertEqual(self.nodes[2].call(*restored, far, dumps[0], "ABSTTL", "REPLACE"), "OK")
         self.assertEqual(self.nodes[0].call("PEXPIRETIME", "restored"), far)
-        # The past deletes at once, and that is no error; nor does it come before BUSYKEY.
+        # A time in the past deletes the key at once, without an error. BUSYKEY still comes first.
         reply = self.nodes[0].ask(*restored, 1, dumps[0], "ABSTTL")
         self.assertEqual(str(reply), "BUSYKEY Target key name already exists.")
         self.assertEqual(self.nodes[0].call(*restored, 1, dumps[0], "ABSTTL", "REPLACE"), "OK")
@@ -425,7 +425,7 @@ class OverTheRing(RingOfThree):
             connection.call("SELECT", 5)
             counts = collections.Counter(connection.call("RANDOMKEY") for _ in range(500))
             self.assertEqual(set(counts), names)
-            # 50 each are expected: less than 15 or more than 100 have no chance.
+            # Each count should be near 50. Below 15 or above 100 is practically impossible.
             self.assertGreater(min(counts.values()), 15)
             self.assertLess(max(counts.values()), 100)
 
@@ -436,7 +436,7 @@ class OverTheRing(RingOfThree):
         for _ in range(1000):
             self.assertEqual(self.nodes[0].read()[1], "OK")
         counts = collections.Counter(self.nodes[0].call("RANDOMKEY") for _ in range(2000))
-        # Of 2000 draws from 1000 some 865 differ when all are as likely.
+        # With equal chances, 2000 draws from 1000 keys give about 865 different keys.
         self.assertGreater(len(counts), 650)
         self.assertLess(max(counts.values()), 25)
 

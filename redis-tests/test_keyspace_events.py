@@ -1,10 +1,10 @@
-"""Keyspace events: what a node tells of the changes made through it, compared with redis-server."""
+"""Compares a node's keyspace events with redis-server's, for changes made through that node."""
 
 import unittest
 
 from cluster import Cluster, RedisServer, ReplyError
 
-# Each is asked of both servers; both must tell the same of it.
+# Each command goes to both servers. Both must send the same events for it.
 COMMANDS = """
 SET a 1
 SET a 1 EX 100

@@ -1,8 +1,7 @@
-"""Large values: while a command on one runs, other clients wait half a second at most, at every
-node.
+"""While a command on a large value runs, other clients wait at most half a second, at every node.
 
-With arguments it measures instead: `test_large_values.py MEGABYTES [COMMAND...]` prints how long
-each command took and the longest wait of a small request at each node meanwhile."""
+With arguments this program measures instead: `test_large_values.py MEGABYTES [COMMAND...]`. It
+prints each command's time, and the longest wait of a small request at each node meanwhile."""
 
 import multiprocessing
 import os
@@ -14,7 +13,7 @@ import zlib
 from cluster import Cluster, Connection, ReplyError
 
 LONGEST_WAIT = 0.5
-# What a command leaves to do, such as copies for the last replica, counts as well.
+# A command's remaining work counts as well, such as copies for the last replica.
 AFTERWARDS = 1.0
 PIECE = bytes(range(256)) * 4096
 
@@ -76,7 +75,7 @@ class Watchers:
 
 
 def processor_seconds(node):
-    """What the node's process has used of the processor."""
+    """Returns the processor time that the node's process has used."""
     with open("/proc/%d/stat" % node.process.pid, encoding="ascii") as stat:
         fields = stat.read().rsplit(")", 1)[1].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
@@ -95,7 +94,7 @@ class LargeClient:
         self.connection.close()
 
     def send(self, *words, pieces=0):
-        """A command; its last argument is PIECE so many times, when that is asked for."""
+        """Sends a command. If `pieces` is set, appends an argument of that many times PIECE."""
         count = len(words) + (1 if pieces else 0)
         head = b"*%d\r\n" % count
         for word in words:
@@ -110,7 +109,7 @@ class LargeClient:
             self.connection.send_bytes(b"\r\n")
 
     def reply(self):
-        """What was answered; of a bulk its length."""
+        """Reads a reply. For a bulk, returns only its length."""
         line = self.connection.read_line()
         if line[:1] == b"-":
             raise ReplyError(line[1:].decode())
@@ -128,7 +127,7 @@ class LargeClient:
 
 
 def measured(megabytes):
-    """Commands in an order in which each finds what it needs: name, words, pieces."""
+    """Returns the commands as (name, words, pieces). Earlier ones prepare the later ones' data."""
     size = megabytes << 20
     last_bit = 8 * size - 1
     return [
@@ -180,7 +179,7 @@ def main(megabytes, wanted):
 
 
 def contention():
-    """How many times longer than alone a process takes now, because others use the processors."""
+    """Returns the factor by which other processes slow this one down now."""
     began, used = time.monotonic(), time.process_time()
     while time.process_time() - used < 0.2:
         zlib.crc32(PIECE)

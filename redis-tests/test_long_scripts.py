@@ -37,7 +37,7 @@ class OneNode(unittest.TestCase):
         self.assertEqual(self.other.call("APPEND", "k", ""), len("old"))
 
     def expect_busy(self, writes):
-        """If the home answers a plain write late, another replica takes it. Then the next is tried."""
+        """If the home answers a plain write late, another replica mints it. Then tries the next."""
         for write in writes:
             retries = self.ring.nodes[-1].status("mint-retries")
             reply = self.other.ask(*write)

@@ -69,7 +69,7 @@ class Migrate(unittest.TestCase):
             self.assertEqual(ours, theirs, line)
 
     def begin_migration(self, *keys):
-        """The target's end of the connection. The node has read the keys by then."""
+        """Returns the target's end of the connection. The node has read the keys by then."""
         with socket.create_server((HOST, 0)) as listener:
             listener.settimeout(20)
             self.ours.send("MIGRATE", *listener.getsockname(), "", 0, PATIENT_MS, "KEYS", *keys)

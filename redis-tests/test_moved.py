@@ -1,4 +1,4 @@
-"""The option `moved`: who asked for the cluster's map is sent to a key's first node, nobody else."""
+"""The option `moved` redirects a client to a key's first node only if it asked for the map."""
 
 import subprocess
 import unittest

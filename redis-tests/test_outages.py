@@ -1,6 +1,7 @@
-"""What goes on while nodes are down: with five nodes, N = 3, R = W = 2, neither a write nor a read
-fails because one of them was killed or stands still, nor because replicas of a key are gone as long
-as two nodes live (sloppy quorums and hinted handoff: Dynamo, section 4.6)."""
+"""Tests a ring of five while nodes are down, with N = 3 and R = W = 2.
+
+If one node is killed or stands still, no read or write fails. While two nodes live, none fails for
+lack of a key's replicas. This is sloppy quorums and hinted handoff (Dynamo, section 4.6)."""
 
 import random
 import signal
@@ -10,13 +11,13 @@ import unittest
 
 from cluster import Cluster, ReplyError, pairs, wait_until
 
-# What a read-modify-write answers whose node died or hung while it was at work.
+# A program gets this reply if its home died or hung while running it.
 UNKNOWN = "NOQUORUM the key's first node did not answer"
 
 
 class Load:
-    """Clients that write and read through some of the nodes, one thread each; a context manager.
-    What failed is in `failures`, how many operations did not is in `done`."""
+    """A context manager whose clients write and read through some nodes, one thread each.
+    `failures` lists the failed operations, and `done` counts the others."""
 
     def __init__(self, nodes, keys=200):
         self.keys = keys
@@ -85,7 +86,7 @@ class OutagesTest(unittest.TestCase):
                     time.sleep(0.5)
                     victim.start()
                     cluster.wait_ready()
-            # One of each client at most can be at work at the node that dies.
+            # Each client has at most one command in flight at the node that dies.
             self.check(load, 3 * len(clients))
             self.assertGreaterEqual(others[0].status("links-lost"), 3)
 
@@ -148,7 +149,8 @@ class OutagesTest(unittest.TestCase):
                 int(info["cluster_slots_fail"]))
 
     def assert_shown(self, connection, cluster, down):
-        """Just those are down in NODES, SHARDS and DYN.NODES, and stand last in SLOTS."""
+        """Exactly the nodes in `down` must be down in NODES, SHARDS and DYN.NODES, and last in
+        SLOTS."""
         def in_nodes():
             lines = [line.split() for line in connection.call("CLUSTER", "NODES").decode().splitlines()]
             self.assertEqual(len(lines), len(cluster.nodes))
@@ -194,7 +196,7 @@ class OutagesTest(unittest.TestCase):
         self.assertEqual(connection.call("SET", key, value), "OK")
 
     def come_back(self, cluster, replicas):
-        """What was written in their absence gets to the three, and nothing stays behind."""
+        """The three replicas must get the writes that they missed. No copy may stay behind."""
         with next(node for node in cluster.nodes if node.process is not None).connect() as last:
             value = last.call("GET", "cart")
         for node in replicas:

@@ -1,6 +1,6 @@
-"""Overload: one client does not hold up another, one that does not read is closed past its limit, a
-peer that stands still costs the others no memory. Clients wait when a node has too much to do, and
-are told -BUSY only after a second."""
+"""Tests overload. One client does not hold up another. If a client does not read, the node closes
+it past its limit. A peer that stands still costs the others no memory. If a node has too much to
+do, clients wait. They get -BUSY only after a second."""
 
 import random
 import signal
@@ -55,7 +55,7 @@ class Fairness(unittest.TestCase):
         count = 100000
         load = b"".join(encoded("SET", "k%d" % (i % 1000), "v") for i in range(count))
         took = []
-        # One after the other, for enough questions that the 99th percentile is not the worst of all.
+        # Repeat, to get enough samples that the 99th percentile is not the maximum.
         for _ in range(4):
             pipelining = Pipelining(node.port, load, count)
             with node.connect() as single:
@@ -182,7 +182,7 @@ class PeersThatStandStill(unittest.TestCase):
                 self.assertLess(grown, self.MOST_QUEUED)
 
     def test_who_would_wait_for_more_than_a_second_is_told_busy(self):
-        # Operations that find nobody last for three seconds.
+        # An operation that reaches no peer lasts three seconds.
         with Cluster(3, replica_timeout=1500) as cluster:
             node, *still = cluster.nodes
             for peer in still:
@@ -255,7 +255,7 @@ class LongPatterns(unittest.TestCase):
                     time.sleep(0.01)
                 self.assertLess(slowest, 0.25)
                 patient.socket.setblocking(False)
-                with self.assertRaises(BlockingIOError):  # it is at work yet
+                with self.assertRaises(BlockingIOError):  # the command is still running
                     patient.socket.recv(1)
 
 

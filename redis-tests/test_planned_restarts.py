@@ -14,13 +14,13 @@ EACH_PER_SECOND = 250
 
 
 class Counting(threading.Thread):
-    """A client that counts through whichever node it is told to."""
+    """A client that counts through the node that the test chooses."""
 
     def __init__(self, number, node):
         super().__init__(daemon=True)
         self.number = number
-        self.node = node  # that it is to use
-        self.uses = None  # that it uses
+        self.node = node  # the node to use
+        self.uses = None  # the node in use
         self.ends = False
         self.values = collections.defaultdict(list)
         self.errors = []

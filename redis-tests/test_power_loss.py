@@ -1,9 +1,11 @@
 #!/usr/bin/python3
-"""Real nodes lose power again and again: kill -9, and power_loss.py takes from the disk what no sync
-had reached. With `fsync always` every acknowledged SET must be there afterwards, with `everysec` those
-that are older than a second and what a sync takes. The log and the tree must always open.
+"""Real nodes lose power again and again.
 
-POWER_LOSS_SECONDS says for how long (default 20), POWER_LOSS_SEED with which luck.
+After a kill -9, power_loss.py takes from the disk the changes that no sync had reached. With `fsync
+always`, every acknowledged SET must survive. With `everysec`, a SET must survive if it is older
+than a second plus one sync. The log and the tree must always open.
+
+POWER_LOSS_SECONDS sets the length of the run (default 20). POWER_LOSS_SEED sets the seed.
 """
 
 import os
@@ -23,7 +25,7 @@ SECONDS = float(os.environ.get("POWER_LOSS_SECONDS", "20"))
 SEED = int(os.environ.get("POWER_LOSS_SEED", "0")) or random.SystemRandom().randrange(1, 1 << 32)
 KEYS = 400
 PIPELINE = 40
-# What may be lost under everysec: a second, and the sync itself on a machine that others use.
+# everysec may lose the writes of one second, plus the time of a sync on a busy machine.
 WEAK_SECONDS = 2.5
 SKIPPED = 77
 
@@ -62,7 +64,7 @@ def value(number, padding):
 
 
 class Model:
-    """What was sent, in which order, and what was acknowledged when."""
+    """Records the order of the sent writes, and the time of each acknowledgement."""
 
     def __init__(self):
         self.sent = [0] * KEYS
@@ -85,14 +87,14 @@ class Model:
         return max(number for at, number in self.acknowledged[key] if at <= until)
 
     def no_prefix(self, found):
-        """The keys that are not as they were after the last write that was found."""
+        """Returns the keys that differ from their state after the last surviving write."""
         last = max(dict((number, at) for at, number in self.order[key])[number]
                    for key, number in found.items())
         return ["k%d: %d" % (key, number) for key, number in found.items()
                 if number != max(n for at, n in self.order[key] if at <= last)]
 
     def go_on_from(self, found):
-        """What a start shows is there to stay."""
+        """The values that a node shows after a start must survive from then on."""
         for key, number in found.items():
             self.order[key] = [entry for entry in self.order[key] if entry[1] <= number]
             self.acknowledged[key] = [(0.0, number)]
@@ -129,8 +131,8 @@ class PowerLossTest(unittest.TestCase):
         return lost
 
     def check(self, nodes, node, model, until):
-        """Starts the node, whose state must be that after some of the writes in their order; returns
-        which keys have less than they must."""
+        """Starts the node, whose state must match a prefix of the writes. Returns the keys that
+        lack a write which had to survive."""
         node.start()
         nodes.wait_ready()
         found = {}

@@ -1,6 +1,6 @@
-"""Bad and unusual bytes: the same are sent to redis-server and to a node, cut in several ways, and
-what comes back until the connection is closed must be the same. What differs on purpose
-(docs/redis-compatibility.md) is tested below, by itself."""
+"""Sends bad and unusual bytes to redis-server and to a node, cut in several ways. Both must send
+back the same bytes until the connection closes. Intended differences (docs/redis-compatibility.md)
+have their own tests below."""
 
 import concurrent.futures
 import random
@@ -27,7 +27,7 @@ BY_HAND = [
     b"*18446744073709551617\r\n", b"*99999999999999999999999\r\n", b"*3\n", b"*3\n\r\n",
     b"*1\r$4\r\nPING\r\n", b"*1\rx$4\r\nPING\r\n", b"*1\r\r$4\r\nPING\r\n", b"*\r", b"*1\r", b"*",
     b"**1\r\n", b"*$1\r\n",
-    # what stands before an argument
+    # the bytes before an argument
     b"*1\r\nfoo\r\n", b"*1\r\n+PING\r\n", b"*1\r\n:1\r\n", b"*1\r\n*1\r\n$4\r\nPING\r\n",
     b"*1\r\n\r\n", b"*1\r\n\n\r\n", b"*1\r\n \r\n", b"*1\r\nf", b"*1\r\nf\r", b"*1\r\n\xff\r\n",
     b"*1\r\n\x80x\r\n", b"*1\r\n'\r\n", b"*1\r\n%\r\n", b"*1\r\n\\\r\n", b"*1\r\n\x01\r\n",
@@ -42,7 +42,7 @@ BY_HAND = [
     b"*3\r\n$3\r\nSET\r\n$1\r\nx\r\n$2000000000\r\n", b"*1\r\n$99999999999999999999999\r\n",
     b"*1\r\n$4\rxPING\r\n", b"*1\r\n$4\r$PING\r\n", b"*1\r\n$4\r\rPING\r\n", b"*1\r\n$4\nPING\r\n",
     b"*1\r\n$4", b"*1\r\n$4\r", b"*1\r\n$4\r\nPI", b"*1\r\n$4\r\nPING", b"*1\r\n$4\r\nPING\r",
-    # what follows an argument is not looked at
+    # the parser ignores the bytes after an argument
     b"*1\r\n$4\r\nPINGxx", b"*1\r\n$4\r\nPINGxx" + PING, b"*1\r\n$4\r\nPING\n\n" + ECHO,
     b"*1\r\n$3\r\nPING\r\n", b"*1\r\n$5\r\nPING\r\n\r\n", b"*2\r\n$4\r\nECHO\r\n$0\r\n\r\n",
     b"*1\r\n$0\r\n\r\n", b"*2\r\n$0\r\n\r\n$1\r\nx\r\n",
@@ -79,13 +79,13 @@ BY_HAND = [
     b"*1000\r\n$4\r\nECHO\r\n" + 999 * b"$1\r\nx\r\n", b"*1\r\n$-1\r\n" + 30 * PING,
 ]
 
-# What a web page can make a browser send. Redis may drop what it had answered before.
+# A web page can make a browser send these. Redis may drop its earlier replies.
 WEB_PAGES = [
     b"POST / HTTP/1.1\r\nHost: x\r\n\r\n", b"Host: x\r\n", b"*1\r\n$4\r\npost\r\n", b"posT\r\n",
     b"*3\r\n$5\r\nhOsT:\r\n$1\r\na\r\n$1\r\nb\r\n", b"post\r\n" + PING,
 ]
 
-# Arguments that are read in a way of their own because they are large.
+# The parser reads large arguments in a special way.
 LARGE = [
     b"*2\r\n$4\r\nECHO\r\n$%d\r\n%s\r\n" % (size, bytes(range(256)) * (size // 256)) + after
     for size in (16384, 32768, 65536, 262144) for after in (PING, b"xx", b"*1\r\n$x\r\n", b"\r\n")
@@ -113,19 +113,20 @@ WITHOUT_PASSWORD = [
 
 
 def exchange(port, pieces, goes_on=False):
-    """What comes back until the server closes; our side is closed when all is sent, or `goes_on`."""
+    """Sends the pieces, and returns all bytes until the server closes. Unless `goes_on` is set,
+    closes our side after sending."""
     with socket.create_connection(("127.0.0.1", port), 20) as connection:
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         answer = b""
         try:
             for index, piece in enumerate(pieces):
                 if index > 0:
-                    time.sleep(0.0005)  # so that it comes by itself
+                    time.sleep(0.0005)  # so that each piece arrives by itself
                 connection.sendall(piece)
             if not goes_on:
                 connection.shutdown(socket.SHUT_WR)
         except OSError:
-            pass  # it has closed; what it said before is to be read yet
+            pass  # the server has closed; its earlier replies are still to be read
         try:
             while data := connection.recv(1 << 16):
                 answer += data
@@ -135,13 +136,13 @@ def exchange(port, pieces, goes_on=False):
 
 
 def cut(data, generator):
-    """Pieces of it, at most six."""
+    """Cuts the data into at most six pieces."""
     places = sorted(generator.randrange(len(data) + 1) for _ in range(generator.randrange(1, 6)))
     return [data[begin:end] for begin, end in zip([0, *places], [*places, len(data)]) if end > begin]
 
 
 def cuts(data, generator):
-    """Ways to send it: whole, each byte by itself if that is soon done, anyhow."""
+    """Yields ways to send the data: whole, byte by byte if it is short, and cut at random."""
     yield [data]
     if 1 < len(data) <= 60:
         yield [data[i:i + 1] for i in range(len(data))]
@@ -263,7 +264,7 @@ class RightAndWrong(SameBytesAsRedis):
                 continue
             self.assertEqual(exchange(self.node.port, [data], goes_on=True), theirs, data)
             texts.add(theirs.split(b"Protocol error: ")[-1].split(b"'")[0])
-        self.assertEqual(len(texts), 8, texts)  # all that may be said, and nothing
+        self.assertEqual(len(texts), 8, texts)  # every possible error text, and the empty reply
 
 
 class WithoutPassword(SameBytesAsRedis):

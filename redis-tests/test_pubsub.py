@@ -45,7 +45,7 @@ class SameBytesAsRedis(unittest.TestCase):
                 connection, line = second, line[2:]
             if line:
                 connection.send(*line.split())
-            # Which of two patterns comes first is nobody's promise.
+            # The order of two matching patterns is not defined.
             said.append((line, sorted(connection.read()[0] for _ in range(replies))
                          if not line else [connection.read()[0] for _ in range(replies)]))
         return said
@@ -66,7 +66,7 @@ class SameBytesAsRedis(unittest.TestCase):
 
     def test_resp3(self):
         conversations = dict(CONVERSATIONS, **CONVERSATIONS_OF_RESP3)
-        del conversations["subscribe"]  # GET is served there
+        del conversations["subscribe"]  # RESP3 lets a subscriber run GET
         self.compare(conversations, 3)
 
 
@@ -107,7 +107,7 @@ class AcrossNodes(unittest.TestCase):
             subscriber.call("SSUBSCRIBE", "news")
         for i, publisher in enumerate(publishers):
             text = b"from \x00 %d" % i
-            # Those at its own node, as in Redis Cluster.
+            # PUBLISH counts only the subscribers at its own node, as in Redis Cluster.
             self.assertEqual(publisher.call("PUBLISH", "news", text), 2)
             for subscriber in subscribers:
                 self.assertEqual(subscriber.read()[1], [b"message", b"news", text])

@@ -1,5 +1,6 @@
-"""Clients that wait for elements (BLPOP and its kin): the same bytes as redis-server, and what holds in
-a ring: who has waited longest is served first, through any node, whatever happens to the nodes."""
+"""Tests clients that wait for elements (BLPOP and its kin). The replies must match redis-server's
+bytes. A ring serves the longest-waiting client first, through any node, whatever happens to the
+nodes."""
 
 import os
 import time
@@ -7,8 +8,8 @@ import unittest
 
 from cluster import Cluster, RedisServer, ReplyError, WithThreeNodes, wait_until
 
-# What one connection sends; ">" goes over a second one, which may wait: its reply comes at "<". "$" is
-# the second one's id.
+# The commands of one connection. A line with ">" goes over a second one, which may wait. Its reply
+# comes at "<". "$" is the second one's id.
 CONVERSATIONS = {
     "there is something": ["RPUSH a 1 2 3 4 5 6", "BLPOP b a 0", "BRPOP b a 0", "BLMOVE a b LEFT LEFT 0",
                            "BRPOPLPUSH a b 0", "BLMPOP 0 2 c a LEFT COUNT 9", "LRANGE b 0 -1",
@@ -225,7 +226,7 @@ class WhenNodesGo(unittest.TestCase):
     """A client waits at one node, and each of the others is away for a while."""
 
     def wait_for_all(self, ring, node):
-        """For 20 keys, so that each node is the home of some."""
+        """Waits for 20 keys, so that each node is the home of some."""
         waiting = {}
         for i in range(20):
             connection = node.connect()

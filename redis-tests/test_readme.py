@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The README from top to bottom: `make run`, then each command in its order, typed into one shell. What
-the page shows as an answer has to be the answer. A string that it cuts short with `...` may be any."""
+"""Follows the README from top to bottom: `make run`, then each command in order, in one shell. Each
+answer must match the page. If the page cuts a string short with `...`, any string matches."""
 
 import os
 import pty
@@ -52,7 +52,7 @@ class Shell:
 
 
 def processes_in(directory):
-    """The ids of all that were started there, wherever they were started from."""
+    """Yields the ids of all processes that work in the directory, whoever started them."""
     for name in filter(str.isdigit, os.listdir("/proc")):
         try:
             if os.readlink("/proc/%s/cwd" % name) == directory:
@@ -69,7 +69,7 @@ class Readme(unittest.TestCase):
         self.directory = os.path.realpath(temporary.name)
         self.checkout = Checkout(self.directory, FILES)
         self.addCleanup(self.end_all)
-        self.local = subprocess.Popen(  # what `make run` runs
+        self.local = subprocess.Popen(  # the script behind `make run`
             ["scripts/run-local", "build/cartwheel"], cwd=self.directory, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, text=True)
         self.addCleanup(self.local.stdout.close)
@@ -82,7 +82,7 @@ class Readme(unittest.TestCase):
         self.local.wait()
 
     def wait_until_settled(self, port):
-        """As a reader would: until the node serves, and what had to move has moved."""
+        """Waits, as a reader would, until the node serves and all data has moved."""
         deadline = time.monotonic() + 60
         while True:
             try:
@@ -97,7 +97,7 @@ class Readme(unittest.TestCase):
             time.sleep(0.1)
 
     def rewrite_configs(self):
-        """Each node writes what it was started with into a file of its own."""
+        """Each node writes its start options into a file of its own."""
         shared = os.path.join(self.directory, "data/ring.conf")
         self.assertEqual(os.stat(shared).st_mode & 0o777, 0o600, "it holds the secret")
         with open(shared, encoding="utf-8") as file:

@@ -39,7 +39,7 @@ class Terminal:
         os.write(self.master, line.encode() + b"\n")
 
     def expect(self, pattern, seconds=10):
-        """What was printed up to and with the pattern; it is not looked at again."""
+        """Returns the output up to and including the pattern. Later calls skip that output."""
         deadline = time.monotonic() + seconds
         while True:
             match = re.search(pattern, self.seen)
@@ -170,7 +170,7 @@ class ClusterManager(WithCli):
 class ARingInMotion(unittest.TestCase):
 
     def check(self, cluster, members):
-        """redis-cli finds the slots covered, and so many nodes, from any of them."""
+        """From any node, redis-cli must find all slots covered, and `members` nodes."""
         for node in cluster.nodes:
             address = "127.0.0.1:%d" % node.port
             for command, words in (("check", "[OK] All nodes agree about slots configuration."),
@@ -202,7 +202,7 @@ class ARingInMotion(unittest.TestCase):
             self.check(cluster, 4)  # one without slots
             with cluster.nodes[1].connect() as connection:
                 lines = connection.call("CLUSTER", "NODES").decode().splitlines()
-            # It reads from the others yet.
+            # The joiner still reads from the others.
             own = [line for line in lines if line.startswith(joiner.id())]
             self.assertRegex(own[0], " master - 0 0 [0-9]+ connected$")
             hurry("0")

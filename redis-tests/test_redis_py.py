@@ -304,7 +304,7 @@ class ClusterClient(WithThreeNodes):
         self.assertEqual(client.cluster_info()["cluster_state"], "ok")
         self.assertEqual(len(client.cluster_nodes()), 3)
         self.assertEqual(client.keyslot("foo"), client.cluster_keyslot("foo"))
-        # Over all primaries each key comes, once or more.
+        # A scan over all primaries returns each key at least once.
         self.assertEqual(len(set(client.scan_iter("pyc:*", count=50))), 200)
         client.close()
 
@@ -325,7 +325,8 @@ class ClusterClient(WithThreeNodes):
             keys = ["pyk:%d" % i for i in range(30)]  # of all three nodes
 
             def ask(key):
-                """redis-py 4.3.4 copies itself to ask for the slots again, and cannot always."""
+                """redis-py 4.3.4 copies itself to ask for the slots again, and that copy can
+                fail."""
                 nonlocal client
                 try:
                     return client.incr(key)
@@ -340,7 +341,7 @@ class ClusterClient(WithThreeNodes):
                 while time.monotonic() < deadline:
                     for key in keys:
                         counts[key] += 1
-                        # What the dying node took may count twice, when it is tried again.
+                        # If the dying node took a command, the retry may count it twice.
                         answer = ask(key)
                         self.assertTrue(counts[key] <= answer <= counts[key] + 1, (key, answer))
                         counts[key] = answer

@@ -1,7 +1,7 @@
-"""Redis's own test suite against a ring of three, without the tests that take most of the time (all:
-`make redis-suite`). Skipped, loudly, where the suite cannot be had.
+"""Runs Redis's own test suite against a ring of three, without the slowest tests. `make
+redis-suite` runs all. If the suite is not available, the test is skipped and says so.
 
-And the runner itself: what a harness prints, good and bad, becomes the right counts."""
+Also tests the runner itself: it must count a harness's output correctly, good and bad."""
 
 import collections
 import os

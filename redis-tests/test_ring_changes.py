@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""A ring that grows and shrinks while it serves: joins, leaves, removals and replacements under a
-load of which nothing may be refused nor lost, and what DYN.PLAN says of them."""
+"""A ring grows and shrinks while it serves. The tests run joins, leaves, removals and replacements
+under load. The ring must refuse nothing and lose nothing. They also check DYN.PLAN for these
+changes."""
 
 import contextlib
 import io
@@ -27,7 +28,7 @@ def ring_of(node):
 
 
 def gained(before, after):
-    """How many partitions have a replica that they had not."""
+    """Returns how many partitions gained a replica."""
     return sum(1 for old, new in zip(before, after) if set(new) - set(old))
 
 
@@ -46,7 +47,7 @@ def plan_of(node, *words):
 
 
 class MapWatch:
-    """Asks a node for CLUSTER SLOTS all the time; `seen` is when it said what."""
+    """Keeps asking a node for CLUSTER SLOTS. `seen` has the answers with their times."""
 
     def __init__(self, node):
         self.node, self.seen, self.stopping = node, [], False
@@ -84,14 +85,14 @@ class RingChangesTest(unittest.TestCase):
         victim.kill()
         cluster.nodes.remove(victim)
 
-        # In the log, which says it when the node has made up its mind.
+        # Watch the log: a node writes this line once it has decided.
         line = "node %s does not answer: taken for down" % identity
         for node in cluster.nodes:
             self.wait_for(lambda: line in node.log(), "a killed node is alive")
         return identity
 
     def assert_map(self, cluster):
-        """CLUSTER SLOTS of each node covers all slots and names just the nodes there are."""
+        """Each node's CLUSTER SLOTS must cover all slots, and name exactly the existing nodes."""
         ports = {node.port for node in cluster.nodes}
 
         def is_right(node):
@@ -104,7 +105,7 @@ class RingChangesTest(unittest.TestCase):
             self.wait_for(lambda: is_right(node), "CLUSTER SLOTS does not follow", 5)
 
     def assert_nothing_lost(self, cluster, load):
-        """Every node has every acknowledged write, when all have been compared."""
+        """After a comparison of all nodes, every node must have every acknowledged write."""
         self.assertEqual(load.failures, [])
         for node in cluster.nodes:
             with node.connect(60) as connection:
@@ -205,7 +206,7 @@ class RingChangesTest(unittest.TestCase):
             self.assert_nothing_lost(cluster, load)
 
     def assert_maps_follow(self, nodes, change):
-        """What a change makes of CLUSTER SLOTS is there on all of them within a gossip round."""
+        """After a change, all nodes must show the new CLUSTER SLOTS within a gossip round."""
         longest_round = 1.25  # of gossip-interval 1000
         watches = [MapWatch(node) for node in nodes]
         try:
@@ -237,8 +238,8 @@ class RingChangesTest(unittest.TestCase):
             self.assert_map(cluster)
 
     def assert_served(self, client, keys, turn):
-        """Every command of a cluster client, by whatever map it has; for how many keys that named
-        another node than the first."""
+        """A cluster client's commands must succeed, whatever map it has. Returns for how many keys
+        that map did not name the first node."""
         with self.asked.connect() as connection:
             old = sum(client.get_node_from_key(key).port !=
                       connection.call("DYN.PREFLIST", key)[0][2] for key in keys)
@@ -261,7 +262,7 @@ class RingChangesTest(unittest.TestCase):
             cluster.wait_ready()
             self.assertGreater(self.assert_served(client, keys, "2"), 0)
 
-            # Not the first it would ask for a new map: this version trips over itself there.
+            # Avoid the node that the client asks first for a new map: this version fails there.
             last = list(client.nodes_manager.startup_nodes.values())[-1]
             leaver = next(node for node in cluster.nodes if node.port == last.port)
             cluster.nodes.remove(leaver)
@@ -270,7 +271,7 @@ class RingChangesTest(unittest.TestCase):
             cluster.wait_ready()
             self.assertEqual({node.port for node in client.get_nodes()}, first_map)
             self.assertGreater(self.assert_served(client, keys, "3"), 0)
-            # Where it found nobody it asked for the map again.
+            # When the client found a node gone, it asked for the map again.
             self.assertEqual({node.port for node in client.get_nodes()},
                              {node.port for node in cluster.nodes})
             self.assertEqual(self.assert_served(client, keys, "4"), 0)
@@ -371,7 +372,7 @@ class RingChangesTest(unittest.TestCase):
             with a.connect() as connection:
                 reply = str(connection.ask("DYN.REMOVE", identity))
                 self.assertRegex(reply, "^ERR node %s is still heard by node" % identity)
-            # Of two that live the one can remove the other, by force, by a majority.
+            # Of two live nodes, one can remove the other with FORCE and a majority.
             self.change(a, "DYN.REMOVE", identity, "FORCE")
             cluster.nodes.remove(b)
             self.assertEqual(b.wait_end(), 1)
@@ -395,7 +396,7 @@ class RingChangesTest(unittest.TestCase):
                 self.assertEqual(members[identity]["status"], b"joining")
                 self.assertEqual(members[identity]["tokens"], 0)
             self.assertGreater(joiner.status("transfers"), 0)
-            # One that joins and dies keeps the ring in motion, until it is removed.
+            # If a joiner dies, the ring stays in motion until the joiner is removed.
             self.kill(cluster, joiner)
             self.assertEqual(node.status("ring-phase"), 1)
             self.change(node, "DYN.REMOVE", identity)
@@ -409,7 +410,7 @@ class RingChangesTest(unittest.TestCase):
                     connection.call("SET", "missed:%d" % i, "v")
             gone = [self.kill(cluster, cluster.nodes[-1]) for _ in range(2)]
             joiner = cluster.add()
-            # Of partitions that both had one copy is left, and a quorum may be without that one.
+            # Partitions that were on both dead nodes have one copy left. A quorum may lack it.
             self.wait_for(lambda: joiner.serves() and
                           set(gone) <= set(joiner.status("waiting-for").decode().split()),
                           "the joiner does not say whom it misses")

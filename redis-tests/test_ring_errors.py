@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""What nobody may do to a ring by mistake: each is one clear line, and the ring stays as it was."""
+"""Tests operators' mistakes. Each gets one clear line as its error, and the ring stays as it
+was."""
 
 import os
 import shutil
@@ -103,7 +104,7 @@ class BadJoins(RingErrors):
         self.before = self.c.call("DYN.HISTORY")[0][0]
 
     def tearDown(self):
-        # Nothing became of it.
+        # The ring has not changed.
         self.assertEqual(self.c.call("DYN.HISTORY")[0][0], self.before)
         self.assertTrue(all(node.ready(3) for node in self.cluster.nodes))
 
@@ -128,8 +129,8 @@ class BadJoins(RingErrors):
                 self.assertEqual(len(connection.call("DYN.NODES")), 1)
 
     def slowest_write(self, node):
-        """Writes through the node until what this returns is called: that gives the seconds that the
-        slowest write took. None may fail."""
+        """Writes through the node in the background, and returns a function that stops the writes.
+        That function returns the seconds of the slowest write. No write may fail."""
         times, done = [0], threading.Event()
 
         def write():
@@ -338,7 +339,7 @@ class WhoIsOut(RingErrors):
                 self.assertEqual(connection.call("DYN.REMOVE", gone), "OK")
             cluster.nodes.remove(b)
             cluster.wait_ready()
-            # It learns of it when it comes back, and then knows.
+            # The node learns of its removal when it comes back, and remembers it afterwards.
             text = self.ends(b)
             self.assertRegex(text, r"^cartwheel: this node was removed from its ring \(epoch \d+\)")
             refusal = ("cartwheel: node %s left its ring or was removed from it (epoch %%s): to join "
@@ -355,7 +356,7 @@ class WhoIsOut(RingErrors):
             for _ in range(2):
                 self.assertRegex(self.ends(d), "^" + (refusal % left).replace("(", r"\(").replace(
                     ")", r"\)") % "[0-9]+")
-            # Nobody can take the place of who is out.
+            # No node can replace a node that has left or was removed.
             for out in (gone, left):
                 late = cluster.new_node(replace=out)
                 self.assertEqual(self.ends(late), "cartwheel: node %s left the ring or was removed "

@@ -1,6 +1,5 @@
-"""Lua scripts: the same ones against redis-server and Cartwheel, and the replies must be the same
-bytes. Then what only a ring can show: every node knows every script, and a script that fails leaves
-nothing behind."""
+"""Lua scripts must give the same bytes on redis-server and Cartwheel. Further tests need a ring:
+every node knows every script, and a failed script leaves nothing behind."""
 
 import hashlib
 import shutil
@@ -9,7 +8,7 @@ import unittest
 from cluster import Cluster, RedisServer
 from same_bytes import differences
 
-# What a script returns.
+# Return values of scripts.
 VALUES = r"""
 return 1
 return 3.99
@@ -138,7 +137,7 @@ return redis.acl_check_cmd('nothing', 'x')
 return redis.acl_check_cmd()
 """
 
-# The language, its libraries, and what scripts must not do.
+# The language, its libraries, and forbidden actions.
 LANGUAGE = r"""
 return unknown
 unknown = 1
@@ -334,7 +333,7 @@ redis.register_function('j', function(keys, args) local x = KEYS[1] end)
 redis.register_function('l', function(keys, args) error('x') end)
 redis.register_function('m', function(keys, args) local x = redis.call('nothing') end)
 """
-# What FUNCTION LOAD refuses, and why.
+# Libraries that FUNCTION LOAD refuses, each with its error.
 LIBRARY_BODIES = [
     b"return 1", b"return 1 1", b"error('x')", b"redis.call('get', 'x')", b"x = 1", b"return x",
     b"redis.register_function()", b"redis.register_function(1)", b"redis.register_function(1, 2)",

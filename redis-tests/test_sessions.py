@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Runs node/session_app.mjs, a web application with its sessions in Cartwheel, over three nodes, as
-a browser and an operator meet it: it is restarted, and nodes are killed under it."""
+"""Runs node/session_app.mjs, a web application with its sessions in Cartwheel, over three nodes.
+The tests act as its browser and its operator. They restart it, and kill nodes under it."""
 
 import http.cookiejar
 import json
@@ -126,7 +126,7 @@ class SessionsTest(unittest.TestCase):
             after, = self.session_ttls()
             self.assertLess(before, first - 1400)
             self.assertGreater(after, before + 1000)
-            # A session that ran out is one that never was.
+            # An expired session behaves as if it never existed.
             with self.nodes[0].connect() as connection:
                 key, = connection.call("KEYS", "session:*")
                 connection.call("PEXPIRE", key, 1)
@@ -168,7 +168,7 @@ class SessionsTest(unittest.TestCase):
                 browser.ask(app, "/logout", post=True)
 
     def patient_views(self, browser, app, seen):
-        """Views, tried again while it fails: the count goes on from `seen`. A try that failed may
+        """Requests a view until it succeeds. The count must go on from `seen`. A failed try may
         have counted."""
         deadline = time.monotonic() + 30
         failed = 0

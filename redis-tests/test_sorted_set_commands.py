@@ -1,5 +1,5 @@
-"""Sorted sets and places: the same commands against redis-server and Cartwheel, and the replies must
-be the same bytes. Some commands were thought of, many are drawn, with any words in any order."""
+"""Sorted sets and places: redis-server and Cartwheel must reply with the same bytes. Some commands
+are handwritten. Many are random, with any words in any order."""
 
 import random
 import shutil
@@ -135,7 +135,7 @@ zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore""".spli
 
 
 class Words:
-    """Draws the words of commands. Now and then one is missing, too many or nonsense."""
+    """Draws the words of commands. Now and then a word is missing, extra or nonsense."""
 
     def __init__(self, seed):
         self.draw = random.Random(seed)

@@ -1,5 +1,5 @@
-"""Nodes that stand still (SIGSTOP): clients of the other nodes hardly notice, and a node that goes on
-answers what was in flight, as if no time had passed."""
+"""Tests nodes that stand still (SIGSTOP). Clients of the other nodes hardly notice. When a node
+goes on, it answers the requests in flight as if no time had passed."""
 
 import random
 import signal
@@ -14,7 +14,7 @@ RATE = 500  # requests a second, of all together
 
 
 class Paced(threading.Thread):
-    """A client whose requests are due at fixed times: one that waits makes the next ones late."""
+    """A client whose requests are due at fixed times. A slow request makes the next ones late."""
 
     def __init__(self, number, node, until):
         super().__init__()
@@ -60,7 +60,7 @@ class ANodeThatStandsStill(unittest.TestCase):
             print("one of three nodes stood still: %d requests, p50 %.1f ms, p99.9 %.1f ms, %d late" % (
                 len(took), 1e3 * took[len(took) // 2], 1e3 * took[len(took) * 999 // 1000], late))
             self.assertEqual(sum((client.errors for client in clients), []), [])
-            # Nearly a hundred when the node is suspected after replica-timeout only.
+            # If peers suspected the node only after replica-timeout, nearly 100 would be late.
             self.assertLess(late, 10)
 
     def test_what_was_in_flight_at_the_node_itself_is_answered(self):

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Strangers on the bus: who has no secret is kept out, also when it listens at the address of a dead
-member, and whoever opens connections without end does not hold up the ring."""
+"""Tests strangers on the bus. A stranger without the secret stays out, even if it listens at a dead
+member's address. A stranger that opens endless connections does not hold up the ring."""
 
 import contextlib
 import os
@@ -12,16 +12,17 @@ import unittest
 
 from cluster import Cluster, ReplyError, encoded, pairs
 
-# "Are you there?" (cluster/messages/messages.h): a node answers it to whom it takes for another node.
+# "Are you there?" (cluster/messages/messages.h). A node answers it only if it takes the sender for
+# another node.
 PING = encoded(bytes([24, 7, 0, 0, 0]))
 
 
 class Relay:
-    """Listens at a port, passes everything on to another one, and asks there for itself."""
+    """Listens at a port and relays the handshake to another port. Then sends its own PING there."""
 
     def __init__(self, port, target):
         self.target = target
-        self.answers = []  # what came back besides challenge and hello
+        self.answers = []  # the replies after the challenge and the hello
         self.listener = socket.create_server(("127.0.0.1", port))
         threading.Thread(target=self.accept, daemon=True).start()
 
@@ -72,7 +73,8 @@ class StrangersTest(unittest.TestCase):
                           "127.0.0.1:%d" % (dead.bus_port, second.bus_port) in first.log(), first.log)
             self.assertIn("it dialled 127.0.0.1:%d, and this node announces 127.0.0.1:%d" % (
                 dead.bus_port, second.bus_port), second.log())
-            # A new one has its address from a list of seeds. It finds the ring, without the stranger.
+            # A new node has the dead node's address as a seed. It finds the ring, without the
+            # stranger.
             before = len(relay.answers)
             new = cluster.new_node(seeds="127.0.0.1:%d" % dead.bus_port)
             new.start()
@@ -122,8 +124,8 @@ class StrangersTest(unittest.TestCase):
                     opened.enter_context(socket.create_connection(("127.0.0.1", port)))
             crowd(crowded.port, 150)
             crowd(crowded.bus_port, 150)
-            # Clients are quick to take what the links of a node leave that ends. Yet there are new
-            # links, both ways, and the log and the store take more.
+            # When a node ends, clients quickly take the descriptors of its links. Even so, new
+            # links must open both ways, and the log and the store must accept more writes.
             other.kill()
             crowd(crowded.port, 50)
             other.start()

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Streams: the same commands against redis-server and Cartwheel, and the replies must be the same
-bytes, but for times. Some commands were thought of, many are drawn, with any words in any order. Then
-streams go over as dumps, and come back."""
+"""Streams: redis-server and Cartwheel must reply with the same bytes, apart from times. Some
+commands are handwritten. Many are random, with any words in any order. Then the streams go over as
+dumps, and come back."""
 
 import random
 import re
@@ -188,7 +188,7 @@ XINFO GROUPS copy
 SCAN 0 TYPE stream COUNT 1000 MATCH c*
 """
 
-# What depends on the moment, and on how Redis keeps its entries.
+# These fields depend on the time, or on how Redis keeps its entries.
 TIMES = [
     (rb"(seen-time|idle|radix-tree-keys|radix-tree-nodes)\r\n:\d+", rb"\1\r\n:?"),
     (rb":\d{13}\r", b":time\r"),
@@ -239,7 +239,7 @@ class Words:
         return self.maybe("COUNT", self.draw.choice([-1, 0, 1, 2, 3, 10]))
 
     def trim(self):
-        # With "~" it depends on the nodes of Redis how much goes: test_nodes_are_trimmed.
+        # With "~", Redis's internal nodes decide how much is trimmed: see test_nodes_are_trimmed.
         return self.draw.choice([["MAXLEN", *self.maybe("="), self.draw.randint(0, 60)],
                                  ["MINID", *self.maybe("="), self.id()]])
 

@@ -1,5 +1,5 @@
-"""Ranges, counters, bits and HyperLogLogs: the same commands against redis-server and Cartwheel, and
-the replies must be the same bytes. First those that were thought of, then many that are drawn."""
+"""Ranges, counters, bits and HyperLogLogs: redis-server and Cartwheel must reply with the same
+bytes. Handwritten commands come first, then many random ones."""
 
 import random
 import shutil
@@ -641,7 +641,7 @@ class SameBytesAsRedis(unittest.TestCase):
                 self.assertEqual(got[:2] + got[3:6], expected[:2] + expected[3:6], name)
 
     def test_a_hyperloglog_moves_between_the_two(self):
-        """What one made the other counts, sparse and dense, and goes on with."""
+        """Each server counts and extends the other's HyperLogLog, sparse and dense."""
         with self.redis.connect() as theirs, self.cluster.nodes[2].connect() as ours:
             for count in (10, 500, 20000):
                 elements = ["element:%d" % i for i in range(count)]

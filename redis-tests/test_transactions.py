@@ -1,4 +1,4 @@
-"""MULTI, EXEC, DISCARD, WATCH and WAIT: the same bytes as redis-server, and what they mean in a ring."""
+"""MULTI, EXEC, DISCARD, WATCH and WAIT: the same bytes as redis-server, and their use in a ring."""
 
 import socket
 import struct
@@ -7,7 +7,7 @@ import unittest
 
 from cluster import Cluster, RedisServer
 
-# What one connection sends; a line that begins with ">" goes over a second one.
+# The commands of one connection. A line that begins with ">" goes over a second one.
 CONVERSATIONS = {
     "basics": ["MULTI", "SET a 1", "INCR a", "GET a", "EXEC", "GET a"],
     "a flush inside": ["MULTI", "FLUSHDB", "SET z 1", "EXEC", "GET z"],
@@ -51,7 +51,7 @@ CONVERSATIONS = {
 class SameBytesAsRedis(unittest.TestCase):
 
     def converse(self, first, second, lines):
-        """The raw replies to the lines; what `*` begins with is not answered."""
+        """Returns the raw replies to the lines. A line that begins with `*` gets no reply."""
         said = []
         for line in lines:
             connection, silent = first, line.startswith(("*", "CLIENT REPLY SKIP"))
@@ -127,7 +127,7 @@ class InARing(unittest.TestCase):
                                  ["OK", "QUEUED", "QUEUED", ["OK", b"%d" % i], b"%d" % i])
 
     def test_a_loop_over_watch_loses_no_increment_of_its_own(self):
-        """Two clients in turn, through two nodes: whoever was overtaken notices."""
+        """Two clients take turns, through two nodes. An overtaken client must notice."""
         with self.ring.nodes[0].connect() as a, self.ring.nodes[1].connect() as b:
             a.call("SET", "counter", 0)
             failed = 0
@@ -193,7 +193,7 @@ class InARing(unittest.TestCase):
             self.assertEqual(connection.call("WAIT", 7, 100), 2)
             connection.call("MULTI")
             connection.call("SET", "waited", "w")
-            connection.call("WAIT", 7, 0)  # does not wait there
+            connection.call("WAIT", 7, 0)  # does not wait inside MULTI
             self.assertEqual(connection.call("EXEC")[0], "OK")
 
     def test_unblock_ends_a_wait(self):

@@ -1,5 +1,5 @@
-"""Clients that send 100,000 commands and then no more, a byte now and then, NULs, 512 MB, or rubbish:
-each is served or refused, and a client beside them does not notice."""
+"""Tests clients that send 100,000 commands and then stop, rare single bytes, NULs, 512 MB, or
+rubbish. The node serves or refuses each. A client beside them does not notice."""
 
 import os
 import random
@@ -16,7 +16,7 @@ SANITIZED = bool(os.environ.get("CARTWHEEL_SANITIZE"))
 
 
 class Beside(threading.Thread):
-    """Another client, who asks again and again: the longest that it waited, in seconds."""
+    """Another client that asks again and again. It records its longest wait, in seconds."""
 
     def __init__(self, node):
         super().__init__()
@@ -81,7 +81,7 @@ class UnusualClients(unittest.TestCase):
 
     def end(self):
         self.beside.__exit__()
-        # Nobody is harmed: usually some milliseconds; the machine may be busy with other things.
+        # The other client usually waits some milliseconds, but the machine may be busy.
         self.assertLess(self.beside.worst, 2)
 
     def dial(self):
@@ -109,7 +109,7 @@ class UnusualClients(unittest.TestCase):
         with self.dial() as connection:
             connection.sendall(b"".join(commands))
             connection.shutdown(socket.SHUT_WR)
-            time.sleep(0.3)  # the answers wait for who does not read yet
+            time.sleep(0.3)  # the answers wait until the client reads
             self.assertTrue(read_all(connection) == b"".join(answers))
 
     def test_large_answers_come_after_the_client_closed_its_side(self):
@@ -162,7 +162,7 @@ class UnusualClients(unittest.TestCase):
                     connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER,
                                           struct.pack("ii", 1, 0))
             except OSError:
-                pass  # closed for what it said
+                pass  # the node closed the connection for those bytes
             connection.close()
         deadline = time.monotonic() + 10
         while self.clients() > 2:
@@ -197,7 +197,7 @@ class HalfAGigabyte(unittest.TestCase):
 
     @staticmethod
     def ask(connection, *words):
-        """Again while it says -BUSY, which so large a value may bring about."""
+        """Repeats the command while the node answers -BUSY. Such a large value may cause that."""
         while True:
             answer = connection.ask(*words)
             if not str(answer).startswith("BUSY"):
@@ -214,7 +214,7 @@ class HalfAGigabyte(unittest.TestCase):
                 self.assertEqual(connection.read()[1], "OK")
                 took = time.monotonic() - began
                 self.assertEqual(self.ask(connection, "STRLEN", "large"), 512 * MIB)
-                # One byte more is refused, and what is there stays.
+                # The node refuses one byte more, and keeps the old value.
                 self.send(connection.socket, 512 * MIB + 1, block)
                 self.assertEqual(str(connection.read()[1]),
                                  "ERR string exceeds maximum allowed size (proto-max-bulk-len)")
@@ -225,8 +225,9 @@ class HalfAGigabyte(unittest.TestCase):
                 self.assertEqual(self.ask(connection, "DEL", "large"), 1)
             print("a SET of 512 MiB, %s: %.1f s, %d MiB held then; beside it %d asked, the longest "
                   "waited %.2f s" % (options["engine"], took, held / MIB, beside.asked, beside.worst))
-            # It is copied, hashed and stored in one piece (docs/redis-compatibility.md): 2 to 5 s on
-            # an idle machine, 17 s were seen on one with six compilers beside it.
+            # The node copies, hashes and stores the value in one piece
+            # (docs/redis-compatibility.md). That takes 2 to 5 s on an idle machine. It took 17 s
+            # beside six compilers.
             self.assertLess(beside.worst, 40)
             with node.connect() as connection:
                 self.assertEqual(self.ask(connection, "SET", "large", "small"), "OK")

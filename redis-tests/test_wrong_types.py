@@ -16,7 +16,7 @@ KEY = object()
 
 
 def words_of(arguments):
-    """The least that a call needs. Each key stands as KEY."""
+    """Yields only the required arguments of a call. KEY stands for each key."""
     for argument in map(pairs, arguments):
         if "optional" in argument.get("flags", []):
             continue
@@ -49,7 +49,7 @@ def outcome(connection, maker, call):
     connection.call("DEL", "k", "other")
     connection.call(*maker)
     refused = str(connection.ask(*call)).startswith("WRONGTYPE")
-    # EXPIRE and its family give the key a moment only.
+    # After EXPIRE and its family the key lives only a moment, so its type is not compared.
     return refused, None if "expire" in call[0] or call[0] == "psetex" else connection.call("TYPE", "k")
 
 

@@ -1,5 +1,5 @@
-// A library to preload (test_wrong_clock.py): the wall clock of the process is wrong by as many
-// seconds as WRONG_CLOCK says. Its monotonic clock stays as it is.
+// A library to preload (test_wrong_clock.py). It shifts the process's wall clock by WRONG_CLOCK
+// seconds. The monotonic clock does not change.
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -7,7 +7,7 @@
 #include <ctime>
 
 extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
-  // Not the real function: malloc asks for the time before a library can be searched.
+  // Use the system call: malloc asks for the time before the real function can be looked up.
   const long status = syscall(SYS_clock_gettime, clock, time);
   const char* const seconds = getenv("WRONG_CLOCK");
   if (status == 0 && clock == CLOCK_REALTIME && seconds != nullptr) time->tv_sec += atol(seconds);

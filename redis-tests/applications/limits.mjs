@@ -1,4 +1,4 @@
-// rate-limiter-flexible and redlock: what they count and lock through one node holds on another.
+// rate-limiter-flexible and redlock: counts and locks made through one node hold on another.
 //   node limits.mjs PORT PORT
 import {Redis} from 'ioredis';
 import {RateLimiterRedis} from 'rate-limiter-flexible';

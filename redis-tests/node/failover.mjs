@@ -1,5 +1,5 @@
-// ioredis and node-redis as cluster clients while a node of three is killed: run with `node:test`,
-// the nodes' client ports as arguments, and the process id of the last node in VICTIM.
+// Tests ioredis and node-redis as cluster clients while one node of three is killed. It runs with
+// `node:test`. The arguments are the nodes' client ports. VICTIM holds the last node's process id.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { names, ports, require, story } from "./harness.mjs";
@@ -10,8 +10,8 @@ const { createCluster } = require("redis");
 const keys = names("failover", 30); // of all three nodes
 const counts = new Map(keys.map((key) => [key, 0]));
 
-// Increments every key for a while. A try that failed may have counted, and so may one that the
-// client sent twice by itself: at most one command per key is on its way when the node dies.
+// Increments every key for a while. A failed try may have counted. So may a try that the client
+// sent twice by itself. At most one command per key is in flight when the node dies.
 async function increment(client, milliseconds, mayFail) {
   const deadline = Date.now() + milliseconds;
   while (Date.now() < deadline) {

@@ -1,5 +1,5 @@
-// The installed packages lie in the build directory, which NODE_CLIENTS names, and not beside this
-// file: whoever imports this requires them from there. And what the clients' tests share.
+// Helpers that the clients' tests share. The installed packages are in the build directory that
+// NODE_CLIENTS names, not beside this file. The tests require them from there.
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import path from "node:path";
@@ -26,7 +26,7 @@ export async function setAndGet(writer, reader, prefix) {
   assert.deepEqual(values, keys.map((key) => `two ${key}`));
 }
 
-// Collects what a subscription delivers: `take` waits for the next.
+// Collects a subscription's messages. `take` waits for the next one.
 export class Inbox {
   #items = [];
   #waiting = [];

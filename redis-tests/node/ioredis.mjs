@@ -1,12 +1,12 @@
-// ioredis as an application uses it, against a ring of three: run with `node:test`, the nodes'
-// client ports as arguments.
+// Tests ioredis against a ring of three, as an application uses it. It runs with `node:test`. The
+// arguments are the nodes' client ports.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Inbox, names, ports, require, setAndGet, story } from "./harness.mjs";
 
 const { Redis, Cluster } = require("ioredis");
 
-// A client of node `i` with the library's defaults but for `options`.
+// Returns a client of node `i`. `options` override the library's defaults.
 function connect(t, i, options = {}) {
   return open(t, new Redis(ports[i], "127.0.0.1", options));
 }
@@ -31,7 +31,7 @@ story("is ready with its defaults, ready check and all", async (t) => {
   const client = connect(t, 0);
   await once(client, "ready");
   assert.equal(client.status, "ready");
-  assert.equal(client.condition.protocol, 3); // what it asked for, and did not fall back from
+  assert.equal(client.condition.protocol, 3); // the client did not fall back to RESP2
   const cluster = connectCluster(t);
   await once(cluster, "ready");
   assert.equal(cluster.nodes("master").length, 3);
@@ -159,7 +159,7 @@ for (const protocol of [2, 3]) {
       await ready;
     }
     assert.equal(await client.set("io:killed", "alive"), "OK");
-    await subscriber.ping(); // behind the subscription that it renews when ready
+    await subscriber.ping(); // follows the subscription, which the client renews when ready
     await killer.publish("io:again", "still there");
     assert.equal(await inbox.take("message after the kill"), "still there");
   });

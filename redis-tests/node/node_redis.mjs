@@ -1,11 +1,11 @@
-// node-redis as an application uses it, against a ring of three: run with `node:test`, the
-// nodes' client ports as arguments.
+// Tests node-redis against a ring of three, as an application uses it. It runs with `node:test`.
+// The arguments are the nodes' client ports.
 import assert from "node:assert/strict";
 import { Inbox, names, ports, require, setAndGet, story } from "./harness.mjs";
 
 const { createClient, createCluster, MultiErrorReply, WatchError } = require("redis");
 
-// A connected client of node `i`, with the library's defaults but for `options`.
+// Returns a connected client of node `i`. `options` override the library's defaults.
 function connect(t, i, options = {}) {
   return open(t, createClient({ socket: { host: "127.0.0.1", port: ports[i] }, ...options }));
 }
@@ -28,7 +28,7 @@ story("connects with its defaults, which are RESP3", async (t) => {
   assert.equal(hello.proto, 3);
   assert.equal(hello.version, "7.0.15");
   assert.equal(await client.clientGetName(), "by-default");
-  assert.equal((await client.clientInfo()).libName, "node-redis"); // what it said by CLIENT SETINFO
+  assert.equal((await client.clientInfo()).libName, "node-redis"); // sent by CLIENT SETINFO
 });
 
 story("selects a database and has a password from its URL", async (t) => {

@@ -1,6 +1,7 @@
-// A small web application whose sessions lie in Cartwheel: express, express-session and
-// connect-redis over node-redis. SESSION_CLIENT says how it connects: "one" to the first port of
-// the command line, "cluster" to all of them. It prints the port it listens on; SIGTERM ends it.
+// A small web application that keeps its sessions in Cartwheel. It uses express, express-session
+// and connect-redis over node-redis. If SESSION_CLIENT is "one", it connects to the first port of
+// the command line. If it is "cluster", it connects to all of them. The application prints the port
+// that it listens on. SIGTERM ends it.
 import { ports, require } from "./harness.mjs";
 
 const express = require("express");
@@ -10,7 +11,7 @@ const { createClient, createCluster } = require("redis");
 
 const minutes = 60_000;
 const sockets = ports.map((port) => ({ socket: { host: "127.0.0.1", port } }));
-// A command that a lost connection took with it fails the request, whose browser tries again.
+// If a command is lost with its connection, the request fails. The browser then tries again.
 const timeouts = { commandOptions: { timeout: 3000 } };
 const client = process.env.SESSION_CLIENT === "cluster"
   ? createCluster({ rootNodes: sockets, defaults: timeouts })
