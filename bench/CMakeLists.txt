@@ -1,6 +1,6 @@
-# Programs, never timed tests: one micro benchmark per *_bench.cc (Google Benchmark), and the load
-# generator that bench/run_bench drives servers with.
-# Small programs: each file is compiled by itself.
+# Benchmarks are programs, never timed tests. Each *_bench.cc is one micro benchmark (Google
+# Benchmark). bench/run_bench drives servers with the load generator.
+# The programs are small, so each file is compiled by itself.
 set(CMAKE_UNITY_BUILD OFF)
 find_package(benchmark REQUIRED)
 
@@ -8,7 +8,7 @@ file(GLOB bench_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_bench.cc
 foreach(source ${bench_sources})
   get_filename_component(name ${source} NAME_WE)
   add_executable(${name} ${source})
-  # All of ours: the linker takes what the benchmark uses.
+  # The linker takes from these libraries only the parts that the benchmark uses.
   target_link_libraries(${name} cluster storage_memory storage_lmdb benchmark::benchmark)
 endforeach()
 
@@ -18,7 +18,7 @@ target_link_libraries(load_generator protocol)
 add_executable(queue_load queue_load.cc load_options.cc client_socket.cc)
 target_link_libraries(queue_load protocol)
 
-# The ring laboratory: what docs/ring-lab.md shows.
+# The ring laboratory. docs/ring-lab.md shows its results.
 add_executable(ring_lab ring_lab.cc ring_lab_efficiency.cc ring_lab_movement.cc ring_lab_gossip.cc
                         ring_lab_times.cc)
 target_link_libraries(ring_lab cluster)

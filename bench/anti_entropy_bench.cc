@@ -1,8 +1,11 @@
-// A whole comparison of two replicas of 1,000,000 keys, both sides' work and what goes over the
-// wire, by the number of partitions, of keys that differ, and the database: in db 1 all keys share
-// a slot. In the second benchmark the keys were written while one replica was away, and what goes
-// over the wire is told as a multiple of their size. The pauses between steps are skipped, so the
-// time is the processor's.
+// Measures a whole comparison of two replicas of 1,000,000 keys: both sides' work and the traffic.
+// It varies the number of partitions, the number of differing keys, and the database. In db 1 all
+// keys share a slot.
+//
+// In the second benchmark, the keys were written while one replica was away. It reports the traffic
+// as a multiple of their size.
+//
+// The benchmarks skip the pauses between steps, so they measure processor time.
 #include <benchmark/benchmark.h>
 
 #include <algorithm>
@@ -66,7 +69,7 @@ class Pair {
     }
   }
 
-  // A plain SET at one of them.
+  // Runs a plain SET at one replica.
   Object Set(size_t side, const std::string& key) {
     NewVersion version{.operation = ++operation_,
                        .context = {},
@@ -79,7 +82,7 @@ class Pair {
     return std::move(minted->delta);
   }
 
-  // The first compares with the second; how many keys it repaired.
+  // The first replica compares with the second. Returns how many keys it repaired.
   uint64_t Compare() {
     repaired_.reset();
     Call(0, [](Side* side, const Turn& turn) { side->anti_entropy.StartRepair(turn, 1); });
@@ -87,13 +90,13 @@ class Pair {
     return *repaired_;
   }
 
-  // The first is away from now on.
+  // The first replica goes away.
   void Part() {
     wall_ms_ += 60'000;
     Call(1, [](Side* side, const Turn& turn) { side->anti_entropy.OnDown(turn, 1); });
     wall_ms_ += 60'000;
   }
-  // It is back, and compares with the second.
+  // The first replica returns, and compares with the second.
   void Meet() {
     const uint64_t rounds = sides_[0]->context.counters.anti_entropy_rounds;
     Call(0, [](Side* side, const Turn& turn) { side->anti_entropy.OnAlive(turn, 2); });

@@ -5,8 +5,7 @@
 
 namespace cartwheel {
 
-// The socket of a new connection to HOST:PORT. It does not block. If there is none, the process
-// ends.
+// Connects to HOST:PORT and returns a non-blocking socket. If that fails, ends the process.
 int ConnectTo(const std::string& address);
 
 }  // namespace cartwheel

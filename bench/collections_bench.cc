@@ -1,5 +1,5 @@
-// What commands pay for one element of a packed collection, beside a GET and a SET of a string that
-// has as many bytes. `elements` have names and values of 16 bytes.
+// Measures commands on one element of a packed collection. GET and SET of a string of the same size
+// are the baseline. The names and values of `elements` have 16 bytes.
 #include <benchmark/benchmark.h>
 
 #include <string>
@@ -59,7 +59,7 @@ void BM_GetString(benchmark::State& state) {
 }
 BENCHMARK(BM_GetString)->ArgName("elements")->Arg(1)->Arg(10)->Arg(100)->Arg(1000);
 
-// What comes from another node is checked element by element.
+// The decoder checks each element of an object that comes from another node.
 void BM_DecodeForeign(benchmark::State& state) {
   const std::string bytes = BytesOf(NewObject(ElementKind::kHash, state.range(0)));
   for (auto _ : state) benchmark::DoNotOptimize(DecodeObject(bytes));

@@ -1,5 +1,5 @@
-// Put and get of both engines, without the core above them: 16-byte keys and values in records of
-// the usual size, at 100,000 and 1,000,000 keys, in turns of 16 writes.
+// Measures put and get of both engines, without the core above them. Keys and values have 16 bytes,
+// in records of the usual size. The engines hold 100,000 or 1,000,000 keys. A turn has 16 writes.
 #include <benchmark/benchmark.h>
 #include <unistd.h>
 
@@ -150,7 +150,7 @@ void BM_LmdbGet(benchmark::State& state) {
   const auto engine = FilledLmdb(state, scratch);
   Get(state, engine.get());
 }
-// Real time: a write that has to wait for a checkpoint waits without a processor.
+// These use real time, because a write that waits for a checkpoint uses no processor time.
 BENCHMARK(BM_LmdbPut)->Arg(100'000)->Arg(1'000'000)->UseRealTime();
 BENCHMARK(BM_LmdbGetThenPut)->Arg(100'000)->Arg(1'000'000)->UseRealTime();
 BENCHMARK(BM_LmdbGet)->Arg(100'000)->Arg(1'000'000)->UseRealTime();

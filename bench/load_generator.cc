@@ -1,7 +1,9 @@
-// An open-loop load generator: request i is due at start + i / rate whether or not earlier ones
-// were answered, and its latency counts from that moment. So a server that stops for a second shows
-// a second, not one slow request (what a closed loop such as redis-benchmark's shows). One thread,
-// plain sockets, epoll; due requests go round the connections and are pipelined when they must be.
+// An open-loop load generator. Request i is due at start + i / rate, even if earlier requests are
+// unanswered. Its latency counts from that moment. So if a server stops for a second, the results
+// show that whole second. A closed loop, such as redis-benchmark's, would show one slow request.
+//
+// The generator has one thread, and uses plain sockets and epoll. Due requests take the connections
+// in turn, and are pipelined when necessary.
 #include <fcntl.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
@@ -49,7 +51,7 @@ struct Request {
 struct Connection {
   std::string address;
   int fd = -1;
-  std::string out;  // from `sent` on still to be written
+  std::string out;  // the bytes from `sent` on are not written yet
   size_t sent = 0;
   bool wants_write = false;
   bool dirty = false;  // has something new to write
@@ -106,7 +108,7 @@ class Generator {
  public:
   explicit Generator(const LoadOptions& options);
   void Run();
-  // True when every request was answered, and well.
+  // Returns true if every request was answered without an error.
   bool Report() const;
 
  private:
@@ -141,7 +143,7 @@ class Generator {
   int64_t finished_ = 0;
   uint64_t next_ = 0;        // the next request to send
   uint64_t owed_ = 0;        // sent and not answered
-  int64_t quiet_since_ = 0;  // since when nothing was answered although something is owed
+  int64_t quiet_since_ = 0;  // since then, requests have waited and no answer has come
   uint64_t errors_ = 0;
   uint64_t unanswered_ = 0;
   std::string first_error_;
@@ -206,7 +208,7 @@ void Generator::Run() {
   unanswered_ = owed_ + busy_.size();
   if (owed_ > 0) {
     longest_stall_ns_ = std::max(longest_stall_ns_, finished_ - quiet_since_);
-    // What never came is at least this late: leaving it out would flatter the percentiles.
+    // Unanswered requests are at least this late. Leaving them out would flatter the percentiles.
     for (const auto& connection : connections_) {
       for (const Request& request : connection->unanswered) {
         Count(request, finished_);
@@ -224,7 +226,7 @@ void Generator::SendOpenLoop(int64_t now) {
   }
 }
 
-// The connections of a node are as many numbers apart as there are nodes.
+// With n nodes, every n-th connection goes to the same node.
 Connection* Generator::Choose(uint64_t key) {
   if (options_.route == Route::kRound) return connections_[next_ % connections_.size()].get();
   const uint64_t node = slots_ ? slots_->FirstNode(KeyName(key)) : random_.Below(hosts_.size());

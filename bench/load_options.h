@@ -1,4 +1,4 @@
-// What bench/load_generator is told on its command line.
+// The command-line options of bench/load_generator.
 #pragma once
 
 #include <cstdint>
@@ -10,8 +10,8 @@ namespace cartwheel {
 // Which connection a request takes.
 enum class Route : uint8_t {
   kRound,   // each in turn
-  kRandom,  // one of a random node, as behind a load balancer
-  kFirst,   // one of the key's first node, as a client with the cluster's map
+  kRandom,  // one to a random node, as behind a load balancer
+  kFirst,   // one to the key's first node, as a client with the cluster's map does
 };
 
 struct LoadOptions {
@@ -27,7 +27,7 @@ struct LoadOptions {
   Route route = Route::kRound;
   bool fill = false;
   bool json = false;
-  std::string log;  // path; none: no log
+  std::string log;  // a path; empty for no log
   std::vector<std::string> hosts;
 };
 

@@ -30,7 +30,7 @@ void Feed(std::string_view bytes, RequestParser* parser) {
   }
 }
 
-// One iteration is one read of `batch` commands, as a pipelining client sends them; the copy into
+// One iteration is one read of `batch` commands, as a pipelining client sends them. The copy into
 // the buffer stands for read(2). Items are commands.
 void ParseBatch(benchmark::State& state, const std::vector<std::string_view>& command) {
   const std::string bytes = Repeat(command, state.range(0));

@@ -1,6 +1,6 @@
-// Producers and consumers of one queue: RPUSH and BLPOP through all nodes, each client with one
-// command at a time. The queue never holds more than a bound: producers wait then. Says how many
-// jobs a second went through, and how long one took from its push to the answer of its pop.
+// Runs producers and consumers of one queue, with RPUSH and BLPOP through all nodes. Each client
+// sends one command at a time. If the queue reaches its bound, the producers wait. The program
+// prints the jobs per second, and the time from a job's push to the answer of its pop.
 //
 //   queue_load SECONDS PRODUCERS CONSUMERS MOST_WAITING HOST:PORT...
 #include <sys/epoll.h>
@@ -66,7 +66,7 @@ class QueueLoad {
   std::vector<bool> popped_;
   uint64_t popped_count_ = 0;
   uint64_t popped_twice_ = 0;
-  std::vector<int64_t> latencies_ns_;  // of what was popped in the time that counts
+  std::vector<int64_t> latencies_ns_;  // of the jobs popped during the measured time
 };
 
 QueueLoad::QueueLoad(int64_t seconds, size_t producers, size_t consumers, uint64_t most_waiting,

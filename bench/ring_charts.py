@@ -1,19 +1,20 @@
 #!/usr/bin/python3
-"""Draws what bench/ring_lab printed, and puts its tables into docs/ring-lab.md.
+"""Draws the output of bench/ring_lab, and puts its tables into docs/ring-lab.md.
 
     build/bench/ring_lab --rings 20 > lab.txt
     bench/ring_charts.py lab.txt docs
 
-Writes ring-load.svg, ring-movement.svg and ring-gossip.svg. In ring-lab.md each line
-`<!-- table: TITLE -->` stands before the code block that becomes the first table whose title begins
-so; the rest of the document is written by hand.
+Writes ring-load.svg, ring-movement.svg and ring-gossip.svg. In ring-lab.md, a line `<!-- table:
+TITLE -->` marks the code block after it. That block gets the first table whose title begins with
+TITLE. The rest of the document is written by hand.
 """
 
 import pathlib
 import re
 import sys
 
-# Two colours of each line, for light and for dark pages, that the colour-blind tell apart.
+# Each line has one colour for light pages and one for dark. Colour-blind readers can tell the lines
+# apart.
 COLOURS = [("#0072b2", "#56b4e9"), ("#d55e00", "#ff9450"), ("#009e73", "#3fd0a4"),
            ("#8a6d00", "#f0e442"), ("#a0508a", "#e69acb")]
 DASHES = ["", "7 4", "2 3", "9 3 2 3", "4 2"]

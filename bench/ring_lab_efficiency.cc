@@ -1,7 +1,7 @@
-// The Dynamo paper's figure 8: mean load over maximum load of 30 nodes, N = 3, for as much metadata
-// at each node. `equal` (strategy 3) and `tokens` are our placements, routed by our Ring. Strategy
-// 1 as the paper has it, tokens that are not rounded to partitions, and strategy 2 are modelled
-// here.
+// The Dynamo paper's figure 8: mean load over maximum load, for 30 nodes and N = 3. Each strategy
+// gets the same amount of metadata at each node. `equal` (strategy 3) and `tokens` are our
+// placements, and our Ring routes them. This file models the paper's strategies 1 and 2. Strategy 1
+// does not round its tokens to partitions.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -26,10 +26,10 @@ constexpr uint32_t kNodes = 30;
 constexpr uint8_t kReplicas = 3;
 constexpr uint32_t kKeys = 1'000'000;
 constexpr uint32_t kMostEntries = 16384;
-// "Q >> S*T" (section 6.2); what a node keeps of strategy 2 is the tokens and the partitions.
+// "Q >> S*T" (section 6.2). With strategy 2, a node keeps the tokens and the partitions.
 constexpr uint32_t kPartitionsPerToken = 4;
 
-// How often keys are asked for, by where they are on the circle of 2^64.
+// How often clients ask for each key, by its position on the circle of 2^64.
 class Requests {
  public:
   // The key of rank k is asked for k^-exponent times as often as the first.
@@ -53,7 +53,7 @@ class Requests {
   }
 
   double OfSlot(uint32_t slot) const { return slots_[slot]; }
-  // To keys in [first, last].
+  // Returns the requests for keys in [first, last].
   double OfRange(uint64_t first, uint64_t last) const {
     const auto begin = std::lower_bound(places_.begin(), places_.end(), first);
     const auto end = std::upper_bound(places_.begin(), places_.end(), last);
@@ -111,7 +111,7 @@ class TokenCircle {
     std::sort(tokens_.begin(), tokens_.end());
   }
 
-  // Clockwise from a token, to N distinct nodes.
+  // Walks clockwise from a token until it has N distinct nodes.
   std::vector<NodeId> ListFrom(size_t token) const {
     std::vector<NodeId> list;
     for (; list.size() < kReplicas; ++token) {
@@ -134,7 +134,7 @@ class TokenCircle {
     return loads.Efficiency();
   }
 
-  // Strategy 2: of equal partitions, each is with those that a walk from its end meets first.
+  // Strategy 2: partitions are equal. Each goes to the first nodes that a walk from its end meets.
   double ByPartition(const Requests& requests) const {
     const size_t partitions = kPartitionsPerToken * tokens_.size();
     Loads loads;
@@ -175,7 +175,7 @@ std::vector<NodeId> RandomNodes(Random* random) {
 
 constexpr std::array<double, 3> kExponents = {0, 0.7, 0.99};
 
-// A row per amount of metadata: of each strategy and load the mean over the rings.
+// One row for each amount of metadata. It has the mean over the rings for each strategy and load.
 struct Row {
   uint32_t tokens1 = 0;
   uint32_t tokens2 = 0;

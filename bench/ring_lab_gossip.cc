@@ -1,6 +1,6 @@
-// How a new epoch comes to all members by gossip alone, by its decider's push, and what gossip
-// costs while nothing is new: the server's Membership, a thousand of them, over a network in
-// memory.
+// Measures how a new epoch reaches all members, by gossip alone and by its decider's push. Also
+// measures the cost of gossip while nothing is new. It runs a thousand instances of the server's
+// Membership over a network in memory.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -26,11 +26,11 @@ GossipRing MakeRing(uint32_t members, uint64_t seed) {
 
 // How many of the members know after each round, over several pieces of news.
 struct Course {
-  std::vector<double> aware;  // the mean share after each round, none first
+  std::vector<double> aware;  // the mean share after each round, from round 0 on
   uint32_t fewest = UINT32_MAX;
   uint32_t most = 0;
   double sum = 0;
-  uint64_t states = 0;  // sent while it spread
+  uint64_t states = 0;  // states sent while the news spread
 };
 
 Course Spread(GossipRing* ring, uint32_t news) {
@@ -81,7 +81,7 @@ void PrintSpread(uint32_t rings) {
   fmt::print("\n");
 }
 
-// A FLUSHALL, from the command to the last member: decided among all, then pushed.
+// Follows a FLUSHALL from the command to the last member. All members decide it, then it is pushed.
 void PrintPushed() {
   fmt::print("## pushed: a decided FLUSHALL, pushed to all, of whose messages some are lost\n");
   fmt::print("{:>8} {:>9} {:>15} {:>9} {:>8} {:>13} {:>11}\n", "members", "lost_%",

@@ -1,5 +1,5 @@
-// What one join or leave moves, and how even the ring is afterwards: Place from change to change,
-// and the preference lists of Ring.
+// Measures how much one join or leave moves, and how even the ring is afterwards. It uses Place for
+// each change, and the preference lists of Ring.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -54,9 +54,9 @@ uint32_t PairsMoved(const Ring& before, const Ring& after) {
 }
 
 struct Figures {
-  double by_share = 0;     // moved over what an even share of the joiner or leaver is
-  double by_own = 0;       // moved over what the joiner or leaver does hold
-  double mean_by_max = 0;  // of what nodes hold afterwards
+  double by_share = 0;     // moved data, divided by an even share for the joiner or leaver
+  double by_own = 0;       // moved data, divided by the real share of the joiner or leaver
+  double mean_by_max = 0;  // of the nodes' shares afterwards
   double worst_mean_by_max = 1;
 };
 

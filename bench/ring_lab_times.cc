@@ -1,4 +1,4 @@
-// Processor time of what a change of a large ring takes: 1000 members, 16384 partitions.
+// Measures the processor time for a change of a large ring: 1000 members, 16384 partitions.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -33,7 +33,7 @@ void PrintTimesOf(PlacementStrategy strategy, std::string_view name) {
   ClusterSettings settings;
   settings.partitions = 16384;
   settings.placement = strategy;
-  settings.tokens = 16;  // with as many partitions a node
+  settings.tokens = 16;  // about the number of partitions for each node
   std::vector<Member> members = MakeMembers(kMembers + 1, 1);
   const Member joiner = members.back();
   members.pop_back();

@@ -1,6 +1,7 @@
-"""Starts and stops what bench/run_bench measures: redis-server and Cartwheel nodes on free ports of
-127.0.0.1, each with a directory of its own under one temporary directory. Every process is ended by
-its pid, whatever happens."""
+"""Starts and stops the servers that bench/run_bench measures: redis-server and Cartwheel nodes.
+
+They listen on free ports of 127.0.0.1. Each has its own directory under one temporary directory.
+This module ends every process by its pid, whatever happens."""
 
 import os
 import shutil
@@ -19,7 +20,7 @@ class Failure(Exception):
 
 
 def free_ports(count):
-    """Ports nobody listens on now; all are held at once, so that they differ."""
+    """Returns ports that are free now. Holds them all at once, so that they differ."""
     held = [socket.socket() for _ in range(count)]
     try:
         for listener in held:
@@ -77,7 +78,7 @@ class Process:
         self.pid = self.process.pid
 
     def is_ready(self, nodes):
-        """Serves, and knows that many nodes."""
+        """True if the server serves, and knows `nodes` nodes."""
         if self.process.poll() is not None:
             raise Failure(f"{self.name} ended with status {self.process.returncode}: "
                           + self.log_end())
@@ -136,13 +137,13 @@ class Proxy:
 
 
 class Stage:
-    """What runs now. A context manager: at its end nothing runs and the directory is gone."""
+    """The running servers. As a context manager, it ends them and removes their directory."""
 
     def __init__(self, cartwheel, parent):
         self.cartwheel = cartwheel
         self.root = tempfile.mkdtemp(prefix="cartwheel-bench-", dir=parent)
         self.running = []
-        self.seeds = ""  # of the nodes of ours that run
+        self.seeds = ""  # of the running Cartwheel nodes
         self.proxy = None
         self.started = 0
 
@@ -167,9 +168,9 @@ class Stage:
                                     port, directory))
 
     def start(self, kind, extra=(), fault_proxy=None, delay_ms=0):
-        """`redis`, `redis-always`, `one`, `three`, `three-always` or `five`; returns its processes,
-        which serve. `extra` are further options of each Cartwheel node. With a `fault_proxy`, the
-        program's path, what one node sends another takes `delay_ms`."""
+        """Starts `redis`, `redis-always`, `one`, `three`, `three-always` or `five`. Returns the
+        processes once they serve. `extra` are further options for each Cartwheel node. If
+        `fault_proxy` is that program's path, each message between nodes takes `delay_ms`."""
         if kind.startswith("redis"):
             fsync = "always" if kind == "redis-always" else "everysec"
             (port,) = free_ports(1)
@@ -214,7 +215,7 @@ class Stage:
                 time.sleep(0.05)
 
     def stop(self):
-        """Ends all that runs, as an operator would, and removes its data."""
+        """Stops all servers as an operator would, and removes their data."""
         try:
             for process in self.running:
                 process.process.send_signal(signal.SIGTERM)

@@ -1,4 +1,4 @@
-// Where the keys' first nodes are, as a partition-aware client learns it: from CLUSTER SLOTS.
+// SlotMap: the first node of each key. A partition-aware client learns it from CLUSTER SLOTS.
 #pragma once
 
 #include <array>
@@ -16,13 +16,13 @@ struct SlotMap {
   static constexpr uint16_t kSlots = 16384;
 
   std::vector<std::string> nodes;            // HOST:PORT
-  std::array<uint32_t, kSlots> first_nodes;  // of each slot, a number among `nodes`
+  std::array<uint32_t, kSlots> first_nodes;  // for each slot, an index into `nodes`
 
-  // Hash tags are not looked for.
+  // Ignores hash tags.
   uint32_t FirstNode(std::string_view key) const;
 };
 
-// From the answer to CLUSTER SLOTS; nothing when it is another, or leaves out a slot.
+// Parses the answer to CLUSTER SLOTS. Returns nothing if it has another form, or omits a slot.
 std::optional<SlotMap> ReadSlotMap(const Reply& reply);
 
 }  // namespace cartwheel

@@ -1,5 +1,5 @@
-// What a SET or a GET pays for versions: merging, coding and hashing the common object, which has
-// one actor and one sibling, and tokens for clients that carry contexts.
+// Measures the cost of versions for a SET or a GET. It merges, codes and hashes the common object,
+// which has one actor and one sibling. It also measures tokens for clients that carry contexts.
 #include <benchmark/benchmark.h>
 
 #include <string>
@@ -32,7 +32,7 @@ Object NewObject(uint64_t history, uint64_t siblings, size_t bytes) {
   return object;
 }
 
-// What a replica does for a SET: the delta covers all it has.
+// A replica's work for a SET: the delta covers all of the replica's versions.
 void BM_MergeSuccessor(benchmark::State& state) {
   const Object before = NewObject(1000, 1, 16);
   const Object delta = DeltaOf(before.context, NewSibling(1, 1001, 16));
@@ -44,7 +44,7 @@ void BM_MergeSuccessor(benchmark::State& state) {
 }
 BENCHMARK(BM_MergeSuccessor);
 
-// What a coordinator does for a GET: the answers are equal.
+// A coordinator's work for a GET: the answers are equal.
 void BM_MergeEqual(benchmark::State& state) {
   const Object object = NewObject(1000, 1, 16);
   for (auto _ : state) {
@@ -112,8 +112,8 @@ void BM_DecodeObject(benchmark::State& state) {
 }
 BENCHMARK(BM_DecodeObject)->ArgName("siblings")->Arg(1)->Arg(10);
 
-// What a home pays for a write of a key on which it was home after so many restarts: a plain one,
-// and an INCR, which carries a part for each.
+// Measures a write at a home that has written the key across that many restarts. The write is a
+// plain one or an INCR. An INCR carries one part for each restart.
 void BM_WriteAfterRestarts(benchmark::State& state) {
   const bool counts = state.range(1) != 0;
   Object object;
