@@ -8,16 +8,16 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
-# At -O3 g++ 12's -Wrestrict warns about code that is right.
-# NDEBUG is for the libraries' own assertions; ours (CHECK) stay on.
+# At -O3 g++ 12's -Wrestrict warns about correct code.
+# NDEBUG turns off the libraries' own assertions. Ours (CHECK) stay on.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 # SANITIZE is empty, "address,undefined" or "thread".
 set(SANITIZE "" CACHE STRING "sanitizers to build with")
 option(FUZZERS "build the libFuzzer targets (clang only)" OFF)
 
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Werror -fno-omit-frame-pointer)
-# g++ 12 takes moving an empty absl::InlinedVector for a use of its uninitialised room. clang still
-# looks for the real thing.
+# g++ 12 mistakes the move of an empty absl::InlinedVector for a use of uninitialised memory. clang
+# still looks for real cases.
 add_compile_options("$<$<CXX_COMPILER_ID:GNU>:-Wno-uninitialized;-Wno-maybe-uninitialized>")
 if(SANITIZE)
   add_compile_options(-fsanitize=${SANITIZE} -fno-sanitize-recover=all)
@@ -32,11 +32,11 @@ if(NOT SANITIZE AND NOT FUZZERS)
   add_link_options($<$<STREQUAL:${target_type},EXECUTABLE>:-pie> LINKER:-z,relro,-z,now,-z,noexecstack)
 endif()
 if(SANITIZE STREQUAL "thread")
-  # g++ 12 warns that a fence is not modelled; ours orders what libuv reads, which is not looked at.
+  # g++ 12 warns that TSan does not model fences. Ours orders libuv's reads, which TSan ignores.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
 endif()
 if(SANITIZE OR FUZZERS)
-  # Indices of spans and vectors are checked too: an argument past the last is still allocated memory.
+  # Check the indices of spans and vectors too: an argument past the last is still allocated memory.
   add_compile_definitions(_GLIBCXX_ASSERTIONS)
 endif()
 if(FUZZERS)
@@ -45,13 +45,13 @@ endif()
 # We throw nothing. Calls into shared libraries need no stub, since all are bound at the start.
 add_compile_options(-fno-exceptions -fno-plt)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
-  # g++ clears and copies small structs with `rep`, which takes long to begin.
+  # g++ clears and copies small structs with `rep`, which starts slowly.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-mstringop-strategy=libcall>)
 endif()
 include_directories(${CMAKE_SOURCE_DIR})
 
-# Most of a file's time goes into what it includes, so a few files of a library are compiled as one.
-# With -DCMAKE_UNITY_BUILD=OFF each is compiled by itself: better while you change one file often.
+# Includes take most of the compile time, so the build compiles a few files of a library as one.
+# -DCMAKE_UNITY_BUILD=OFF compiles each file by itself. Use it while you change one file often.
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile the files of a library a few at a time")
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)
 
@@ -64,13 +64,13 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 pkg_check_modules(LUAJIT REQUIRED IMPORTED_TARGET luajit)
-# Its package names stock Lua as well, which LuaJIT stands in for.
+# We bypass cjson's package, because it names stock Lua as well. LuaJIT replaces stock Lua.
 find_library(LUA_CJSON lua5.1-cjson REQUIRED)
 find_library(LMDB liblmdb.a REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
-# The libraries' headers are read once for all targets. Without a unity build they are not, so that
-# each file must include what it needs.
+# The unity build precompiles the libraries' headers once for all targets. Other builds do not, so
+# that each file must include the headers that it needs.
 set(common_headers <algorithm> <array> <chrono> <deque> <functional> <map> <memory> <optional> <set>
     <span> <string> <variant> <vector> <absl/container/btree_map.h> <absl/container/btree_set.h>
     <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h>
@@ -88,7 +88,7 @@ function(use_headers target headers)
 endfunction()
 precompiled_headers(headers)
 
-# One static library per folder: a dependency that points up the house does not link.
+# Each folder is one static library, so a dependency on a higher layer does not link.
 function(cartwheel_library name folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${folder}/*.cc)
   list(FILTER sources EXCLUDE REGEX "/${folder}/(lmdb|memory|scripting)/")  # targets of their own
@@ -131,7 +131,7 @@ add_library(server STATIC ${server_sources})
 target_compile_definitions(server PRIVATE CARTWHEEL_VERSION="${PROJECT_VERSION}")
 target_link_libraries(server PUBLIC cluster storage_memory storage_lmdb PkgConfig::UV
                                     spdlog::spdlog Threads::Threads)
-# What most of its files read first, read once.
+# Most files of the server include this header first.
 target_precompile_headers(server PRIVATE server/execution/command.h)
 # spdlog throws.
 set_source_files_properties(server/process/log.cc PROPERTIES COMPILE_OPTIONS -fexceptions
@@ -139,7 +139,7 @@ set_source_files_properties(server/process/log.cc PROPERTIES COMPILE_OPTIONS -fe
 add_executable(cartwheel server/process/main.cc)
 target_link_libraries(cartwheel server)
 if(NOT SANITIZE)
-  # Only the process and the simulator: unit tests run on libc's malloc.
+  # Only the server and the simulator use jemalloc. Unit tests run on libc's malloc.
   target_link_libraries(cartwheel PkgConfig::JEMALLOC)
 endif()
 

@@ -1,17 +1,17 @@
-# The doors of this repository. `make run` and `make test` are all that a fresh Debian 12 needs.
+# The entry points of this repository. A fresh Debian 12 needs only `make run` and `make test`.
 BUILD ?= build
 CCACHE := $(if $(shell command -v ccache),-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
 CONFIGURE = cmake -G Ninja $(CCACHE) -S .
 FUZZ_SECONDS ?= 60
 SOAK_MINUTES ?= 30
-# How long `make check` may spend in clang-tidy; what it did not get to is said.
+# The time limit for clang-tidy in `make check`. The check reports the files that it did not reach.
 TIDY_SECONDS ?= 150
 # Labels of tests that `make test` leaves out.
 SKIP ?= soak
 
 .PHONY: all run test check redis-suite applications compatibility bench asan tsan clang fuzz soak mutants format clean
 
-# The server alone, for release. Without the tests, whose packages it then does not need.
+# Builds only the server, for release. It does not need the tests' packages.
 all:
 	@scripts/install-deps build
 	@[ -e $(BUILD)/build.ninja ] || $(CONFIGURE) -B $(BUILD) -DTESTS=OFF > /dev/null
@@ -25,8 +25,8 @@ test:
 	$(CONFIGURE) -B $(BUILD) -DTESTS=ON > /dev/null && \
 	exec scripts/run-tests $(BUILD) --installed $$installed -LE '$(SKIP)'
 
-# The one door before a commit: layout, rules, warnings, tidy, unit tests, scripts, a minute of
-# simulation.
+# Run this before a commit. It covers layout, rules, warnings, tidy, unit tests, scripts and a
+# minute of simulation.
 check:
 	@scripts/install-deps
 	@scripts/format --check
@@ -35,7 +35,7 @@ check:
 	@scripts/simulate $(BUILD) --seconds 60 --first-seed 1001  # `make test` plays the first 200
 	@scripts/tidy $(BUILD) --seconds $(TIDY_SECONDS)
 
-# All units of Redis's own test suite on a ring of three, and the table of them in the documents.
+# Runs all units of Redis's own test suite on a ring of three. Writes their table in the documents.
 redis-suite: all
 	@scripts/install-deps test
 	@CARTWHEEL=$(abspath $(BUILD))/cartwheel python3 redis-tests/redis_suite.py --check-reasons
@@ -48,7 +48,7 @@ applications: all
 	@CARTWHEEL=$(abspath $(BUILD))/cartwheel CARTWHEEL_BUILD=$(abspath $(BUILD)) \
 	  /usr/bin/python3 -B redis-tests/run_applications.py
 
-# The table of commands in the documents, as the server tells it.
+# Asks the server for its commands, and writes their table in the documents.
 compatibility: all
 	@scripts/install-deps test
 	@CARTWHEEL=$(abspath $(BUILD))/cartwheel python3 redis-tests/compatibility.py
@@ -64,13 +64,13 @@ asan:
 	@$(CONFIGURE) -B build-asan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=address,undefined > /dev/null
 	@exec scripts/run-tests build-asan -LE 'soak|rules'
 
-# Only what has threads: the engine with its log and checkpoints, and the processes.
+# Tests only the code with threads: the engine with its log and checkpoints, and the processes.
 tsan:
 	@scripts/install-deps
 	@$(CONFIGURE) -B build-tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=thread > /dev/null
 	@exec scripts/run-tests build-tsan -L threads -LE soak
 
-# Each file by itself, so that it has to include what it needs.
+# Compiles each file by itself, so that it must include the headers that it needs.
 clang:
 	@scripts/install-deps
 	@$(CONFIGURE) -B build-clang -DCMAKE_UNITY_BUILD=OFF -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_C_COMPILER=clang > /dev/null

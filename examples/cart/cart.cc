@@ -43,7 +43,7 @@ std::string Format(const Cart& cart) {
   return text;
 }
 
-// Every item of every version, in the larger quantity: both sides' additions stay.
+// Keeps every item of every version, in the larger quantity. So both sides' additions stay.
 Cart Merge(const std::vector<Cart>& carts) {
   Cart merged;
   for (const Cart& cart : carts) {
@@ -52,7 +52,7 @@ Cart Merge(const std::vector<Cart>& carts) {
   return merged;
 }
 
-// What one read has seen: the versions, and the context that names them.
+// The result of one read: the versions, and the context that names them.
 struct Versions {
   std::string context;
   std::vector<Cart> carts;

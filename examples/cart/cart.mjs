@@ -4,14 +4,13 @@
 //     node cart.mjs add PORT CUSTOMER QUANTITY ITEM  load, change, save
 //     node cart.mjs show PORT CUSTOMER
 //
-// `npm install ioredis` in this folder, or anywhere above it, brings the client. What a cart is, and
-// why it is read with DYN.GET and written with DYN.PUT, is told in cart.py; the three programs share
-// their carts.
+// Run `npm install ioredis` in this folder, or anywhere above it. cart.py explains the cart, and
+// why it uses DYN.GET and DYN.PUT. The three programs share their carts.
 import { createRequire } from "node:module";
 
 const usage = "cart.mjs demo [PORT PORT PORT] | add PORT CUSTOMER QUANTITY ITEM | show PORT CUSTOMER";
 
-// CART_MODULES: a folder that has the package, where none above this one does.
+// If no folder above this one has the package, CART_MODULES names a folder that does.
 const { Redis } = createRequire(process.env.CART_MODULES ?? import.meta.url)("ioredis");
 
 function parse(text) {
@@ -28,7 +27,7 @@ function format(cart) {
   return lines.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, line]) => line).join("");
 }
 
-// Every item of every version, in the larger quantity: both sides' additions stay.
+// Keeps every item of every version, in the larger quantity. So both sides' additions stay.
 function merge(carts) {
   const merged = new Map();
   for (const cart of carts) {
@@ -45,7 +44,7 @@ class Carts {
     this.node = new Redis({ host: "127.0.0.1", port });
   }
 
-  // The context of what was read, and each version of the cart.
+  // Returns the read's context, and each version of the cart.
   async versions(customer) {
     const [context, values] = await this.node.call("DYN.GET", `cart:${customer}`);
     return { context, carts: values.map(parse) };

@@ -5,11 +5,11 @@
     cart.py add PORT CUSTOMER QUANTITY ITEM  load, change, save
     cart.py show PORT CUSTOMER
 
-A cart is a text of lines `quantity item`. The rule of the paper: an addition is never lost. So a
-cart is read with DYN.GET, which gives every version that nobody has replaced, and the versions are
-merged here, where it is known what a cart is. It is written with DYN.PUT and the context of that
-read, which replaces exactly the versions that were read. Two customers' devices that write at the
-same time leave two versions, and the next reader merges them.
+A cart is a text of lines `quantity item`. The paper's rule is that an addition is never lost. So
+this program reads a cart with DYN.GET, which returns every version that nobody has replaced. The
+program merges the versions itself, because only it understands carts. It writes with DYN.PUT and
+the context of that read. That replaces exactly the versions that it read. If two devices write at
+the same time, they leave two versions. The next reader merges them.
 """
 
 import sys
@@ -30,7 +30,7 @@ def format_cart(cart):
 
 
 def merge(carts):
-    """Every item of every version, in the larger quantity: both sides' additions stay."""
+    """Keeps every item of every version, in the larger quantity. So both sides' additions stay."""
     merged = {}
     for cart in carts:
         for item, quantity in cart.items():
@@ -45,7 +45,7 @@ class Carts:
         self.node = redis.Redis(host="127.0.0.1", port=port)
 
     def versions(self, customer):
-        """The context of what was read, and each version of the cart."""
+        """Returns the read's context, and each version of the cart."""
         context, values = self.node.execute_command("DYN.GET", f"cart:{customer}")
         return context, [parse(value) for value in values]
 

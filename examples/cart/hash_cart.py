@@ -5,9 +5,10 @@
     hash_cart.py remove PORT CUSTOMER ITEM
     hash_cart.py show PORT CUSTOMER
 
-An item is a field, and its quantity is a number. Cartwheel merges hashes field by field, and numbers add
-up. So when the ring is cut in two and both sides change the cart, it has all changes once they meet.
-Nothing here has to merge anything. cart.py is for carts that merge by rules of their own.
+An item is a field, and its quantity is a number. Cartwheel merges hashes field by field, and
+numbers add up. Both sides of a network partition may change the cart. Once they meet again, the
+cart has all changes. This program merges nothing itself. cart.py is for carts that merge by rules
+of their own.
 """
 
 import sys
