@@ -137,12 +137,14 @@ void Checker::BeginTogether(Operation* op, const ProgramOperation& program) {
 
 void Checker::EndTogether(const Operation& op, const std::string& reply, int64_t now_us) {
   const Group& group = groups_[*keys_[op.key].group];
-  if (reply.starts_with('-')) return Fail("a program over several keys got " + TextOf(reply));
-  if (reply.starts_with("*-1")) {  // a watched key had changed
-    ++counts_.watches_lost;
+  const bool had_no_room = reply.starts_with("-MISCONF");  // a script, before its first write
+  const bool watch_lost = reply.starts_with("*-1");        // a watched key had changed
+  if (had_no_room || watch_lost) {
+    counts_.watches_lost += watch_lost ? 1 : 0;
     if (op.counts) --keys_[group.counter].increments;
     return;
   }
+  if (reply.starts_with('-')) return Fail("a program over several keys got " + TextOf(reply));
   const std::vector<std::string> texts = TextsOf(reply);
   if (op.reads) CheckTogether(op, texts);
   if (op.bytes_matter) EndWritten(op, now_us);
