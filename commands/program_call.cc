@@ -18,6 +18,7 @@ constexpr uint8_t kNeedsRoom = 8;
 constexpr uint8_t kMayWait = 16;
 constexpr uint8_t kHasWaited = 32;
 constexpr uint8_t kIsBatch = 64;
+constexpr uint8_t kMovesGroup = 128;
 constexpr uint64_t kLiveBit = uint64_t{1} << 63;  // no hybrid time has it
 constexpr std::string_view kWritesTooMuch =
     "ERR a command may write no more than 64 MB, or one value";
@@ -136,13 +137,18 @@ Bytes CallBatch::TakeCall() {
 
 bool NeedsRoom(std::string_view call) { return (Reader(call).Byte() & kNeedsRoom) != 0; }
 
+bool MovesGroup(std::string_view call) { return (Reader(call).Byte() & kMovesGroup) != 0; }
+
 void EncodeCall(const ProgramCall& call, std::string* out) {
+  const bool moves_group = std::ranges::any_of(call.commands, [](const auto& command) {
+    return command.row->keys[0].with_ids && (command.row->flags & kWrite) != 0;
+  });
   const auto grows = [](const auto& command) { return (command.row->flags & kDenyOom) != 0; };
   const bool needs_room = call.needs_room || std::ranges::any_of(call.commands, grows);
   const int flags = (call.resp == Resp::k3 ? kResp3 : 0) | (call.wants_events ? kWantsEvents : 0) |
                     (call.transaction ? kTransaction : 0) | (needs_room ? kNeedsRoom : 0) |
                     (call.may_wait ? kMayWait : 0) | (call.has_waited ? kHasWaited : 0) |
-                    (call.is_batch ? kIsBatch : 0);
+                    (call.is_batch ? kIsBatch : 0) | (moves_group ? kMovesGroup : 0);
   Writer writer(out);
   writer.Byte(static_cast<uint8_t>(flags));
   writer.Varint(call.watched.size());

@@ -5,7 +5,8 @@
 //   call    := flags:byte watched:count { db:varint key:bytes version:fixed64 }
 //              commands:count { db:varint words:count { bytes } }
 //   flags   := 1: RESP3, 2: events are wanted, 4: an EXEC, 8: it needs room, 16: its client may
-//              wait, 32: its client has waited, 64: a batch, which also has 4
+//              wait, 32: its client has waited, 64: a batch, which also has 4,
+//              128: it moves a stream's group on
 // The first word of a command is its row's full name.
 #pragma once
 
@@ -85,6 +86,8 @@ void EncodeCall(const ProgramCall& call, std::string* out);
 void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out);
 // Whether a command of the encoded call may write a value: a full node refuses those.
 bool NeedsRoom(std::string_view call);
+// Whether it has an XREADGROUP.
+bool MovesGroup(std::string_view call);
 // Whether its client may wait.
 bool MayWait(std::string_view call);
 // The reply to a client whose timeout has passed.

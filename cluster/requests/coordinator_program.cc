@@ -23,6 +23,9 @@ Coordinator::Operation* Coordinator::AllocateProgram(const Turn& turn, uint64_t 
   op->w =
       operation.w != 0 ? std::min(operation.w, context_->ring->n()) : context_->ring->nominal_w();
   op->call = std::move(operation.call);
+  // The group's last move may be on the home alone. If the next move spread without it, the group
+  // would skip entries. A second answer shows the gap, and the round then sends the whole stream.
+  if (op->r == 1 && op->w > 1 && context_->ring->n() > 1 && MovesGroup(op->call)) op->r = 2;
   AllowTransfer(op, GrowthOf(op->call, context_->options.programs));
   return op;
 }

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <string_view>
+#include <vector>
 
 #include "storage/record.h"
 #include "tests/simulation/programs.h"
@@ -10,35 +11,62 @@
 namespace cartwheel::sim {
 namespace {
 
-TEST(RoundRepair, AnAcknowledgedWriteBringsTheEventsBeforeIt) {
-  WorldOptions options;
-  options.nodes = 3;
-  options.anti_entropy = false;
-  SmallWorld ring(options);
-  const Key key = {0, "set"};
-  const Position position = PositionOf(key.db, key.bytes, ring.world.keys());
-  const int home = ring.world.IndexOf(ring.world.node(0).ring().Replicas(position.slot)[0]);
-  const auto add = [&](std::string_view member, uint8_t quorum) {
-    ProgramOperation program = MakeProgram(key, {"sadd", "set", member});
-    program.r = program.w = quorum;
-    const Answer answer = ring.Ask(home, {0, std::move(program)});
+class RoundRepair : public testing::Test {
+ protected:
+  static WorldOptions Options() {
+    WorldOptions options;
+    options.nodes = 3;
+    options.anti_entropy = false;
+    return options;
+  }
+
+  void Run(const std::vector<std::string_view>& words, uint8_t r, uint8_t w) {
+    ProgramOperation program = MakeProgram(key_, words);
+    program.r = r;
+    program.w = w;
+    const Answer answer = ring_.Ask(home_, {0, std::move(program)});
     EXPECT_TRUE(std::holds_alternative<ProgramAnswer>(answer.result));
-    ring.Run(20);
-  };
-  const auto swallow = [&](bool on) {
-    for (const int step : {1, 2}) ring.world.network().Swallow(home, (home + step) % 3, on);
-  };
-  const auto version_at = [&](int node) {
-    return ParseRecord(ring.world.engine(node % 3).Written(position))->version_hash;
-  };
-  add("a", 2);
-  swallow(true);
-  add("only at home", 1);
-  swallow(false);
-  ASSERT_NE(version_at(home), version_at(home + 1));
-  add("c", 2);
-  EXPECT_EQ(version_at(home), version_at(home + 1));
-  EXPECT_EQ(version_at(home), version_at(home + 2));
+    ring_.Run(20);
+  }
+  void RunOnlyAtHome(const std::vector<std::string_view>& words) {
+    Swallow(true);
+    Run(words, 1, 1);
+    Swallow(false);
+    EXPECT_NE(VersionAt(home_), VersionAt(home_ + 1));
+  }
+  void ExpectEqualReplicas() {
+    for (const int step : {1, 2}) EXPECT_EQ(VersionAt(home_), VersionAt(home_ + step));
+  }
+
+ private:
+  void Swallow(bool on) {
+    for (const int step : {1, 2}) ring_.world.network().Swallow(home_, (home_ + step) % 3, on);
+  }
+  uint64_t VersionAt(int node) const {
+    return ParseRecord(ring_.world.engine(node % 3).Written(position_))->version_hash;
+  }
+
+  SmallWorld ring_{Options()};
+  const Key key_ = {0, "k"};
+  const Position position_ = PositionOf(key_.db, key_.bytes, ring_.world.keys());
+  const int home_ = ring_.world.IndexOf(ring_.world.node(0).ring().Replicas(position_.slot)[0]);
+};
+
+TEST_F(RoundRepair, AnAcknowledgedWriteBringsTheEventsBeforeIt) {
+  Run({"sadd", "k", "a"}, 2, 2);
+  RunOnlyAtHome({"sadd", "k", "b"});
+  Run({"sadd", "k", "c"}, 2, 2);
+  ExpectEqualReplicas();
+}
+
+TEST_F(RoundRepair, AGroupsMoveDoesSoEvenIfOneReplicaIsEnoughToRead) {
+  const std::vector<std::string_view> read = {"xreadgroup", "GROUP",   "g", "c", "COUNT",
+                                              "1",          "STREAMS", "k", ">"};
+  for (int i = 0; i < 2; ++i) Run({"xadd", "k", "*", "f", "v"}, 2, 2);
+  Run({"xgroup|create", "CREATE", "k", "g", "0"}, 2, 2);
+  RunOnlyAtHome(read);
+  Run(read, 1, 2);
+  ExpectEqualReplicas();
 }
 
 }  // namespace
