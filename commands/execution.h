@@ -62,9 +62,8 @@ struct ProgramSettings {
   // XTRIM with ~ removes this many entries at a time.
   uint64_t stream_node_max_entries = 100;
   int64_t busy_reply_threshold_ms = 5000;
-  bool notes_uses = false;   // the engine knows when a key was used
+  bool in_memory = false;    // the memory engine runs, which knows when a key was used
   bool counts_uses = false;  // and how often: the policy is an LFU one
-  bool in_memory = false;    // the engine has no disk
   // A program may do this much work in one piece (base/work_meter.h). A longer one runs in slices.
   uint64_t inline_work = 5'000'000;
   uint64_t slice_work = 1'000'000;

@@ -61,6 +61,15 @@ class OneNode(unittest.TestCase):
             overfill(self.client)
         self.assertEqual([self.client.call("EXISTS", key) for key in ("stays", "goes")], [1, 0])
 
+    def test_a_script_writes_past_the_bound_only_with_its_flag(self):
+        self.configure("maxmemory-policy", "noeviction", "maxmemory", 0)
+        overfill(self.client)
+        self.configure("maxmemory", BOUND)
+        write = "return redis.call('set', KEYS[1], 'v')"
+        self.assertRegex(str(self.client.ask("EVAL", write, 1, "new")), "^OOM")
+        self.assertEqual(self.client.call("EVAL", "return redis.call('get', KEYS[1])", 1, 0), VALUE)
+        self.assertEqual(self.client.call("EVAL", "#!lua flags=allow-oom\n" + write, 1, "new"), "OK")
+
     def test_clients_with_large_buffers_are_closed_unless_they_ask_to_stay(self):
         self.configure("maxmemory-clients", "5%")
         self.client.call("CLIENT", "NO-EVICT", "ON")

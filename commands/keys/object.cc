@@ -97,7 +97,7 @@ void Frequency(Execution& x) {
 void IdleTime(Execution& x) {
   if (!x.Exists(x.Key(2))) return x.reply().Null();
   if (x.settings().counts_uses) return RefuseUnderPolicy(x, "selected, idle time");
-  if (x.settings().notes_uses) return x.reply().Integer(x.UseOf(x.Key(2)).idle_s);
+  if (x.settings().in_memory) return x.reply().Integer(x.UseOf(x.Key(2)).idle_s);
   x.Error("ERR no access is noted on this server, idle time not tracked");
 }
 

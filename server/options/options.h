@@ -138,9 +138,8 @@ struct Options {
             .zset_max_listpack_value = zset_max_listpack_value,
             .stream_node_max_entries = stream_node_max_entries,
             .busy_reply_threshold_ms = busy_reply_threshold_ms,
-            .notes_uses = engine == EngineKind::kMemory,
-            .counts_uses = maxmemory_policy.order == EvictionOrder::kLeastFrequent,
-            .in_memory = engine == EngineKind::kMemory};
+            .in_memory = engine == EngineKind::kMemory,
+            .counts_uses = maxmemory_policy.order == EvictionOrder::kLeastFrequent};
   }
   uint64_t MostValueBytes() const {
     return maxmemory.bytes == 0 ? proto_max_bulk_bytes

@@ -58,6 +58,15 @@ class LongPrograms : public testing::Test {
     }
     return std::holds_alternative<PutAnswer>(result) ? "OK" : "failed";
   }
+  void ExpectThatASetWaits() {
+    for (const int node : {home_, other_}) {
+      ASSERT_TRUE(ring_.Set(node, "k", "old"));
+      const uint64_t script = Eval(kSlowAppend, "1500");
+      EXPECT_EQ(Await(Put(node, "new")), "OK");
+      EXPECT_EQ(Await(script), "old");
+      EXPECT_EQ(ring_.Get(node, "k"), "new");
+    }
+  }
   ScriptsAnswer Kill(ScriptKind kind) {
     return std::get<ScriptsAnswer>(ring_.Ask(other_, {0, ScriptsOperation{kind}}).result);
   }
@@ -84,15 +93,7 @@ TEST_F(LongPrograms, OnlyTheirSlotWaitsAndNoOutcomeIsUnknown) {
   EXPECT_EQ(Await(second), "6");
 }
 
-TEST_F(LongPrograms, APlainSetWaits) {
-  for (const int node : {home_, other_}) {
-    ASSERT_TRUE(ring_.Set(node, "k", "old"));
-    const uint64_t script = Eval(kSlowAppend, "1500");
-    EXPECT_EQ(Await(Put(node, "new")), "OK");
-    EXPECT_EQ(Await(script), "old");
-    EXPECT_EQ(ring_.Get(node, "k"), "new");
-  }
-}
+TEST_F(LongPrograms, APlainSetWaits) { ExpectThatASetWaits(); }
 
 // A home that has not compared with its peers passes other plain writes on to the next replica.
 class LongProgramsAfterAStart : public LongPrograms {
@@ -101,12 +102,7 @@ class LongProgramsAfterAStart : public LongPrograms {
 };
 
 TEST_F(LongProgramsAfterAStart, APlainSetWaits) {
-  for (const int node : {home_, other_}) {
-    ASSERT_TRUE(ring_.Set(node, "k", "old"));
-    const uint64_t script = Eval(kSlowAppend, "300");
-    EXPECT_EQ(Await(Put(node, "new")), "OK");
-    EXPECT_EQ(Await(script), "old");
-  }
+  ExpectThatASetWaits();
   EXPECT_GT(ring_.world.node(home_).counters().mints_passed_on, 0U);
 }
 

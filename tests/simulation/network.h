@@ -65,8 +65,8 @@ class Network {
   void NodeDown(int64_t now_us, int node);
   void NodeUp(int node) { alive_[static_cast<size_t>(node)] = true; }
 
-  // Nothing gets from `from` to `to` until Heal. With `dials_pass`, new connections can still open
-  // in the other direction.
+  // Nothing gets from `from` to `to` until Mend or Heal. With `dials_pass`, new connections can
+  // still open in the other direction.
   void Cut(int from, int to, FaultKind why, bool dials_pass = false);
   void Mend(int from, int to);
   bool IsCut(int from, int to) const { return path(from, to).cut; }

@@ -60,7 +60,7 @@ TEST(MembershipForged, AMadeUpStateIsDroppedWhereverItArrives) {
   ExpectAllGoesOn(cluster, before);
 }
 
-// Anybody who knows the ring's key can write a state that follows.
+// An attacker with the ring's key can forge a valid next state.
 TEST(MembershipForged, NobodyStopsOnOneWordThatItWasRemoved) {
   Cluster cluster;
   MakeThree(cluster);
