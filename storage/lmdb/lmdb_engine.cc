@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,8 @@ constexpr uint64_t kMostLargeBytes = uint64_t{3} << 30;
 constexpr size_t kPeekedBytes = 128 << 10;
 // LookAhead prefetches for this many positions at once.
 constexpr size_t kMostLookedAhead = 64;
+// The log grows only on a disk with this much room. So it never takes what a checkpoint needs.
+constexpr uint64_t kRoomyBytes = 1 << 30;
 // How often the log tries again on a full disk.
 constexpr std::chrono::milliseconds kLogRetry{250};
 
@@ -253,11 +256,13 @@ Result<void> LmdbEngine::WriteLog() {
 
 Result<void> LmdbEngine::MoveCheckpoint() {
   if (auto done = ServeCheckpointer(); !done) return done;
-  if (frozen_ != nullptr || cleaning_) {
+  if (checkpoints_now()) {
     if (auto done = Pace(); !done) return done;
     last_flush_ = Clock::now();
   }
-  if (frozen_ != nullptr || cleaning_) return {};
+  if (checkpoints_now()) return {};
+  // If the disk refuses, the segment stays used up, and a checkpoint begins.
+  if (log_->IsUsedUp() && MayExtendLog()) (void)log_->Extend();
   const auto all_written = [this] { return written_ == log_->last_sequence(); };
   if (!rolled_ && (all_written() ? WantsFreeze() : large_->empty() && log_->BatchFitsSpare())) {
     if (auto done = RollLog(); !done) return done;
@@ -273,13 +278,22 @@ Result<void> LmdbEngine::Recount(const Position& at) {
   return done;
 }
 
+// Writes that repeat their keys fill the log long before the buffer. A longer log then saves
+// checkpoints of the same keys (docs/decisions/0005-object-buffer.md).
+bool LmdbEngine::MayExtendLog() const {
+  if (Full() || log_->segment_offset() >= options_.segment_growth * options_.segment_bytes)
+    return false;
+  std::error_code error;
+  const uint64_t free_bytes = std::filesystem::space(options_.dir, error).available;
+  return !error && free_bytes >= kRoomyBytes;
+}
+
 bool LmdbEngine::WantsFreeze() const {
   // All parts of an image must lie behind the same checkpoint.
   if (active_->empty() || !large_->empty()) return false;
   // Leave an eighth of the buffer for the turn that reaches the bound.
   return active_->held_soon() >= options_.buffer_bytes - options_.buffer_bytes / 8 ||
-         log_->segment_offset() >= options_.segment_bytes ||
-         Clock::now() - active_since_ >= options_.checkpoint_interval;
+         log_->IsUsedUp() || Clock::now() - active_since_ >= options_.checkpoint_interval;
 }
 
 // On a full disk the old segment may have had no room for the batch. The new one then begins with
@@ -340,7 +354,7 @@ Result<void> LmdbEngine::Pace() {
 // Does two things for the checkpoint thread: grows the map, and starts the clean-up once reads see
 // the frozen buffer in the tree. Between turns only.
 Result<void> LmdbEngine::ServeCheckpointer() {
-  if (frozen_ == nullptr && !cleaning_) return {};
+  if (!checkpoints_now()) return {};
   tree_->EndTurn();
   if (checkpointer_->wants_growth()) {
     if (auto done = tree_->Grow(); !done) return done;
@@ -368,7 +382,7 @@ Result<void> LmdbEngine::ServeCheckpointer() {
 Result<bool> LmdbEngine::FinishCheckpoint(Clock::duration patience) {
   auto moved = Clock::now();
   uint64_t progress = 0;
-  while (frozen_ != nullptr || cleaning_) {
+  while (checkpoints_now()) {
     if (auto done = Failure(); !done) return tl::unexpected(done.error());
     if (auto done = ServeCheckpointer(); !done) return tl::unexpected(done.error());
     const auto phase = checkpointer_->phase();

@@ -39,6 +39,7 @@ struct LmdbOptions {
   std::function<void()> wake = [] {};  // from helper threads
   uint64_t buffer_bytes = 32 << 20;    // really held, each of two buffers
   uint64_t segment_bytes = 32 << 20;   // preallocated; there are at least two
+  uint64_t segment_growth = 4;         // a segment may grow to so many times that size
   uint64_t reserve_bytes = 64 << 20;   // kept free for a full disk
   std::chrono::milliseconds checkpoint_interval{60'000};  // a buffer's maximum age
   size_t checkpoint_records = 4096;                       // in one transaction
@@ -67,6 +68,8 @@ class LmdbEngine final : public StorageEngine {
   const std::string& may_have_lost() const { return may_have_lost_; }
   // True when there was no store in the directory.
   bool made_new() const { return made_new_; }
+  // Whether a checkpoint, or the clean-up after one, is under way.
+  bool checkpoints_now() const { return frozen_ != nullptr || cleaning_; }
 
   Result<std::optional<Found>> Get(const Position& position) override;
   void LookAhead(std::span<const Position> positions) const override;
@@ -135,6 +138,7 @@ class LmdbEngine final : public StorageEngine {
   bool MayWritePart() const;
   Result<void> WriteLog();
   Result<void> MoveCheckpoint();
+  bool MayExtendLog() const;
   bool WantsFreeze() const;
   void StartCheckpoint(const LogMark& mark, bool with_spare);
   Result<void> RollLog();

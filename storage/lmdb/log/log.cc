@@ -136,6 +136,14 @@ Result<void> Log::Reserve(uint64_t bytes) {
 
 void Log::NoteSynced(uint64_t sequence) { synced_ = std::max(synced_, sequence); }
 
+bool Log::Extend() {
+  const uint64_t wanted = std::max(active_.bytes, offset_ + options_.segment_bytes + Slack());
+  if (!active_.file->Allocate(wanted)) return false;
+  active_.bytes = wanted;
+  extended_from_ = offset_;
+  return true;
+}
+
 // A write that found no room may have left bytes behind the last record. A replay must not meet
 // them.
 Result<void> Log::Roll() {
@@ -145,6 +153,7 @@ Result<void> Log::Roll() {
   }
   active_ = std::exchange(spare_, {});
   offset_ = kSegmentHeaderBytes;
+  extended_from_ = 0;
   full_ = false;
   return {};
 }

@@ -66,6 +66,10 @@ class Log {
   // Notes that the sequence is synced. Later records will say so.
   void NoteSynced(uint64_t sequence);
 
+  // Whether the active segment has taken the bytes that it was made for.
+  bool IsUsedUp() const { return offset_ >= extended_from_ + options_.segment_bytes; }
+  // Reserves room for another segment_bytes in the active segment. False if the disk refuses.
+  bool Extend();
   // Continues in the spare segment, which must exist. The pending batch goes there, too.
   Result<void> Roll();
   bool has_spare() const { return spare_.file != nullptr; }
@@ -101,6 +105,7 @@ class Log {
   Segment active_;
   Segment spare_;
   uint64_t offset_ = kSegmentHeaderBytes;
+  uint64_t extended_from_ = 0;  // the offset at the active segment's last Extend
   uint64_t last_sequence_;
   uint64_t written_;
   uint64_t logged_;

@@ -284,6 +284,27 @@ TEST_F(LmdbEngineTest, CheckpointsAnOldBufferWithoutBeingFull) {
       engine.get(), [&] { return engine->stats().checkpoints >= std::max(idle, 1UL) + 1; }));
 }
 
+TEST_F(LmdbEngineTest, LetsTheLogOfRepeatedKeysGrowUpToItsBound) {
+  const LmdbOptions options = Options();
+  if (fs::space(options.dir).available < uint64_t{2} << 30) GTEST_SKIP() << "the disk is too full";
+  const auto engine = Open(options);
+  // The start makes a checkpoint. Its end leaves one spare segment.
+  ASSERT_TRUE(waker_.FlushUntil(engine.get(), [&] {
+    return engine->stats().checkpoints == 1 && !engine->checkpoints_now();
+  }));
+  const auto write_until = [&](uint64_t bytes) {
+    for (int i = 0; engine->stats().log_bytes_written < bytes; ++i) {
+      Put(engine.get(), i % 10, 1, 1000);
+      ASSERT_TRUE(engine->Flush());
+    }
+  };
+  write_until(options.segment_growth * options.segment_bytes - 2000);
+  EXPECT_FALSE(engine->checkpoints_now());
+  EXPECT_EQ(engine->stats().checkpoints, 1U);
+  write_until(options.segment_growth * options.segment_bytes + 10'000);
+  EXPECT_TRUE(waker_.FlushUntil(engine.get(), [&] { return engine->stats().checkpoints == 2; }));
+}
+
 // A position may stand in the active buffer, in a frozen one, in a settled one and in the tree.
 TEST_F(LmdbEngineTest, ReadsTheNewestOfAllItsPlaces) {
   LmdbOptions options = Options();
