@@ -91,6 +91,7 @@ bool Driver::HasWork() const {
 
 void Driver::EndTurn() {
   RefreshTime();
+  wake_policy_.NoteTurn(server_.now.mono_us);
   clients_->BeginTurn();
   std::optional<bool> has_room;
   do {

@@ -26,6 +26,7 @@
 #include "server/options/options.h"
 #include "server/process/data_directory.h"
 #include "server/process/server.h"
+#include "server/process/wake_policy.h"
 #include "server/statistics/fault_log.h"
 #include "storage/engine.h"
 #include "storage/memory/memory_engine.h"
@@ -140,6 +141,7 @@ class Driver {
   int64_t swept_at_us_ = 0;
   bool full_ = false;  // as the engine said last
   FaultLog fault_log_;
+  WakePolicy wake_policy_;
   bool stopping_ = false;
   bool stopped_ = false;
   int64_t stop_deadline_us_ = 0;

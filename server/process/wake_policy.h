@@ -1,0 +1,28 @@
+// WakePolicy: decides whether the loop's thread takes a processor from another process when input
+// arrives. A quiet node does, and answers at once. A busy node would interrupt its clients and
+// peers on the same machine after each message that they write. So it waits for its turn, and then
+// serves many messages together (docs/decisions/0025-a-busy-node-waits-its-turn.md).
+// The loop's thread only.
+#pragma once
+
+#include <cstdint>
+
+namespace cartwheel {
+
+class WakePolicy {
+ public:
+  // If the operator has chosen a scheduling policy for this process, that policy stays.
+  WakePolicy();
+
+  void NoteTurn(int64_t now_us);
+
+ private:
+  void Set(bool waits);
+
+  bool may_change_;
+  bool waits_ = false;
+  int64_t turn_us_ = 0;  // when the last turn began
+  int turns_ = 0;        // since the last pause
+};
+
+}  // namespace cartwheel
