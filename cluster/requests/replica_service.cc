@@ -6,7 +6,7 @@
 
 #include "base/coding.h"
 #include "cluster/requests/inquiry.h"
-#include "cluster/requests/local_keys.h"
+#include "cluster/requests/ranges/local_keys.h"
 
 namespace cartwheel {
 namespace {

@@ -1,5 +1,5 @@
 // Scans and counts over the ring, at a coordinator that gets messages only from the test.
-#include "cluster/requests/range_coordinator.h"
+#include "cluster/requests/ranges/range_coordinator.h"
 
 #include <gtest/gtest.h>
 

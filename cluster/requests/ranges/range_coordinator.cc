@@ -1,11 +1,11 @@
-#include "cluster/requests/range_coordinator.h"
+#include "cluster/requests/ranges/range_coordinator.h"
 
 #include <algorithm>
 #include <limits>
 #include <utility>
 
 #include "base/coding.h"
-#include "cluster/requests/local_keys.h"
+#include "cluster/requests/ranges/local_keys.h"
 
 namespace cartwheel {
 

@@ -12,7 +12,7 @@
 #include "cluster/api/client_op.h"
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
-#include "cluster/requests/local_keys.h"
+#include "cluster/requests/ranges/local_keys.h"
 #include "cluster/requests/replica_service.h"
 
 namespace cartwheel {

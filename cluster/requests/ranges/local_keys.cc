@@ -1,4 +1,4 @@
-#include "cluster/requests/local_keys.h"
+#include "cluster/requests/ranges/local_keys.h"
 
 #include <utility>
 
