@@ -23,6 +23,7 @@
 #include "cluster/cache/cache_op.h"
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
+#include "cluster/requests/asked.h"
 #include "cluster/requests/compared_versions.h"
 #include "cluster/requests/inquiry.h"
 #include "cluster/requests/read_op.h"
@@ -130,13 +131,6 @@ class Coordinator {
     kRound,    // programs that run here
   };
 
-  struct Asked {
-    NodeId node;
-    uint64_t have = 0;    // the version hash we told it, with a read
-    NodeId hint_for = 0;  // with a write: the replica that this fallback stands in for
-    bool lost = false;    // with a read or a program: it gave no answer
-    bool full = false;    // with a mint: it has no room
-  };
   static constexpr int64_t kNever = INT64_MAX;
   // One operation in flight.
   struct Operation {
@@ -271,7 +265,7 @@ class Coordinator {
   void CompareUnasked(const Turn& turn, const KeyRef& key, uint64_t hash, NodeId holder,
                       const Operation* op);
 
-  // Writing (coordinator_write.cc).
+  // Writing (coordinator_mint.cc, coordinator_store.cc).
   bool TryPutAlone(const Turn& turn, uint64_t client, PutOperation* operation);
   void DeleteAfterRead(const Turn& turn, Operation* op);
   void BeginMinting(const Turn& turn, Operation* op);

@@ -1,0 +1,18 @@
+// Asked: a node that an operation has asked in its current step.
+#pragma once
+
+#include <cstdint>
+
+#include "cluster/api/types.h"
+
+namespace cartwheel {
+
+struct Asked {
+  NodeId node;
+  uint64_t have = 0;    // the version hash we told it, with a read
+  NodeId hint_for = 0;  // with a write: the replica that this fallback stands in for
+  bool lost = false;    // with a read or a program: it gave no answer
+  bool full = false;    // with a mint: it has no room
+};
+
+}  // namespace cartwheel
