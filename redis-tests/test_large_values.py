@@ -148,6 +148,7 @@ def measured(megabytes):
         ("DYN.PUT", ("DYN.PUT", "put", ""), megabytes),
         ("DYN.GET", ("DYN.GET", "put"), 0),
         ("DEL", ("DEL", "big"), 0),
+        ("DYN.PUT-small", ("DYN.PUT", "put", "", "beside the large sibling"), 0),
     ]
 
 

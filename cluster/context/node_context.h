@@ -82,8 +82,13 @@ struct NodeContext {
   int64_t ReplicaTimeoutUs() const { return options.replica_timeout_ms * 1000; }
   static constexpr int64_t kSyncUs = 1'000'000;  // the time allowed for a sync
   // Extra time to send and log a large value: 64 ms for each MiB.
+  static constexpr size_t kSlowBytes = 1 << 20;
   static int64_t TransferUs(size_t bytes) {
-    return bytes < size_t{1} << 20 ? 0 : static_cast<int64_t>(bytes / 16);
+    return bytes < kSlowBytes ? 0 : static_cast<int64_t>(bytes / 16);
+  }
+  // Replica::BytesBeside, if the record needs extra time or memory.
+  size_t LargeBytesBeside(const KeyRef& key, const CausalContext& replaced) {
+    return replica.BytesBeside(key, replaced, std::min(kSlowBytes, options.large_value_bytes));
   }
 
   // If the node is silent for this long, the coordinator asks another.

@@ -24,8 +24,8 @@
 
 namespace cartwheel {
 
-inline constexpr uint64_t kBusVersion = 10;
-inline constexpr uint64_t kOldestBusVersion = 10;  // the oldest that this node still speaks
+inline constexpr uint64_t kBusVersion = 11;
+inline constexpr uint64_t kOldestBusVersion = 11;  // the oldest that this node still speaks
 inline constexpr size_t kNonceBytes = 32;
 
 struct Challenge {

@@ -53,7 +53,7 @@ struct ReadResponse {
   std::string_view& body() { return object; }
 };
 
-// The answer to a ReadRequest or a ConfirmRequest is large, and takes longer.
+// The request makes its replica read or write a large record, so the answer takes longer.
 struct LargeAnswer {
   static constexpr uint8_t kType = 112;
   uint64_t request = 0;
@@ -82,6 +82,7 @@ struct MintRequest {
   uint64_t operation = 0;
   bool plain = true;      // the minter adds its whole context to `context`
   bool may_pass = false;  // a replica that is not up to date may leave the write to another
+  bool warm = false;      // a minter has prepared the large siblings, so the write waits no more
   uint8_t attempt = 0;    // nodes that were asked before and may have minted it
   Kind kind = Kind::kValue;
   int64_t expires_at_ms = 0;
@@ -103,7 +104,7 @@ enum class MintStatus : uint8_t {
   kFailed = 3,
   kPassed = 4,
   kCollection = 5,
-  kHeld = 6,  // a long program holds the slot: ask again
+  kHeld = 6,  // a long program holds the slot, or large siblings had to be prepared: ask again
   kBusy = 7,  // the program is a script past busy-reply-threshold
 };
 // Carries the delta without its value, because the coordinator has that.

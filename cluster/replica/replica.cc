@@ -90,6 +90,17 @@ Result<VersionHead> Replica::Head(const KeyRef& key, std::string_view* object, s
   return head;
 }
 
+size_t Replica::BytesBeside(const KeyRef& key, const CausalContext& replaced, size_t least) {
+  VersionHead head;
+  const auto record = Find(key, &head, 0);
+  if (!record || !record->has_value() || head.record_bytes <= least || Caches(key.db)) return 0;
+  // A large collection has no outline.
+  if (head.record_bytes >= kLargeObjectBytes && (*record)->CountPieces() == 0) return 0;
+  Object outline;
+  if (!DecodeOutline((*record)->outline, &outline)) return 0;
+  return Replaces({.context = &replaced}, outline) ? 0 : head.record_bytes;
+}
+
 Result<void> Replica::Decode(const KeyRef& key, const RecordView& record, StoredVersion* version) {
   const Bytes source = record.CountPieces() > 0 ? engine_->Share(key.place()) : Bytes();
   if (!DecodeIntactObject(record.object, &version->object, source)) {

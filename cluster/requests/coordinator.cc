@@ -164,7 +164,21 @@ void Coordinator::OnMemoryReady(const Turn& turn, uint64_t id) {
   Operation* op = Find(id);
   if (op == nullptr || op->stage != Stage::kWarming) return;
   op->warm = true;
+  if (op->what == What::kPut) return TryFirstMinter(turn, op);
   op->what == What::kRound ? RunRound(turn, op) : BeginReading(turn, op);
+}
+
+// Other replicas would need as long, so the operation stops hedging.
+void Coordinator::OnLargeAnswer(const Turn& turn, NodeId from, const LargeAnswer& answer) {
+  Operation* op = Find(answer.request);
+  if (op == nullptr || !WasAsked(*op, from)) return;
+  const bool writes = op->stage == Stage::kMinting || op->stage == Stage::kStoring;
+  if (op->stage != Stage::kReading && (!writes || op->what == What::kRound)) return;
+  if (op->stage == Stage::kMinting) op->warm = true;
+  if (NodeContext::TransferUs(answer.bytes) <= op->transfer_us) return;
+  op->hedge_us = kNever;
+  AllowTransfer(op, answer.bytes);
+  if (op->what == What::kRound) SayUnderWay(turn, *op->round, answer.bytes);
 }
 
 bool Coordinator::WasAsked(const Operation& op, NodeId node) {
@@ -278,7 +292,8 @@ void Coordinator::OnPlacementChanged(const Turn& turn) {
     Operation* op = operations_[i].get();
     if (IsForAnother(*op)) {
       RefuseRound(turn, op, {.status = ProgramStatus::kElsewhere, .outcome = {}});
-    } else if (op->stage == Stage::kReading || op->stage == Stage::kWarming) {
+    } else if (op->stage == Stage::kReading ||
+               (op->stage == Stage::kWarming && op->what != What::kPut)) {
       Renumber(op);
       BeginReading(turn, op);
     } else if (op->stage == Stage::kCollecting) {
@@ -348,7 +363,7 @@ void Coordinator::OnFinal(const Turn& turn, Operation* op) {
     case Stage::kCollecting:
     case Stage::kWarming:
     case Stage::kSliced:
-    case Stage::kReading: FinishNoQuorum(turn, op, 'R'); break;
+    case Stage::kReading: FinishNoQuorum(turn, op, op->what == What::kPut ? 'W' : 'R'); break;
     case Stage::kMinting:
     case Stage::kStoring:
     case Stage::kAnswering: FinishNoQuorum(turn, op, 'W'); break;

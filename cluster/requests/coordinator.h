@@ -116,7 +116,7 @@ class Coordinator {
     kFree,
     kCollecting,  // a round that waits until the one before it has run
     kReading,
-    kWarming,  // a round or a read that needs memory for a large value
+    kWarming,  // an operation that needs memory for a large value
     kSliced,   // a round whose program runs in slices, or a write that waits for one
     kMinting,
     kStoring,
@@ -269,7 +269,9 @@ class Coordinator {
   bool TryPutAlone(const Turn& turn, uint64_t client, PutOperation* operation);
   void DeleteAfterRead(const Turn& turn, Operation* op);
   void BeginMinting(const Turn& turn, Operation* op);
+  void TryFirstMinter(const Turn& turn, Operation* op);
   void TryNextMinter(const Turn& turn, Operation* op);
+  void MintHere(const Turn& turn, Operation* op, const KeyRef& key);
   int64_t GrantTime(const Turn& turn, Operation* op, NodeId minter, bool hedged);
   void HedgeMint(const Turn& turn, Operation* op);
   void RefuseWrite(const Turn& turn, Operation* op, const Status& refusal);

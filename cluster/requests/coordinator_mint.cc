@@ -31,6 +31,7 @@ bool Coordinator::TryPutAlone(const Turn& turn, uint64_t client, PutOperation* o
   const KeyRef key = context_->Locate(operation->key.db, operation->key.bytes);
   if (!context_->Replicates(key.position.slot, context_->self())) return false;
   if (context_->HoldOf(key.position.slot, 0, turn.now).waits) return false;
+  if (operation->context && context_->LargeBytesBeside(key, *operation->context) > 0) return false;
   NewVersion version{.operation = context_->NewOperation(),
                      .attempt = 0,
                      .context = {},
@@ -76,9 +77,13 @@ void Coordinator::DeleteAfterRead(const Turn& turn, Operation* op) {
 }
 
 void Coordinator::BeginMinting(const Turn& turn, Operation* op) {
-  EnterStep(turn, op, Stage::kMinting);
   op->write.Begin(op->w);
   op->version.operation = context_->NewOperation();
+  TryFirstMinter(turn, op);
+}
+
+void Coordinator::TryFirstMinter(const Turn& turn, Operation* op) {
+  EnterStep(turn, op, Stage::kMinting);
   TryNextMinter(turn, op);
 }
 
@@ -124,6 +129,7 @@ void Coordinator::TryNextMinter(const Turn& turn, Operation* op) {
                                  .operation = op->version.operation,
                                  .plain = op->version.plain,
                                  .may_pass = may_pass,
+                                 .warm = op->warm,
                                  .attempt = op->version.attempt,
                                  .kind = op->version.kind,
                                  .expires_at_ms = op->version.expires_at_ms,
@@ -142,11 +148,24 @@ void Coordinator::TryNextMinter(const Turn& turn, Operation* op) {
     return RefuseWrite(turn, op, {ErrorCode::kBusy, std::string(BusyText(hold.busy))});
   }
   if (hold.waits) return Slices(this, turn, op).HoldWrite();
-  const bool plain = op->version.plain;
-  CausalContext given;
-  if (!plain) given = op->version.context;
   KeyRef key = Ref(*op);
   key.hint_for = hint_for;
+  MintHere(turn, op, key);
+}
+
+void Coordinator::MintHere(const Turn& turn, Operation* op, const KeyRef& key) {
+  const bool plain = op->version.plain;
+  CausalContext given;
+  if (!plain) {
+    given = op->version.context;
+    const size_t beside = context_->LargeBytesBeside(key, given);
+    AllowTransfer(op, beside + op->version.bytes.size());
+    // If another node may have minted the write, it must not wait (NodeContext::HoldOf).
+    if (beside > context_->options.large_value_bytes && !op->warm && op->version.attempt == 0) {
+      Renumber(op);
+      return WarmUp(turn, op, beside, {&key, 1});
+    }
+  }
   auto minted = context_->MintAt(key, std::move(op->version), turn.now);
   op->version.plain = plain;
   if (minted) op->version.context = std::move(given);

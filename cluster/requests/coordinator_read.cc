@@ -242,16 +242,6 @@ void Coordinator::AddReply(const Turn& turn, Operation* op, NodeId node, bool be
   op->read.Add({node, hash, fallback, behind}, std::move(object));
 }
 
-// Other replicas would need as long, so the operation stops hedging.
-void Coordinator::OnLargeAnswer(const Turn& turn, NodeId from, const LargeAnswer& answer) {
-  Operation* op = Find(answer.request);
-  if (op == nullptr || op->stage != Stage::kReading || !WasAsked(*op, from)) return;
-  if (NodeContext::TransferUs(answer.bytes) <= op->transfer_us) return;
-  op->hedge_us = kNever;
-  AllowTransfer(op, answer.bytes);
-  if (op->what == What::kRound) SayUnderWay(turn, *op->round, answer.bytes);
-}
-
 void Coordinator::OnReadResponse(const Turn& turn, NodeId from, const ReadResponse& response) {
   Operation* op = Find(response.request);
   if (op == nullptr || op->stage != Stage::kReading || op->read.HasReplied(from)) return;

@@ -93,10 +93,7 @@ void Coordinator::Slices::Prolong() {
 }
 
 void Coordinator::Slices::OnDue() {
-  if (op_->what != What::kRound) {
-    coordinator_->EnterStep(turn_, op_, Stage::kMinting);
-    return coordinator_->TryNextMinter(turn_, op_);
-  }
+  if (op_->what != What::kRound) return coordinator_->TryFirstMinter(turn_, op_);
   if (RefuseIfKilled()) return;
   // The coordinator sends the program again, if it still waits.
   if (IsOverdue() || MustMove()) return Refuse(ProgramStatus::kLate);

@@ -41,6 +41,13 @@ Result<VersionHead> HeadFor(Replica* replica, const KeyRef& key, uint64_t have, 
   return replica->Head(key, object, most);
 }
 
+// If the asker waits for an answer, tells it to wait longer.
+void SayLarge(const Turn& turn, NodeId asker, uint64_t request, size_t bytes) {
+  if (request == 0 || bytes == 0) return;
+  turn.Respond(asker,
+               LargeAnswer{request, static_cast<uint32_t>(std::min<size_t>(bytes, UINT32_MAX))});
+}
+
 }  // namespace
 
 void ReplicaService::Postpone(const Turn& turn, std::span<const Position> places, NodeId asker,
@@ -51,8 +58,7 @@ void ReplicaService::Postpone(const Turn& turn, std::span<const Position> places
   for (const Position& place : places) wanted.Add(context_->replica.engine(), place);
   size_t bytes = 0;
   for (const std::string_view image : wanted.stored) bytes += image.size();
-  const LargeAnswer notice{request, static_cast<uint32_t>(std::min<size_t>(bytes, UINT32_MAX))};
-  if (request != 0) turn.Respond(asker, notice);
+  SayLarge(turn, asker, request, bytes);
   postponed_.emplace(wanted.id, std::move(job));
   turn.effects->memory_wanted.push_back(std::move(wanted));
 }
@@ -191,6 +197,16 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
     turn.Respond(from, response);
     return;
   }
+  key.hint_for = request.hint_for;
+  const size_t beside = request.plain ? 0 : context_->LargeBytesBeside(key, *given);
+  if (beside > most_at_once() && !request.warm && request.attempt == 0) {
+    // The coordinator may give up on this node meanwhile, so it must ask again.
+    const Position place = key.place();
+    response.status = MintStatus::kHeld;
+    return Postpone(turn, {&place, 1}, from, request.request,
+                    [from, response](const Turn& later) { later.Respond(from, response); });
+  }
+  SayLarge(turn, from, request.request, beside);
   NewVersion version{.operation = request.operation,
                      .attempt = request.attempt,
                      .context = *std::move(given),
@@ -199,7 +215,6 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
                      .kind = request.kind,
                      .expires_at_ms = request.expires_at_ms,
                      .bytes = turn.source.Keep(request.bytes)};
-  key.hint_for = request.hint_for;
   auto minted = context_->MintAt(key, std::move(version), turn.now);
   if (!minted) {
     response.status = MintStatusOf(minted.error());
@@ -214,7 +229,8 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
   turn.Respond(from, response, minted->sequence);
 }
 
-bool ReplicaService::OnMerge(const Turn& turn, NodeId from, const MergeRequest& request) {
+bool ReplicaService::Merge(const Turn& turn, NodeId from, const MergeRequest& request,
+                           size_t most) {
   KeyRef key = context_->Locate(request.db, request.key);
   key.hint_for = request.hint_for;
   Object object;
@@ -222,6 +238,21 @@ bool ReplicaService::OnMerge(const Turn& turn, NodeId from, const MergeRequest& 
     ++context_->counters.messages_bad;
     return false;
   }
+  const size_t beside = context_->LargeBytesBeside(key, object.context);
+  // A comparison must see the result in this step.
+  if (beside > most && !request.compared) {
+    auto job = [this, from, again = request, name = Bytes(request.key),
+                bytes = turn.source.Keep(request.object)](Turn later) mutable {
+      again.key = name;
+      again.object = bytes;
+      later.source = bytes;
+      Merge(later, from, again, kAnySize);
+    };
+    const Position place = key.place();
+    Postpone(turn, {&place, 1}, from, request.request, std::move(job));
+    return false;
+  }
+  SayLarge(turn, from, request.request, beside);
   // A very late object may hold versions whose tombstones are already gone.
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
   const bool late = waited_us > context_->OldestDataUs();

@@ -22,8 +22,10 @@ class ReplicaService {
   }
   void OnCompare(const Turn& turn, const CompareRequest& request);
   void OnMint(const Turn& turn, NodeId from, const MintRequest& request);
-  // Returns false if the object could not be merged.
-  bool OnMerge(const Turn& turn, NodeId from, const MergeRequest& request);
+  // Returns false if the object is not merged in this step.
+  bool OnMerge(const Turn& turn, NodeId from, const MergeRequest& request) {
+    return Merge(turn, from, request, most_at_once());
+  }
   void OnConfirm(const Turn& turn, NodeId from, const ConfirmRequest& request) {
     Confirm(turn, from, request, most_at_once());
   }
@@ -38,10 +40,11 @@ class ReplicaService {
  private:
   using Job = std::function<void(const Turn&)>;
 
-  // These postpone themselves if they must send a record over `most` bytes.
+  // These postpone themselves if they must load a record over `most` bytes.
   size_t most_at_once() const { return context_->options.large_value_bytes; }
   void Read(const Turn& turn, NodeId from, const ReadRequest& request, size_t most);
   void Confirm(const Turn& turn, NodeId from, const ConfirmRequest& request, size_t most);
+  bool Merge(const Turn& turn, NodeId from, const MergeRequest& request, size_t most);
   void SendCopy(const Turn& turn, NodeId to, const KeyName& name, bool exchange, size_t most);
   // Runs the job when the records are prepared. If there is a request, tells `asker` to wait.
   void Postpone(const Turn& turn, std::span<const Position> places, NodeId asker, uint64_t request,

@@ -16,6 +16,7 @@ void Forger::Fill(MintRequest* m) {
   m->operation = Number();
   m->plain = Flag();
   m->may_pass = Flag();
+  m->warm = Flag();
   m->attempt = Small<uint8_t>(3);
   m->kind = Small(Kind::kTombstone);
   m->expires_at_ms = Chance(1, 4) ? Signed() : 0;

@@ -67,6 +67,7 @@ std::vector<DataMessage> Samples() {
                   5,
                   true,
                   false,
+                  true,
                   255,
                   Kind::kTombstone,
                   -1,

@@ -53,6 +53,20 @@ class LargeValuesTest : public testing::Test, public RingOfThree {
     EXPECT_EQ(version.object.siblings.size(), 1U);
     return version.object.siblings.empty() ? Sibling() : version.object.siblings[0];
   }
+  size_t CountSiblings() {
+    StoredVersion version;
+    EXPECT_TRUE(context_.replica.Load(Ref(), &version));
+    return version.object.siblings.size();
+  }
+  // No peer answers. Returns the time after which the coordinator gives up.
+  int64_t SilenceBorneUs() {
+    Turn turn = Now();
+    while (effects_.answers.empty()) {
+      turn.now.mono_us = coordinator_.NextDeadline();
+      coordinator_.Tick(turn);
+    }
+    return turn.now.mono_us - Now().now.mono_us;
+  }
 
   Key key_{0, "k"};
   std::string value_ = std::string(kLarge, 'v');
@@ -150,6 +164,62 @@ TEST_F(LargeValuesTest, AReplicaAnnouncesALargeAnswerAndThenSharesItsRecord) {
     shares = shares || (piece.size() >= kLarge && stored.Contains(piece.substr(kLarge / 2, 1)));
   });
   EXPECT_TRUE(shares);
+}
+
+TEST_F(LargeValuesTest, APutBesideALargeSiblingWaitsForItAndGetsTimeToStoreIt) {
+  PutOperation put{.key = key_, .context = CausalContext(), .bytes = std::string("small")};
+  coordinator_.Start(Now(), 1, std::move(put));
+  ASSERT_EQ(effects_.memory_wanted.size(), 1U);
+  EXPECT_EQ(CountSiblings(), 1U);
+  coordinator_.OnMemoryReady(Now(), effects_.memory_wanted[0].id);
+  EXPECT_EQ(CountSiblings(), 2U);
+  EXPECT_GT(SilenceBorneUs(), 2 * context_.ReplicaTimeoutUs() + NodeContext::TransferUs(kLarge));
+}
+
+TEST_F(LargeValuesTest, APutThatReplacesALargeSiblingDoesNotWait) {
+  StoredVersion seen;
+  ASSERT_TRUE(context_.replica.Load(Ref(), &seen));
+  coordinator_.Start(
+      Now(), 1,
+      PutOperation{.key = key_, .context = seen.object.context, .bytes = std::string("small")});
+  EXPECT_TRUE(effects_.memory_wanted.empty());
+  EXPECT_EQ(Stored().bytes.view(), "small");
+}
+
+TEST_F(LargeValuesTest, AReplicaPreparesALargeSiblingBeforeItMergesBesideIt) {
+  Sibling small{.dot = {{2, 1}, 1}, .time = 1, .operation = 2, .bytes = std::string("small")};
+  std::string delta;
+  EncodeObject(DeltaOf({}, std::move(small)), &delta);
+  ReplicaService service(&context_);
+  service.OnMerge(Now(), 2, {.request = 7, .stamp = {}, .key = key_.bytes, .object = delta});
+  delta.assign(delta.size(), '?');  // the frame is gone after its step
+  ASSERT_EQ(effects_.memory_wanted.size(), 1U);
+  EXPECT_EQ(effects_.outbox.sends.size(), 1U);  // LargeAnswer
+  EXPECT_EQ(CountSiblings(), 1U);
+  service.OnMemoryReady(Now(), effects_.memory_wanted[0].id);
+  EXPECT_EQ(CountSiblings(), 2U);
+}
+
+TEST_F(LargeValuesTest, AMinterPreparesALargeSiblingAndMintsOnlyWhenAskedAgain) {
+  std::string context;
+  EncodeContext({}, &context);
+  MintRequest request{.request = 7,
+                      .operation = 2,
+                      .plain = false,
+                      .patience_us = context_.ReplicaTimeoutUs(),
+                      .stamp = context_.StampOf(Now().now),
+                      .key = key_.bytes,
+                      .context = context,
+                      .replaces = {}};
+  ReplicaService service(&context_);
+  service.OnMint(Now(), 2, request);
+  ASSERT_EQ(effects_.memory_wanted.size(), 1U);
+  service.OnMemoryReady(Now(), effects_.memory_wanted[0].id);
+  EXPECT_EQ(effects_.outbox.sends.size(), 2U);  // LargeAnswer, and "ask again"
+  EXPECT_EQ(CountSiblings(), 1U);
+  request.warm = true;
+  service.OnMint(Now(), 2, request);
+  EXPECT_EQ(CountSiblings(), 2U);
 }
 
 TEST_F(LargeValuesTest, AProgramThatGoesOnInSlicesKeepsTheTimeForItsValue) {
