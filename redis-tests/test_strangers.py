@@ -151,9 +151,18 @@ class StrangersTest(unittest.TestCase):
             port = cluster.nodes[0].port
             node = cluster.new_node(seeds="127.0.0.1:%d" % port)
             node.start()
+            self.addCleanup(node.kill)
+            self.assertEqual(node.wait_end(), 1)
+            self.assertIn("option 'seeds': bad value '127.0.0.1:%d': it is a port for clients" % port,
+                          node.log())
+
+    def test_a_node_joins_if_another_of_its_seeds_is_right(self):
+        with Cluster(1) as cluster:
+            first = cluster.nodes[0]
+            node = cluster.new_node(seeds="127.0.0.1:%d,127.0.0.1:%d" % (first.port, first.bus_port))
+            node.start()
             self.addCleanup(node.stop)
-            self.wait_for(lambda: "bus link to 127.0.0.1:%d ended: it is a port for clients: the bus "
-                          "has another one" % port in node.log(), node.log)
+            self.wait_for(node.serves, node.log)
 
 
 if __name__ == "__main__":

@@ -79,7 +79,7 @@ std::string Encode(const Hello& hello) {
 
 Result<Challenge> DecodeChallenge(std::span<const std::string_view> fields) {
   if (!fields.empty() && (fields[0].starts_with('+') || fields[0].starts_with('-'))) {
-    return Refuse("it is a port for clients: the bus has another one, by default 10000 higher");
+    return Refuse(std::string(kIsClientPort));
   }
   if (fields.size() < 2 || fields[0].empty() || fields[0][0] != char{Challenge::kType} ||
       fields[1].size() != kNonceBytes) {

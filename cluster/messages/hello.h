@@ -27,6 +27,9 @@ namespace cartwheel {
 inline constexpr uint64_t kBusVersion = 11;
 inline constexpr uint64_t kOldestBusVersion = 11;  // the oldest that this node still speaks
 inline constexpr size_t kNonceBytes = 32;
+// The error of a handshake with a server that speaks to clients there.
+inline constexpr std::string_view kIsClientPort =
+    "it is a port for clients: the bus has another one, by default 10000 higher";
 
 struct Challenge {
   static constexpr uint8_t kType = 1;

@@ -264,6 +264,7 @@ void Bus::OnDown(BusLink* link, std::string_view reason) {
     }
     return;
   }
+  if (reason == kIsClientPort) events_.client_port(link->address());
   if (link == twin_search_) {
     twin_search_ = nullptr;
     asks_first_ = false;

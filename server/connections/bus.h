@@ -31,6 +31,7 @@ struct BusEvents {
   std::function<void(NodeId)> link_up;                       // one that this node dialled
   std::function<void(NodeId)> link_lost;                     // likewise, or it could not be dialled
   std::function<void()> activity;                            // the time moves on
+  std::function<void(const Address&)> client_port;           // this node has dialled one
   // Another process has this node's id, and had it before this one was started.
   std::function<void(const Address&)> twin;
 };

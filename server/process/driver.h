@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -61,6 +62,7 @@ class Driver {
   Result<void> OpenEngine();
   Result<void> StartNode();
   void Listen();
+  void NoteClientPort(const Address& address);
   void StartHandles();
   void ConnectServer();
   Result<void> OpenDurable();
@@ -121,6 +123,7 @@ class Driver {
   std::string may_have_lost_;  // why acknowledged writes may be missing, empty: none are
   std::unique_ptr<Node> node_;
   std::unique_ptr<Bus> bus_;
+  std::set<Address> client_ports_;  // that the bus has dialled
   std::unique_ptr<Clients> clients_;
   Conversations conversations_{&loop_};
   std::vector<std::unique_ptr<Listener>> listeners_;

@@ -297,6 +297,7 @@ void Driver::Listen() {
   events.link_up = [this](NodeId peer) { Step(LinkUp{peer}); };
   events.link_lost = [this](NodeId peer) { Step(LinkLost{peer}); };
   events.activity = [this] { RefreshTime(); };
+  events.client_port = [this](const Address& address) { NoteClientPort(address); };
   events.twin = [this](const Address& address) {
     // An orderly stop would tell the peers that this node is off duty.
     Fatal({ErrorCode::kInvalid,
@@ -323,6 +324,17 @@ void Driver::Listen() {
   if (!unix_bound_) return;
   const int fd = std::exchange(unix_descriptor_, -1);
   listeners_.push_back(Listener::OnUnix(&loop_, fd, accept_client, clients_.get()));
+}
+
+// If all seeds are ports for clients, a node without a ring would wait for ever.
+void Driver::NoteClientPort(const Address& address) {
+  client_ports_.insert(address);
+  const auto is_wrong = [this](const Address& seed) { return client_ports_.contains(seed); };
+  const std::vector<Address>& seeds = server_.options.seeds;
+  if (!node_->state().members.empty() || seeds.empty() || !std::ranges::all_of(seeds, is_wrong))
+    return;
+  effects_.stop =
+      fmt::format("option 'seeds': bad value '{}': {}", ToString(address), kIsClientPort);
 }
 
 void Driver::StartHandles() {
