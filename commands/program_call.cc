@@ -232,8 +232,10 @@ uint64_t LiveVersion(const Object& object, const View& view) {
     if (sibling.counter) hash = Hash64(sibling.bytes, hash);
   }
   if (object.elements && TypeOf(object, view) > KeyType::kNone) {
-    const uint64_t elements = object.elements->Hash();
-    hash = Hash64({reinterpret_cast<const char*>(&elements), sizeof(elements)}, hash + 1);
+    // Only the context shows an element that came and went.
+    const uint64_t parts[] = {object.elements->Hash(),
+                              VersionHash({}, {.context = object.context, .siblings = {}})};
+    hash = Hash64({reinterpret_cast<const char*>(parts), sizeof(parts)}, hash + 1);
   }
   return hash == 0 ? 0 : hash | kLiveBit;
 }

@@ -140,6 +140,7 @@ Workspace::Undo* Workspace::Save(Entry* entry) {
 void Workspace::Write(Entry* entry, Versions&& versions) {
   Save(entry);
   entry->changed = true;
+  entry->had_value = entry->had_value || !versions.empty();
   entry->versions = std::move(versions);
   entry->collection.reset();
 }

@@ -35,6 +35,8 @@ class Workspace {
     Key key;
     View view;      // the times that decide its liveness
     Object object;  // as it is stored, but with each number as one version
+    // A program has given the key a value, which may be gone again. WATCH must notice that.
+    bool had_value = false;
     // Once a program has written the key: its new versions, newest first. Empty: it is deleted.
     bool changed = false;
     Versions versions = {};

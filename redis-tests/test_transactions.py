@@ -13,6 +13,10 @@ CONVERSATIONS = {
     "a flush inside": ["MULTI", "FLUSHDB", "SET z 1", "EXEC", "GET z"],
     "a watched key comes and goes": ["WATCH w", "> SET w 1", "> DEL w", "MULTI", "GET w", "EXEC",
                                      "WATCH w", "> DEL w", "MULTI", "GET w", "EXEC"],
+    "a watched key comes and goes in one EXEC": [
+        "WATCH brief", "> MULTI", "> SET brief 1", "> DEL brief", "> EXEC", "MULTI", "PING", "EXEC"],
+    "an element comes and goes": ["HSET h x 1", "WATCH h", "> HSET h f 1", "> HDEL h f", "MULTI",
+                                  "HLEN h", "EXEC", "WATCH h", "MULTI", "HLEN h", "EXEC"],
     "empty": ["MULTI", "EXEC"],
     "discard": ["MULTI", "SET a 9", "DISCARD", "GET a", "DISCARD", "EXEC"],
     "nested": ["MULTI", "MULTI", "SET a 2", "EXEC"],

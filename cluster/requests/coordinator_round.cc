@@ -433,8 +433,9 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
         buries_dead ? entry.type() == KeyType::kNone : entry.object.context.empty();
     if (buries && is_missing && !has_events && context_->replica.Caches(entry.key.db)) {
       entry.changed = true;
-    } else if (entry.changed ? entry.versions.empty() && entry.object.context.empty()
-                             : !has_events) {
+    } else if (entry.changed
+                   ? entry.versions.empty() && !entry.had_value && entry.object.context.empty()
+                   : !has_events) {
       continue;
     }
     version.object = std::move(entry.object);
