@@ -47,6 +47,10 @@ bool MayFail(const ProgramCall& call) {
          (row.flags & (kMovableKeys | kAllKeys)) != 0;
 }
 
+bool LeavesTooMuch(const Workspace& workspace) {
+  return workspace.WrittenBytes() > kMostWrittenBytes && workspace.CountValues() > 1;
+}
+
 void WriteWords(uint32_t db, const CommandRow& row, std::span<const std::string_view> words,
                 Writer* out) {
   out->Varint(db);
@@ -282,11 +286,8 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
     written_bytes += x.written_bytes();
     if (written_bytes > kMostWrittenBytes) {
       // Many of these bytes may have been replaced again.
-      const bool leaves_much = workspace->WrittenBytes() > kMostWrittenBytes;
       replaced_bytes += std::exchange(written_bytes, 0);
-      if ((leaves_much && workspace->CountValues() > 1) || replaced_bytes > kMostMovedBytes) {
-        refusal = kWritesTooMuch;
-      }
+      if (LeavesTooMuch(*workspace) || replaced_bytes > kMostMovedBytes) refusal = kWritesTooMuch;
     }
     if (!call.transaction) continue;
     const size_t end = outcome->reply.size();
@@ -294,6 +295,7 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
     outcome->ends.push_back(end);
     if (end > kMostMovedBytes) refusal = kReadsTooMuch;
   }
+  if (replaced_bytes > 0 && LeavesTooMuch(*workspace)) refusal = kWritesTooMuch;
   if (takes_nothing) {
     workspace->ForEachWritten([&](const auto*) { refusal = NoRoomError(settings.in_memory); });
   }

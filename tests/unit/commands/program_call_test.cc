@@ -127,6 +127,14 @@ TEST(ProgramCallTest, SeveralKeysTakeNoMoreThanTheBoundAndOneTakesMore) {
   EXPECT_EQ(runner.Run({"append", "a", half + "y"}), Number(kMostWrittenBytes + 1));
 }
 
+TEST(ProgramCallTest, ASmallWriteAfterOneHugeValueIsTooMuch) {
+  KeyRunner runner({{"a", Object()}, {"b", Object()}});
+  runner.settings.max_value_bytes = 100 * kMiB;
+  EXPECT_EQ(runner.Run(Transaction({{"setrange", "a", "73400320", "x"}, {"incr", "b"}})),
+            ErrorLine("ERR a command may write no more than 64 MB, or one value"));
+  EXPECT_EQ(runner.WrittenTo("a"), kLeft);
+}
+
 TEST(ProgramCallTest, ATransactionStopsWhereItHasWrittenTooMuch) {
   KeyRunner runner({{"a", Object()}, {"b", Object()}, {"c", Holding("v")}});
   runner.settings.max_value_bytes = 100 * kMiB;
