@@ -17,6 +17,8 @@ CONVERSATIONS = {
         "WATCH brief", "> MULTI", "> SET brief 1", "> DEL brief", "> EXEC", "MULTI", "PING", "EXEC"],
     "an element comes and goes": ["HSET h x 1", "WATCH h", "> HSET h f 1", "> HDEL h f", "MULTI",
                                   "HLEN h", "EXEC", "WATCH h", "MULTI", "HLEN h", "EXEC"],
+    "a script is loaded and run": ["MULTI", "SCRIPT LOAD return(7)",
+                                   "EVALSHA bc70ae583496ef68242126e5f723b4224435af02 1 a", "EXEC"],
     "empty": ["MULTI", "EXEC"],
     "discard": ["MULTI", "SET a 9", "DISCARD", "GET a", "DISCARD", "EXEC"],
     "nested": ["MULTI", "MULTI", "SET a 2", "EXEC"],

@@ -64,8 +64,11 @@ void RunScattered(Call& call) {
 
 bool IsEvalSha(const QueuedCommand& queued) { return queued.command->name.starts_with("evalsha"); }
 
-bool IsEval(const QueuedCommand& queued) {
-  return queued.command->name == "eval" || queued.command->name == "eval_ro";
+// The text of the script that the command brings along, or nullptr.
+const std::string* TextIn(const QueuedCommand& queued) {
+  const std::string_view name = queued.command->name;
+  if (name == "eval" || name == "eval_ro") return &queued.words[1];
+  return name == "script|load" ? &queued.words[2] : nullptr;
 }
 
 bool IsFcall(const QueuedCommand& queued) { return queued.command->name.starts_with("fcall"); }
@@ -183,22 +186,23 @@ void LearnScripts(Call& call) {
     if (script && *script != nullptr) NoteStored(call, **script);
   }
   for (const QueuedCommand& queued : call.session().transaction.queue) {
-    const auto script = answered && IsEval(queued) ? engine.Load(queued.words[1]) : nullptr;
+    const std::string* const text = answered ? TextIn(queued) : nullptr;
+    const auto script = text != nullptr ? engine.Load(*text) : nullptr;
     if (script && *script != nullptr) NoteStored(call, **script);
   }
   RunTransaction(call);
 }
 
-// Before scripts run, the ring must store those sent by EVAL, and this node must fetch those named
-// by EVALSHA. Returns false if there is nothing to store or fetch.
+// Before scripts run, the ring must store those that are sent as text, and this node must fetch
+// those named by EVALSHA. Returns false if there is nothing to store or fetch.
 bool ExchangeScripts(Call& call) {
   bool exchanges = false;
   for (const QueuedCommand& queued : call.session().transaction.queue) {
     if (IsEvalSha(queued) && ScriptOf(call, queued) == nullptr) {
       call.Join(SearchFor(call, queued.words[1]), LearnScripts);
       exchanges = true;
-    } else if (IsEval(queued)) {
-      const auto script = call.server().node->scripts()->Load(queued.words[1]);
+    } else if (const std::string* const text = TextIn(queued)) {
+      const auto script = call.server().node->scripts()->Load(*text);
       if (!script || IsStored(call, **script)) continue;
       call.Join(StoreOf(call, **script), LearnScripts);
       exchanges = true;
