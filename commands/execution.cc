@@ -313,6 +313,11 @@ std::optional<Execution::Value> Execution::GetIfString(const KeyName& key) {
   return value;
 }
 
+std::optional<Execution::Value> Execution::GetShown(const KeyName& key) {
+  CountRead(key, Peek(key) != KeyType::kNone);
+  return Get(key);
+}
+
 std::vector<Execution::Value> Execution::GetVersions(const KeyName& key) {
   std::vector<Value> values;
   const Workspace::Entry* entry = Find(key);

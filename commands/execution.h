@@ -224,6 +224,8 @@ class Execution {
   std::optional<Value> Get(const KeyName& key);
   // The same, but another type gives nothing instead of an error.
   std::optional<Value> GetIfString(const KeyName& key);
+  // Get, for a command that writes and also shows the value. It counts as a hit or a miss.
+  std::optional<Value> GetShown(const KeyName& key);
   // All live versions, newest first.
   std::vector<Value> GetVersions(const KeyName& key);
   // Copies the value, with `part` from `offset` on. Zeros fill a gap. Nothing if Affords says no.

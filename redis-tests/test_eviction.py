@@ -43,6 +43,14 @@ class OneNode(unittest.TestCase):
         self.assertEqual(info(self.client, "evicted_keys") + self.client.call("DBSIZE"), 1000)
         self.assertEqual(self.client.call("SCRIPT", "EXISTS", script), [1])
 
+    def test_commands_that_write_and_show_a_value_count_as_hits_and_misses(self):
+        self.client.call("CONFIG", "RESETSTAT")
+        for line in ("GETEX k EX 100", "GETSET k 1", "SET k 2 GET", "GETEX k EX 100", "GETDEL k",
+                     "GETDEL k", "INCR k"):
+            self.client.call(*line.split())
+        self.assertEqual([int(info(self.client, "keyspace_" + kind)) for kind in ("hits", "misses")],
+                         [3, 3])
+
     def test_a_lower_bound_is_reached_without_writes(self):
         self.configure("maxmemory", "50%")
         overfill(self.client)

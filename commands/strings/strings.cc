@@ -41,7 +41,7 @@ void Set(Execution& x) {
   const bool exists = x.Exists(key);
   const bool refused = (has(kIfAbsent) && exists) || (has(kIfPresent) && !exists);
   if (has(kReturnOld)) {
-    ReplyValue(x, x.Get(key));
+    ReplyValue(x, x.GetShown(key));
   } else if (refused) {
     x.reply().Null();
   } else {
@@ -71,12 +71,12 @@ void SetEx(Execution& x) { SetWithExpiry(x, true); }
 void PSetEx(Execution& x) { SetWithExpiry(x, false); }
 
 void GetSet(Execution& x) {
-  ReplyValue(x, x.Get(x.Key(1)));
+  ReplyValue(x, x.GetShown(x.Key(1)));
   SetValue(x, x.Key(1), 2);
 }
 
 void GetDel(Execution& x) {
-  const auto old = x.Get(x.Key(1));
+  const auto old = x.GetShown(x.Key(1));
   ReplyValue(x, old);
   if (!old) return;
   x.Remove(x.Key(1));
@@ -88,7 +88,7 @@ void GetEx(Execution& x) {
   const auto options = ParseGetExOptions(x.words().subspan(2));
   if (!options) return x.Error(options.error().message);
   const KeyName key = x.Key(1);
-  const auto old = x.Get(key);
+  const auto old = x.GetShown(key);
   if (!old) return x.reply().Null();
   int64_t expires_at_ms = 0;
   if (options->expiry.given) {
