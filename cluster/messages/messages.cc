@@ -219,7 +219,7 @@ bool Decode(Fields fields, MintRequest* m) {
 bool Decode(Fields fields, MintResponse* m) {
   FrameReader in(fields);
   m->request = in.Number();
-  m->status = in.Small<MintStatus>(static_cast<uint64_t>(MintStatus::kBusy));
+  m->status = in.Small<MintStatus>(static_cast<uint64_t>(MintStatus::kPrepared));
   m->fresh = in.Flag();
   m->placement = in.Number();
   m->object = in.Field();

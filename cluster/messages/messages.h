@@ -104,8 +104,9 @@ enum class MintStatus : uint8_t {
   kFailed = 3,
   kPassed = 4,
   kCollection = 5,
-  kHeld = 6,  // a long program holds the slot, or large siblings had to be prepared: ask again
-  kBusy = 7,  // the program is a script past busy-reply-threshold
+  kHeld = 6,      // a long program holds the slot: ask again
+  kBusy = 7,      // the program is a script past busy-reply-threshold
+  kPrepared = 8,  // the large siblings are ready now: ask again
 };
 // Carries the delta without its value, because the coordinator has that.
 struct MintResponse {

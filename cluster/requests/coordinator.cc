@@ -174,7 +174,6 @@ void Coordinator::OnLargeAnswer(const Turn& turn, NodeId from, const LargeAnswer
   if (op == nullptr || !WasAsked(*op, from)) return;
   const bool writes = op->stage == Stage::kMinting || op->stage == Stage::kStoring;
   if (op->stage != Stage::kReading && (!writes || op->what == What::kRound)) return;
-  if (op->stage == Stage::kMinting) op->warm = true;
   if (NodeContext::TransferUs(answer.bytes) <= op->transfer_us) return;
   op->hedge_us = kNever;
   AllowTransfer(op, answer.bytes);

@@ -238,6 +238,12 @@ void Coordinator::OnMintResponse(const Turn& turn, NodeId from, const MintRespon
       return RefuseWrite(turn, op, {ErrorCode::kCollection, std::string(response.error)});
     case MintStatus::kBusy:
       return RefuseWrite(turn, op, {ErrorCode::kBusy, std::string(response.error)});
+    case MintStatus::kPrepared:
+      // After a timeout the write has gone to another minter.
+      if (op->asked.back().node != from || op->version.attempt != 0) return;
+      op->warm = true;
+      Renumber(op);
+      return TryFirstMinter(turn, op);
     case MintStatus::kHeld:
       if (op->asked.back().node == from && op->version.attempt == 0) {
         return Slices(this, turn, op).HoldWrite();

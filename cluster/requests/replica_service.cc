@@ -202,7 +202,7 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
   if (beside > most_at_once() && !request.warm && request.attempt == 0) {
     // The coordinator may give up on this node meanwhile, so it must ask again.
     const Position place = key.place();
-    response.status = MintStatus::kHeld;
+    response.status = MintStatus::kPrepared;
     return Postpone(turn, {&place, 1}, from, request.request,
                     [from, response](const Turn& later) { later.Respond(from, response); });
   }

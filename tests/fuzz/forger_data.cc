@@ -32,7 +32,7 @@ void Forger::Fill(MintRequest* m) {
   m->bytes = Bytes();
 }
 void Forger::Fill(MintResponse* m) {
-  *m = {Request(), Small(MintStatus::kBusy), Flag(), Placement(), EncodedObject(), Bytes()};
+  *m = {Request(), Small(MintStatus::kPrepared), Flag(), Placement(), EncodedObject(), Bytes()};
 }
 void Forger::Fill(MergeRequest* m) {
   m->request = Flag() ? 0 : Request();
