@@ -150,6 +150,7 @@ class StrangersTest(unittest.TestCase):
         with Cluster(1) as cluster:
             port = cluster.nodes[0].port
             node = cluster.new_node(seeds="127.0.0.1:%d" % port)
+            node.seeds += ",127.0.0.1:%d" % node.bus_port
             node.start()
             self.addCleanup(node.kill)
             self.assertEqual(node.wait_end(), 1)

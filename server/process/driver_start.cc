@@ -326,12 +326,15 @@ void Driver::Listen() {
   listeners_.push_back(Listener::OnUnix(&loop_, fd, accept_client, clients_.get()));
 }
 
-// If all seeds are ports for clients, a node without a ring would wait for ever.
+// If all other seeds are ports for clients, a node without a ring would wait for ever.
 void Driver::NoteClientPort(const Address& address) {
   client_ports_.insert(address);
-  const auto is_wrong = [this](const Address& seed) { return client_ports_.contains(seed); };
+  const auto leads_nowhere = [this, own = MakeHello().address](const Address& seed) {
+    return seed == own || client_ports_.contains(seed);
+  };
   const std::vector<Address>& seeds = server_.options.seeds;
-  if (!node_->state().members.empty() || seeds.empty() || !std::ranges::all_of(seeds, is_wrong))
+  if (!node_->state().members.empty() || std::ranges::count(seeds, address) == 0 ||
+      !std::ranges::all_of(seeds, leads_nowhere))
     return;
   effects_.stop =
       fmt::format("option 'seeds': bad value '{}': {}", ToString(address), kIsClientPort);
