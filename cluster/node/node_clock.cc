@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <vector>
 
 #include "cluster/node/node_parts.h"
@@ -34,11 +35,12 @@ void Node::Parts::JudgeClock(const Turn& turn) {
   const std::string name =
       fmt::format("node {} ({}:{})", FormatNodeId(context.self()), self.host, self.bus_port);
   if (context.ring_clock.corrects()) {
+    const int64_t skew_ms = context.ring_clock.OwnSkew();
     turn.effects->log.push_back(
         {LogLevel::kWarning,
-         fmt::format(
-             "the clock of {} is {:.1f} s ahead of the ring's median: it goes by the median", name,
-             static_cast<double>(context.ring_clock.OwnSkew()) / 1000)});
+         fmt::format("the clock of {} is {:.1f} s {} the ring's median: it goes by the median",
+                     name, static_cast<double>(std::abs(skew_ms)) / 1000,
+                     skew_ms < 0 ? "behind" : "ahead of")});
   } else {
     turn.effects->log.push_back(
         {LogLevel::kNotice, fmt::format("the clock of {} agrees with the ring again", name)});
