@@ -135,6 +135,28 @@ class FullDiskTest(unittest.TestCase):
             cluster.wait_until(lambda node=node: self.takes_writes(node), "writes when there is room")
         self.check_all(nodes, written)
 
+    def test_writes_are_refused_if_fewer_than_w_nodes_have_room(self):
+        nodes = cluster.Cluster(3)
+        self.addCleanup(nodes.stop)
+        disk = self.disk(nodes, "shared", 500, *nodes.nodes[1:])
+        nodes.start()
+        connections = [self.enterContext(node.connect()) for node in nodes.nodes]
+        counters = ["n%d" % number for number in range(12)]  # with all three homes
+        for key in counters:
+            connections[0].call("SET", key, 10)
+        disk.fill()
+        for connection in connections:
+            cluster.wait_until(lambda connection=connection: str(connection.ask(
+                "SET", "k", b"v" * 1000000)).startswith("MISCONF "), "a refusal", 90)
+        for connection in connections:
+            for key in counters:
+                self.refused(connection, "INCR", key)
+                self.assertEqual(connection.call("EVAL_RO", "return redis.call('get', KEYS[1])", 1,
+                                                 key), b"10")
+        disk.make_room()
+        for node in nodes.nodes:
+            cluster.wait_until(lambda node=node: self.takes_writes(node), "writes when there is room")
+
     def check_all(self, nodes, written):
         for node in nodes.nodes:
             with node.connect() as connection:

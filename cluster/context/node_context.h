@@ -62,6 +62,7 @@ struct NodeContext {
   std::vector<NodeId> switched;
   // Nodes that run no programs now, possibly including this one (cluster/requests/home_duty.h).
   std::vector<NodeId> off_duty;
+  std::vector<NodeId> full_peers;  // their last ping said that their disk is full
   // Set while clients wait at this home. `changed` then collects the keys that others write.
   bool notes_changed = false;
   std::vector<Key> changed;
@@ -101,7 +102,8 @@ struct NodeContext {
     return {.request = static_cast<uint64_t>(now.mono_us),
             .epoch = state == nullptr ? 0 : epoch(),
             .stamp = StampOf(now),
-            .off_duty = IsOffDuty(self())};
+            .off_duty = IsOffDuty(self()),
+            .full = !options.programs.in_memory && replica.engine()->Full()};
   }
 
   Stamp StampOf(const Now& now) { return {replica.births()->era(), now.mono_us}; }
@@ -214,6 +216,16 @@ struct NodeContext {
     if (!IsKept(&key)) return replica.Mint(key, std::move(version), view);
     if (auto room = RoomForHint(); !room) return tl::unexpected(room.error());
     return replica.MintKept(key, ring->Replicas(key.position.slot), std::move(version), view);
+  }
+  // Whether full disks leave too few nodes for W copies in the slot. A value would then only fill
+  // the other disks.
+  bool LacksRoom(uint16_t slot, uint8_t w) const {
+    if (full_peers.empty()) return false;
+    const auto with_room = std::ranges::count_if(ring->PreferenceList(slot), [this](NodeId node) {
+      if (node == self()) return !replica.engine()->Full();
+      return !Contains(full_peers, node) || !liveness.IsAlive(node);
+    });
+    return static_cast<size_t>(with_room) < std::min<size_t>(w, ring->Replicas(slot).size());
   }
   // Whether there is room for another hint. Always true for 0, the node's own copy.
   bool HasRoomFor(NodeId hint_for) const {

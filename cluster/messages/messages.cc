@@ -121,7 +121,8 @@ void Encode(const Ping& m, std::string* out) {
                   .Number(m.epoch)
                   .Number(m.stamp.run)
                   .Number(Unsigned(m.stamp.sent_us))
-                  .Number(m.off_duty ? 1 : 0),
+                  .Number(m.off_duty ? 1 : 0)
+                  .Number(m.full ? 1 : 0),
               {}, out);
 }
 void Encode(const Pong& m, std::string* out) {
@@ -296,6 +297,7 @@ bool Decode(Fields fields, Ping* m) {
   m->epoch = in.Number();
   m->stamp = in.ReadStamp();
   m->off_duty = in.Flag();
+  m->full = in.Flag();
   return in.ok();
 }
 bool Decode(Fields fields, Pong* m) {

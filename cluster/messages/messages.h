@@ -188,6 +188,7 @@ struct Ping {
   uint64_t epoch = 0;
   Stamp stamp;
   bool off_duty = false;  // the sender runs no programs (cluster/requests/home_duty.h)
+  bool full = false;      // the sender's disk has no room for values
 };
 struct Pong {
   static constexpr uint8_t kType = 25;

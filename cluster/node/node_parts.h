@@ -147,6 +147,8 @@ struct Node::Parts {
   }
   void On(const Turn& turn, NodeId from, const Ping& m) {
     duty.OnPing(from, m);
+    std::erase(context.full_peers, from);
+    if (m.full) context.full_peers.push_back(from);
     const auto wall_ms = static_cast<uint64_t>(turn.now.own_wall_ms());
     turn.Respond(from, Pong{.request = m.request,
                             .wall_ms = wall_ms,

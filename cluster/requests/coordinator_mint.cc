@@ -77,6 +77,9 @@ void Coordinator::DeleteAfterRead(const Turn& turn, Operation* op) {
 }
 
 void Coordinator::BeginMinting(const Turn& turn, Operation* op) {
+  if (op->version.kind == Kind::kValue && context_->LacksRoom(op->position.slot, op->w)) {
+    return RefuseWrite(turn, op, {ErrorCode::kFull, "no room on the nodes that store this key"});
+  }
   op->write.Begin(op->w);
   op->version.operation = context_->NewOperation();
   TryFirstMinter(turn, op);

@@ -21,8 +21,9 @@ bool WroteSeveralKeys(Workspace* workspace) {
   return keys > 1;
 }
 
-Workspace::Room RoomIn(const StorageEngine& engine) {
-  if (!engine.Full()) return Workspace::Room::kEnough;
+Workspace::Room RoomIn(const NodeContext& context, uint16_t slot, uint8_t w) {
+  const StorageEngine& engine = *context.replica.engine();
+  if (!engine.Full() && !context.LacksRoom(slot, w)) return Workspace::Room::kEnough;
   return engine.TakesNothing() ? Workspace::Room::kNone : Workspace::Room::kForRemovals;
 }
 
@@ -313,7 +314,8 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
   }
   if (!RefuseDenied(turn, op)) return;
   const bool has_room = context_->HasRoomFor(op->hint_for);
-  if (context_->replica.engine()->Full() || !has_room) {
+  const Workspace::Room room = RoomIn(*context_, slot, op->w);
+  if (room != Workspace::Room::kEnough || !has_room) {
     ++context_->counters.disk_full_refusals;
     const auto waits = [&](const Round::Entry& entry) { return !has_room || !entry.when_full; };
     if (!RefuseSome(turn, op, {.status = ProgramStatus::kFull, .outcome = {}}, waits)) return;
@@ -327,7 +329,7 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
   }
   std::vector<StoredVersion> versions;
   if (!LoadKeys(turn, op, &versions)) return;
-  round.workspace.set_room(RoomIn(*context_->replica.engine()));
+  round.workspace.set_room(room);
   if (round.IsLong() && !Slices(this, turn, op).TakeResults(versions)) return;
   round.workspace.set_minter([&](const Workspace::Entry& entry) {
     const uint64_t mark = versions[entry.number].mark;

@@ -106,7 +106,7 @@ std::vector<DataMessage> Samples() {
       scanned,
       CountRequest{12, 13, 14, "partitions"},
       CountResponse{15, 305, "\x10\x01"},
-      Ping{17, 18, {19, 20}, true},
+      Ping{17, 18, {19, 20}, true, true},
       Pong{19, 20, {21, 22}, true},
       HoldsRequest{20, 21, 22, "key", "context"},
       HoldsResponse{23, true, 306},
