@@ -6,7 +6,9 @@ of each reply, so that tests can compare them exactly.
 
 CARTWHEEL names the binary (default: build/cartwheel of this checkout)."""
 
+import errno
 import os
+import random
 import shutil
 import signal
 import socket
@@ -19,20 +21,29 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BINARY = os.environ.get("CARTWHEEL", os.path.join(ROOT, "build", "cartwheel"))
 START_SECONDS = 30
 SECRET = "the tests' own secret"
+# Linux gives higher ports to any socket, even between free_ports and the start of a node.
+PORTS = range(20000, 32768)
+CLAIMS = []
 
 
 def free_ports(count):
-    """Returns ports that are free now. Holds them all at once, so that they differ."""
-    held = []
-    try:
-        for _ in range(count):
-            listener = socket.socket()
-            listener.bind(("127.0.0.1", 0))
-            held.append(listener)
-        return [listener.getsockname()[1] for listener in held]
-    finally:
-        for listener in held:
-            listener.close()
+    """Returns ports that are free now. No other test gets them while this process lives."""
+    ports = []
+    while len(ports) < count:
+        port = random.SystemRandom().choice(PORTS)
+        claim = socket.socket(socket.AF_UNIX)
+        try:
+            claim.bind("\0cartwheel-test-port-%d" % port)
+            with socket.socket() as listener:
+                listener.bind(("127.0.0.1", port))
+        except OSError as error:
+            claim.close()
+            if error.errno != errno.EADDRINUSE:
+                raise
+            continue
+        CLAIMS.append(claim)
+        ports.append(port)
+    return ports
 
 
 def wait_until(true, what="that", seconds=20):
