@@ -93,7 +93,11 @@ class CollectionsTest(PartitionTest):
         there.call("HSET", "outlived", "new", 1)
         self.heal()
         self.expect({}, "HGETALL", "deleted")
-        here.call("HSET", "deleted", "new", 1)
+        # With R = 1 the home may not know the EXPIRE yet. The HSET would then be concurrent with it.
+        with self.cluster.nodes[0].connect() as asks_all:
+            wait_until(lambda: self.alive(0) == self.alive(1) == self.alive(2) == 3, "one ring")
+            asks_all.call("DYN.QUORUM", "R", 3)
+            asks_all.call("HSET", "deleted", "new", 1)
         for key in ("deleted", "outlived"):
             self.expect({"new": b"1"}, "HGETALL", key)
             self.expect(-1, "TTL", key)
