@@ -67,7 +67,8 @@ bool Replica::SweepExpired(int64_t wall_ms, uint32_t budget, Position* from, boo
         const int64_t over_ms = object.elements && !is_empty ? KeyExpiryOf(*object.elements) : 0;
         if (!IsHint(position) && (is_empty || over_ms != 0)) {
           *later = true;
-          if (over_ms <= wall_ms) {
+          // A concurrent write may outlive the expiry. The home would then delete nothing.
+          if (over_ms <= wall_ms && !IsAlive(object, {wall_ms, 0})) {
             ended->push_back({{record->db, std::string(record->key)}, over_ms});
           }
         }

@@ -38,6 +38,9 @@ add_test(NAME simulation_repeats
 add_test(NAME simulation_ring_matrix
          COMMAND cartwheel-sim --seed 200000 --matrix 1 --seconds 60)
 set(simulation_tests simulation simulation_second_half simulation_three_nodes simulation_repeats simulation_ring_matrix)
+# A collection's key outlives its expiry. Its home must not try to delete it for ever.
+add_test(NAME simulation_outlived_expiry COMMAND cartwheel-sim --seed 627998 --seconds 10)
+list(APPEND simulation_tests simulation_outlived_expiry)
 # Mutants are broken on purpose. A run fails if it finds nothing in 50 seeds.
 foreach(mutant ack-before-stored newest-sibling-wins sibling-lost control-forgotten
         nothing-repaired half-a-batch not-confirmed nobody-called)
