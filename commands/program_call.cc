@@ -237,9 +237,8 @@ uint64_t LiveVersion(const Object& object, const View& view) {
   }
   if (object.elements && TypeOf(object, view) > KeyType::kNone) {
     // Only the context shows an element that came and went.
-    const uint64_t parts[] = {object.elements->Hash(),
-                              VersionHash({}, {.context = object.context, .siblings = {}})};
-    hash = Hash64({reinterpret_cast<const char*>(parts), sizeof(parts)}, hash + 1);
+    const uint64_t elements = object.elements->Hash() + ContextHash(object.context, 0);
+    hash = Hash64({reinterpret_cast<const char*>(&elements), sizeof(elements)}, hash + 1);
   }
   return hash == 0 ? 0 : hash | kLiveBit;
 }

@@ -43,7 +43,7 @@ class WrongClockTest(unittest.TestCase):
         wrong = cluster.nodes[1]
         wrong.environment = {"LD_PRELOAD": SHIM, "WRONG_CLOCK": str(HOURS)}
         with cluster:
-            self.wait_until(lambda: "the ring's median: it goes by the median" in wrong.log(), wrong.log_path)
+            self.wait_until(lambda: "ahead of the ring's median" in wrong.log(), wrong.log_path)
             connections = [node.connect() for node in cluster.nodes]
 
             def all_see(connection):

@@ -7,6 +7,11 @@
 #include "cluster/requests/coordinator_slices.h"
 
 namespace cartwheel {
+namespace {
+
+Status NoRoomForKey() { return {ErrorCode::kFull, "no room on the nodes that store this key"}; }
+
+}  // namespace
 
 void Coordinator::Start(const Turn& turn, uint64_t client, PutOperation&& operation) {
   ++context_->counters.writes;
@@ -78,7 +83,8 @@ void Coordinator::DeleteAfterRead(const Turn& turn, Operation* op) {
 
 void Coordinator::BeginMinting(const Turn& turn, Operation* op) {
   if (op->version.kind == Kind::kValue && context_->LacksRoom(op->position.slot, op->w)) {
-    return RefuseWrite(turn, op, {ErrorCode::kFull, "no room on the nodes that store this key"});
+    ++context_->counters.disk_full_refusals;
+    return RefuseWrite(turn, op, NoRoomForKey());
   }
   op->write.Begin(op->w);
   op->version.operation = context_->NewOperation();
@@ -114,7 +120,7 @@ void Coordinator::TryNextMinter(const Turn& turn, Operation* op) {
     const bool all_full = std::all_of(op->asked.begin(), op->asked.end(),
                                       [](const Asked& asked) { return asked.full; });
     if (!all_full) return MintAgain(turn, op);
-    return RefuseWrite(turn, op, {ErrorCode::kFull, "no room on the nodes that store this key"});
+    return RefuseWrite(turn, op, NoRoomForKey());
   }
   const bool fallback = !Replicates(*op, node);
   const NodeId hint_for = fallback ? context_->FirstDown(op->position.slot) : 0;
