@@ -39,7 +39,7 @@ class PartitionTest(unittest.TestCase):
         """The first node hears nobody, and nobody hears it, until heal."""
         for way in ((0, "*"), ("*", 0)):
             self.cluster.proxy.ask("swallow", *way)
-        wait_until(lambda: self.alive(0) == 1 and self.alive(1) == 2, "both sides notice it")
+        wait_until(lambda: [self.alive(number) for number in range(3)] == [1, 2, 2], "all nodes notice it")
 
     def heal(self):
         for way in ((0, "*"), ("*", 0)):
