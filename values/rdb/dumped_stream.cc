@@ -289,10 +289,12 @@ uint64_t RestoredBytes(const DumpedStream& stream) {
     }
     for (const DumpedStream::Pending& pending : group.pending) {
       // All entries of the id become pending.
-      const auto entries =
-          std::ranges::equal_range(stream.entries, pending.id, {}, &DumpedStream::Entry::id);
+      // clang 14 cannot compile std::ranges::equal_range with the headers of g++ 12.
+      const auto id = &DumpedStream::Entry::id;
+      const auto entries = std::ranges::upper_bound(stream.entries, pending.id, {}, id) -
+                           std::ranges::lower_bound(stream.entries, pending.id, {}, id);
       const size_t name_bytes = group.name.size() + group.consumers[pending.consumer].name.size();
-      bytes += std::max<size_t>(entries.size(), 1) * PendingBytes(name_bytes);
+      bytes += std::max<size_t>(static_cast<size_t>(entries), 1) * PendingBytes(name_bytes);
     }
   }
   return bytes;
