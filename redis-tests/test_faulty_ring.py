@@ -81,9 +81,6 @@ class Jobs:
         if job is not None:
             (self.unanswered if job is UNKNOWN else self.taken).append(job)
 
-    def most_lost(self):
-        return 0
-
     def check(self, test, client):
         runs = collections.Counter(self.taken)
         lost = set(self.acknowledged) - set(runs) - set(self.unfinished(client))
@@ -92,7 +89,7 @@ class Jobs:
                                     len(self.taken) - len(runs), len(lost), len(self.unanswered),
                                     len(self.broken)))
         test.assertGreater(len(runs), 0)
-        test.assertLessEqual(len(lost), self.most_lost(), lost)
+        test.assertEqual(lost, set())
 
 
 class Popped(Jobs):
@@ -105,10 +102,6 @@ class Popped(Jobs):
 
     def unfinished(self, client):
         return client.call("LRANGE", "popped", 0, -1)
-
-    def most_lost(self):
-        """A node puts back undelivered jobs, unless it or the last witness is killed."""
-        return len(self.unanswered) if "kill" in FAULTS else 0
 
 
 class Moved(Jobs):
@@ -261,6 +254,7 @@ class FaultyRing(unittest.TestCase):
             if time.monotonic() > end:
                 print("%d faults in %d s" % (faults, SECONDS))
                 break
+        time.sleep(2)  # the last lost pops go back
         self.over.set()
         for thread in threads:
             thread.join()

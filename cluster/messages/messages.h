@@ -415,7 +415,7 @@ using DataMessage =
                  ReapResponse, ReapCommit, TreeRequest, TreeResponse, FetchRequest, TransferRequest,
                  TransferResponse, MotionReport, Publish, InquiryRequest, InquiryResponse,
                  ScriptsRequest, ScriptsResponse, FollowRequest, ChangeReport, MissesRequest,
-                 MissesResponse, LargeAnswer>;
+                 MissesResponse, LargeAnswer, PopsSettled>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -155,7 +155,10 @@ void Encode(const WritesRequest& m, std::string* out) {
                   .Number(m.hint_for)
                   .Number(m.stamp.run)
                   .Number(Unsigned(m.stamp.sent_us)),
-              {m.receipts, m.writes}, out);
+              {m.receipts, m.pops, m.writes}, out);
+}
+void Encode(const PopsSettled& m, std::string* out) {
+  AppendFrame(Head(m.kType).Number(m.epoch), {m.names}, out);
 }
 void Encode(const InquiryRequest& m, std::string* out) {
   AppendFrame(Head(m.kType).Number(m.epoch), {m.names}, out);
@@ -265,7 +268,14 @@ bool Decode(Fields fields, WritesRequest* m) {
   m->hint_for = in.Number();
   m->stamp = in.ReadStamp();
   m->receipts = in.Field();
+  m->pops = in.Field();
   m->writes = in.Field();
+  return in.ok();
+}
+bool Decode(Fields fields, PopsSettled* m) {
+  FrameReader in(fields);
+  m->epoch = in.Number();
+  m->names = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, InquiryRequest* m) {

@@ -132,6 +132,7 @@ struct WritesRequest {
   Stamp stamp;
   std::string_view writes = {};    // { db:varint key:bytes length:fixed32 object }
   std::string_view receipts = {};  // for Witness::Keep
+  std::string_view pops = {};      // of the home's own clients, for PopKeeper::KeepAll
 
   std::string_view& body() { return writes; }
 };
@@ -152,6 +153,14 @@ struct InquiryResponse {
 // The outcome in a receipt.
 void EncodeOutcome(const ProgramOutcome& outcome, std::string* out);
 bool DecodeOutcome(std::string_view bytes, ProgramOutcome* outcome);
+
+// "These pops have reached their clients, or I put them back. Keep them no longer."
+// (cluster/requests/waiting/pop_keeper.h)
+struct PopsSettled {
+  static constexpr uint8_t kType = 82;
+  uint64_t epoch = 0;
+  std::string_view names;
+};
 
 // The sender stops or resumes running programs as a home (cluster/requests/home_duty.h).
 struct DutyNotice {
@@ -175,6 +184,7 @@ void Encode(const ConfirmResponse& message, std::string* out);
 void Encode(const WritesRequest& message, std::string* out);
 void Encode(const InquiryRequest& message, std::string* out);
 void Encode(const InquiryResponse& message, std::string* out);
+void Encode(const PopsSettled& message, std::string* out);
 void Encode(const DutyNotice& message, std::string* out);
 void Encode(const DutyHeard& message, std::string* out);
 void Encode(const TicketCall& message, std::string* out);
@@ -188,6 +198,7 @@ bool Decode(std::span<const std::string_view> fields, ConfirmResponse* message);
 bool Decode(std::span<const std::string_view> fields, WritesRequest* message);
 bool Decode(std::span<const std::string_view> fields, InquiryRequest* message);
 bool Decode(std::span<const std::string_view> fields, InquiryResponse* message);
+bool Decode(std::span<const std::string_view> fields, PopsSettled* message);
 bool Decode(std::span<const std::string_view> fields, DutyNotice* message);
 bool Decode(std::span<const std::string_view> fields, DutyHeard* message);
 bool Decode(std::span<const std::string_view> fields, TicketCall* message);

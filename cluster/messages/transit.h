@@ -38,7 +38,8 @@ class Transit {
     const int64_t silent_us = now_us - sender.heard_us;
     if (stamp.run < sender.run && silent_us < kQuietUs) return kTooOld;
     const int64_t took = now_us - stamp.sent_us;
-    if (stamp.run != sender.run) sender = {stamp.run, now_us, now_us, took, now_us, took, now_us};
+    if (stamp.run != sender.run)
+      sender = {stamp.run, now_us, now_us, now_us, took, now_us, took, now_us};
     sender.heard_us = now_us;
     if (now_us - sender.window_us >= kWindowUs) {
       sender.window_us = now_us;
@@ -70,7 +71,19 @@ class Transit {
       return;
     }
     const int64_t took = now_us - stamp.sent_us;
-    known->second = {stamp.run, now_us, now_us, took, now_us, took, now_us};
+    const int64_t began_us = stamp.run == known->second.run ? known->second.began_us : now_us;
+    known->second = {stamp.run, began_us, now_us, now_us, took, now_us, took, now_us};
+  }
+
+  // When the first and the last stamp of the sender's latest run arrived. 0: none has.
+  struct Latest {
+    int64_t began_us = 0;
+    int64_t heard_us = 0;
+  };
+  Latest LatestOf(NodeId from) const {
+    const auto known = senders_.find(from);
+    return known == senders_.end() ? Latest{}
+                                   : Latest{known->second.began_us, known->second.heard_us};
   }
 
  private:
@@ -82,6 +95,7 @@ class Transit {
 
   struct Sender {
     uint64_t run = 0;
+    int64_t began_us = 0;
     int64_t heard_us = 0;
     int64_t window_us = 0;  // when the current window began
     int64_t least = 0;

@@ -148,11 +148,14 @@ void Node::EndTurn(const Now& now, Effects* effects) {
     parts_->Finish(turn);
   }
   parts_->reporter.Flush(turn);
+  parts_->coordinator.keeper().EndTurn(turn);
 }
 
 void Node::MakeRoom(const Now& now, Effects* effects) { parts_->Finish({now, effects}); }
 
-bool Node::MayEnd() const { return !ready() || parts_->duty.HasLeft(); }
+bool Node::MayEnd() const {
+  return !ready() || (parts_->duty.HasLeft() && parts_->coordinator.keeper().HasToldAll());
+}
 
 std::string Node::Opening(const Now& now) const {
   std::string frame;

@@ -95,8 +95,9 @@ struct Node::Parts {
     service.OnConfirm(turn, from, m);
   }
   void On(const Turn& turn, NodeId from, const WritesRequest& m) {
-    service.OnWrites(turn, from, m);
+    if (service.OnWrites(turn, from, m)) coordinator.keeper().KeepAll(from, m.pops, turn.now);
   }
+  void On(const Turn&, NodeId, const PopsSettled& m) { coordinator.keeper().OnPopsSettled(m); }
   void On(const Turn& turn, NodeId from, const InquiryRequest& m) {
     service.OnInquiry(turn, from, m);
   }

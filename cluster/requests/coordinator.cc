@@ -437,8 +437,8 @@ bool Coordinator::Widen(const Turn& turn, Operation* op, int64_t late_us) {
 }
 
 int64_t Coordinator::NextDeadline() const {
-  int64_t next_us =
-      std::min({next_due_us_, renew_us_, sleepers_.NextDeadline(), lost_pops_.NextDeadline()});
+  int64_t next_us = std::min({next_due_us_, renew_us_, sleepers_.NextDeadline(),
+                              lost_pops_.NextDeadline(), keeper_.NextDeadline()});
   for (const Inquiry& inquiry : inquiries_) next_us = std::min(next_us, inquiry.NextDeadline());
   for (const auto& [slot, gate] : gates_) {
     for (const Called& called : gate) {
@@ -466,6 +466,7 @@ void Coordinator::Forgive(int64_t us) {
 void Coordinator::Tick(const Turn& turn) {
   const int64_t now_us = turn.now.mono_us;
   TickGates(turn);
+  keeper_.Tick(turn);
   TickInquiries(turn);
   while (Sleeper* const due = sleepers_.TakeDue(now_us)) {
     if (due->end == WaitEnd::kNot) due->end = WaitEnd::kTimeout;

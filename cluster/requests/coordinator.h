@@ -30,6 +30,7 @@
 #include "cluster/requests/round.h"
 #include "cluster/requests/waiting/gate.h"
 #include "cluster/requests/waiting/lost_pops.h"
+#include "cluster/requests/waiting/pop_keeper.h"
 #include "cluster/requests/waiting/sleepers.h"
 #include "cluster/requests/waiting/waiting_room.h"
 #include "cluster/requests/write_op.h"
@@ -71,6 +72,7 @@ class Coordinator {
   void NoteFlushes();
   // The process ends, and so do all waits.
   void EndWaits(const Turn& turn);
+  PopKeeper& keeper() { return keeper_; }
 
   // With NodeOptions::has_turns: begins the rounds that this turn has collected.
   void EndTurn(const Turn& turn);
@@ -445,6 +447,7 @@ class Coordinator {
   uint64_t last_serial_ = 0;
   std::vector<Inquiry> inquiries_;
   LostPops lost_pops_{context_};
+  PopKeeper keeper_{context_, &lost_pops_};
   ComparedVersions compared_;
   // Each operation's earliest deadline, by index. Deadlines change far more often than they pass,
   // so they are not sorted. Tick checks all of them when the earliest may have passed.

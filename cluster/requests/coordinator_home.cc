@@ -336,6 +336,7 @@ void Coordinator::Release(const Turn& turn, std::vector<uint64_t> rounds) {
 
 void Coordinator::AnswerRound(const Turn& turn, Operation* op) {
   context_->load.Note(turn.now.mono_us - op->started_us, turn.now.mono_us);
+  keeper_.NoteAnswered(op->round.get(), op->asked, op->after, turn.now);
   const bool doomed = op->round->doomed;
   for (Round::Entry& entry : op->round->entries) {
     if (entry.answered) continue;

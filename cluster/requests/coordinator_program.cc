@@ -4,6 +4,7 @@
 
 #include "cluster/requests/coordinator.h"
 #include "cluster/requests/coordinator_slices.h"
+#include "commands/collections/put_back.h"
 #include "commands/node_programs.h"
 
 namespace cartwheel {
@@ -222,14 +223,19 @@ void Coordinator::OnProgramResponse(const Turn& turn, NodeId from, ProgramRespon
   const uint16_t slot = op->position.slot;
   const bool moved_on =
       response.status == ProgramStatus::kElsewhere && from == context_->FirstBefore(slot);
+  const bool has_popped = op->ticket.number != 0 && response.outcome.changed &&
+                          from != context_->self() && TakesElementsAway(op->call);
   if (op->peer != 0) {
     if (moved_on) return RunForPeer(turn, op);
+    if (has_popped && op->peer == op->ticket.node)
+      keeper_.Keep(op->peer, op->name, op->call, response.outcome.reply, op->started_us, turn.now);
     response.request = op->client;
     response.placement = context_->placement();
     turn.Respond(op->peer, response, after);
     if (response.status != ProgramStatus::kUnderWay) Free(op);
     return;
   }
+  if (has_popped) keeper_.NoteAnswered(from, op->name, after, turn.now);
   op->sloppy = response.sloppy;
   std::string& text = response.outcome.reply;
   switch (response.status) {

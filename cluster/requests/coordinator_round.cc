@@ -467,6 +467,7 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
     AllowTransfer(op, round.writes.size());
     round.WriteReceipts(round.waits > 0 && FollowsUnstored(*op, &Round::ran));
     context_->witness.Keep(round.receipts, turn.now.mono_us);
+    keeper_.KeepRound(&round, turn.now);
     op->write.Begin(op->w);
     op->write.Stored(context_->self(), op->hint_for);
     Spread(turn, op, {.node = context_->self(), .have = 0, .hint_for = op->hint_for}, Object());

@@ -47,7 +47,8 @@ void Coordinator::RequestMerge(const Turn& turn, const Operation& op, const Aske
                                           .epoch = context_->epoch(),
                                           .hint_for = asked.hint_for,
                                           .stamp = context_->StampOf(turn.now),
-                                          .receipts = op.round->receipts},
+                                          .receipts = op.round->receipts,
+                                          .pops = op.round->pops},
                             op.round->writes);
   }
   turn.RequestWith(asked.node,

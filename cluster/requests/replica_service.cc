@@ -359,7 +359,7 @@ void ReplicaService::Confirm(const Turn& turn, NodeId from, const ConfirmRequest
   turn.RespondWith(from, response, objects, after);
 }
 
-void ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest& request) {
+bool ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest& request) {
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
   const bool late = waited_us > context_->OldestDataUs();
   if (late) ++context_->counters.merges_too_late;
@@ -406,6 +406,7 @@ void ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
       MergeResponse{
           .request = request.request, .stored = stored, .placement = context_->placement()},
       after);
+  return stored;
 }
 
 void ReplicaService::OnInquiry(const Turn& turn, NodeId from, const InquiryRequest& request) {

@@ -29,7 +29,8 @@ class ReplicaService {
   void OnConfirm(const Turn& turn, NodeId from, const ConfirmRequest& request) {
     Confirm(turn, from, request, most_at_once());
   }
-  void OnWrites(const Turn& turn, NodeId from, const WritesRequest& request);
+  // Returns whether it has stored the writes.
+  bool OnWrites(const Turn& turn, NodeId from, const WritesRequest& request);
   void OnInquiry(const Turn& turn, NodeId from, const InquiryRequest& request);
   void OnHolds(const Turn& turn, NodeId from, const HoldsRequest& request);
   void OnLeaves(const Turn& turn, NodeId from, const LeavesRequest& request);

@@ -95,6 +95,7 @@ struct Round {
   uint64_t time = 0;      // the hybrid time of all its writes; 0: not known yet
   Rope writes;            // WritesRequest::writes
   std::string receipts;   // WritesRequest::receipts
+  std::string pops;       // WritesRequest::pops
   Sliced sliced;
   // This node's sum of the slot when it asked. It stays set only if all answers had the same sum,
   // which confirms every key.
@@ -139,8 +140,10 @@ struct Round {
     ran = stored = binds = is_bound = doomed = false;
     time = 0;
     writes.Clear();
-    receipts.clear();
-    if (receipts.capacity() > kKeptBytes) receipts.shrink_to_fit();
+    for (std::string* const buffer : {&receipts, &pops}) {
+      buffer->clear();
+      if (buffer->capacity() > kKeptBytes) buffer->shrink_to_fit();
+    }
   }
 };
 

@@ -5,7 +5,6 @@
 
 #include "base/decimal.h"
 #include "commands/collections/list.h"
-#include "commands/program_call.h"
 #include "commands/programs.h"
 #include "protocol/reply_parser.h"
 
@@ -37,8 +36,10 @@ void CollectTexts(const Reply& reply, std::vector<std::string_view>* texts) {
 
 bool TakesElementsAway(std::string_view call) {
   ProgramCall pop;
-  return DecodeCall(call, &pop) && !OppositeOf(pop).empty();
+  return DecodeCall(call, &pop) && TakesElementsAway(pop);
 }
+
+bool TakesElementsAway(const ProgramCall& call) { return !OppositeOf(call).empty(); }
 
 std::string CallThatPutsBack(std::string_view call, std::string_view reply) {
   ProgramCall pop;

@@ -35,6 +35,7 @@ std::vector<StatusEntry> CountersOf(const Server& server) {
           {"mints-too-late", counters.mints_too_late},
           {"programs-too-late", counters.programs_too_late},
           {"programs-recovered", counters.programs_recovered},
+          {"pops-put-back", counters.pops_put_back},
           {"pops-repeated", counters.pops_repeated},
           {"merges-too-late", counters.merges_too_late},
           {"sloppy-reads", counters.sloppy_reads},

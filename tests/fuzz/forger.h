@@ -66,6 +66,7 @@ class Forger {
   void Fill(DutyHeard* m);
   void Fill(TicketCall* m);
   void Fill(TicketReturn* m);
+  void Fill(PopsSettled* m);
   void Fill(InquiryRequest* m);
   void Fill(InquiryResponse* m);
   void Fill(TicketsRequest* m);
@@ -157,6 +158,7 @@ class Forger {
   std::string_view Tickets();
   std::string_view Names();
   std::string_view Receipts();
+  std::string_view Pops();
   std::string_view EncodedState();
   uint64_t AnyBucket();
   std::string_view TreeEntries(TreeLevel level);

@@ -127,6 +127,18 @@ std::string_view Forger::Receipts() {
   }
   return KeepEncoded(std::move(receipts));
 }
+std::string_view Forger::Pops() {
+  std::string pops;
+  for (uint64_t count = random_.Below(3); count > 0; --count) {
+    ProgramRequest request;
+    Fill(&request);
+    PutFixed64(&pops, Request());
+    PutBytes(&pops, request.call);
+    PutBytes(&pops, Flag() ? "*2\r\n$1\r\nk\r\n$1\r\nv\r\n" : Key());
+  }
+  return KeepEncoded(std::move(pops));
+}
+void Forger::Fill(PopsSettled* m) { *m = {Epoch(), Names()}; }
 void Forger::Fill(DutyNotice* m) { *m = {Epoch(), Flag(), SentNow()}; }
 void Forger::Fill(DutyHeard* m) { *m = {Epoch(), SentNow()}; }
 void Forger::Fill(TicketCall* m) { *m = {Epoch(), Flag() ? 0 : Ticket()}; }
@@ -154,8 +166,8 @@ void Forger::Fill(WritesRequest* m) {
     PutBytes(&writes, Key());
     PutAppended(&writes, [this](std::string* out) { out->append(EncodedObject()); });
   }
-  *m = {Request(), Epoch(), Flag() ? 0 : Node(), SentNow(), KeepEncoded(std::move(writes)),
-        Receipts()};
+  *m = {Request(),  Epoch(), Flag() ? 0 : Node(), SentNow(), KeepEncoded(std::move(writes)),
+        Receipts(), Pops()};
 }
 
 void Forger::Fill(ScanRequest* m) {

@@ -145,6 +145,7 @@ struct Words {
   std::string operator()(const TicketCall& m) const {
     return "call ticket " + std::to_string(m.ticket);
   }
+  std::string operator()(const PopsSettled&) const { return "pops settled"; }
   std::string operator()(const TicketReturn& m) const {
     return "return ticket " + std::to_string(m.ticket);
   }

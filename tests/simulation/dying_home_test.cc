@@ -189,6 +189,70 @@ TEST_F(DyingHome, AHomeWithoutAQuorumPutsTheElementBack) {
   EXPECT_EQ(Ask({"llen", "key"}), "1");
 }
 
+// The parameter is the coordinator's place among the replicas: 0 is the home.
+class DyingCoordinator : public DyingHome, public testing::WithParamInterface<int> {
+ protected:
+  void SetUp() override {
+    other_ = 3 - home_ - asked_;
+    if (GetParam() == 0) asked_ = home_;
+    coordinator_ = asked_;
+    ASSERT_EQ(Ask({"rpush", "key", "a", "b", "c"}), "3");
+  }
+  // Two clients pop. The coordinator does not learn that their pops are stored.
+  void PopUnheard() {
+    Lose(asked_ == home_ ? MergeResponse::kType : ProgramResponse::kType);
+    Begin({"blpop", "key", "0"});
+    Begin({"blpop", "key", "0"});
+  }
+  void Kill() {
+    ring_.world.Crash(coordinator_, Loss::kNothing);
+    Lose(0);
+  }
+  std::string ListAfter(int64_t ms) {
+    ring_.Run(ms);
+    ring_.Take();
+    const Answer answer = ring_.Ask(other_, {0, MakeProgram(key_, {"lrange", "key", "0", "-1"})});
+    std::string list;
+    for (const std::string& text : TextsOf(std::get<ProgramAnswer>(answer.result).outcome.reply))
+      list += text;
+    return list;
+  }
+
+  int coordinator_ = 0;
+  int other_ = 0;
+};
+INSTANTIATE_TEST_SUITE_P(HomeOrNot, DyingCoordinator, testing::Values(0, 2));
+
+TEST_P(DyingCoordinator, ItsPopsGoBackOnceAndInOrder) {
+  PopUnheard();
+  Kill();
+  EXPECT_EQ(ListAfter(1000), "c");
+  EXPECT_EQ(ListAfter(5000), "abc");
+}
+
+TEST_P(DyingCoordinator, ItsPopsGoBackWhenItStartsAgain) {
+  PopUnheard();
+  Kill();
+  ring_.world.Start(coordinator_);
+  EXPECT_EQ(ListAfter(1000), "abc");
+  EXPECT_EQ(ListAfter(10'000), "abc");
+}
+
+TEST_P(DyingCoordinator, AnsweredPopsStayAway) {
+  Begin({"blpop", "key", "0"});
+  ring_.Run(15);
+  Kill();
+  EXPECT_EQ(ListAfter(10'000), "bc");
+}
+
+TEST_P(DyingCoordinator, AnsweredPopsStayAwayIfItLivesOnAfterALostFrame) {
+  Lose(PopsSettled::kType);
+  EXPECT_EQ(Ask({"blpop", "key", "0"}), "a");
+  ring_.Run(3000);
+  Kill();
+  EXPECT_EQ(ListAfter(10'000), "bc");
+}
+
 // The new node has denied nothing, and only its answers reach the home.
 TEST_F(DyingHome, ANodeThatJoinsConfirmsNoDeniedProgram) {
   const int witness = 3 - home_ - asked_;

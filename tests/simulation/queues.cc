@@ -18,6 +18,8 @@ constexpr int64_t kPopGapUs = 300 * kMs;
 constexpr int64_t kRetryUs = 200 * kMs;
 // The same deadline as for other operations. It begins after the client's own timeout.
 constexpr int64_t kLatestAnswerUs = 1160 * kMs;
+// A live coordinator's pops are kept for this long at most.
+constexpr int64_t kKeptUs = 3 * kSecond;
 
 // A command that waits, on the keys of one slot.
 std::string WaitingCall(const Key& key, const std::vector<std::string>& words) {
@@ -240,8 +242,11 @@ void Queues::TakeElement(const Asked& asked, const std::vector<std::string>& tex
   const auto item = queue.items.find(name);
   if (item == queue.items.end()) return Fail(number, "nobody pushed " + name);
   ++item->second.popped;
+  item->second.taker = asked.node;
+  item->second.popped_us = world_->now_us();
   if (!homes_agree_ || queue.may_put_back) return;
-  if (item->second.popped > 1) Fail(number, name + " was popped twice");
+  if (item->second.popped > 1 && !item->second.may_return) Fail(number, name + " was popped twice");
+  if (!queue.moves && world_->last_end_us() >= 0) return;  // a dead node's pops go back late
   const int64_t producer = std::stoll(name.substr(0, name.find(':')));
   const int64_t place = std::stoll(name.substr(name.find(':') + 1));
   int64_t& last = consumers_[asked.client].last[producer];
@@ -250,6 +255,13 @@ void Queues::TakeElement(const Asked& asked, const std::vector<std::string>& tex
 }
 
 void Queues::OnNodeDown(int node) {
+  // The keepers of its latest pops may not know that they were answered.
+  for (Queue& queue : queues_) {
+    for (auto& [name, item] : queue.items) {
+      item.may_return |=
+          !queue.moves && item.taker == node && item.popped_us + kKeptUs > world_->now_us();
+    }
+  }
   std::erase_if(asked_, [&](const auto& entry) {
     const Asked& asked = entry.second;
     if (asked.node != node) return false;

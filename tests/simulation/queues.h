@@ -54,6 +54,9 @@ class Queues {
   struct Item {
     int64_t pushed_us = INT64_MAX;  // when its push was acknowledged
     int popped = 0;
+    int taker = -1;  // the coordinator of its last pop
+    int64_t popped_us = 0;
+    bool may_return = false;  // that node died soon after
   };
   struct Queue {
     ElementKind kind = ElementKind::kList;

@@ -1,0 +1,183 @@
+#include "cluster/requests/waiting/pop_keeper.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "base/coding.h"
+#include "commands/collections/put_back.h"
+
+namespace cartwheel {
+namespace {
+
+template <typename Visit>
+void ForEachPop(std::string_view pops, Visit visit) {
+  for (Reader in(pops); in.ok() && !in.done();) {
+    const uint64_t name = in.Fixed64();
+    const std::string_view call = in.Bytes();
+    const std::string_view reply = in.Bytes();
+    if (in.ok()) visit(name, call, reply);
+  }
+}
+
+// All keys of a call have the same slot. A malformed call has the empty key.
+Key AnyKeyOf(std::string_view encoded) {
+  ProgramCall call;
+  Key key;
+  if (!DecodeCall(encoded, &call)) return key;
+  call.ForEachKey([&](const KeyName& name) { key = {name.db, std::string(name.bytes)}; });
+  return key;
+}
+
+}  // namespace
+
+void PopKeeper::KeepRound(Round* round, const Now& now) {
+  for (const Round::Entry& entry : round->entries) {
+    // If another node has passed the program on, that node keeps the pop.
+    if (entry.ticket.node != entry.from || entry.name == 0 || !entry.outcome.changed) continue;
+    if (!TakesElementsAway(entry.call)) continue;
+    const std::string& reply = entry.outcome.reply;
+    if (entry.from != context_->self()) {
+      Keep(entry.from, entry.name, entry.bytes, reply, entry.joined_us, now);
+    } else if (round->pops.size() + entry.bytes.size() + reply.size() <= kMostRoundBytes) {
+      PutFixed64(&round->pops, entry.name);
+      PutBytes(&round->pops, entry.bytes);
+      PutBytes(&round->pops, reply);
+    }
+  }
+}
+
+void PopKeeper::Keep(NodeId coordinator, uint64_t name, std::string_view call,
+                     std::string_view reply, int64_t asked_us, const Now& now) {
+  if (bytes_ + call.size() + reply.size() > kMostBytes) return;
+  const auto [place, is_new] = pops_.try_emplace(name);
+  if (!is_new) return;
+  Pop& pop = place->second;
+  pop.coordinator = coordinator;
+  pop.asked_us = asked_us;
+  pop.serial = ++last_serial_;
+  pop.kept_us = now.mono_us;
+  pop.call_bytes = call.size();
+  pop.bytes.reserve(call.size() + reply.size());
+  pop.bytes.append(call).append(reply);
+  bytes_ += pop.Size();
+  look_us_ = std::min(look_us_, now.mono_us + kLookUs);
+}
+
+void PopKeeper::KeepAll(NodeId coordinator, std::string_view pops, const Now& now) {
+  ForEachPop(pops, [&](uint64_t name, std::string_view call, std::string_view reply) {
+    Keep(coordinator, name, call, reply, now.mono_us, now);
+  });
+}
+
+void PopKeeper::OnPopsSettled(const PopsSettled& message) {
+  ForEachName(message.names, [this](uint64_t name) { Forget(name); });
+}
+
+void PopKeeper::Forget(uint64_t name) {
+  const auto found = pops_.find(name);
+  if (found == pops_.end()) return;
+  bytes_ -= found->second.Size();
+  pops_.erase(found);
+}
+
+void PopKeeper::NoteAnswered(NodeId keeper, uint64_t name, uint64_t after, const Now& now) {
+  if (keeper == context_->self()) return;
+  answered_.push_back({keeper, name, after});
+  tell_us_ = std::min(tell_us_, now.mono_us + kTellUs);
+}
+
+void PopKeeper::NoteAnswered(Round* round, std::span<const Asked> asked, uint64_t after,
+                             const Now& now) {
+  ForEachPop(round->pops, [&](uint64_t name, std::string_view, std::string_view) {
+    for (const Asked& keeper : asked) NoteAnswered(keeper.node, name, after, now);
+  });
+  round->pops.clear();  // a batch that is sent again must not bring them back
+}
+
+// The driver writes to peers before it writes to clients. So a name must not leave in the same turn
+// as its answer. Two turns never have the same time, or else the name just waits longer.
+void PopKeeper::EndTurn(const Turn& turn) {
+  if (HasToldAll()) return;
+  const int64_t now_us = turn.now.mono_us;
+  const uint64_t stored = context_->replica.engine()->sequences().stored;
+  std::erase_if(answered_, [&](Answered& answered) {
+    if (answered.after <= stored) answered.leaves_us = std::min(answered.leaves_us, now_us);
+    if (answered.leaves_us >= now_us) return false;
+    PutFixed64(&untold_[answered.keeper], answered.name);
+    return true;
+  });
+  const bool is_due = now_us >= tell_us_;
+  absl::erase_if(untold_, [&](const auto& entry) {
+    const auto goes_there = [&](const Send& send) {
+      return send.to == entry.first && !send.response;
+    };
+    if (!is_due && std::ranges::none_of(turn.effects->outbox.sends, goes_there)) return false;
+    turn.Request(entry.first, PopsSettled{context_->epoch(), entry.second});
+    return true;
+  });
+  if (HasToldAll()) {
+    tell_us_ = INT64_MAX;
+  } else if (is_due || untold_.empty()) {
+    tell_us_ = now_us + kTellUs;
+  }
+}
+
+PopKeeper::Fate PopKeeper::FateOfCoordinator(const Pop& pop, int64_t now_us) const {
+  const Transit::Latest latest = context_->transit.LatestOf(pop.coordinator);
+  if (latest.began_us > pop.asked_us) return Fate::kGone;  // it has started again
+  // By now it has answered its client, or it looks for the lost pop by itself.
+  if (latest.heard_us > pop.kept_us + 4 * context_->ReplicaTimeoutUs()) return Fate::kAlive;
+  const int64_t silent_us = now_us - std::max(latest.heard_us, pop.kept_us);
+  const bool is_down = !context_->liveness.IsAlive(pop.coordinator) &&
+                       silent_us >= context_->options.node_timeout_ms * 1000;
+  return is_down ? Fate::kGone : Fate::kUnknown;
+}
+
+// The nodes that may keep this pop, in the order in which they act.
+NodeList PopKeeper::KeepersOf(const Pop& pop) const {
+  NodeList keepers;
+  for (const NodeId node : context_->ring->PreferenceList(context_->SlotOf(AnyKeyOf(pop.call())))) {
+    if (node != pop.coordinator && context_->liveness.IsAlive(node)) keepers.push_back(node);
+  }
+  return keepers;
+}
+
+void PopKeeper::Tick(const Turn& turn) {
+  EndTurn(turn);
+  const int64_t now_us = turn.now.mono_us;
+  if (now_us < look_us_) return;
+  std::vector<uint64_t> settled;
+  std::vector<uint64_t> lost;
+  for (auto& [name, pop] : pops_) {
+    const Fate fate = FateOfCoordinator(pop, now_us);
+    if (fate == Fate::kAlive) settled.push_back(name);
+    if (fate != Fate::kGone) continue;
+    const NodeList keepers = KeepersOf(pop);
+    const auto before = std::ranges::find(keepers, context_->self()) - keepers.begin();
+    pop.back_us = std::min(pop.back_us, now_us + before * kTurnUs);
+    if (pop.back_us <= now_us) lost.push_back(name);
+  }
+  for (const uint64_t name : settled) Forget(name);
+  if (!lost.empty()) PutBack(turn, std::move(lost));
+  look_us_ = pops_.empty() ? INT64_MAX : now_us + kLookUs;
+}
+
+void PopKeeper::PutBack(const Turn& turn, std::vector<uint64_t> names) {
+  // The last pop goes back first, so the list gets its old order. LostPops goes by its own names.
+  std::ranges::sort(names, std::greater(), [this](uint64_t name) { return pops_.at(name).serial; });
+  uint64_t lost_name = context_->NewOperation();
+  absl::btree_map<NodeId, std::string> news;
+  for (const uint64_t name : names) {
+    const Pop& pop = pops_.at(name);
+    lost_->Add(++lost_name, AnyKeyOf(pop.call()), pop.call(), turn.now);
+    lost_->Found(lost_name, pop.reply(), turn.now);
+    ++context_->counters.pops_put_back;
+    for (const NodeId node : KeepersOf(pop)) PutFixed64(&news[node], name);
+    Forget(name);
+  }
+  news.erase(context_->self());
+  for (const auto& [node, told] : news) turn.Request(node, PopsSettled{context_->epoch(), told});
+}
+
+}  // namespace cartwheel

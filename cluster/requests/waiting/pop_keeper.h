@@ -1,0 +1,94 @@
+// PopKeeper: saves the elements of blocking pops from the death of their coordinator. Another node
+// keeps a copy of each reply, until the coordinator says that its client has it. If the coordinator
+// dies first, that node puts the elements back (docs/decisions/0026-kept-pops.md).
+//
+//   pops := { name:fixed64 call:bytes reply:bytes }
+#pragma once
+
+#include <absl/container/btree_map.h>
+#include <absl/container/flat_hash_map.h>
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/asked.h"
+#include "cluster/requests/round.h"
+#include "cluster/requests/waiting/lost_pops.h"
+
+namespace cartwheel {
+
+class PopKeeper {
+ public:
+  PopKeeper(NodeContext* context, LostPops* lost) : context_(context), lost_(lost) {}
+
+  // Keeps the pops that the round ran for peers. Lists this node's own in Round::pops.
+  void KeepRound(Round* round, const Now& now);
+  // `asked_us`: when the pop arrived here.
+  void Keep(NodeId coordinator, uint64_t name, std::string_view call, std::string_view reply,
+            int64_t asked_us, const Now& now);
+  void KeepAll(NodeId coordinator, std::string_view pops, const Now& now);
+  void OnPopsSettled(const PopsSettled& message);
+
+  // The pop's answer leaves this node once the engine has stored `after`.
+  void NoteAnswered(NodeId keeper, uint64_t name, uint64_t after, const Now& now);
+  // The same for Round::pops, which the asked nodes keep.
+  void NoteAnswered(Round* round, std::span<const Asked> asked, uint64_t after, const Now& now);
+  // Tells the keepers of the answers that have left in earlier turns.
+  void EndTurn(const Turn& turn);
+  bool HasToldAll() const { return answered_.empty() && untold_.empty(); }
+
+  int64_t NextDeadline() const { return std::min(look_us_, tell_us_); }
+  void Tick(const Turn& turn);
+
+ private:
+  // Names wait this long for another frame to the same keeper, which saves a system call.
+  static constexpr int64_t kTellUs = 4000;
+  static constexpr int64_t kLookUs = 250'000;
+  // Each keeper leaves the keepers before it this much time to put a pop back.
+  static constexpr int64_t kTurnUs = 500'000;
+  static constexpr size_t kMostBytes = 32 << 20;
+  static constexpr size_t kMostRoundBytes = 4 << 20;
+
+  struct Pop {
+    NodeId coordinator = 0;
+    uint64_t serial = 0;
+    int64_t asked_us = 0;
+    int64_t kept_us = 0;
+    int64_t back_us = INT64_MAX;  // when it goes back; set once the coordinator is gone
+    size_t call_bytes = 0;
+    std::string bytes;  // the call, and then the reply
+
+    std::string_view call() const { return std::string_view(bytes).substr(0, call_bytes); }
+    std::string_view reply() const { return std::string_view(bytes).substr(call_bytes); }
+    size_t Size() const { return sizeof(Pop) + bytes.size(); }
+  };
+  struct Answered {
+    NodeId keeper = 0;
+    uint64_t name = 0;
+    uint64_t after = 0;
+    int64_t leaves_us = INT64_MAX;  // the time of the turn in which the answer leaves
+  };
+  enum class Fate : uint8_t { kUnknown, kAlive, kGone };
+
+  Fate FateOfCoordinator(const Pop& pop, int64_t now_us) const;
+  NodeList KeepersOf(const Pop& pop) const;
+  void PutBack(const Turn& turn, std::vector<uint64_t> names);
+  void Forget(uint64_t name);
+
+  NodeContext* context_;
+  LostPops* lost_;
+  absl::flat_hash_map<uint64_t, Pop> pops_;  // by name
+  size_t bytes_ = 0;
+  uint64_t last_serial_ = 0;
+  int64_t look_us_ = INT64_MAX;
+
+  std::vector<Answered> answered_;
+  absl::btree_map<NodeId, std::string> untold_;  // names whose answers have left, by keeper
+  int64_t tell_us_ = INT64_MAX;
+};
+
+}  // namespace cartwheel
