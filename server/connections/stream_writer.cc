@@ -1,6 +1,9 @@
 #include "server/connections/stream_writer.h"
 
+#include <sys/socket.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <climits>
 #include <utility>
 #include <vector>
@@ -25,18 +28,15 @@ StreamWriter::StreamWriter(uv_stream_t* stream, std::function<void(int error)> d
   request_.data = this;
 }
 
+// All our streams are sockets. send takes a shorter way through the kernel than libuv's write.
 ssize_t StreamWriter::TryWrite(std::string_view bytes) {
   CHECK(!busy_);
-  size_t written = 0;
-  while (written < bytes.size()) {
-    const uv_buf_t buffer = BufferOf(bytes.data() + written, bytes.size() - written);
-    const int count = uv_try_write(stream_, &buffer, 1);
-    if (count == UV_EAGAIN) break;
-    if (count < 0) return count;
-    written += static_cast<size_t>(count);
-    if (static_cast<size_t>(count) < buffer.len) break;
-  }
-  return static_cast<ssize_t>(written);
+  uv_os_fd_t fd = -1;
+  if (const int error = uv_fileno(reinterpret_cast<uv_handle_t*>(stream_), &fd)) return error;
+  const ssize_t count = send(fd, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (count >= 0) return count;
+  const bool may_retry = errno == EAGAIN || errno == EINTR || errno == ENOBUFS;
+  return may_retry ? 0 : uv_translate_sys_error(errno);
 }
 
 int StreamWriter::Keep(std::string bytes, size_t offset) {
