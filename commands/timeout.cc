@@ -17,7 +17,9 @@ std::optional<int64_t> Fail(Execution& x, std::string_view line) {
 }  // namespace
 
 std::optional<int64_t> ReadTimeout(Execution& x, size_t index) {
-  const auto seconds = ParseFloat(x.word(index));
+  // Most timeouts are whole seconds, and ParseFloat is slow.
+  const auto whole = ParseInteger(x.word(index));
+  const auto seconds = whole ? static_cast<long double>(*whole) : ParseFloat(x.word(index));
   if (!seconds) return Fail(x, "ERR timeout is not a float or out of range");
   const long double ms = std::ceil(*seconds * 1000);
   // Redis also calls a timeout that is too large "negative".

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <functional>
 #include <initializer_list>
 #include <iterator>
 #include <utility>
@@ -170,6 +171,41 @@ std::string BlockOf(std::span<const ElementTable::Element> elements) {
   return block;
 }
 
+// Queues change at their ends. These two functions do that in place, without a new block.
+// The element's views must not point into the block.
+void AppendTo(std::string* block, const ElementTable::Element& element) {
+  const size_t count = Block(*block).count();
+  const size_t head = HeadBytes(count);
+  const size_t data_bytes = block->size() - head;
+  block->insert(head, kOrderBytes + kEndBytes, '\0');
+  char* const ends = block->data() + kCountBytes + count * kOrderBytes;
+  std::memmove(ends + kOrderBytes, ends, (count - 1) * kEndBytes);
+  std::memcpy(ends, &element.key.order, kOrderBytes);
+  SetFixed16(ends + kOrderBytes + (count - 1) * kEndBytes, data_bytes);
+  SetFixed16(block->data(), count + 1);
+  PutBytes(block, element.key.rest);
+  block->append(element.data);
+}
+
+// The block has at least two elements.
+void EraseFirstOf(std::string* block) {
+  const size_t count = Block(*block).count() - 1;
+  const size_t dropped = Block(*block).BeginOf(1);
+  const char* const old_ends = Block(*block).ends() + kEndBytes;
+  char* const orders = block->data() + kCountBytes;
+  std::memmove(orders, orders + kOrderBytes, count * kOrderBytes);
+  char* const ends = orders + count * kOrderBytes;
+  for (size_t at = 0; at < (count - 1) * kEndBytes; at += kEndBytes)
+    SetFixed16(ends + at, GetFixed16(old_ends + at) - dropped);
+  SetFixed16(block->data(), count);
+  block->erase(HeadBytes(count), kOrderBytes + kEndBytes + dropped);
+}
+
+bool PointsInto(std::string_view view, std::string_view block) {
+  return std::less_equal()(block.data(), view.data()) &&
+         std::less()(view.data(), block.data() + block.size());
+}
+
 }  // namespace
 
 ElementTable::ElementTable(std::span<const Element> elements) : size_(elements.size()) {
@@ -265,6 +301,16 @@ bool ElementTable::IsAt(Place place, const ElementKey& key) const {
 
 void ElementTable::PutAt(Place place, const ElementKey& key, std::string_view data) {
   const Element element{key, data};
+  if (place == end() && !blocks_.empty()) {
+    std::string& last = blocks_.back();
+    const size_t more = kOrderBytes + kEndBytes + DataBytes(element);
+    if (last.size() + more <= kBlockBytes && !PointsInto(key.rest, last) &&
+        !PointsInto(data, last)) {
+      ++size_;
+      byte_size_ += more;
+      return AppendTo(&last, element);
+    }
+  }
   const std::string fresh = BlockOf({&element, 1});
   const Slice added{Block(fresh), 0, 1};
   if (blocks_.empty()) {
@@ -310,16 +356,19 @@ bool ElementTable::Erase(const ElementKey& key) {
 }
 
 void ElementTable::EraseAt(Place place) {
-  const Block block(blocks_[place.block]);
-  const Slice before{block, 0, place.index};
-  const Slice after{block, place.index + 1, block.count()};
-  const bool is_last = block.count() == 1;
-  if (is_last) {
-    Replace(place.block, 1, {});
+  std::string& bytes = blocks_[place.block];
+  const Block block(bytes);
+  if (block.count() == 1) return Replace(place.block, 1, {});
+  if (place.index == 0) {
+    --size_;
+    byte_size_ -= bytes.size();
+    EraseFirstOf(&bytes);
+    byte_size_ += bytes.size();
   } else {
-    Exchange(place.block, BlockOf({before, after}));
-    JoinSmall(place.block);
+    Exchange(place.block,
+             BlockOf({{block, 0, place.index}, {block, place.index + 1, block.count()}}));
   }
+  JoinSmall(place.block);
 }
 
 void ElementTable::JoinSmall(size_t block) {

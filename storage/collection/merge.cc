@@ -12,6 +12,12 @@ CausalContext Joined(CausalContext a, const CausalContext& b) {
   return a;
 }
 
+bool Overlap(const CausalContext& a, const CausalContext& b) {
+  CausalContext rest = a;
+  rest.Subtract(b);
+  return rest != a;
+}
+
 CausalContext SeenBy(const CausalContext& context, const Elements& elements) {
   CausalContext seen = Joined(context, elements.cover);
   seen.Join(elements.sibling_cover);
@@ -54,15 +60,14 @@ Element Merged(const Element& mine, const CausalContext& my_heard, const Element
 bool MayEndOthers(const CausalContext& context, const Elements& mine,
                   const CausalContext& their_heard, const Elements& theirs) {
   if (mine.MayHaveStrays()) return true;
+  if (!Overlap(their_heard, context)) return false;
   CausalContext ended = their_heard;
   CausalContext put;
   theirs.ForEach([&](ElementKind, const ElementKey&, const Element& element) {
     for (const Entry& entry : element.entries) put.Add(entry.dot);
   });
   ended.Subtract(put);
-  CausalContext fresh = ended;
-  fresh.Subtract(context);
-  return fresh != ended;
+  return Overlap(ended, context);
 }
 
 // The names of the elements that only `mine` has, and that a merge may change.
@@ -135,7 +140,8 @@ size_t DifferentElements(const Boxed<Elements>& a, const Boxed<Elements>& b) {
 }
 
 bool LacksNothing(const Object& object, const Object& other) {
-  return object.context.Covers(SeenIn(other));
+  // The first test is quick, and most deltas fail it.
+  return object.context.Covers(other.context) && object.context.Covers(SeenIn(other));
 }
 
 void MergeCollections(Object* mine, Object&& theirs) {
