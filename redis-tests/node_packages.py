@@ -1,9 +1,9 @@
 """Installs the packages that node/package-lock.json pins, and a Node.js that is new enough.
 
 The tests of Node.js clients need both. `npm ci` installs into the build directory, once per lock
-file. The packages need Node.js 22. If the machine's version is older (Debian 12 has 18), npm
-installs the one that node/runtime pins. Without npm or its registry, a test is skipped and says
-so."""
+file. The packages need Node.js 22. If the machine's version is older (Debian 12 has 18), micromamba
+installs conda-forge's build. Failing that, npm installs the repackaged one that node/runtime pins.
+Without npm or its registry, a test is skipped and says so."""
 
 import hashlib
 import os
@@ -49,6 +49,22 @@ def npm_ci(source, target):
     stamp.write_text(wanted)
 
 
+def node_from_conda_forge():
+    """Returns None if micromamba is missing, or cannot install it."""
+    target = BUILD / "node-conda-forge"
+    stamp = target / "installed"
+    if not stamp.exists():
+        if shutil.which("micromamba") is None:
+            return None
+        shutil.rmtree(target, ignore_errors=True)
+        create = ["micromamba", "create", "-y", "-p", target, "--override-channels", "-c", "conda-forge",
+                  "nodejs=%d" % LEAST_NODE]
+        if subprocess.run(["timeout", "120", *create], capture_output=True).returncode != 0:
+            return None
+        stamp.touch()
+    return str(target / "bin/node")
+
+
 def find_node():
     """A Node.js of version LEAST_NODE or later."""
     own = shutil.which("node")
@@ -56,6 +72,8 @@ def find_node():
         version = subprocess.run([own, "--version"], capture_output=True, text=True).stdout
         if int(version.lstrip("v").split(".")[0] or 0) >= LEAST_NODE:
             return own
+    if built := node_from_conda_forge():
+        return built
     if platform.machine() != "x86_64":
         raise Missing("Node.js %d is not installed, and none is pinned for %s" %
                       (LEAST_NODE, platform.machine()))
