@@ -57,6 +57,7 @@ TEST(Hash, HmacSha256IsThatOfTheRfc) {
 TEST(Hash, Xxh3IsTheSameOnEveryMachineAndRelease) {
   EXPECT_EQ(Hash64(""), 0x2d06800538d394c2u);
   EXPECT_EQ(Hash64("cartwheel", 1), 13830861728027553357u);
+  EXPECT_EQ(Hash64(std::string(5000, 'x'), 1), 14060434692262594694u);
   EXPECT_EQ(HashWide("", 0).high, 0x99aa06d3014798d8u);
   EXPECT_EQ(HashWide("", 0).low, 0x6001c324468d497fu);
   EXPECT_EQ(HashWide("cartwheel", 1).high, 7184896565521281543u);
