@@ -23,27 +23,41 @@ START_SECONDS = 30
 SECRET = "the tests' own secret"
 # Linux gives higher ports to any socket, even between free_ports and the start of a node.
 PORTS = range(20000, 32768)
+BUS = 10000  # a default bus port is this far above the port for clients
 CLAIMS = []
 
 
+def claim_port(port):
+    """Whether the port is free now. If so, no other test gets it while this process lives."""
+    claim = socket.socket(socket.AF_UNIX)
+    try:
+        claim.bind("\0cartwheel-test-port-%d" % port)
+        with socket.socket() as listener:
+            listener.bind(("127.0.0.1", port))
+    except OSError as error:
+        claim.close()
+        if error.errno != errno.EADDRINUSE:
+            raise
+        return False
+    CLAIMS.append(claim)
+    return True
+
+
 def free_ports(count):
-    """Returns ports that are free now. No other test gets them while this process lives."""
     ports = []
     while len(ports) < count:
         port = random.SystemRandom().choice(PORTS)
-        claim = socket.socket(socket.AF_UNIX)
-        try:
-            claim.bind("\0cartwheel-test-port-%d" % port)
-            with socket.socket() as listener:
-                listener.bind(("127.0.0.1", port))
-        except OSError as error:
-            claim.close()
-            if error.errno != errno.EADDRINUSE:
-                raise
-            continue
-        CLAIMS.append(claim)
-        ports.append(port)
+        if claim_port(port):
+            ports.append(port)
     return ports
+
+
+def port_with_bus():
+    """Returns a free port whose default bus port is free, too."""
+    while True:
+        port = random.SystemRandom().randrange(11000, 20000)
+        if claim_port(port) and claim_port(port + BUS):
+            return port
 
 
 def wait_until(true, what="that", seconds=20):

@@ -2,29 +2,9 @@
 use other ports, so they disturb nobody who follows the document on this machine."""
 
 import os
-import random
 import re
-import socket
 
-from cluster import BINARY, ROOT
-
-BUS = 10000  # above the port for clients
-
-
-def is_free(port):
-    with socket.socket() as listener:
-        try:
-            listener.bind(("127.0.0.1", port))
-        except OSError:
-            return False
-    return True
-
-
-def ports_with_buses(count):
-    """Returns free ports whose bus ports are free too, below the ports that the system assigns."""
-    found = [port for port in random.sample(range(11000, 22000), 500)
-             if is_free(port) and is_free(port + BUS)]
-    return found[:count]
+from cluster import BINARY, BUS, ROOT, port_with_bus
 
 
 def commands_of(document):
@@ -43,7 +23,7 @@ class Checkout:
 
     def __init__(self, directory, files):
         self.directory = directory
-        self.ports = dict(zip("123456", ports_with_buses(6)))
+        self.ports = {digit: port_with_bus() for digit in "123456"}
         for path in files:
             copy = os.path.join(directory, path)
             os.makedirs(os.path.dirname(copy), exist_ok=True)

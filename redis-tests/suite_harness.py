@@ -5,12 +5,13 @@ This module also reads the skip file, which lists the skipped tests and the reas
 
 import collections
 import os
-import random
 import re
 import shutil
 import signal
 import subprocess
 import time
+
+import cluster
 
 # These flags leave out the tests that need replicas' streams, RDB files or Redis's memory limit.
 FLAGS = ["--ignore-encoding", "--ignore-digest", "--no-latency", "--tags",
@@ -18,6 +19,8 @@ FLAGS = ["--ignore-encoding", "--ignore-digest", "--no-latency", "--tags",
 # Seconds without progress until the harness gives up. The unit `sort` writes 30,000 times between
 # two tests.
 IDLE_SECONDS = 180
+# The harness listens this far below its base port, and tries the bus port of that one.
+BELOW_BASE = 32
 
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 MARK = re.compile(r"^\[(ok|err|skip|ignore|exception|TIMEOUT|ready|testing|\d+/\d+ done)\]: ?(.*)$")
@@ -86,7 +89,7 @@ def run_unit(source, unit, port, log_path, skip=(), only=()):
     """Runs `unit` against 127.0.0.1:`port`, without the tests named in `skip`, or `only` some."""
     command = ["tclsh", "tests/test_helper.tcl", "--host", "127.0.0.1", "--port", str(port),
                "--clients", "1", "--durable", "--timeout", str(IDLE_SECONDS), *FLAGS,
-               "--baseport", str(random.randrange(21000, 31000)), "--single", unit.path]
+               "--baseport", str(cluster.port_with_bus() + BELOW_BASE), "--single", unit.path]
     if skip:
         with open(log_path + ".skip", "w", encoding="utf-8") as file:
             file.write("\n".join(sorted(skip)) + "\n")

@@ -12,8 +12,8 @@ import subprocess
 import time
 import unittest
 
-from cluster import Cluster, Node, pairs
-from documented import BUS, Checkout, commands_of
+from cluster import BUS, Cluster, Node, pairs
+from documented import Checkout, commands_of
 from ring_load import RingLoad
 
 PROFILE = "deploy/profiles/five-nodes.conf"
