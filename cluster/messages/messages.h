@@ -415,7 +415,7 @@ using DataMessage =
                  ReapResponse, ReapCommit, TreeRequest, TreeResponse, FetchRequest, TransferRequest,
                  TransferResponse, MotionReport, Publish, InquiryRequest, InquiryResponse,
                  ScriptsRequest, ScriptsResponse, FollowRequest, ChangeReport, MissesRequest,
-                 MissesResponse, LargeAnswer, PopsSettled>;
+                 MissesResponse, LargeAnswer, PopsSettled, SilenceRequest, SilenceResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -160,6 +160,12 @@ void Encode(const WritesRequest& m, std::string* out) {
 void Encode(const PopsSettled& m, std::string* out) {
   AppendFrame(Head(m.kType).Number(m.epoch), {m.names}, out);
 }
+void Encode(const SilenceRequest& m, std::string* out) {
+  AppendFrame(Head(m.kType).Number(m.epoch).Number(m.node), {}, out);
+}
+void Encode(const SilenceResponse& m, std::string* out) {
+  AppendFrame(Head(m.kType).Number(m.node).Number(m.silent_us), {}, out);
+}
 void Encode(const InquiryRequest& m, std::string* out) {
   AppendFrame(Head(m.kType).Number(m.epoch), {m.names}, out);
 }
@@ -277,6 +283,18 @@ bool Decode(Fields fields, PopsSettled* m) {
   m->epoch = in.Number();
   m->names = in.Field();
   return in.ok();
+}
+bool Decode(Fields fields, SilenceRequest* m) {
+  FrameReader in(fields);
+  m->epoch = in.Number();
+  m->node = in.Number();
+  return in.ok();
+}
+bool Decode(Fields fields, SilenceResponse* m) {
+  FrameReader in(fields);
+  m->node = in.Number();
+  m->silent_us = in.Number();
+  return in.ok() && m->silent_us <= m->kNeverHeard;
 }
 bool Decode(Fields fields, InquiryRequest* m) {
   FrameReader in(fields);

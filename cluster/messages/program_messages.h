@@ -162,6 +162,19 @@ struct PopsSettled {
   std::string_view names;
 };
 
+// A keeper of pops asks: "I do not hear this node. Do you?"
+struct SilenceRequest {
+  static constexpr uint8_t kType = 83;
+  uint64_t epoch = 0;
+  NodeId node = 0;
+};
+struct SilenceResponse {
+  static constexpr uint8_t kType = 84;
+  static constexpr uint64_t kNeverHeard = uint64_t{1} << 60;
+  NodeId node = 0;
+  uint64_t silent_us = 0;
+};
+
 // The sender stops or resumes running programs as a home (cluster/requests/home_duty.h).
 struct DutyNotice {
   static constexpr uint8_t kType = 66;
@@ -185,6 +198,8 @@ void Encode(const WritesRequest& message, std::string* out);
 void Encode(const InquiryRequest& message, std::string* out);
 void Encode(const InquiryResponse& message, std::string* out);
 void Encode(const PopsSettled& message, std::string* out);
+void Encode(const SilenceRequest& message, std::string* out);
+void Encode(const SilenceResponse& message, std::string* out);
 void Encode(const DutyNotice& message, std::string* out);
 void Encode(const DutyHeard& message, std::string* out);
 void Encode(const TicketCall& message, std::string* out);
@@ -199,6 +214,8 @@ bool Decode(std::span<const std::string_view> fields, WritesRequest* message);
 bool Decode(std::span<const std::string_view> fields, InquiryRequest* message);
 bool Decode(std::span<const std::string_view> fields, InquiryResponse* message);
 bool Decode(std::span<const std::string_view> fields, PopsSettled* message);
+bool Decode(std::span<const std::string_view> fields, SilenceRequest* message);
+bool Decode(std::span<const std::string_view> fields, SilenceResponse* message);
 bool Decode(std::span<const std::string_view> fields, DutyNotice* message);
 bool Decode(std::span<const std::string_view> fields, DutyHeard* message);
 bool Decode(std::span<const std::string_view> fields, TicketCall* message);

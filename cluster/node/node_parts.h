@@ -98,6 +98,12 @@ struct Node::Parts {
     if (service.OnWrites(turn, from, m)) coordinator.keeper().KeepAll(from, m.pops, turn.now);
   }
   void On(const Turn&, NodeId, const PopsSettled& m) { coordinator.keeper().OnPopsSettled(m); }
+  void On(const Turn& turn, NodeId from, const SilenceRequest& m) {
+    coordinator.keeper().OnSilenceRequest(turn, from, m);
+  }
+  void On(const Turn& turn, NodeId, const SilenceResponse& m) {
+    coordinator.keeper().OnSilenceResponse(m, turn.now);
+  }
   void On(const Turn& turn, NodeId from, const InquiryRequest& m) {
     service.OnInquiry(turn, from, m);
   }

@@ -67,6 +67,8 @@ class Forger {
   void Fill(TicketCall* m);
   void Fill(TicketReturn* m);
   void Fill(PopsSettled* m);
+  void Fill(SilenceRequest* m);
+  void Fill(SilenceResponse* m);
   void Fill(InquiryRequest* m);
   void Fill(InquiryResponse* m);
   void Fill(TicketsRequest* m);

@@ -139,6 +139,8 @@ std::string_view Forger::Pops() {
   return KeepEncoded(std::move(pops));
 }
 void Forger::Fill(PopsSettled* m) { *m = {Epoch(), Names()}; }
+void Forger::Fill(SilenceRequest* m) { *m = {Epoch(), Node()}; }
+void Forger::Fill(SilenceResponse* m) { *m = {Node(), Mostly(UINT32_MAX)}; }
 void Forger::Fill(DutyNotice* m) { *m = {Epoch(), Flag(), SentNow()}; }
 void Forger::Fill(DutyHeard* m) { *m = {Epoch(), SentNow()}; }
 void Forger::Fill(TicketCall* m) { *m = {Epoch(), Flag() ? 0 : Ticket()}; }

@@ -146,6 +146,10 @@ struct Words {
     return "call ticket " + std::to_string(m.ticket);
   }
   std::string operator()(const PopsSettled&) const { return "pops settled"; }
+  std::string operator()(const SilenceRequest&) const { return "is it silent?"; }
+  std::string operator()(const SilenceResponse& m) const {
+    return "silent for " + std::to_string(m.silent_us) + " us";
+  }
   std::string operator()(const TicketReturn& m) const {
     return "return ticket " + std::to_string(m.ticket);
   }

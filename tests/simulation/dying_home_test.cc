@@ -253,6 +253,16 @@ TEST_P(DyingCoordinator, AnsweredPopsStayAwayIfItLivesOnAfterALostFrame) {
   EXPECT_EQ(ListAfter(10'000), "bc");
 }
 
+TEST_P(DyingCoordinator, AnsweredPopsStayAwayIfOnlyTheKeeperCannotHearIt) {
+  Lose(PopsSettled::kType);
+  Begin({"blpop", "key", "0"});
+  const int keeper = coordinator_ == home_ ? other_ : home_;
+  ring_.world.network().Swallow(coordinator_, keeper, true);
+  ring_.Run(8000);
+  ring_.world.network().Swallow(coordinator_, keeper, false);
+  EXPECT_EQ(ListAfter(10'000), "bc");
+}
+
 // The new node has denied nothing, and only its answers reach the home.
 TEST_F(DyingHome, ANodeThatJoinsConfirmsNoDeniedProgram) {
   const int witness = 3 - home_ - asked_;

@@ -1,5 +1,7 @@
 #include "cluster/requests/waiting/pop_keeper.h"
 
+#include <absl/container/btree_set.h>
+
 #include <algorithm>
 #include <functional>
 #include <utility>
@@ -126,12 +128,41 @@ void PopKeeper::EndTurn(const Turn& turn) {
 PopKeeper::Fate PopKeeper::FateOfCoordinator(const Pop& pop, int64_t now_us) const {
   const Transit::Latest latest = context_->transit.LatestOf(pop.coordinator);
   if (latest.began_us > pop.asked_us) return Fate::kGone;  // it has started again
+  const auto said = hearsay_.find(pop.coordinator);
+  const Hearsay hearsay = said != hearsay_.end() ? said->second : Hearsay{};
+  const int64_t heard_us = std::max({latest.heard_us, hearsay.heard_us, pop.kept_us});
   // By now it has answered its client, or it looks for the lost pop by itself.
-  if (latest.heard_us > pop.kept_us + 4 * context_->ReplicaTimeoutUs()) return Fate::kAlive;
-  const int64_t silent_us = now_us - std::max(latest.heard_us, pop.kept_us);
-  const bool is_down = !context_->liveness.IsAlive(pop.coordinator) &&
-                       silent_us >= context_->options.node_timeout_ms * 1000;
-  return is_down ? Fate::kGone : Fate::kUnknown;
+  if (heard_us > pop.kept_us + 4 * context_->ReplicaTimeoutUs()) return Fate::kAlive;
+  const int64_t down_us = heard_us + context_->options.node_timeout_ms * 1000;
+  if (now_us < down_us || context_->liveness.IsAlive(pop.coordinator)) return Fate::kUnknown;
+  // The fault may be on this node's own links. So a third node must agree, if there is one.
+  const bool is_agreed = hearsay.answered_us >= down_us || context_->state->members.size() <= 2;
+  return is_agreed ? Fate::kGone : Fate::kSilent;
+}
+
+void PopKeeper::AskOthers(const Turn& turn, NodeId coordinator) {
+  hearsay_.try_emplace(coordinator);
+  for (const Member& member : context_->state->members) {
+    if (member.id != context_->self() && context_->liveness.IsAlive(member.id))
+      turn.Request(member.id, SilenceRequest{context_->epoch(), coordinator});
+  }
+}
+
+void PopKeeper::OnSilenceRequest(const Turn& turn, NodeId from,
+                                 const SilenceRequest& request) const {
+  const int64_t heard_us = context_->transit.LatestOf(request.node).heard_us;
+  const uint64_t silent_us = heard_us == 0 ? SilenceResponse::kNeverHeard
+                                           : static_cast<uint64_t>(turn.now.mono_us - heard_us);
+  turn.Respond(from, SilenceResponse{request.node, silent_us});
+}
+
+void PopKeeper::OnSilenceResponse(const SilenceResponse& response, const Now& now) {
+  const auto found = hearsay_.find(response.node);
+  if (found == hearsay_.end()) return;
+  Hearsay& hearsay = found->second;
+  hearsay.heard_us =
+      std::max(hearsay.heard_us, now.mono_us - static_cast<int64_t>(response.silent_us));
+  hearsay.answered_us = now.mono_us;
 }
 
 // The nodes that may keep this pop, in the order in which they act.
@@ -149,9 +180,11 @@ void PopKeeper::Tick(const Turn& turn) {
   if (now_us < look_us_) return;
   std::vector<uint64_t> settled;
   std::vector<uint64_t> lost;
-  for (auto& [name, pop] : pops_) {
+  absl::btree_set<NodeId> silent;
+  for (auto& [name, pop] : pops_) {  // order stays inside: PutBack sorts the names
     const Fate fate = FateOfCoordinator(pop, now_us);
     if (fate == Fate::kAlive) settled.push_back(name);
+    if (fate == Fate::kSilent) silent.insert(pop.coordinator);
     if (fate != Fate::kGone) continue;
     const NodeList keepers = KeepersOf(pop);
     const auto before = std::ranges::find(keepers, context_->self()) - keepers.begin();
@@ -159,7 +192,9 @@ void PopKeeper::Tick(const Turn& turn) {
     if (pop.back_us <= now_us) lost.push_back(name);
   }
   for (const uint64_t name : settled) Forget(name);
+  for (const NodeId coordinator : silent) AskOthers(turn, coordinator);
   if (!lost.empty()) PutBack(turn, std::move(lost));
+  if (pops_.empty()) hearsay_.clear();
   look_us_ = pops_.empty() ? INT64_MAX : now_us + kLookUs;
 }
 

@@ -32,6 +32,8 @@ class PopKeeper {
             int64_t asked_us, const Now& now);
   void KeepAll(NodeId coordinator, std::string_view pops, const Now& now);
   void OnPopsSettled(const PopsSettled& message);
+  void OnSilenceRequest(const Turn& turn, NodeId from, const SilenceRequest& request) const;
+  void OnSilenceResponse(const SilenceResponse& response, const Now& now);
 
   // The pop's answer leaves this node once the engine has stored `after`.
   void NoteAnswered(NodeId keeper, uint64_t name, uint64_t after, const Now& now);
@@ -72,16 +74,23 @@ class PopKeeper {
     uint64_t after = 0;
     int64_t leaves_us = INT64_MAX;  // the time of the turn in which the answer leaves
   };
-  enum class Fate : uint8_t { kUnknown, kAlive, kGone };
+  // What other nodes have said of a coordinator that this node does not hear.
+  struct Hearsay {
+    int64_t heard_us = INT64_MIN;     // the last time that one of them heard it
+    int64_t answered_us = INT64_MIN;  // their last answer
+  };
+  enum class Fate : uint8_t { kUnknown, kAlive, kSilent, kGone };
 
   Fate FateOfCoordinator(const Pop& pop, int64_t now_us) const;
   NodeList KeepersOf(const Pop& pop) const;
+  void AskOthers(const Turn& turn, NodeId coordinator);
   void PutBack(const Turn& turn, std::vector<uint64_t> names);
   void Forget(uint64_t name);
 
   NodeContext* context_;
   LostPops* lost_;
   absl::flat_hash_map<uint64_t, Pop> pops_;  // by name
+  absl::flat_hash_map<NodeId, Hearsay> hearsay_;
   size_t bytes_ = 0;
   uint64_t last_serial_ = 0;
   int64_t look_us_ = INT64_MAX;

@@ -92,6 +92,8 @@ std::vector<DataMessage> Samples() {
       ConfirmResponse{36, false, true, false, 0, ""},
       WritesRequest{37, 38, 39, {40, 41}, "writes", "receipts", "pops"},
       PopsSettled{57, "names"},
+      SilenceRequest{58, 59},
+      SilenceResponse{60, 61},
       InquiryRequest{54, "names"},
       InquiryResponse{55, 56, "denied", "receipts"},
       DutyNotice{42, true, {43, 44}},
