@@ -10,7 +10,6 @@
 namespace cartwheel {
 namespace {
 
-constexpr int64_t kQuestionsPerLease = 5;
 constexpr uint32_t kSweptRecords = 1000;
 constexpr int64_t kSweepPauseUs = 2000;
 
@@ -21,8 +20,10 @@ void CacheWatch::SetEvicts(Evicts evicts, const Now& now, bool returns) {
   const bool begins = !replica.is_cache() && evicts != Evicts::kNothing;
   replica.SetEvicts(evicts);
   if (!begins) return;
-  context_->informed_until_us = now.mono_us + LeaseUs();
-  if (!returns) return;
+  if (!returns) {
+    context_->informed_until_us = now.mono_us + LeaseUs();
+    return;
+  }
   context_->settled_us = now.mono_us + (context_->SettleMs() + 1) * 1000;
   const uint64_t time = context_->clock.Tick(now.wall_ms);
   for (uint32_t cell = 0; cell < Floors::kCells; ++cell) replica.floors()->NoteEvicted(cell, time);
@@ -59,7 +60,11 @@ void CacheWatch::OnRequest(const Turn& turn, NodeId from, const MissesRequest& r
       PutFixed64(&notes, note.time);
     }
   }
-  turn.Respond(from, MissesResponse{request.stamp, kept->last_number(), notes});
+  const int64_t now_us = turn.now.mono_us;
+  held_.OnGranted(from, now_us);
+  const std::string lapses = held_.Lapses(now_us);
+  turn.Respond(from, MissesResponse{request.stamp, kept->last_number(), notes,
+                                    now_us - informed_us_, lapses});
 }
 
 void CacheWatch::OnResponse(const Turn& turn, NodeId from, const MissesResponse& response) {
@@ -85,12 +90,15 @@ void CacheWatch::OnResponse(const Turn& turn, NodeId from, const MissesResponse&
   peer->second = {response.number,
                   std::max(peer->second.until_us, response.asked.sent_us + LeaseUs())};
   Renew(turn.now.mono_us);
+  held_.OnResponse(turn, from, response);
 }
 
 void CacheWatch::Renew(int64_t now_us) {
   std::vector<int64_t> leases = {now_us + LeaseUs()};  // this node's own
   for (const auto& [id, peer] : peers_) leases.push_back(peer.until_us);
   std::ranges::sort(leases, std::greater());
+  informed_us_ = std::clamp<int64_t>(leases.back() - LeaseUs(), 0, now_us);
+  held_.set_informed_us(informed_us_);
   if (now_us >= half_until_us_) half_since_us_ = now_us;
   half_until_us_ = leases[(leases.size() - 1) / 2];
   // After a lapse, the peer that answers last may be the one that has the notes.
@@ -102,9 +110,10 @@ void CacheWatch::Renew(int64_t now_us) {
 
 void CacheWatch::Ask(const Turn& turn) {
   std::erase_if(peers_, [this](const auto& entry) {
-    const bool has_left = context_->state->Find(entry.first) == nullptr;
-    if (has_left) context_->replica.miss_notes()->Forget(entry.first);
-    return has_left;
+    if (context_->state->Find(entry.first) != nullptr) return false;
+    context_->replica.miss_notes()->Forget(entry.first);
+    held_.Forget(entry.first);
+    return true;
   });
   // A coordinator may miss its own write.
   MissNotes* const notes = context_->replica.miss_notes();
@@ -114,10 +123,12 @@ void CacheWatch::Ask(const Turn& turn) {
   notes->Forget(context_->self());
   for (const Member& member : context_->state->members) {
     if (member.id == context_->self()) continue;
+    held_.OnAsked(member.id, turn.now.mono_us);
     turn.Request(member.id, MissesRequest{context_->epoch(), context_->StampOf(turn.now),
                                           peers_[member.id].taken});
   }
   Renew(turn.now.mono_us);
+  held_.Release(turn);
 }
 
 // Reads drop a stale version when they meet it. The sweep frees the rest.
@@ -133,7 +144,7 @@ void CacheWatch::Tick(const Turn& turn) {
   const int64_t now_us = turn.now.mono_us;
   if (now_us < NextDeadline()) return;
   if (now_us >= ask_us_) {
-    ask_us_ = now_us + LeaseUs() / kQuestionsPerLease;
+    ask_us_ = now_us + LeaseUs() / NodeContext::kQuestionsPerLease;
     Ask(turn);
   }
   if (context_->replica.floors()->has_stale() && now_us >= sweep_us_) {
@@ -144,7 +155,8 @@ void CacheWatch::Tick(const Turn& turn) {
 
 int64_t CacheWatch::NextDeadline() const {
   if (!context_->replica.is_cache()) return INT64_MAX;
-  return context_->replica.floors()->has_stale() ? std::min(ask_us_, sweep_us_) : ask_us_;
+  const int64_t next_us = std::min(ask_us_, held_.NextDeadline());
+  return context_->replica.floors()->has_stale() ? std::min(next_us, sweep_us_) : next_us;
 }
 
 }  // namespace cartwheel

@@ -8,13 +8,14 @@
 #include <map>
 #include <vector>
 
+#include "cluster/cache/held_answers.h"
 #include "cluster/context/node_context.h"
 
 namespace cartwheel {
 
 class CacheWatch {
  public:
-  explicit CacheWatch(NodeContext* context) : context_(context) {}
+  explicit CacheWatch(NodeContext* context) : context_(context), held_(context) {}
 
   // `returns`: an earlier run of this node may have acknowledged writes.
   void SetEvicts(Evicts evicts, const Now& now, bool returns = false);
@@ -24,6 +25,10 @@ class CacheWatch {
   void OnRequest(const Turn& turn, NodeId from, const MissesRequest& request);
   void OnResponse(const Turn& turn, NodeId from, const MissesResponse& response);
 
+  // Ends each step.
+  void Finish(const Turn& turn) {
+    if (!context_->sloppy_answers.empty() || !held_.empty()) held_.Finish(turn);
+  }
   void Tick(const Turn& turn);
   int64_t NextDeadline() const;  // in mono_us
 
@@ -33,14 +38,16 @@ class CacheWatch {
     int64_t until_us = 0;  // its last answer counts until then
   };
 
-  int64_t LeaseUs() const { return 2 * context_->ReplicaTimeoutUs(); }
+  int64_t LeaseUs() const { return context_->LeaseUs(); }
   void Ask(const Turn& turn);
   void Renew(int64_t now_us);
   void Sweep();
 
   NodeContext* context_;
+  HeldAnswers held_;
   std::map<NodeId, Peer> peers_;
   int64_t ask_us_ = 0;
+  int64_t informed_us_ = 0;  // this node has taken all notes that its peers had then
   int64_t half_until_us_ = 0;  // the answers of half of the ring count until then
   int64_t half_since_us_ = 0;  // and have counted without a lapse since then
   int64_t sweep_us_ = 0;

@@ -32,6 +32,14 @@ namespace cartwheel {
 
 using NodeList = absl::InlinedVector<NodeId, 8>;
 
+// The answer to a write or a program of a cache, whose quorum needed fallbacks.
+struct SloppyAnswer {
+  uint16_t slot = 0;
+  uint8_t w = 0;
+  int64_t since_us = 0;
+  Answer answer = {};
+};
+
 struct NodeContext {
   NodeContext(NodeOptions node_options, StorageEngine* engine, Births births)
       : options(std::move(node_options)),
@@ -71,6 +79,7 @@ struct NodeContext {
   int64_t informed_until_us = 0;
   // From then on, no write that an earlier run has acknowledged is still on its way.
   int64_t settled_us = 0;
+  std::vector<SloppyAnswer> sloppy_answers;  // of this step, for cluster/cache/held_answers.h
 
   NodeId self() const { return options.id; }
   uint64_t epoch() const { return state->epoch; }
@@ -163,6 +172,14 @@ struct NodeContext {
     if (!SharesCache()) return 0;
     if (now.mono_us >= informed_until_us) return UINT64_MAX;
     return hash != 0 ? 0 : replica.FloorAt(position);
+  }
+  // A peer's answer to a question for notes is a lease. It counts this long from the question on.
+  int64_t LeaseUs() const { return 2 * ReplicaTimeoutUs(); }
+  static constexpr int64_t kQuestionsPerLease = 5;
+  // Returns an empty answer to fill. `sloppy_w` is the W of a write that needed fallbacks, or 0.
+  Answer& AddAnswer(const Turn& turn, uint16_t slot, uint8_t sloppy_w) {
+    if (sloppy_w == 0 || !SharesCache()) return turn.effects->answers.emplace_back();
+    return sloppy_answers.emplace_back(SloppyAnswer{slot, sloppy_w, turn.now.mono_us}).answer;
   }
   // After so long a write has reached its replicas, or they get a note of it.
   int64_t SettleMs() const { return 4 * options.replica_timeout_ms; }

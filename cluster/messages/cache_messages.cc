@@ -12,7 +12,8 @@ void Encode(const MissesRequest& m, std::string* out) {
 void Encode(const MissesResponse& m, std::string* out) {
   coding::Head head(m.kType);
   head.Number(m.asked.run).Number(coding::Unsigned(m.asked.sent_us));
-  AppendFrame(head.Number(m.number), {m.notes}, out);
+  head.Number(m.number).Number(coding::Unsigned(m.informed_ago_us));
+  AppendFrame(head, {m.notes, m.lapses}, out);
 }
 
 bool Decode(Fields fields, MissesRequest* m) {
@@ -26,7 +27,9 @@ bool Decode(Fields fields, MissesResponse* m) {
   coding::FrameReader in(fields);
   m->asked = in.ReadStamp();
   m->number = in.Number();
+  m->informed_ago_us = in.Small<int64_t>(coding::kLongestRunUs);
   m->notes = in.Field();
+  m->lapses = in.Field();
   return in.ok();
 }
 

@@ -22,6 +22,10 @@ struct MissesResponse {
   Stamp asked;             // MissesRequest::stamp
   uint64_t number = 0;     // of the last note
   std::string_view notes;  // { node:fixed64 cell:varint time:fixed64 }
+  // The sender has taken all notes that its peers had so long ago.
+  int64_t informed_ago_us = 0;
+  // { node:fixed64 ago_us:varint }: the last lease that the sender gave to the node has ended.
+  std::string_view lapses = {};
 };
 
 void Encode(const MissesRequest& message, std::string* out);

@@ -121,7 +121,10 @@ void Node::Parts::Finish(const Turn& turn) {
     if (context.ring_clock.Jumped(turn.now)) AskClocks(turn);
   }
   if (Serves()) coordinator.FinishWaits(turn);
-  if (context.replica.is_cache()) context.replica.MakeRoom(&turn.effects->evicted);
+  if (context.replica.is_cache()) {
+    cache.Finish(turn);
+    context.replica.MakeRoom(&turn.effects->evicted);
+  }
   if (context.replica.notes_changes()) PassOnChanges(turn);
   Births* births = context.replica.births();
   if (births->NeedsMore(turn.now.wall_ms)) {

@@ -486,7 +486,7 @@ void Coordinator::Reply(const Turn& turn, Operation* op, uint64_t after, T&& res
   op->answered = true;
   context_->load.Note(turn.now.mono_us - op->started_us, turn.now.mono_us);
   if (op->peer != 0 || op->client == kNobody) return;
-  Answer& answer = turn.effects->answers.emplace_back();
+  Answer& answer = context_->AddAnswer(turn, op->position.slot, op->sloppy ? op->w : 0);
   answer.id = op->client;
   answer.after = after;
   answer.sloppy = op->sloppy;

@@ -196,6 +196,13 @@ void Forger::Fill(MissesResponse* m) {
     PutFixed64(&notes, RecentTime());
   }
   *m = {Chance(7, 8) ? misses_asked_ : SentNow(), Number(), KeepEncoded(std::move(notes))};
+  std::string lapses;
+  for (int left = Small(3); left > 0; --left) {
+    PutFixed64(&lapses, Node());
+    PutVarint(&lapses, Number());
+  }
+  m->informed_ago_us = Small(200);
+  m->lapses = KeepEncoded(std::move(lapses));
 }
 void Forger::Fill(FollowRequest* m) { *m = {Epoch()}; }
 

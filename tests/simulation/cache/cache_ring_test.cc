@@ -21,6 +21,12 @@ class SmallCache : public SmallWorld {
     world.Crash(node, Loss::kAll);
     world.Start(node);
   }
+  void CutOff(int node, bool cut) {
+    for (const int peer : {(node + 1) % 3, (node + 2) % 3}) {
+      world.network().Swallow(node, peer, cut);
+      world.network().Swallow(peer, node, cut);
+    }
+  }
 
   const Key key{0, "k"};
   const Position place = world.node(0).Place(key);
@@ -85,6 +91,27 @@ TEST(CacheRing, RepairBringsBackAKeyThatMustStay) {
   cache.Run(5000);
   EXPECT_TRUE(cache.Holds(cache.home));
   EXPECT_FALSE(cache.world.MayHaveLost(cache.home));
+}
+
+TEST(CacheRing, AReplicaThatIsCutOffShowsNoValueThatAFallbackHasReplaced) {
+  SmallCache cache;
+  cache.Set(0, "k", "old");
+  cache.CutOff(cache.second, true);
+  ASSERT_TRUE(cache.Set(cache.home, "k", "new"));
+  EXPECT_EQ(cache.Get(cache.second, "k"), "");
+}
+
+TEST(CacheRing, WritesWaitOnlyOnceForAReplicaThatIsDead) {
+  SmallCache cache;
+  cache.world.Crash(cache.second, Loss::kAll);
+  ASSERT_TRUE(cache.Set(cache.home, "k", "first"));
+  cache.Run(500);
+  for (int write = 0; write < 100; ++write) {
+    const int64_t began_us = cache.world.now_us();
+    ASSERT_TRUE(cache.Set(cache.home, "k", "next"));
+    EXPECT_LT(cache.world.now_us() - began_us, 20'000);
+    cache.Run(17);
+  }
 }
 
 TEST(CacheRing, RepairBringsANewerVersionWhenTheNoteIsLost) {

@@ -19,8 +19,8 @@ class CacheRun {
 
  private:
   static constexpr int64_t kUs = 1'000'000;  // in a second
-  // docs/cache.md promises this.
-  static constexpr int64_t kSloppyBindsUs = 2 * kUs;
+  // Once a fault is over, a replica has its notes within this time.
+  static constexpr int64_t kNotesUs = 2 * kUs;
 
   bool IsOrderly() const { return options_.seed % 2 == 0; }
   int64_t Within(int64_t us) { return static_cast<int64_t>(random_.Below(us)); }
@@ -39,7 +39,7 @@ class CacheRun {
   WorldOptions shape_;
   CacheClients clients_{&world_, random_.Next(), shape_.evicts == Evicts::kExpiring};
   World world_{shape_, &clients_};
-  int struck_ = -1;
+  int cut_off_ = -1;  // by the latest fault
   int64_t healed_us_ = 0;
   bool has_leaver_ = false;
 };
@@ -111,6 +111,7 @@ int64_t CacheRun::Strike(int node) {
         CutUntil(node, peer, until_us, FaultKind::kTwoWayCut);
         CutUntil(peer, node, until_us, FaultKind::kTwoWayCut);
       }
+      cut_off_ = node;
       return until_us + 10 * kUs;  // a broken connection may be noticed so late
     case 3: CutUntil(node, AnyNode(), until_us, FaultKind::kOneWayCut); break;
     case 4: world_.network().Clog(node, AnyNode(), until_us); break;
@@ -147,8 +148,9 @@ SimulationResult CacheRun::Play() {
   }
   clients_.sloppy_binds_us = [this](int node) {
     if (!IsOrderly()) return CacheHistory::kNever;
-    // A node that is cut off cannot hand its notes over.
-    return std::max(world_.now_us(), node == struck_ ? healed_us_ : 0) + kSloppyBindsUs;
+    // With W = 1 a node that is cut off acknowledges alone. It cannot hand its notes over.
+    const bool is_alone = node == cut_off_ && shape_.settings.w == 1 && world_.now_us() < healed_us_;
+    return is_alone ? healed_us_ + kNotesUs : world_.now_us();
   };
   for (int node = 0; node < world_.founders(); ++node) world_.Start(node);
   world_.RunUntil(10 * kUs);
@@ -157,8 +159,8 @@ SimulationResult CacheRun::Play() {
   int64_t strike_us = world_.now_us() + 3 * kUs;
   while (world_.now_us() < end_us && !world_.broken()) {
     if (world_.now_us() >= strike_us) {
-      struck_ = AnyNode();
-      healed_us_ = Strike(struck_);
+      cut_off_ = -1;
+      healed_us_ = Strike(AnyNode());
       strike_us = (IsOrderly() ? healed_us_ + 3 * kUs : world_.now_us()) + Within(4 * kUs);
     }
     if (const int node = AnyNode(); world_.IsUp(node)) clients_.Act(node);

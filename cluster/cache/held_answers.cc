@@ -1,0 +1,132 @@
+#include "cluster/cache/held_answers.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+#include <variant>
+
+#include "base/coding.h"
+
+namespace cartwheel {
+namespace {
+
+bool Acknowledges(const Answer& answer) {
+  return std::holds_alternative<PutAnswer>(answer.result) ||
+         std::holds_alternative<DeleteAnswer>(answer.result) ||
+         std::holds_alternative<ProgramAnswer>(answer.result);
+}
+
+}  // namespace
+
+// An earlier run of this node may have given the peer a lease just now.
+void HeldAnswers::OnAsked(NodeId peer, int64_t now_us) {
+  ++peers_.try_emplace(peer, Peer{.granted_us = now_us}).first->second.unanswered;
+}
+
+void HeldAnswers::OnGranted(NodeId peer, int64_t now_us) {
+  if (const auto found = peers_.find(peer); found != peers_.end())
+    found->second.granted_us = now_us;
+}
+
+std::string HeldAnswers::Lapses(int64_t now_us) const {
+  std::string lapses;
+  for (const auto& [node, peer] : peers_) {
+    const int64_t ago_us = now_us - peer.granted_us - context_->LeaseUs();
+    if (ago_us < 0) continue;
+    PutFixed64(&lapses, node);
+    PutVarint(&lapses, static_cast<uint64_t>(ago_us));
+  }
+  return lapses;
+}
+
+void HeldAnswers::OnResponse(const Turn& turn, NodeId from, const MissesResponse& response) {
+  const auto found = peers_.find(from);
+  if (found == peers_.end() || response.asked.sent_us < found->second.asked_us) return;
+  Peer& peer = found->second;
+  const int64_t now_us = turn.now.mono_us;
+  peer.unanswered = 0;
+  peer.asked_us = response.asked.sent_us;
+  peer.informed_us = peer.asked_us - response.informed_ago_us;
+  peer.lapsed_us.clear();
+  for (Reader in(response.lapses); in.ok() && !in.done();) {
+    const NodeId node = in.Fixed64();
+    const auto ago_us = static_cast<int64_t>(std::min<uint64_t>(in.Varint(), INT32_MAX));
+    if (in.ok() && peers_.contains(node)) peer.lapsed_us[node] = now_us - ago_us;
+  }
+  Release(turn);
+}
+
+// Whether the node had no lease at all a short while ago. Before it vouches again, it then hears
+// this node, or asks the others for a whole lease. By then the others have the notes.
+bool HeldAnswers::HasLostLeases(NodeId node, int64_t now_us) const {
+  const auto own = peers_.find(node);
+  if (own == peers_.end()) return false;
+  int64_t lapsed_us = own->second.granted_us + context_->LeaseUs();
+  int64_t seen_us = now_us;
+  for (const auto& [id, peer] : peers_) {
+    // Writes go on without a peer that is down.
+    const bool is_down =
+        peer.unanswered > NodeContext::kQuestionsPerLease && !context_->liveness.IsAlive(id);
+    if (id == node || is_down) continue;
+    const auto lapse = peer.lapsed_us.find(node);
+    if (lapse == peer.lapsed_us.end()) return false;
+    lapsed_us = std::max(lapsed_us, lapse->second);
+    seen_us = std::min(seen_us, peer.asked_us);
+  }
+  return lapsed_us <= seen_us && now_us - seen_us <= context_->LeaseUs() / 2;
+}
+
+bool HeldAnswers::IsInformed(NodeId node, int64_t since_us) const {
+  if (node == context_->self()) return informed_us_ > since_us;
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.informed_us > since_us;
+}
+
+// An answer does not name the replicas that lack the write. If the replicas without a lease explain
+// why W was not reached, it takes those for the ones. Otherwise it doubts all.
+bool HeldAnswers::MayLeave(const SloppyAnswer& held, int64_t now_us) const {
+  const auto are_safe = [&](std::span<const NodeId> replicas) {
+    size_t leased = 0;
+    bool informed = true;
+    for (const NodeId node : replicas) {
+      if (HasLostLeases(node, now_us)) continue;
+      ++leased;
+      informed = informed && IsInformed(node, held.since_us);
+    }
+    return informed || leased < std::min<size_t>(held.w, replicas.size());
+  };
+  return are_safe(context_->ring->Replicas(held.slot)) &&
+         are_safe(context_->ring->OtherReplicas(held.slot));
+}
+
+void HeldAnswers::Finish(const Turn& turn) {
+  for (SloppyAnswer& sloppy : context_->sloppy_answers) {
+    if (!Acknowledges(sloppy.answer) || MayLeave(sloppy, turn.now.mono_us)) {
+      turn.effects->answers.push_back(std::move(sloppy.answer));
+    } else {
+      held_.push_back(std::move(sloppy));
+    }
+  }
+  context_->sloppy_answers.clear();
+  for (; NextDeadline() <= turn.now.mono_us; held_.pop_front()) {
+    turn.effects->answers.push_back(std::move(held_.front().answer));
+  }
+}
+
+void HeldAnswers::Release(const Turn& turn) {
+  if (held_.empty()) return;
+  for (SloppyAnswer& held : std::exchange(held_, {})) {
+    if (MayLeave(held, turn.now.mono_us)) {
+      turn.effects->answers.push_back(std::move(held.answer));
+    } else {
+      held_.push_back(std::move(held));
+    }
+  }
+}
+
+// The peers copy a note with their next question. The leases that they gave before that end soon.
+int64_t HeldAnswers::NextDeadline() const {
+  return held_.empty() ? INT64_MAX : held_.front().since_us + context_->LeaseUs() * 3 / 2;
+}
+
+}  // namespace cartwheel
