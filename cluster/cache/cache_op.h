@@ -27,6 +27,8 @@ class CacheOp {
   void AddFloors(std::string_view floors);
   // Whether no further replica could turn a miss into a hit.
   bool IsDecided() const;
+  // Whether R replicas vouch for a version of that time.
+  bool HasVouchers(size_t key, uint64_t time) const;
   bool Counts(size_t key, uint32_t db, const Object& version) const;
   // Stores a version that counts, even below this node's floor if that is safe.
   void BringBack(const KeyRef& key, const Object& version, const Now& now) const;
@@ -45,8 +47,6 @@ class CacheOp {
   void EndWriting(const std::function<bool(NodeId)>& has_stored) const;
 
  private:
-  bool HasVouchers(size_t key, uint64_t time) const;
-
   NodeContext* context_;
   size_t needed_ = 0;
   int64_t began_ms_ = 0;

@@ -10,6 +10,7 @@
 namespace cartwheel {
 namespace {
 
+constexpr int64_t kKeyNoteMs = 60'000;
 constexpr uint32_t kSweptRecords = 1000;
 constexpr int64_t kSweepPauseUs = 2000;
 
@@ -26,6 +27,7 @@ void CacheWatch::SetEvicts(Evicts evicts, const Now& now, bool returns) {
   }
   context_->settled_us = now.mono_us + (context_->SettleMs() + 1) * 1000;
   const uint64_t time = context_->clock.Tick(now.wall_ms);
+  emptied_time_ = time;
   for (uint32_t cell = 0; cell < Floors::kCells; ++cell) replica.floors()->NoteEvicted(cell, time);
 }
 
@@ -62,35 +64,86 @@ void CacheWatch::OnRequest(const Turn& turn, NodeId from, const MissesRequest& r
   }
   const int64_t now_us = turn.now.mono_us;
   held_.OnGranted(from, now_us);
+  if (const auto peer = peers_.find(from); peer != peers_.end()) {
+    peer->second.has_taken = request.taken;
+  }
   const std::string lapses = held_.Lapses(now_us);
-  turn.Respond(from, MissesResponse{request.stamp, kept->last_number(), notes,
-                                    now_us - informed_us_, lapses});
+  const std::string key_notes = KeyNotesFor(from, request.taken);
+  turn.Respond(
+      from, MissesResponse{request.stamp, kept->last_number(), notes, now_us - informed_us_, lapses,
+                           key_notes, context_->replica.key_notes()->GivenUpAfter(request.taken)});
 }
 
-void CacheWatch::OnResponse(const Turn& turn, NodeId from, const MissesResponse& response) {
-  const auto peer = peers_.find(from);
-  const Stamp now = context_->StampOf(turn.now);
-  if (peer == peers_.end() || response.asked.run != now.run || response.asked > now) return;
-  for (Reader in(response.notes); !in.done();) {
+std::string CacheWatch::KeyNotesFor(NodeId peer, uint64_t taken) const {
+  std::string notes;
+  context_->replica.key_notes()->ForEachAfter(taken, [&](const KeyNotes::Note& note) {
+    if (!context_->Holds(note.position.slot, peer)) return;
+    char position[kPositionBytes];
+    EncodePosition(note.position, position);
+    notes.append(position, kPositionBytes);
+    PutFixed64(&notes, note.time);
+  });
+  return notes;
+}
+
+bool CacheWatch::TakeNotes(std::string_view notes, const Now& now) {
+  for (Reader in(notes); !in.done();) {
     const NodeId node = in.Fixed64();
     const uint64_t cell = in.Varint();
     const uint64_t time = in.Fixed64();
-    if (!in.ok() || cell >= Floors::kCells || time > kLatestTime) {
-      ++context_->counters.messages_bad;
-      return;
+    if (!in.ok() || cell >= Floors::kCells || time > kLatestTime) return false;
+    if (node == context_->self()) {
+      ++context_->counters.miss_notes_taken;
+      context_->replica.floors()->NoteMissed(static_cast<uint32_t>(cell), time, now.wall_ms);
+    } else if (peers_.contains(node)) {
+      context_->replica.miss_notes()->Add(node, static_cast<uint32_t>(cell), time, true);
     }
-    if (node != context_->self()) {
-      if (peers_.contains(node))
-        context_->replica.miss_notes()->Add(node, static_cast<uint32_t>(cell), time, true);
-      continue;
-    }
-    ++context_->counters.miss_notes_taken;
-    context_->replica.floors()->NoteMissed(static_cast<uint32_t>(cell), time, turn.now.wall_ms);
   }
-  peer->second = {response.number,
-                  std::max(peer->second.until_us, response.asked.sent_us + LeaseUs())};
+  return true;
+}
+
+bool CacheWatch::TakeKeyNotes(std::string_view notes) {
+  for (Reader in(notes); !in.done();) {
+    const std::string_view bytes = in.Raw(kPositionBytes);
+    const uint64_t time = in.Fixed64();
+    if (!in.ok() || time > kLatestTime) return false;
+    const Position position = DecodePosition(bytes.data());
+    if (IsHint(position)) return false;
+    context_->replica.TakeKeyNote(position, time);
+  }
+  return true;
+}
+
+// Only a node that was away empties itself. Otherwise both sides of a cut would lose their keys.
+bool CacheWatch::EmptyIfAway(const Turn& turn, const Peer& peer, uint64_t given_up) {
+  const bool was_away = turn.now.mono_us >= context_->informed_until_us || back_us_ > peer.heard_us;
+  if (given_up <= emptied_time_ || !was_away) return false;
+  emptied_time_ = given_up;
+  const size_t dropped = context_->replica.DropStaying(given_up);
+  if (dropped == 0) return false;
+  turn.effects->log.push_back(
+      {LogLevel::kWarning,
+       "this node has missed too many writes: it drops " + std::to_string(dropped) +
+           " keys without an expiry, and fetches those that other replicas hold"});
+  return true;
+}
+
+bool CacheWatch::OnResponse(const Turn& turn, NodeId from, const MissesResponse& response) {
+  const auto found = peers_.find(from);
+  const Stamp now = context_->StampOf(turn.now);
+  if (found == peers_.end() || response.asked.run != now.run || response.asked > now) return false;
+  if (!TakeNotes(response.notes, turn.now) || !TakeKeyNotes(response.key_notes)) {
+    ++context_->counters.messages_bad;
+    return false;
+  }
+  Peer& peer = found->second;
+  const bool emptied = EmptyIfAway(turn, peer, response.given_up);
+  peer.taken = response.number;
+  peer.until_us = std::max(peer.until_us, response.asked.sent_us + LeaseUs());
+  peer.heard_us = turn.now.mono_us;
   Renew(turn.now.mono_us);
   held_.OnResponse(turn, from, response);
+  return emptied;
 }
 
 void CacheWatch::Renew(int64_t now_us) {
@@ -103,9 +156,10 @@ void CacheWatch::Renew(int64_t now_us) {
   half_until_us_ = leases[(leases.size() - 1) / 2];
   // After a lapse, the peer that answers last may be the one that has the notes.
   const bool has_waited = leases.back() > now_us || now_us >= half_since_us_ + LeaseUs();
-  if (has_waited || now_us < context_->informed_until_us) {
-    context_->informed_until_us = std::max(context_->informed_until_us, half_until_us_);
-  }
+  const bool has_lapsed = now_us >= context_->informed_until_us;
+  if (has_lapsed && !has_waited) return;
+  if (has_lapsed) back_us_ = now_us;
+  context_->informed_until_us = std::max(context_->informed_until_us, half_until_us_);
 }
 
 void CacheWatch::Ask(const Turn& turn) {
@@ -129,6 +183,15 @@ void CacheWatch::Ask(const Turn& turn) {
   }
   Renew(turn.now.mono_us);
   held_.Release(turn);
+  ForgetKeyNotes(turn.now);
+}
+
+// A key note stays a little longer: it also refuses an old version that is still on its way.
+void CacheWatch::ForgetKeyNotes(const Now& now) {
+  uint64_t taken = UINT64_MAX;
+  for (const auto& [id, peer] : peers_) taken = std::min(taken, peer.has_taken);
+  const int64_t kept_ms = peers_.empty() ? 0 : kKeyNoteMs;
+  context_->replica.key_notes()->Forget(taken, HybridClock::FromWall(now.wall_ms - kept_ms));
 }
 
 // Reads drop a stale version when they meet it. The sweep frees the rest.

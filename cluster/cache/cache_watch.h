@@ -6,6 +6,8 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/cache/held_answers.h"
@@ -23,7 +25,8 @@ class CacheWatch {
   void OnPlacementChanged(const Now& now, bool distrusts);
 
   void OnRequest(const Turn& turn, NodeId from, const MissesRequest& request);
-  void OnResponse(const Turn& turn, NodeId from, const MissesResponse& response);
+  // Returns true if the node has dropped keys that must stay. Repair must bring them back.
+  bool OnResponse(const Turn& turn, NodeId from, const MissesResponse& response);
 
   // Ends each step.
   void Finish(const Turn& turn) {
@@ -34,12 +37,21 @@ class CacheWatch {
 
  private:
   struct Peer {
-    uint64_t taken = 0;
-    int64_t until_us = 0;  // its last answer counts until then
+    uint64_t taken = 0;      // of its notes, by this node
+    uint64_t has_taken = 0;  // of this node's notes
+    int64_t until_us = 0;    // its last answer counts until then
+    int64_t heard_us = 0;    // when that answer came
   };
 
   int64_t LeaseUs() const { return context_->LeaseUs(); }
+  std::string KeyNotesFor(NodeId peer, uint64_t taken) const;
+  // These return false if the notes are malformed.
+  bool TakeNotes(std::string_view notes, const Now& now);
+  bool TakeKeyNotes(std::string_view notes);
+  // The peer has given up key notes up to that time. Returns true if this node has dropped keys.
+  bool EmptyIfAway(const Turn& turn, const Peer& peer, uint64_t given_up);
   void Ask(const Turn& turn);
+  void ForgetKeyNotes(const Now& now);
   void Renew(int64_t now_us);
   void Sweep();
 
@@ -47,9 +59,11 @@ class CacheWatch {
   HeldAnswers held_;
   std::map<NodeId, Peer> peers_;
   int64_t ask_us_ = 0;
-  int64_t informed_us_ = 0;  // this node has taken all notes that its peers had then
+  int64_t informed_us_ = 0;    // this node has taken all notes that its peers had then
   int64_t half_until_us_ = 0;  // the answers of half of the ring count until then
   int64_t half_since_us_ = 0;  // and have counted without a lapse since then
+  int64_t back_us_ = 0;        // when this node began to vouch after its last lapse
+  uint64_t emptied_time_ = 0;  // this node has dropped all that it held before
   int64_t sweep_us_ = 0;
   Position sweep_from_;
   uint64_t swept_misses_ = 0;  // Floors::misses when the sweep began

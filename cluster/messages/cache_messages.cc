@@ -12,8 +12,8 @@ void Encode(const MissesRequest& m, std::string* out) {
 void Encode(const MissesResponse& m, std::string* out) {
   coding::Head head(m.kType);
   head.Number(m.asked.run).Number(coding::Unsigned(m.asked.sent_us));
-  head.Number(m.number).Number(coding::Unsigned(m.informed_ago_us));
-  AppendFrame(head, {m.notes, m.lapses}, out);
+  head.Number(m.number).Number(coding::Unsigned(m.informed_ago_us)).Number(m.given_up);
+  AppendFrame(head, {m.notes, m.lapses, m.key_notes}, out);
 }
 
 bool Decode(Fields fields, MissesRequest* m) {
@@ -28,8 +28,10 @@ bool Decode(Fields fields, MissesResponse* m) {
   m->asked = in.ReadStamp();
   m->number = in.Number();
   m->informed_ago_us = in.Small<int64_t>(coding::kLongestRunUs);
+  m->given_up = in.Number();
   m->notes = in.Field();
   m->lapses = in.Field();
+  m->key_notes = in.Field();
   return in.ok();
 }
 

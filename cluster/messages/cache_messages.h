@@ -26,6 +26,8 @@ struct MissesResponse {
   int64_t informed_ago_us = 0;
   // { node:fixed64 ago_us:varint }: the last lease that the sender gave to the node has ended.
   std::string_view lapses = {};
+  std::string_view key_notes = {};  // { position:18 time:fixed64 }
+  uint64_t given_up = 0;            // KeyNotes::GivenUpAfter
 };
 
 void Encode(const MissesRequest& message, std::string* out);

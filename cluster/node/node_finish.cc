@@ -80,7 +80,10 @@ void Node::Parts::LogSetAside(const Turn& turn) {
                            place.slot, place.high, place.low)});
     lost = lost || !IsHint(place);
   }
-  if (!lost || !membership.ready()) return;
+  if (lost && membership.ready()) NoteLost(turn);
+}
+
+void Node::Parts::NoteLost(const Turn& turn) {
   context.catch_up.Lose();
   control_dirty = true;
   anti_entropy.CompareAll(turn);

@@ -75,7 +75,7 @@ struct Node::Parts {
   }
   void On(const Turn& turn, NodeId from, const MissesRequest& m) { cache.OnRequest(turn, from, m); }
   void On(const Turn& turn, NodeId from, const MissesResponse& m) {
-    cache.OnResponse(turn, from, m);
+    if (cache.OnResponse(turn, from, m)) NoteLost(turn);
   }
   void On(const Turn& turn, NodeId from, const ReadRequest& m) { service.OnRead(turn, from, m); }
   void On(const Turn& turn, NodeId from, const LargeAnswer& m) {
@@ -216,6 +216,8 @@ struct Node::Parts {
   void MovePlacement(const Turn& turn, uint64_t before);
   std::string ControlImage();
   void NoticeComplete(const Turn& turn);
+  // This node has lost keys. It fetches them from the other replicas.
+  void NoteLost(const Turn& turn);
   void LogSetAside(const Turn& turn);
   void PassOnChanges(const Turn& turn);
   void Finish(const Turn& turn);

@@ -37,6 +37,7 @@ class MissNotes {
   }
   const std::map<NodeId, ByCell>& all() const { return notes_; }
   void Forget(NodeId peer) { notes_.erase(peer); }
+  uint64_t NextNumber() { return ++last_number_; }
   uint64_t last_number() const { return last_number_; }
 
  private:

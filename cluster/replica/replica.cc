@@ -263,6 +263,9 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
     }
     miss_notes_.Add(key.hint_for, Floors::CellOf(key.position), object.LatestTime());
   }
+  if (evicts_ == Evicts::kExpiring && before.hash != 0 && MayEvict(key.db, object)) {
+    NoteIfStaying(key, object.LatestTime());
+  }
   Boxed<RecordDraft> large;
   if (NeedsPieces(object)) {
     large = RecordDraft(hash, key.db, key.bytes, object, mark);

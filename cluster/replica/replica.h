@@ -22,6 +22,7 @@
 #include "cluster/replica/births.h"
 #include "cluster/replica/floors.h"
 #include "cluster/replica/hint_index.h"
+#include "cluster/replica/key_notes.h"
 #include "cluster/replica/miss_notes.h"
 #include "cluster/replica/reaped_versions.h"
 #include "cluster/replica/values_since_flush.h"
@@ -246,6 +247,7 @@ class Replica {
   bool is_cache() const { return evicts_ != Evicts::kNothing; }
   // Whether the rules of a cache hold in the database. Scripts and libraries are never evicted.
   bool Caches(uint32_t db) const { return is_cache() && db < kSelectableDatabases; }
+  // Under a volatile policy, a value without an expiry must stay. Tombstones may always go.
   bool MayEvict(uint32_t db, const Object& object) const;
   bool MayEvict(const RecordView& record) const;
   std::optional<RecordView> RecordAt(const Position& position) const;
@@ -270,6 +272,11 @@ class Replica {
   uint64_t FloorAt(const Position& position) const { return is_cache() ? floors_.At(position) : 0; }
   Floors* floors() { return &floors_; }
   MissNotes* miss_notes() { return &miss_notes_; }
+  KeyNotes* key_notes() { return &key_notes_; }
+  // A peer has replaced the key's versions before that time. Drops such a copy.
+  void TakeKeyNote(const Position& position, uint64_t time);
+  // Drops all versions before that time that must otherwise stay. Returns how many.
+  size_t DropStaying(uint64_t time);
 
   // The versions that Merge does not take again.
   ReapedVersions* reaped() { return &reaped_; }
@@ -305,6 +312,8 @@ class Replica {
   bool IsStale(const Position& place, const RecordView& record) const;
   // The merge of a cache: the later of two versions replaces the other whole.
   VersionHead KeepLatest(const KeyRef& key, StoredVersion&& current, Object&& incoming);
+  // Call this before a version of that time, which may be evicted, replaces this node's copy.
+  void NoteIfStaying(const KeyRef& key, uint64_t time);
   // Accepts a write of that time without storing it. Drops the copy with the hash `replaced`.
   void GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced);
 
@@ -318,6 +327,7 @@ class Replica {
   Evicts evicts_ = Evicts::kNothing;
   Floors floors_;
   MissNotes miss_notes_{births_.era()};
+  KeyNotes key_notes_;
   ReapedVersions reaped_;
   ValuesSinceFlush since_flush_;
   uint64_t expiring_stored_ = 0;

@@ -26,7 +26,7 @@ void Replica::SetEvicts(Evicts evicts) {
 }
 
 bool Replica::MayEvict(uint32_t db, const Object& object) const {
-  return Caches(db) && (evicts_ == Evicts::kAll || KeyExpiryOf(object) != 0);
+  return Caches(db) && (evicts_ == Evicts::kAll || KeyExpiryOf(object) != 0 || !HoldsValue(object));
 }
 
 bool Replica::MayEvict(const RecordView& record) const {
@@ -96,6 +96,9 @@ VersionHead Replica::KeepLatest(const KeyRef& key, StoredVersion&& current, Obje
   if (std::pair(time, hash) <= std::pair(current.object.LatestTime(), current.hash)) {
     return {current.hash, current.sequence, current.record_bytes};
   }
+  if (key_notes_.Replaces(key.position, time)) {
+    return {current.hash, current.sequence, current.record_bytes};
+  }
   // A copy that obeys the floors is no older than any version of the key acknowledged here.
   const bool is_latest = time > floors_.At(key.position) || !MayEvict(key.db, incoming) ||
                          (current.hash != 0 && MayEvict(key.db, current.object));
@@ -116,9 +119,47 @@ VersionHead Replica::KeepLatest(const KeyRef& key, StoredVersion&& current, Obje
 }
 
 void Replica::GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced) {
+  // A fallback does not know what the replica holds.
+  if (evicts_ == Evicts::kExpiring && key.hint_for != 0) {
+    key_notes_.Add(miss_notes_.NextNumber(), {key.position, time, true});
+  } else if (evicts_ == Evicts::kExpiring) {
+    NoteIfStaying(key, time);
+  }
   if (replaced != 0) Drop(key, replaced);
   if (key.hint_for != 0) return miss_notes_.Add(key.hint_for, Floors::CellOf(key.position), time);
   floors_.NoteEvicted(Floors::CellOf(key.position), time);
+}
+
+void Replica::NoteIfStaying(const KeyRef& key, uint64_t time) {
+  const auto record = RecordAt(key.position);
+  if (record && !MayEvict(*record)) {
+    key_notes_.Add(miss_notes_.NextNumber(), {key.position, time, true});
+  }
+}
+
+void Replica::TakeKeyNote(const Position& position, uint64_t time) {
+  key_notes_.Add(miss_notes_.NextNumber(), {position, time, false});
+  const auto record = RecordAt(position);
+  Object object;
+  if (!record || !Caches(record->db) || !DecodeOutline(record->outline, &object)) return;
+  if (object.LatestTime() >= time) return;
+  Evict(position);
+  floors_.NoteEvicted(Floors::CellOf(position), time);
+}
+
+size_t Replica::DropStaying(uint64_t time) {
+  std::vector<Position> doubted;
+  (void)engine_->Scan({}, kLastPosition, [&](const Position& position, std::string_view image) {
+    const auto record = ParseRecord(image);
+    Object object;
+    if (record && Caches(record->db) && DecodeOutline(record->outline, &object) &&
+        !MayEvict(record->db, object) && object.LatestTime() < time) {
+      doubted.push_back(position);
+    }
+    return true;
+  });
+  for (const Position& position : doubted) Evict(position);
+  return doubted.size();
 }
 
 void Replica::BringBack(const KeyRef& key, const Object& object) {

@@ -278,7 +278,7 @@ void Coordinator::OnReadResponse(const Turn& turn, NodeId from, const ReadRespon
 bool Coordinator::SeeksVouchers(const Turn& turn, Operation* op) {
   if (op->cache->IsDecided() || op->timeout_us == kNever) return false;
   if (op->what != What::kRound && op->read.merged_hash() != 0 &&
-      op->cache->Counts(0, op->key.db, op->read.merged())) {
+      op->cache->HasVouchers(0, op->read.merged().LatestTime())) {
     return false;
   }
   bool waits = false;

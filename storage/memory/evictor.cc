@@ -15,6 +15,11 @@ constexpr size_t kFewRecords = 16;
 // A deleted or expired key that was unused for this long is evicted before all values.
 constexpr uint32_t kDeadSeconds = 10;
 
+// Whether a volatile policy may evict the record.
+bool IsVolatile(const HeldRecord& record) {
+  return record.Is(HeldRecord::kExpires) || record.Is(HeldRecord::kDead);
+}
+
 }  // namespace
 
 void Evictor::Configure(const EvictionSettings& settings) {
@@ -53,12 +58,12 @@ void Evictor::Count(uint16_t slot, const HeldRecord& record, int change) {
     in->slots[slot] += change;
   };
   count(&of_clients_);
-  if (record.Is(HeldRecord::kExpires)) count(&expiring_);
+  if (IsVolatile(record)) count(&expiring_);
 }
 
 bool Evictor::MayEvict(const HeldRecord& record) const {
   return record.Is(HeldRecord::kOfClient) &&
-         (settings_.policy.evicts == Evicts::kAll || record.Is(HeldRecord::kExpires));
+         (settings_.policy.evicts == Evicts::kAll || IsVolatile(record));
 }
 
 bool Evictor::HasCandidates() const {

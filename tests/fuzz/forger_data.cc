@@ -203,6 +203,11 @@ void Forger::Fill(MissesResponse* m) {
   }
   m->informed_ago_us = Small(200);
   m->lapses = KeepEncoded(std::move(lapses));
+  std::string key_note(kPositionBytes, 0);
+  EncodePosition(PositionOf(0, Key(), known_.state->settings.keys), key_note.data());
+  PutFixed64(&key_note, RecentTime());
+  if (Flag()) m->key_notes = KeepEncoded(std::move(key_note));
+  m->given_up = Chance(1, 8) ? RecentTime() : 0;
 }
 void Forger::Fill(FollowRequest* m) { *m = {Epoch()}; }
 

@@ -13,7 +13,7 @@ namespace cartwheel::sim {
 void CacheClients::Act(int node) {
   constexpr uint64_t kKeysOfAType = 12;
   // A string, a counter or a hash. Keys with high numbers are cold.
-  const char type = all_expire_ ? 's' : "ssch"[random_.Below(4)];
+  const char type = is_volatile_ ? 's' : "ssch"[random_.Below(4)];
   const Key key{0, type + std::to_string(random_.Below(1 + random_.Below(kKeysOfAType)))};
   ClientOp op{++counts_.operations, ReadOperation{key}};
   Asked asked{key.bytes, world_->now_us()};
@@ -21,7 +21,7 @@ void CacheClients::Act(int node) {
     auto& writes = histories_[key.bytes].writes;
     asked.write = writes.size();
     writes.push_back({.began_us = asked.began_us});
-    op.operation = MakeWrite(node, key, &asked, &writes.back().left);
+    op.operation = MakeWrite(node, key, &asked, &writes.back());
   } else if (random_.Chance(1, 4)) {
     op.operation = MakeProgram(key, {type == 'h' ? "hkeys" : "get", key.bytes});
   }
@@ -30,7 +30,7 @@ void CacheClients::Act(int node) {
 }
 
 CacheClients::Operation CacheClients::MakeWrite(int node, const Key& key, Asked* asked,
-                                                std::string* left) {
+                                                CacheHistory::Write* write) {
   if (random_.Chance(1, 8)) return DeleteOperation{key};
   if (random_.Chance(1, 10)) return MakeProgram(key, {"del", key.bytes});
   const std::string unique = "v" + std::to_string(counts_.operations);
@@ -41,9 +41,10 @@ CacheClients::Operation CacheClients::MakeWrite(int node, const Key& key, Asked*
   if (key.bytes[0] == 'h') {
     return MakeTransaction(key, {{"hset", key.bytes, unique, "1"}, {"hkeys", key.bytes}});
   }
-  *left = unique;
-  const int64_t long_ms = all_expire_ ? 3'600'000 : 0;
+  write->left = unique;
+  const int64_t long_ms = is_volatile_ && random_.Chance(2, 3) ? 3'600'000 : 0;
   const int64_t ttl_ms = random_.Chance(1, 5) ? 300 : long_ms;
+  write->stays = is_volatile_ && ttl_ms == 0;
   return PutOperation{key, std::nullopt, Kind::kValue, unique,
                       ttl_ms == 0 ? 0 : world_->NowOf(node).wall_ms + ttl_ms};
 }
@@ -89,6 +90,8 @@ void CacheClients::OnAnswer(int node, const Answer& answer) {
   CacheHistory::Write& write = history.writes[*asked.write];
   write.acknowledged_us = world_->now_us();
   write.binds_us = answer.sloppy ? sloppy_binds_us(node) : world_->now_us();
+  // Hints and repair bring a value that stays, in their own time.
+  if (!write.stays) write.noted_us = notes_taken_us();
   if (asked.tells_value) write.left = ShownBy(node, asked, answer);
 }
 

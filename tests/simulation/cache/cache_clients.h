@@ -14,15 +14,17 @@ namespace cartwheel::sim {
 
 class CacheClients : public WorldObserver {
  public:
-  // With `all_expire` there are only strings, and each has an expiry.
-  CacheClients(World* world, uint64_t seed, bool all_expire)
-      : world_(world), random_(seed), all_expire_(all_expire) {}
+  // With `is_volatile` there are only strings, and most have an expiry.
+  CacheClients(World* world, uint64_t seed, bool is_volatile)
+      : world_(world), random_(seed), is_volatile_(is_volatile) {}
 
   // One operation on some key.
   void Act(int node);
   // Suppose that the node acknowledges a write now, with a fallback's help. Returns the time from
   // which that write binds.
   std::function<int64_t(int node)> sloppy_binds_us;
+  // When all replicas will have the notes of a write that is acknowledged now.
+  std::function<int64_t()> notes_taken_us;
 
   std::optional<std::string> Violation() const;
   const Checker::Counts& counts() const { return counts_; }
@@ -36,7 +38,7 @@ class CacheClients : public WorldObserver {
   };
   using Operation = decltype(ClientOp::operation);
 
-  Operation MakeWrite(int node, const Key& key, Asked* asked, std::string* left);
+  Operation MakeWrite(int node, const Key& key, Asked* asked, CacheHistory::Write* write);
   std::string ShownBy(int node, const Asked& asked, const Answer& answer) const;
 
   void OnAnswer(int node, const Answer& answer) override;
@@ -47,7 +49,7 @@ class CacheClients : public WorldObserver {
 
   World* world_;
   Random random_;
-  bool all_expire_;
+  bool is_volatile_;
   std::map<uint64_t, Asked> asked_;
   std::map<std::string, CacheHistory> histories_;
   Checker::Counts counts_;

@@ -18,6 +18,10 @@ struct CacheHistory {
     int64_t acknowledged_us = kNever;
     int64_t binds_us = kNever;  // from then on no read may show the versions that it replaced
     std::string left = {};      // the key's value after it; empty: none, or not known
+    // Under a volatile policy, a value without an expiry counts without vouchers. Its replica drops
+    // it only with a key note.
+    bool stays = false;
+    int64_t noted_us = kNever;  // like binds_us, for the versions that stay
   };
   struct Read {
     int64_t began_us = 0;

@@ -1,6 +1,7 @@
 // Tests that a cache keeps values. The seeds check only that it shows no wrong ones.
 #include <gtest/gtest.h>
 
+#include "cluster/replica/key_notes.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/small_world.h"
 
@@ -91,6 +92,44 @@ TEST(CacheRing, RepairBringsBackAKeyThatMustStay) {
   cache.Run(5000);
   EXPECT_TRUE(cache.Holds(cache.home));
   EXPECT_FALSE(cache.world.MayHaveLost(cache.home));
+}
+
+// The home overwrites or deletes "k" while the second replica is away, and then evicts that.
+void ReplaceAndEvict(SmallCache* cache, bool deletes, size_t other_writes) {
+  cache->Set(0, "k", "old");
+  cache->Set(0, "{k}stays", "v");
+  cache->CutOff(cache->second, true);
+  if (deletes) {
+    cache->Ask(cache->home, {0, DeleteOperation{cache->key}});
+  } else {
+    ASSERT_TRUE(cache->Set(cache->home, "k", "new", 1'000'000));
+  }
+  cache->world.Evict(cache->home, cache->place);
+  for (size_t write = 0; write < other_writes; ++write) {
+    cache->Begin(cache->home, {0, DeleteOperation{{0, "{k}" + std::to_string(write)}}});
+    if (write % 100 == 0) cache->Run(5);
+  }
+  cache->Run(1000);
+  cache->CutOff(cache->second, false);
+  cache->Run(20'000);
+}
+
+TEST(CacheRing, AValueWithoutExpiryStaysGoneWhenItsSuccessorIsEvicted) {
+  for (const bool deletes : {false, true}) {
+    SmallCache cache(Evicts::kExpiring);
+    ReplaceAndEvict(&cache, deletes, 0);
+    EXPECT_FALSE(cache.Holds(cache.home));
+    EXPECT_FALSE(cache.Holds(cache.second));
+    EXPECT_EQ(cache.Get(cache.second, "{k}stays"), "v");
+  }
+}
+
+TEST(CacheRing, AReplicaWhoseKeyNotesWereGivenUpEmptiesItselfAndIsRepaired) {
+  SmallCache cache(Evicts::kExpiring);
+  ReplaceAndEvict(&cache, false, KeyNotes::kMost + 100);
+  EXPECT_FALSE(cache.Holds(cache.second));
+  cache.world.Crash(cache.home, Loss::kAll);
+  EXPECT_EQ(cache.Get(cache.second, "{k}stays"), "v");
 }
 
 TEST(CacheRing, AReplicaThatIsCutOffShowsNoValueThatAFallbackHasReplaced) {

@@ -64,8 +64,9 @@ WorldOptions CacheRun::DrawWorld() {
 std::vector<Position> CacheRun::EvictableAt(int node) const {
   std::vector<Position> found;
   const auto visit = [&](const Position& position, std::string_view image) {
-    if (shape_.evicts == Evicts::kAll ||
-        KeyExpiryOf(*DecodeObject(ParseRecord(image)->object)) != 0) {
+    const auto record = ParseRecord(image);
+    if (shape_.evicts == Evicts::kAll || !record->has_value ||
+        KeyExpiryOf(*DecodeObject(record->object)) != 0) {
       found.push_back(position);
     }
     return true;
@@ -149,8 +150,12 @@ SimulationResult CacheRun::Play() {
   clients_.sloppy_binds_us = [this](int node) {
     if (!IsOrderly()) return CacheHistory::kNever;
     // With W = 1 a node that is cut off acknowledges alone. It cannot hand its notes over.
-    const bool is_alone = node == cut_off_ && shape_.settings.w == 1 && world_.now_us() < healed_us_;
+    const bool is_alone =
+        node == cut_off_ && shape_.settings.w == 1 && world_.now_us() < healed_us_;
     return is_alone ? healed_us_ + kNotesUs : world_.now_us();
+  };
+  clients_.notes_taken_us = [this] {
+    return IsOrderly() ? std::max(world_.now_us(), healed_us_) + kNotesUs : CacheHistory::kNever;
   };
   for (int node = 0; node < world_.founders(); ++node) world_.Start(node);
   world_.RunUntil(10 * kUs);

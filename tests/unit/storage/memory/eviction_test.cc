@@ -91,6 +91,19 @@ TEST_F(Eviction, TtlTakesTheSoonestExpiryAndNoKeyWithout) {
   EXPECT_TRUE(engine_.Full());
 }
 
+TEST_F(Eviction, AVolatilePolicyTakesTombstones) {
+  engine_.Configure({{Evicts::kExpiring, EvictionOrder::kLeastRecent}});
+  Object tombstone = ValueOfNode(1, 0);
+  tombstone.siblings[0].kind = Kind::kTombstone;
+  for (int key = 0; key < 100; ++key) {
+    engine_.Put(At(key), EncodeRecord(At(key), 0, std::to_string(key), tombstone, 0));
+  }
+  Put(100);
+  ShrinkTo(5);
+  EXPECT_FALSE(engine_.Full());
+  EXPECT_EQ(Held(100, 101), 1);
+}
+
 TEST_F(Eviction, RandomTreatsOneLargeSlotAsManySmallOnes) {
   engine_.Configure({{Evicts::kAll, EvictionOrder::kRandom}});
   for (int key = 0; key < 3000; ++key) Put(key / 3, 0, key % 3);

@@ -1,0 +1,83 @@
+// KeyNotes: under a volatile policy, the keys whose versions that had to stay were replaced. The
+// new version may be evicted. A replica that has missed it would then bring the old one back. The
+// note of a cell (cluster/replica/miss_notes.h) cannot prevent that: other keys of the cell must
+// stay. cluster/cache/cache_watch.h hands the notes over. Plain data of the Replica.
+#pragma once
+
+#include <absl/container/btree_map.h>
+#include <absl/container/flat_hash_map.h>
+
+#include <algorithm>
+#include <cstdint>
+
+#include "storage/position.h"
+
+namespace cartwheel {
+
+class KeyNotes {
+ public:
+  static constexpr size_t kMost = 16384;  // they take about 1.5 MB
+
+  struct Note {
+    Position position;
+    uint64_t time = 0;  // all earlier versions of the key are replaced
+    bool is_own = false;
+  };
+
+  // `number` is above all earlier ones. Past kMost, the oldest note is given up.
+  void Add(uint64_t number, Note note) {
+    if (const auto known = numbers_.find(note.position.low); known != numbers_.end()) {
+      const Note old = notes_.extract(known->second).mapped();
+      if (old.position == note.position) {
+        note = {note.position, std::max(note.time, old.time), note.is_own || old.is_own};
+      }
+    }
+    numbers_[note.position.low] = number;
+    notes_.emplace_hint(notes_.end(), number, note);
+    if (notes_.size() <= kMost) return;
+    if (const auto& [oldest_number, oldest] = *notes_.begin(); oldest.is_own) {
+      given_up_number_ = oldest_number;
+      given_up_time_ = std::max(given_up_time_, oldest.time);
+    }
+    DropOldest();
+  }
+  // All peers have taken the notes up to that number. Drops those from before that time.
+  void Forget(uint64_t taken, uint64_t time) {
+    while (!notes_.empty() && notes_.begin()->first <= taken &&
+           notes_.begin()->second.time < time) {
+      DropOldest();
+    }
+    if (notes_.empty()) numbers_.rehash(0);
+  }
+
+  bool Replaces(const Position& position, uint64_t time) const {
+    const auto known = numbers_.find(position.low);
+    if (known == numbers_.end()) return false;
+    const Note& note = notes_.at(known->second);
+    return note.position == position && time < note.time;
+  }
+  // Calls visit(note) for this node's own notes above that number.
+  template <typename Visit>
+  void ForEachAfter(uint64_t taken, const Visit& visit) const {
+    for (auto at = notes_.upper_bound(taken); at != notes_.end(); ++at) {
+      if (at->second.is_own) visit(at->second);
+    }
+  }
+  // If a note above that number was given up: a time that none of those is after. Otherwise 0.
+  uint64_t GivenUpAfter(uint64_t taken) const {
+    return given_up_number_ > taken ? given_up_time_ : 0;
+  }
+
+ private:
+  void DropOldest() {
+    numbers_.erase(notes_.begin()->second.position.low);
+    notes_.erase(notes_.begin());
+  }
+
+  absl::btree_map<uint64_t, Note> notes_;            // by number
+  absl::flat_hash_map<uint64_t, uint64_t> numbers_;  // by Position::low
+  uint64_t given_up_number_ = 0;
+  uint64_t given_up_time_ = 0;
+};
+
+}  // namespace cartwheel
