@@ -130,6 +130,24 @@ class Ring(unittest.TestCase):
             client.call("APPEND", "a", "c")
         self.assertEqual([client.call("OBJECT", "FREQ", "a") for client in clients], [9, 9])
 
+    def test_a_replica_that_no_client_reads_keeps_the_hot_keys(self):
+        cluster = self.enterContext(Cluster(2, **CACHE, n=2, r=1, w=2, replica_timeout=5000,
+                                            maxmemory_samples=30))
+        nodes = {node.port: node for node in cluster.nodes}
+        with cluster.nodes[0].connect() as client:
+            home, other = (nodes[row[2]] for row in client.call("DYN.PREFLIST", "{hot}"))
+        client = self.enterContext(home.connect())
+        client.call("SET", "{hot}string", "v")
+        client.call("HSET", "{hot}hash", "a", "v")
+        for key in range(1500):
+            client.call("SET", key, VALUE)
+            if key % 10 == 0:
+                client.call("GET", "{hot}string")
+                client.call("HGET", "{hot}hash", "a")
+        home.kill()
+        client = self.enterContext(other.connect())
+        self.assertEqual(client.call("EXISTS", "{hot}string", "{hot}hash"), 2)
+
 
 if __name__ == "__main__":
     unittest.main()

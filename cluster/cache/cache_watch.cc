@@ -11,6 +11,7 @@ namespace cartwheel {
 namespace {
 
 constexpr int64_t kKeyNoteMs = 60'000;
+constexpr uint64_t kLeastTurnover = 64;
 constexpr uint32_t kSweptRecords = 1000;
 constexpr int64_t kSweepPauseUs = 2000;
 
@@ -201,6 +202,14 @@ void CacheWatch::Sweep() {
   if (context_->replica.SweepStale(kSweptRecords, &sweep_from_)) return;
   sweep_from_ = Position();
   if (floors->misses() == swept_misses_) floors->ClearStale();
+}
+
+bool CacheWatch::TakeTurnover() {
+  const StorageEngine& engine = *context_->replica.engine();
+  const uint64_t applied = engine.sequences().applied;
+  if (applied < turnover_sequence_) return false;
+  turnover_sequence_ = applied + std::max(kLeastTurnover, engine.stats().records / 4);
+  return true;
 }
 
 void CacheWatch::Tick(const Turn& turn) {

@@ -32,6 +32,9 @@ class CacheWatch {
   void Finish(const Turn& turn) {
     if (!context_->sloppy_answers.empty() || !held_.empty()) held_.Finish(turn);
   }
+  // Returns true each time that writes and evictions have changed a good part of this node's keys.
+  // Reads must then tell the other replicas again which keys are hot.
+  bool TakeTurnover();
   void Tick(const Turn& turn);
   int64_t NextDeadline() const;  // in mono_us
 
@@ -66,7 +69,8 @@ class CacheWatch {
   uint64_t emptied_time_ = 0;  // this node has dropped all that it held before
   int64_t sweep_us_ = 0;
   Position sweep_from_;
-  uint64_t swept_misses_ = 0;  // Floors::misses when the sweep began
+  uint64_t swept_misses_ = 0;       // Floors::misses when the sweep began
+  uint64_t turnover_sequence_ = 0;  // of the engine
   bool warned_ = false;
 };
 

@@ -126,6 +126,7 @@ void Node::Parts::Finish(const Turn& turn) {
   if (Serves()) coordinator.FinishWaits(turn);
   if (context.replica.is_cache()) {
     cache.Finish(turn);
+    if (cache.TakeTurnover()) coordinator.ForgetCompared();
     context.replica.MakeRoom(&turn.effects->evicted);
   }
   if (context.replica.notes_changes()) PassOnChanges(turn);

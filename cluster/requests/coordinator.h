@@ -260,6 +260,7 @@ class Coordinator {
   bool SeeksVouchers(const Turn& turn, Operation* op);
   void CheckRead(const Turn& turn, Operation* op);
   void FinishRead(const Turn& turn, Operation* op);
+  void ShareUses(const Turn& turn, const Operation& op);
   void AnswerRead(const Turn& turn, Operation* op);
   void RepairReplied(const Turn& turn, Operation* op);
   void CompareUnasked(const Turn& turn, const KeyRef& key, uint64_t hash, NodeId holder,

@@ -336,13 +336,28 @@ void Coordinator::FinishRead(const Turn& turn, Operation* op) {
   }
   switch (op->what) {
     case What::kDelete: DeleteAfterRead(turn, op); break;
-    case What::kRound: RunRound(turn, op); break;
+    case What::kRound:
+      if (op->cache) ShareUses(turn, *op);
+      RunRound(turn, op);
+      break;
     case What::kRead:
       RepairReplied(turn, op);
       AnswerRead(turn, op);
       break;
     case What::kProgram:
     case What::kPut: CHECK(false);
+  }
+}
+
+// The unasked replicas of a cache must learn that programs read these keys, or they evict them.
+void Coordinator::ShareUses(const Turn& turn, const Operation& op) {
+  Round& round = *op.round;
+  if (op.hint_for != 0 || !round.AllHave(kReadonly) || round.AllHave(kPeeks)) return;
+  for (const Workspace::Entry& entry : round.workspace.entries()) {
+    const uint64_t hash = round.have[entry.number];
+    if (hash == 0 || HasFailed(op, context_->self())) continue;
+    const KeyRef key{round.places[entry.number], entry.key.db, entry.key.bytes};
+    CompareUnasked(turn, key, hash, context_->self(), &op);
   }
 }
 
