@@ -264,7 +264,14 @@ Collection& Execution::Open(const KeyName& key, ElementKind kind) {
 
 bool Execution::HasRoomFor(size_t bytes) {
   if (bytes > settings().max_key_bytes) Refuse(kKeyTooLarge);
-  return bytes <= settings().max_key_bytes;
+  if (bytes > settings().max_write_bytes) Refuse(kPastMemoryShare);
+  return bytes <= std::min(settings().max_key_bytes, settings().max_write_bytes);
+}
+
+bool Execution::WritesTooMuch() {
+  if (written_bytes_ - looked_bytes_ < settings().max_write_bytes / 8) return false;
+  looked_bytes_ = written_bytes_;
+  return workspace_->WrittenBytes() > settings().max_write_bytes;
 }
 
 Collection& Execution::Renew(const KeyName& key, ElementKind kind, size_t bytes) {
@@ -366,6 +373,10 @@ bool Execution::AffordsCopy(size_t bytes) { return bytes < 16 * Bytes::kLarge ||
 std::optional<std::string> Execution::Overlay(std::string_view value, size_t offset,
                                               std::string_view part) {
   const size_t end = offset + part.size();
+  if (end > std::max<size_t>(value.size(), settings().max_write_bytes)) {
+    Refuse(kPastMemoryShare);
+    return std::nullopt;
+  }
   if (!AffordsCopy(std::max(value.size(), end))) return std::nullopt;
   std::string copy;
   copy.reserve(std::max(value.size(), end));

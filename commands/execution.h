@@ -49,6 +49,7 @@ class ScriptEngine;
 struct ProgramSettings {
   uint64_t max_value_bytes = 512ULL << 20;  // proto-max-bulk-len
   uint64_t max_key_bytes = 1ULL << 30;      // object-max-bytes
+  uint64_t max_write_bytes = UINT64_MAX;    // of a key or a program, under maxmemory
   uint64_t hll_sparse_max_bytes = 3000;
   uint32_t siblings_max = 100;
   uint32_t databases = 16;
@@ -69,6 +70,9 @@ struct ProgramSettings {
   uint64_t slice_work = 1'000'000;
   ScriptEngine* scripts = nullptr;  // of the node; without one there are no scripts
 };
+
+inline constexpr std::string_view kPastMemoryShare =
+    "OOM the command, key or transaction is too large for this 'maxmemory'";
 
 // The error for a write without room. These are Redis's texts, because clients recognize them.
 constexpr std::string_view NoRoomError(bool in_memory) {
@@ -266,6 +270,8 @@ class Execution {
   void TakeBack(const Mark& mark);
 
   // The bytes of all values that this run has written, including those that are gone again.
+  // Whether the running program has left more than max_write_bytes. It looks only now and then.
+  bool WritesTooMuch();
   size_t written_bytes() const { return written_bytes_; }
   // Past this bound keys read as if they had no value, and RunCall takes the program back.
   void set_most_read_bytes(size_t bytes) { most_read_bytes_ = bytes; }
@@ -321,6 +327,7 @@ class Execution {
   absl::InlinedVector<Opened, 1> opened_;
   std::vector<std::unique_ptr<Nothing>> nothing_;
   size_t written_bytes_ = 0;
+  size_t looked_bytes_ = 0;  // written_bytes_ when WritesTooMuch last looked
   size_t read_bytes_ = 0;
   size_t most_read_bytes_ = SIZE_MAX;
 };

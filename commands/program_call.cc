@@ -204,9 +204,10 @@ bool DecodeCall(std::string_view bytes, ProgramCall* call) {
 
 uint64_t ReachOf(const ProgramCall& call, const ProgramSettings& settings) {
   if (call.is_batch) return 0;
+  const uint64_t bound = std::min(settings.max_value_bytes, settings.max_write_bytes);
   uint64_t most = 0;
   for (const ProgramCall::Command& command : call.commands) {
-    most = std::max(most, ReachOf(command.row->name, command.words, settings.max_value_bytes));
+    most = std::max(most, ReachOf(command.row->name, command.words, bound));
   }
   return most;
 }
@@ -265,7 +266,8 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
                                    .has_waited = call.has_waited,
                                    .source = &call.source};
   const bool takes_nothing = workspace->room() == Workspace::Room::kNone;
-  workspace->Begin(takes_nothing || MayFail(call));
+  const bool may_fail = MayFail(call);
+  workspace->Begin(takes_nothing || may_fail);
   if (call.is_batch) *workspace->meter() = {};
   const bool changed = std::any_of(
       call.watched.begin(), call.watched.end(),
@@ -273,6 +275,7 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
   size_t written_bytes = 0;
   size_t replaced_bytes = 0;
   size_t read_bytes = 0;
+  uint64_t next_look_bytes = settings.max_write_bytes;
   std::string_view refusal;
   for (const ProgramCall::Command& command : call.commands) {
     if (changed || !refusal.empty() || workspace->meter()->stopped()) break;
@@ -283,6 +286,10 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
     if (x.reads_too_much()) refusal = kReadsTooMuch;
     read_bytes += x.read_bytes();
     written_bytes += x.written_bytes();
+    if (may_fail && written_bytes + replaced_bytes > next_look_bytes) {
+      next_look_bytes = written_bytes + replaced_bytes + settings.max_write_bytes / 8;
+      if (workspace->WrittenBytes() > settings.max_write_bytes) refusal = kPastMemoryShare;
+    }
     if (written_bytes > kMostWrittenBytes) {
       // Many of these bytes may have been replaced again.
       replaced_bytes += std::exchange(written_bytes, 0);

@@ -55,6 +55,7 @@ class RequestParser {
 
   void set_authenticated(bool authenticated) { limits_.authenticated = authenticated; }
   void set_max_bulk_bytes(uint64_t bytes) { limits_.max_bulk_bytes = bytes; }
+  void set_max_command_bytes(uint64_t bytes) { limits_.max_command_bytes = bytes; }
   // Gives the buffer back if nothing is pending: for connections that fall idle.
   void Release() { input_.Release(); }
   // The unconsumed input, and the allocated memory.

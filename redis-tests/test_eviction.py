@@ -10,6 +10,7 @@ from cluster import BINARY, Cluster, encoded, free_ports, wait_until
 
 VALUE = b"v" * 20_000
 BOUND = 12 << 20
+TOO_LARGE = "OOM the command, key or transaction is too large"
 CACHE = {"engine": "memory", "maxmemory": BOUND, "maxmemory-policy": "allkeys-lru"}
 
 
@@ -89,13 +90,31 @@ class OneNode(unittest.TestCase):
                 other.send_bytes(large[:-10])
             wait_until(lambda: info(self.client, "evicted_clients") == 1, "the client is closed")
 
+    def test_a_write_that_could_empty_the_cache_is_refused_and_costs_no_key(self):
+        client, part = self.client, b"v" * (BOUND // 40)
+        client.call("SET", "a", "b")
+        loop = "for i = 1, 400 do redis.call('set', '{k}' .. i, ARGV[1]) end"
+        for words in [("SET", "large", part * 20), ("SETRANGE", "large", BOUND // 2, "v"),
+                      ("SETBIT", "large", 4_000_000_000, 1), ("EVAL", loop, 1, "{k}", part),
+                      ("MSET", *(word for key in range(20) for word in (key, part)))]:
+            self.assertIn(TOO_LARGE, str(client.ask(*words)), words[0])
+        client.call("MULTI")
+        replies = [client.ask("SET", "{k}%d" % key, part) for key in range(40)]
+        self.assertIn(TOO_LARGE, str(replies[-1]))
+        self.assertIn("EXECABORT", str(client.ask("EXEC")))
+        for command in ("APPEND", "RPUSH"):
+            replies = [client.ask(command, "grows", part) for _ in range(40)]
+            self.assertIn(TOO_LARGE, str(replies[-1]))
+            self.assertEqual(client.call("DEL", "grows"), 1)
+        self.assertEqual(client.call("KEYS", "*"), [b"a"])
+        self.assertEqual(info(client, "evicted_keys"), 0)
+
     def test_bad_input_gets_an_error_and_costs_no_key(self):
         self.client.call("SET", "a", "b")
         for words, error in [(("CONFIG", "SET", "maxmemory", "100kb"), "an empty node needs"),
                              (("CONFIG", "SET", "maxmemory", "101%"), "less or equal to 100"),
                              (("CONFIG", "SET", "maxmemory-policy", "lru"), "one of the following"),
-                             (("SET", "large", b"v" * 3 * BOUND), "larger than 'maxmemory'"),
-                             (("SETRANGE", "large", BOUND, "v"), "exceeds maximum allowed size")]:
+                             (("SET", "large", b"v" * 3 * BOUND), TOO_LARGE)]:
             self.assertIn(error, str(self.client.ask(*words)))
         self.assertEqual(self.client.call("GET", "a"), b"b")
 

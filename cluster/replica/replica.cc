@@ -271,6 +271,8 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
     large = RecordDraft(hash, key.db, key.bytes, object, mark);
   } else {
     image_.clear();
+    // A string that doubles would take up to three times the size of a large collection.
+    if (object.elements) image_.reserve(ByteSize(object) * 65 / 64 + key.bytes.size());
     AppendRecord(hash, key.db, key.bytes, object, mark, &image_, encoded);
     if (image_.size() > kKeptImageBytes) large = RecordDraft(std::exchange(image_, {}));
   }

@@ -54,7 +54,6 @@ void Dump(Execution& x) {
 std::string_view ErrorOf(const Status& status) {
   switch (status.code) {
     case ErrorCode::kCorrupt: return "ERR DUMP payload version or checksum are wrong";
-    case ErrorCode::kTooMany: return kKeyTooLarge;
     default: return "ERR Bad data format";
   }
 }
@@ -100,7 +99,9 @@ void Restore(Execution& x) {
   const auto expires_at_ms = RestoreTime(x.word(2), options->absolute_ttl, x.now_ms());
   if (!expires_at_ms) return x.Error(expires_at_ms.error().message);
   if (!x.Affords(x.word(3).size() * kDumpedByteWork)) return;
-  auto value = DumpedValue::Read(x.word(3), x.settings().max_key_bytes, x.meter());
+  const uint64_t most = std::min(x.settings().max_key_bytes, x.settings().max_write_bytes);
+  auto value = DumpedValue::Read(x.word(3), most, x.meter());
+  if (!value && value.error().code == ErrorCode::kTooMany && !x.HasRoomFor(most + 1)) return;
   if (!value) return x.Error(ErrorOf(value.error()));
   if (value->text().size() > x.settings().max_value_bytes) return x.Error(kValueTooLong);
   if (!x.Affords(value->elements() * kWriteElementWork)) return;

@@ -197,6 +197,7 @@ void ScriptEngine::Spend(uint64_t work) {
   if (x == nullptr || running_->stopped) return;
   x->meter()->Spend(work);
   if (!x->Affords(0)) Stop("ERR the script was stopped");
+  if (x->WritesTooMuch()) Stop(kPastMemoryShare);
   if (x->reads_too_much() || x->written_bytes() > kMostRunBytes) {
     Stop("ERR the script has written or read too much");
   }

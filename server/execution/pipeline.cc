@@ -21,6 +21,8 @@
 namespace cartwheel {
 namespace {
 
+constexpr size_t kKeptInputBytes = 2 * InputBuffer::kMaxReadBytes;
+
 ParserLimits LimitsOf(const Options& options) {
   ParserLimits limits;
   limits.max_bulk_bytes = options.proto_max_bulk_bytes;
@@ -91,7 +93,10 @@ bool Pipeline::Full() const {
 void Pipeline::Process() {
   CHECK(!processing_);
   processing_ = true;
-  parser_.set_max_bulk_bytes(server_->options.MostValueBytes());
+  const Options& options = server_->options;
+  parser_.set_max_bulk_bytes(options.proto_max_bulk_bytes);
+  parser_.set_max_command_bytes(
+      std::min(ParserLimits().max_command_bytes, options.MostWriteBytes()));
   parser_.set_authenticated(!server_->NeedsAuth(session_));
   stamp_us_ = MonotonicUs();
   stalled_ = true;
@@ -105,6 +110,10 @@ void Pipeline::Process() {
     if (replayed) replay_.pop_front();
     if (!exec_line_.empty()) ShowExec();
     --granted_;
+  }
+  // Under maxmemory, a buffer that waits for the next large command takes the room of keys.
+  if (options.maxmemory.bytes != 0 && !blocked_ && parser_.allocated_bytes() > kKeptInputBytes) {
+    parser_.Release();
   }
   session_.input_bytes = parser_.pending_bytes();
   session_.input_allocated_bytes = parser_.allocated_bytes();
@@ -134,8 +143,9 @@ bool Pipeline::NextCommand() {
         waits_since_us_ = 0;
         return false;
       case RequestParser::Outcome::kTooLarge:
-        ReplyError(server_->options.MostValueBytes() == server_->options.maxmemory.bytes
-                       ? "OOM the command is larger than 'maxmemory'"
+        session_.transaction.aborted = true;
+        ReplyError(server_->options.MostWriteBytes() <= server_->options.proto_max_bulk_bytes
+                       ? std::string(kPastMemoryShare)
                        : "ERR " + parser_.error());
         break;
       case RequestParser::Outcome::kError:
@@ -289,6 +299,11 @@ void Pipeline::Queue(const Command& command) {
   for (const std::string_view word : words_) transaction.bytes += word.size();
   if (transaction.bytes > Transaction::kMaxBytes) {
     return Reject(command, "ERR the queued commands of this transaction are too large");
+  }
+  // EXEC holds twice as many copies as a single command does.
+  if (transaction.bytes > server_->options.MostWriteBytes() / 2) {
+    transaction.queue = {};
+    return Reject(command, kPastMemoryShare);
   }
   transaction.queue.push_back({&command, {words_.begin(), words_.end()}});
   Call* const call = Begin(nullptr);

@@ -47,6 +47,9 @@ struct MemoryShare {
   uint64_t percent = 0;  // 0: it was given in bytes
 };
 
+// About what an empty node with the memory engine needs.
+inline constexpr uint64_t kEmptyNodeBytes = 4'000'000;
+
 struct Options {
   uint16_t port = 6379;
   std::vector<std::string> bind = {"127.0.0.1"};
@@ -126,8 +129,9 @@ struct Options {
 
   bool Given(std::string_view name) const;
   ProgramSettings ForPrograms() const {
-    return {.max_value_bytes = MostValueBytes(),
+    return {.max_value_bytes = proto_max_bulk_bytes,
             .max_key_bytes = object_max_bytes,
+            .max_write_bytes = MostWriteBytes(),
             .hll_sparse_max_bytes = hll_sparse_max_bytes,
             .siblings_max = siblings_max,
             .databases = databases,
@@ -141,9 +145,12 @@ struct Options {
             .in_memory = engine == EngineKind::kMemory,
             .counts_uses = maxmemory_policy.order == EvictionOrder::kLeastFrequent};
   }
-  uint64_t MostValueBytes() const {
-    return maxmemory.bytes == 0 ? proto_max_bulk_bytes
-                                : std::min(proto_max_bulk_bytes, maxmemory.bytes);
+  // The bound for one command, key or transaction. A write holds a few copies for a moment, and
+  // evicting small keys frees no pages for them. So they must fit beside a full cache.
+  uint64_t MostWriteBytes() const {
+    if (maxmemory.bytes == 0) return UINT64_MAX;
+    const uint64_t room = maxmemory.bytes - std::min(maxmemory.bytes, kEmptyNodeBytes);
+    return std::clamp<uint64_t>(room / 4, 1 << 20, maxmemory.bytes / 20 + (8 << 20));
   }
   // The bound for all clients' buffers together, or 0 for none.
   uint64_t MostClientBytes() const {
