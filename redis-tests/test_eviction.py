@@ -90,6 +90,20 @@ class OneNode(unittest.TestCase):
                 other.send_bytes(large[:-10])
             wait_until(lambda: info(self.client, "evicted_clients") == 1, "the client is closed")
 
+    def test_each_lazyfree_option_has_the_pages_of_its_large_values_given_back(self):
+        client, large = self.client, b"v" * (3 << 19)
+        ends = {"server-del": lambda: client.call("SET", "k", "small"),
+                "user-del": lambda: client.call("DEL", "k"),
+                "expire": lambda: None,
+                "user-flush": lambda: client.call("FLUSHALL"),
+                "eviction": lambda: self.configure("maxmemory", "4mb")}
+        for done, (reason, end) in enumerate(ends.items()):
+            self.configure("lazyfree-lazy-" + reason, "yes")
+            client.call("SET", "k", large, "PX", 1 if reason == "expire" else 1_000_000)
+            end()
+            wait_until(lambda d=done: info(client, "lazyfreed_objects") == d + 1, reason)
+            self.configure("lazyfree-lazy-" + reason, "no")
+
     def test_a_write_that_could_empty_the_cache_is_refused_and_costs_no_key(self):
         client, part = self.client, b"v" * (BOUND // 40)
         client.call("SET", "a", "b")

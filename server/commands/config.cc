@@ -31,12 +31,6 @@ ConfigValues Facts(const Options& options) {
           {"appendonly", durable ? "yes" : "no"},
           {"cluster-enabled", "yes"},
           {"daemonize", "no"},
-          // A key is one block of memory, so no other thread needs to free it.
-          {"lazyfree-lazy-eviction", "no"},
-          {"lazyfree-lazy-expire", "no"},
-          {"lazyfree-lazy-server-del", "no"},
-          {"lazyfree-lazy-user-del", "no"},
-          {"lazyfree-lazy-user-flush", "no"},
           {"save", ""}};
 }
 

@@ -39,6 +39,7 @@ Result<void> MemoryBound::Configure(const Options& options) {
   wasted_bytes_ = 0;
   engine_->Configure({options.maxmemory_policy, options.maxmemory_samples, options.lfu_log_factor,
                       options.lfu_decay_minutes});
+  engine_->set_lazy_free(options.lazy_free);
   const uint64_t held = evicts_ == Evicts::kNothing ? 0 : engine_->stats().memory_bytes;
   engine_->set_max_bytes(max_bytes == 0 ? 0 : std::max(Room(), held));
   return {};

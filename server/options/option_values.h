@@ -54,12 +54,16 @@ std::string ReadBytes(Options* options, Words words) {
   return {};
 }
 
-template <auto kMember>
-std::string ReadYesNo(Options* options, Words words) {
+inline std::string ReadSwitch(Words words, bool* on) {
   if (words.size() != 1) return std::string(kWrongCount);
   if (words[0] != "yes" && words[0] != "no") return std::string(kNoYesNo);
-  options->*kMember = words[0] == "yes";
+  *on = words[0] == "yes";
   return {};
+}
+
+template <auto kMember>
+std::string ReadYesNo(Options* options, Words words) {
+  return ReadSwitch(words, &(options->*kMember));
 }
 
 template <auto kMember>
@@ -90,6 +94,16 @@ std::string ReadName(Options* options, Words words) {
 template <auto kMember>
 std::string PrintText(const Options& options) {
   return options.*kMember;
+}
+
+// lazyfree-lazy-*
+template <auto kMember>
+std::string ReadLazy(Options* options, Words words) {
+  return ReadSwitch(words, &(options->lazy_free.*kMember));
+}
+template <auto kMember>
+std::string PrintLazy(const Options& options) {
+  return options.lazy_free.*kMember ? "yes" : "no";
 }
 
 template <auto kMember>

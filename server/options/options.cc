@@ -53,6 +53,21 @@ constexpr OptionRow kTable[] = {
      ReadInteger<&Options::maxmemory_samples, 1, 64>, PrintInteger<&Options::maxmemory_samples>},
     {"maxmemory-clients", "0", "bound of all clients' buffers (100mb, or 5% of maxmemory); 0: none",
      true, ReadMaxMemoryClients, PrintShare<&Options::maxmemory_clients>},
+    {"lazyfree-lazy-eviction", "no",
+     "yes: another thread gives back the pages of large evicted values", true,
+     ReadLazy<&LazyFree::eviction>, PrintLazy<&LazyFree::eviction>},
+    {"lazyfree-lazy-expire", "no",
+     "yes: another thread gives back the pages of large expired values", true,
+     ReadLazy<&LazyFree::expire>, PrintLazy<&LazyFree::expire>},
+    {"lazyfree-lazy-server-del", "no",
+     "yes: another thread gives back the pages of large overwritten values", true,
+     ReadLazy<&LazyFree::server_del>, PrintLazy<&LazyFree::server_del>},
+    {"lazyfree-lazy-user-del", "no",
+     "yes: another thread gives back the pages of large deleted values", true,
+     ReadLazy<&LazyFree::user_del>, PrintLazy<&LazyFree::user_del>},
+    {"lazyfree-lazy-user-flush", "no",
+     "yes: another thread gives back the pages of large flushed values", true,
+     ReadLazy<&LazyFree::user_flush>, PrintLazy<&LazyFree::user_flush>},
     {"lfu-log-factor", "10", "the higher, the more uses it takes to raise a key's frequency", true,
      ReadInteger<&Options::lfu_log_factor, 0, INT32_MAX>, PrintInteger<&Options::lfu_log_factor>},
     {"lfu-decay-time", "1", "minutes in which a key's frequency falls by one; 0: never", true,
@@ -383,6 +398,10 @@ Result<void> CheckOptions(const Options& options) {
   if (options.maxmemory_policy.evicts != Evicts::kNothing && options.engine == EngineKind::kLmdb) {
     return wrong("maxmemory-policy", PrintMaxMemoryPolicy(options),
                  "only the memory engine evicts, and this node's is lmdb");
+  }
+  if (options.lazy_free != LazyFree() && options.engine == EngineKind::kLmdb) {
+    return wrong("lazyfree-lazy-*", "yes",
+                 "it concerns the memory engine, and this node's is lmdb");
   }
   if (options.bus_port == 0 && options.port > 65535 - 10000) {
     return wrong("bus-port", "", "port + 10000 is past 65535, so it must be given");

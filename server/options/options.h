@@ -65,6 +65,7 @@ struct Options {
   uint32_t lfu_log_factor = 10;
   uint32_t lfu_decay_minutes = 1;
   MemoryShare maxmemory_clients;
+  LazyFree lazy_free;
   FsyncPolicy fsync = FsyncPolicy::kEverySecond;
   std::vector<Address> seeds;
   bool bootstrap = false;

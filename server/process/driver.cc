@@ -105,6 +105,7 @@ void Driver::EndTurn() {
     CarryOut();
     if (!has_room.has_value()) has_room = HoldMemory();
   } while (HasWork());
+  if (memory_engine_ != nullptr) lazy_purge_.Add(memory_engine_->TakeLazilyFreed());
   ArmTimer();
   if (clients_->AnySpent() || !*has_room) {
     uv_idle_start(&no_sleep_, [](uv_idle_t*) {});

@@ -22,6 +22,7 @@
 #include "server/connections/conversations.h"
 #include "server/connections/listener.h"
 #include "server/execution/batcher.h"
+#include "server/memory/lazy_purge.h"
 #include "server/memory/memory_bound.h"
 #include "server/memory/warm_up.h"
 #include "server/options/options.h"
@@ -120,6 +121,7 @@ class Driver {
   std::unique_ptr<StorageEngine> engine_;
   MemoryEngine* memory_engine_ = nullptr;    // engine_, if it is a memory engine
   std::optional<MemoryBound> memory_bound_;  // of that engine
+  LazyPurge lazy_purge_{&loop_, &server_.lazyfree_pending, &server_.counters.lazyfreed_objects};
   std::string may_have_lost_;  // why acknowledged writes may be missing, empty: none are
   std::unique_ptr<Node> node_;
   std::unique_ptr<Bus> bus_;

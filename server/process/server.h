@@ -46,6 +46,7 @@ struct ServerCounters {
   uint64_t expired_keys = 0;  // keys of which this node held a copy
   uint64_t evicted_keys = 0;  // likewise
   uint64_t evicted_clients = 0;
+  uint64_t lazyfreed_objects = 0;
   uint64_t output_limit_closes = 0;
   uint64_t wrong_passwords = 0;
   uint64_t passwords_not_read = 0;  // their addresses had sent too many wrong ones
@@ -100,8 +101,9 @@ struct Server {
   Batcher* batcher = nullptr;       // if null, programs are not batched
   Now now;                          // of this loop turn
   Now started;
-  uint64_t startup_bytes = 0;  // allocated before the first client came
-  std::string run_id;          // 40 hex digits, new at every start
+  uint64_t startup_bytes = 0;     // allocated before the first client came
+  uint64_t lazyfree_pending = 0;  // server/memory/lazy_purge.h
+  std::string run_id;             // 40 hex digits, new at every start
   ServerCounters counters;
   CommandStats stats;
   Rates rates;

@@ -135,7 +135,9 @@ void MemorySection(const Server& server, std::string* out) {
   Field(out, "number_of_cached_scripts", server.stored_scripts.CountSince(flushed));
   Field(out, "number_of_functions", server.functions.function_count());
   Field(out, "number_of_libraries", server.functions.library_count());
-  Resting(out, {"active_defrag_running", "lazyfree_pending_objects", "lazyfreed_objects"});
+  Resting(out, {"active_defrag_running"});
+  Field(out, "lazyfree_pending_objects", server.lazyfree_pending);
+  Field(out, "lazyfreed_objects", server.counters.lazyfreed_objects);
 }
 
 void PersistenceSection(const Server& server, std::string* out) {

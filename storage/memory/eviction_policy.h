@@ -18,6 +18,17 @@ struct EvictionPolicy {
   bool operator==(const EvictionPolicy&) const = default;
 };
 
+// lazyfree-lazy-*: why a large record has gone, if another thread is to give its pages back.
+struct LazyFree {
+  bool eviction = false;
+  bool expire = false;
+  bool server_del = false;  // a new value has replaced it
+  bool user_del = false;
+  bool user_flush = false;
+
+  bool operator==(const LazyFree&) const = default;
+};
+
 struct EvictionSettings {
   EvictionPolicy policy = {};
   uint32_t samples = 5;

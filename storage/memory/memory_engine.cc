@@ -44,11 +44,21 @@ Result<void> MemoryEngine::Flush() {
   return {};
 }
 
+// An expired value keeps its hash. A drop that is no eviction belongs to a flush, as a rule.
+bool MemoryEngine::IsLazy(const Position& position, const RecordHead& old,
+                          const RecordHead& next) const {
+  if (next.version_hash == 0) return victim_ == position ? lazy_.eviction : lazy_.user_flush;
+  if (next.has_value) return lazy_.server_del;
+  return next.version_hash == old.version_hash ? lazy_.expire : lazy_.user_del;
+}
+
 void MemoryEngine::Retire(const Position& position, const HeldRecord& record,
                           const RecordHead& next) {
   std::string buffer;
   const std::string_view known = std::exchange(memo_->image, {});
-  leaves_.Replace(position, HeadOf(known.empty() ? packer_.ImageOf(record, &buffer) : known), next);
+  const RecordHead old = HeadOf(known.empty() ? packer_.ImageOf(record, &buffer) : known);
+  leaves_.Replace(position, old, next);
+  if (record.bytes().size() >= Bytes::kLarge && IsLazy(position, old, next)) ++lazily_freed_;
   // The image has ended with its record, so its buffer is free.
   if (!known.empty()) --unpacked_used_;
   image_bytes_ -= record.held();
@@ -123,8 +133,8 @@ std::optional<Position> MemoryEngine::NextVictim() {
   if (!IsOver() || !CanEvict()) return std::nullopt;
   // Evict an oversized record first: evicting all other keys would not make room for it.
   const HeldRecord* oversized = oversized_ ? Find(*oversized_) : nullptr;
-  if (oversized != nullptr && evictor_.MayEvict(*oversized)) return oversized_;
-  return evictor_.Choose();
+  victim_ = oversized != nullptr && evictor_.MayEvict(*oversized) ? *oversized_ : evictor_.Choose();
+  return victim_;
 }
 
 uint64_t MemoryEngine::memory_bytes() const {

@@ -65,6 +65,9 @@ class MemoryEngine final : public StorageEngine {
 
   bool CanEvict() const { return evictor_.HasCandidates(); }
   void Configure(const EvictionSettings& settings) { evictor_.Configure(settings); }
+  void set_lazy_free(const LazyFree& lazy) { lazy_ = lazy; }
+  // How many large records have gone for a lazy reason since the last call.
+  uint64_t TakeLazilyFreed() { return std::exchange(lazily_freed_, 0); }
   // Uses are noted with this time.
   void set_time(int64_t mono_us) { evictor_.set_time(mono_us); }
   void set_max_bytes(uint64_t bytes) { options_.max_bytes = bytes; }
@@ -79,6 +82,7 @@ class MemoryEngine final : public StorageEngine {
   uint64_t Store(const Position& position, const RecordHead& head, HeldRecord&& record);
   // The record goes, and one with this head takes its place.
   void Retire(const Position& position, const HeldRecord& record, const RecordHead& next);
+  bool IsLazy(const Position& position, const RecordHead& old, const RecordHead& next) const;
   bool IsOver() const { return options_.max_bytes != 0 && memory_bytes() >= options_.max_bytes; }
   uint64_t memory_bytes() const;
 
@@ -90,6 +94,9 @@ class MemoryEngine final : public StorageEngine {
   std::optional<Position> oversized_;  // a record that alone is past the bound
   std::deque<std::string> unpacked_;   // images that Get returned in this turn, and spare buffers
   size_t unpacked_used_ = 0;
+  std::optional<Position> victim_;  // the last one that NextVictim named
+  LazyFree lazy_;
+  uint64_t lazily_freed_ = 0;
   uint64_t applied_ = 0;
   uint64_t image_bytes_ = 0;
   uint64_t hints_ = 0;  // how many records are hints
