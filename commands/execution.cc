@@ -194,6 +194,14 @@ size_t Execution::StoredBytes(const KeyName& key) {
   return bytes;
 }
 
+size_t Execution::EncodedBytes(const KeyName& key) {
+  const Workspace::Entry* entry = Find(key);
+  if (entry == nullptr || entry->changed || entry->object.elements) return StoredBytes(key);
+  Rope encoded;
+  EncodeObject(entry->object, &encoded);
+  return encoded.size();
+}
+
 KeyUse Execution::UseOf(const KeyName& key) {
   const Workspace::Entry* entry = Find(key);
   return entry == nullptr ? KeyUse() : entry->use;

@@ -204,6 +204,8 @@ class Execution {
   void Remove(const KeyName& key);
   // The bytes of the stored object, with all its versions.
   size_t StoredBytes(const KeyName& key);
+  // The same, but exact for a stored string.
+  size_t EncodedBytes(const KeyName& key);
   KeyUse UseOf(const KeyName& key);
   // Notes a keyspace event. The events for a new key, and for a key that goes with its last
   // element, need no call.

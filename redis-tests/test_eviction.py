@@ -2,6 +2,7 @@
 """Tests the memory engine as a cache: the bound, the figures that users watch, and bad input."""
 
 import contextlib
+import os
 import subprocess
 import tempfile
 import unittest
@@ -51,6 +52,15 @@ class OneNode(unittest.TestCase):
             self.client.call(*line.split())
         self.assertEqual([int(info(self.client, "keyspace_" + kind)) for kind in ("hits", "misses")],
                          [3, 3])
+
+    def test_the_figures_have_the_shapes_of_redis(self):
+        self.configure("maxmemory", "10%", "maxmemory-samples", 1000)
+        self.assertEqual(int(self.client.call("CONFIG", "GET", "maxmemory")[1]),
+                         info(self.client, "maxmemory"))
+        self.client.call("SET", "a", "b")
+        self.assertLess(self.client.call("MEMORY", "USAGE", "a"), 100)
+        for field in (b"aof.buffer", b"lua.caches", b"fragmentation.bytes"):
+            self.assertIn(field, self.client.call("MEMORY", "STATS"))
 
     def test_a_lower_bound_is_reached_without_writes(self):
         self.configure("maxmemory", "50%")
@@ -136,12 +146,13 @@ class OneNode(unittest.TestCase):
 class Start(unittest.TestCase):
 
     def test_options_that_cannot_work_are_refused(self):
-        for options, error in [("--engine memory --maxmemory 100kb", "an empty node needs"),
+        for options, error in [("--engine memory --maxmemory 1mb", "an empty node needs"),
                                ("--maxmemory-policy allkeys-lru", "only the memory engine")]:
             ports = "--port %d --bus-port %d " % tuple(free_ports(2))
             with tempfile.TemporaryDirectory() as directory:
-                done = subprocess.run([BINARY, "--dir", directory, *(ports + options).split()],
+                done = subprocess.run([BINARY, *(ports + options).split()], cwd=directory,
                                       capture_output=True, text=True, timeout=60, check=False)
+                self.assertEqual(os.listdir(directory), [])
             self.assertEqual(done.returncode, 1)
             self.assertIn(error, done.stderr)
 

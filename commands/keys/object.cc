@@ -135,7 +135,7 @@ void MemoryUsage(Execution& x) {
   }
   if (!x.Exists(x.Key(2))) return x.reply().Null();
   x.reply().Integer(
-      static_cast<int64_t>(kRecordHeadBytes + x.StoredBytes(x.Key(2)) + x.word(2).size()));
+      static_cast<int64_t>(kRecordHeadBytes + x.EncodedBytes(x.Key(2)) + x.word(2).size()));
 }
 
 CommandFamily ObjectPrograms() { return {"generic", kObjectPrograms}; }

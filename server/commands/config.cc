@@ -55,6 +55,8 @@ void ConfigGet(Call& call) {
   for (const OptionRow& row : OptionTable()) {
     if (wanted(row.name) && !IsHiddenOption(row.name)) found.emplace(row.name, row.print(options));
   }
+  // As in Redis, tools expect bytes. REWRITE keeps a percentage.
+  if (found.contains("maxmemory")) found["maxmemory"] = std::to_string(options.maxmemory.bytes);
   for (const auto& [name, value] : Facts(options)) {
     if (wanted(name)) found.emplace(name, value);
   }

@@ -58,8 +58,13 @@ void MemoryStats(Call& call) {
       {"peak.allocated", std::max(memory.peak_resident, memory.allocated)},
       {"total.allocated", memory.allocated},
       {"startup.allocated", server.startup_bytes},
+      {"replication.backlog", 0},
+      {"clients.slaves", 0},
       {"clients.normal", server.ClientBytes()},
       {"cluster.links", server.LinkBytes()},
+      {"aof.buffer", 0},
+      {"lua.caches", 0},
+      {"functions.caches", 0},
       {"overhead.total", memory.allocated - std::min(memory.allocated, engine.memory_bytes)},
       {"keys.count", engine.records},
       {"keys.bytes-per-key", engine.records == 0 ? 0 : engine.memory_bytes / engine.records},
@@ -67,6 +72,11 @@ void MemoryStats(Call& call) {
       {"allocator.allocated", memory.allocated},
       {"allocator.active", memory.active},
       {"allocator.resident", memory.mapped_resident},
+      // These may be negative.
+      {"allocator-fragmentation.bytes", memory.active - memory.allocated},
+      {"allocator-rss.bytes", memory.mapped_resident - memory.active},
+      {"rss-overhead.bytes", memory.resident - memory.mapped_resident},
+      {"fragmentation.bytes", memory.resident - memory.allocated},
   };
   const std::pair<std::string_view, double> shares[] = {
       {"dataset.percentage", 100 * Share(engine.memory_bytes, memory.allocated)},
@@ -95,7 +105,7 @@ constexpr CommandRow kMemoryTable[] = {
      "The allocator's own report."},
     {"memory|purge", 2, 0, kNoKeys, MemoryPurge, "4.0.0", "Gives unused pages back to the kernel."},
     {"memory|stats", 2, 0, kNoKeys, MemoryStats, "4.0.0", "What takes how much.", "",
-     "without the fields of what does not exist here (replicas, scripts, AOF)"},
+     "without `db.N`; scripts count as keys, so their caches show 0"},
     kMemoryUsage,
 };
 

@@ -1,7 +1,5 @@
 #include "server/memory/memory_bound.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "server/memory/process_memory.h"
@@ -10,7 +8,6 @@
 namespace cartwheel {
 namespace {
 
-constexpr uint64_t kLeastBound = 1 << 20;
 // A lower bound is reached in steps, so that clients are served meanwhile.
 constexpr uint64_t kEvictionStepBytes = 32 << 10;
 constexpr int64_t kEvictionSliceUs = 1000;
@@ -24,16 +21,8 @@ uint64_t Excess(uint64_t bytes, uint64_t over) { return bytes - std::min(bytes, 
 
 }  // namespace
 
-MemoryBound::MemoryBound(MemoryEngine* engine)
-    : engine_(engine), least_bytes_(std::max(kLeastBound, AllocatedByLoop().value_or(0))) {}
-
-Result<void> MemoryBound::Configure(const Options& options) {
+void MemoryBound::Configure(const Options& options) {
   const uint64_t max_bytes = options.maxmemory.bytes;
-  if (max_bytes != 0 && max_bytes < least_bytes_) {
-    return Error(ErrorCode::kInvalid,
-                 fmt::format("option 'maxmemory': bad value '{}': an empty node needs {}",
-                             max_bytes, HumanBytes(least_bytes_)));
-  }
   max_bytes_ = max_bytes;
   evicts_ = options.maxmemory_policy.evicts;
   wasted_bytes_ = 0;
@@ -42,12 +31,11 @@ Result<void> MemoryBound::Configure(const Options& options) {
   engine_->set_lazy_free(options.lazy_free);
   const uint64_t held = evicts_ == Evicts::kNothing ? 0 : engine_->stats().memory_bytes;
   engine_->set_max_bytes(max_bytes == 0 ? 0 : std::max(Room(), held));
-  return {};
 }
 
 uint64_t MemoryBound::Room() const {
   const uint64_t records = engine_->stats().memory_bytes;
-  const uint64_t used = AllocatedByLoop().value_or(least_bytes_ + records) + wasted_bytes_;
+  const uint64_t used = AllocatedByLoop().value_or(kEmptyNodeBytes + records) + wasted_bytes_;
   return std::max<uint64_t>(Excess(max_bytes_ + records, used), 1);
 }
 

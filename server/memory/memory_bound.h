@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <functional>
 
-#include "base/status.h"
 #include "server/options/options.h"
 #include "storage/memory/memory_engine.h"
 
@@ -13,11 +12,9 @@ namespace cartwheel {
 
 class MemoryBound {
  public:
-  // Construct it when the node has started and is still empty.
-  explicit MemoryBound(MemoryEngine* engine);
+  explicit MemoryBound(MemoryEngine* engine) : engine_(engine) {}
 
-  // Fails, and changes nothing, if `maxmemory` is below what the empty node needs.
-  Result<void> Configure(const Options& options);
+  void Configure(const Options& options);
   // Call once in each turn. `evict` must make the node evict down to the engine's bound. Returns
   // false if there is more to evict in the next turn.
   bool Hold(int64_t now_us, const std::function<void()>& evict);
@@ -28,7 +25,6 @@ class MemoryBound {
   void LookAtPages();
 
   MemoryEngine* engine_;
-  uint64_t least_bytes_;
   uint64_t max_bytes_ = 0;
   Evicts evicts_ = Evicts::kNothing;
   uint64_t wasted_bytes_ = 0;  // in pages that are partly used, past what is usual

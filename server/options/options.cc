@@ -50,7 +50,8 @@ constexpr OptionRow kTable[] = {
      "what goes at maxmemory: allkeys- or volatile-lru, -lfu, -random; volatile-ttl; noeviction",
      true, ReadMaxMemoryPolicy, PrintMaxMemoryPolicy},
     {"maxmemory-samples", "5", "keys that are looked at for each eviction", true,
-     ReadInteger<&Options::maxmemory_samples, 1, 64>, PrintInteger<&Options::maxmemory_samples>},
+     ReadInteger<&Options::maxmemory_samples, 1, INT32_MAX>,
+     PrintInteger<&Options::maxmemory_samples>},
     {"maxmemory-clients", "0", "bound of all clients' buffers (100mb, or 5% of maxmemory); 0: none",
      true, ReadMaxMemoryClients, PrintShare<&Options::maxmemory_clients>},
     {"lazyfree-lazy-eviction", "no",
@@ -394,6 +395,9 @@ Result<void> CheckOptions(const Options& options) {
   if (options.maxmemory.bytes != 0 && options.engine == EngineKind::kLmdb) {
     return wrong("maxmemory", options.maxmemory.bytes,
                  "it bounds the memory engine, and this node's is lmdb");
+  }
+  if (options.maxmemory.bytes != 0 && options.maxmemory.bytes < kEmptyNodeBytes) {
+    return wrong("maxmemory", options.maxmemory.bytes, "an empty node needs 4mb");
   }
   if (options.maxmemory_policy.evicts != Evicts::kNothing && options.engine == EngineKind::kLmdb) {
     return wrong("maxmemory-policy", PrintMaxMemoryPolicy(options),

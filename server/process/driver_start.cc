@@ -227,8 +227,8 @@ Result<void> Driver::StartNode() {
   if (!node) return tl::unexpected(std::move(node.error()));
   node_ = std::move(*node);
   server_.startup_bytes = MeasureMemory(memory_engine_ != nullptr).allocated;
-  if (memory_engine_ == nullptr) return {};
-  return memory_bound_.emplace(memory_engine_).Configure(server_.options);
+  if (memory_engine_ != nullptr) memory_bound_.emplace(memory_engine_).Configure(server_.options);
+  return {};
 }
 
 Hello Driver::MakeHello() const {
@@ -387,10 +387,7 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
                              "clients, try with {}",
                              served));
   }
-  if (auto bound = memory_bound_ ? memory_bound_->Configure(changed) : Result<void>(); !bound) {
-    *name = "maxmemory";
-    return bound;
-  }
+  if (memory_bound_) memory_bound_->Configure(changed);
   server_.options = std::move(changed);
   node_->SetReplicaTimeout(server_.options.replica_timeout_ms);
   node_->SetEvicts(server_.options.maxmemory_policy.evicts, server_.now);

@@ -110,7 +110,7 @@ Evictor::Candidate Evictor::Draw() {
 Position Evictor::Choose() {
   if (settings_.policy.order == EvictionOrder::kRandom) return Draw().position;
   while (true) {
-    for (uint32_t i = 0; i < settings_.samples; ++i) {
+    for (uint64_t draws = std::min(uint64_t{settings_.samples}, census().all); draws > 0; --draws) {
       const Candidate drawn = Draw();
       pool_.insert(std::ranges::lower_bound(pool_, drawn.score, {}, &Candidate::score), drawn);
       if (pool_.size() > kPoolCandidates) pool_.erase(pool_.begin());

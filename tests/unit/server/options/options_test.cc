@@ -232,7 +232,7 @@ TEST(OptionsTest, OptionsThatContradictEachOtherAreRefused) {
   EXPECT_EQ(ErrorOf({"--maxmemory", "1kb"}),
             "option 'maxmemory': bad value '1024': it bounds the memory engine, and this node's is "
             "lmdb");
-  EXPECT_EQ(ErrorOf({"--maxmemory", "1kb", "--engine", "memory"}), "accepted");
+  EXPECT_EQ(ErrorOf({"--maxmemory", "4mb", "--engine", "memory"}), "accepted");
   EXPECT_EQ(ErrorOf({"--port", "60000"}),
             "option 'bus-port': bad value '': port + 10000 is past 65535, so it must be given");
   EXPECT_EQ(ErrorOf({"--port", "7001", "--bus-port", "7001"}),
