@@ -14,6 +14,8 @@ constexpr size_t kPoolCandidates = 32;
 constexpr size_t kFewRecords = 16;
 // A deleted or expired key that was unused for this long is evicted before all values.
 constexpr uint32_t kDeadSeconds = 10;
+// A larger record weighs no more, so that it does not go right after its write.
+constexpr size_t kMostWeighedBytes = 4096;
 
 // Whether a volatile policy may evict the record.
 bool IsVolatile(const HeldRecord& record) {
@@ -74,7 +76,9 @@ uint64_t Evictor::ScoreOf(const HeldRecord& record) {
   const uint32_t idle = tick_ - record.use().tick;
   if (record.Is(HeldRecord::kDead) && idle >= kDeadSeconds * kTicksPerSecond) return UINT64_MAX;
   if (settings_.policy.order == EvictionOrder::kLeastFrequent) {
-    return (uint64_t{UINT8_MAX} - FrequencyOf(record.use())) << 32 | idle;
+    // Most keys have one of a few frequencies. Among equals a larger key goes sooner.
+    const uint64_t weight = std::min(record.held(), kMostWeighedBytes);
+    return (uint64_t{UINT8_MAX} - FrequencyOf(record.use())) << 48 | (uint64_t{idle} + 1) * weight;
   }
   if (settings_.policy.order != EvictionOrder::kSoonestExpiry) return idle;
   const auto parsed = ParseRecord(packer_->ImageOf(record, &image_));

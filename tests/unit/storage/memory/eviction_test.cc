@@ -80,6 +80,13 @@ TEST_F(Eviction, LfuKeepsTheKeysThatWereUsedOftenAndForgetsInTime) {
   EXPECT_GT(Held(0, 200), 195);
 }
 
+TEST_F(Eviction, LfuTakesTheLargerOfEqualKeys) {
+  engine_.Configure({{Evicts::kAll, EvictionOrder::kLeastFrequent}});
+  for (int key = 0; key < 1000; ++key) Put(key, 0, 0, key < 500 ? 10 : 2000);
+  ShrinkTo(60);
+  EXPECT_GT(Held(0, 500), 490);
+}
+
 TEST_F(Eviction, TtlTakesTheSoonestExpiryAndNoKeyWithout) {
   engine_.Configure({{Evicts::kExpiring, EvictionOrder::kSoonestExpiry}});
   for (int key = 0; key < 1000; ++key) Put(key, key < 200 ? 0 : key, 1);
