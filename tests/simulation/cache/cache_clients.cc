@@ -20,11 +20,13 @@ void CacheClients::Act(int node) {
   if (random_.Chance(1, 4)) {
     auto& writes = histories_[key.bytes].writes;
     asked.write = writes.size();
+    held_.erase(key.bytes);
     writes.push_back({.began_us = asked.began_us});
     op.operation = MakeWrite(node, key, &asked, &writes.back());
   } else if (random_.Chance(1, 4)) {
     op.operation = MakeProgram(key, {type == 'h' ? "hkeys" : "get", key.bytes});
   }
+  asked.must_hit = held_.contains(key.bytes);
   asked_[op.id] = asked;
   world_->Submit(node, std::move(op));
 }
@@ -34,6 +36,7 @@ CacheClients::Operation CacheClients::MakeWrite(int node, const Key& key, Asked*
   if (random_.Chance(1, 8)) return DeleteOperation{key};
   if (random_.Chance(1, 10)) return MakeProgram(key, {"del", key.bytes});
   const std::string unique = "v" + std::to_string(counts_.operations);
+  asked->lasts = true;
   asked->tells_value = key.bytes[0] != 's';
   if (key.bytes[0] == 'c') {
     return MakeProgram(key, {"incrby", key.bytes, std::to_string(random_.Next() >> 16)});
@@ -44,6 +47,7 @@ CacheClients::Operation CacheClients::MakeWrite(int node, const Key& key, Asked*
   write->left = unique;
   const int64_t long_ms = is_volatile_ && random_.Chance(2, 3) ? 3'600'000 : 0;
   const int64_t ttl_ms = random_.Chance(1, 5) ? 300 : long_ms;
+  asked->lasts = ttl_ms != 300;
   write->stays = is_volatile_ && ttl_ms == 0;
   return PutOperation{key, std::nullopt, Kind::kValue, unique,
                       ttl_ms == 0 ? 0 : world_->NowOf(node).wall_ms + ttl_ms};
@@ -83,6 +87,10 @@ void CacheClients::OnAnswer(int node, const Answer& answer) {
   if (!asked.write) {
     ++counts_.reads;
     std::string shown = ShownBy(node, asked, answer);
+    if (asked.must_hit && held_.contains(asked.key)) {
+      ++owed_hits_;
+      lost_hits_ += shown.empty() ? 1 : 0;
+    }
     if (!shown.empty()) history.hits.push_back({asked.began_us, node, std::move(shown)});
     return;
   }
@@ -90,20 +98,34 @@ void CacheClients::OnAnswer(int node, const Answer& answer) {
   CacheHistory::Write& write = history.writes[*asked.write];
   write.acknowledged_us = world_->now_us();
   write.binds_us = answer.sloppy ? sloppy_binds_us(node) : world_->now_us();
+  const bool is_last = *asked.write + 1 == history.writes.size();
+  if (asked.lasts && is_last && asked.began_us > std::max(calm_us_, evicted_us_[asked.key])) {
+    held_.insert(asked.key);
+  }
   // Hints and repair bring a value that stays, in their own time.
   if (!write.stays) write.noted_us = notes_taken_us();
   if (asked.tells_value) write.left = ShownBy(node, asked, answer);
 }
 
+void CacheClients::NoteEviction(const std::string& key) {
+  evicted_us_[key] = world_->now_us();
+  held_.erase(key);
+}
+
+void CacheClients::NoteFault(int64_t until_us) {
+  calm_us_ = until_us;
+  held_.clear();
+}
+
 std::optional<std::string> CacheClients::Violation() const {
-  uint64_t hits = 0;
   for (const auto& [key, history] : histories_) {
     if (const auto violation = history.Violation()) return "key " + key + ": " + *violation;
-    hits += history.hits.size();
   }
-  // A cache that always misses would keep all other rules.
-  if (hits < counts_.reads / 20) return fmt::format("only {} of {} reads hit", hits, counts_.reads);
-  return std::nullopt;
+  // A cache that always misses would keep all other rules. Overlapping writes may cost a key.
+  constexpr uint64_t kFewReads = 5;
+  if (lost_hits_ <= owed_hits_ / 2 + kFewReads) return std::nullopt;
+  return fmt::format("{} of {} reads missed without an eviction or a fault", lost_hits_,
+                     owed_hits_);
 }
 
 }  // namespace cartwheel::sim

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "tests/simulation/cache/cache_history.h"
@@ -26,6 +27,10 @@ class CacheClients : public WorldObserver {
   // When all replicas will have the notes of a write that is acknowledged now.
   std::function<int64_t()> notes_taken_us;
 
+  // These may cost a key, or all keys that are written until that time.
+  void NoteEviction(const std::string& key);
+  void NoteFault(int64_t until_us);
+
   std::optional<std::string> Violation() const;
   const Checker::Counts& counts() const { return counts_; }
 
@@ -35,6 +40,8 @@ class CacheClients : public WorldObserver {
     int64_t began_us = 0;
     std::optional<size_t> write = {};  // in the key's history
     bool tells_value = false;          // its reply has the value that it leaves
+    bool lasts = false;                // it leaves a value that does not expire soon
+    bool must_hit = false;
   };
   using Operation = decltype(ClientOp::operation);
 
@@ -53,6 +60,11 @@ class CacheClients : public WorldObserver {
   std::map<uint64_t, Asked> asked_;
   std::map<std::string, CacheHistory> histories_;
   Checker::Counts counts_;
+  int64_t calm_us_ = 0;                        // no fault has an effect from then on
+  std::map<std::string, int64_t> evicted_us_;  // when some node last evicted the key
+  std::set<std::string> held_;                 // keys that nothing can have cost
+  uint64_t owed_hits_ = 0;
+  uint64_t lost_hits_ = 0;
 };
 
 }  // namespace cartwheel::sim

@@ -77,7 +77,10 @@ std::vector<Position> CacheRun::EvictableAt(int node) const {
 
 void CacheRun::EvictOne(int node) {
   const std::vector<Position> held = EvictableAt(node);
-  if (!held.empty()) world_.Evict(node, held[random_.Below(held.size())]);
+  if (held.empty()) return;
+  const Position victim = held[random_.Below(held.size())];
+  clients_.NoteEviction(std::string(ParseRecord(world_.engine(node).Written(victim))->key));
+  world_.Evict(node, victim);
 }
 
 void CacheRun::CutUntil(int from, int to, int64_t until_us, FaultKind kind) {
@@ -166,6 +169,7 @@ SimulationResult CacheRun::Play() {
     if (world_.now_us() >= strike_us) {
       cut_off_ = -1;
       healed_us_ = Strike(AnyNode());
+      clients_.NoteFault(IsOrderly() ? healed_us_ + kNotesUs : CacheHistory::kNever);
       strike_us = (IsOrderly() ? healed_us_ + 3 * kUs : world_.now_us()) + Within(4 * kUs);
     }
     if (const int node = AnyNode(); world_.IsUp(node)) clients_.Act(node);
