@@ -50,29 +50,39 @@ void CacheWatch::OnRequest(const Turn& turn, NodeId from, const MissesRequest& r
          "node " + FormatNodeId(from) +
              " evicts keys, and this node does not: give all nodes the same maxmemory-policy"});
   }
+  if (context_->replica.is_cache() && !TakeNotes(request.notes, turn.now)) {
+    ++context_->counters.messages_bad;
+  }
   MissNotes* const kept = context_->replica.miss_notes();
+  const uint64_t taken = request.taken <= kept->last_number() ? request.taken : 0;
+  kept->After(from, taken);
+  const std::string notes = NotesFor(from, taken);
+  const int64_t now_us = turn.now.mono_us;
+  held_.OnGranted(from, now_us);
+  if (const auto peer = peers_.find(from); peer != peers_.end()) {
+    peer->second.has_taken = taken;
+    peer->second.asked_us = now_us;
+  }
+  const std::string lapses = held_.Lapses(now_us);
+  const std::string key_notes = KeyNotesFor(from, taken);
+  turn.Respond(
+      from, MissesResponse{request.stamp, kept->last_number(), notes, now_us - informed_us_, lapses,
+                           key_notes, context_->replica.key_notes()->GivenUpAfter(taken)});
+}
+
+// The peer also gets the notes for others: this node may die, or may not reach them.
+std::string CacheWatch::NotesFor(NodeId peer, uint64_t taken) const {
   std::string notes;
-  kept->After(from, request.taken);
-  // The asker also gets the notes for others: this node may die, or may not reach them.
-  for (const auto& [node, by_cell] : kept->all()) {
+  for (const auto& [node, by_cell] : context_->replica.miss_notes()->all()) {
     if (node == context_->self()) continue;
     for (const auto& [cell, note] : by_cell) {
-      if (node != from && note.own_number <= request.taken) continue;
+      if ((node == peer ? note.number : note.own_number) <= taken) continue;
       PutFixed64(&notes, node);
       PutVarint(&notes, cell);
       PutFixed64(&notes, note.time);
     }
   }
-  const int64_t now_us = turn.now.mono_us;
-  held_.OnGranted(from, now_us);
-  if (const auto peer = peers_.find(from); peer != peers_.end()) {
-    peer->second.has_taken = request.taken;
-  }
-  const std::string lapses = held_.Lapses(now_us);
-  const std::string key_notes = KeyNotesFor(from, request.taken);
-  turn.Respond(
-      from, MissesResponse{request.stamp, kept->last_number(), notes, now_us - informed_us_, lapses,
-                           key_notes, context_->replica.key_notes()->GivenUpAfter(request.taken)});
+  return notes;
 }
 
 std::string CacheWatch::KeyNotesFor(NodeId peer, uint64_t taken) const {
@@ -179,8 +189,12 @@ void CacheWatch::Ask(const Turn& turn) {
   for (const Member& member : context_->state->members) {
     if (member.id == context_->self()) continue;
     held_.OnAsked(member.id, turn.now.mono_us);
+    const Peer& peer = peers_[member.id];
+    const bool is_mute =
+        turn.now.mono_us - peer.asked_us > LeaseUs() / 2 && context_->liveness.IsAlive(member.id);
+    const std::string untaken = is_mute ? NotesFor(member.id, peer.has_taken) : "";
     turn.Request(member.id, MissesRequest{context_->epoch(), context_->StampOf(turn.now),
-                                          peers_[member.id].taken});
+                                          peer.taken, untaken});
   }
   Renew(turn.now.mono_us);
   held_.Release(turn);

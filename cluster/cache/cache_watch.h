@@ -44,9 +44,11 @@ class CacheWatch {
     uint64_t has_taken = 0;  // of this node's notes
     int64_t until_us = 0;    // its last answer counts until then
     int64_t heard_us = 0;    // when that answer came
+    int64_t asked_us = 0;    // when its last question came
   };
 
   int64_t LeaseUs() const { return context_->LeaseUs(); }
+  std::string NotesFor(NodeId peer, uint64_t taken) const;
   std::string KeyNotesFor(NodeId peer, uint64_t taken) const;
   // These return false if the notes are malformed.
   bool TakeNotes(std::string_view notes, const Now& now);

@@ -60,7 +60,8 @@ void HeldAnswers::OnResponse(const Turn& turn, NodeId from, const MissesResponse
 // this node, or asks the others for a whole lease. By then the others have the notes.
 bool HeldAnswers::HasLostLeases(NodeId node, int64_t now_us) const {
   const auto own = peers_.find(node);
-  if (own == peers_.end()) return false;
+  // A node that answers may have leases from peers that this node does not hear.
+  if (own == peers_.end() || context_->liveness.IsAlive(node)) return false;
   int64_t lapsed_us = own->second.granted_us + context_->LeaseUs();
   int64_t seen_us = now_us;
   for (const auto& [id, peer] : peers_) {

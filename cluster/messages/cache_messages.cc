@@ -7,7 +7,7 @@ namespace cartwheel {
 void Encode(const MissesRequest& m, std::string* out) {
   coding::Head head(m.kType);
   head.Number(m.epoch).Number(m.stamp.run).Number(coding::Unsigned(m.stamp.sent_us));
-  AppendFrame(head.Number(m.taken), {}, out);
+  AppendFrame(head.Number(m.taken), {m.notes}, out);
 }
 void Encode(const MissesResponse& m, std::string* out) {
   coding::Head head(m.kType);
@@ -21,6 +21,7 @@ bool Decode(Fields fields, MissesRequest* m) {
   m->epoch = in.Number();
   m->stamp = in.ReadStamp();
   m->taken = in.Number();
+  m->notes = in.Field();
   return in.ok();
 }
 bool Decode(Fields fields, MissesResponse* m) {

@@ -16,6 +16,8 @@ struct MissesRequest {
   uint64_t epoch = 0;
   Stamp stamp;
   uint64_t taken = 0;  // the last MissesResponse::number
+  // As in MissesResponse, for a peer that answers, but whose own questions do not arrive.
+  std::string_view notes = {};
 };
 struct MissesResponse {
   static constexpr uint8_t kType = 111;

@@ -187,7 +187,11 @@ void Forger::Fill(Ping* m) { *m = {Number(), Epoch(), SentNow(), Chance(1, 8), C
 void Forger::Fill(Pong* m) { *m = {Number(), Number(), SentNow(), Chance(1, 8)}; }
 void Forger::Fill(Publish* m) { *m = {Epoch(), Flag(), Bytes(), Bytes()}; }
 
-void Forger::Fill(MissesRequest* m) { *m = {Epoch(), SentNow(), Number()}; }
+void Forger::Fill(MissesRequest* m) {
+  MissesResponse with_notes;
+  if (Chance(1, 4)) Fill(&with_notes);
+  *m = {Epoch(), SentNow(), Number(), with_notes.notes};
+}
 void Forger::Fill(MissesResponse* m) {
   std::string notes;
   for (int left = Small(3); left > 0; --left) {

@@ -158,7 +158,8 @@ TEST(CacheRing, RepairBringsANewerVersionWhenTheNoteIsLost) {
   const int fallback = 3 - cache.home - cache.second;
   cache.Set(0, "k", "old");
   cache.world.network().Swallow(fallback, cache.second, true);
-  ASSERT_TRUE(cache.Set(fallback, "k", "new"));
+  cache.Begin(fallback, {0, PutOperation{cache.key, std::nullopt, Kind::kValue, "new"}});
+  cache.Run(100);
   cache.world.Crash(fallback, Loss::kAll);
   cache.Run(10'000);
   EXPECT_TRUE(cache.world.engine(cache.second).Written(cache.place).ends_with("new"));

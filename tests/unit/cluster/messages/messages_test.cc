@@ -52,7 +52,7 @@ std::vector<DataMessage> Samples() {
   return {
       FollowRequest{4},
       LargeAnswer{4, UINT32_MAX},
-      MissesRequest{4, {5, 6}, 7},
+      MissesRequest{4, {5, 6}, 7, "notes"},
       MissesResponse{{5, 6}, 7, "notes", 8, "lapses", "keys", 9},
       ReadResponse{1, ReadStatus::kNothing, false, 2, {}, UINT64_MAX, {3, 4}},
       ConfirmResponse{.objects = "objects", .floors = "floors"},
