@@ -33,11 +33,13 @@ import suite_harness
 import suite_sources
 from cluster import BINARY, Cluster, RedisServer
 
-Unit = collections.namedtuple("Unit", "name path without at_home", defaults=[None, False])
+Unit = collections.namedtuple("Unit", "name path without at_home cache",
+                              defaults=[None, False, False])
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 # All units in which redis-server passes a test. `without` skips a whole unit, with a reason as in
-# the skip file. `at_home` marks a unit whose tests set options at the home of their keys.
+# the skip file. `at_home` marks a unit whose tests set options at the home of their keys. A
+# `cache` unit runs against one node with the memory engine.
 UNITS = [
     Unit("string", "unit/type/string"),
     Unit("incr", "unit/type/incr"),
@@ -73,9 +75,12 @@ UNITS = [
     Unit("scripting", "unit/scripting"),
     Unit("functions", "unit/functions"),
     Unit("tracking", "unit/tracking"),
+    Unit("maxmemory", "unit/maxmemory", cache=True),
 ]
 # This test runs but does not count. The next test needs the key that it moves.
 RUN_ANYWAY = {"MOVE basic usage"}
+POLICIES = ["allkeys-random", "allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu",
+            "volatile-random", "volatile-ttl"]
 # These take most of their units' time: --quick leaves them out.
 SLOW = [
     "Corrupted sparse HyperLogLogs doesn't cause overflow and out-of-bounds with ZERO opcode",
@@ -96,6 +101,10 @@ SLOW = [
     "XDEL fuzz test",
     "XRANGE fuzzing",
     "EVAL does not leak in the Lua stack",
+    *("maxmemory - is the memory limit honoured? (policy %s)" % policy for policy in POLICIES[1:]),
+    *("maxmemory - only allkeys-* should remove non-volatile keys (%s)" % policy
+      for policy in POLICIES),
+    *("maxmemory - policy %s should only remove volatile keys." % policy for policy in POLICIES),
 ]
 
 # To take a feature from a redis-server, we disable these ACL categories and these commands.
@@ -206,7 +215,8 @@ class Suite:
         if unit.without:
             return suite_harness.Outcome()
         skips = self.slow | set(self.skips_of(unit)) - RUN_ANYWAY
-        with Cluster(3, **ring_options()) as ring:
+        nodes, engine = (1, {"engine": "memory"}) if unit.cache else (3, {})
+        with Cluster(nodes, **engine, **ring_options()) as ring:
             node = home_of(ring) if unit.at_home else ring.nodes[UNITS.index(unit) % len(ring.nodes)]
             outcome = suite_harness.run_unit(self.source, unit, node.port,
                                              self.log(unit, "cartwheel"), skip=skips)

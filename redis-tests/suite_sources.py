@@ -95,6 +95,19 @@ def leave_out_list_sizes(source):
                 file.write("\n".join(kept))
 
 
+def let_maxmemory_run(source):
+    """The unit `maxmemory` skips an external server, because it changes that server's options. Each
+    unit here has a server of its own. The tests that start replicas stay skipped."""
+    path = os.path.join(source, "tests", "unit", "maxmemory.tcl")
+    with open(path, encoding="utf-8") as file:
+        text = file.read()
+    opened = re.sub(r'(?m)^start_server {tags {"maxmemory[" ]+external:skip"}}',
+                    'start_server {tags {"maxmemory"}}', text)
+    if opened != text:
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(opened)
+
+
 def fetch():
     """Returns the directory of the unpacked sources. The first call downloads them."""
     cache = os.path.abspath(cache_directory())
@@ -114,4 +127,5 @@ def fetch():
         if not os.path.exists(suite):
             raise SourcesMissing("%s is not there" % suite)
         leave_out_list_sizes(source)
+        let_maxmemory_run(source)
     return source
