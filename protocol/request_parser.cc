@@ -203,6 +203,7 @@ RequestParser::Outcome RequestParser::FinishCommand() {
   input_.Consume(cursor_);
   cursor_ = 0;
   command_bytes_ = 0;
+  ++commands_;
   return too_large ? Outcome::kTooLarge : Outcome::kCommand;
 }
 

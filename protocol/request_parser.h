@@ -58,6 +58,12 @@ class RequestParser {
   void set_max_command_bytes(uint64_t bytes) { limits_.max_command_bytes = bytes; }
   // Gives the buffer back if nothing is pending: for connections that fall idle.
   void Release() { input_.Release(); }
+  // The size of the incomplete command, as far as it is announced. 0 if that command is dropped.
+  size_t awaited_bytes() const {
+    return too_large_ ? 0 : cursor_ + (bulk_length_ > 0 ? static_cast<size_t>(bulk_length_) : 0);
+  }
+  // How many commands of bulks have ended so far.
+  uint64_t commands() const { return commands_; }
   // The unconsumed input, and the allocated memory.
   size_t pending_bytes() const { return input_.size(); }
   size_t allocated_bytes() const {
@@ -92,6 +98,7 @@ class RequestParser {
   uint64_t command_bytes_ = 0;
   bool too_large_ = false;  // the command is dropped as it arrives; cursor_ stays at the front
   bool failed_ = false;
+  uint64_t commands_ = 0;
   std::vector<std::string_view> arguments_;  // parsed so far; Prepare keeps the views valid
   std::string error_;
 };

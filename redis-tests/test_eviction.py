@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Tests the memory engine as a cache: the bound, the figures that users watch, and bad input."""
 
+import concurrent.futures
 import contextlib
 import os
 import subprocess
@@ -132,6 +133,21 @@ class OneNode(unittest.TestCase):
             self.assertEqual(client.call("DEL", "grows"), 1)
         self.assertEqual(client.call("KEYS", "*"), [b"a"])
         self.assertEqual(info(client, "evicted_keys"), 0)
+
+    def test_many_large_commands_at_once_wait_in_their_sockets(self):
+        self.client.call("SET", "a", "b")
+        command = encoded("SET", "large", b"v" * (BOUND // 10))
+
+        def write(client):
+            for _ in range(3):
+                client.send_bytes(command)
+                self.assertEqual(client.read()[1], "OK")
+
+        stalled, *others = (self.enterContext(self.node.connect()) for _ in range(31))
+        stalled.send_bytes(command[:100_000])
+        with concurrent.futures.ThreadPoolExecutor(len(others)) as pool:
+            list(pool.map(write, others))
+        self.assertEqual(self.client.call("GET", "a"), b"b")
 
     def test_bad_input_gets_an_error_and_costs_no_key(self):
         self.client.call("SET", "a", "b")

@@ -12,7 +12,7 @@ namespace {
 
 // The most that a turn reads from one client: a few thousand small commands.
 constexpr size_t kTurnBytes = 256 << 10;
-constexpr size_t kStrangerTurnBytes = 16 << 10;  // before AUTH
+constexpr size_t kLittleTurnBytes = 16 << 10;  // before AUTH, too
 
 }  // namespace
 
@@ -107,8 +107,11 @@ void Client::OnRead(ssize_t count) {
   server_->counters.input_bytes += static_cast<uint64_t>(count);
   pipeline_.Commit(static_cast<size_t>(count));
   read_bytes_ += static_cast<size_t>(count);
-  const size_t most = stranger_since_us_ != 0 ? kStrangerTurnBytes : kTurnBytes;
-  if (read_bytes_ >= most) StopReading();  // until this turn's end
+  const bool reads_little = stranger_since_us_ != 0 || reading == Reading::kLittle;
+  if (read_bytes_ >= (reads_little ? kLittleTurnBytes : kTurnBytes)) {
+    StopReading();  // until this turn's end
+    if (reading == Reading::kLittle) reading = Reading::kFreely;
+  }
   events_->woken(this);
 }
 
@@ -176,7 +179,7 @@ bool Client::Flush(uint64_t stored) {
     if (!HasUnconfirmedPops() || CheckSentBytes(session().fd) != SentBytes::kUnderWay) Close();
     return true;
   }
-  const bool wants_input = pipeline_.WantsInput() && !warm_up_.busy();
+  const bool wants_input = pipeline_.WantsInput() && !warm_up_.busy() && reading != Reading::kWaits;
   if (!reading_ && !end_of_input_ && wants_input) StartReading();
   return all;
 }

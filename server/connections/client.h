@@ -69,6 +69,17 @@ class Client {
   // Frees the buffers of an idle connection.
   void ReleaseMemory() { pipeline_.ReleaseInput(); }
 
+  // For LargeInputs. With kLittle, a turn reads only enough to see whether a large command comes.
+  enum class Reading : uint8_t { kLittle, kFreely, kWaits, kAdmitted };
+  void Wait() {
+    reading = Reading::kWaits;
+    StopReading();
+  }
+  size_t awaited_bytes() const { return pipeline_.awaited_bytes(); }
+  size_t call_bytes() const { return pipeline_.call_bytes(); }
+  uint64_t commands_read() const { return pipeline_.commands_read(); }
+
+  Reading reading = Reading::kLittle;
   bool woken = false;         // on the owner's lists
   bool spent = false;         //
   bool starved = false;       //

@@ -94,6 +94,7 @@ void Clients::Closed(Client* client) {
 }
 
 void Clients::Forget(Client* client) {
+  large_inputs_.Forget(client);
   std::erase(woken_, client);
   std::erase(starved_, client);
   std::erase(spent_, client);
@@ -137,6 +138,7 @@ void Clients::WakeStarved() {
 
 bool Clients::ProcessWoken() {
   if (!starved_.empty()) WakeStarved();
+  if (large_inputs_.has_waiting()) large_inputs_.Admit([this](Client* client) { Wake(client); });
   if (woken_.empty()) return false;
   working_.swap(woken_);
   for (Client* const client : working_) {
@@ -152,6 +154,7 @@ bool Clients::ProcessWoken() {
       run_out_.push_back(client);
       continue;
     }
+    if (!client->closing()) large_inputs_.Note(client);
     if (client->Starved() && !std::exchange(client->starved, true)) starved_.push_back(client);
     if (client->Spent() && !std::exchange(client->spent, true)) spent_.push_back(client);
   }

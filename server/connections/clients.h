@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/connections/client.h"
+#include "server/connections/large_inputs.h"
 #include "server/process/server.h"
 
 namespace cartwheel {
@@ -55,6 +56,7 @@ class Clients {
   uv_loop_t* loop_;
   Server* server_;
   ClientEvents events_;
+  LargeInputs large_inputs_{server_};
   std::vector<std::unique_ptr<Client>> clients_;
   std::vector<Client*> woken_;
   std::vector<Client*> spent_;    // have spent their share, and wait for the next turn

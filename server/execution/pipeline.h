@@ -69,6 +69,10 @@ class Pipeline {
   bool HeldUp() const { return session_.blocked || paused_; }
   std::span<char> Prepare() { return parser_.Prepare(); }
   void Commit(size_t bytes) { parser_.Commit(bytes); }
+  size_t awaited_bytes() const { return parser_.awaited_bytes(); }
+  uint64_t commands_read() const { return parser_.commands(); }
+  // What the unanswered commands hold.
+  size_t call_bytes() const { return call_bytes_; }
   // Lets this many commands begin from now on. Without a grant there is no limit.
   void Grant(size_t commands) { granted_ = commands; }
   // Runs commands as far as input, order, bounds and the grant allow.

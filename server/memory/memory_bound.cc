@@ -11,8 +11,11 @@ namespace {
 // A lower bound is reached in steps, so that clients are served meanwhile.
 constexpr uint64_t kEvictionStepBytes = 32 << 10;
 constexpr int64_t kEvictionSliceUs = 1000;
+// Otherwise writes must wait for room, or they would outrun the eviction.
+constexpr int64_t kMostEvictionUs = 20'000;
 
 constexpr int64_t kLookAtPagesUs = 50'000;
+constexpr uint64_t kLookAtPagesBytes = 4 << 20;  // large values come faster than that
 // The allocator may hold this much beyond `maxmemory`: in partly used pages, and in total.
 uint64_t UsualWaste(uint64_t max_bytes) { return max_bytes / 20 + (12 << 20); }
 uint64_t MostWaste(uint64_t max_bytes) { return max_bytes / 14 + (24 << 20); }
@@ -26,6 +29,7 @@ void MemoryBound::Configure(const Options& options) {
   max_bytes_ = max_bytes;
   evicts_ = options.maxmemory_policy.evicts;
   wasted_bytes_ = 0;
+  is_lowered_ = true;
   engine_->Configure({options.maxmemory_policy, options.maxmemory_samples, options.lfu_log_factor,
                       options.lfu_decay_minutes});
   engine_->set_lazy_free(options.lazy_free);
@@ -50,18 +54,20 @@ void MemoryBound::LookAtPages() {
 
 bool MemoryBound::Hold(int64_t now_us, const std::function<void()>& evict) {
   if (max_bytes_ == 0) return true;
-  if (now_us >= look_us_) {
+  if (now_us >= look_us_ || EverAllocatedByLoop() >= look_bytes_) {
+    look_bytes_ = EverAllocatedByLoop() + kLookAtPagesBytes + max_bytes_ / 128;
     look_us_ = now_us + kLookAtPagesUs;
     LookAtPages();
   }
   const uint64_t room = Room();
-  const int64_t until_us = MonotonicUs() + kEvictionSliceUs;
+  const int64_t until_us = MonotonicUs() + (is_lowered_ ? kEvictionSliceUs : kMostEvictionUs);
   while (engine_->stats().memory_bytes > room && engine_->CanEvict()) {
     engine_->set_max_bytes(
         std::max(room, Excess(engine_->stats().memory_bytes, kEvictionStepBytes)));
     evict();
     if (MonotonicUs() >= until_us) return false;
   }
+  is_lowered_ = false;
   engine_->set_max_bytes(room);
   return true;
 }

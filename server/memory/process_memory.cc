@@ -47,11 +47,16 @@ const uint64_t* ThreadCounter(const char* name) {
 
 }  // namespace
 
-std::optional<uint64_t> AllocatedByLoop() {
+uint64_t EverAllocatedByLoop() {
   static const uint64_t* const allocated = ThreadCounter("thread.allocatedp");
+  return allocated == nullptr ? 0 : *allocated;
+}
+
+std::optional<uint64_t> AllocatedByLoop() {
   static const uint64_t* const freed = ThreadCounter("thread.deallocatedp");
-  if (allocated == nullptr || freed == nullptr) return std::nullopt;
-  return *allocated - std::min(*allocated, *freed);
+  if (freed == nullptr) return std::nullopt;
+  const uint64_t allocated = EverAllocatedByLoop();
+  return allocated - std::min(allocated, *freed);
 }
 
 ProcessMemory MeasureMemory(bool loop_only) {

@@ -22,6 +22,8 @@ ProcessMemory MeasureMemory(bool loop_only = false);
 // The bytes that the loop's thread has allocated and not freed. Exact and cheap. Returns nothing
 // without jemalloc. Only that thread may call this.
 std::optional<uint64_t> AllocatedByLoop();
+// The same, with the bytes that it has freed again. 0 without jemalloc.
+uint64_t EverAllocatedByLoop();
 uint64_t SystemMemoryBytes();
 // The machine's memory, or the limit of this process's control group if that is lower.
 uint64_t UsableMemoryBytes();

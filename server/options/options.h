@@ -151,7 +151,7 @@ struct Options {
   uint64_t MostWriteBytes() const {
     if (maxmemory.bytes == 0) return UINT64_MAX;
     const uint64_t room = maxmemory.bytes - std::min(maxmemory.bytes, kEmptyNodeBytes);
-    return std::clamp<uint64_t>(room / 4, 1 << 20, maxmemory.bytes / 20 + (8 << 20));
+    return std::clamp<uint64_t>(room / 4, 1 << 20, maxmemory.bytes / 32 + (6 << 20));
   }
   // The bound for all clients' buffers together, or 0 for none.
   uint64_t MostClientBytes() const {
