@@ -136,9 +136,18 @@ void Clients::WakeStarved() {
   working_.clear();
 }
 
+void Clients::AdmitLarge() {
+  if (large_inputs_.has_waiting()) large_inputs_.Admit([this](Client* client) { Wake(client); });
+}
+
+void Clients::NoteRoom(bool has_room) {
+  large_inputs_.set_has_room(has_room);
+  AdmitLarge();
+}
+
 bool Clients::ProcessWoken() {
   if (!starved_.empty()) WakeStarved();
-  if (large_inputs_.has_waiting()) large_inputs_.Admit([this](Client* client) { Wake(client); });
+  AdmitLarge();
   if (woken_.empty()) return false;
   working_.swap(woken_);
   for (Client* const client : working_) {

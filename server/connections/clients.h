@@ -36,6 +36,8 @@ class Clients {
 
   // maxmemory-clients: closes the clients with the largest buffers. Returns true if it closed any.
   bool EvictLargest();
+  // Whether the node has evicted all that it must.
+  void NoteRoom(bool has_room);
 
   // Once a second: `timeout`, `auth-timeout`, the soft output limit, and a line on wrong passwords.
   void Sweep();
@@ -49,6 +51,7 @@ class Clients {
   bool CloseOldestStranger();
   void Wake(Client* client);
   void WakeStarved();
+  void AdmitLarge();
   void Closed(Client* client);
   void Forget(Client* client);
   bool OverLimit(Client* client);

@@ -42,6 +42,7 @@ uint64_t LargeInputs::AdmittedBytes() {
 }
 
 void LargeInputs::Admit(const std::function<void(Client*)>& wake) {
+  if (!has_room_) return;
   for (uint64_t bytes = AdmittedBytes(); !waiting_.empty(); waiting_.pop_front()) {
     Client* const client = waiting_.front();
     const size_t awaited = client->awaited_bytes();

@@ -20,6 +20,8 @@ class LargeInputs {
   void Note(Client* client);
   // Calls `wake` for the waiting clients that may read again.
   void Admit(const std::function<void(Client*)>& wake);
+  // While eviction is behind, all large commands wait.
+  void set_has_room(bool has_room) { has_room_ = has_room; }
   bool has_waiting() const { return !waiting_.empty(); }
   void Forget(Client* client);
 
@@ -34,6 +36,7 @@ class LargeInputs {
   uint64_t AdmittedBytes();
 
   const Server* server_;
+  bool has_room_ = true;
   std::vector<Admission> admitted_;  // one for each client at most
   std::deque<Client*> waiting_;
 };

@@ -103,7 +103,9 @@ void Driver::EndTurn() {
       if (node_ != nullptr) node_->EndTurn(server_.now, &effects_);
     } while (!effects_.answers.empty() || !effects_.asleep.empty());
     CarryOut();
-    if (!has_room.has_value()) has_room = HoldMemory();
+    if (has_room.has_value()) continue;
+    has_room = HoldMemory();
+    clients_->NoteRoom(*has_room);
   } while (HasWork());
   if (memory_engine_ != nullptr) lazy_purge_.Add(memory_engine_->TakeLazilyFreed());
   ArmTimer();
