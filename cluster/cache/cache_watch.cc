@@ -22,13 +22,13 @@ void CacheWatch::SetEvicts(Evicts evicts, const Now& now, bool returns) {
   const bool begins = !replica.is_cache() && evicts != Evicts::kNothing;
   replica.SetEvicts(evicts);
   if (!begins) return;
+  emptied_time_ = HybridClock::FromWall(now.wall_ms);
   if (!returns) {
     context_->informed_until_us = now.mono_us + LeaseUs();
     return;
   }
   context_->settled_us = now.mono_us + (context_->SettleMs() + 1) * 1000;
   const uint64_t time = context_->clock.Tick(now.wall_ms);
-  emptied_time_ = time;
   for (uint32_t cell = 0; cell < Floors::kCells; ++cell) replica.floors()->NoteEvicted(cell, time);
 }
 
