@@ -12,8 +12,9 @@ namespace {
 constexpr size_t kPoolCandidates = 32;
 // In a slot with more records a draw begins at a random hash, and not at the first record.
 constexpr size_t kFewRecords = 16;
-// A deleted or expired key that was unused for this long is evicted before all values.
-constexpr uint32_t kDeadSeconds = 10;
+// A deleted or expired key that was unused for this long is evicted before all values. A younger
+// one would raise its floor above writes that are still on their way.
+constexpr uint32_t kDeadTicks = 10;
 // A larger record weighs no more, so that it does not go right after its write.
 constexpr size_t kMostWeighedBytes = 4096;
 
@@ -74,7 +75,7 @@ bool Evictor::HasCandidates() const {
 
 uint64_t Evictor::ScoreOf(const HeldRecord& record) {
   const uint32_t idle = tick_ - record.use().tick;
-  if (record.Is(HeldRecord::kDead) && idle >= kDeadSeconds * kTicksPerSecond) return UINT64_MAX;
+  if (record.Is(HeldRecord::kDead) && idle >= kDeadTicks) return UINT64_MAX - UINT32_MAX + idle;
   if (settings_.policy.order == EvictionOrder::kLeastFrequent) {
     // Most keys have one of a few frequencies. Among equals a larger key goes sooner.
     const uint64_t weight = std::min(record.held(), kMostWeighedBytes);

@@ -98,15 +98,17 @@ TEST_F(Eviction, TtlTakesTheSoonestExpiryAndNoKeyWithout) {
   EXPECT_TRUE(engine_.Full());
 }
 
-TEST_F(Eviction, AVolatilePolicyTakesTombstones) {
+TEST_F(Eviction, AVolatilePolicyTakesTombstonesBeforeOlderValues) {
   engine_.Configure({{Evicts::kExpiring, EvictionOrder::kLeastRecent}});
+  Put(100, 1000);
+  engine_.set_time(1'000'000);
   Object tombstone = ValueOfNode(1, 0);
   tombstone.siblings[0].kind = Kind::kTombstone;
   for (int key = 0; key < 100; ++key) {
     engine_.Put(At(key), EncodeRecord(At(key), 0, std::to_string(key), tombstone, 0));
   }
-  Put(100);
-  ShrinkTo(5);
+  engine_.set_time(2'000'000);
+  ShrinkTo(20);
   EXPECT_FALSE(engine_.Full());
   EXPECT_EQ(Held(100, 101), 1);
 }
