@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """Tests the memory engine as a cache: the bound, the figures that users watch, and bad input."""
 
+import concurrent.futures
 import contextlib
+import os
 import subprocess
 import tempfile
 import unittest
@@ -10,6 +12,7 @@ from cluster import BINARY, Cluster, encoded, free_ports, wait_until
 
 VALUE = b"v" * 20_000
 BOUND = 12 << 20
+TOO_LARGE = "OOM the command, key or transaction is too large"
 CACHE = {"engine": "memory", "maxmemory": BOUND, "maxmemory-policy": "allkeys-lru"}
 
 
@@ -51,6 +54,15 @@ class OneNode(unittest.TestCase):
         self.assertEqual([int(info(self.client, "keyspace_" + kind)) for kind in ("hits", "misses")],
                          [3, 3])
 
+    def test_the_figures_have_the_shapes_of_redis(self):
+        self.configure("maxmemory", "10%", "maxmemory-samples", 1000)
+        self.assertEqual(int(self.client.call("CONFIG", "GET", "maxmemory")[1]),
+                         info(self.client, "maxmemory"))
+        self.client.call("SET", "a", "b")
+        self.assertLess(self.client.call("MEMORY", "USAGE", "a"), 100)
+        for field in (b"aof.buffer", b"lua.caches", b"fragmentation.bytes"):
+            self.assertIn(field, self.client.call("MEMORY", "STATS"))
+
     def test_a_lower_bound_is_reached_without_writes(self):
         self.configure("maxmemory", "50%")
         overfill(self.client)
@@ -89,13 +101,60 @@ class OneNode(unittest.TestCase):
                 other.send_bytes(large[:-10])
             wait_until(lambda: info(self.client, "evicted_clients") == 1, "the client is closed")
 
+    def test_each_lazyfree_option_has_the_pages_of_its_large_values_given_back(self):
+        client, large = self.client, b"v" * (3 << 19)
+        ends = {"server-del": lambda: client.call("SET", "k", "small"),
+                "user-del": lambda: client.call("DEL", "k"),
+                "expire": lambda: None,
+                "user-flush": lambda: client.call("FLUSHALL"),
+                "eviction": lambda: self.configure("maxmemory", "4mb")}
+        for done, (reason, end) in enumerate(ends.items()):
+            self.configure("lazyfree-lazy-" + reason, "yes")
+            client.call("SET", "k", large, "PX", 1 if reason == "expire" else 1_000_000)
+            end()
+            wait_until(lambda d=done: info(client, "lazyfreed_objects") == d + 1, reason)
+            self.configure("lazyfree-lazy-" + reason, "no")
+
+    def test_a_write_that_could_empty_the_cache_is_refused_and_costs_no_key(self):
+        client, part = self.client, b"v" * (BOUND // 40)
+        client.call("SET", "a", "b")
+        loop = "for i = 1, 400 do redis.call('set', '{k}' .. i, ARGV[1]) end"
+        for words in [("SET", "large", part * 20), ("SETRANGE", "large", BOUND // 2, "v"),
+                      ("SETBIT", "large", 4_000_000_000, 1), ("EVAL", loop, 1, "{k}", part),
+                      ("MSET", *(word for key in range(20) for word in (key, part)))]:
+            self.assertIn(TOO_LARGE, str(client.ask(*words)), words[0])
+        client.call("MULTI")
+        replies = [client.ask("SET", "{k}%d" % key, part) for key in range(40)]
+        self.assertIn(TOO_LARGE, str(replies[-1]))
+        self.assertIn("EXECABORT", str(client.ask("EXEC")))
+        for command in ("APPEND", "RPUSH"):
+            replies = [client.ask(command, "grows", part) for _ in range(40)]
+            self.assertIn(TOO_LARGE, str(replies[-1]))
+            self.assertEqual(client.call("DEL", "grows"), 1)
+        self.assertEqual(client.call("KEYS", "*"), [b"a"])
+        self.assertEqual(info(client, "evicted_keys"), 0)
+
+    def test_many_large_commands_at_once_wait_in_their_sockets(self):
+        self.client.call("SET", "a", "b")
+        command = encoded("SET", "large", b"v" * (BOUND // 10))
+
+        def write(client):
+            for _ in range(3):
+                client.send_bytes(command)
+                self.assertEqual(client.read()[1], "OK")
+
+        stalled, *others = (self.enterContext(self.node.connect()) for _ in range(31))
+        stalled.send_bytes(command[:100_000])
+        with concurrent.futures.ThreadPoolExecutor(len(others)) as pool:
+            list(pool.map(write, others))
+        self.assertEqual(self.client.call("GET", "a"), b"b")
+
     def test_bad_input_gets_an_error_and_costs_no_key(self):
         self.client.call("SET", "a", "b")
         for words, error in [(("CONFIG", "SET", "maxmemory", "100kb"), "an empty node needs"),
                              (("CONFIG", "SET", "maxmemory", "101%"), "less or equal to 100"),
                              (("CONFIG", "SET", "maxmemory-policy", "lru"), "one of the following"),
-                             (("SET", "large", b"v" * 3 * BOUND), "larger than 'maxmemory'"),
-                             (("SETRANGE", "large", BOUND, "v"), "exceeds maximum allowed size")]:
+                             (("SET", "large", b"v" * 3 * BOUND), TOO_LARGE)]:
             self.assertIn(error, str(self.client.ask(*words)))
         self.assertEqual(self.client.call("GET", "a"), b"b")
 
@@ -103,12 +162,13 @@ class OneNode(unittest.TestCase):
 class Start(unittest.TestCase):
 
     def test_options_that_cannot_work_are_refused(self):
-        for options, error in [("--engine memory --maxmemory 100kb", "an empty node needs"),
+        for options, error in [("--engine memory --maxmemory 1mb", "an empty node needs"),
                                ("--maxmemory-policy allkeys-lru", "only the memory engine")]:
             ports = "--port %d --bus-port %d " % tuple(free_ports(2))
             with tempfile.TemporaryDirectory() as directory:
-                done = subprocess.run([BINARY, "--dir", directory, *(ports + options).split()],
+                done = subprocess.run([BINARY, *(ports + options).split()], cwd=directory,
                                       capture_output=True, text=True, timeout=60, check=False)
+                self.assertEqual(os.listdir(directory), [])
             self.assertEqual(done.returncode, 1)
             self.assertIn(error, done.stderr)
 
@@ -129,6 +189,24 @@ class Ring(unittest.TestCase):
             client.call("GET", "a")
             client.call("APPEND", "a", "c")
         self.assertEqual([client.call("OBJECT", "FREQ", "a") for client in clients], [9, 9])
+
+    def test_a_replica_that_no_client_reads_keeps_the_hot_keys(self):
+        cluster = self.enterContext(Cluster(2, **CACHE, n=2, r=1, w=2, replica_timeout=5000,
+                                            maxmemory_samples=30))
+        nodes = {node.port: node for node in cluster.nodes}
+        with cluster.nodes[0].connect() as client:
+            home, other = (nodes[row[2]] for row in client.call("DYN.PREFLIST", "{hot}"))
+        client = self.enterContext(home.connect())
+        client.call("SET", "{hot}string", "v")
+        client.call("HSET", "{hot}hash", "a", "v")
+        for key in range(1500):
+            client.call("SET", key, VALUE)
+            if key % 10 == 0:
+                client.call("GET", "{hot}string")
+                client.call("HGET", "{hot}hash", "a")
+        home.kill()
+        client = self.enterContext(other.connect())
+        self.assertEqual(client.call("EXISTS", "{hot}string", "{hot}hash"), 2)
 
 
 if __name__ == "__main__":

@@ -16,12 +16,20 @@ struct MissesRequest {
   uint64_t epoch = 0;
   Stamp stamp;
   uint64_t taken = 0;  // the last MissesResponse::number
+  // As in MissesResponse, for a peer that answers, but whose own questions do not arrive.
+  std::string_view notes = {};
 };
 struct MissesResponse {
   static constexpr uint8_t kType = 111;
   Stamp asked;             // MissesRequest::stamp
   uint64_t number = 0;     // of the last note
   std::string_view notes;  // { node:fixed64 cell:varint time:fixed64 }
+  // The sender has taken all notes that its peers had so long ago.
+  int64_t informed_ago_us = 0;
+  // { node:fixed64 ago_us:varint }: the last lease that the sender gave to the node has ended.
+  std::string_view lapses = {};
+  std::string_view key_notes = {};  // { position:18 time:fixed64 }
+  uint64_t given_up = 0;            // KeyNotes::GivenUpAfter
 };
 
 void Encode(const MissesRequest& message, std::string* out);

@@ -80,7 +80,10 @@ void Node::Parts::LogSetAside(const Turn& turn) {
                            place.slot, place.high, place.low)});
     lost = lost || !IsHint(place);
   }
-  if (!lost || !membership.ready()) return;
+  if (lost && membership.ready()) NoteLost(turn);
+}
+
+void Node::Parts::NoteLost(const Turn& turn) {
   context.catch_up.Lose();
   control_dirty = true;
   anti_entropy.CompareAll(turn);
@@ -121,7 +124,11 @@ void Node::Parts::Finish(const Turn& turn) {
     if (context.ring_clock.Jumped(turn.now)) AskClocks(turn);
   }
   if (Serves()) coordinator.FinishWaits(turn);
-  if (context.replica.is_cache()) context.replica.MakeRoom(&turn.effects->evicted);
+  if (context.replica.is_cache()) {
+    cache.Finish(turn);
+    if (cache.TakeTurnover()) coordinator.ForgetCompared();
+    context.replica.MakeRoom(&turn.effects->evicted);
+  }
   if (context.replica.notes_changes()) PassOnChanges(turn);
   Births* births = context.replica.births();
   if (births->NeedsMore(turn.now.wall_ms)) {

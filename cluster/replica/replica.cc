@@ -263,11 +263,16 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
     }
     miss_notes_.Add(key.hint_for, Floors::CellOf(key.position), object.LatestTime());
   }
+  if (evicts_ == Evicts::kExpiring && before.hash != 0 && MayEvict(key.db, object)) {
+    NoteIfStaying(key, object.LatestTime());
+  }
   Boxed<RecordDraft> large;
   if (NeedsPieces(object)) {
     large = RecordDraft(hash, key.db, key.bytes, object, mark);
   } else {
     image_.clear();
+    // A string that doubles would take up to three times the size of a large collection.
+    if (object.elements) image_.reserve(ByteSize(object) * 65 / 64 + key.bytes.size());
     AppendRecord(hash, key.db, key.bytes, object, mark, &image_, encoded);
     if (image_.size() > kKeptImageBytes) large = RecordDraft(std::exchange(image_, {}));
   }

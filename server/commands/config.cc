@@ -31,12 +31,6 @@ ConfigValues Facts(const Options& options) {
           {"appendonly", durable ? "yes" : "no"},
           {"cluster-enabled", "yes"},
           {"daemonize", "no"},
-          // A key is one block of memory, so no other thread needs to free it.
-          {"lazyfree-lazy-eviction", "no"},
-          {"lazyfree-lazy-expire", "no"},
-          {"lazyfree-lazy-server-del", "no"},
-          {"lazyfree-lazy-user-del", "no"},
-          {"lazyfree-lazy-user-flush", "no"},
           {"save", ""}};
 }
 
@@ -61,6 +55,8 @@ void ConfigGet(Call& call) {
   for (const OptionRow& row : OptionTable()) {
     if (wanted(row.name) && !IsHiddenOption(row.name)) found.emplace(row.name, row.print(options));
   }
+  // As in Redis, tools expect bytes. REWRITE keeps a percentage.
+  if (found.contains("maxmemory")) found["maxmemory"] = std::to_string(options.maxmemory.bytes);
   for (const auto& [name, value] : Facts(options)) {
     if (wanted(name)) found.emplace(name, value);
   }

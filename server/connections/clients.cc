@@ -94,6 +94,7 @@ void Clients::Closed(Client* client) {
 }
 
 void Clients::Forget(Client* client) {
+  large_inputs_.Forget(client);
   std::erase(woken_, client);
   std::erase(starved_, client);
   std::erase(spent_, client);
@@ -135,8 +136,18 @@ void Clients::WakeStarved() {
   working_.clear();
 }
 
+void Clients::AdmitLarge() {
+  if (large_inputs_.has_waiting()) large_inputs_.Admit([this](Client* client) { Wake(client); });
+}
+
+void Clients::NoteRoom(bool has_room) {
+  large_inputs_.set_has_room(has_room);
+  AdmitLarge();
+}
+
 bool Clients::ProcessWoken() {
   if (!starved_.empty()) WakeStarved();
+  AdmitLarge();
   if (woken_.empty()) return false;
   working_.swap(woken_);
   for (Client* const client : working_) {
@@ -152,6 +163,7 @@ bool Clients::ProcessWoken() {
       run_out_.push_back(client);
       continue;
     }
+    if (!client->closing()) large_inputs_.Note(client);
     if (client->Starved() && !std::exchange(client->starved, true)) starved_.push_back(client);
     if (client->Spent() && !std::exchange(client->spent, true)) spent_.push_back(client);
   }

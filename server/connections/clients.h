@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/connections/client.h"
+#include "server/connections/large_inputs.h"
 #include "server/process/server.h"
 
 namespace cartwheel {
@@ -35,6 +36,8 @@ class Clients {
 
   // maxmemory-clients: closes the clients with the largest buffers. Returns true if it closed any.
   bool EvictLargest();
+  // Whether the node has evicted all that it must.
+  void NoteRoom(bool has_room);
 
   // Once a second: `timeout`, `auth-timeout`, the soft output limit, and a line on wrong passwords.
   void Sweep();
@@ -48,6 +51,7 @@ class Clients {
   bool CloseOldestStranger();
   void Wake(Client* client);
   void WakeStarved();
+  void AdmitLarge();
   void Closed(Client* client);
   void Forget(Client* client);
   bool OverLimit(Client* client);
@@ -55,6 +59,7 @@ class Clients {
   uv_loop_t* loop_;
   Server* server_;
   ClientEvents events_;
+  LargeInputs large_inputs_{server_};
   std::vector<std::unique_ptr<Client>> clients_;
   std::vector<Client*> woken_;
   std::vector<Client*> spent_;    // have spent their share, and wait for the next turn

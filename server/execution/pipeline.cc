@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/hash.h"
 #include "base/text.h"
 #include "commands/programs.h"
 #include "protocol/skim.h"
@@ -21,14 +20,14 @@
 namespace cartwheel {
 namespace {
 
+constexpr size_t kKeptInputBytes = 2 * InputBuffer::kMaxReadBytes;
+
 ParserLimits LimitsOf(const Options& options) {
   ParserLimits limits;
   limits.max_bulk_bytes = options.proto_max_bulk_bytes;
   limits.authenticated = options.requirepass.empty();
   return limits;
 }
-
-uint64_t HashKey(uint32_t db, std::string_view key) { return Hash64(key, db); }
 
 std::string UnknownCommandText(std::span<const std::string_view> args) {
   std::string shown;
@@ -91,7 +90,10 @@ bool Pipeline::Full() const {
 void Pipeline::Process() {
   CHECK(!processing_);
   processing_ = true;
-  parser_.set_max_bulk_bytes(server_->options.MostValueBytes());
+  const Options& options = server_->options;
+  parser_.set_max_bulk_bytes(options.proto_max_bulk_bytes);
+  parser_.set_max_command_bytes(
+      std::min(ParserLimits().max_command_bytes, options.MostWriteBytes()));
   parser_.set_authenticated(!server_->NeedsAuth(session_));
   stamp_us_ = MonotonicUs();
   stalled_ = true;
@@ -105,6 +107,10 @@ void Pipeline::Process() {
     if (replayed) replay_.pop_front();
     if (!exec_line_.empty()) ShowExec();
     --granted_;
+  }
+  // Under maxmemory, a buffer that waits for the next large command takes the room of keys.
+  if (options.maxmemory.bytes != 0 && !blocked_ && parser_.allocated_bytes() > kKeptInputBytes) {
+    parser_.Release();
   }
   session_.input_bytes = parser_.pending_bytes();
   session_.input_allocated_bytes = parser_.allocated_bytes();
@@ -134,8 +140,9 @@ bool Pipeline::NextCommand() {
         waits_since_us_ = 0;
         return false;
       case RequestParser::Outcome::kTooLarge:
-        ReplyError(server_->options.MostValueBytes() == server_->options.maxmemory.bytes
-                       ? "OOM the command is larger than 'maxmemory'"
+        session_.transaction.aborted = true;
+        ReplyError(server_->options.MostWriteBytes() <= server_->options.proto_max_bulk_bytes
+                       ? std::string(kPastMemoryShare)
                        : "ERR " + parser_.error());
         break;
       case RequestParser::Outcome::kError:
@@ -290,6 +297,11 @@ void Pipeline::Queue(const Command& command) {
   if (transaction.bytes > Transaction::kMaxBytes) {
     return Reject(command, "ERR the queued commands of this transaction are too large");
   }
+  // EXEC holds twice as many copies as a single command does.
+  if (transaction.bytes > server_->options.MostWriteBytes() / 2) {
+    transaction.queue = {};
+    return Reject(command, kPastMemoryShare);
+  }
   transaction.queue.push_back({&command, {words_.begin(), words_.end()}});
   Call* const call = Begin(nullptr);
   call->Reply().Simple("QUEUED");
@@ -429,62 +441,6 @@ void Pipeline::RunQueued() {
                  std::make_move_iterator(session_.transaction.queue.end()));
   session_.transaction = {};
   if (!replay_.empty()) ++open_arrays_;
-}
-
-bool Pipeline::Conflicts(const Command& command) const {
-  if ((command.flags & kBarrier) != 0) return oldest_ != nullptr;
-  if (readers_ + writers_ == 0) return false;
-  // Publish only after pending writes finish, so that subscribers can read them.
-  if ((command.flags & kPubSub) != 0 && (command.flags & kMayReplicate) != 0) return writers_ > 0;
-  const bool writes = MayWrite(command);
-  if ((command.flags & kAllKeys) != 0) return writes || writers_ > 0;
-  const bool at_home = RunsAtHome(command);
-  bool conflict = false;
-  ForEachKey(command, words_, [&](size_t index) {
-    if (all_keys_writers_ > 0 || (writes && all_keys_readers_ > 0)) conflict = true;
-    const auto found = keys_.find(HashKey(session_.db, words_[index]));
-    if (found == keys_.end()) return;
-    const KeyUse& use = found->second;
-    // Programs of one key run in their order, and need not wait for each other here.
-    if (at_home && use.readers == 0 && use.writers == use.at_home) return;
-    conflict = conflict || writes || use.writers > 0;
-  });
-  return conflict;
-}
-
-// A call whose operations were not answered at once holds up others on its keys.
-void Pipeline::Register(Call* call, std::span<const std::string_view> words) {
-  const Command& command = *call->command_;
-  const bool writes = MayWrite(command);
-  call->registered_ = true;
-  ++(writes ? writers_ : readers_);
-  if ((command.flags & kAllKeys) != 0) ++(writes ? all_keys_writers_ : all_keys_readers_);
-  const bool at_home = RunsAtHome(command);
-  ForEachKey(command, words, [&](size_t index) {
-    const uint64_t hash = HashKey(call->db_, words[index]);
-    call->key_hashes_.push_back(hash);
-    KeyUse& use = keys_[hash];
-    ++(writes ? use.writers : use.readers);
-    use.at_home += at_home ? 1 : 0;
-  });
-  for (const std::string_view word : words) call->held_bytes_ += word.size();
-  call_bytes_ += call->held_bytes_;
-  if (writes) return;
-  call->reserved_bytes_ = expected_reply_;
-  call_bytes_ += call->reserved_bytes_;
-}
-
-void Pipeline::Unregister(Call* call) {
-  const bool writes = MayWrite(*call->command_);
-  --(writes ? writers_ : readers_);
-  if ((call->command_->flags & kAllKeys) != 0) --(writes ? all_keys_writers_ : all_keys_readers_);
-  const bool at_home = RunsAtHome(*call->command_);
-  for (const uint64_t hash : call->key_hashes_) {
-    const auto use = keys_.find(hash);
-    --(writes ? use->second.writers : use->second.readers);
-    use->second.at_home -= at_home ? 1 : 0;
-    if (use->second.readers + use->second.writers == 0) keys_.erase(use);
-  }
 }
 
 }  // namespace cartwheel

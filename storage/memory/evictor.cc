@@ -12,8 +12,16 @@ namespace {
 constexpr size_t kPoolCandidates = 32;
 // In a slot with more records a draw begins at a random hash, and not at the first record.
 constexpr size_t kFewRecords = 16;
-// A deleted or expired key that was unused for this long is evicted before all values.
-constexpr uint32_t kDeadSeconds = 10;
+// A deleted or expired key that was unused for this long is evicted before all values. A younger
+// one would raise its floor above writes that are still on their way.
+constexpr uint32_t kDeadTicks = 10;
+// A larger record weighs no more, so that it does not go right after its write.
+constexpr size_t kMostWeighedBytes = 4096;
+
+// Whether a volatile policy may evict the record.
+bool IsVolatile(const HeldRecord& record) {
+  return record.Is(HeldRecord::kExpires) || record.Is(HeldRecord::kDead);
+}
 
 }  // namespace
 
@@ -53,12 +61,12 @@ void Evictor::Count(uint16_t slot, const HeldRecord& record, int change) {
     in->slots[slot] += change;
   };
   count(&of_clients_);
-  if (record.Is(HeldRecord::kExpires)) count(&expiring_);
+  if (IsVolatile(record)) count(&expiring_);
 }
 
 bool Evictor::MayEvict(const HeldRecord& record) const {
   return record.Is(HeldRecord::kOfClient) &&
-         (settings_.policy.evicts == Evicts::kAll || record.Is(HeldRecord::kExpires));
+         (settings_.policy.evicts == Evicts::kAll || IsVolatile(record));
 }
 
 bool Evictor::HasCandidates() const {
@@ -67,9 +75,11 @@ bool Evictor::HasCandidates() const {
 
 uint64_t Evictor::ScoreOf(const HeldRecord& record) {
   const uint32_t idle = tick_ - record.use().tick;
-  if (record.Is(HeldRecord::kDead) && idle >= kDeadSeconds * kTicksPerSecond) return UINT64_MAX;
+  if (record.Is(HeldRecord::kDead) && idle >= kDeadTicks) return UINT64_MAX - UINT32_MAX + idle;
   if (settings_.policy.order == EvictionOrder::kLeastFrequent) {
-    return (uint64_t{UINT8_MAX} - FrequencyOf(record.use())) << 32 | idle;
+    // Most keys have one of a few frequencies. Among equals a larger key goes sooner.
+    const uint64_t weight = std::min(record.held(), kMostWeighedBytes);
+    return (uint64_t{UINT8_MAX} - FrequencyOf(record.use())) << 48 | (uint64_t{idle} + 1) * weight;
   }
   if (settings_.policy.order != EvictionOrder::kSoonestExpiry) return idle;
   const auto parsed = ParseRecord(packer_->ImageOf(record, &image_));
@@ -105,7 +115,7 @@ Evictor::Candidate Evictor::Draw() {
 Position Evictor::Choose() {
   if (settings_.policy.order == EvictionOrder::kRandom) return Draw().position;
   while (true) {
-    for (uint32_t i = 0; i < settings_.samples; ++i) {
+    for (uint64_t draws = std::min(uint64_t{settings_.samples}, census().all); draws > 0; --draws) {
       const Candidate drawn = Draw();
       pool_.insert(std::ranges::lower_bound(pool_, drawn.score, {}, &Candidate::score), drawn);
       if (pool_.size() > kPoolCandidates) pool_.erase(pool_.begin());

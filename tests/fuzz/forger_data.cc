@@ -201,7 +201,11 @@ void Forger::Fill(Ping* m) { *m = {Number(), Epoch(), SentNow(), Chance(1, 8), C
 void Forger::Fill(Pong* m) { *m = {Number(), Number(), SentNow(), Chance(1, 8)}; }
 void Forger::Fill(Publish* m) { *m = {Epoch(), Flag(), Bytes(), Bytes()}; }
 
-void Forger::Fill(MissesRequest* m) { *m = {Epoch(), SentNow(), Number()}; }
+void Forger::Fill(MissesRequest* m) {
+  MissesResponse with_notes;
+  if (Chance(1, 4)) Fill(&with_notes);
+  *m = {Epoch(), SentNow(), Number(), with_notes.notes};
+}
 void Forger::Fill(MissesResponse* m) {
   std::string notes;
   for (int left = Small(3); left > 0; --left) {
@@ -210,6 +214,18 @@ void Forger::Fill(MissesResponse* m) {
     PutFixed64(&notes, RecentTime());
   }
   *m = {Chance(7, 8) ? misses_asked_ : SentNow(), Number(), KeepEncoded(std::move(notes))};
+  std::string lapses;
+  for (int left = Small(3); left > 0; --left) {
+    PutFixed64(&lapses, Node());
+    PutVarint(&lapses, Number());
+  }
+  m->informed_ago_us = Small(200);
+  m->lapses = KeepEncoded(std::move(lapses));
+  std::string key_note(kPositionBytes, 0);
+  EncodePosition(PositionOf(0, Key(), known_.state->settings.keys), key_note.data());
+  PutFixed64(&key_note, RecentTime());
+  if (Flag()) m->key_notes = KeepEncoded(std::move(key_note));
+  m->given_up = Chance(1, 8) ? RecentTime() : 0;
 }
 void Forger::Fill(FollowRequest* m) { *m = {Epoch()}; }
 

@@ -1,6 +1,7 @@
 // Tests that a cache keeps values. The seeds check only that it shows no wrong ones.
 #include <gtest/gtest.h>
 
+#include "cluster/replica/key_notes.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/small_world.h"
 
@@ -20,6 +21,12 @@ class SmallCache : public SmallWorld {
   void Restart(int node) {
     world.Crash(node, Loss::kAll);
     world.Start(node);
+  }
+  void CutOff(int node, bool cut) {
+    for (const int peer : {(node + 1) % 3, (node + 2) % 3}) {
+      world.network().Swallow(node, peer, cut);
+      world.network().Swallow(peer, node, cut);
+    }
   }
 
   const Key key{0, "k"};
@@ -87,12 +94,72 @@ TEST(CacheRing, RepairBringsBackAKeyThatMustStay) {
   EXPECT_FALSE(cache.world.MayHaveLost(cache.home));
 }
 
+// The home overwrites or deletes "k" while the second replica is away, and then evicts that.
+void ReplaceAndEvict(SmallCache* cache, bool deletes, size_t other_writes) {
+  cache->Set(0, "k", "old");
+  cache->Set(0, "{k}stays", "v");
+  cache->CutOff(cache->second, true);
+  if (deletes) {
+    cache->Ask(cache->home, {0, DeleteOperation{cache->key}});
+  } else {
+    ASSERT_TRUE(cache->Set(cache->home, "k", "new", 1'000'000));
+  }
+  cache->world.Evict(cache->home, cache->place);
+  for (size_t write = 0; write < other_writes; ++write) {
+    cache->Begin(cache->home, {0, DeleteOperation{{0, "{k}" + std::to_string(write)}}});
+    if (write % 100 == 0) cache->Run(5);
+  }
+  cache->Run(1000);
+  cache->CutOff(cache->second, false);
+  cache->Run(20'000);
+}
+
+TEST(CacheRing, AValueWithoutExpiryStaysGoneWhenItsSuccessorIsEvicted) {
+  for (const bool deletes : {false, true}) {
+    SmallCache cache(Evicts::kExpiring);
+    ReplaceAndEvict(&cache, deletes, 0);
+    EXPECT_FALSE(cache.Holds(cache.home));
+    EXPECT_FALSE(cache.Holds(cache.second));
+    EXPECT_EQ(cache.Get(cache.second, "{k}stays"), "v");
+  }
+}
+
+TEST(CacheRing, AReplicaWhoseKeyNotesWereGivenUpEmptiesItselfAndIsRepaired) {
+  SmallCache cache(Evicts::kExpiring);
+  ReplaceAndEvict(&cache, false, KeyNotes::kMost + 100);
+  EXPECT_FALSE(cache.Holds(cache.second));
+  cache.world.Crash(cache.home, Loss::kAll);
+  EXPECT_EQ(cache.Get(cache.second, "{k}stays"), "v");
+}
+
+TEST(CacheRing, AReplicaThatIsCutOffShowsNoValueThatAFallbackHasReplaced) {
+  SmallCache cache;
+  cache.Set(0, "k", "old");
+  cache.CutOff(cache.second, true);
+  ASSERT_TRUE(cache.Set(cache.home, "k", "new"));
+  EXPECT_EQ(cache.Get(cache.second, "k"), "");
+}
+
+TEST(CacheRing, WritesWaitOnlyOnceForAReplicaThatIsDead) {
+  SmallCache cache;
+  cache.world.Crash(cache.second, Loss::kAll);
+  ASSERT_TRUE(cache.Set(cache.home, "k", "first"));
+  cache.Run(500);
+  for (int write = 0; write < 100; ++write) {
+    const int64_t began_us = cache.world.now_us();
+    ASSERT_TRUE(cache.Set(cache.home, "k", "next"));
+    EXPECT_LT(cache.world.now_us() - began_us, 20'000);
+    cache.Run(17);
+  }
+}
+
 TEST(CacheRing, RepairBringsANewerVersionWhenTheNoteIsLost) {
   SmallCache cache;
   const int fallback = 3 - cache.home - cache.second;
   cache.Set(0, "k", "old");
   cache.world.network().Swallow(fallback, cache.second, true);
-  ASSERT_TRUE(cache.Set(fallback, "k", "new"));
+  cache.Begin(fallback, {0, PutOperation{cache.key, std::nullopt, Kind::kValue, "new"}});
+  cache.Run(100);
   cache.world.Crash(fallback, Loss::kAll);
   cache.Run(10'000);
   EXPECT_TRUE(cache.world.engine(cache.second).Written(cache.place).ends_with("new"));

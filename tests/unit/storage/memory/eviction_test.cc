@@ -80,6 +80,13 @@ TEST_F(Eviction, LfuKeepsTheKeysThatWereUsedOftenAndForgetsInTime) {
   EXPECT_GT(Held(0, 200), 195);
 }
 
+TEST_F(Eviction, LfuTakesTheLargerOfEqualKeys) {
+  engine_.Configure({{Evicts::kAll, EvictionOrder::kLeastFrequent}});
+  for (int key = 0; key < 1000; ++key) Put(key, 0, 0, key < 500 ? 10 : 2000);
+  ShrinkTo(60);
+  EXPECT_GT(Held(0, 500), 490);
+}
+
 TEST_F(Eviction, TtlTakesTheSoonestExpiryAndNoKeyWithout) {
   engine_.Configure({{Evicts::kExpiring, EvictionOrder::kSoonestExpiry}});
   for (int key = 0; key < 1000; ++key) Put(key, key < 200 ? 0 : key, 1);
@@ -89,6 +96,21 @@ TEST_F(Eviction, TtlTakesTheSoonestExpiryAndNoKeyWithout) {
   EXPECT_EQ(Held(0, 200, 1), 200);
   EXPECT_EQ(Held(200, 1000, 1), 0);
   EXPECT_TRUE(engine_.Full());
+}
+
+TEST_F(Eviction, AVolatilePolicyTakesTombstonesBeforeOlderValues) {
+  engine_.Configure({{Evicts::kExpiring, EvictionOrder::kLeastRecent}});
+  Put(100, 1000);
+  engine_.set_time(1'000'000);
+  Object tombstone = ValueOfNode(1, 0);
+  tombstone.siblings[0].kind = Kind::kTombstone;
+  for (int key = 0; key < 100; ++key) {
+    engine_.Put(At(key), EncodeRecord(At(key), 0, std::to_string(key), tombstone, 0));
+  }
+  engine_.set_time(2'000'000);
+  ShrinkTo(20);
+  EXPECT_FALSE(engine_.Full());
+  EXPECT_EQ(Held(100, 101), 1);
 }
 
 TEST_F(Eviction, RandomTreatsOneLargeSlotAsManySmallOnes) {
