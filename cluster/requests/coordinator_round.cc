@@ -11,9 +11,6 @@
 namespace cartwheel {
 namespace {
 
-// A round repairs a collection up to this size. Anti-entropy repairs larger ones.
-constexpr size_t kMostRepairedBytes = 1 << 20;
-
 bool WroteSeveralKeys(Workspace* workspace) {
   if (workspace->CountTouched() < 2) return false;
   size_t keys = 0;
@@ -443,9 +440,7 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
     version.object = std::move(entry.object);
     const KeyRef key{round.places[entry.number], entry.key.db, entry.key.bytes, op->hint_for};
     if (!entry.changed) {
-      // New elements may rest on events that only this node has. Those must not be lost with it.
-      const bool sends_all = round.IsLacked(entry.number) && HoldsValue(entry.events->delta) &&
-                             ByteSize(version.object) <= kMostRepairedBytes;
+      const bool sends_all = round.SendsAll(entry.number, entry.events->delta, version.object);
       // A cache drops its copy if a delta does not fit that copy.
       const bool must_stay = op->cache && !context_->replica.MayEvict(key.db, version.object);
       if (sends_all || must_stay) entry.events->delta = version.object;

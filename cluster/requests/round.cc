@@ -30,6 +30,18 @@ bool Round::AllHave(CommandFlag flag) const {
   return AllRowsAre(*this, [flag](const CommandRow* row) { return (row->flags & flag) != 0; });
 }
 
+bool Round::SendsAll(size_t key, const Object& delta, const Object& collection) const {
+  // A replica takes a whole collection about eight times as fast as it merges single elements.
+  constexpr size_t kManyElements = 1024;
+  const size_t changed = delta.elements ? delta.elements->size() : 0;
+  if (changed >= kManyElements && ByteSize(collection) <= 8 * ByteSize(delta)) return true;
+  // New elements may rest on events that only this node has. Those must not be lost with it.
+  // Anti-entropy repairs larger collections.
+  constexpr size_t kMostRepairedBytes = 1 << 20;
+  return key < lacked.size() && lacked[key] && HoldsValue(delta) &&
+         ByteSize(collection) <= kMostRepairedBytes;
+}
+
 bool Round::Entry::OnlyInserts() const {
   return std::all_of(call.commands.begin(), call.commands.end(),
                      [](const ProgramCall::Command& command) {

@@ -102,7 +102,8 @@ struct Round {
   std::optional<uint64_t> slot_sum;
 
   bool IsLong() const { return !entries.empty() && entries.front().is_long; }
-  bool IsLacked(size_t key) const { return key < lacked.size() && lacked[key]; }
+  // Whether the replicas get the whole collection in place of its delta.
+  bool SendsAll(size_t key, const Object& delta, const Object& collection) const;
   // Whether all commands remove keys, like DEL. Those read no value and make none.
   bool OnlyRemoves() const;
   bool RemovesAny() const;
