@@ -74,7 +74,9 @@ void SlicedCall::RunSlice(std::unique_ptr<ScriptEngine>* spare) {
 void SlicedCall::Kill(std::string_view reason) {
   kill_reason_ = reason;
   workspace_.meter()->Stop();
-  workspace_.set_minter(nullptr);  // the node may be gone before this call
+  // The node may be gone before this call.
+  workspace_.set_minter(nullptr);
+  workspace_.set_loader(nullptr);
 }
 
 void SlicedCall::Run() {
@@ -85,6 +87,7 @@ void SlicedCall::Run() {
   *workspace_.meter() = WorkMeter(settings_.slice_work, &*fiber_);
   RunCall(call_, settings_, now_ms_, &workspace_, &outcome_);
   *workspace_.meter() = {};
+  workspace_.set_loader(nullptr);
   workspace_.Detach();
 }
 

@@ -70,7 +70,10 @@ Workspace::Entry* Workspace::Search(const KeyName& key) {
       if (key == KeyName(entry.key)) return &entry;
     }
   }
-  return loader_ && loader_(key) ? &entries_.back() : nullptr;
+  if (!loader_ || !loader_(key)) return nullptr;
+  constexpr uint64_t kLoadWork = 2000;
+  meter_.Spend(kLoadWork + ByteSize(entries_.back().object) / 8);
+  return &entries_.back();
 }
 
 void Workspace::NoteMissing(const KeyName& key) { missing_.push_back(key.Copy()); }

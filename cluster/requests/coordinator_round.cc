@@ -388,6 +388,10 @@ void Coordinator::RunLater(const Turn& turn, Operation* op, size_t first) {
   Schedule(*next);
   next->round->number = round.number;  // it counts as begun with this round
   next->round->largest = round.largest;
+  // A script names one key in each run. In slices it goes on, and needs only one more question.
+  constexpr size_t kMostRuns = 16;
+  if (late.size() == 1 && round.late.size() >= kMostRuns && !op->cache)
+    round.entries[first].is_long = true;
   // The program still needs the keys that it named in earlier runs.
   late.insert(late.end(), round.late.begin(), round.late.end());
   next->round->late = std::move(late);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "commands/sliced_call.h"
+#include "storage/shown.h"
 
 namespace cartwheel {
 namespace {
@@ -13,6 +14,32 @@ namespace {
 constexpr int kMostConflicts = 8;
 // A program first lets writes pass for this long. Otherwise a chain of programs would starve them.
 constexpr int64_t kOpenUs = 4 * Slicer::kRetryUs;
+constexpr size_t kMostLateKeys = 256 << 10;
+constexpr size_t kMostGuessedBytes = 1 << 20;
+
+using Inputs = std::vector<Round::Sliced::Input>;
+
+// Gives a run this node's copy of each key that it names late. The round confirms these keys after
+// the run. If one of them was out of date, the program runs again.
+void GuessLateKeys(NodeContext* context, uint16_t slot, uint64_t time, const Now& now,
+                   const std::shared_ptr<Inputs>& inputs, Workspace* workspace) {
+  const size_t most = inputs->size() + kMostLateKeys;
+  workspace->set_loader([=](const KeyName& name) {
+    if (inputs->size() >= most || !NodeContext::MayName(name.db, name.bytes)) return false;
+    const KeyRef key = context->Locate(name.db, name.bytes);
+    StoredVersion version;
+    if (key.position.slot != slot || !context->replica.Load(key, &version, {}, kMostGuessedBytes))
+      return false;
+    // The time of the run's writes must be later than what they replace.
+    if (version.record_bytes > kMostGuessedBytes || time <= version.object.LatestTime())
+      return false;
+    const View view = context->ViewOf(name.db, now);
+    UniteCounters(&version.object, view);
+    workspace->Add(name, view, std::move(version.object));
+    inputs->push_back({version.hash, version.mark, view.flushed_before});
+    return true;
+  });
+}
 
 }  // namespace
 
@@ -20,17 +47,17 @@ bool Coordinator::Slices::TakeResults(const std::vector<StoredVersion>& versions
   Round& round = *op_->round;
   Round::Sliced& sliced = round.sliced;
   if (sliced.call && RefuseIfKilled()) return false;
-  std::vector<Round::Sliced::Input> inputs;
+  Inputs inputs;
   for (const Workspace::Entry& entry : round.workspace.entries()) {
     const StoredVersion& version = versions[entry.number];
     inputs.push_back({version.hash, version.mark, entry.view.flushed_before});
   }
-  // A run that has named a key late had fewer inputs.
-  if (sliced.call && inputs.size() == sliced.inputs.size()) {
+  // A run that has missed a key had fewer inputs.
+  if (sliced.call && inputs.size() == sliced.inputs->size()) {
     ProgramOutcome* const outcome = sliced.call->outcome();
     // A program that has only read counts at the moment when its keys were copied.
     const bool only_read = !outcome->changed && !outcome->waiting;
-    if (only_read || inputs == sliced.inputs) {
+    if ((only_read && sliced.confirmed == inputs.size()) || inputs == *sliced.inputs) {
       if (!only_read) std::swap(round.workspace, *sliced.call->workspace());
       round.entries.front().outcome = std::move(*outcome);
       sliced = {};
@@ -56,16 +83,21 @@ void Coordinator::Slices::BeginRun(std::vector<Round::Sliced::Input> inputs) {
   }
   round.time = 0;
   const uint64_t time = coordinator_->TimeOf(turn_, &round);
-  round.workspace.set_minter([context = context_, inputs, time, now](const Workspace::Entry& key) {
-    return Events{
-        .next = context->replica.FirstDot(key.object, inputs[key.number].mark, now.wall_ms),
-        .time = time,
-        .operation = context->NewOperation()};
-  });
+  sliced.confirmed = inputs.size();
+  sliced.inputs = std::make_shared<Inputs>(std::move(inputs));
+  round.workspace.set_minter(
+      [context = context_, all = sliced.inputs, time, now](const Workspace::Entry& key) {
+        return Events{
+            .next = context->replica.FirstDot(key.object, (*all)[key.number].mark, now.wall_ms),
+            .time = time,
+            .operation = context->NewOperation()};
+      });
   round.workspace.Seed(context_->random.Next());
-  sliced.inputs = std::move(inputs);
   sliced.call = std::make_shared<SlicedCall>(round.entries.front().call, context_->options.programs,
                                              now.wall_ms, std::exchange(round.workspace, {}));
+  // A cache must first learn what the others have evicted, and a fallback has no copies.
+  if (!op_->cache && op_->hint_for == 0)
+    GuessLateKeys(context_, slot, time, now, sliced.inputs, sliced.call->workspace());
   const int64_t holds_from_us = sliced.since_us + (sliced.conflicts == 0 ? kOpenUs : 0);
   context_->slicer.Add({sliced.call, sliced.since_us, slot, holds_from_us});
   LookAgainIn(Slicer::kPauseUs);
@@ -152,11 +184,18 @@ void Coordinator::Slices::RefuseLaterRounds(ScriptKind busy) {
 }
 
 void Coordinator::Slices::ConfirmAgain() {
-  for (Key& key : op_->round->sliced.call->workspace()->TakeMissing()) {
+  Round& round = *op_->round;
+  Workspace* const workspace = round.sliced.call->workspace();
+  for (const Workspace::Entry& entry : workspace->entries()) {
+    if (entry.number >= round.sliced.confirmed) round.late.push_back(entry.key);
+  }
+  if (workspace->misses() && round.late.size() >= kMostLateKeys)
+    return Refuse(ProgramStatus::kFailed, "the program names too many keys: nothing is written");
+  for (Key& key : workspace->TakeMissing()) {
     if (context_->SlotOf(key) != op_->position.slot) {
       return Refuse(ProgramStatus::kScattered);
     }
-    op_->round->late.push_back(std::move(key));
+    round.late.push_back(std::move(key));
   }
   op_->warm = false;  // a checkpoint may have moved its values to the disk
   coordinator_->Renumber(op_);

@@ -63,10 +63,11 @@ struct Round {
       bool operator==(const Input&) const = default;
     };
     std::shared_ptr<SlicedCall> call;
-    std::vector<Input> inputs;
-    int64_t since_us = 0;  // when the first run began
-    NodeId home = 0;       // the slot's home at that time
-    int conflicts = 0;     // runs whose keys changed meanwhile
+    std::shared_ptr<std::vector<Input>> inputs;  // the run adds the keys that it names late
+    size_t confirmed = 0;                        // inputs that were confirmed before the run
+    int64_t since_us = 0;                        // when the first run began
+    NodeId home = 0;                             // the slot's home at that time
+    int conflicts = 0;                           // runs whose keys changed meanwhile
   };
 
   uint64_t number = 0;  // counts up; a round that RunLater splits off keeps the number

@@ -120,6 +120,21 @@ TEST_F(LongPrograms, RunAgainAfterAMerge) {
   EXPECT_EQ(ring_.Get(home_, "k"), "new+");
 }
 
+// The home has missed the write, so its guess of the late key is wrong.
+TEST_F(LongProgramsAfterAStart, RunAgainIfALateKeyWasOutOfDate) {
+  for (const char* const late : {"{k}read", "{k}written"}) {
+    for (const int node : {other_, 3 - home_ - other_})
+      ring_.world.network().Swallow(node, home_, true);
+    ring_.Set(other_, late, "41");
+    for (const int node : {other_, 3 - home_ - other_})
+      ring_.world.network().Swallow(node, home_, false);
+    ring_.Run(2000);
+  }
+  const std::string work = "for i = 1, 25000 do end ";
+  EXPECT_EQ(Await(Eval(work + "return redis.call('get', '{k}read')")), "41");
+  EXPECT_EQ(Await(Eval(work + "return redis.call('incr', '{k}written')")), "42");
+}
+
 TEST_F(LongPrograms, RunAgainAfterAFlush) {
   const uint64_t script = Eval(kSlowAppend, "300");
   ring_.Ask(other_, {0, FlushOperation{}});
