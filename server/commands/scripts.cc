@@ -52,7 +52,8 @@ void RunAtHome(Call& call);
 // If the home does not know the script, puts its text into the program and returns true.
 bool AsksForText(Call& call, const ProgramOutcome& outcome) {
   auto& state = call.StateAs<ScriptState>();
-  if (state.sends_text || !outcome.reply.starts_with("-NOSCRIPT")) return false;
+  // A script may have made that reply itself. Its writes must not happen twice.
+  if (state.sends_text || outcome.changed || !outcome.reply.starts_with("-NOSCRIPT")) return false;
   state.sends_text = true;
   ProgramCall::Command& command = state.program.commands[0];
   if (!state.function.empty()) {

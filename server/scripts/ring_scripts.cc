@@ -37,7 +37,9 @@ bool OnlyReads(const Server& server, const Command& command, std::string_view na
   if (command.name.starts_with("fcall")) {
     const std::string* const text = server.functions.LibraryOf(name);
     const auto library = text != nullptr ? engine.LoadLibrary(*text) : nullptr;
-    return library && *library != nullptr && (*library)->Find(name)->only_reads();
+    // A library may register other names each time that it is loaded.
+    const auto* const function = library && *library != nullptr ? (*library)->Find(name) : nullptr;
+    return function != nullptr && function->only_reads();
   }
   if (command.name.starts_with("evalsha")) {
     const Script* const script = engine.Find(name);
