@@ -1,6 +1,7 @@
 """A long script stops nobody else. The scripts here run until they are killed, so no test depends on
 how fast the machine is."""
 
+import time
 import unittest
 
 from cluster import Cluster, pairs, wait_until
@@ -70,6 +71,28 @@ class OneNode(unittest.TestCase):
             self.assertEqual(pairs(self.running())["command"][:2], [b"fcall", b"spin"])
             self.assertRegex(str(self.other.ask("SCRIPT", "KILL")), "^BUSY .* FUNCTION KILL")
             self.kill("FUNCTION")
+
+    def test_a_loop_around_a_function_in_c_stops_nobody(self):
+        start = "local t = {} for i = 1, 1000 do t[i] = i end local s = cjson.encode(t) "
+        for loop in ("cjson.decode(s)", "cmsgpack.unpack(s)", "table.sort(t)", "s:gsub('1', '2')",
+                     "collectgarbage()", "load(math.random)", "load(function() while true do end end)"):
+            began = time.monotonic()
+            self.begin("EVAL", start + "while true do %s end" % loop, 1, "k")
+            self.kill()
+            self.assertLess(time.monotonic() - began, 10, loop)
+
+    def test_a_script_names_many_keys_late(self):
+        self.caller.call("SELECT", 1)
+        for command, each in ("incr", 1), ("incr", 2), ("del", 1):
+            script = "local n = 0 for i = 1, 6000 do n = n + redis.call('%s', i) end return n" % command
+            self.assertEqual(self.caller.call("EVAL", script, 1, "k"), 6000 * each)
+        chance = "for i = 1, 3e6 do end return redis.call('incr', math.random(1e9))"
+        self.assertEqual(self.caller.call("EVAL", chance, 1, "k"), 1)
+
+    def test_a_script_that_answers_noscript_runs_once(self):
+        sha = self.caller.call("SCRIPT", "LOAD", "redis.call('incr', KEYS[1]) return {err = 'NOSCRIPT x'}")
+        self.assertEqual(str(self.caller.ask("EVALSHA", sha, 1, "n")), "NOSCRIPT x")
+        self.assertEqual(self.caller.call("GET", "n"), b"1")
 
     def test_long_programs_end_and_an_endless_one_lets_its_node_stop(self):
         late = "for i = 1, 3e6 do end return redis.call('incr', 'late')"

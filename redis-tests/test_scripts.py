@@ -18,6 +18,8 @@ HEADERS = [
     "#!lua name=x\nreturn 1",
     "#!python\nreturn 1",
     "#!lua",
+    "#!lua flags=no-writes\r\nreturn 1",
+    "return redis.pcall('ping', 'a', 'b')",
     "#!lua\nlocal a = nil\nreturn a.b",
 ]
 

@@ -269,6 +269,10 @@ int UnpackSome(lua_State* lua, lua_Integer most, lua_Integer offset) {
   lua_pushnil(lua);
   int count = 0;
   for (; unpacker.left() > 0 && (most == 0 || count < most); ++count) unpacker.PushValue();
+  constexpr uint64_t kUnpackedByteWork = 32;
+  luaL_checkstack(lua, 2, "too many results");
+  ScriptEngine::Charge(lua,
+                       (size - static_cast<size_t>(offset) - unpacker.left()) * kUnpackedByteWork);
   if (all) return count;
   lua_pushinteger(lua,
                   unpacker.left() == 0 ? -1 : static_cast<lua_Integer>(size - unpacker.left()));

@@ -44,6 +44,8 @@ bool RedisLibrary::RunWithoutKeys(ScriptEngine* engine, std::string_view name,
   ReplyWriter reply(&running.reply, running.resp);
   if (name == "ping" && words.size() == 1) {
     reply.Simple("PONG");
+  } else if (name == "ping" && words.size() > 2) {
+    reply.Error("ERR wrong number of arguments for 'ping' command");
   } else if (name == "ping" || name == "echo") {
     reply.Bulk(words[1]);
   } else if (name == "time") {

@@ -21,7 +21,7 @@ constexpr size_t kLeastMeteredBytes = 32 << 10;
 // scripts run, the real globals behind it, all views, and the Lua functions for Reset and
 // ShowLibraryGlobals.
 constexpr std::string_view kPrelude = R"lua(
-local libraries, redis_of_libraries, insert = ...
+local libraries, redis_of_libraries, insert, charge = ...
 local raw_next, raw_type, raw_error, raw_load = next, type, error, load
 local raw_pcall, raw_rawget, raw_rawset = pcall, rawget, rawset
 local raw_getmetatable, raw_setmetatable = getmetatable, setmetatable
@@ -67,6 +67,35 @@ libraries.math = chosen(math, [[
   abs acos asin atan atan2 ceil cos cosh deg exp floor fmod frexp huge ldexp log log10 max min modf
   pi pow rad random randomseed sin sinh sqrt tan tanh]])
 libraries.math.mod = math.fmod
+
+-- The interpreter counts a call of a function in C as one step. These count its work, too.
+local least_metered, no_bound = 64, math.huge
+local function meter_texts(library, names, byte_work, most_work)
+  for name, raw in raw_next, chosen(library, names) do
+    library[name] = function(...)
+      local text = ...
+      if raw_type(text) == 'string' and #text > least_metered then
+        charge(#text * byte_work, most_work)
+      end
+      return raw(...)
+    end
+  end
+end
+meter_texts(strings, 'gfind gmatch gsub', 16, no_bound)
+meter_texts(strings, 'lower reverse upper', 1, no_bound)
+meter_texts(strings, 'find match', 4, 16384)  -- a search often ends early
+meter_texts(libraries.cjson, 'decode', 32, no_bound)
+local function meter_tables(library, names, item_work)
+  for name, raw in raw_next, chosen(library, names) do
+    library[name] = function(...)
+      local table = ...
+      if raw_type(table) == 'table' and #table > 8 then charge(#table * item_work, no_bound) end
+      return raw(...)
+    end
+  end
+end
+meter_tables(tables, 'sort', 400)
+meter_tables(tables, 'concat maxn', 20)
 
 -- Each nested coroutine takes C stack. Stock Lua has this bound, and LuaJIT has none.
 local most_nested, nested = 200, 0
@@ -145,8 +174,9 @@ end
 globals.gcinfo = function() return collectgarbage('count') end
 globals.collectgarbage = function(what)
   if what == 'count' then return collectgarbage('count') end
-  if what == nil or what == 'collect' then return collectgarbage('collect') end
-  return 0
+  if what ~= nil and what ~= 'collect' then return 0 end
+  charge(200000, no_bound)
+  return collectgarbage('collect')
 end
 
 -- An error of redis.call is a table. Who catches it gets its text.
@@ -170,9 +200,28 @@ globals.loadstring = function(text, name)
   if raw_type(text) ~= 'string' then
     raw_error("bad argument #1 to 'loadstring' (string expected, got " .. raw_type(text) .. ')', 2)
   end
+  charge(#text * 32, no_bound)
   return raw_load(text, name or text, 't', scope)
 end
-globals.load = function(more, name) return raw_load(more, name or '=(load)', 't', scope) end
+-- The reader runs before the compiler. If the compiler caught an error of the hook, no hook would
+-- run again.
+local concat = table.concat
+globals.load = function(more, name)
+  if raw_type(more) ~= 'function' then
+    raw_error("bad argument #1 to 'load' (function expected, got " .. raw_type(more) .. ')', 2)
+  end
+  local pieces = {}
+  while true do
+    local good, piece = raw_pcall(more)
+    if not good then return nil, piece end
+    if piece == nil or piece == '' then break end
+    if raw_type(piece) ~= 'string' and raw_type(piece) ~= 'number' then
+      return nil, 'reader function must return a string'
+    end
+    pieces[#pieces + 1] = piece
+  end
+  return globals.loadstring(concat(pieces), name or '=(load)')
+end
 
 local refuse = {__index = function(_, name)
   raw_error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
@@ -216,6 +265,13 @@ int InsertIntoTable(lua_State* lua) {
   return 0;
 }
 
+// charge(work, most), for the prelude.
+int ChargeAtMost(lua_State* lua) {
+  ScriptEngine::Charge(lua,
+                       static_cast<uint64_t>(std::min(lua_tonumber(lua, 1), lua_tonumber(lua, 2))));
+  return 0;
+}
+
 }  // namespace
 
 Sandbox::Sandbox(const std::function<void(lua_State*, bool loads)>& push_redis)
@@ -237,7 +293,8 @@ Sandbox::Sandbox(const std::function<void(lua_State*, bool loads)>& push_redis)
   lua_setfield(lua, -2, "cmsgpack");
   push_redis(lua, true);
   lua_pushcfunction(lua, InsertIntoTable);
-  lua_call(lua, 3, 5);
+  lua_pushcfunction(lua, ChargeAtMost);
+  lua_call(lua, 4, 5);
   show_library_globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   reset_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   views_ = luaL_ref(lua, LUA_REGISTRYINDEX);
@@ -292,7 +349,11 @@ void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t byt
 void Sandbox::End() {
   is_bounded_ = false;
   meter_ = nullptr;
-  if (bytes_ > kMostIdleBytes) lua_gc(lua(), LUA_GCCOLLECT, 0);
+  if (bytes_ > live_bytes_ + kMostIdleBytes) {
+    lua_gc(lua(), LUA_GCCOLLECT, 0);
+    live_bytes_ = bytes_;
+  }
+  live_bytes_ = std::min(live_bytes_, bytes_);
   lua_rawgeti(lua(), LUA_REGISTRYINDEX, views_);
   const auto count = static_cast<int>(lua_objlen(lua(), -1));
   for (int i = 1; i <= count; ++i) {

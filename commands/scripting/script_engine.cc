@@ -48,7 +48,8 @@ Result<void> ReadHeader(std::string_view* text, Script* script) {
   if (end == std::string_view::npos) {
     return Error(ErrorCode::kInvalid, "ERR Invalid script shebang");
   }
-  const std::vector<std::string_view> parts = WordsIn(text->substr(0, end), ' ');
+  const size_t length = (*text)[end - 1] == '\r' ? end - 1 : end;
+  const std::vector<std::string_view> parts = WordsIn(text->substr(0, length), ' ');
   text->remove_prefix(end);
   const auto refuse = [](std::string_view reason, std::string_view word) {
     return Error(ErrorCode::kInvalid, std::string(reason).append(word));
@@ -166,6 +167,7 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
   sandbox_->ShowLibraryGlobals(false);
   luaL_unref(sandbox_->lua(), LUA_REGISTRYINDEX, running.place);
   if (running.stopped) return refuse("ERR Error registering functions: ERR FUNCTION LOAD timeout");
+  if (!good && running.error.empty()) running.error = "ERR not enough memory";
   if (!good) return refuse("ERR Error registering functions: " + running.error);
   if (library->functions.empty()) return refuse("ERR No functions registered");
   return (libraries_[sha] = std::move(library)).get();

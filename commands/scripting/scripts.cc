@@ -11,6 +11,8 @@ namespace cartwheel {
 namespace {
 
 constexpr std::string_view kBadKeyCount = "ERR Bad number of keys provided";
+constexpr std::string_view kMayWrite =
+    "ERR Can not execute a script with write flag using *_ro command.";
 
 // numkeys [key ...] [arg ...], from the third word on. On an error, replies and returns nothing.
 std::optional<ScriptEngine::Request> ReadRequest(Execution& x, bool only_reads,
@@ -42,7 +44,9 @@ ScriptEngine* EngineOf(Execution& x) {
 
 void RunScript(Execution& x, const Script& script, bool only_reads) {
   const auto request = ReadRequest(x, only_reads, kNotAnInteger);
-  if (request) x.settings().scripts->Run(x, script, *request);
+  if (!request) return;
+  if (only_reads && !script.only_reads && script.text.starts_with("#!")) return x.Error(kMayWrite);
+  x.settings().scripts->Run(x, script, *request);
 }
 
 void RunText(Execution& x, bool only_reads) {
@@ -83,9 +87,7 @@ void CallFunction(Execution& x, bool only_reads) {
   if (function == nullptr) return x.Error("ERR Function not found");
   const auto request = ReadRequest(x, only_reads, kBadKeyCount);
   if (!request) return;
-  if (only_reads && !function->only_reads()) {
-    return x.Error("ERR Can not execute a script with write flag using *_ro command.");
-  }
+  if (only_reads && !function->only_reads()) return x.Error(kMayWrite);
   engine->Call(x, *library, *function, *request);
 }
 void Fcall(Execution& x) { CallFunction(x, false); }
