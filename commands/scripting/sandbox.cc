@@ -346,6 +346,8 @@ void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t byt
   return moved;
 }
 
+bool Sandbox::holds_much() const { return live_bytes_ > kMostIdleBytes; }
+
 void Sandbox::End() {
   is_bounded_ = false;
   meter_ = nullptr;

@@ -39,6 +39,8 @@ class Sandbox {
   }
   // Call after a script. Clears its writes to the views, which table.insert does not refuse.
   void End();
+  // Whether libraries keep many megabytes between scripts.
+  bool holds_much() const;
 
  private:
   struct Close {

@@ -145,13 +145,16 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
   Open();
   std::string sha = Sha1Hex(text);
   if (const FunctionLibrary* const known = FindLibrary(sha)) return known;
-  if (libraries_.size() >= kMostLibraries) ForgetAll();
   const auto refuse = [](std::string reason) {
     return Error(ErrorCode::kInvalid, std::move(reason));
   };
   std::string_view body = text;
   auto name = ReadLibraryName(&body);
   if (!name) return tl::unexpected(std::move(name.error()));
+  // The variables of a replaced library go only with the whole state.
+  const auto is_replaced = [&](const auto& entry) { return entry.second->name == *name; };
+  const bool wastes = sandbox_->holds_much() && std::ranges::any_of(libraries_, is_replaced);
+  if (wastes || libraries_.size() >= kMostLibraries) ForgetAll();
   const std::string mistake = sandbox_->Compile(body, kFunctionSource);
   if (!mistake.empty()) return refuse("ERR Error compiling function: " + mistake);
   auto library = std::make_unique<FunctionLibrary>();

@@ -41,6 +41,15 @@ TEST_F(ScriptsTest, TwoScriptsOfOneHashBothStay) {
   EXPECT_EQ(engine_.Find(Sha1Hex(head + "first..."))->text, head + "first...");
 }
 
+TEST_F(ScriptsTest, FreesAReplacedLibraryThatHoldsMuch) {
+  const std::string text =
+      "#!lua name=a\nlocal held = ('x'):rep(4e7) redis.register_function('f', function() return "
+      "#held end)";
+  const std::string sha = engine_.LoadLibrary(text).value()->sha;
+  ASSERT_TRUE(engine_.LoadLibrary(text + " -- again").has_value());
+  EXPECT_EQ(engine_.FindLibrary(sha), nullptr);
+}
+
 TEST_F(ScriptsTest, CallsCommandsOnItsKeys) {
   EXPECT_EQ(
       Eval("local old = redis.call('get', KEYS[1]); redis.call('set', KEYS[1], old .. ARGV[1]); "
