@@ -89,12 +89,14 @@ bool HeldAnswers::MayLeave(const SloppyAnswer& held, int64_t now_us) const {
   const auto are_safe = [&](std::span<const NodeId> replicas) {
     size_t leased = 0;
     bool informed = true;
+    bool alive = true;  // the write may have passed over a replica that seemed down
     for (const NodeId node : replicas) {
       if (HasLostLeases(node, now_us)) continue;
       ++leased;
+      alive = alive && context_->liveness.IsAlive(node);
       informed = informed && IsInformed(node, held.since_us);
     }
-    return informed || leased < std::min<size_t>(held.w, replicas.size());
+    return informed || (alive && leased < std::min<size_t>(held.w, replicas.size()));
   };
   return are_safe(context_->ring->Replicas(held.slot)) &&
          are_safe(context_->ring->OtherReplicas(held.slot));

@@ -208,6 +208,7 @@ void Coordinator::CheckWrite(const Turn& turn, Operation* op) {
     const bool own_counts =
         op->write.HasStored(context_->self()) && !HasQuorum(*op, context_->self());
     const uint64_t after = own_counts ? op->after : 0;
+    const size_t held = context_->sloppy_answers.size();
     switch (op->what) {
       case What::kPut:
         Reply(turn, op, after, PutAnswer{std::move(op->put_context), op->fresh});
@@ -216,6 +217,10 @@ void Coordinator::CheckWrite(const Turn& turn, Operation* op) {
       case What::kRead:
       case What::kProgram:
       case What::kRound: CHECK(false);
+    }
+    // In a cache the answer waits while more replicas have leases than have stored the write.
+    if (context_->sloppy_answers.size() > held) {
+      context_->sloppy_answers.back().w = static_cast<uint8_t>(op->write.ReplicasOf(replicas) + 1);
     }
   }
   size_t outstanding = 0;

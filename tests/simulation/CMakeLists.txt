@@ -48,7 +48,9 @@ foreach(mutant ack-before-stored newest-sibling-wins sibling-lost control-forgot
   list(APPEND simulation_tests simulation_finds_${mutant})
 endforeach()
 add_test(NAME simulation_cache COMMAND cartwheel-sim --cache --seeds ${simulation_seeds} --seconds 60)
-list(APPEND simulation_tests simulation_cache)
+# One replica is cut off, and a write passes over the other, which only seems down.
+add_test(NAME simulation_cache_passed_over COMMAND cartwheel-sim --cache --seed 292 --seconds 60)
+list(APPEND simulation_tests simulation_cache simulation_cache_passed_over)
 foreach(mutant eviction-unnoted tombstone-forgotten misses-untold)
   add_test(NAME simulation_finds_${mutant} COMMAND cartwheel-sim --cache --mutant ${mutant} --seeds 300)
   list(APPEND simulation_tests simulation_finds_${mutant})
