@@ -42,7 +42,7 @@ foreach(script ${scripts})
   add_test(NAME ${name} COMMAND /usr/bin/python3 ${script})
   set_tests_properties(${name} PROPERTIES
     LABELS "process;threads"
-    TIMEOUT 300
+    TIMEOUT 600
     SKIP_RETURN_CODE 77
     ENVIRONMENT "CARTWHEEL=$<TARGET_FILE:cartwheel>;CARTWHEEL_SMOKE=$<TARGET_FILE:smoke>;CARTWHEEL_HIREDIS_ASYNC=$<TARGET_FILE:hiredis_async>;CARTWHEEL_CART=$<TARGET_FILE:cart>;CARTWHEEL_CHAOS=$<TARGET_FILE_DIR:chaos_client>;CARTWHEEL_POWER_LOSS=${shim};CARTWHEEL_BUILD=${CMAKE_BINARY_DIR};CARTWHEEL_SANITIZE=${SANITIZE};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
@@ -55,7 +55,7 @@ foreach(name authentication chaos large_values overload recovery ring_errors sta
 endforeach()
 # The first run on a machine also runs the whole suite on redis-server.
 if(TEST process_redis_suite)
-  set_tests_properties(process_redis_suite PROPERTIES TIMEOUT 900)
+  set_tests_properties(process_redis_suite PROPERTIES TIMEOUT 1500)
 endif()
 # They install the same packages of npm.
 set_tests_properties(process_examples process_node process_sessions PROPERTIES

@@ -14,7 +14,7 @@ class WithNode(unittest.TestCase):
         ring = Cluster(1, busy_reply_threshold=20, replica_timeout=20000, object_max_bytes=8 << 20)
         self.node = self.enterContext(ring).nodes[0]
         self.addCleanup(self.node.kill)
-        self.client = self.enterContext(self.node.connect())
+        self.client = self.enterContext(self.node.connect(120))  # some commands touch a gigabyte
 
     def refused(self, error, *command):
         self.assertRegex(str(self.client.ask(*command))[-300:], error)
