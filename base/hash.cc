@@ -9,12 +9,6 @@
 
 #include "base/check.h"
 
-#ifdef __x86_64__
-// The same hash with the widest vector instructions of this processor. Its header,
-// xxh_x86dispatch.h, does not go together with XXH_INLINE_ALL.
-extern "C" uint64_t XXH3_64bits_withSeed_dispatch(const void* bytes, size_t size, uint64_t seed);
-#endif
-
 namespace cartwheel {
 namespace {
 
@@ -40,11 +34,6 @@ constexpr CrcTables kCrcTables = MakeCrcTables();
 }  // namespace
 
 uint64_t Hash64(std::string_view bytes, uint64_t seed) {
-#ifdef __x86_64__
-  constexpr size_t kLongBytes = 1024;
-  if (bytes.size() >= kLongBytes)
-    return XXH3_64bits_withSeed_dispatch(bytes.data(), bytes.size(), seed);
-#endif
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
 
