@@ -52,7 +52,7 @@ void PopKeeper::KeepRound(Round* round, const Now& now) {
 void PopKeeper::Keep(NodeId coordinator, uint64_t name, std::string_view call,
                      std::string_view reply, int64_t asked_us, const Now& now) {
   if (bytes_ + call.size() + reply.size() > kMostBytes) return;
-  const auto [place, is_new] = pops_.try_emplace(name);
+  const auto [place, is_new] = kept_.try_emplace(name);
   if (!is_new) return;
   Pop& pop = place->second;
   pop.coordinator = coordinator;
@@ -77,10 +77,10 @@ void PopKeeper::OnPopsSettled(const PopsSettled& message) {
 }
 
 void PopKeeper::Forget(uint64_t name) {
-  const auto found = pops_.find(name);
-  if (found == pops_.end()) return;
+  const auto found = kept_.find(name);
+  if (found == kept_.end()) return;
   bytes_ -= found->second.Size();
-  pops_.erase(found);
+  kept_.erase(found);
 }
 
 void PopKeeper::NoteAnswered(NodeId keeper, uint64_t name, uint64_t after, const Now& now) {
@@ -181,7 +181,7 @@ void PopKeeper::Tick(const Turn& turn) {
   std::vector<uint64_t> settled;
   std::vector<uint64_t> lost;
   absl::btree_set<NodeId> silent;
-  for (auto& [name, pop] : pops_) {  // order stays inside: PutBack sorts the names
+  for (auto& [name, pop] : kept_) {  // order stays inside: PutBack sorts the names
     const Fate fate = FateOfCoordinator(pop, now_us);
     if (fate == Fate::kAlive) settled.push_back(name);
     if (fate == Fate::kSilent) silent.insert(pop.coordinator);
@@ -194,17 +194,17 @@ void PopKeeper::Tick(const Turn& turn) {
   for (const uint64_t name : settled) Forget(name);
   for (const NodeId coordinator : silent) AskOthers(turn, coordinator);
   if (!lost.empty()) PutBack(turn, std::move(lost));
-  if (pops_.empty()) hearsay_.clear();
-  look_us_ = pops_.empty() ? INT64_MAX : now_us + kLookUs;
+  if (kept_.empty()) hearsay_.clear();
+  look_us_ = kept_.empty() ? INT64_MAX : now_us + kLookUs;
 }
 
 void PopKeeper::PutBack(const Turn& turn, std::vector<uint64_t> names) {
   // The last pop goes back first, so the list gets its old order. LostPops goes by its own names.
-  std::ranges::sort(names, std::greater(), [this](uint64_t name) { return pops_.at(name).serial; });
+  std::ranges::sort(names, std::greater(), [this](uint64_t name) { return kept_.at(name).serial; });
   uint64_t lost_name = context_->NewOperation();
   absl::btree_map<NodeId, std::string> news;
   for (const uint64_t name : names) {
-    const Pop& pop = pops_.at(name);
+    const Pop& pop = kept_.at(name);
     lost_->Add(++lost_name, AnyKeyOf(pop.call()), pop.call(), turn.now);
     lost_->Found(lost_name, pop.reply(), turn.now);
     ++context_->counters.pops_put_back;

@@ -89,7 +89,7 @@ class PopKeeper {
 
   NodeContext* context_;
   LostPops* lost_;
-  absl::flat_hash_map<uint64_t, Pop> pops_;  // by name
+  absl::flat_hash_map<uint64_t, Pop> kept_;  // by name
   absl::flat_hash_map<NodeId, Hearsay> hearsay_;
   size_t bytes_ = 0;
   uint64_t last_serial_ = 0;
