@@ -306,7 +306,7 @@ void Play::CheckServes(int node, const std::string& value) {
   CHECK(world_.IsUp(node));
   const Key key{0, "untouched" + std::to_string(node)};
   Submit(node, PutOperation{.key = key, .context = {}, .bytes = value, .w = kVictims});
-  Wait(1'500 * kMs);
+  Wait(3'000 * kMs);  // a cache may hold the answer of a sloppy write for half of that
   Expect<PutAnswer>(node);
   Submit(node, ReadOperation{.key = key, .r = kVictims});
   Wait(1'500 * kMs);
