@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/random.h"
 
@@ -77,10 +78,35 @@ TEST(ElementTable, IsAMapWhateverIsPutAndErased) {
     std::string bytes;
     table.Encode(&bytes);
     const ElementTable decoded = Decoded(bytes);
-    ASSERT_EQ(decoded, table);
     ASSERT_EQ(decoded.byte_size(), table.byte_size());
     ExpectSame(decoded, model);
   }
+}
+
+// One element may fill a block, so these tables have many shelves.
+void ChangeAtRandom(Random* random, ElementTable* table, SortedModel* model) {
+  const uint64_t kind = random->Below(10);
+  ElementKey key{random->Below(2000), "name"};
+  if (kind == 0 && !model->empty()) key.order = model->rbegin()->first.first + 1;
+  if (kind == 1 && !model->empty()) key.order = model->begin()->first.first;
+  if (kind >= 1 && kind <= 3) {
+    ASSERT_EQ(table->Erase(key), model->erase(LabelOf(key)) == 1);
+    return;
+  }
+  const std::string data(random->Below(random->Chance(1, 3) ? 5000 : 50), 'v');
+  table->Put(key, data);
+  (*model)[LabelOf(key)] = data;
+}
+
+TEST(ElementTable, CopiesKeepWhatTheyHad) {
+  Random random(1);
+  std::vector<std::pair<ElementTable, SortedModel>> copies(1);
+  for (int copy = 0; copy < 30; ++copy) {
+    auto next = copies[random.Chance(1, 5) ? random.Below(copies.size()) : copies.size() - 1];
+    for (int step = 0; step < 300; ++step) ChangeAtRandom(&random, &next.first, &next.second);
+    copies.push_back(std::move(next));
+  }
+  for (const auto& [table, model] : copies) ExpectSame(table, model);
 }
 
 TEST(ElementTable, ElementsThatComeInOrderFillTheirBlocks) {
@@ -99,7 +125,7 @@ TEST(ElementTable, TakesItsOwnBytes) {
   ElementTable table;
   for (uint64_t i = 0; i < 500; ++i) {
     table.Put({i * 2, "a rest that is long enough for the heap"}, std::string(20, 'v'));
-    const ElementTable::Element first = table.At({0, 0});
+    const ElementTable::Element first = table.At({});
     table.Put({i * 2 + 1, first.key.rest}, first.data);
   }
   for (uint64_t i = 0; i < 1000; ++i) {

@@ -1,0 +1,143 @@
+#include "storage/collection/element_block.h"
+
+#include <functional>
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kCountBytes = ElementBlock::kCountBytes;
+constexpr size_t kOrderBytes = ElementBlock::kOrderBytes;
+constexpr size_t kEndBytes = ElementBlock::kEndBytes;
+
+void SetFixed16(char* bytes, size_t value) {
+  const auto narrow = static_cast<uint16_t>(value);
+  std::memcpy(bytes, &narrow, sizeof(narrow));
+}
+
+size_t DataBytes(const PackedElement& element) {
+  return ElementBlock::BytesFor(element) - kOrderBytes - kEndBytes;
+}
+
+}  // namespace
+
+size_t ElementBlock::LowerBound(const ElementKey& key) const {
+  size_t from = 0;
+  size_t to = count();
+  // Queues change at their ends, where many elements have one order.
+  if (OrderAt(to - 1) <= key.order && At(to - 1).key < key) return to;
+  if (key.order <= OrderAt(0) && key <= At(0).key) return 0;
+  while (from < to) {
+    const size_t middle = (from + to) / 2;
+    const uint64_t order = OrderAt(middle);
+    const bool before = order != key.order ? order < key.order : At(middle).key.rest < key.rest;
+    (before ? from : to) = before ? middle + 1 : middle;
+  }
+  return from;
+}
+
+bool ElementBlock::IsSound() const {
+  if (bytes_.size() < kCountBytes || count() == 0 || bytes_.size() < HeadBytes(count())) {
+    return false;
+  }
+  const size_t all = count();
+  if (all > 1 && bytes_.size() > kMostBytes) return false;
+  ElementKey last;
+  for (size_t i = 0; i < all; ++i) {
+    const size_t begin = BeginOf(i);
+    const size_t end = BeginOf(i + 1);
+    if (end < begin || end > data().size()) return false;
+    Reader reader(data().substr(begin, end - begin));
+    const ElementKey key{OrderAt(i), reader.Bytes()};
+    if (!reader.ok() || (i > 0 && key <= last)) return false;
+    last = key;
+  }
+  return true;
+}
+
+bool ElementBlock::Contains(std::string_view view) const {
+  return std::less_equal()(bytes_.data(), view.data()) &&
+         std::less()(view.data(), bytes_.data() + bytes_.size());
+}
+
+std::string BlockOf(std::initializer_list<BlockSlice> slices) {
+  size_t count = 0;
+  size_t data_bytes = 0;
+  for (const BlockSlice& slice : slices) {
+    count += slice.count();
+    data_bytes += slice.data().size();
+  }
+  if (count == 0) return {};
+  std::string block(ElementBlock::HeadBytes(count) + data_bytes, '\0');
+  SetFixed16(block.data(), count);
+  char* order = block.data() + kCountBytes;
+  char* end = order + count * kOrderBytes;
+  char* const data = block.data() + ElementBlock::HeadBytes(count);
+  size_t written = 0;
+  for (const BlockSlice& slice : slices) {
+    if (slice.count() == 0) continue;
+    std::memcpy(order, slice.block.orders() + slice.from * kOrderBytes,
+                slice.count() * kOrderBytes);
+    order += slice.count() * kOrderBytes;
+    const size_t begin = slice.block.BeginOf(slice.from);
+    const char* old_end = slice.block.ends() + slice.from * kEndBytes;
+    for (size_t left = slice.count(); left > 1; --left, end += kEndBytes, old_end += kEndBytes) {
+      SetFixed16(end, written + ElementBlock::GetFixed16(old_end) - begin);
+    }
+    const std::string_view bytes = slice.data();
+    std::memcpy(data + written, bytes.data(), bytes.size());
+    written += bytes.size();
+    // The block's last element has no end.
+    if (end < data) SetFixed16(end, written);
+    end += kEndBytes;
+  }
+  return block;
+}
+
+std::string BlockOf(std::span<const PackedElement> elements) {
+  size_t bytes = ElementBlock::HeadBytes(elements.size());
+  for (const PackedElement& element : elements) bytes += DataBytes(element);
+  std::string block(kCountBytes, '\0');
+  block.reserve(bytes);
+  SetFixed16(block.data(), elements.size());
+  for (const PackedElement& element : elements) PutFixed64(&block, element.key.order);
+  size_t end = 0;
+  for (size_t i = 0; i + 1 < elements.size(); ++i) {
+    end += DataBytes(elements[i]);
+    block.resize(block.size() + kEndBytes);
+    SetFixed16(block.data() + block.size() - kEndBytes, end);
+  }
+  for (const PackedElement& element : elements) {
+    PutBytes(&block, element.key.rest);
+    block.append(element.data);
+  }
+  return block;
+}
+
+void AppendTo(std::string* block, const PackedElement& element) {
+  const size_t count = ElementBlock(*block).count();
+  const size_t head = ElementBlock::HeadBytes(count);
+  const size_t data_bytes = block->size() - head;
+  block->insert(head, kOrderBytes + kEndBytes, '\0');
+  char* const ends = block->data() + kCountBytes + count * kOrderBytes;
+  std::memmove(ends + kOrderBytes, ends, (count - 1) * kEndBytes);
+  std::memcpy(ends, &element.key.order, kOrderBytes);
+  SetFixed16(ends + kOrderBytes + (count - 1) * kEndBytes, data_bytes);
+  SetFixed16(block->data(), count + 1);
+  PutBytes(block, element.key.rest);
+  block->append(element.data);
+}
+
+void EraseFirstOf(std::string* block) {
+  const size_t count = ElementBlock(*block).count() - 1;
+  const size_t dropped = ElementBlock(*block).BeginOf(1);
+  const char* const old_ends = ElementBlock(*block).ends() + kEndBytes;
+  char* const orders = block->data() + kCountBytes;
+  std::memmove(orders, orders + kOrderBytes, count * kOrderBytes);
+  char* const ends = orders + count * kOrderBytes;
+  for (size_t at = 0; at < (count - 1) * kEndBytes; at += kEndBytes)
+    SetFixed16(ends + at, ElementBlock::GetFixed16(old_ends + at) - dropped);
+  SetFixed16(block->data(), count);
+  block->erase(ElementBlock::HeadBytes(count), kOrderBytes + kEndBytes + dropped);
+}
+
+}  // namespace cartwheel
