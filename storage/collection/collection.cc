@@ -1,70 +1,17 @@
 #include "storage/collection/collection.h"
 
 #include <algorithm>
-#include <bit>
-#include <charconv>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
-#include "base/coding.h"
+#include "storage/collection/element_number.h"
 #include "storage/collection/list_place.h"
 #include "storage/collection/liveness.h"
 #include "storage/collection/merge.h"
 #include "storage/shown.h"
 
 namespace cartwheel {
-namespace {
-
-constexpr uint64_t kSignBit = uint64_t{1} << 63;
-
-std::string BytesOf(double score) {
-  std::string bytes;
-  PutFixed64(&bytes, std::bit_cast<uint64_t>(score));
-  return bytes;
-}
-
-// Sorts as the scores do. The two zeros are one score.
-uint64_t OrderOf(double score) {
-  const auto bits = std::bit_cast<uint64_t>(score + 0.0);
-  return (bits & kSignBit) != 0 ? ~bits : bits | kSignBit;
-}
-
-// A plain decimal without an exponent, as amounts are written.
-std::string TextOf(double score) {
-  char text[400];
-  const auto end = std::to_chars(text, text + sizeof(text), score, std::chars_format::fixed);
-  return {text, end.ptr};
-}
-
-double ParseScore(const std::string& text) {
-  double score = 0;
-  std::from_chars(text.data(), text.data() + text.size(), score);
-  return score;
-}
-
-bool AnyCounts(const Element& element) {
-  return std::any_of(element.entries.begin(), element.entries.end(),
-                     [](const Entry& entry) { return bool(entry.counter); });
-}
-
-// The entries as clients see them. storage/shown.h knows how numbers add up.
-Sibling NumberOf(ElementKind kind, const Element& element) {
-  Object versions;
-  for (const Entry& entry : element.entries) {
-    Sibling sibling;
-    sibling.dot = entry.dot;
-    sibling.time = entry.time;
-    sibling.operation = entry.base();
-    sibling.bytes = kind == ElementKind::kSortedSet ? TextOf(ScoreOf(entry.value)) : entry.value;
-    sibling.counter = entry.counter;
-    versions.siblings.push_back(std::move(sibling));
-  }
-  UniteCounters(&versions, {});
-  return std::move(versions.siblings.front());
-}
-
-}  // namespace
 
 Collection::Collection(ElementKind kind, const View& view, Object* object, Events* events)
     : kind_(kind), view_(view), object_(object), events_(events) {
@@ -97,9 +44,9 @@ Element Collection::ElementOf(std::string_view name) const {
 }
 
 std::string_view Collection::Shown(const Element& element) {
-  if (element.entries.size() == 1 || !AnyCounts(element)) return element.entries.front().value;
+  if (!MayAddUp(element)) return element.entries.front().value;
+  if (kind_ == ElementKind::kSortedSet) return room_ = BytesOfScore(ShownScore(element));
   room_ = NumberOf(kind_, element).bytes;
-  if (kind_ == ElementKind::kSortedSet) room_ = BytesOf(ParseScore(room_));
   return room_;
 }
 
@@ -133,11 +80,7 @@ void Collection::Write(std::string_view name, std::optional<Entry> entry) {
   CHECK(!entry || IsValueOf(kind_, entry->value));
   Spend(meter_, kWriteElementWork + name.size());
   if (entry) entry->expires_at_ms = expires_at_ms();
-  const ElementKey key = KeyOf(kind_, name);
-  if (!scores_) return ChangeElement(kind_, key, std::move(entry), object_, events_);
-  if (const auto old = GetScore(name)) scores_->Erase({OrderOf(*old), name});
-  if (entry) scores_->Put({OrderOf(ScoreOf(entry->value)), name}, {});
-  ChangeElement(kind_, key, std::move(entry), object_, events_);
+  ChangeElement(kind_, KeyOf(kind_, name), std::move(entry), object_, events_);
 }
 
 // Within one round, one event for the same member, or field and value, is enough.
@@ -158,7 +101,7 @@ void Collection::Put(std::string_view name, std::string_view value) {
   Write(own_name, std::move(entry));
 }
 
-void Collection::PutScore(std::string_view name, double score) { Put(name, BytesOf(score)); }
+void Collection::PutScore(std::string_view name, double score) { Put(name, BytesOfScore(score)); }
 
 void Collection::PutNumber(std::string_view name, std::string_view value, std::string_view sum,
                            std::optional<Amount> amount) {
@@ -185,7 +128,7 @@ void Collection::PutSum(std::string_view name, std::string_view sum, std::option
 }
 
 void Collection::PutScoreSum(std::string_view name, double sum, std::optional<Amount> amount) {
-  PutNumber(name, BytesOf(sum), TextOf(sum), amount);
+  PutNumber(name, BytesOfScore(sum), TextOfScore(sum), amount);
 }
 
 bool Collection::Remove(std::string_view name) {
@@ -194,7 +137,6 @@ bool Collection::Remove(std::string_view name) {
   Begin();
   if (Count() == 1) {
     RemoveLast(kind_, KeyOf(kind_, own_name), object_, events_);
-    scores_.reset();
   } else {
     Write(own_name, std::nullopt);
   }
@@ -226,7 +168,7 @@ void Collection::InsertBefore(const Cursor& next, std::string_view value) {
 // --- all elements
 
 const ElementTable& Collection::Scores() {
-  if (scores_) return *scores_;
+  if (const ElementTable* const scores = object_->elements->FindScores()) return *scores;
   std::vector<ElementTable::Element> places;
   places.reserve(Count());
   // A short script would gain nothing if it gave up after this work.
@@ -234,11 +176,10 @@ const ElementTable& Collection::Scores() {
   object_->elements->ForEach([&](ElementKind kind, const ElementKey& key, const Element& element) {
     if (kind != kind_ || element.entries.empty()) return;
     Spend(meter, kReadElementWork);
-    places.push_back({{OrderOf(ScoreOf(Shown(element))), key.rest}, {}});
+    places.push_back({{OrderOfScore(ShownScore(element)), key.rest}, {}});
   });
   SortMetered(meter_, &places, [](const auto& a, const auto& b) { return a.key < b.key; });
-  scores_ = ElementTable(places);
-  return *scores_;
+  return object_->elements->KeepScores(ElementTable(places));
 }
 
 const ElementTable& Collection::Table(Order order) {
@@ -288,15 +229,16 @@ Collection::Cursor Collection::AtIdentifier(std::string_view identifier) {
 
 Collection::Cursor Collection::AtScore(double score, std::string_view name) {
   const ElementTable& table = Table(Order::kScore);
-  return AtPlace(Order::kScore, table, table.LowerBound({OrderOf(score), name}));
+  return AtPlace(Order::kScore, table, table.LowerBound({OrderOfScore(score), name}));
 }
 
 Collection::Cursor Collection::Find(std::string_view name, Order order) {
   const ElementTable& table = Table(order);
   const Element element = ElementOf(name);
   if (element.entries.empty()) return {this, order, &table, table.end()};
-  const ElementKey key = order == Order::kName ? KeyOf(kind_, name)
-                                               : ElementKey{OrderOf(ScoreOf(Shown(element))), name};
+  const ElementKey key = order == Order::kName
+                             ? KeyOf(kind_, name)
+                             : ElementKey{OrderOfScore(ShownScore(element)), name};
   return {this, order, &table, table.LowerBound(key)};
 }
 

@@ -146,8 +146,6 @@ class Collection {
   int64_t ended_ms_ = 0;    // when the key or some of its elements ended
   bool begun_ = false;      // something was written
   std::string room_;        // for a value that several entries add up to
-  // The order by score is derived: it is never stored, sent or hashed.
-  std::optional<ElementTable> scores_;
   const ElementTable nothing_ = {};
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "storage/collection/element_number.h"
 #include "storage/object.h"
 
 namespace cartwheel {
@@ -83,6 +84,25 @@ void Elements::Forget(Group* group, const ElementKey& key, const Element& elemen
   covered_ -= element.cover.empty() ? 0 : 1;
 }
 
+const ElementTable& Elements::KeepScores(ElementTable&& scores) const {
+  // While a sliced program built this order, another one may have done so, and may be reading it.
+  if (!*scores_) *scores_ = std::move(scores);
+  return **scores_;
+}
+
+void Elements::MoveScore(std::string_view name, const Element& old, const Element& next) {
+  if (scores_.use_count() != 1) scores_ = std::make_shared<Scores>(scores_ ? *scores_ : Scores());
+  Scores& scores = *scores_;
+  if (!scores) return;
+  if (!old.entries.empty()) scores->Erase({OrderOfScore(ShownScore(old)), name});
+  if (!next.entries.empty()) scores->Put({OrderOfScore(ShownScore(next)), name}, {});
+}
+
+void Elements::AddGroup(Group&& group) {
+  if (group.kind == ElementKind::kSortedSet) scores_ = std::make_shared<Scores>();
+  groups_.push_back(std::move(group));
+}
+
 void Elements::Set(ElementKind kind, const ElementKey& key, const Element& element) {
   Group* group = FindGroup(kind);
   if (group == nullptr) {
@@ -93,7 +113,9 @@ void Elements::Set(ElementKind kind, const ElementKey& key, const Element& eleme
   }
   const ElementTable::Place place = group->table.LowerBound(key);
   const bool exists = group->table.IsAt(place, key);
-  if (exists) Forget(group, key, At(kind, place));
+  const Element old = exists ? At(kind, place) : Element();
+  if (exists) Forget(group, key, old);
+  if (kind == ElementKind::kSortedSet) MoveScore(key.rest, old, element);
   if (element.empty()) {
     if (exists) group->table.EraseAt(place);
     if (group->table.empty()) groups_.erase(groups_.begin() + (group - groups_.data()));
@@ -163,7 +185,7 @@ bool Elements::DecodeIntact(Reader* reader) {
     Group group{.kind = static_cast<ElementKind>(reader->Byte())};
     group.bare = reader->Varint();
     if (!group.table.DecodeIntact(reader)) return false;
-    groups_.push_back(std::move(group));
+    AddGroup(std::move(group));
   }
   return true;
 }
@@ -177,7 +199,7 @@ bool Elements::Decode(Reader* reader, const CausalContext& context) {
     if (!groups_.empty() && groups_.back().kind >= group.kind) return false;
     group.bare = reader->Varint();
     if (!group.table.Decode(reader) || group.table.empty()) return false;
-    groups_.push_back(std::move(group));
+    AddGroup(std::move(group));
   }
   return !empty() && IsSound(context);
 }

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -44,6 +46,11 @@ class Elements {
   Element At(ElementKind kind, ElementTable::Place place) const;
   // If the element is empty, removes it. The arguments' views may point into these elements.
   void Set(ElementKind kind, const ElementKey& key, const Element& element);
+
+  // The members of a sorted set by score and name. This order is derived: it is never stored, sent
+  // or hashed. Once a reader has built it, all unchanged copies have it, and Set keeps it true.
+  const ElementTable* FindScores() const { return scores_ && *scores_ ? &**scores_ : nullptr; }
+  const ElementTable& KeepScores(ElementTable&& scores) const;
 
   // Calls visit(kind, key, element) for all elements.
   template <typename Visit>
@@ -117,10 +124,15 @@ class Elements {
   void Read(std::string_view data, Element* element) const;
   void Note(Group* group, const ElementKey& key, const Element& element);
   void Forget(Group* group, const ElementKey& key, const Element& element);
+  void AddGroup(Group&& group);
+  void MoveScore(std::string_view name, const Element& old, const Element& next);
+
+  using Scores = std::optional<ElementTable>;
 
   ActorIndex actors_;
-  std::vector<Group> groups_;  // by kind; none is empty
-  uint64_t sum_ = 0;           // of the elements' hashes
+  std::vector<Group> groups_;       // by kind; none is empty
+  std::shared_ptr<Scores> scores_;  // set if there is a sorted set
+  uint64_t sum_ = 0;                // of the elements' hashes
   size_t covered_ = 0;
   bool strays_ = false;
   bool expires_ = false;

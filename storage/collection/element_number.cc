@@ -1,0 +1,61 @@
+#include "storage/collection/element_number.h"
+
+#include <algorithm>
+#include <bit>
+#include <charconv>
+#include <utility>
+
+#include "base/coding.h"
+#include "storage/shown.h"
+
+namespace cartwheel {
+
+bool MayAddUp(const Element& element) {
+  return element.entries.size() > 1 &&
+         std::any_of(element.entries.begin(), element.entries.end(),
+                     [](const Entry& entry) { return bool(entry.counter); });
+}
+
+Sibling NumberOf(ElementKind kind, const Element& element) {
+  Object versions;
+  for (const Entry& entry : element.entries) {
+    Sibling sibling;
+    sibling.dot = entry.dot;
+    sibling.time = entry.time;
+    sibling.operation = entry.base();
+    sibling.bytes =
+        kind == ElementKind::kSortedSet ? TextOfScore(ScoreOf(entry.value)) : entry.value;
+    sibling.counter = entry.counter;
+    versions.siblings.push_back(std::move(sibling));
+  }
+  UniteCounters(&versions, {});
+  return std::move(versions.siblings.front());
+}
+
+double ShownScore(const Element& element) {
+  if (!MayAddUp(element)) return ScoreOf(element.entries.front().value);
+  const Bytes text = NumberOf(ElementKind::kSortedSet, element).bytes;
+  double score = 0;
+  std::from_chars(text.data(), text.data() + text.size(), score);
+  return score;
+}
+
+std::string BytesOfScore(double score) {
+  std::string bytes;
+  PutFixed64(&bytes, std::bit_cast<uint64_t>(score));
+  return bytes;
+}
+
+std::string TextOfScore(double score) {
+  char text[400];
+  const auto end = std::to_chars(text, text + sizeof(text), score, std::chars_format::fixed);
+  return {text, end.ptr};
+}
+
+uint64_t OrderOfScore(double score) {
+  constexpr uint64_t kSignBit = uint64_t{1} << 63;
+  const auto bits = std::bit_cast<uint64_t>(score + 0.0);
+  return (bits & kSignBit) != 0 ? ~bits : bits | kSignBit;
+}
+
+}  // namespace cartwheel
