@@ -25,7 +25,7 @@
 namespace cartwheel {
 
 // Raised with every change of a record's bytes, those of the object included. A directory of
-// another version is refused (storage/lmdb/tree.cc).
+// another version is refused (storage/lmdb/tree/tree.cc).
 inline constexpr uint8_t kRecordVersion = 5;
 // Flags of a record.
 inline constexpr uint8_t kRecordHasMark = 1;

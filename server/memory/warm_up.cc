@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "server/memory/large_blocks.h"
-#include "storage/lmdb/page_guard.h"
+#include "storage/lmdb/tree/page_guard.h"
 
 namespace cartwheel {
 namespace {

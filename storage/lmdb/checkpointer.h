@@ -23,7 +23,7 @@
 #include "storage/lmdb/log/log.h"
 #include "storage/lmdb/log/log_syncer.h"
 #include "storage/lmdb/object_buffer.h"
-#include "storage/lmdb/tree.h"
+#include "storage/lmdb/tree/tree.h"
 
 namespace cartwheel {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "storage/lmdb/tree.h"
+#include "storage/lmdb/tree/tree.h"
 #include "storage/record.h"
 
 namespace cartwheel {

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/prefetch.h"
-#include "storage/lmdb/paced_writes.h"
+#include "storage/lmdb/tree/paced_writes.h"
 #include "storage/record.h"
 
 namespace cartwheel {

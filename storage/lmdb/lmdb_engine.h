@@ -28,7 +28,7 @@
 #include "storage/lmdb/log/log_syncer.h"
 #include "storage/lmdb/object_buffer.h"
 #include "storage/lmdb/posix_file.h"
-#include "storage/lmdb/tree.h"
+#include "storage/lmdb/tree/tree.h"
 
 namespace cartwheel {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/lmdb/tree.h"
+#include "storage/lmdb/tree/tree.h"
 #include "tests/unit/storage/engine_harness.h"
 #include "tests/unit/storage/records.h"
 

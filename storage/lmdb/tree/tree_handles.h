@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/lmdb/tree.h"
+#include "storage/lmdb/tree/tree.h"
 #include "storage/position.h"
 
 namespace cartwheel {

@@ -1,9 +1,9 @@
-#include "storage/lmdb/leaf_writer.h"
+#include "storage/lmdb/tree/leaf_writer.h"
 
 #include <string>
 #include <vector>
 
-#include "storage/lmdb/tree_handles.h"
+#include "storage/lmdb/tree/tree_handles.h"
 
 namespace cartwheel {
 namespace {

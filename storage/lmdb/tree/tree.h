@@ -8,7 +8,7 @@
 //
 //   data:   position:18 bytes -> record (storage/record.h)
 //   hints:  the same, of positions behind the ring's slots
-//   leaves: storage/lmdb/leaf_row.h
+//   leaves: storage/lmdb/tree/leaf_row.h
 //   meta:   "format" -> fixed64; "mark" -> sequence:fixed64 segment:fixed64
 #pragma once
 
@@ -22,9 +22,9 @@
 
 #include "base/status.h"
 #include "storage/leaf_table.h"
-#include "storage/lmdb/leaf_row.h"
 #include "storage/lmdb/log/log_replay.h"
 #include "storage/lmdb/object_buffer.h"
+#include "storage/lmdb/tree/leaf_row.h"
 #include "storage/position.h"
 
 namespace cartwheel {

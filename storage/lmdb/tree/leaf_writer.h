@@ -1,6 +1,6 @@
-// LeafWriter: updates the tree's leaf sums and value counts (storage/lmdb/leaf_row.h) within one
-// transaction of a checkpoint. The entries come in order, so it reads and writes each row once. For
-// the checkpoint thread. Functions return 0 or LMDB's error.
+// LeafWriter: updates the tree's leaf sums and value counts (storage/lmdb/tree/leaf_row.h) within
+// one transaction of a checkpoint. The entries come in order, so it reads and writes each row once.
+// For the checkpoint thread. Functions return 0 or LMDB's error.
 #pragma once
 
 #include <lmdb.h>
@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "storage/lmdb/leaf_row.h"
+#include "storage/lmdb/tree/leaf_row.h"
 #include "storage/position.h"
 
 namespace cartwheel {

@@ -1,4 +1,4 @@
-#include "storage/lmdb/tree.h"
+#include "storage/lmdb/tree/tree.h"
 
 #include <sys/stat.h>
 
@@ -8,10 +8,10 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "storage/lmdb/leaf_row.h"
-#include "storage/lmdb/page_guard.h"
 #include "storage/lmdb/posix_file.h"
-#include "storage/lmdb/tree_handles.h"
+#include "storage/lmdb/tree/leaf_row.h"
+#include "storage/lmdb/tree/page_guard.h"
+#include "storage/lmdb/tree/tree_handles.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -68,7 +68,7 @@ void ReadFirstPages(std::string_view image) {
   ReadPages(image);
 }
 
-// Returns false if the key and value are no row of leaves (storage/lmdb/leaf_row.h).
+// Returns false if the key and value are no row of leaves (storage/lmdb/tree/leaf_row.h).
 bool LoadRow(std::string_view key, std::string_view value, LeafTable* leaves) {
   const auto number = [key](size_t at) {
     return static_cast<uint32_t>(static_cast<uint8_t>(key[at]) << 8 |

@@ -1,6 +1,6 @@
 // LMDB writes a value in one call, and has no hook for that. So the linker sends its calls of
 // pwrite and writev here (--wrap). An early sync never harms a transaction.
-#include "storage/lmdb/paced_writes.h"
+#include "storage/lmdb/tree/paced_writes.h"
 
 #include <sys/uio.h>
 #include <unistd.h>

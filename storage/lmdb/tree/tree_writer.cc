@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "base/coding.h"
-#include "storage/lmdb/leaf_writer.h"
-#include "storage/lmdb/paced_writes.h"
-#include "storage/lmdb/page_guard.h"
-#include "storage/lmdb/tree_handles.h"
+#include "storage/lmdb/tree/leaf_writer.h"
+#include "storage/lmdb/tree/paced_writes.h"
+#include "storage/lmdb/tree/page_guard.h"
+#include "storage/lmdb/tree/tree_handles.h"
 #include "storage/record.h"
 
 namespace cartwheel {

@@ -1,4 +1,4 @@
-#include "storage/lmdb/page_guard.h"
+#include "storage/lmdb/tree/page_guard.h"
 
 #include <sys/mman.h>
 

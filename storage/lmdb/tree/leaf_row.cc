@@ -1,4 +1,4 @@
-#include "storage/lmdb/leaf_row.h"
+#include "storage/lmdb/tree/leaf_row.h"
 
 #include "base/coding.h"
 
