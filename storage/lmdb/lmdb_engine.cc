@@ -1,13 +1,11 @@
 #include "storage/lmdb/lmdb_engine.h"
 
 #include <algorithm>
-#include <array>
 #include <filesystem>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
-#include "base/prefetch.h"
 #include "storage/lmdb/tree/paced_writes.h"
 #include "storage/record.h"
 
@@ -19,10 +17,6 @@ constexpr std::chrono::microseconds kLongestDelay{50'000};
 // During a checkpoint the next buffer takes this many bytes of large images. From half of that on,
 // their writers wait for the checkpoint. At the bound the whole loop waits.
 constexpr uint64_t kMostLargeBytes = uint64_t{3} << 30;
-// Enough for the head of a large image: a key has 64 KiB at most.
-constexpr size_t kPeekedBytes = 128 << 10;
-// LookAhead prefetches for this many positions at once.
-constexpr size_t kMostLookedAhead = 64;
 // The log grows only on a disk with this much room. So it never takes what a checkpoint needs.
 constexpr uint64_t kRoomyBytes = 1 << 30;
 // How often the log tries again on a full disk.
@@ -30,79 +24,16 @@ constexpr std::chrono::milliseconds kLogRetry{250};
 
 }  // namespace
 
-const ObjectBuffer::Entry* LmdbEngine::FindBuffered(const Position& position,
-                                                    const ObjectBuffer* settled) const {
-  const ObjectBuffer::Entry* entry = active_->Find(position);
-  if (entry == nullptr && frozen_ != nullptr) entry = frozen_->Find(position);
-  return entry == nullptr && settled != nullptr ? settled->Find(position) : entry;
-}
-
-Result<std::optional<Found>> LmdbEngine::Locate(const Position& position,
-                                                const ObjectBuffer* settled, bool peek) {
-  leaves_.Prefetch(position);
-  if (const ObjectBuffer::Entry* const entry = FindBuffered(position, settled)) {
-    const std::string_view image = entry->image.view();
-    memo_ = Memo{position, HeadOf(image)};
-    if (image.empty()) return std::nullopt;
-    RecordDraft* const draft = DraftOf(image);
-    if (draft != nullptr && !peek) draft->Finish();
-    return Found{.image = image, .sequence = entry->sequence, .unread = draft != nullptr && peek};
-  }
-  if (const Bytes* const copy = reads_.Find(position)) {
-    memo_ = Memo{position, HeadOf(*copy)};
-    return Found{*copy, 0};
-  }
-  auto stored = tree_->Get(position, peek ? kPeekedBytes : SIZE_MAX);
-  if (!stored) return tl::unexpected(stored.error());
-  const std::string_view image = stored->value_or(std::string_view());
-  if (peek && image.size() > kPeekedBytes) {
-    memo_.reset();
-    if (!HasOutline(image)) return Found{.image = image, .sequence = 0, .unread = true};
-    const bool damaged = damaged_at_ == position || !ReadOutline(image);
-    memo_ = Memo{position, HeadOf(image), damaged, true};
-    return Found{image, 0, damaged, true};
-  }
-  // The tree does not change within a turn, so a record's checksum is verified only once.
-  const bool known = memo_.has_value() && memo_->position == position && !memo_->unread;
-  const bool damaged = known ? memo_->damaged : stored->has_value() && !RecordIntact(image);
-  memo_ = Memo{position, HeadOf(image), damaged};
-  if (damaged) damaged_at_ = position;
-  if (!stored->has_value()) return std::nullopt;
-  return Found{image, 0, damaged};
-}
-
-// One pass for each place in memory that a look-up visits, so that the cache misses overlap.
-void LmdbEngine::LookAhead(std::span<const Position> positions) const {
-  const ObjectBuffer* const buffers[] = {active_.get(), frozen_.get(), settled_.get()};
-  std::array<const ObjectBuffer::Entry*, kMostLookedAhead> entries;
-  while (!positions.empty()) {
-    const auto group = positions.first(std::min(positions.size(), entries.size()));
-    positions = positions.subspan(group.size());
-    for (const Position& position : group) {
-      leaves_.Prefetch(position);
-      for (const ObjectBuffer* buffer : buffers) {
-        if (buffer != nullptr) buffer->PrefetchPlace(position);
-      }
-    }
-    for (size_t i = 0; i < group.size(); ++i) {
-      entries[i] = nullptr;
-      for (const ObjectBuffer* buffer : buffers) {
-        if (entries[i] == nullptr && buffer != nullptr) entries[i] = buffer->LikelyEntry(group[i]);
-      }
-      if (entries[i] != nullptr) PrefetchWhole(entries[i]);
-    }
-    for (size_t i = 0; i < group.size(); ++i) {
-      if (entries[i] != nullptr) entries[i]->image.Prefetch();
-    }
-  }
-}
-
 Result<std::optional<Found>> LmdbEngine::Get(const Position& position) {
-  return Locate(position, settled_.get());
+  auto found = layers_.Find(position, false);
+  if (RecordDraft* const draft = DraftOf(found)) draft->Finish();
+  return found;
 }
 
 Result<std::optional<Found>> LmdbEngine::Peek(const Position& position) {
-  return Locate(position, settled_.get(), true);
+  auto found = layers_.Find(position, true);
+  if (DraftOf(found) != nullptr) (*found)->unread = true;
+  return found;
 }
 
 bool LmdbEngine::Fetch(std::string_view bytes) const {
@@ -118,54 +49,21 @@ bool LmdbEngine::Prepare(const Position& position) {
     draft->Fill(options_.part_bytes);
     return draft->done();
   }
-  if (!HasOutline(image) || FindBuffered(position, settled_.get()) != nullptr) return true;
-  return reads_.CopySome(position, image, options_.part_bytes);
-}
-
-Bytes LmdbEngine::Share(const Position& position) {
-  if (const auto* const entry = FindBuffered(position, settled_.get())) return entry->image.Share();
-  const Bytes* const copy = reads_.Find(position);
-  return copy != nullptr ? *copy : Bytes();
+  return layers_.CopySome(position, image, options_.part_bytes);
 }
 
 void LmdbEngine::Apply(const Position& position, std::string_view image, uint64_t sequence,
                        Image adopted) {
-  if (!reads_.empty()) reads_.Forget(position);
-  if (!memo_.has_value() || memo_->position != position) {
-    // Without the old record the leaf sums would stay wrong, so a failure here makes Flush fail. A
-    // drop may be for a damaged record that a scan met in the tree, so it reads the tree's copy.
-    const ObjectBuffer* const settled = image.empty() ? nullptr : settled_.get();
-    auto found = Locate(position, settled, true);
-    if (found && !memo_.has_value()) found = Locate(position, settled);
-    if (!found) {
-      if (state_) state_ = tl::unexpected(found.error());
-      return;
-    }
+  if (layers_.AllFrozen()) active_since_ = Clock::now();
+  const auto was_damaged = layers_.Set(position, image, sequence, std::move(adopted));
+  if (!was_damaged) {
+    // Without the old record the leaf sums would stay wrong, so Flush must fail.
+    if (state_) state_ = tl::unexpected(was_damaged.error());
+    return;
   }
-  if (damaged_at_ == position) damaged_at_.reset();
-  const RecordHead after = HeadOf(image);
-  const bool damaged = memo_->damaged && !IsHint(position);
-  if (damaged && image.empty() && !std::exchange(dropped_damaged_, true)) run_noted_ = false;
-  RecordHead before = memo_->head;
-  const bool has_fine = leaves_.HasFine(position.slot);
-  if (damaged && has_fine) {
-    // Recount below recomputes the leaf's sum, but not the counts of a large slot. So the counts
-    // trust the head, if it is plausible.
-    before.has_value = before.has_value && leaves_.count(before.db, position.slot) != 0;
-  }
-  if (!damaged || has_fine) leaves_.Replace(position, before, after);
-  if (!IsHint(position)) {
-    records_ += static_cast<uint64_t>(after.present) - static_cast<uint64_t>(memo_->head.present);
-  }
-  if (active_->empty()) active_since_ = Clock::now();
-  if (adopted.empty()) {
-    active_->Copy(position, image, sequence);
-  } else {
-    active_->Set(position, std::move(adopted), sequence);
-  }
-  memo_.reset();
+  if (!*was_damaged) return layers_.leaves()->Refine(*this);
+  if (image.empty() && !std::exchange(dropped_damaged_, true)) run_noted_ = false;
   // A damaged record no longer shows its share of the sums, so they need a recount.
-  if (!damaged) return leaves_.Refine(*this);
   if (auto done = Recount(position); !done && state_) state_ = done;
 }
 
@@ -197,7 +95,7 @@ uint64_t LmdbEngine::Put(const Position& position, std::string_view image) {
 }
 
 uint64_t LmdbEngine::Drop(const Position& position) {
-  memo_.reset();
+  layers_.ForgetLastFind();
   return Write(position, {});
 }
 
@@ -209,9 +107,7 @@ Result<void> LmdbEngine::Failure() {
 
 Result<void> LmdbEngine::Flush() {
   if (auto done = Failure(); !done) return done;
-  memo_.reset();
-  tree_->EndTurn();
-  if (!reads_.empty()) reads_.Trim();
+  layers_.EndTurn();
   // Closing is no sign that the caller knows of a loss.
   if (!run_noted_ && !closed_) {
     if (auto done = NoteRun(false); !done) return done;
@@ -227,7 +123,8 @@ bool LmdbEngine::MayWritePart() const {
   if (large_->empty() || log_->full()) return false;
   if (closed_) return true;
   if (synced_log_sequence() < parts_wait_for_) return false;
-  return frozen_ == nullptr || active_->large_bytes() < kMostLargeBytes / 2 || Full();
+  return layers_.frozen() == nullptr || layers_.active().large_bytes() < kMostLargeBytes / 2 ||
+         Full();
 }
 
 // On a full disk the batch waits, and so does all output that depends on its sequences.
@@ -273,7 +170,7 @@ Result<void> LmdbEngine::MoveCheckpoint() {
 }
 
 Result<void> LmdbEngine::Recount(const Position& at) {
-  auto done = leaves_.Recount(*this, at);
+  auto done = layers_.leaves()->Recount(*this, at);
   if (done) recounted_.insert(at);
   return done;
 }
@@ -290,9 +187,9 @@ bool LmdbEngine::MayExtendLog() const {
 
 bool LmdbEngine::WantsFreeze() const {
   // All parts of an image must lie behind the same checkpoint.
-  if (active_->empty() || !large_->empty()) return false;
+  if (layers_.AllFrozen() || !large_->empty()) return false;
   // Leave an eighth of the buffer for the turn that reaches the bound.
-  return active_->held_soon() >= options_.buffer_bytes - options_.buffer_bytes / 8 ||
+  return layers_.active().held_soon() >= options_.buffer_bytes - options_.buffer_bytes / 8 ||
          log_->IsUsedUp() || Clock::now() - active_since_ >= options_.checkpoint_interval;
 }
 
@@ -310,36 +207,36 @@ Result<void> LmdbEngine::RollLog() {
 }
 
 void LmdbEngine::StartCheckpoint(const LogMark& mark, bool with_spare) {
-  frozen_ = std::exchange(active_, std::make_shared<ObjectBuffer>());
+  auto retired = layers_.Freeze();
   frozen_last_ = log_->last_sequence();
   frozen_since_ = last_flush_ = Clock::now();
-  memo_.reset();
-  checkpointer_->Start({frozen_,
+  checkpointer_->Start({layers_.frozen(),
                         mark,
                         frozen_last_,
                         with_spare ? std::optional(log_->PlanSpare()) : std::nullopt,
-                        {std::exchange(recounted_, {}), leaves_.FineSlots()},
-                        std::exchange(settled_, nullptr)});
+                        {std::exchange(recounted_, {}), layers_.leaves()->FineSlots()},
+                        std::move(retired)});
 }
 
 // Bounds the buffers: writes come no faster than the checkpoint makes room for them. Each turn
 // waits for its share, so that no single turn waits for the whole checkpoint.
 Result<void> LmdbEngine::Pace() {
-  const uint64_t held = active_->held_soon() - active_->large_bytes();
+  const uint64_t held = layers_.active().held_soon() - layers_.active().large_bytes();
   const uint64_t log_bytes = log_->segment_offset() - large_->logged_bytes();
   // On a full disk the checkpoint stands still, and only tombstones and drops come.
   if (Full()) return {};
   if (held >= options_.buffer_bytes || log_bytes >= 2 * options_.segment_bytes ||
-      active_->large_bytes() >= kMostLargeBytes) {
+      layers_.active().large_bytes() >= kMostLargeBytes) {
     const auto finished = FinishCheckpoint(Clock::duration::zero());
     return finished ? Result<void>() : tl::unexpected(finished.error());
   }
   const uint64_t room =
       std::min(options_.buffer_bytes - held, 2 * options_.segment_bytes - log_bytes);
-  if (frozen_ == nullptr || frozen_->empty() || turn_bytes_ == 0) return {};
+  const ObjectBuffer* const frozen = layers_.frozen().get();
+  if (frozen == nullptr || frozen->empty() || turn_bytes_ == 0) return {};
   const auto now = Clock::now();
   const double done = std::max(
-      0.02, static_cast<double>(checkpointer_->progress()) / static_cast<double>(frozen_->size()));
+      0.02, static_cast<double>(checkpointer_->progress()) / static_cast<double>(frozen->size()));
   const auto elapsed = std::chrono::duration<double>(now - frozen_since_);
   const auto remaining = elapsed * (1 - done) / done;
   const auto due = remaining * (static_cast<double>(turn_bytes_) / static_cast<double>(room));
@@ -368,8 +265,7 @@ Result<void> LmdbEngine::ServeCheckpointer() {
       }
       // Memory has room for two buffers, so this one stays until the next is frozen. A buffer that
       // outgrew its bound, at a start or on a full disk, does not stay.
-      if (frozen_->held() <= options_.buffer_bytes) settled_ = frozen_;
-      checkpointer_->CleanUp(std::exchange(frozen_, nullptr));
+      checkpointer_->CleanUp(layers_.Settle(layers_.frozen()->held() <= options_.buffer_bytes));
       cleaning_ = true;
       break;
     case Checkpointer::JobPhase::kIdle: cleaning_ = false; break;
@@ -397,8 +293,9 @@ Result<bool> LmdbEngine::FinishCheckpoint(Clock::duration patience) {
 
 // Both buffers are full, or the log is.
 bool LmdbEngine::TakesNothing() const {
-  return log_->full() || (reserve_->full() &&
-                          active_->held() - active_->large_bytes() >= 2 * options_.buffer_bytes);
+  return log_->full() ||
+         (reserve_->full() &&
+          layers_.active().held() - layers_.active().large_bytes() >= 2 * options_.buffer_bytes);
 }
 
 Sequences LmdbEngine::sequences() const {
@@ -419,51 +316,10 @@ uint64_t LmdbEngine::synced_log_sequence() const {
   return std::max(syncer_->synced(), checkpointed_);
 }
 
-Result<void> LmdbEngine::Scan(const Position& first, const Position& last,
-                              const Visitor& visit) const {
-  auto tree = tree_->Seek(first);
-  if (!tree) return tl::unexpected(tree.error());
-  Tree::Cursor& stored = **tree;
-  auto fresh = active_->Seek(first, last.slot);
-  std::optional<ObjectBuffer::Cursor> old;
-  if (frozen_ != nullptr) old = frozen_->Seek(first, last.slot);
-  for (;;) {
-    // The least of the three heads; where they are equal the newer image counts.
-    std::optional<Position> least;
-    if (stored.valid()) least = stored.position();
-    const auto consider = [&least](const ObjectBuffer::Cursor& cursor) {
-      if (!cursor.valid()) return;
-      const Position position = cursor.entry().position();
-      if (!least || position < *least) least = position;
-    };
-    consider(fresh);
-    if (old.has_value()) consider(*old);
-    if (!least.has_value() || *least > last) return {};
-
-    std::string_view image;
-    const bool in_tree = stored.valid() && stored.position() == *least;
-    if (in_tree) image = stored.image();
-    const auto take = [&](ObjectBuffer::Cursor* cursor) {
-      if (!cursor->valid() || cursor->entry().position() != *least) return;
-      image = cursor->entry().image.view();
-      cursor->Next();
-    };
-    if (old.has_value()) take(&*old);
-    take(&fresh);
-    if (!image.empty() && !visit(*least, image)) return {};
-    if (in_tree) {
-      if (auto done = stored.Next(); !done) return done;
-    }
-  }
-}
-
 EngineStats LmdbEngine::stats() const {
   EngineStats stats;
-  stats.records = records_;
-  stats.memory_bytes = active_->held();
-  for (const auto& buffer : {frozen_, settled_}) {
-    if (buffer != nullptr) stats.memory_bytes += buffer->held();
-  }
+  stats.records = layers_.records();
+  stats.memory_bytes = layers_.memory_bytes();
   stats.disk_bytes = tree_->disk_bytes() + log_->allocated_bytes() + reserve_->bytes();
   stats.checkpoints = checkpointer_->checkpoints();
   stats.log_bytes_written = log_->bytes_written();

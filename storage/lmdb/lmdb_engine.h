@@ -17,16 +17,14 @@
 #include <string>
 
 #include "storage/engine.h"
-#include "storage/leaf_table.h"
 #include "storage/lmdb/checkpointer.h"
 #include "storage/lmdb/directory_lock.h"
 #include "storage/lmdb/disk_reserve.h"
-#include "storage/lmdb/large_reads.h"
 #include "storage/lmdb/last_run.h"
+#include "storage/lmdb/layers.h"
 #include "storage/lmdb/log/large_writes.h"
 #include "storage/lmdb/log/log.h"
 #include "storage/lmdb/log/log_syncer.h"
-#include "storage/lmdb/object_buffer.h"
 #include "storage/lmdb/posix_file.h"
 #include "storage/lmdb/tree/tree.h"
 
@@ -69,14 +67,16 @@ class LmdbEngine final : public StorageEngine {
   // True when there was no store in the directory.
   bool made_new() const { return made_new_; }
   // Whether a checkpoint, or the clean-up after one, is under way.
-  bool checkpoints_now() const { return frozen_ != nullptr || cleaning_; }
+  bool checkpoints_now() const { return layers_.frozen() != nullptr || cleaning_; }
 
   Result<std::optional<Found>> Get(const Position& position) override;
-  void LookAhead(std::span<const Position> positions) const override;
+  void LookAhead(std::span<const Position> positions) const override {
+    layers_.LookAhead(positions);
+  }
   Result<std::optional<Found>> Peek(const Position& position) override;
   bool Fetch(std::string_view bytes) const override;
   bool Prepare(const Position& position) override;
-  Bytes Share(const Position& position) override;
+  Bytes Share(const Position& position) override { return layers_.Share(position); }
   uint64_t PutLarge(const Position& position, RecordDraft&& draft) override;
   uint64_t Put(const Position& position, std::string_view image) override;
   uint64_t Drop(const Position& position) override;
@@ -84,31 +84,27 @@ class LmdbEngine final : public StorageEngine {
   Sequences sequences() const override;
   void SyncSoon(uint64_t sequence) override;
   Result<void> Scan(const Position& first, const Position& last,
-                    const Visitor& visit) const override;
-  uint64_t LeafSum(uint32_t leaf) const override { return leaves_.sum(leaf); }
+                    const Visitor& visit) const override {
+    return layers_.Scan(first, last, visit);
+  }
+  uint64_t LeafSum(uint32_t leaf) const override { return layers_.leaves().sum(leaf); }
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override {
-    return leaves_.SumOf(first, end);
+    return layers_.leaves().SumOf(first, end);
   }
   std::optional<uint64_t> SumOfFineLeaves(uint16_t slot, uint32_t first,
                                           uint32_t end) const override {
-    return leaves_.SumOfFine(slot, first, end);
+    return layers_.leaves().SumOfFine(slot, first, end);
   }
   Result<void> Recount(const Position& at) override;
-  uint64_t ValueCount(uint32_t db, uint16_t slot) const override { return leaves_.count(db, slot); }
+  uint64_t ValueCount(uint32_t db, uint16_t slot) const override {
+    return layers_.leaves().count(db, slot);
+  }
   bool Full() const override { return reserve_->full() || log_->full(); }
   bool TakesNothing() const override;
   EngineStats stats() const override;
 
  private:
   using Clock = std::chrono::steady_clock;
-
-  // The record that a position holds now.
-  struct Memo {
-    Position position;
-    RecordHead head;
-    bool damaged = false;
-    bool unread = false;  // the pieces of a large record
-  };
 
   explicit LmdbEngine(LmdbOptions options) : options_(std::move(options)) {}
   Result<void> Start();
@@ -117,16 +113,12 @@ class LmdbEngine final : public StorageEngine {
   Result<void> JudgeLastRun();
   Result<void> NoteRun(bool closed);
 
-  const ObjectBuffer::Entry* FindBuffered(const Position& position,
-                                          const ObjectBuffer* settled) const;
   RecordDraft* DraftOf(std::string_view part) const {
-    return large_ && !large_->empty() ? large_->DraftOf(part) : nullptr;
+    return large_->empty() ? nullptr : large_->DraftOf(part);
   }
-  // Finds the newest image. Fills memo_, so that a following write does not search again. Searches
-  // `settled` before the tree; pass nullptr to get the tree's own copy. With `peek`, reads only the
-  // head of a large image in the tree. memo_ then stays empty unless the image has an outline.
-  Result<std::optional<Found>> Locate(const Position& position, const ObjectBuffer* settled,
-                                      bool peek = false);
+  RecordDraft* DraftOf(const Result<std::optional<Found>>& found) const {
+    return found && found->has_value() ? DraftOf((*found)->image) : nullptr;
+  }
   // Puts the image (empty: a drop) under a sequence of the log.
   // The buffer copies `image`, unless `adopted` holds it.
   void Apply(const Position& position, std::string_view image, uint64_t sequence,
@@ -158,22 +150,15 @@ class LmdbEngine final : public StorageEngine {
   uint64_t sync_soon_ = 0;            // a large write that must be synced once it is written
   size_t unsynced_parts_ = 0;    // bytes of large writes since the last sync that they asked for
   uint64_t parts_wait_for_ = 0;  // the log's sequence of that sync
-  LargeReads reads_;
-  LeafTable leaves_;
-  std::shared_ptr<ObjectBuffer> active_ = std::make_shared<ObjectBuffer>();
-  std::shared_ptr<const ObjectBuffer> frozen_;   // a checkpoint writes it
-  std::shared_ptr<const ObjectBuffer> settled_;  // already in the tree, but faster to search
-  bool cleaning_ = false;                        // old segments are being removed
-  std::optional<Memo> memo_;
-  std::optional<Position> damaged_at_;  // the last damage that Get has found
+  Layers layers_;
+  bool cleaning_ = false;          // old segments are being removed
   std::set<Position> recounted_;   // where the next checkpoint recounts the tree's sums as well
   uint64_t base_ = 0;              // the log's last sequence at the start
   uint64_t written_ = 0;           // in the log file
   uint64_t checkpointed_ = 0;      // in the tree
   uint64_t frozen_last_ = 0;       // the frozen buffer's last sequence
   std::optional<LogMark> rolled_;  // after a roll of the log: the next checkpoint's mark
-  uint64_t records_ = 0;
-  uint64_t turn_bytes_ = 0;  // of log since the last Flush
+  uint64_t turn_bytes_ = 0;        // of log since the last Flush
   Clock::time_point active_since_;
   Clock::time_point frozen_since_;
   Clock::time_point last_flush_;

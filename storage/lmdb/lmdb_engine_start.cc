@@ -53,10 +53,7 @@ Result<void> LmdbEngine::Start() {
   auto tree = Tree::Open(options_.dir + "/tree.mdb", options_.map_bytes);
   if (!tree) return tl::unexpected(tree.error());
   tree_ = std::move(*tree);
-  if (auto done = tree_->LoadLeaves(&leaves_); !done) return done;
-  auto records = tree_->CountRecords();
-  if (!records) return tl::unexpected(records.error());
-  records_ = *records;
+  if (auto done = layers_.Load(tree_.get()); !done) return done;
   const auto mark = tree_->LoadMark();
   if (!mark) return tl::unexpected(mark.error());
   reserve_ = std::make_unique<DiskReserve>(options_.files, options_.dir, options_.reserve_bytes);
@@ -125,7 +122,8 @@ Result<void> LmdbEngine::StartThreads() {
   checkpointer.batch_records = options_.checkpoint_records;
   checkpointer_ = std::make_unique<Checkpointer>(std::move(checkpointer), tree_.get(),
                                                  syncer_.get(), reserve_.get());
-  const bool must_wait = !replay().damaged.empty() || active_->held() > options_.buffer_bytes;
+  const bool must_wait =
+      !replay().damaged.empty() || layers_.active().held() > options_.buffer_bytes;
   StartCheckpoint({base_, log_->segment()}, true);
   if (!must_wait) return {};
   // On a full disk the node still starts, and serves reads.
@@ -150,7 +148,7 @@ Result<void> LmdbEngine::Close() {
 Result<void> LmdbEngine::CheckpointAll() {
   auto finished = FinishCheckpoint(kFullDiskPatience);
   const bool all_written = written_ == log_->last_sequence() && large_->empty();
-  if (finished.value_or(false) && all_written && (!active_->empty() || !recounted_.empty())) {
+  if (finished.value_or(false) && all_written && (!layers_.AllFrozen() || !recounted_.empty())) {
     // The spare segment goes as well.
     StartCheckpoint({log_->last_sequence(), log_->segment() + 2}, false);
     finished = FinishCheckpoint(kFullDiskPatience);

@@ -1,0 +1,201 @@
+#include "storage/lmdb/layers.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/prefetch.h"
+#include "storage/record.h"
+
+namespace cartwheel {
+namespace {
+
+// Enough for the head of a large image: a key has 64 KiB at most.
+constexpr size_t kPeekedBytes = 128 << 10;
+// LookAhead prefetches for this many positions at once.
+constexpr size_t kMostLookedAhead = 64;
+
+}  // namespace
+
+Result<void> Layers::Load(Tree* tree) {
+  tree_ = tree;
+  if (auto done = tree_->LoadLeaves(&leaves_); !done) return done;
+  const auto records = tree_->CountRecords();
+  if (!records) return tl::unexpected(records.error());
+  records_ = *records;
+  return {};
+}
+
+const ObjectBuffer::Entry* Layers::FindBuffered(const Position& position,
+                                                const ObjectBuffer* settled) const {
+  const ObjectBuffer::Entry* entry = active_->Find(position);
+  if (entry == nullptr && frozen_ != nullptr) entry = frozen_->Find(position);
+  return entry == nullptr && settled != nullptr ? settled->Find(position) : entry;
+}
+
+Result<std::optional<Found>> Layers::Locate(const Position& position, const ObjectBuffer* settled,
+                                            bool peek) {
+  leaves_.Prefetch(position);
+  if (const ObjectBuffer::Entry* const entry = FindBuffered(position, settled)) {
+    const std::string_view image = entry->image.view();
+    memo_ = Memo{position, HeadOf(image)};
+    if (image.empty()) return std::nullopt;
+    return Found{image, entry->sequence};
+  }
+  if (const Bytes* const copy = reads_.Find(position)) {
+    memo_ = Memo{position, HeadOf(*copy)};
+    return Found{*copy, 0};
+  }
+  auto stored = tree_->Get(position, peek ? kPeekedBytes : SIZE_MAX);
+  if (!stored) return tl::unexpected(stored.error());
+  const std::string_view image = stored->value_or(std::string_view());
+  if (peek && image.size() > kPeekedBytes) {
+    memo_.reset();
+    if (!HasOutline(image)) return Found{.image = image, .sequence = 0, .unread = true};
+    const bool damaged = damaged_at_ == position || !ReadOutline(image);
+    memo_ = Memo{position, HeadOf(image), damaged, true};
+    return Found{image, 0, damaged, true};
+  }
+  // The tree does not change within a turn, so a record's checksum is verified only once.
+  const bool known = memo_.has_value() && memo_->position == position && !memo_->unread;
+  const bool damaged = known ? memo_->damaged : stored->has_value() && !RecordIntact(image);
+  memo_ = Memo{position, HeadOf(image), damaged};
+  if (damaged) damaged_at_ = position;
+  if (!stored->has_value()) return std::nullopt;
+  return Found{image, 0, damaged};
+}
+
+// One pass for each place in memory that a look-up visits, so that the cache misses overlap.
+void Layers::LookAhead(std::span<const Position> positions) const {
+  const ObjectBuffer* const buffers[] = {active_.get(), frozen_.get(), settled_.get()};
+  std::array<const ObjectBuffer::Entry*, kMostLookedAhead> entries;
+  while (!positions.empty()) {
+    const auto group = positions.first(std::min(positions.size(), entries.size()));
+    positions = positions.subspan(group.size());
+    for (const Position& position : group) {
+      leaves_.Prefetch(position);
+      for (const ObjectBuffer* buffer : buffers) {
+        if (buffer != nullptr) buffer->PrefetchPlace(position);
+      }
+    }
+    for (size_t i = 0; i < group.size(); ++i) {
+      entries[i] = nullptr;
+      for (const ObjectBuffer* buffer : buffers) {
+        if (entries[i] == nullptr && buffer != nullptr) entries[i] = buffer->LikelyEntry(group[i]);
+      }
+      if (entries[i] != nullptr) PrefetchWhole(entries[i]);
+    }
+    for (size_t i = 0; i < group.size(); ++i) {
+      if (entries[i] != nullptr) entries[i]->image.Prefetch();
+    }
+  }
+}
+
+Bytes Layers::Share(const Position& position) const {
+  if (const auto* const entry = FindBuffered(position, settled_.get())) return entry->image.Share();
+  const Bytes* const copy = reads_.Find(position);
+  return copy != nullptr ? *copy : Bytes();
+}
+
+bool Layers::CopySome(const Position& position, std::string_view image, size_t bytes) {
+  if (!HasOutline(image) || FindBuffered(position, settled_.get()) != nullptr) return true;
+  return reads_.CopySome(position, image, bytes);
+}
+
+Result<bool> Layers::Set(const Position& position, std::string_view image, uint64_t sequence,
+                         Image adopted) {
+  if (!reads_.empty()) reads_.Forget(position);
+  if (!memo_.has_value() || memo_->position != position) {
+    // A drop may be for a damaged record that a scan met in the tree, so it reads the tree's copy.
+    const ObjectBuffer* const settled = image.empty() ? nullptr : settled_.get();
+    auto found = Locate(position, settled, true);
+    if (found && !memo_.has_value()) found = Locate(position, settled);
+    if (!found) return tl::unexpected(found.error());
+  }
+  if (damaged_at_ == position) damaged_at_.reset();
+  const RecordHead after = HeadOf(image);
+  const bool damaged = memo_->damaged && !IsHint(position);
+  RecordHead before = memo_->head;
+  const bool has_fine = leaves_.HasFine(position.slot);
+  if (damaged && has_fine) {
+    // A recount recomputes the leaf's sum, but not the counts of a large slot. So the counts
+    // trust the head, if it is plausible.
+    before.has_value = before.has_value && leaves_.count(before.db, position.slot) != 0;
+  }
+  if (!damaged || has_fine) leaves_.Replace(position, before, after);
+  if (!IsHint(position)) {
+    records_ += static_cast<uint64_t>(after.present) - static_cast<uint64_t>(memo_->head.present);
+  }
+  if (adopted.empty()) {
+    active_->Copy(position, image, sequence);
+  } else {
+    active_->Set(position, std::move(adopted), sequence);
+  }
+  memo_.reset();
+  return damaged;
+}
+
+void Layers::EndTurn() {
+  memo_.reset();
+  tree_->EndTurn();
+  if (!reads_.empty()) reads_.Trim();
+}
+
+std::shared_ptr<const ObjectBuffer> Layers::Freeze() {
+  frozen_ = std::exchange(active_, std::make_shared<ObjectBuffer>());
+  memo_.reset();
+  return std::exchange(settled_, nullptr);
+}
+
+std::shared_ptr<const ObjectBuffer> Layers::Settle(bool keep) {
+  if (keep) settled_ = frozen_;
+  return std::exchange(frozen_, nullptr);
+}
+
+Result<void> Layers::Scan(const Position& first, const Position& last,
+                          const StorageEngine::Visitor& visit) const {
+  auto tree = tree_->Seek(first);
+  if (!tree) return tl::unexpected(tree.error());
+  Tree::Cursor& stored = **tree;
+  auto fresh = active_->Seek(first, last.slot);
+  std::optional<ObjectBuffer::Cursor> old;
+  if (frozen_ != nullptr) old = frozen_->Seek(first, last.slot);
+  for (;;) {
+    // The least of the three heads; where they are equal the newer image counts.
+    std::optional<Position> least;
+    if (stored.valid()) least = stored.position();
+    const auto consider = [&least](const ObjectBuffer::Cursor& cursor) {
+      if (!cursor.valid()) return;
+      const Position position = cursor.entry().position();
+      if (!least || position < *least) least = position;
+    };
+    consider(fresh);
+    if (old.has_value()) consider(*old);
+    if (!least.has_value() || *least > last) return {};
+
+    std::string_view image;
+    const bool in_tree = stored.valid() && stored.position() == *least;
+    if (in_tree) image = stored.image();
+    const auto take = [&](ObjectBuffer::Cursor* cursor) {
+      if (!cursor->valid() || cursor->entry().position() != *least) return;
+      image = cursor->entry().image.view();
+      cursor->Next();
+    };
+    if (old.has_value()) take(&*old);
+    take(&fresh);
+    if (!image.empty() && !visit(*least, image)) return {};
+    if (in_tree) {
+      if (auto done = stored.Next(); !done) return done;
+    }
+  }
+}
+
+uint64_t Layers::memory_bytes() const {
+  uint64_t bytes = active_->held();
+  for (const auto& buffer : {frozen_, settled_}) {
+    if (buffer != nullptr) bytes += buffer->held();
+  }
+  return bytes;
+}
+
+}  // namespace cartwheel

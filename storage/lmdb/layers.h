@@ -1,0 +1,91 @@
+// Layers: the places where the durable engine holds records, newest first: the active buffer, the
+// frozen buffer, the settled buffer, and the tree. It finds the newest record of a position, and
+// keeps the leaf sums true. It knows nothing of the log, and does not decide when a checkpoint
+// runs. The loop's thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "storage/engine.h"
+#include "storage/leaf_table.h"
+#include "storage/lmdb/large_reads.h"
+#include "storage/lmdb/object_buffer.h"
+#include "storage/lmdb/tree/tree.h"
+
+namespace cartwheel {
+
+class Layers {
+ public:
+  // Reads the sums and counts of the tree. Call it first.
+  Result<void> Load(Tree* tree);
+
+  // With `peek`, reads only the head of a large image in the tree.
+  Result<std::optional<Found>> Find(const Position& position, bool peek) {
+    return Locate(position, settled_.get(), peek);
+  }
+  // These three are those of StorageEngine.
+  void LookAhead(std::span<const Position> positions) const;
+  Bytes Share(const Position& position) const;
+  Result<void> Scan(const Position& first, const Position& last,
+                    const StorageEngine::Visitor& visit) const;
+  // Copies about `bytes` more of a large image out of the tree. Returns true when none are left.
+  bool CopySome(const Position& position, std::string_view image, size_t bytes);
+
+  // Puts the image (empty: a drop) into the active buffer. The buffer copies `image`, unless
+  // `adopted` holds it. Returns whether it replaces a damaged record, whose leaf needs a recount.
+  Result<bool> Set(const Position& position, std::string_view image, uint64_t sequence,
+                   Image adopted);
+  // The next Set does not trust the last Find, and a drop looks at the tree's own copy.
+  void ForgetLastFind() { memo_.reset(); }
+  // The images that Find has given end here.
+  void EndTurn();
+
+  // Whether a checkpoint would have nothing to write.
+  bool AllFrozen() const { return active_->empty(); }
+  // Freezes the active buffer for a checkpoint. Returns the settled one, which is no longer needed.
+  std::shared_ptr<const ObjectBuffer> Freeze();
+  // The tree has the frozen buffer now. Returns that buffer. With `keep` it stays as the settled
+  // one.
+  std::shared_ptr<const ObjectBuffer> Settle(bool keep);
+
+  const ObjectBuffer& active() const { return *active_; }
+  const std::shared_ptr<const ObjectBuffer>& frozen() const { return frozen_; }
+  LeafTable* leaves() { return &leaves_; }
+  const LeafTable& leaves() const { return leaves_; }
+  // The node's own, without hints.
+  uint64_t records() const { return records_; }
+  uint64_t memory_bytes() const;
+
+ private:
+  // The record that a position holds now.
+  struct Memo {
+    Position position;
+    RecordHead head;
+    bool damaged = false;
+    bool unread = false;  // the pieces of a large record
+  };
+
+  const ObjectBuffer::Entry* FindBuffered(const Position& position,
+                                          const ObjectBuffer* settled) const;
+  // Finds the newest image. Fills memo_, so that a following write does not search again. Searches
+  // `settled` before the tree; pass nullptr to get the tree's own copy. After a peek at a large
+  // image in the tree, memo_ stays empty unless the image has an outline.
+  Result<std::optional<Found>> Locate(const Position& position, const ObjectBuffer* settled,
+                                      bool peek = false);
+
+  Tree* tree_ = nullptr;
+  std::shared_ptr<ObjectBuffer> active_ = std::make_shared<ObjectBuffer>();
+  std::shared_ptr<const ObjectBuffer> frozen_;   // a checkpoint writes it
+  std::shared_ptr<const ObjectBuffer> settled_;  // already in the tree, but faster to search
+  LargeReads reads_;
+  LeafTable leaves_;
+  uint64_t records_ = 0;
+  std::optional<Memo> memo_;
+  std::optional<Position> damaged_at_;  // the last damage that Find has found
+};
+
+}  // namespace cartwheel
