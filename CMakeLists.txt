@@ -102,7 +102,7 @@ cartwheel_library(protocol protocol base)
 cartwheel_library(storage storage base absl::btree absl::inlined_vector absl::strings)
 cartwheel_library(values values base absl::flat_hash_set)
 cartwheel_library(storage_memory storage/memory storage)
-cartwheel_library(storage_lmdb storage/lmdb storage ${LMDB} Threads::Threads)
+cartwheel_library(storage_lmdb storage/lmdb storage absl::node_hash_map ${LMDB} Threads::Threads)
 # For storage/lmdb/tree/paced_writes.cc. It works only with the static LMDB.
 target_link_options(storage_lmdb INTERFACE LINKER:--wrap=pwrite,--wrap=writev,-u,__wrap_pwrite)
 cartwheel_library(commands commands storage values protocol absl::flat_hash_map PkgConfig::LUAJIT

@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "storage/collection/open_record.h"
 #include "storage/key.h"
 #include "storage/position.h"
 #include "storage/record.h"
@@ -124,6 +125,16 @@ class StorageEngine {
   virtual bool Prepare(const Position&) { return true; }
   // After Get: the image, if it can outlast the turn without a copy. Otherwise nothing.
   virtual Bytes Share(const Position&) { return {}; }
+
+  // --- for large collections, other than hints (storage/collection/open_record.h)
+  // Get, Peek and Scan also show an open record, but they must encode all of it.
+  virtual bool KeepsOpen(size_t /*record_bytes*/) const { return false; }
+  // The caller has decoded the record that the position holds now.
+  virtual void KeepOpen(const Position&, OpenRecord&&) {}
+  // Valid until the position is written, or the turn ends.
+  virtual const OpenRecord* FindOpen(const Position&) { return nullptr; }
+  // Like Put, for a record that is open. If it returns nothing, the caller must Put the image.
+  virtual std::optional<uint64_t> PutOpen(const Position&, OpenRecord&&) { return std::nullopt; }
 };
 
 }  // namespace cartwheel

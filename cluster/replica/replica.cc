@@ -56,6 +56,13 @@ bool Expires(const Object& object) {
 
 }  // namespace
 
+const OpenRecord* Replica::FindOpen(const KeyRef& key, VersionHead* head) {
+  const OpenRecord* const open = MayOpen(key) ? engine_->FindOpen(key.position) : nullptr;
+  if (open == nullptr || open->db != key.db || open->key != key.bytes) return nullptr;
+  *head = {open->version_hash, open->sequence, 0};
+  return open;
+}
+
 Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* head, size_t most) {
   const Position place = key.place();
   auto found = engine_->Peek(place);
@@ -83,6 +90,7 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
 
 Result<VersionHead> Replica::Head(const KeyRef& key, std::string_view* object, size_t most) {
   VersionHead head;
+  if (object == nullptr && FindOpen(key, &head) != nullptr) return head;
   const auto record = Find(key, &head, object != nullptr ? most : 0);
   if (!record) return tl::unexpected(record.error());
   if (!record->has_value()) return head;
@@ -92,6 +100,7 @@ Result<VersionHead> Replica::Head(const KeyRef& key, std::string_view* object, s
 
 size_t Replica::BytesBeside(const KeyRef& key, const CausalContext& replaced, size_t least) {
   VersionHead head;
+  if (FindOpen(key, &head) != nullptr) return 0;
   const auto record = Find(key, &head, 0);
   if (!record || !record->has_value() || head.record_bytes <= least || Caches(key.db)) return 0;
   // A large collection has no outline.
@@ -109,6 +118,10 @@ Result<void> Replica::Decode(const KeyRef& key, const RecordView& record, Stored
     return Damaged();
   }
   version->mark = record.mark;
+  if (version->object.elements && MayOpen(key) && engine_->KeepsOpen(version->record_bytes)) {
+    engine_->KeepOpen(key.position, {version->hash, record.mark, key.db, std::string(key.bytes),
+                                     version->object, version->sequence});
+  }
   return {};
 }
 
@@ -119,6 +132,11 @@ void Replica::AppendStored(const KeyRef& key, std::string_view object, Rope* out
 
 Result<void> Replica::Load(const KeyRef& key, StoredVersion* version, const Replacing& by,
                            size_t most) {
+  if (const OpenRecord* const open = FindOpen(key, version)) {
+    version->object = open->object;
+    version->mark = open->mark;
+    return {};
+  }
   auto record = Find(key, version, kLargeObjectBytes);
   if (!record) return tl::unexpected(record.error());
   if (!record->has_value()) return {};
@@ -266,6 +284,26 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
   if (evicts_ == Evicts::kExpiring && before.hash != 0 && MayEvict(key.db, object)) {
     NoteIfStaying(key, object.LatestTime());
   }
+  expiring_stored_ += Expires(object) ? 1 : 0;
+  const Position place = key.place();
+  CountSinceFlush(key, &object);
+  if (!missing_.empty()) missing_.erase(place);
+  if (notes_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
+    changes_.push_back({{key.db, std::string(key.bytes)}, hash});
+  }
+  const uint64_t sequence = Put(key, object, hash, mark, before, encoded);
+  if (KeyExpiryOf(object) != 0) engine_->NoteExpiry(place);
+  return sequence;
+}
+
+uint64_t Replica::Put(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
+                      const VersionHead& before, std::string_view encoded) {
+  const Position place = key.place();
+  if (object.elements && MayOpen(key) && engine_->FindOpen(place) != nullptr) {
+    const auto sequence =
+        engine_->PutOpen(place, {hash, mark, key.db, std::string(key.bytes), object});
+    if (sequence) return *sequence;
+  }
   Boxed<RecordDraft> large;
   if (NeedsPieces(object)) {
     large = RecordDraft(hash, key.db, key.bytes, object, mark);
@@ -276,19 +314,9 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
     AppendRecord(hash, key.db, key.bytes, object, mark, &image_, encoded);
     if (image_.size() > kKeptImageBytes) large = RecordDraft(std::exchange(image_, {}));
   }
-  expiring_stored_ += Expires(object) ? 1 : 0;
-  const Position place = key.place();
   if (key.hint_for != 0)
     CountHint(place, before.record_bytes, large ? large->image().size() : image_.size());
-  CountSinceFlush(key, &object);
-  if (!missing_.empty()) missing_.erase(place);
-  if (notes_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
-    changes_.push_back({{key.db, std::string(key.bytes)}, hash});
-  }
-  const uint64_t sequence =
-      large ? engine_->PutLarge(place, std::move(*large)) : engine_->Put(place, image_);
-  if (KeyExpiryOf(object) != 0) engine_->NoteExpiry(place);
-  return sequence;
+  return large ? engine_->PutLarge(place, std::move(*large)) : engine_->Put(place, image_);
 }
 
 Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View& view) {

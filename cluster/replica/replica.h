@@ -46,9 +46,9 @@ struct KeyRef {
 
 // A stored version without its object.
 struct VersionHead {
-  uint64_t hash = 0;      // VersionHash, 0: nothing there
-  uint64_t sequence = 0;  // an answer about this version must wait for this sequence
-  size_t record_bytes = 0;
+  uint64_t hash = 0;        // VersionHash, 0: nothing there
+  uint64_t sequence = 0;    // an answer about this version must wait for this sequence
+  size_t record_bytes = 0;  // 0 for an open record, which costs nothing to read
 };
 
 struct StoredVersion : VersionHead {
@@ -286,6 +286,10 @@ class Replica {
 
  private:
   tl::unexpected<Status> Full();
+  // The bounds on hints and the rules of a cache need the record's bytes.
+  bool MayOpen(const KeyRef& key) const { return key.hint_for == 0 && !is_cache(); }
+  // Returns the key's open record, if any, and fills its head.
+  const OpenRecord* FindOpen(const KeyRef& key, VersionHead* head);
   // Returns the key's intact record, if any, and fills its head. Of a large record over `most`
   // bytes, the caller may read only the head.
   Result<std::optional<RecordView>> Find(const KeyRef& key, VersionHead* head,
@@ -298,6 +302,9 @@ class Replica {
   // Returns the storage sequence. `hash` is the object's VersionHash. `before` is the old head.
   uint64_t Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
                  const VersionHead& before, std::string_view encoded = {});
+  // The engine's part of Store.
+  uint64_t Put(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
+               const VersionHead& before, std::string_view encoded);
   bool WasReaped(const KeyRef& key, const Object& incoming, const Object& current,
                  const View& view) const;
   // Call this before `object` replaces the record. For a drop, `object` is nullptr.

@@ -10,6 +10,27 @@ constexpr size_t kBlockBytes = ElementBlock::kMostBytes;
 // Smaller blocks join their neighbours.
 constexpr size_t kSmallBlockBytes = kBlockBytes / 4;
 
+enum Change : uint8_t { kEndOfChanges = 0, kPut = 1, kErase = 2 };
+
+void PutChange(Change change, const PackedElement& element, std::string* out) {
+  Writer writer(out);
+  writer.Byte(change);
+  writer.Fixed64(element.key.order);
+  writer.Bytes(element.key.rest);
+  if (change == kPut) writer.Bytes(element.data);
+}
+
+// How many elements are equal in two blocks from these indices on.
+size_t CountEqual(const ElementBlock& a, size_t in_a, const ElementBlock& b, size_t in_b) {
+  const size_t most = std::min(a.count() - in_a, b.count() - in_b);
+  size_t count = 0;
+  while (count < most && a.OrderAt(in_a + count) == b.OrderAt(in_b + count) &&
+         a.BytesAt(in_a + count) == b.BytesAt(in_b + count)) {
+    ++count;
+  }
+  return count;
+}
+
 }  // namespace
 
 ElementTable::ElementTable(std::span<const Element> elements) {
@@ -145,6 +166,46 @@ bool ElementTable::Read(Reader* reader, bool checks) {
     if (!reader->ok() || (checks && !block.IsSound())) return false;
     if (checks && i > 0 && At(Before(end())).key >= block.At(0).key) return false;
     blocks_.Append(std::string(block.bytes()));
+  }
+  return reader->ok();
+}
+
+bool ElementTable::EncodeChanges(const ElementTable& old, size_t most, std::string* out) const {
+  Place now;
+  Place was;
+  while (out->size() <= most && (now != end() || was != old.end())) {
+    if (now.index == 0 && was.index == 0 && blocks_.SkipShared(&now.block, old.blocks_, &was.block))
+      continue;
+    if (now != end() && was != old.end()) {
+      const size_t equal =
+          CountEqual(blocks_[now.block], now.index, old.blocks_[was.block], was.index);
+      now = Skip(now, equal);
+      was = old.Skip(was, equal);
+      if (equal > 0) continue;
+    }
+    if (now == end() || (was != old.end() && old.At(was).key < At(now).key)) {
+      PutChange(kErase, old.At(was), out);
+      was = old.After(was);
+      continue;
+    }
+    PutChange(kPut, At(now), out);
+    if (old.IsAt(was, At(now).key)) was = old.After(was);
+    now = After(now);
+  }
+  out->push_back(static_cast<char>(kEndOfChanges));
+  return out->size() <= most;
+}
+
+bool ElementTable::ApplyChanges(Reader* reader) {
+  for (uint8_t change = reader->Byte(); change != kEndOfChanges; change = reader->Byte()) {
+    const ElementKey key{reader->Fixed64(), reader->Bytes()};
+    const std::string_view data = change == kPut ? reader->Bytes() : std::string_view();
+    if (!reader->ok() || change > kErase) return false;
+    if (change == kPut) {
+      Put(key, data);
+    } else if (!Erase(key)) {
+      return false;
+    }
   }
   return reader->ok();
 }

@@ -2,7 +2,9 @@
 // table an element is a key and some bytes. A small collection is a single block. A change copies
 // the block that it is in, so it costs the same in a table of any size. Copies share their blocks.
 //
-//   table := count { length:varint block }     count: of blocks
+//   table   := count { length:varint block }     count: of blocks
+//   changes := { put:byte(1) key data:bytes | erase:byte(2) key }* end:byte(0)
+//   key     := order:fixed64 rest:bytes
 #pragma once
 
 #include <cstddef>
@@ -66,6 +68,11 @@ class ElementTable {
   // For bytes that this node has written and that are intact. It costs the same for any number of
   // elements in a block.
   bool DecodeIntact(Reader* reader) { return Read(reader, false); }
+
+  // Appends the changes that turn `old` into this table. It skips the blocks that the two share.
+  // Gives up and returns false once `out` has more than `most` bytes.
+  bool EncodeChanges(const ElementTable& old, size_t most, std::string* out) const;
+  bool ApplyChanges(Reader* reader);
 
  private:
   bool Read(Reader* reader, bool checks);

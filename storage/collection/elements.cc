@@ -145,7 +145,7 @@ size_t Elements::ByteSize() const {
   return bytes;
 }
 
-void Elements::Encode(std::string* out) const {
+void Elements::EncodeHead(std::string* out) const {
   // The covers may have actors that the entries lack.
   ActorIndex actors = actors_;
   std::string covers;
@@ -158,11 +158,39 @@ void Elements::Encode(std::string* out) const {
   out->push_back(static_cast<char>((strays_ ? kMayHaveStrays : 0) | (expires_ ? kMayExpire : 0)));
   PutVarint(out, covered_);
   out->append(covers);
+}
+
+void Elements::Encode(std::string* out) const {
+  EncodeHead(out);
   for (const Group& group : groups_) {
     out->push_back(static_cast<char>(group.kind));
     PutVarint(out, group.bare);
     group.table.Encode(out);
   }
+}
+
+bool Elements::EncodeChanges(const Elements& old, size_t most, std::string* out) const {
+  EncodeHead(out);
+  const ElementTable nothing;
+  for (const Group& group : groups_) {
+    out->push_back(static_cast<char>(group.kind));
+    PutVarint(out, group.bare);
+    const ElementTable* const before = old.Find(group.kind);
+    if (!group.table.EncodeChanges(before != nullptr ? *before : nothing, most, out)) return false;
+  }
+  return out->size() <= most;
+}
+
+bool Elements::DecodeChanges(Reader* reader, const Elements& old) {
+  if (!DecodeHead(reader)) return false;
+  while (!reader->done()) {
+    Group group{.kind = static_cast<ElementKind>(reader->Byte())};
+    group.bare = reader->Varint();
+    if (const ElementTable* const before = old.Find(group.kind)) group.table = *before;
+    if (!group.table.ApplyChanges(reader) || group.table.empty()) return false;
+    AddGroup(std::move(group));
+  }
+  return true;
 }
 
 bool Elements::DecodeHead(Reader* reader) {

@@ -104,11 +104,17 @@ class Elements {
   bool Decode(Reader* reader, const CausalContext& context);
   // For bytes that this node has written and that are intact: does not look at single elements.
   bool DecodeIntact(Reader* reader);
+  // Like Encode, with the changes since `old` in place of each table. Gives up and returns false
+  // once `out` has more than `most` bytes.
+  bool EncodeChanges(const Elements& old, size_t most, std::string* out) const;
+  // Like DecodeIntact, for those bytes.
+  bool DecodeChanges(Reader* reader, const Elements& old);
 
   // Ignores how the elements are stored.
   bool operator==(const Elements& other) const;
 
  private:
+  void EncodeHead(std::string* out) const;
   bool DecodeHead(Reader* reader);
   // Whether the head matches the elements, and every element has EncodeElement's form.
   bool IsSound(const CausalContext& context) const;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <string>
 #include <utility>
 
 #include "base/prefetch.h"
@@ -36,6 +37,10 @@ const ObjectBuffer::Entry* Layers::FindBuffered(const Position& position,
 Result<std::optional<Found>> Layers::Locate(const Position& position, const ObjectBuffer* settled,
                                             bool peek) {
   leaves_.Prefetch(position);
+  if (const OpenRecord* const open = FindAhead(position)) {
+    memo_ = Memo{position, open->head()};
+    return Found{open_.ImageOf(position), open->sequence};
+  }
   if (const ObjectBuffer::Entry* const entry = FindBuffered(position, settled)) {
     const std::string_view image = entry->image.view();
     memo_ = Memo{position, HeadOf(image)};
@@ -105,6 +110,10 @@ bool Layers::CopySome(const Position& position, std::string_view image, size_t b
 Result<bool> Layers::Set(const Position& position, std::string_view image, uint64_t sequence,
                          Image adopted) {
   if (!reads_.empty()) reads_.Forget(position);
+  if (!open_.empty()) {
+    if (const OpenRecord* const open = FindAhead(position)) memo_ = Memo{position, open->head()};
+    open_.Forget(position);
+  }
   if (!memo_.has_value() || memo_->position != position) {
     // A drop may be for a damaged record that a scan met in the tree, so it reads the tree's copy.
     const ObjectBuffer* const settled = image.empty() ? nullptr : settled_.get();
@@ -135,13 +144,21 @@ Result<bool> Layers::Set(const Position& position, std::string_view image, uint6
   return damaged;
 }
 
+void Layers::SetOpen(const Position& position, OpenRecord&& record) {
+  leaves_.Replace(position, open_.Find(position)->head(), record.head());
+  open_.Set(position, std::move(record), true);
+  memo_.reset();
+}
+
 void Layers::EndTurn() {
+  if (!open_.empty()) open_.EndTurn(active_.get());
   memo_.reset();
   tree_->EndTurn();
   if (!reads_.empty()) reads_.Trim();
 }
 
 std::shared_ptr<const ObjectBuffer> Layers::Freeze() {
+  open_.SaveAll(active_.get());
   frozen_ = std::exchange(active_, std::make_shared<ObjectBuffer>());
   memo_.reset();
   return std::exchange(settled_, nullptr);
@@ -183,6 +200,8 @@ Result<void> Layers::Scan(const Position& first, const Position& last,
     };
     if (old.has_value()) take(&*old);
     take(&fresh);
+    std::string encoded;
+    if (const OpenRecord* const open = FindAhead(*least)) image = encoded = open->Encode();
     if (!image.empty() && !visit(*least, image)) return {};
     if (in_tree) {
       if (auto done = stored.Next(); !done) return done;
@@ -191,7 +210,7 @@ Result<void> Layers::Scan(const Position& first, const Position& last,
 }
 
 uint64_t Layers::memory_bytes() const {
-  uint64_t bytes = active_->held();
+  uint64_t bytes = open_.bytes() + active_->held();
   for (const auto& buffer : {frozen_, settled_}) {
     if (buffer != nullptr) bytes += buffer->held();
   }

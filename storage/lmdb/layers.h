@@ -1,7 +1,7 @@
-// Layers: the places where the durable engine holds records, newest first: the active buffer, the
-// frozen buffer, the settled buffer, and the tree. It finds the newest record of a position, and
-// keeps the leaf sums true. It knows nothing of the log, and does not decide when a checkpoint
-// runs. The loop's thread.
+// Layers: the places where the durable engine holds records, newest first: the open records, the
+// active buffer, the frozen buffer, the settled buffer, and the tree. It finds the newest record of
+// a position, and keeps the leaf sums true. It knows nothing of the log, and does not decide when a
+// checkpoint runs. The loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -9,17 +9,20 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "storage/engine.h"
 #include "storage/leaf_table.h"
 #include "storage/lmdb/large_reads.h"
 #include "storage/lmdb/object_buffer.h"
+#include "storage/lmdb/open_records.h"
 #include "storage/lmdb/tree/tree.h"
 
 namespace cartwheel {
 
 class Layers {
  public:
+  explicit Layers(uint64_t open_bytes) : open_(open_bytes) {}
   // Reads the sums and counts of the tree. Call it first.
   Result<void> Load(Tree* tree);
 
@@ -44,8 +47,18 @@ class Layers {
   // The images that Find has given end here.
   void EndTurn();
 
+  const OpenRecord* FindOpen(const Position& position) {
+    return open_.empty() ? nullptr : open_.Find(position);
+  }
+  // `record` is what the position holds now.
+  void KeepOpen(const Position& position, OpenRecord&& record) {
+    open_.Set(position, std::move(record), false);
+  }
+  // Replaces a record that is open.
+  void SetOpen(const Position& position, OpenRecord&& record);
+
   // Whether a checkpoint would have nothing to write.
-  bool AllFrozen() const { return active_->empty(); }
+  bool AllFrozen() const { return active_->empty() && !open_.AnyAhead(); }
   // Freezes the active buffer for a checkpoint. Returns the settled one, which is no longer needed.
   std::shared_ptr<const ObjectBuffer> Freeze();
   // The tree has the frozen buffer now. Returns that buffer. With `keep` it stays as the settled
@@ -69,6 +82,9 @@ class Layers {
     bool unread = false;  // the pieces of a large record
   };
 
+  const OpenRecord* FindAhead(const Position& position) const {
+    return open_.AnyAhead() ? open_.FindAhead(position) : nullptr;
+  }
   const ObjectBuffer::Entry* FindBuffered(const Position& position,
                                           const ObjectBuffer* settled) const;
   // Finds the newest image. Fills memo_, so that a following write does not search again. Searches
@@ -78,6 +94,7 @@ class Layers {
                                       bool peek = false);
 
   Tree* tree_ = nullptr;
+  OpenRecords open_;
   std::shared_ptr<ObjectBuffer> active_ = std::make_shared<ObjectBuffer>();
   std::shared_ptr<const ObjectBuffer> frozen_;   // a checkpoint writes it
   std::shared_ptr<const ObjectBuffer> settled_;  // already in the tree, but faster to search

@@ -25,6 +25,7 @@
 #include "storage/lmdb/log/large_writes.h"
 #include "storage/lmdb/log/log.h"
 #include "storage/lmdb/log/log_syncer.h"
+#include "storage/lmdb/log/logged_changes.h"
 #include "storage/lmdb/posix_file.h"
 #include "storage/lmdb/tree/tree.h"
 
@@ -36,6 +37,8 @@ struct LmdbOptions {
   bool recover = false;                // skip damaged records instead of refusing
   std::function<void()> wake = [] {};  // from helper threads
   uint64_t buffer_bytes = 32 << 20;    // really held, each of two buffers
+  uint64_t open_bytes = 128 << 20;     // of open records, besides the largest
+  size_t opens_from_bytes = 4096;      // smaller collections stay records
   uint64_t segment_bytes = 32 << 20;   // preallocated; there are at least two
   uint64_t segment_growth = 4;         // a segment may grow to so many times that size
   uint64_t reserve_bytes = 64 << 20;   // kept free for a full disk
@@ -79,6 +82,14 @@ class LmdbEngine final : public StorageEngine {
   Bytes Share(const Position& position) override { return layers_.Share(position); }
   uint64_t PutLarge(const Position& position, RecordDraft&& draft) override;
   uint64_t Put(const Position& position, std::string_view image) override;
+  bool KeepsOpen(size_t bytes) const override { return bytes >= options_.opens_from_bytes; }
+  void KeepOpen(const Position& position, OpenRecord&& record) override {
+    layers_.KeepOpen(position, std::move(record));
+  }
+  const OpenRecord* FindOpen(const Position& position) override {
+    return layers_.FindOpen(position);
+  }
+  std::optional<uint64_t> PutOpen(const Position& position, OpenRecord&& record) override;
   uint64_t Drop(const Position& position) override;
   Result<void> Flush() override;
   Sequences sequences() const override;
@@ -106,10 +117,12 @@ class LmdbEngine final : public StorageEngine {
  private:
   using Clock = std::chrono::steady_clock;
 
-  explicit LmdbEngine(LmdbOptions options) : options_(std::move(options)) {}
+  explicit LmdbEngine(LmdbOptions options)
+      : options_(std::move(options)), layers_(options_.open_bytes) {}
   Result<void> Start();
   Result<void> StartThreads();
   Result<void> Replay(const LogMark& mark);
+  void ReplayChange(const LoggedChange& logged);
   Result<void> JudgeLastRun();
   Result<void> NoteRun(bool closed);
 
@@ -162,7 +175,9 @@ class LmdbEngine final : public StorageEngine {
   Clock::time_point active_since_;
   Clock::time_point frozen_since_;
   Clock::time_point last_flush_;
-  Clock::time_point log_retry_;  // on a full disk
+  Clock::time_point log_retry_;   // on a full disk
+  std::string change_;            // for PutOpen
+  std::set<Position> unchanged_;  // in a replay: records that lack a change of the log
   std::string may_have_lost_;
   bool made_new_ = false;
   bool run_noted_ = false;        // the next start can see that this run took place

@@ -72,11 +72,17 @@ Result<void> LmdbEngine::Replay(const LogMark& mark) {
   log_options.recover = options_.recover;
   log_options.make_room = [this] { reserve_->GiveUp(); };
   LargeImageReader large;
+  const auto replace = [this](const Position& position, std::string_view image) {
+    unchanged_.erase(position);
+    Apply(position, image, 0);
+  };
   auto log = Log::Open(std::move(log_options), mark, [&](const LogRecord& record) {
-    if (record.position.slot != kPartSlot) {
-      Apply(record.position, record.image, 0);
+    if (record.position.slot == kChangeSlot) {
+      if (const auto change = DecodeLoggedChange(record.image)) ReplayChange(*change);
+    } else if (record.position.slot != kPartSlot) {
+      replace(record.position, record.image);
     } else if (const auto whole = large.Add(record.image)) {
-      Apply(whole->position, whole->image, 0);
+      replace(whole->position, whole->image);
     }
     return state_;
   });
@@ -89,6 +95,27 @@ Result<void> LmdbEngine::Replay(const LogMark& mark) {
   return {};
 }
 
+// A change applies only to the version that it was made from. A checkpoint that was cut short may
+// have left a later version, which a later change then leads to. Damage may have left an older one.
+void LmdbEngine::ReplayChange(const LoggedChange& logged) {
+  const Position& position = logged.position;
+  if (layers_.FindOpen(position) == nullptr) {
+    layers_.EndTurn();  // bounds the open records
+    const auto found = layers_.Find(position, false);
+    if (!found && state_) state_ = tl::unexpected(found.error());
+    if (found && found->has_value() && !(*found)->damaged) {
+      if (auto record = DecodeOpenRecord((*found)->image)) KeepOpen(position, *std::move(record));
+    }
+  }
+  unchanged_.insert(position);
+  const OpenRecord* const open = layers_.FindOpen(position);
+  if (open == nullptr) return;
+  OpenRecord next = *open;
+  const bool applies = ApplyChange(logged.change, &next);
+  if (next.version_hash == VersionAfter(logged.change)) unchanged_.erase(position);
+  if (applies) layers_.SetOpen(position, std::move(next));
+}
+
 Result<void> LmdbEngine::JudgeLastRun() {
   const auto last = ReadLastRun(options_.files, options_.dir);
   if (!last) return tl::unexpected(last.error());
@@ -96,6 +123,9 @@ Result<void> LmdbEngine::JudgeLastRun() {
   if (!made_new_) {
     may_have_lost_ = WhatMayBeLost(**last, options_.boot);
     if (tree_->made_new()) may_have_lost_ = "tree.mdb is gone";
+  }
+  if (!std::exchange(unchanged_, {}).empty()) {
+    may_have_lost_ = "the log has changes of a collection whose record is damaged or missing";
   }
   if (!replay().cut.empty()) may_have_lost_ = "the log was cut off at " + replay().cut;
   if (!replay().damaged.empty()) {

@@ -20,6 +20,7 @@ Result<std::optional<Found>> SimEngine::Get(const Position& position) {
 uint64_t SimEngine::Put(const Position& position, std::string_view given) {
   if (observer_) observer_(position, given);
   std::string image(given);
+  open_.erase(position);
   if (mutation_) image = mutation_(position, std::move(image));
   const auto [it, fresh] = contents_.records.try_emplace(position);
   ++applied_;
@@ -30,7 +31,25 @@ uint64_t SimEngine::Put(const Position& position, std::string_view given) {
   return applied_;
 }
 
+const OpenRecord* SimEngine::FindOpen(const Position& position) {
+  const auto it = open_.find(position);
+  return it == open_.end() ? nullptr : &it->second;
+}
+
+std::optional<uint64_t> SimEngine::PutOpen(const Position& position, OpenRecord&& record) {
+  const OpenRecord* const old = FindOpen(position);
+  if (old == nullptr) return std::nullopt;
+  std::string change;
+  CHECK(EncodeChange(*old, record, SIZE_MAX, &change));
+  auto stored = DecodeOpenRecord(Written(position));
+  CHECK(stored && ApplyChange(change, &*stored) && stored->object == record.object);
+  record.sequence = Put(position, stored->Encode());
+  KeepOpen(position, std::move(record));
+  return applied_;
+}
+
 uint64_t SimEngine::Drop(const Position& position) {
+  open_.erase(position);
   const auto it = contents_.records.find(position);
   ++applied_;
   if (it == contents_.records.end()) return applied_;
@@ -118,6 +137,7 @@ std::optional<Position> SimEngine::Flip(uint64_t choice) {
   const Position position = whole[choice % whole.size()];
   Stored& stored = contents_.records.at(position);
   stored.written = stored.image;
+  open_.erase(position);
   char& byte = stored.image[choice / whole.size() % stored.image.size()];
   byte = static_cast<char>(byte ^ 1 << (choice >> 60) % 8);
   CHECK(!RecordIntact(stored.image));
@@ -175,6 +195,7 @@ std::vector<std::string> SimEngine::Crash(Loss loss,
   }
   // Before it serves, the node replays the surviving writes from the log and syncs them.
   undo_.clear();
+  open_.clear();
   for (auto& [position, stored] : contents_.records) stored.sequence = 0;
   applied_ = written_ = synced_ = wanted_ = 0;
   return lost;

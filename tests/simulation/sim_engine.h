@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -36,6 +37,13 @@ class SimEngine : public StorageEngine {
   Result<std::optional<Found>> Get(const Position& position) override;
   uint64_t Put(const Position& position, std::string_view image) override;
   uint64_t Drop(const Position& position) override;
+  // Small collections are open here, too. Each change goes through the form that the log has.
+  bool KeepsOpen(size_t bytes) const override { return bytes >= kOpensFromBytes && !mutation_; }
+  void KeepOpen(const Position& position, OpenRecord&& record) override {
+    open_[position] = std::move(record);
+  }
+  const OpenRecord* FindOpen(const Position& position) override;
+  std::optional<uint64_t> PutOpen(const Position& position, OpenRecord&& record) override;
   Result<void> Flush() override;
   Sequences sequences() const override;
   void SyncSoon(uint64_t sequence) override { wanted_ = std::max(wanted_, sequence); }
@@ -91,6 +99,7 @@ class SimEngine : public StorageEngine {
  private:
   // A slot has fine leaves once it holds this many values of one db.
   static constexpr uint64_t kManyValues = 4;
+  static constexpr size_t kOpensFromBytes = 250;
 
   struct Stored {
     std::string image;
@@ -119,6 +128,7 @@ class SimEngine : public StorageEngine {
   const SyncPolicy policy_;
   Contents contents_;
   Contents copy_;
+  std::map<Position, OpenRecord> open_;
   std::deque<Undo> undo_;  // for the unsynced writes, oldest first
   uint64_t applied_ = 0;
   uint64_t written_ = 0;

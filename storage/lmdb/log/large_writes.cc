@@ -22,6 +22,12 @@ RecordDraft* LargeWrites::DraftOf(std::string_view part) const {
   return nullptr;
 }
 
+bool LargeWrites::Awaits(const Position& position) const {
+  return std::any_of(waiting_.begin(), waiting_.end(), [&](const Waiting& waiting) {
+    return waiting.position == position && !waiting.done;
+  });
+}
+
 void LargeWrites::Replaced(const Position& position) {
   for (Waiting& waiting : waiting_) {
     if (waiting.position == position) waiting.draft.reset();

@@ -36,6 +36,8 @@ class LargeWrites {
   void Add(const Position& position, RecordDraft&& draft);
   // The unfinished draft that contains these bytes, or nullptr.
   RecordDraft* DraftOf(std::string_view part) const;
+  // Whether an image of the position is not yet whole in the log.
+  bool Awaits(const Position& position) const;
   // Another image has replaced the position's. Its write is in the log's batch, or is added next.
   void Replaced(const Position& position);
   // Fills a part of the next draft. If the draft is complete, appends its next part instead.

@@ -94,7 +94,7 @@ std::optional<LogRecord> LogRecordAt(std::string_view segment, size_t offset, ui
   if (checksum != Hash64(covered, Hash64(record.image, salt))) return std::nullopt;
   if (record.sequence == 0 || record.synced >= record.sequence) return std::nullopt;
   const uint16_t slot = record.position.slot;
-  if (slot >= kEngineSlots && slot != kPartSlot) return std::nullopt;
+  if (slot >= kEngineSlots && slot != kPartSlot && slot != kChangeSlot) return std::nullopt;
   return record;
 }
 

@@ -11,7 +11,8 @@
 //
 // Sequences are consecutive, also across segments. `synced` is the highest sequence that was known
 // to be on the disk when the record was written. A record without an image is a drop. A record at
-// slot kPartSlot, which has no keys, holds a part of a large image (large_writes.h).
+// slot kPartSlot, which has no keys, holds a part of a large image (large_writes.h). One at
+// kChangeSlot holds a change of a large collection (logged_changes.h).
 #pragma once
 
 #include <cstdint>
@@ -25,6 +26,7 @@ namespace cartwheel {
 
 inline constexpr size_t kSegmentHeaderBytes = 32;
 inline constexpr uint16_t kPartSlot = UINT16_MAX;
+inline constexpr uint16_t kChangeSlot = UINT16_MAX - 1;
 inline constexpr size_t kLogHeadBytes = 8 + 4 + 8 + 8 + kPositionBytes;
 
 struct LogRecord {

@@ -13,6 +13,7 @@
 #include "base/random.h"
 #include "storage/lmdb/lmdb_engine.h"
 #include "storage/lmdb/log/log.h"
+#include "tests/unit/storage/collection/open_hash.h"
 #include "tests/unit/storage/engine_harness.h"
 #include "tests/unit/storage/faulty_file_system.h"
 #include "tests/unit/storage/records.h"
@@ -175,6 +176,7 @@ class EngineUnderFaults {
   FaultyFileSystem files;
   std::string open_error;
   bool closed_cleanly = false;
+  int changes = 0;  // of open records
 
  private:
   LmdbOptions Options() {
@@ -184,6 +186,7 @@ class EngineUnderFaults {
     options.wake = [this] { waker_.Wake(); };
     // On a full disk, the segment must fill up before the buffer does.
     options.buffer_bytes = is_full_ ? 1 << 20 : 6 << 10;
+    options.open_bytes = 2 << 10;
     options.segment_bytes = 4 << 10;
     options.reserve_bytes = 1 << 10;
     options.checkpoint_records = 5;
@@ -193,12 +196,18 @@ class EngineUnderFaults {
   }
 
   void WriteOne(LmdbEngine* engine) {
-    const std::string key = "key" + std::to_string(random_.Below(25));
+    // The keys with one digit mostly hold hashes, and a few of them change often.
+    const std::string key = "key" + std::to_string(random_.Below(random_.Chance(1, 3) ? 3 : 25));
     const Position at = TestPosition(key);
     RecordMap next = history_.back();
     if (random_.Chance(1, 6)) {
       engine->Drop(at);
       next.erase(at);
+    } else if (key.size() == 4 && random_.Chance(5, 6)) {
+      OpenHash hash(engine, key);
+      hash.Change(++version_, std::to_string(random_.Below(4)), std::string(random_.Below(3), 'v'));
+      changes += hash.Store() ? 1 : 0;
+      next[at] = hash.record().Encode();
     } else {
       const std::string image = TestRecord(key, ++version_, std::string(random_.Below(90), 'v'));
       engine->Put(at, image);
@@ -250,6 +259,7 @@ void EngineFaults::TryEveryCall(bool is_full) {
     EngineUnderFaults quiet(GetParam(), 1, is_full);
     quiet.Live(16);
     ASSERT_TRUE(quiet.closed_cleanly);
+    ASSERT_GT(quiet.changes, 10);
     calls = quiet.files.calls();
   }
   ASSERT_GT(calls, 40u);

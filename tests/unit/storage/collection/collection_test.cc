@@ -326,6 +326,35 @@ TEST(Collection, IsAMapWithTwoOrders) {
   }
 }
 
+std::string ByScore(Object object) {
+  Collection set(ElementKind::kSortedSet, {}, &object);
+  std::string names;
+  for (auto at = set.First(kByScore); !at.AtEnd(); at.Next()) names += at.name();
+  return names;
+}
+
+TEST(Collection, TheOrderByScoreOutlastsItsReaderAndFollowsMerges) {
+  Node a(1);
+  Node b(2);
+  b.Receive(a.Run(ElementKind::kSortedSet, [](Collection* set) {
+    set->PutScore("x", 1);
+    set->PutScore("y", 4);
+    set->PutScore("z", 9);
+  }));
+  EXPECT_EQ(a.object.elements->FindScores(), nullptr);
+  EXPECT_EQ(ByScore(a.object), "xyz");
+  EXPECT_NE(a.object.elements->FindScores(), nullptr);
+  const Object before = a.object;
+  const auto add_two = [](Collection* set) { set->PutScoreSum("x", 3, ParseAmount("2")); };
+  a.Run(ElementKind::kSortedSet, add_two);
+  a.Receive(b.Run(ElementKind::kSortedSet, add_two));
+  EXPECT_EQ(ByScore(a.object), "yxz") << "x has 5";
+  a.Receive(b.Run(ElementKind::kSortedSet, [](Collection* set) { set->Remove("y"); }));
+  EXPECT_NE(a.object.elements->FindScores(), nullptr);
+  EXPECT_EQ(ByScore(a.object), "xz");
+  EXPECT_EQ(ByScore(before), "xyz");
+}
+
 TEST(Collection, ScoresSortAsNumbers) {
   Node node(1);
   constexpr double kInfinity = std::numeric_limits<double>::infinity();

@@ -109,6 +109,26 @@ TEST(ElementTable, CopiesKeepWhatTheyHad) {
   for (const auto& [table, model] : copies) ExpectSame(table, model);
 }
 
+TEST(ElementTable, ItsChangesTurnAnyOtherTableIntoIt) {
+  Random random(2);
+  ElementTable table;
+  SortedModel model;
+  ElementTable follower;  // shares no block with the table
+  for (int round = 0; round < 300; ++round) {
+    const ElementTable old = round % 10 == 0 ? follower : table;
+    const uint64_t steps = random.Below(30);
+    for (uint64_t step = 0; step < steps; ++step) ChangeAtRandom(&random, &table, &model);
+    std::string changes;
+    ASSERT_TRUE(table.EncodeChanges(old, 1 + steps * 5020, &changes));
+    Reader reader(changes);
+    ASSERT_TRUE(follower.ApplyChanges(&reader) && reader.done());
+    if (round % 30 == 29) ExpectSame(follower, model);
+  }
+  std::string changes;
+  EXPECT_FALSE(table.EncodeChanges({}, 1000, &changes));
+  EXPECT_LT(changes.size(), 7000U);
+}
+
 TEST(ElementTable, ElementsThatComeInOrderFillTheirBlocks) {
   const std::string data(50, 'v');
   for (const bool backwards : {false, true}) {

@@ -1,0 +1,57 @@
+#include "storage/collection/open_record.h"
+
+#include <utility>
+
+#include "base/coding.h"
+#include "storage/record.h"
+
+namespace cartwheel {
+
+std::string OpenRecord::Encode() const {
+  std::string image;
+  AppendRecord(version_hash, db, key, object, mark, &image);
+  return image;
+}
+
+std::optional<OpenRecord> DecodeOpenRecord(std::string_view image) {
+  const auto record = ParseRecord(image);
+  Object object;
+  if (!record || !DecodeIntactObject(record->object, &object) || !object.elements) {
+    return std::nullopt;
+  }
+  return OpenRecord{record->version_hash, record->mark, record->db, std::string(record->key),
+                    std::move(object)};
+}
+
+bool EncodeChange(const OpenRecord& old, const OpenRecord& next, size_t most, std::string* out) {
+  PutFixed64(out, old.version_hash);
+  PutFixed64(out, next.version_hash);
+  PutFixed64(out, next.mark);
+  std::string head;
+  EncodeObject({.context = next.object.context, .siblings = next.object.siblings}, &head);
+  PutBytes(out, head);
+  return next.object.elements->EncodeChanges(*old.object.elements, most, out);
+}
+
+uint64_t VersionAfter(std::string_view change) {
+  Reader reader(change);
+  reader.Fixed64();
+  return reader.Fixed64();
+}
+
+bool ApplyChange(std::string_view change, OpenRecord* record) {
+  Reader reader(change);
+  if (reader.Fixed64() != record->version_hash) return false;
+  const uint64_t version_hash = reader.Fixed64();
+  const uint64_t mark = reader.Fixed64();
+  Object object;
+  if (!DecodeIntactObject(reader.Bytes(), &object)) return false;
+  object.elements = Elements();
+  if (!object.elements->DecodeChanges(&reader, *record->object.elements)) return false;
+  record->version_hash = version_hash;
+  record->mark = mark;
+  record->object = std::move(object);
+  return true;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,47 @@
+// OpenRecord: the record of a large collection, decoded. An engine that keeps it in memory reads
+// and writes single elements at a cost that does not grow with the collection. It logs only the
+// change from one version to the next (docs/decisions/0027-open-records.md).
+//
+//   change := before:fixed64 after:fixed64 mark:fixed64 head:bytes elements
+//
+// `before` and `after` are version hashes. `head` is the new object without its elements.
+// `elements` is what Elements::EncodeChanges writes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "storage/leaf_table.h"
+#include "storage/object.h"
+
+namespace cartwheel {
+
+struct OpenRecord {
+  uint64_t version_hash = 0;
+  uint64_t mark = 0;
+  uint32_t db = 0;
+  std::string key;
+  Object object;          // it has elements
+  uint64_t sequence = 0;  // as in Found (storage/engine.h)
+
+  RecordHead head() const { return {version_hash, db, HoldsValue(object), true}; }
+  // The record as storage/record.h describes it.
+  std::string Encode() const;
+};
+
+// Decodes an intact record. Returns nothing if it holds no collection.
+std::optional<OpenRecord> DecodeOpenRecord(std::string_view image);
+
+// Appends the change from `old` to `next`. That is quick if `next` grew from a copy of `old`.
+// Gives up and returns false once `out` has more than `most` bytes.
+bool EncodeChange(const OpenRecord& old, const OpenRecord& next, size_t most, std::string* out);
+
+// The version hash that the change leads to.
+uint64_t VersionAfter(std::string_view change);
+// Returns false, and changes nothing, unless the change was made from the record's version.
+bool ApplyChange(std::string_view change, OpenRecord* record);
+
+}  // namespace cartwheel
