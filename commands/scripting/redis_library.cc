@@ -2,8 +2,9 @@
 
 #include <absl/container/inlined_vector.h>
 
+#include <charconv>
 #include <cmath>
-#include <cstdio>
+#include <iterator>
 #include <string>
 
 #include "base/decimal.h"
@@ -24,8 +25,9 @@ bool MakeWords(lua_State* lua) {
     if (lua_type(lua, i) == LUA_TSTRING) continue;
     if (lua_type(lua, i) != LUA_TNUMBER) return false;
     char text[32];
-    const int size = std::snprintf(text, sizeof(text), "%.17g", lua_tonumber(lua, i));
-    lua_pushlstring(lua, text, static_cast<size_t>(size));
+    const auto end =
+        std::to_chars(text, std::end(text), lua_tonumber(lua, i), std::chars_format::general, 17);
+    lua_pushlstring(lua, text, static_cast<size_t>(end.ptr - text));
     lua_replace(lua, i);
   }
   return true;
