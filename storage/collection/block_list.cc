@@ -20,8 +20,9 @@ BlockList::Spot BlockList::Before(Spot spot) const {
 }
 
 std::optional<BlockList::Spot> BlockList::Search(const ElementKey& key) const {
-  const auto begins_in_time = [&key](const std::shared_ptr<std::string>& block) {
-    return !ElementBlock(*block).BeginsBehind(key);
+  const auto begins_in_time = [&key](const Held& block) {
+    if (block.first_order != key.order) return block.first_order < key.order;
+    return ElementBlock(*block.bytes).At(0).key.rest <= key.rest;
   };
   const auto behind = std::partition_point(
       shelves_.begin(), shelves_.end(),
@@ -36,7 +37,7 @@ std::optional<BlockList::Spot> BlockList::Search(const ElementKey& key) const {
 size_t BlockList::ElementsBefore(Spot spot) const {
   size_t count = 0;
   for (uint32_t i = 0; i < spot.shelf; ++i) count += shelves_[i].elements;
-  for (uint32_t i = 0; i < spot.block; ++i) count += (*this)[{spot.shelf, i}].count();
+  for (uint32_t i = 0; i < spot.block; ++i) count += (*shelves_[spot.shelf].blocks)[i].elements;
   return count;
 }
 
@@ -46,7 +47,7 @@ BlockList::Spot BlockList::Skip(Spot spot, size_t* count) const {
       *count -= shelves_[spot.shelf++].elements;
       continue;
     }
-    const size_t in_block = (*this)[spot].count();
+    const size_t in_block = (*shelves_[spot.shelf].blocks)[spot.block].elements;
     if (*count < in_block) break;
     *count -= in_block;
     spot = After(spot);
@@ -59,7 +60,7 @@ bool BlockList::SkipShared(Spot* spot, const BlockList& other, Spot* other_spot)
   while (*spot != end() && *other_spot != other.end()) {
     const Blocks& mine = *shelves_[spot->shelf].blocks;
     const Blocks& theirs = *other.shelves_[other_spot->shelf].blocks;
-    if (mine[spot->block] != theirs[other_spot->block]) break;
+    if (mine[spot->block].bytes != theirs[other_spot->block].bytes) break;
     const bool same_shelf = &mine == &theirs;
     *spot = same_shelf ? Spot{spot->shelf + 1, 0} : After(*spot);
     *other_spot = same_shelf ? Spot{other_spot->shelf + 1, 0} : other.After(*other_spot);
@@ -70,19 +71,19 @@ bool BlockList::SkipShared(Spot* spot, const BlockList& other, Spot* other_spot)
 void BlockList::Append(std::string block) {
   if (empty() || shelves_.back().blocks->size() == kMostOnShelf) shelves_.emplace_back();
   Shelf* const shelf = Own(end().shelf - 1);
-  Note(shelf, block);
-  shelf->blocks->push_back(std::make_shared<std::string>(std::move(block)));
+  shelf->blocks->push_back({std::make_shared<std::string>(std::move(block))});
+  Note(shelf, &shelf->blocks->back());
 }
 
 void BlockList::Replace(Spot spot, std::span<std::string> blocks) {
   Shelf* const shelf = Own(spot.shelf);
   Blocks& all = *shelf->blocks;
-  Forget(shelf, *all[spot.block]);
+  Forget(shelf, all[spot.block]);
   auto at = all.erase(all.begin() + spot.block);
   for (std::string& block : blocks) {
     if (block.empty()) continue;
-    Note(shelf, block);
-    at = all.insert(at, std::make_shared<std::string>(std::move(block))) + 1;
+    at = all.insert(at, {std::make_shared<std::string>(std::move(block))});
+    Note(shelf, at++);
   }
   if (all.empty()) {
     shelves_.erase(shelves_.begin() + spot.shelf);
@@ -97,18 +98,28 @@ BlockList::Shelf* BlockList::Own(uint32_t shelf) {
   return &shelves_[shelf];
 }
 
-void BlockList::Note(Shelf* shelf, const std::string& block) {
-  const size_t count = ElementBlock(block).count();
-  shelf->elements += count;
-  elements_ += count;
-  bytes_ += block.size();
+// A copy is made for a change, which often adds an element.
+std::shared_ptr<std::string> BlockList::RoomyCopy(const std::string& block) {
+  constexpr size_t kUsualGrowth = 256;
+  auto copy = std::make_shared<std::string>();
+  copy->reserve(
+      std::max(block.size(), std::min(block.size() + kUsualGrowth, ElementBlock::kMostBytes)));
+  copy->append(block);
+  return copy;
 }
 
-void BlockList::Forget(Shelf* shelf, const std::string& block) {
-  const size_t count = ElementBlock(block).count();
-  shelf->elements -= count;
-  elements_ -= count;
-  bytes_ -= block.size();
+void BlockList::Note(Shelf* shelf, Held* block) {
+  block->first_order = ElementBlock(*block->bytes).OrderAt(0);
+  block->elements = ElementBlock(*block->bytes).count();
+  shelf->elements += block->elements;
+  elements_ += block->elements;
+  bytes_ += block->bytes->size();
+}
+
+void BlockList::Forget(Shelf* shelf, const Held& block) {
+  shelf->elements -= block.elements;
+  elements_ -= block.elements;
+  bytes_ -= block.bytes->size();
 }
 
 void BlockList::Divide(uint32_t shelf) {
@@ -117,7 +128,7 @@ void BlockList::Divide(uint32_t shelf) {
   Shelf second;
   second.blocks->assign(std::make_move_iterator(middle), std::make_move_iterator(first.end()));
   first.erase(middle, first.end());
-  for (const auto& block : *second.blocks) second.elements += ElementBlock(*block).count();
+  for (const Held& block : *second.blocks) second.elements += block.elements;
   shelves_[shelf].elements -= second.elements;
   shelves_.insert(shelves_.begin() + shelf + 1, std::move(second));
 }

@@ -35,7 +35,7 @@ class BlockList {
   size_t bytes() const { return bytes_; }
 
   ElementBlock operator[](Spot spot) const {
-    return ElementBlock(*shelves_[spot.shelf].blocks->data()[spot.block]);
+    return ElementBlock(*(*shelves_[spot.shelf].blocks)[spot.block].bytes);
   }
   Spot end() const { return {static_cast<uint32_t>(shelves_.size()), 0}; }
   Spot After(Spot spot) const {
@@ -58,17 +58,23 @@ class BlockList {
   template <typename Edit>
   void EditInPlace(Spot spot, const Edit& edit) {
     Shelf* const shelf = Own(spot.shelf);
-    std::shared_ptr<std::string>& block = (*shelf->blocks)[spot.block];
-    if (block.use_count() > 1) block = std::make_shared<std::string>(*block);
-    Forget(shelf, *block);
-    edit(block.get());
-    Note(shelf, *block);
+    Held& block = (*shelf->blocks)[spot.block];
+    Forget(shelf, block);
+    if (block.bytes.use_count() > 1) block.bytes = RoomyCopy(*block.bytes);
+    edit(block.bytes.get());
+    Note(shelf, &block);
   }
 
  private:
-  static constexpr size_t kMostOnShelf = 64;
+  static constexpr size_t kMostOnShelf = 32;
 
-  using Blocks = absl::InlinedVector<std::shared_ptr<std::string>, 1>;
+  struct Held {
+    std::shared_ptr<std::string> bytes;
+    // Of the block's bytes, so that a search need not visit them.
+    uint64_t first_order = 0;
+    size_t elements = 0;
+  };
+  using Blocks = absl::InlinedVector<Held, 1>;
   struct Shelf {
     std::shared_ptr<Blocks> blocks = std::make_shared<Blocks>();  // never empty
     size_t elements = 0;
@@ -76,8 +82,9 @@ class BlockList {
 
   // Returns a shelf that no other list shares.
   Shelf* Own(uint32_t shelf);
-  void Note(Shelf* shelf, const std::string& block);
-  void Forget(Shelf* shelf, const std::string& block);
+  static std::shared_ptr<std::string> RoomyCopy(const std::string& block);
+  void Note(Shelf* shelf, Held* block);
+  void Forget(Shelf* shelf, const Held& block);
   void Divide(uint32_t shelf);
 
   absl::InlinedVector<Shelf, 1> shelves_;

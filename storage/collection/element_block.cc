@@ -1,5 +1,6 @@
 #include "storage/collection/element_block.h"
 
+#include <algorithm>
 #include <functional>
 
 namespace cartwheel {
@@ -113,31 +114,66 @@ std::string BlockOf(std::span<const PackedElement> elements) {
   return block;
 }
 
-void AppendTo(std::string* block, const PackedElement& element) {
-  const size_t count = ElementBlock(*block).count();
-  const size_t head = ElementBlock::HeadBytes(count);
-  const size_t data_bytes = block->size() - head;
-  block->insert(head, kOrderBytes + kEndBytes, '\0');
-  char* const ends = block->data() + kCountBytes + count * kOrderBytes;
-  std::memmove(ends + kOrderBytes, ends, (count - 1) * kEndBytes);
-  std::memcpy(ends, &element.key.order, kOrderBytes);
-  SetFixed16(ends + kOrderBytes + (count - 1) * kEndBytes, data_bytes);
+void InsertInto(std::string* block, size_t index, const PackedElement& element) {
+  const ElementBlock old(*block);
+  const size_t count = old.count();
+  const size_t begin = old.BeginOf(index);
+  const size_t old_size = block->size();
+  const size_t more = ElementBlock::BytesFor(element);
+  block->resize(old_size + more);
+  char* const orders = block->data() + kCountBytes;
+  char* const old_data = block->data() + ElementBlock::HeadBytes(count);
+  char* const data = old_data + kOrderBytes + kEndBytes;
+  // Move the parts from the last to the first, so that none overwrites another.
+  std::memmove(old_data + begin + more, old_data + begin,
+               block->data() + old_size - old_data - begin);
+  std::memmove(data, old_data, begin);
+  char* const ends = orders + (count + 1) * kOrderBytes;
+  std::memmove(orders + (index + 1) * kOrderBytes, orders + index * kOrderBytes,
+               (count - index) * kOrderBytes + (count - 1) * kEndBytes);
+  std::memcpy(orders + index * kOrderBytes, &element.key.order, kOrderBytes);
+  // The element before the new one keeps its end. All from there on end later.
+  for (size_t i = count; i-- > index;) {
+    const size_t old_end =
+        i == index ? begin : ElementBlock::GetFixed16(ends + (i - 1) * kEndBytes);
+    SetFixed16(ends + i * kEndBytes, old_end + DataBytes(element));
+  }
+  if (index == count) SetFixed16(ends + (count - 1) * kEndBytes, begin);
   SetFixed16(block->data(), count + 1);
-  PutBytes(block, element.key.rest);
-  block->append(element.data);
+  char* const rest = WriteVarint(element.key.rest.size(), data + begin);
+  std::ranges::copy(element.data, std::ranges::copy(element.key.rest, rest).out);
 }
 
-void EraseFirstOf(std::string* block) {
-  const size_t count = ElementBlock(*block).count() - 1;
-  const size_t dropped = ElementBlock(*block).BeginOf(1);
-  const char* const old_ends = ElementBlock(*block).ends() + kEndBytes;
+void ReplaceIn(std::string* block, size_t index, std::string_view data) {
+  const ElementBlock old(*block);
+  const std::string_view old_data = old.At(index).data;
+  char* const ends = block->data() + kCountBytes + old.count() * kOrderBytes;
+  for (size_t i = index; data.size() != old_data.size() && i + 1 < old.count(); ++i) {
+    char* const end = ends + i * kEndBytes;
+    SetFixed16(end, ElementBlock::GetFixed16(end) + data.size() - old_data.size());
+  }
+  block->replace(static_cast<size_t>(old_data.data() - block->data()), old_data.size(), data);
+}
+
+void EraseFrom(std::string* block, size_t index) {
+  const ElementBlock old(*block);
+  const size_t count = old.count() - 1;
+  const size_t begin = old.BeginOf(index);
+  const size_t dropped = old.BytesAt(index).size();
+  const std::string_view old_data = old.data();
   char* const orders = block->data() + kCountBytes;
-  std::memmove(orders, orders + kOrderBytes, count * kOrderBytes);
+  std::memmove(orders + index * kOrderBytes, orders + (index + 1) * kOrderBytes,
+               (count - index) * kOrderBytes + count * kEndBytes);
   char* const ends = orders + count * kOrderBytes;
-  for (size_t at = 0; at < (count - 1) * kEndBytes; at += kEndBytes)
-    SetFixed16(ends + at, ElementBlock::GetFixed16(old_ends + at) - dropped);
+  for (size_t i = index; i + 1 < count; ++i) {
+    SetFixed16(ends + i * kEndBytes,
+               ElementBlock::GetFixed16(ends + (i + 1) * kEndBytes) - dropped);
+  }
   SetFixed16(block->data(), count);
-  block->erase(ElementBlock::HeadBytes(count), kOrderBytes + kEndBytes + dropped);
+  char* const data = block->data() + ElementBlock::HeadBytes(count);
+  std::memmove(data, old_data.data(), begin);
+  std::memmove(data + begin, old_data.data() + begin + dropped, old_data.size() - begin - dropped);
+  block->resize(ElementBlock::HeadBytes(count) + old_data.size() - dropped);
 }
 
 }  // namespace cartwheel

@@ -80,9 +80,6 @@ class ElementBlock {
     const std::string_view rest = reader.Bytes();
     return {{OrderAt(index), rest}, reader.rest()};
   }
-  bool BeginsBehind(const ElementKey& key) const {
-    return key.order != OrderAt(0) ? key.order < OrderAt(0) : key.rest < At(0).key.rest;
-  }
   // The first element at or behind the key.
   size_t LowerBound(const ElementKey& key) const;
   // Whether all offsets are valid and the keys are in order.
@@ -110,10 +107,10 @@ struct BlockSlice {
 std::string BlockOf(std::initializer_list<BlockSlice> slices);
 std::string BlockOf(std::span<const PackedElement> elements);
 
-// Queues change at their ends. These two functions do that in place, without a new block.
-// The element's views must not point into the block.
-void AppendTo(std::string* block, const PackedElement& element);
-// The block has at least two elements.
-void EraseFirstOf(std::string* block);
+// These three change a block in place. The element's views must not point into the block, and the
+// result must be a valid block.
+void InsertInto(std::string* block, size_t index, const PackedElement& element);
+void ReplaceIn(std::string* block, size_t index, std::string_view data);
+void EraseFrom(std::string* block, size_t index);
 
 }  // namespace cartwheel

@@ -79,34 +79,31 @@ bool ElementTable::IsAt(Place place, const ElementKey& key) const {
 void ElementTable::PutAt(Place place, const ElementKey& key, std::string_view data) {
   const Element element{key, data};
   if (empty()) return blocks_.Append(BlockOf({&element, 1}));
-  if (place == end()) {
-    const BlockList::Spot spot = blocks_.Before(place.block);
-    const ElementBlock last = blocks_[spot];
-    if (last.bytes().size() + ElementBlock::BytesFor(element) > kBlockBytes) {
-      // Elements that come in order leave full blocks behind.
-      return blocks_.Append(BlockOf({&element, 1}));
-    }
-    if (!last.Contains(key.rest) && !last.Contains(data)) {
-      return blocks_.EditInPlace(spot, [&](std::string* block) { AppendTo(block, element); });
-    }
-  }
-  const std::string fresh = BlockOf({&element, 1});
-  const BlockSlice added{ElementBlock(fresh), 0, 1};
   const bool exists = IsAt(place, key);
   const bool is_first = place == Place();
+  const bool is_last = place == end();
   // Between two blocks, a new element goes to the end of the first.
   if (!exists && place.index == 0 && !is_first) {
     place = Before(place);
     ++place.index;
   }
   const ElementBlock block = blocks_[place.block];
+  const size_t old_bytes = exists ? ElementBlock::BytesFor(block.At(place.index)) : 0;
+  const bool fits =
+      block.bytes().size() - old_bytes + ElementBlock::BytesFor(element) <= kBlockBytes;
+  if (fits && !block.Contains(data) && (exists || !block.Contains(key.rest))) {
+    return blocks_.EditInPlace(place.block, [&](std::string* bytes) {
+      exists ? ReplaceIn(bytes, place.index, data) : InsertInto(bytes, place.index, element);
+    });
+  }
+  const std::string fresh = BlockOf({&element, 1});
+  // Elements that come in order leave full blocks behind.
+  if (is_last && !fits) return blocks_.Append(fresh);
+  const BlockSlice added{ElementBlock(fresh), 0, 1};
   const size_t count = block.count();
   const BlockSlice before{block, 0, place.index};
   const BlockSlice after{block, place.index + (exists ? 1 : 0), count};
-  const size_t others = before.count() + after.count();
-  const size_t bytes = before.data().size() + after.data().size() + added.data().size() +
-                       ElementBlock::HeadBytes(others + 1);
-  if (others == 0 || bytes <= kBlockBytes) {
+  if (fits || before.count() + after.count() == 0) {
     return Exchange(place.block, BlockOf({before, added, after}));
   }
   if ((is_first && !exists) || fresh.size() > kBlockBytes / 2 || count < 4) {
@@ -128,14 +125,8 @@ bool ElementTable::Erase(const ElementKey& key) {
 }
 
 void ElementTable::EraseAt(Place place) {
-  const ElementBlock block = blocks_[place.block];
-  if (block.count() == 1) return blocks_.Replace(place.block, {});
-  if (place.index == 0) {
-    blocks_.EditInPlace(place.block, EraseFirstOf);
-  } else {
-    Exchange(place.block,
-             BlockOf({{block, 0, place.index}, {block, place.index + 1, block.count()}}));
-  }
+  if (blocks_[place.block].count() == 1) return blocks_.Replace(place.block, {});
+  blocks_.EditInPlace(place.block, [&](std::string* bytes) { EraseFrom(bytes, place.index); });
   JoinSmall(place.block);
 }
 
