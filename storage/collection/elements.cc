@@ -55,16 +55,15 @@ Element Elements::At(ElementKind kind, ElementTable::Place place) const {
   return element;
 }
 
-Element Elements::Get(ElementKind kind, const ElementKey& key) const {
+Elements::Located Elements::Locate(ElementKind kind, const ElementKey& key) const {
+  Located located{kind, key};
   const ElementTable* table = Find(kind);
-  if (table == nullptr) return {};
-  const auto place = table->LowerBound(key);
-  if (place == table->end()) return {};
-  const ElementTable::Element found = table->At(place);
-  if (found.key != key) return {};
-  Element element;
-  Read(found.data, &element);
-  return element;
+  if (table == nullptr) return located;
+  located.place = table->LowerBound(key);
+  if (located.place == table->end()) return located;
+  const ElementTable::Element found = table->At(located.place);
+  if (found.key == key) Read(found.data, &located.element);
+  return located;
 }
 
 void Elements::Note(Group* group, const ElementKey& key, const Element& element) {
@@ -103,19 +102,18 @@ void Elements::AddGroup(Group&& group) {
   groups_.push_back(std::move(group));
 }
 
-void Elements::Set(ElementKind kind, const ElementKey& key, const Element& element) {
+void Elements::Set(const Located& old, const Element& element) {
+  const auto& [kind, key, place, before] = old;
   Group* group = FindGroup(kind);
   if (group == nullptr) {
     if (element.empty()) return;
     const auto behind = std::find_if(groups_.begin(), groups_.end(),
-                                     [kind](const Group& other) { return other.kind > kind; });
+                                     [&old](const Group& other) { return other.kind > old.kind; });
     group = &*groups_.insert(behind, {.kind = kind});
   }
-  const ElementTable::Place place = group->table.LowerBound(key);
-  const bool exists = group->table.IsAt(place, key);
-  const Element old = exists ? At(kind, place) : Element();
-  if (exists) Forget(group, key, old);
-  if (kind == ElementKind::kSortedSet) MoveScore(key.rest, old, element);
+  const bool exists = !before.empty();
+  if (exists) Forget(group, key, before);
+  if (kind == ElementKind::kSortedSet) MoveScore(key.rest, before, element);
   if (element.empty()) {
     if (exists) group->table.EraseAt(place);
     if (group->table.empty()) groups_.erase(groups_.begin() + (group - groups_.data()));

@@ -42,10 +42,21 @@ class Elements {
   bool empty() const { return groups_.empty() && cover.empty() && sibling_cover.empty(); }
 
   // The views in the result last until the elements change.
-  Element Get(ElementKind kind, const ElementKey& key) const;
+  Element Get(ElementKind kind, const ElementKey& key) const { return Locate(kind, key).element; }
   Element At(ElementKind kind, ElementTable::Place place) const;
   // If the element is empty, removes it. The arguments' views may point into these elements.
-  void Set(ElementKind kind, const ElementKey& key, const Element& element);
+  void Set(ElementKind kind, const ElementKey& key, const Element& element) {
+    Set(Locate(kind, key), element);
+  }
+  // A Get and a Set with one search. The result lasts until the elements change.
+  struct Located {
+    ElementKind kind;
+    ElementKey key;
+    ElementTable::Place place = {};  // the key's LowerBound
+    Element element = {};            // empty if it is not there
+  };
+  Located Locate(ElementKind kind, const ElementKey& key) const;
+  void Set(const Located& old, const Element& element);
 
   // The members of a sorted set by score and name. This order is derived: it is never stored, sent
   // or hashed. Once a reader has built it, all unchanged copies have it, and Set keeps it true.

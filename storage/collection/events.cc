@@ -22,7 +22,8 @@ void DropIfEmpty(Object* object) {
 void ChangeElement(ElementKind kind, const ElementKey& key, std::optional<Entry> entry,
                    Object* object, Events* events) {
   Elements* elements = ElementsOf(object);
-  const Element old = elements->Get(kind, key);
+  const Elements::Located located = elements->Locate(kind, key);
+  const Element& old = located.element;
   const Dot dot = events->Mint();
   Element changed;
   if (entry) {
@@ -46,7 +47,7 @@ void ChangeElement(ElementKind kind, const ElementKey& key, std::optional<Entry>
   DropIfEmpty(delta);
 
   changed.cover = old.cover;
-  elements->Set(kind, key, changed);
+  elements->Set(located, changed);
   elements->NoteTime(events->time);
   object->context.Add(dot);
   DropIfEmpty(object);

@@ -98,10 +98,11 @@ void MergeElements(const CausalContext& context, Elements* mine, const CausalCon
   mine->sibling_cover.Join(theirs.sibling_cover);
   mine->sibling_cover.Subtract(Joined(known, mine->cover));
   const auto merge = [&](ElementKind kind, const ElementKey& key, const Element& other) {
-    Element merged = Merged(mine->Get(kind, key), my_heard, other, their_heard);
+    const Elements::Located old = mine->Locate(kind, key);
+    Element merged = Merged(old.element, my_heard, other, their_heard);
     merged.cover.Subtract(known);
     merged.cover.Subtract(mine->cover);
-    mine->Set(kind, key, merged);
+    mine->Set(old, merged);
   };
   for (const ElementName& name : alone) merge(name.kind, name.key(), {});
   theirs.ForEach(merge);
