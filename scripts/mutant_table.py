@@ -99,7 +99,7 @@ MUTANTS = [
      " && count * kSlotCount >= kTimesEvenShare * all_records_", "", STORAGE),
     ("a compared version is never compared again", "cluster/requests/compared_versions.h",
      "age < kFreshUs / 1'000'000", "age < 5000", CLUSTER),
-    ("expired values stay", "cluster/replica/replica_sweeps.cc",
+    ("expired values stay", "cluster/replica/sweeps.cc",
      "if (any_over) {", "if (false) {", CLUSTER),
     ("what waited too long is minted all the same", "cluster/requests/replica_service.cc",
      "  if (late || !understood) {", "  if (!understood) {", LATE_MINT),

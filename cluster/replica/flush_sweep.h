@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "cluster/replica/replica.h"
+#include "cluster/replica/sweeps.h"
 
 namespace cartwheel {
 
@@ -61,8 +61,8 @@ class FlushSweep {
   void Slice() {
     if (sweeps_.empty()) return;
     Sweep& sweep = sweeps_.back();
-    if (!replica_->SweepFlushed(sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from,
-                                sweep.last)) {
+    if (!SweepFlushed(replica_->engine(), sweep.db, sweep.flushed_before, kSliceRecords,
+                      &sweep.from, sweep.last)) {
       replica_->since_flush()->End(sweep.db);
       sweeps_.pop_back();
     }

@@ -47,13 +47,6 @@ bool HoldsValueSince(const Object& object, uint64_t flushed_before) {
   return !AllFlushed(object, flushed_before) && HoldsValue(object);
 }
 
-// Whether SweepExpired will have work to do on the object.
-bool Expires(const Object& object) {
-  return LacksTombstone(object) || (object.elements && KeyExpiryOf(*object.elements) != 0) ||
-         std::any_of(object.siblings.begin(), object.siblings.end(),
-                     [&](const Sibling& s) { return EndOf(object, s) != 0; });
-}
-
 }  // namespace
 
 const OpenRecord* Replica::FindOpen(const KeyRef& key, VersionHead* head) {
@@ -284,7 +277,7 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
   if (evicts_ == Evicts::kExpiring && before.hash != 0 && MayEvict(key.db, object)) {
     NoteIfStaying(key, object.LatestTime());
   }
-  expiring_stored_ += Expires(object) ? 1 : 0;
+  first_end_ms_ = std::min(first_end_ms_, FirstEndOf(object));
   const Position place = key.place();
   CountSinceFlush(key, &object);
   if (!missing_.empty()) missing_.erase(place);
@@ -472,6 +465,14 @@ Minted Replica::Overwrite(const KeyRef& key, StoredVersion&& current, Overwritin
   }
   minted.sequence = Store(key, next, VersionHash(key.position, next), mark, before, minted.encoded);
   return minted;
+}
+
+bool Replica::EmptyExpired(const KeyRef& key, bool all, int64_t wall_ms) {
+  StoredVersion version;
+  if (!Load(key, &version, {.all = all}) || version.hash == 0) return false;
+  DropDeadBytes(&version.object, {wall_ms, 0});
+  Store(key, version.object, version.hash, version.mark, {});
+  return !IsAlive(version.object, {wall_ms, 0});
 }
 
 void Replica::Replace(const KeyRef& key, const Object& object) {

@@ -20,6 +20,7 @@
 #include "cluster/api/status_counters.h"
 #include "cluster/api/types.h"
 #include "cluster/replica/births.h"
+#include "cluster/replica/ends.h"
 #include "cluster/replica/floors.h"
 #include "cluster/replica/hint_index.h"
 #include "cluster/replica/key_notes.h"
@@ -113,12 +114,6 @@ struct ReplicaLimits {
   int64_t max_clock_skew_ms = 60000;
   // Bounds every object, whether minted or merged: no engine takes a record of 4 GiB.
   uint64_t record_max_bytes = 3'500'000'000;
-};
-
-// A collection that its home should delete.
-struct EndedKey {
-  Key key;
-  int64_t expired_at_ms = 0;  // 0: its elements were removed
 };
 
 class Replica {
@@ -216,23 +211,17 @@ class Replica {
   // own dots, so the next mint begins a new birth.
   void Replace(const KeyRef& key, const Object& object);
 
-  // Drops the records of a db (kAllDbs: of all) that were written before `flushed_before`. Looks at
-  // up to `budget` records from `*from` to `last`. A dropped record counts as ten, because it takes
-  // that much longer. Returns false at the end. Both sweeps pause while the engine takes nothing.
-  bool SweepFlushed(uint32_t db, uint64_t flushed_before, uint32_t budget, Position* from,
-                    const Position& last = kLastPosition);
-  // Empties the values that had expired at `wall_ms`, so that they count as deleted. Looks at up to
-  // `budget` records from *from on, and returns false at the end. Sets *later if a value will
-  // expire later. Adds the keys that lost their last value to *gone. Adds the collections that have
-  // expired or lack a tombstone to *ended: only an event can empty those.
-  bool SweepExpired(int64_t wall_ms, uint32_t budget, Position* from, bool* later,
-                    std::vector<Key>* gone, std::vector<EndedKey>* ended);
+  // Empties the key's values that had expired at `wall_ms`. With `all`, none of its strings lives.
+  // Returns whether the key has lost its last value.
+  bool EmptyExpired(const KeyRef& key, bool all, int64_t wall_ms);
   // How many keys of the slot and db hold a value that was not flushed. Expired values count until
   // they are swept.
   uint64_t ValueCount(uint32_t db, uint16_t slot) const;
   ValuesSinceFlush* since_flush() { return &since_flush_; }
-  // How many objects with an expiring value this replica has stored.
-  uint64_t expiring_stored() const { return expiring_stored_; }
+  // The first time at which SweepExpired has work on an object that was stored since the last
+  // reset.
+  int64_t first_end_ms() const { return first_end_ms_; }
+  void ResetFirstEnd() { first_end_ms_ = kNoEnd; }
 
   // While this is set, the replica notes each version of a client's key that it stores, except
   // hints.
@@ -337,7 +326,7 @@ class Replica {
   KeyNotes key_notes_;
   ReapedVersions reaped_;
   ValuesSinceFlush since_flush_;
-  uint64_t expiring_stored_ = 0;
+  int64_t first_end_ms_ = kNoEnd;
   bool knows_time_ = true;
   bool notes_changes_ = false;
   std::vector<KeyChange> changes_;

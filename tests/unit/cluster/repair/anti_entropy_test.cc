@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/replica/sweeps.h"
 #include "tests/unit/cluster/repair/replica_peers.h"
 
 namespace cartwheel {
@@ -400,11 +401,10 @@ TEST(AntiEntropyTest, AnExpiryIsNoDifference) {
   ReplicaPeers peers;
   peers.SetAll("soon", "v", peers.now().wall_ms + 100);
   peers.Run(5000);
-  Position from;
-  bool later = false;
+  ExpiryWalk walk;
   std::vector<Key> gone;
   std::vector<EndedKey> ended;
-  peers[1].context.replica.SweepExpired(peers.now().wall_ms, 1000, &from, &later, &gone, &ended);
+  SweepExpired(&peers[1].context.replica, peers.now().wall_ms, 1000, &walk, &gone, &ended);
   ASSERT_EQ(peers.Get(1, "soon"), "");
   ASSERT_EQ(peers.Get(2, "soon"), "v");
   EXPECT_TRUE(peers.Equal());

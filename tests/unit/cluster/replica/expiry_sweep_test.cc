@@ -58,6 +58,18 @@ TEST_F(ExpirySweepTest, IsIdleWhenNothingExpires) {
   EXPECT_EQ(Values(), 1U);
 }
 
+TEST_F(ExpirySweepTest, WalksOnlyOnceSomethingIsDue) {
+  RunUntil(1000);
+  Set("late", kWall + 60'000);
+  RunUntil(30'000);
+  EXPECT_EQ(replica_.first_end_ms(), kWall + 60'000) << "a walk has reset it";
+  Set("early", kWall + 31'000);
+  RunUntil(33'000);
+  EXPECT_EQ(Values(), 1U);
+  RunUntil(62'000);
+  EXPECT_EQ(Values(), 0U);
+}
+
 TEST_F(ExpirySweepTest, EmptiesWhatIsOverWithinSecondsAndRestsThen) {
   for (int i = 0; i < 5000; ++i) Set("k" + std::to_string(i), i % 2 == 0 ? kWall + 3000 : 0);
   RunUntil(3'900);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/replica/sweeps.h"
 #include "storage/collection/collection.h"
 #include "storage/collection/merge.h"
 #include "storage/memory/memory_engine.h"
@@ -334,7 +335,7 @@ TEST_F(ReplicaTest, CollectionsMergeUntilAPlainWriteReplacesThem) {
   EXPECT_EQ(Collection(ElementKind::kHash, view_, &object).Count(), 2U);
   EXPECT_EQ(engine_.ValueCount(0, cart.position.slot), 1U);
   Position from;
-  EXPECT_FALSE(replica_->SweepFlushed(0, uint64_t{kWall} << 16, 100, &from));
+  EXPECT_FALSE(SweepFlushed(&engine_, 0, uint64_t{kWall} << 16, 100, &from));
   EXPECT_NE(Get("cart").hash, 0U) << "written after the flush";
 
   const Object delta = Put("cart", Value("string", {}, true));
@@ -410,17 +411,16 @@ TEST(ReplicaOnAFullDisk, RefusesTombstonesAndDropsNothing) {
     ASSERT_FALSE(minted);
     EXPECT_EQ(minted.error().code, ErrorCode::kFull);
   }
-  Position from;
-  bool later = false;
+  ExpiryWalk walk;
   std::vector<Key> gone;
   std::vector<EndedKey> ended;
-  EXPECT_TRUE(replica.SweepExpired(kWall + 5000, 1000, &from, &later, &gone, &ended));
-  EXPECT_TRUE(later);
-  EXPECT_TRUE(replica.SweepFlushed(0, UINT64_MAX, 1000, &from));
+  EXPECT_TRUE(SweepExpired(&replica, kWall + 5000, 1000, &walk, &gone, &ended));
+  Position from;
+  EXPECT_TRUE(SweepFlushed(&engine, 0, UINT64_MAX, 1000, &from));
   EXPECT_EQ(engine.sequences().applied, before);
   engine.takes_nothing = false;
   EXPECT_TRUE(put(2, Kind::kTombstone));
-  EXPECT_FALSE(replica.SweepFlushed(0, UINT64_MAX, 1000, &from));
+  EXPECT_FALSE(SweepFlushed(&engine, 0, UINT64_MAX, 1000, &from));
 }
 
 }  // namespace

@@ -1,23 +1,19 @@
-// Replica, the sweeps: they walk over the records of this node, some at a time, and drop the values
-// that have ended.
-#include <algorithm>
-#include <utility>
-#include <vector>
+#include "cluster/replica/sweeps.h"
 
-#include "cluster/replica/ends.h"
-#include "cluster/replica/replica.h"
+#include <algorithm>
+
 #include "storage/object_outline.h"
 
 namespace cartwheel {
 
-bool Replica::SweepFlushed(uint32_t db, uint64_t flushed_before, uint32_t budget, Position* from,
-                           const Position& last) {
-  if (engine_->TakesNothing()) return true;
+bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, uint32_t budget,
+                  Position* from, const Position& last) {
+  if (engine->TakesNothing()) return true;
   constexpr uint32_t kDropCost = 10;
   std::vector<Position> dead;
   bool more = false;
   const auto scanned =
-      engine_->Scan(*from, last, [&](const Position& position, std::string_view image) {
+      engine->Scan(*from, last, [&](const Position& position, std::string_view image) {
         if (budget-- == 0) {
           *from = position;
           more = true;
@@ -35,16 +31,17 @@ bool Replica::SweepFlushed(uint32_t db, uint64_t flushed_before, uint32_t budget
         }
         return true;
       });
-  for (const Position& position : dead) engine_->Drop(position);
+  for (const Position& position : dead) engine->Drop(position);
   return scanned.has_value() && more;
 }
 
-bool Replica::SweepExpired(int64_t wall_ms, uint32_t budget, Position* from, bool* later,
-                           std::vector<Key>* gone, std::vector<EndedKey>* ended) {
-  if (engine_->TakesNothing()) {
-    *later = true;
-    return true;
-  }
+bool SweepExpired(Replica* replica, int64_t wall_ms, uint32_t budget, ExpiryWalk* walk,
+                  std::vector<Key>* gone, std::vector<EndedKey>* ended) {
+  StorageEngine* const engine = replica->engine();
+  if (engine->TakesNothing()) return true;
+  const auto leave = [walk](int64_t end_ms) {
+    walk->first_end_ms = std::min(walk->first_end_ms, end_ms);
+  };
   struct Over {
     Position position;
     Key key;
@@ -52,10 +49,10 @@ bool Replica::SweepExpired(int64_t wall_ms, uint32_t budget, Position* from, boo
   };
   std::vector<Over> over;
   bool more = false;
-  const auto scanned =
-      engine_->Scan(*from, kLastPosition, [&](const Position& position, std::string_view image) {
+  const auto scanned = engine->Scan(
+      walk->from, kLastPosition, [&](const Position& position, std::string_view image) {
         if (budget-- == 0) {
-          *from = position;
+          walk->from = position;
           more = true;
           return false;
         }
@@ -66,7 +63,7 @@ bool Replica::SweepExpired(int64_t wall_ms, uint32_t budget, Position* from, boo
         if (!record->has_value && !is_empty) return true;
         const int64_t over_ms = object.elements && !is_empty ? KeyExpiryOf(*object.elements) : 0;
         if (!IsHint(position) && (is_empty || over_ms != 0)) {
-          *later = true;
+          leave(over_ms);
           // A concurrent write may outlive the expiry. The home would then delete nothing.
           if (over_ms <= wall_ms && !IsAlive(object, {wall_ms, 0})) {
             ended->push_back({{record->db, std::string(record->key)}, over_ms});
@@ -75,7 +72,8 @@ bool Replica::SweepExpired(int64_t wall_ms, uint32_t budget, Position* from, boo
         bool any_over = false;
         for (const Sibling& sibling : object.siblings) {
           const int64_t end_ms = EndOf(object, sibling);
-          if (end_ms != 0) (end_ms <= wall_ms ? any_over : *later) = true;
+          if (end_ms > wall_ms) leave(end_ms);
+          any_over = any_over || (end_ms != 0 && end_ms <= wall_ms);
         }
         if (any_over) {
           over.push_back({position,
@@ -85,13 +83,10 @@ bool Replica::SweepExpired(int64_t wall_ms, uint32_t budget, Position* from, boo
         return true;
       });
   for (const auto& [position, name, is_all] : over) {
-    const KeyRef key{position, name.db, name.bytes};
-    StoredVersion version;
-    if (!Load(key, &version, {.all = is_all}) || version.hash == 0) continue;
-    DropDeadBytes(&version.object, {wall_ms, 0});
-    if (!IsAlive(version.object, {wall_ms, 0})) gone->push_back(name);
-    Store(key, version.object, version.hash, version.mark, {});
+    if (replica->EmptyExpired({position, name.db, name.bytes}, is_all, wall_ms))
+      gone->push_back(name);
   }
+  if (!scanned) leave(0);  // the next walk tries again
   return scanned.has_value() && more;
 }
 

@@ -1,3 +1,5 @@
+#include "cluster/replica/sweeps.h"
+
 #include <gtest/gtest.h>
 
 #include <vector>
@@ -15,17 +17,16 @@ TEST_F(ReplicaTest, SweepEmptiesWhatExpiredAndKeepsTheVersion) {
     Put("k" + std::to_string(i), std::move(version));
   }
   const uint64_t before = Get("k20").hash;
-  EXPECT_EQ(replica_->expiring_stored(), 50U);
-  Position from;
-  bool later = false;
+  EXPECT_EQ(replica_->first_end_ms(), kWall);
+  ExpiryWalk walk;
   int slices = 1;
   std::vector<Key> gone;
   std::vector<EndedKey> ended;
-  while (replica_->SweepExpired(kWall + 500, 30, &from, &later, &gone, &ended)) ++slices;
+  while (SweepExpired(&*replica_, kWall + 500, 30, &walk, &gone, &ended)) ++slices;
   EXPECT_EQ(gone.size(), 26U);
   EXPECT_NE(std::find(gone.begin(), gone.end(), Key{0, "k20"}), gone.end());
   EXPECT_EQ(slices, 4);
-  EXPECT_TRUE(later);
+  EXPECT_EQ(walk.first_end_ms, kWall + 520);
   for (int i = 0; i < 100; ++i) {
     const StoredVersion version = Get("k" + std::to_string(i));
     const bool emptied = i % 2 == 0 && i <= 50;
@@ -37,11 +38,10 @@ TEST_F(ReplicaTest, SweepEmptiesWhatExpiredAndKeepsTheVersion) {
     values += engine_.ValueCount(0, static_cast<uint16_t>(slot));
   }
   EXPECT_EQ(values, 74U);
-  from = {};
-  later = false;
-  EXPECT_FALSE(replica_->SweepExpired(kWall + 5000, 1000, &from, &later, &gone, &ended));
+  walk = {};
+  EXPECT_FALSE(SweepExpired(&*replica_, kWall + 5000, 1000, &walk, &gone, &ended));
   EXPECT_EQ(gone.size(), 50U);
-  EXPECT_FALSE(later);
+  EXPECT_EQ(walk.first_end_ms, kNoEnd);
 }
 
 TEST_F(ReplicaTest, FlushedRecordsAreSweptAndDoNotComeBack) {
@@ -49,7 +49,7 @@ TEST_F(ReplicaTest, FlushedRecordsAreSweptAndDoNotComeBack) {
   const uint64_t flush = clock_.Tick(kWall);
   Put("new", Value("1"));
   Position from;
-  EXPECT_FALSE(replica_->SweepFlushed(UINT32_MAX, flush, 100, &from));
+  EXPECT_FALSE(SweepFlushed(&engine_, UINT32_MAX, flush, 100, &from));
   EXPECT_EQ(Get("k").hash, 0U);
   EXPECT_NE(Get("new").hash, 0U);
   ASSERT_TRUE(replica_->Merge(Ref("k"), Object(old), {kWall, flush}).has_value());
@@ -60,10 +60,10 @@ TEST_F(ReplicaTest, SweepingGoesInSlices) {
   for (int i = 0; i < 10; ++i) Put("k" + std::to_string(i), Value("1"));
   const uint64_t flush = clock_.Tick(kWall);
   Position from;
-  EXPECT_TRUE(replica_->SweepFlushed(0, flush, 40, &from));
+  EXPECT_TRUE(SweepFlushed(&engine_, 0, flush, 40, &from));
   EXPECT_EQ(engine_.stats().records, 6U);
-  EXPECT_TRUE(replica_->SweepFlushed(0, flush, 40, &from));
-  EXPECT_FALSE(replica_->SweepFlushed(0, flush, 40, &from));
+  EXPECT_TRUE(SweepFlushed(&engine_, 0, flush, 40, &from));
+  EXPECT_FALSE(SweepFlushed(&engine_, 0, flush, 40, &from));
   EXPECT_EQ(engine_.stats().records, 0U);
 }
 
@@ -80,17 +80,16 @@ TEST_F(ReplicaTest, ASweepLeavesANumberAloneUntilAllOfItIsOver) {
     PutInto(&object, {}, std::move(sibling));
   }
   ASSERT_TRUE(replica_->Merge(Ref("k"), std::move(object), view_));
-  const uint64_t stored = replica_->expiring_stored();
-  Position from;
-  bool later = false;
+  const uint64_t stored = engine_.sequences().applied;
+  ExpiryWalk walk;
   std::vector<Key> gone;
   std::vector<EndedKey> ended;
-  replica_->SweepExpired(kWall + 500, 30, &from, &later, &gone, &ended);
-  EXPECT_TRUE(later);
+  SweepExpired(&*replica_, kWall + 500, 30, &walk, &gone, &ended);
+  EXPECT_EQ(walk.first_end_ms, kWall + 1000);
   EXPECT_TRUE(gone.empty());
-  EXPECT_EQ(replica_->expiring_stored(), stored) << "nothing was written";
-  from = {};
-  replica_->SweepExpired(kWall + 1000, 30, &from, &later, &gone, &ended);
+  EXPECT_EQ(engine_.sequences().applied, stored) << "nothing was written";
+  walk = {};
+  SweepExpired(&*replica_, kWall + 1000, 30, &walk, &gone, &ended);
   EXPECT_EQ(gone.size(), 1U);
 }
 
@@ -102,11 +101,10 @@ TEST_F(ReplicaTest, ASweepDoesNotGiveDamageAFreshChecksum) {
   std::string image((*found)->image);
   image[image.find("bytes")] ^= 1;
   engine_.Put(Ref("k").position, image);
-  Position from;
-  bool later = false;
+  ExpiryWalk walk;
   std::vector<Key> gone;
   std::vector<EndedKey> ended;
-  replica_->SweepExpired(kWall + 500, 30, &from, &later, &gone, &ended);
+  SweepExpired(&*replica_, kWall + 500, 30, &walk, &gone, &ended);
   EXPECT_EQ((*engine_.Get(Ref("k").position))->image, image);
 }
 
