@@ -30,6 +30,9 @@ bool Scrub::Slice(Effects* effects) {
   const auto scanned =
       replica_->engine()->Scan(from_, last, [&](const Position& position, std::string_view image) {
         if (std::exchange(from_, position) != position) piece_ = 0;
+        // Judge the leaves that the scan has passed now. A write may enter them before the next
+        // slice.
+        if (!IsHint(position)) EnterLeaf(position);
         cut_short = records == kSliceRecords || bytes >= kSliceBytes;
         if (cut_short) return false;
         const bool is_intact = CheckNextPiece(image);
@@ -37,7 +40,6 @@ bool Scrub::Slice(Effects* effects) {
         if (cut_short) return false;
         ++records;
         bytes += image.size();
-        if (!IsHint(position)) EnterLeaf(position);
         if (is_intact && Sound(position, image)) return true;
         rot_.push_back(position);
         judged_ = false;

@@ -138,6 +138,16 @@ TEST_F(ScrubTest, TakesALargeSlotInSlicesAndDoesNotJudgeWhatChangedMeanwhile) {
   EXPECT_EQ(counters_.leaf_sums_mended, mended);
 }
 
+TEST_F(ScrubTest, DoesNotJudgeALeafThatGotItsFirstKeyBetweenTwoSlices) {
+  for (int i = 0; i < 3; ++i)
+    Set("{tag}" + std::to_string(i), std::string(Scrub::kSliceBytes, 'v'));
+  while (counters_.scrub_records == 0) Slice();
+  ASSERT_EQ(counters_.scrub_records, 1U);
+  for (int i = 3; i < 200; ++i) Set("{tag}" + std::to_string(i));
+  Round();
+  EXPECT_EQ(counters_.leaf_sums_mended, 0U);
+}
+
 TEST_F(ScrubTest, BoundsASliceInBytes) {
   for (int i = 0; i < 10; ++i) Set("{tag}" + std::to_string(i), std::string(400'000, 'x'));
   uint64_t before = 0;
