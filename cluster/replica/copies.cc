@@ -1,0 +1,259 @@
+#include "cluster/replica/copies.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/collection/liveness.h"
+#include "storage/object_outline.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kKeptImageBytes = 1 << 20;
+// The replica remembers this many set-aside records. A disk that loses more is not worth the
+// memory.
+constexpr size_t kMostMissing = 100'000;
+
+tl::unexpected<Status> Damaged() {
+  return Error(ErrorCode::kDamaged, "this node's copy of the record was damaged and is set aside");
+}
+
+Status Collision(const KeyRef& key) {
+  return {ErrorCode::kCollision, "another key has the hash of '" + std::string(key.bytes) + "'"};
+}
+
+bool Replaces(const Replacing& by, const Object& object) {
+  return by.all || std::all_of(object.siblings.begin(), object.siblings.end(),
+                               [&](const Sibling& s) { return by.context->Contains(s.dot); });
+}
+
+// Whether the object has a value that the flush left alive.
+bool HoldsValueSince(const Object& object, uint64_t flushed_before) {
+  return !AllFlushed(object, flushed_before) && HoldsValue(object);
+}
+
+}  // namespace
+
+const OpenRecord* Copies::FindOpen(const KeyRef& key, VersionHead* head) {
+  const OpenRecord* const open = MayOpen(key) ? engine_->FindOpen(key.position) : nullptr;
+  if (open == nullptr || open->db != key.db || open->key != key.bytes) return nullptr;
+  *head = {open->version_hash, open->sequence, 0};
+  return open;
+}
+
+Result<std::optional<RecordView>> Copies::Find(const KeyRef& key, VersionHead* head, size_t most) {
+  const Position place = key.place();
+  auto found = engine_->Peek(place);
+  if (found && found->has_value() && (*found)->unread && (*found)->image.size() <= most) {
+    found = engine_->Get(place);
+  }
+  if (!found) return tl::unexpected(found.error());
+  if (!found->has_value()) {
+    if (!missing_.empty() && missing_.contains(place)) return Damaged();
+    return std::nullopt;
+  }
+  const auto record = ParseRecord((*found)->image);
+  if ((*found)->damaged || !record) {
+    SetAside(place);
+    return Damaged();
+  }
+  if (record->db != key.db || record->key != key.bytes) return tl::unexpected(Collision(key));
+  if (floors_.has_stale() && IsStale(place, *record)) {
+    Evict(place);
+    return std::nullopt;
+  }
+  *head = {record->version_hash, (*found)->sequence, (*found)->image.size()};
+  return *record;
+}
+
+Result<VersionHead> Copies::Head(const KeyRef& key, std::string_view* object, size_t most) {
+  VersionHead head;
+  if (object == nullptr && FindOpen(key, &head) != nullptr) return head;
+  const auto record = Find(key, &head, object != nullptr ? most : 0);
+  if (!record) return tl::unexpected(record.error());
+  if (!record->has_value()) return head;
+  if (object != nullptr && head.record_bytes <= most) *object = (*record)->object;
+  return head;
+}
+
+size_t Copies::BytesBeside(const KeyRef& key, const CausalContext& replaced, size_t least) {
+  VersionHead head;
+  if (FindOpen(key, &head) != nullptr) return 0;
+  const auto record = Find(key, &head, 0);
+  if (!record || !record->has_value() || head.record_bytes <= least || Caches(key.db)) return 0;
+  // A large collection has no outline.
+  if (head.record_bytes >= kLargeObjectBytes && (*record)->CountPieces() == 0) return 0;
+  Object outline;
+  if (!DecodeOutline((*record)->outline, &outline)) return 0;
+  return Replaces({.context = &replaced}, outline) ? 0 : head.record_bytes;
+}
+
+Result<void> Copies::Decode(const KeyRef& key, const RecordView& record, StoredVersion* version) {
+  const Bytes source = record.CountPieces() > 0 ? engine_->Share(key.place()) : Bytes();
+  if (!DecodeIntactObject(record.object, &version->object, source)) {
+    SetAside(key.place());
+    *version = {};
+    return Damaged();
+  }
+  version->mark = record.mark;
+  if (version->object.elements && MayOpen(key) && engine_->KeepsOpen(version->record_bytes)) {
+    engine_->KeepOpen(key.position, {version->hash, record.mark, key.db, std::string(key.bytes),
+                                     version->object, version->sequence});
+  }
+  return {};
+}
+
+void Copies::AppendStored(const KeyRef& key, std::string_view object, Rope* out) {
+  if (object.size() >= Bytes::kLarge) return out->Append(engine_->Share(key.place()).Keep(object));
+  out->tail()->append(object);
+}
+
+Result<void> Copies::Load(const KeyRef& key, StoredVersion* version, const Replacing& by,
+                          size_t most) {
+  if (const OpenRecord* const open = FindOpen(key, version)) {
+    version->object = open->object;
+    version->mark = open->mark;
+    return {};
+  }
+  auto record = Find(key, version, kLargeObjectBytes);
+  if (!record) return tl::unexpected(record.error());
+  if (!record->has_value()) return {};
+  // Merge must see the context of a marked copy, to notice amnesia.
+  if (by.successor != nullptr && (*record)->mark == 0 &&
+      version->record_bytes < kLargeObjectBytes && Supersedes(*by.successor, (*record)->object)) {
+    return {};
+  }
+  if ((*record)->CountPieces() > 0 && (by.all || by.context != nullptr)) {
+    version->mark = (*record)->mark;
+    if (DecodeOutline((*record)->outline, &version->object) && Replaces(by, version->object))
+      return {};
+    version->object = {};
+  }
+  if (version->record_bytes > most) return {};
+  if (version->record_bytes > kLargeObjectBytes) {
+    *version = {};
+    record = Find(key, version);
+    if (!record) return tl::unexpected(record.error());
+  }
+  return record->has_value() ? Decode(key, **record, version) : Result<void>();
+}
+
+void Copies::SetAside(const Position& place) {
+  ++counters_->records_set_aside;
+  set_aside_.push_back(place);
+  // The engine must see the damage too: it tells the next start that something is missing.
+  const auto found = engine_->Get(place);
+  if (IsHint(place)) {
+    if (found && found->has_value()) CountHint(place, (*found)->image.size(), 0);
+  } else if (missing_.size() < kMostMissing) {
+    missing_.insert(place);  // not for hints: nothing repairs a hint
+  }
+  engine_->Drop(place);
+}
+
+Result<void> Copies::FindHints() {
+  const Position first{kSlotCount, 0, 0};
+  const Position last{kEngineSlots - 1, UINT64_MAX, UINT64_MAX};
+  return engine_->Scan(first, last, [this](const Position& position, std::string_view image) {
+    CountHint(position, 0, image.size());
+    return true;
+  });
+}
+
+void Copies::CountHint(const Position& place, size_t bytes_before, size_t bytes_after) {
+  hints_.Replace(place, bytes_before, bytes_after);
+  counters_->hints_pending = hints_.records();
+  counters_->hints_pending_bytes = hints_.bytes();
+}
+
+Result<void> Copies::LoadKept(const KeyRef& key, std::span<const NodeId> nodes,
+                              StoredVersion* version) {
+  // A damaged copy counts as none. A fallback's "nothing" counts only beside a replica's answer.
+  const auto load = [this](const KeyRef& copy, StoredVersion* to) {
+    auto done = Load(copy, to);
+    return !done && done.error().code == ErrorCode::kDamaged ? Result<void>() : done;
+  };
+  if (auto done = load({key.position, key.db, key.bytes}, version); !done) return done;
+  if (hints_.records() == 0) return {};
+  for (const NodeId node : nodes) {
+    StoredVersion kept;
+    if (auto done = load({key.position, key.db, key.bytes, node}, &kept); !done) return done;
+    if (kept.hash == 0 || kept.hash == version->hash) continue;
+    version->sequence = std::max(version->sequence, kept.sequence);
+    MergeInto(&version->object, std::move(kept.object));
+    version->hash = VersionHash(key.position, version->object);
+  }
+  return {};
+}
+
+bool Copies::Drop(const KeyRef& key, uint64_t hash) {
+  const auto head = Head(key);
+  if (!head || head->hash != hash) return false;
+  if (key.hint_for != 0) CountHint(key.place(), head->record_bytes, 0);
+  CountSinceFlush(key, nullptr);
+  engine_->Drop(key.place());
+  return true;
+}
+
+uint64_t Copies::ValueCount(uint32_t db, uint16_t slot) const {
+  const uint64_t stored = engine_->ValueCount(db, slot);
+  return since_flush_.FlushOf(db) ? since_flush_.Count(db, slot, stored) : stored;
+}
+
+void Copies::CountSinceFlush(const KeyRef& key, const Object* object) {
+  const std::optional<uint64_t> flushed_before = since_flush_.FlushOf(key.db);
+  if (!flushed_before || key.hint_for != 0) return;
+  StoredVersion old;
+  const bool held = Load(key, &old, {.all = true}) && HoldsValueSince(old.object, *flushed_before);
+  const bool holds = object != nullptr && HoldsValueSince(*object, *flushed_before);
+  since_flush_.Add(key.db, key.position.slot, int{holds} - int{held});
+}
+
+uint64_t Copies::Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
+                       const VersionHead& before, std::string_view encoded) {
+  if (key.hint_for != 0 && Caches(key.db)) {
+    if (MayEvict(key.db, object)) {
+      GiveUp(key, object.LatestTime(), before.hash);
+      return 0;
+    }
+    miss_notes_.Add(key.hint_for, Floors::CellOf(key.position), object.LatestTime());
+  }
+  if (evicts_ == Evicts::kExpiring && before.hash != 0 && MayEvict(key.db, object)) {
+    NoteIfStaying(key, object.LatestTime());
+  }
+  first_end_ms_ = std::min(first_end_ms_, FirstEndOf(object));
+  const Position place = key.place();
+  CountSinceFlush(key, &object);
+  if (!missing_.empty()) missing_.erase(place);
+  if (notes_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
+    changes_.push_back({{key.db, std::string(key.bytes)}, hash});
+  }
+  const uint64_t sequence = Put(key, object, hash, mark, before, encoded);
+  if (KeyExpiryOf(object) != 0) engine_->NoteExpiry(place);
+  return sequence;
+}
+
+uint64_t Copies::Put(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
+                     const VersionHead& before, std::string_view encoded) {
+  const Position place = key.place();
+  if (object.elements && MayOpen(key) && engine_->FindOpen(place) != nullptr) {
+    const auto sequence =
+        engine_->PutOpen(place, {hash, mark, key.db, std::string(key.bytes), object});
+    if (sequence) return *sequence;
+  }
+  Boxed<RecordDraft> large;
+  if (NeedsPieces(object)) {
+    large = RecordDraft(hash, key.db, key.bytes, object, mark);
+  } else {
+    image_.clear();
+    // A string that doubles would take up to three times the size of a large collection.
+    if (object.elements) image_.reserve(ByteSize(object) * 65 / 64 + key.bytes.size());
+    AppendRecord(hash, key.db, key.bytes, object, mark, &image_, encoded);
+    if (image_.size() > kKeptImageBytes) large = RecordDraft(std::exchange(image_, {}));
+  }
+  if (key.hint_for != 0)
+    CountHint(place, before.record_bytes, large ? large->image().size() : image_.size());
+  return large ? engine_->PutLarge(place, std::move(*large)) : engine_->Put(place, image_);
+}
+
+}  // namespace cartwheel
