@@ -250,8 +250,8 @@ class Unpacker {
   std::string_view rest_;
 };
 
-// Reads at most `most` values from `offset` on, 0: all. Unless all are asked for, the first result
-// is where the next one begins, or -1 at the end.
+// Reads at most `most` values from `offset` on. The first result is where the next value begins, or
+// -1 at the end. If both numbers are 0, reads all values and returns only them.
 int UnpackSome(lua_State* lua, lua_Integer most, lua_Integer offset) {
   size_t size = 0;
   const char* const bytes = luaL_checklstring(lua, 1, &size);
@@ -268,7 +268,7 @@ int UnpackSome(lua_State* lua, lua_Integer most, lua_Integer offset) {
   lua_settop(lua, 1);
   lua_pushnil(lua);
   int count = 0;
-  for (; unpacker.left() > 0 && (most == 0 || count < most); ++count) unpacker.PushValue();
+  for (; unpacker.left() > 0 && (all || count < most); ++count) unpacker.PushValue();
   constexpr uint64_t kUnpackedByteWork = 32;
   luaL_checkstack(lua, 2, "too many results");
   ScriptEngine::Charge(lua,
@@ -297,6 +297,11 @@ constexpr luaL_Reg kMessagePackFunctions[] = {{"pack", PackAll},
 void OpenMessagePack(lua_State* lua) {
   lua_newtable(lua);
   luaL_register(lua, nullptr, kMessagePackFunctions);
+  // Scripts may ask which interface they have.
+  lua_pushliteral(lua, "cmsgpack");
+  lua_setfield(lua, -2, "_NAME");
+  lua_pushliteral(lua, "lua-cmsgpack 0.4.0");
+  lua_setfield(lua, -2, "_VERSION");
 }
 
 }  // namespace cartwheel

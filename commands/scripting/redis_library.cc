@@ -153,10 +153,9 @@ int RedisLibrary::ErrorReply(lua_State* lua) {
 
 int RedisLibrary::Sha1(lua_State* lua) {
   if (lua_gettop(lua) != 1) Raise(lua, "ERR wrong number of arguments");
-  size_t size = 0;
-  const char* const text = luaL_checklstring(lua, 1, &size);
-  ScriptEngine::Charge(lua, size * kHashedByteWork);
-  const std::string sha = Sha1Hex({text, size});
+  const std::string_view text = lua_isstring(lua, 1) != 0 ? TextAt(lua, 1) : "";
+  ScriptEngine::Charge(lua, text.size() * kHashedByteWork);
+  const std::string sha = Sha1Hex(text);
   lua_pushlstring(lua, sha.data(), sha.size());
   return 1;
 }

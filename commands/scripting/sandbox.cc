@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <climits>
+#include <cmath>
 #include <cstdlib>
 
 #include "base/check.h"
@@ -21,7 +22,7 @@ constexpr size_t kLeastMeteredBytes = 32 << 10;
 // scripts run, the real globals behind it, all views, and the Lua functions for Reset and
 // ShowLibraryGlobals.
 constexpr std::string_view kPrelude = R"lua(
-local libraries, redis_of_libraries, insert, charge = ...
+local libraries, redis_of_libraries, insert, charge, random = ...
 local raw_next, raw_type, raw_error, raw_load = next, type, error, load
 local raw_pcall, raw_rawget, raw_rawset = pcall, rawget, rawset
 local raw_getmetatable, raw_setmetatable = getmetatable, setmetatable
@@ -65,8 +66,9 @@ libraries.string = strings
 libraries.table = tables
 libraries.math = chosen(math, [[
   abs acos asin atan atan2 ceil cos cosh deg exp floor fmod frexp huge ldexp log log10 max min modf
-  pi pow rad random randomseed sin sinh sqrt tan tanh]])
+  pi pow rad randomseed sin sinh sqrt tan tanh]])
 libraries.math.mod = math.fmod
+libraries.math.random = random
 
 -- The interpreter counts a call of a function in C as one step. These count its work, too.
 local least_metered, no_bound = 64, math.huge
@@ -265,6 +267,27 @@ int InsertIntoTable(lua_State* lua) {
   return 0;
 }
 
+// math.random. The built-in, which is the upvalue, accepts empty ranges and fractions as bounds.
+int DrawNumber(lua_State* lua) {
+  const int bounds = lua_gettop(lua);
+  if (bounds > 2) return luaL_error(lua, "wrong number of arguments");
+  const lua_Number least = bounds == 2 ? luaL_checkint(lua, 1) : 1;
+  const lua_Number most = bounds > 0 ? luaL_checkint(lua, bounds) : 1;
+  luaL_argcheck(lua, least <= most, bounds, "interval is empty");
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_call(lua, 0, 1);
+  if (bounds > 0)
+    lua_pushnumber(lua, least + std::floor(lua_tonumber(lua, -1) * (most - least + 1)));
+  return 1;
+}
+
+void PushRandom(lua_State* lua) {
+  lua_getglobal(lua, "math");
+  lua_getfield(lua, -1, "random");
+  lua_pushcclosure(lua, DrawNumber, 1);
+  lua_remove(lua, -2);
+}
+
 // charge(work, most), for the prelude.
 int ChargeAtMost(lua_State* lua) {
   ScriptEngine::Charge(lua,
@@ -294,7 +317,8 @@ Sandbox::Sandbox(const std::function<void(lua_State*, bool loads)>& push_redis)
   push_redis(lua, true);
   lua_pushcfunction(lua, InsertIntoTable);
   lua_pushcfunction(lua, ChargeAtMost);
-  lua_call(lua, 4, 5);
+  PushRandom(lua);
+  lua_call(lua, 5, 5);
   show_library_globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   reset_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   views_ = luaL_ref(lua, LUA_REGISTRYINDEX);

@@ -64,7 +64,9 @@ class FormatReader {
   }
   void SetAlignment() {
     alignment_ = Count(8);
-    if (!std::has_single_bit(alignment_)) luaL_error(lua_, "alignment is not a power of 2");
+    if (!std::has_single_bit(alignment_)) {
+      luaL_error(lua_, "alignment %d is not a power of 2", static_cast<int>(alignment_));
+    }
   }
   size_t SizeOf(char letter) {
     switch (letter) {
@@ -117,12 +119,15 @@ uint64_t ReadInteger(const char* data, size_t size, bool big_end_first) {
 }
 
 uint64_t BitsOf(lua_Number number) {
+  if (number < -0x1p63) return uint64_t{1} << 63;
   if (number < 0) return static_cast<uint64_t>(static_cast<int64_t>(number));
   return number < 0x1p64 ? static_cast<uint64_t>(number) : 0;
 }
 
 int Pack(lua_State* lua) {
   FormatReader format(lua, 1);
+  // The buffer keeps its pieces on the stack. They must not pass for missing arguments.
+  lua_pushnil(lua);
   luaL_Buffer out;
   luaL_buffinit(lua, &out);
   int argument = 2;
@@ -172,9 +177,9 @@ void PushInteger(lua_State* lua, const Field& field, uint64_t bits) {
   lua_pushnumber(lua, static_cast<lua_Number>(static_cast<int64_t>(bits << unused) >> unused));
 }
 
-// For "c0": pops the preceding number, which is the string's length and not a result.
+// For "c0": pops the preceding value, which is the string's length and not a result.
 size_t TakeLength(lua_State* lua, int results) {
-  if (results == 0 || lua_type(lua, -1) != LUA_TNUMBER) {
+  if (results == 0 || lua_isnumber(lua, -1) == 0) {
     luaL_error(lua, "format 'c0' needs a previous size");
   }
   const lua_Number length = lua_tonumber(lua, -1);

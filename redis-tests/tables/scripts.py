@@ -35,6 +35,7 @@ return {KEYS[1], ARGV[1], #KEYS, #ARGV, KEYS[2] or 'none'}
 return redis.sha1hex('')
 return redis.sha1hex('abc')
 return redis.sha1hex()
+return {redis.sha1hex(nil), redis.sha1hex({}), redis.sha1hex(true), redis.sha1hex(12)}
 return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}
 return {redis.LOG_DEBUG, redis.LOG_VERBOSE, redis.LOG_NOTICE, redis.LOG_WARNING}
 return {redis.REPL_NONE, redis.REPL_AOF, redis.REPL_SLAVE, redis.REPL_REPLICA, redis.REPL_ALL}
@@ -221,6 +222,12 @@ local n = 0; for i = 1, 100 do n = n + i end; return n
 local t = {}; t.t = t; return 1
 return redis.call('ping') == redis.call('ping')
 return math.random(1, 1)
+return {math.random(0)}
+return {math.random(2, 1)}
+return {math.random(1, 2, 3)}
+return {math.random('x')}
+return tostring(math.random(1.9)) .. math.random(-1.7, -1.2)
+local seen = {}; for i = 1, 999 do seen[math.random(-1, 1) + 2] = 1 end; return {seen, seen[0]}
 """
 
 LIBRARIES = r"""
@@ -261,6 +268,9 @@ return {cmsgpack.unpack_one(cmsgpack.pack(1, 2, 3))}
 return {cmsgpack.unpack_one(cmsgpack.pack(1, 2, 3), 1)}
 return {cmsgpack.unpack_limit(cmsgpack.pack(1, 2, 3), 2)}
 return {cmsgpack.unpack_limit(cmsgpack.pack(1, 2, 3), 2, 1)}
+return {cmsgpack.unpack_limit('\1\2\3', 0, 1)}
+return {cmsgpack.unpack_limit('\1\2\3', 0)}
+return {cmsgpack._NAME, cmsgpack._VERSION}
 return {cmsgpack.unpack('\1\2')}
 local all = {cmsgpack.unpack('')}; return all
 local all = {cmsgpack.unpack('\146\1')}; return all
@@ -286,6 +296,11 @@ return {struct.unpack('<i4 b', '\1\0\0\0\255')}
 return {struct.unpack('s', 'text\0more')}
 return {struct.unpack('c2', 'text')}
 return {struct.unpack('Bc0', '\2text')}
+return {struct.unpack('c1c0', '2text')}
+return {struct.unpack('c1c0', 'xtext')}
+return {struct.pack('!3 i', 1)}
+return {struct.pack('l', -1e300)}
+return {struct.pack('s s', string.rep('x', 20000))}
 return {struct.unpack('>I2', '\1')}
 return {struct.unpack('B', 'abc', 2)}
 return {struct.unpack('B', 'abc', 0)}
