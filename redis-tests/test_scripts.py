@@ -20,6 +20,7 @@ HEADERS = [
     "#!lua",
     "#!lua flags=no-writes\r\nreturn 1",
     "return redis.pcall('ping', 'a', 'b')",
+    "-- it's a comment\nreturn [[\\.]] .. 'a\\\r\n\\.'",
     "#!lua\nlocal a = nil\nreturn a.b",
 ]
 

@@ -6,7 +6,9 @@
 #include <cstdlib>
 
 #include "base/check.h"
+#include "commands/scripting/escapes.h"
 #include "commands/scripting/libraries.h"
+#include "commands/scripting/lua_replies.h"
 #include "commands/scripting/script_engine.h"
 
 namespace cartwheel {
@@ -22,7 +24,7 @@ constexpr size_t kLeastMeteredBytes = 32 << 10;
 // scripts run, the real globals behind it, all views, and the Lua functions for Reset and
 // ShowLibraryGlobals.
 constexpr std::string_view kPrelude = R"lua(
-local libraries, redis_of_libraries, insert, charge, random = ...
+local libraries, redis_of_libraries, insert, charge, random, drop_unknown_escapes = ...
 local raw_next, raw_type, raw_error, raw_load = next, type, error, load
 local raw_pcall, raw_rawget, raw_rawset = pcall, rawget, rawset
 local raw_getmetatable, raw_setmetatable = getmetatable, setmetatable
@@ -203,7 +205,7 @@ globals.loadstring = function(text, name)
     raw_error("bad argument #1 to 'loadstring' (string expected, got " .. raw_type(text) .. ')', 2)
   end
   charge(#text * 32, no_bound)
-  return raw_load(text, name or text, 't', scope)
+  return raw_load(drop_unknown_escapes(text), name or text, 't', scope)
 end
 -- The reader runs before the compiler. If the compiler caught an error of the hook, no hook would
 -- run again.
@@ -288,6 +290,13 @@ void PushRandom(lua_State* lua) {
   lua_remove(lua, -2);
 }
 
+// drop_unknown_escapes(code), for the prelude.
+int PushWithoutUnknownEscapes(lua_State* lua) {
+  const std::string code = DropUnknownEscapes(TextAt(lua, 1));
+  lua_pushlstring(lua, code.data(), code.size());
+  return 1;
+}
+
 // charge(work, most), for the prelude.
 int ChargeAtMost(lua_State* lua) {
   ScriptEngine::Charge(lua,
@@ -318,7 +327,8 @@ Sandbox::Sandbox(const std::function<void(lua_State*, bool loads)>& push_redis)
   lua_pushcfunction(lua, InsertIntoTable);
   lua_pushcfunction(lua, ChargeAtMost);
   PushRandom(lua);
-  lua_call(lua, 5, 5);
+  lua_pushcfunction(lua, PushWithoutUnknownEscapes);
+  lua_call(lua, 6, 5);
   show_library_globals_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   reset_ = luaL_ref(lua, LUA_REGISTRYINDEX);
   views_ = luaL_ref(lua, LUA_REGISTRYINDEX);
@@ -335,7 +345,8 @@ void Sandbox::SetGlobal(const char* name) {
 }
 
 std::string Sandbox::Compile(std::string_view text, const char* name) {
-  if (luaL_loadbufferx(lua(), text.data(), text.size(), name, "t") == 0) return {};
+  const std::string code = DropUnknownEscapes(text);
+  if (luaL_loadbufferx(lua(), code.data(), code.size(), name, "t") == 0) return {};
   const char* const reason = lua_tostring(lua(), -1);
   std::string error = reason != nullptr ? reason : "no reason";
   lua_pop(lua(), 1);

@@ -153,6 +153,14 @@ return tostring(100000000000000)
 return tostring(12345678901234567890)
 return tostring(nil)
 return string.format('%d %s %5.2f %q', 3, 'x', 1.5, 'a"b')
+return 'a\.b\-\%\/\d\x41\z \u{41}\0651\t'
+return "\\.\"\.'\." .. '\'\."\.'
+return [[\.]] .. [==[ ]] ' \. ]==] .. '\.'
+return --[[ ' ]] '\.' -- "\.
+return --[=[ ]] ' ]=] 2-1 .. '--\.[[' .. '\.'
+local t = {}; t[ [[\.]] ] = 1; return {t['\\.'], t['\.'] or 0}
+return loadstring([[return '\.']])()
+return '\.
 return string.rep('ab', 3)
 return ('x'):upper()
 return {string.find('hello world', 'o w')}
