@@ -12,10 +12,7 @@
 namespace cartwheel {
 namespace {
 
-// Deeper values are cut off by an error.
 constexpr int kMostNested = 1000;
-// A reply fails after this many cuts. A table that contains itself twice would need 2^1000.
-constexpr int kMostCuts = 1000;
 constexpr size_t kChargedBytes = 16 << 10;
 constexpr uint64_t kReplyByteWork = 4;
 
@@ -85,8 +82,7 @@ class ValueWriter {
   void Write(int depth) {
     if (reply_.out()->size() >= charged_bytes_ + kChargedBytes) Charge();
     if (depth > kMostNested || lua_checkstack(lua_, 4) == 0) {
-      if (++cuts_ > kMostCuts) Raise(lua_, "ERR reached lua stack limit");
-      return reply_.Error("ERR reached lua stack limit");
+      ScriptEngine::Fail(lua_, "ERR reached lua stack limit");
     }
     switch (lua_type(lua_, -1)) {
       case LUA_TSTRING: return reply_.Bulk(TextAt(lua_, -1));
@@ -152,9 +148,16 @@ class ValueWriter {
     return line;
   }
 
+  // A table that contains itself is counted at each level, although little is written.
+  void ChargeCounting(size_t count) {
+    constexpr size_t kLeastCharged = 100;
+    if (count >= kLeastCharged) ScriptEngine::Charge(lua_, count * kCompareWork);
+  }
+
   size_t CountPairs() {
     size_t count = 0;
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) ++count;
+    ChargeCounting(count);
     return count;
   }
   void WriteMap(int depth) {
@@ -197,6 +200,7 @@ class ValueWriter {
       more = !lua_isnil(lua_, -1);
       count += more ? 1 : 0;
     }
+    ChargeCounting(static_cast<size_t>(count));
     reply_.Array(static_cast<size_t>(count));
     for (int i = 1; i <= count; ++i) {
       lua_rawgeti(lua_, -1, i);
@@ -209,7 +213,6 @@ class ValueWriter {
   const bool tells_booleans_;
   ReplyWriter reply_;
   size_t charged_bytes_ = 0;
-  int cuts_ = 0;
 };
 
 }  // namespace

@@ -22,7 +22,7 @@ int PushField(lua_State* lua, const char* name, std::string_view text);
 std::string_view PushReply(lua_State* lua, std::string_view bytes);
 
 // Writes the value at the top as a reply, and pops it. `tells_booleans`: the script has asked for
-// RESP3, where false is not nil. Raises an error if the reply is too large.
+// RESP3, where false is not nil. Raises an error if the reply is too large or too deep.
 void WriteValue(lua_State* lua, bool tells_booleans, ReplyWriter reply);
 
 }  // namespace cartwheel

@@ -33,6 +33,14 @@ constexpr char kEngineKey = 0;
 
 uintptr_t StackAddress() { return reinterpret_cast<uintptr_t>(__builtin_frame_address(0)); }
 
+ScriptEngine* OwnerOf(lua_State* lua) {
+  lua_pushlightuserdata(lua, const_cast<char*>(&kEngineKey));
+  lua_rawget(lua, LUA_REGISTRYINDEX);
+  auto* const engine = static_cast<ScriptEngine*>(lua_touserdata(lua, -1));
+  lua_pop(lua, 1);
+  return engine;
+}
+
 const CommandRow* FindProgramOf(std::span<const std::string_view> words) {
   const std::string name = LowerCase(words[0]);
   const CommandRow* const row = FindProgram(name);
@@ -213,10 +221,7 @@ void ScriptEngine::Supervise(lua_State* lua, lua_Debug* /*where*/) {
 }
 
 void ScriptEngine::Charge(lua_State* lua, uint64_t work) {
-  lua_pushlightuserdata(lua, const_cast<char*>(&kEngineKey));
-  lua_rawget(lua, LUA_REGISTRYINDEX);
-  auto* const engine = static_cast<ScriptEngine*>(lua_touserdata(lua, -1));
-  lua_pop(lua, 1);
+  ScriptEngine* const engine = OwnerOf(lua);
   Running& running = *engine->running_;
   running.steps += work / kStepWork;
   if (!running.stopped && running.steps > running.most_steps)
@@ -224,6 +229,11 @@ void ScriptEngine::Charge(lua_State* lua, uint64_t work) {
   if (running.stack - StackAddress() > kMostStackBytes) engine->Stop("ERR C stack overflow");
   engine->Spend(work);
   if (running.stopped) luaL_error(lua, "the script was stopped");
+}
+
+void ScriptEngine::Fail(lua_State* lua, std::string_view error) {
+  OwnerOf(lua)->Stop(error);
+  Raise(lua, error);
 }
 
 // Runs the code of `running_`, and writes what it returns.

@@ -69,6 +69,8 @@ class ScriptEngine {
   // A function in C counts its work here, because the interpreter sees only one step. The script
   // may pause. If the script is stopped, this raises an error.
   static void Charge(lua_State* lua, uint64_t work);
+  // Ends the script from a function in C. The client gets exactly this error.
+  [[noreturn]] static void Fail(lua_State* lua, std::string_view error);
 
  private:
   // The table `redis` of scripts, and the commands that have no keys (redis_library.cc).

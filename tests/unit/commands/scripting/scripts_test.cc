@@ -114,11 +114,17 @@ TEST_F(ScriptsTest, IsEndedIfItLoopsForEver) {
   EXPECT_EQ(Eval("return 1"), Number(1));
 }
 
-TEST_F(ScriptsTest, SurvivesEndlessRecursionAndDeepReplies) {
+TEST_F(ScriptsTest, LeavesNothingWhenItsReplyIsTooDeep) {
+  for (const std::string value : {"for i = 1, 1e6 do t = {t} end", "t[1] = t", "t.map = {a = t}"}) {
+    EXPECT_EQ(Eval("redis.call('set', KEYS[1], 'x') local t = {} " + value + " return t"),
+              ErrorLine("ERR reached lua stack limit"));
+    EXPECT_EQ(keys_.WrittenTo("k"), kLeft);
+  }
+}
+
+TEST_F(ScriptsTest, SurvivesEndlessRecursion) {
   EXPECT_TRUE(Eval("local function f() return 1 + f() end return f()").starts_with("-ERR"));
   EXPECT_TRUE(Eval("local function f() string.gsub('a', '.', f) end f()").starts_with("-ERR"));
-  EXPECT_NE(Eval("local t = {}; for i = 1, 100000 do t = {t} end return t"), "");
-  EXPECT_NE(Eval("local t = {}; t[1] = t; return t"), "");
   EXPECT_TRUE(Eval("return string.rep('x', 2e9)").starts_with("-ERR not enough memory"));
   EXPECT_EQ(Eval("return 1"), Number(1));
 }
