@@ -17,6 +17,10 @@ namespace {
 // A script may build a value of 512 MB in two pieces.
 constexpr size_t kMostBytes = size_t{3} << 29;
 constexpr size_t kMostIdleBytes = 32 << 20;
+// LuaJIT builds a string of more than 512 MB in a buffer of this size. To fill it takes seconds.
+constexpr size_t kRefusedBlockBytes = 1 << 30;
+// A run in one piece gives up before it fills such a block. Lua's stack is always smaller.
+constexpr size_t kLargeBlockBytes = 1 << 20;
 // Smaller blocks are not counted: their number differs from run to run.
 constexpr size_t kLeastMeteredBytes = 32 << 10;
 
@@ -365,11 +369,15 @@ void Sandbox::ShowLibraryGlobals(bool loads) {
   lua_call(lua(), 1, 0);
 }
 
+bool Sandbox::MayGrow(size_t old_bytes, size_t bytes) {
+  if (bytes >= kRefusedBlockBytes || bytes_ + (bytes - old_bytes) > kMostBytes) return false;
+  return bytes < kLargeBlockBytes || meter_ == nullptr || meter_->Affords(bytes);
+}
+
 // Refuses memory only in a script, where that raises an error. Elsewhere Lua would end the process.
 void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t bytes) {
   auto* const self = static_cast<Sandbox*>(sandbox);
-  const bool grows = bytes > old_bytes;
-  if (grows && self->is_bounded_ && self->bytes_ + (bytes - old_bytes) > kMostBytes) return nullptr;
+  if (bytes > old_bytes && self->is_bounded_ && !self->MayGrow(old_bytes, bytes)) return nullptr;
   if (bytes >= kLeastMeteredBytes) Spend(self->meter_, bytes);
   self->bytes_ += bytes - old_bytes;
   if (bytes == 0) {

@@ -48,6 +48,7 @@ class Sandbox {
   };
 
   static void* Allocate(void* sandbox, void* block, size_t old_bytes, size_t bytes);
+  bool MayGrow(size_t old_bytes, size_t bytes);
 
   size_t bytes_ = 0;
   size_t live_bytes_ = 0;  // after the last full collection; libraries may hold much

@@ -122,6 +122,15 @@ TEST_F(ScriptsTest, LeavesNothingWhenItsReplyIsTooDeep) {
   }
 }
 
+// Otherwise the node would stall, and the client would get NOQUORUM.
+TEST_F(ScriptsTest, RefusesAStringOfAGigabyteBeforeItIsFilled) {
+  *keys_.workspace().meter() = WorkMeter(keys_.settings.inline_work);
+  EXPECT_EQ(Eval("redis.call('set', KEYS[1], 'x') return #string.rep('x', 2^30)"),
+            ErrorLine("ERR not enough memory"));
+  EXPECT_TRUE(keys_.workspace().meter()->Affords(0));
+  EXPECT_EQ(keys_.WrittenTo("k"), kLeft);
+}
+
 TEST_F(ScriptsTest, SurvivesEndlessRecursion) {
   EXPECT_TRUE(Eval("local function f() return 1 + f() end return f()").starts_with("-ERR"));
   EXPECT_TRUE(Eval("local function f() string.gsub('a', '.', f) end f()").starts_with("-ERR"));
