@@ -63,12 +63,15 @@ SlicedCall::~SlicedCall() {
 void SlicedCall::RunSlice(std::unique_ptr<ScriptEngine>* spare) {
   if (!has_begun()) {
     if (script_.kind != ScriptKind::kNone && settings_.scripts != nullptr) {
-      engine_ = *spare ? std::move(*spare) : std::make_unique<ScriptEngine>();
+      engine_ = *spare ? std::move(*spare) : settings_.scripts->MakeAnother();
     }
     fiber_.emplace([this] { Run(); });
   }
   fiber_->Resume();
-  if (done() && engine_) *spare = std::move(engine_);
+  if (!done() || !engine_) return;
+  // An idle state must not keep memory from other scripts.
+  if (!engine_->holds_much()) *spare = std::move(engine_);
+  engine_.reset();
 }
 
 void SlicedCall::Kill(std::string_view reason) {
@@ -93,7 +96,6 @@ void SlicedCall::Run() {
 
 // The call may name scripts and libraries by their SHA1. If one fails to load, the call says so.
 void SlicedCall::CopyScripts(const ScriptEngine& from) {
-  engine_->set_find_row(from.row_finder());
   for (const ProgramCall::Command& command : call_.commands) {
     if (CallsFunction(command)) {
       const auto* const library = from.FindLibrary(CalledFunction(command.words[1]).sha);

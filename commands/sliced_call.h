@@ -22,8 +22,8 @@ class SlicedCall {
   ~SlicedCall();
   SlicedCall(const SlicedCall&) = delete;
 
-  // If the call needs a Lua state, it takes *spare or makes one. When it ends, it leaves its state
-  // in *spare.
+  // If the call needs a Lua state, it takes *spare or makes one. When it ends, it leaves a small
+  // state in *spare.
   void RunSlice(std::unique_ptr<ScriptEngine>* spare);
   // Discards the call's results. A script ends in its next slice; a command runs to its end.
   // `reason` must be a constant: the client's error, without a code.

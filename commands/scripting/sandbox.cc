@@ -4,6 +4,7 @@
 #include <climits>
 #include <cmath>
 #include <cstdlib>
+#include <utility>
 
 #include "base/check.h"
 #include "commands/scripting/escapes.h"
@@ -14,8 +15,8 @@
 namespace cartwheel {
 namespace {
 
-// A script may build a value of 512 MB in two pieces.
-constexpr size_t kMostBytes = size_t{3} << 29;
+// A state gets this much even if others have taken all. So small scripts always run.
+constexpr size_t kAssuredBytes = 8 << 20;
 constexpr size_t kMostIdleBytes = 32 << 20;
 // LuaJIT builds a string of more than 512 MB in a buffer of this size. To fill it takes seconds.
 constexpr size_t kRefusedBlockBytes = 1 << 30;
@@ -310,8 +311,8 @@ int ChargeAtMost(lua_State* lua) {
 
 }  // namespace
 
-Sandbox::Sandbox(const std::function<void(lua_State*, bool loads)>& push_redis)
-    : state_(lua_newstate(Allocate, this)) {
+Sandbox::Sandbox(LuaMemory* memory, const std::function<void(lua_State*, bool loads)>& push_redis)
+    : memory_(memory), state_(lua_newstate(Allocate, this)) {
   lua_State* const lua = this->lua();
   CHECK(lua != nullptr);
   luaL_openlibs(lua);
@@ -370,7 +371,12 @@ void Sandbox::ShowLibraryGlobals(bool loads) {
 }
 
 bool Sandbox::MayGrow(size_t old_bytes, size_t bytes) {
-  if (bytes >= kRefusedBlockBytes || bytes_ + (bytes - old_bytes) > kMostBytes) return false;
+  if (bytes >= kRefusedBlockBytes) return false;
+  const size_t growth = bytes - old_bytes;
+  if (memory_->bytes + growth > memory_->most_bytes && bytes_ + growth > kAssuredBytes) {
+    has_lacked_memory_ = true;
+    return false;
+  }
   return bytes < kLargeBlockBytes || meter_ == nullptr || meter_->Affords(bytes);
 }
 
@@ -378,8 +384,10 @@ bool Sandbox::MayGrow(size_t old_bytes, size_t bytes) {
 void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t bytes) {
   auto* const self = static_cast<Sandbox*>(sandbox);
   if (bytes > old_bytes && self->is_bounded_ && !self->MayGrow(old_bytes, bytes)) return nullptr;
-  if (bytes >= kLeastMeteredBytes) Spend(self->meter_, bytes);
   self->bytes_ += bytes - old_bytes;
+  self->memory_->bytes += bytes - old_bytes;
+  // Other scripts may run here. They must already see this block.
+  if (bytes >= kLeastMeteredBytes) Spend(self->meter_, bytes);
   if (bytes == 0) {
     std::free(block);
     return nullptr;
@@ -389,15 +397,21 @@ void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t byt
   return moved;
 }
 
-bool Sandbox::holds_much() const { return live_bytes_ > kMostIdleBytes; }
+bool Sandbox::holds_much() const { return bytes_ > kMostIdleBytes; }
+
+void Sandbox::Collect() {
+  // Each collection only halves the buffer in which LuaJIT builds strings.
+  do {
+    live_bytes_ = bytes_;
+    lua_gc(lua(), LUA_GCCOLLECT, 0);
+  } while (bytes_ + kLargeBlockBytes < live_bytes_);
+  live_bytes_ = bytes_;
+}
 
 void Sandbox::End() {
   is_bounded_ = false;
   meter_ = nullptr;
-  if (bytes_ > live_bytes_ + kMostIdleBytes) {
-    lua_gc(lua(), LUA_GCCOLLECT, 0);
-    live_bytes_ = bytes_;
-  }
+  if (std::exchange(has_lacked_memory_, false) || bytes_ > live_bytes_ + kMostIdleBytes) Collect();
   live_bytes_ = std::min(live_bytes_, bytes_);
   lua_rawgeti(lua(), LUA_REGISTRYINDEX, views_);
   const auto count = static_cast<int>(lua_objlen(lua(), -1));

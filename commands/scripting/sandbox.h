@@ -13,14 +13,15 @@
 #include <string_view>
 
 #include "base/work_meter.h"
+#include "commands/scripting/lua_memory.h"
 
 namespace cartwheel {
 
 class Sandbox {
  public:
   // `push_redis` pushes the table `redis`. It is called first for scripts, then for libraries of
-  // functions that are being loaded.
-  explicit Sandbox(const std::function<void(lua_State*, bool loads)>& push_redis);
+  // functions that are being loaded. `memory` must outlive the sandbox.
+  Sandbox(LuaMemory* memory, const std::function<void(lua_State*, bool loads)>& push_redis);
 
   lua_State* lua() const { return state_.get(); }
   // Pops a value, which scripts see under this name from now on.
@@ -39,8 +40,10 @@ class Sandbox {
   }
   // Call after a script. Clears its writes to the views, which table.insert does not refuse.
   void End();
-  // Whether libraries keep many megabytes between scripts.
+  // Whether the state takes many megabytes.
   bool holds_much() const;
+  // Frees all garbage. Call it only between scripts.
+  void Collect();
 
  private:
   struct Close {
@@ -50,9 +53,11 @@ class Sandbox {
   static void* Allocate(void* sandbox, void* block, size_t old_bytes, size_t bytes);
   bool MayGrow(size_t old_bytes, size_t bytes);
 
+  LuaMemory* const memory_;
   size_t bytes_ = 0;
   size_t live_bytes_ = 0;  // after the last full collection; libraries may hold much
   bool is_bounded_ = false;
+  bool has_lacked_memory_ = false;  // in the running script
   WorkMeter* meter_ = nullptr;
   std::unique_ptr<lua_State, Close> state_;
   // References into the registry.

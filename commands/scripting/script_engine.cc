@@ -98,9 +98,17 @@ ScriptEngine::ScriptEngine(FindRow find_row)
 
 ScriptEngine::~ScriptEngine() = default;
 
+std::unique_ptr<ScriptEngine> ScriptEngine::MakeAnother() const {
+  auto other = std::make_unique<ScriptEngine>(find_row_);
+  other->memory_ = memory_;
+  return other;
+}
+
+bool ScriptEngine::holds_much() const { return sandbox_ && sandbox_->holds_much(); }
+
 void ScriptEngine::Open() {
   if (sandbox_) return;
-  sandbox_ = std::make_unique<Sandbox>([this](lua_State* lua, bool loads) {
+  sandbox_ = std::make_unique<Sandbox>(memory(), [this](lua_State* lua, bool loads) {
     loads ? RedisLibrary::OpenForLibraries(lua, this) : RedisLibrary::Open(lua, this);
   });
   lua_State* const lua = sandbox_->lua();
@@ -196,6 +204,13 @@ void ScriptEngine::PushWords(std::span<const std::string_view> words) {
   for (const std::string_view word : words) {
     lua_pushlstring(lua, word.data(), word.size());
     lua_rawseti(lua, -2, ++place);
+  }
+}
+
+void ScriptEngine::ClearWords() {
+  for (const char* const name : {"KEYS", "ARGV"}) {
+    lua_pushnil(sandbox_->lua());
+    sandbox_->SetGlobal(name);
   }
 }
 
@@ -296,6 +311,7 @@ bool ScriptEngine::RunProtected(Running* running) {
   const bool good = lua_pcall(lua, running->arguments + 1, 0, 1) == 0 && !running->stopped;
   lua_sethook(lua, nullptr, 0, 0);
   lua_settop(lua, 0);
+  if (holds_much()) ClearWords();
   sandbox_->End();
   running_ = nullptr;
   return good;
@@ -338,10 +354,7 @@ void ScriptEngine::Call(Execution& x, const FunctionLibrary& library,
   running.arguments = 2;
   running.only_reads = request.only_reads || function.only_reads();
   running.allows_oom = std::ranges::count(function.flags, "allow-oom") > 0;
-  for (const char* const name : {"KEYS", "ARGV"}) {
-    lua_pushnil(sandbox_->lua());
-    sandbox_->SetGlobal(name);
-  }
+  ClearWords();
   PushWords(request.keys);
   PushWords(request.arguments);
   RunProgram(&running);

@@ -19,6 +19,7 @@
 #include "base/status.h"
 #include "commands/execution.h"
 #include "commands/scripting/function_library.h"
+#include "commands/scripting/lua_memory.h"
 
 struct lua_State;
 struct lua_Debug;
@@ -44,7 +45,11 @@ class ScriptEngine {
   ~ScriptEngine();
   ScriptEngine(const ScriptEngine&) = delete;
   void set_find_row(FindRow find_row) { find_row_ = find_row; }
-  FindRow row_finder() const { return find_row_; }
+  // Returns an empty engine for the same node. The two share one bound on memory.
+  std::unique_ptr<ScriptEngine> MakeAnother() const;
+  LuaMemory* memory() const { return memory_.get(); }
+  // Whether this engine's own state takes many megabytes.
+  bool holds_much() const;
   // A script that cannot pause is ended after this many steps of the interpreter.
   void set_most_steps(uint64_t steps) { most_steps_ = steps; }
 
@@ -101,6 +106,7 @@ class ScriptEngine {
   static void Supervise(lua_State* lua, lua_Debug* where);
   void Open();
   void PushWords(std::span<const std::string_view> words);
+  void ClearWords();
   // Runs code whose arguments are on the stack.
   bool RunProtected(Running* running);
   void RunProgram(Running* running);
@@ -115,6 +121,8 @@ class ScriptEngine {
 
   FindRow find_row_;
   uint64_t most_steps_ = kMostSteps;
+  // Shared, because a sliced call may outlive its node.
+  std::shared_ptr<LuaMemory> memory_ = std::make_shared<LuaMemory>();
   std::unique_ptr<Sandbox> sandbox_;                                // from the first script on
   absl::flat_hash_map<uint64_t, std::unique_ptr<Script>> by_text_;  // by the hash of the text
   absl::flat_hash_map<std::string, const Script*> by_sha_;

@@ -81,6 +81,26 @@ TEST_F(SlicedCallTest, ScriptsPauseAtAnyDepth) {
   }
 }
 
+TEST_F(SlicedCallTest, ScriptsShareOneBoundOnMemory) {
+  engine_.memory()->most_bytes = 50 << 20;
+  const std::string takes = "local t = {} for i = 1, 30 do t[i] = ('x'):rep(2^20 + i) end ";
+  const auto reply_of = [&](const std::string& script) {
+    SlicedCall call(CallOf({"eval", script, "0"}), {.scripts = &engine_}, kWall, {});
+    while (!call.done()) call.RunSlice(&spare_);
+    return call.outcome()->reply;
+  };
+  {
+    SlicedCall holder(CallOf({"eval", takes + "while #t > 0 do end", "0"}), {.scripts = &engine_},
+                      kWall, {});
+    for (int i = 0; i < 100; ++i) holder.RunSlice(&spare_);
+    EXPECT_EQ(reply_of(takes + "return #t"), ErrorLine("ERR not enough memory"));
+    engine_.memory()->most_bytes = 0;
+    EXPECT_EQ(reply_of("return 1"), Number(1));
+    engine_.memory()->most_bytes = 50 << 20;
+  }
+  EXPECT_EQ(reply_of(takes + "return #t"), Number(30));
+}
+
 TEST_F(SlicedCallTest, AnEndlessScriptEndsWithItsCall) {
   SlicedCall call(CallOf({"eval", "while true do pcall(redis.call, 'time') end", "0"}),
                   {.scripts = &engine_}, kWall, {});

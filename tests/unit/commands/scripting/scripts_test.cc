@@ -50,6 +50,12 @@ TEST_F(ScriptsTest, FreesAReplacedLibraryThatHoldsMuch) {
   EXPECT_EQ(engine_.FindLibrary(sha), nullptr);
 }
 
+TEST_F(ScriptsTest, KeepsNoLargeStringAfterItsEnd) {
+  const std::string argument(40 << 20, 'x');
+  EXPECT_EQ(keys_.Run({"eval", "return #(ARGV[1] .. 'x')", "0", argument}), Number((40 << 20) + 1));
+  EXPECT_LT(engine_.memory()->bytes, 4U << 20);
+}
+
 TEST_F(ScriptsTest, CallsCommandsOnItsKeys) {
   EXPECT_EQ(
       Eval("local old = redis.call('get', KEYS[1]); redis.call('set', KEYS[1], old .. ARGV[1]); "
