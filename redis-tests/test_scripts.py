@@ -5,7 +5,7 @@ import hashlib
 import shutil
 import unittest
 
-from cluster import Cluster, RedisServer
+from cluster import Cluster, RedisServer, wait_until
 from same_bytes import differences
 from tables.scripts import CALLS, LANGUAGE, LIBRARIES, VALUES
 
@@ -228,6 +228,23 @@ class ScriptTest(unittest.TestCase):
             self.assertIn("NOSCRIPT", str(second.ask("EVALSHA", sha, 1, "n")))
             first.close()
             second.close()
+
+    def test_deleted_libraries_and_flushed_scripts_are_freed(self):
+        library = ("#!lua name=a\nlocal held = ('x'):rep(4e7) "
+                   "redis.register_function('f', function() return #held end)")
+        with Cluster(2) as ring, ring.nodes[0].connect() as client, \
+                ring.nodes[1].connect() as other:
+            def holds_much():
+                return client.call("EVAL", "return collectgarbage('count')", 0) > 30_000
+            client.call("FUNCTION", "LOAD", library)
+            self.assertTrue(holds_much())
+            client.call("FUNCTION", "DELETE", "a")
+            self.assertFalse(holds_much())
+            for letter in "abcdefghij":
+                client.call("SCRIPT", "LOAD", "return '%s'" % (letter * 4_000_000))
+            self.assertTrue(holds_much())
+            other.call("SCRIPT", "FLUSH")
+            wait_until(lambda: not holds_much(), "freed scripts")
 
     def test_keys_that_a_script_does_not_declare(self):
         with Cluster(3) as ring, ring.nodes[0].connect() as client:

@@ -25,6 +25,7 @@ struct FunctionLibrary {
   std::string sha;  // of `text`
   std::string text;
   std::vector<Function> functions;
+  mutable bool is_idle = false;  // for ScriptEngine::DropIdleLibraries
 
   // Function names are case-insensitive.
   const Function* Find(std::string_view function) const;

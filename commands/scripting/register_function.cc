@@ -39,7 +39,7 @@ void ReadFlags(lua_State* lua, FunctionLibrary::Function* function) {
   }
 }
 
-// The table at the top names the arguments.
+// The table at the top names the arguments. Pushes the callback.
 void ReadNamed(lua_State* lua, FunctionLibrary::Function* function) {
   if (lua_type(lua, 1) != LUA_TTABLE) {
     Raise(lua,
@@ -66,8 +66,6 @@ void ReadNamed(lua_State* lua, FunctionLibrary::Function* function) {
       if (lua_type(lua, -1) != LUA_TFUNCTION) {
         Raise(lua, "ERR callback argument given to redis.register_function must be a function");
       }
-      lua_pushvalue(lua, -1);
-      function->place = luaL_ref(lua, LUA_REGISTRYINDEX);
     } else if (name == "flags") {
       ReadFlags(lua, function);
     } else {
@@ -77,7 +75,9 @@ void ReadNamed(lua_State* lua, FunctionLibrary::Function* function) {
   if (function->name.empty()) {
     Raise(lua, "ERR redis.register_function must get a function name argument");
   }
-  if (function->place == 0) {
+  lua_pushliteral(lua, "callback");
+  lua_rawget(lua, 1);
+  if (lua_isnil(lua, -1)) {
     Raise(lua, "ERR redis.register_function must get a callback argument");
   }
 }
@@ -90,7 +90,6 @@ void ReadPlain(lua_State* lua, FunctionLibrary::Function* function) {
     Raise(lua, "ERR second argument to redis.register_function must be a function");
   }
   function->name = TextAt(lua, 1);
-  function->place = luaL_ref(lua, LUA_REGISTRYINDEX);
 }
 
 }  // namespace
@@ -113,6 +112,8 @@ int RedisLibrary::RegisterFunction(lua_State* lua) {
   if (library->Find(function.name) != nullptr) {
     Raise(lua, "ERR Function already exists in the library");
   }
+  // The callback is at the top. An error after this line would leak the reference.
+  function.place = luaL_ref(lua, LUA_REGISTRYINDEX);
   library->functions.push_back(std::move(function));
   return 0;
 }

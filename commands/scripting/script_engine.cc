@@ -17,6 +17,7 @@ namespace cartwheel {
 namespace {
 
 constexpr size_t kMostScripts = 5000;
+constexpr size_t kMostTextBytes = 128 << 20;
 constexpr size_t kMostLibraries = 1000;
 // The interpreter's steps between two checks of a script.
 constexpr int kStepsAtOnce = 500;
@@ -117,24 +118,59 @@ void ScriptEngine::Open() {
   lua_rawset(lua, LUA_REGISTRYINDEX);
 }
 
-void ScriptEngine::ForgetAll() {
+const Script* ScriptEngine::Add(std::unique_ptr<Script> script) {
+  // A client can make two texts with one hash. The second takes the next free number.
+  uint64_t hash = Hash64(script->text);
+  while (by_text_.contains(hash)) ++hash;
+  text_bytes_ += script->text.size();
+  by_sha_[script->sha] = script.get();
+  return (by_text_[hash] = std::move(script)).get();
+}
+
+void ScriptEngine::DropScripts(const std::function<bool(const Script&)>& is_chosen) {
   by_sha_.clear();
-  by_text_.clear();
-  libraries_.clear();
-  sandbox_.reset();
-  Open();
+  text_bytes_ = 0;
+  auto scripts = std::exchange(by_text_, {});
+  for (auto& [hash, script] : scripts) {
+    if (is_chosen(*script)) {
+      luaL_unref(sandbox_->lua(), LUA_REGISTRYINDEX, script->function);
+    } else {
+      Add(std::move(script));
+    }
+  }
+  if (by_text_.size() < scripts.size() && holds_much()) sandbox_->Collect();
+}
+
+void ScriptEngine::Release(const FunctionLibrary& library) {
+  for (const FunctionLibrary::Function& function : library.functions) {
+    luaL_unref(sandbox_->lua(), LUA_REGISTRYINDEX, function.place);
+  }
+}
+
+void ScriptEngine::DropLibraries(const std::function<bool(const FunctionLibrary&)>& is_chosen) {
+  const size_t count = libraries_.size();
+  for (auto next = libraries_.begin(); next != libraries_.end();) {
+    const auto entry = next++;
+    if (!is_chosen(*entry->second)) continue;
+    Release(*entry->second);
+    libraries_.erase(entry);
+  }
+  if (libraries_.size() < count && holds_much()) sandbox_->Collect();
+}
+
+void ScriptEngine::DropIdleLibraries() {
+  if (holds_much()) DropLibraries([](const FunctionLibrary& library) { return library.is_idle; });
+  for (const auto& [sha, library] : libraries_) library->is_idle = true;
 }
 
 Result<const Script*> ScriptEngine::Load(std::string_view text) {
   Open();
-  // A client can make two texts with one hash. The second takes the next free number.
   uint64_t hash = Hash64(text);
   for (auto known = by_text_.find(hash); known != by_text_.end(); known = by_text_.find(++hash)) {
     if (known->second->text == text) return known->second.get();
   }
-  if (by_text_.size() >= kMostScripts) {
-    ForgetAll();
-    return Load(text);
+  if (by_text_.size() >= kMostScripts || text_bytes_ > kMostTextBytes) {
+    DropScripts([](const Script&) { return true; });
   }
   auto script = std::make_unique<Script>();
   std::string_view body = text;
@@ -148,8 +184,7 @@ Result<const Script*> ScriptEngine::Load(std::string_view text) {
   script->function = luaL_ref(sandbox_->lua(), LUA_REGISTRYINDEX);
   script->sha = Sha1Hex(text);
   script->text = text;
-  by_sha_[script->sha] = script.get();
-  return (by_text_[hash] = std::move(script)).get();
+  return Add(std::move(script));
 }
 
 const Script* ScriptEngine::Find(std::string_view sha) const {
@@ -167,10 +202,9 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
   std::string_view body = text;
   auto name = ReadLibraryName(&body);
   if (!name) return tl::unexpected(std::move(name.error()));
-  // The variables of a replaced library go only with the whole state.
-  const auto is_replaced = [&](const auto& entry) { return entry.second->name == *name; };
-  const bool wastes = sandbox_->holds_much() && std::ranges::any_of(libraries_, is_replaced);
-  if (wastes || libraries_.size() >= kMostLibraries) ForgetAll();
+  // The old version goes first, because the new one may need its memory.
+  const bool is_full = libraries_.size() >= kMostLibraries;
+  DropLibraries([&](const FunctionLibrary& other) { return is_full || other.name == *name; });
   const std::string mistake = sandbox_->Compile(body, kFunctionSource);
   if (!mistake.empty()) return refuse("ERR Error compiling function: " + mistake);
   auto library = std::make_unique<FunctionLibrary>();
@@ -185,6 +219,8 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
   const bool good = RunProtected(&running);
   sandbox_->ShowLibraryGlobals(false);
   luaL_unref(sandbox_->lua(), LUA_REGISTRYINDEX, running.place);
+  if (!good) Release(*library);
+  if ((!good || library->functions.empty()) && holds_much()) sandbox_->Collect();
   if (running.stopped) return refuse("ERR Error registering functions: ERR FUNCTION LOAD timeout");
   if (!good && running.error.empty()) running.error = "ERR not enough memory";
   if (!good) return refuse("ERR Error registering functions: " + running.error);
@@ -194,7 +230,9 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
 
 const FunctionLibrary* ScriptEngine::FindLibrary(std::string_view sha) const {
   const auto found = libraries_.find(std::string(sha));
-  return found == libraries_.end() ? nullptr : found->second.get();
+  if (found == libraries_.end()) return nullptr;
+  found->second->is_idle = false;
+  return found->second.get();
 }
 
 void ScriptEngine::PushWords(std::span<const std::string_view> words) {

@@ -11,6 +11,7 @@
 #include <absl/container/flat_hash_map.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -57,9 +58,15 @@ class ScriptEngine {
   Result<const Script*> Load(std::string_view text);
   // Returns nullptr if the script was never loaded, or has been dropped since.
   const Script* Find(std::string_view sha) const;
-  // The same for libraries of functions.
+  // The same for libraries of functions. A library takes the place of another with its name.
   Result<const FunctionLibrary*> LoadLibrary(std::string_view text);
   const FunctionLibrary* FindLibrary(std::string_view sha) const;
+
+  // These free what the function chooses. Pointers to the others stay valid.
+  void DropScripts(const std::function<bool(const Script&)>& is_chosen);
+  void DropLibraries(const std::function<bool(const FunctionLibrary&)>& is_chosen);
+  // If the engine holds much, frees the libraries that nobody has asked for since the last call.
+  void DropIdleLibraries();
 
   struct Request {
     std::span<const std::string_view> keys;
@@ -114,7 +121,8 @@ class ScriptEngine {
   void Stop(std::string_view error);
   // Counts the work of a script. The script may pause here, or be stopped.
   void Spend(uint64_t work);
-  void ForgetAll();
+  const Script* Add(std::unique_ptr<Script> script);
+  void Release(const FunctionLibrary& library);
 
   // Two or three seconds.
   static constexpr uint64_t kMostSteps = 500'000'000;
@@ -126,6 +134,7 @@ class ScriptEngine {
   std::unique_ptr<Sandbox> sandbox_;                                // from the first script on
   absl::flat_hash_map<uint64_t, std::unique_ptr<Script>> by_text_;  // by the hash of the text
   absl::flat_hash_map<std::string, const Script*> by_sha_;
+  size_t text_bytes_ = 0;                                                         // of all scripts
   absl::flat_hash_map<std::string, std::unique_ptr<FunctionLibrary>> libraries_;  // by SHA1
   Running* running_ = nullptr;
 };

@@ -57,9 +57,11 @@ bool AsksForText(Call& call, const ProgramOutcome& outcome) {
   state.sends_text = true;
   ProgramCall::Command& command = state.program.commands[0];
   if (!state.function.empty()) {
-    const FunctionLibrary* const library = ScriptsOf(call).FindLibrary(state.sha);
-    if (library == nullptr) return false;
-    state.script = CalledFunction::Encode(*library, state.function, true);
+    // The library may have been replaced or deleted meanwhile. An empty word names no function.
+    const std::string* const text = call.server().functions.LibraryOf(state.function);
+    const auto library = text != nullptr ? ScriptsOf(call).LoadLibrary(*text) : nullptr;
+    const bool known = library && *library != nullptr;
+    state.script = known ? CalledFunction::Encode(**library, state.function, true) : "";
   } else {
     const Script* const script = ScriptsOf(call).Find(state.sha);
     if (script == nullptr) return false;

@@ -17,6 +17,7 @@
 #include "server/process/log.h"
 #include "server/process/random_bytes.h"
 #include "server/process/version.h"
+#include "server/scripts/ring_scripts.h"
 #include "storage/lmdb/lmdb_engine.h"
 
 namespace cartwheel {
@@ -255,6 +256,7 @@ void Driver::ConnectServer() {
   node_->scripts()->set_find_row([](std::span<const std::string_view> words) -> const CommandRow* {
     return FindCommand(words);
   });
+  StartFreeingScripts(&server_);
   server_.engine = engine_.get();
   server_.batcher = &batcher_;
   server_.submit = [this](ClientOp&& operation) {

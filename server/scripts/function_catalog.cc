@@ -9,6 +9,10 @@ namespace cartwheel {
 
 void FunctionCatalog::Take(Texts&& texts, const Now& now, ScriptEngine* engine) {
   fresh_until_ms_ = now.mono_ms() + kFreshForMs;
+  engine->DropLibraries([&](const FunctionLibrary& library) {
+    const auto found = texts.find(library.name);
+    return found == texts.end() || found->second != library.text;
+  });
   if (texts == texts_) return;
   texts_ = std::move(texts);
   by_function_.clear();

@@ -20,6 +20,7 @@ class FunctionCatalog {
   static constexpr int64_t kFreshForMs = 1000;
 
   bool IsFresh(const Now& now) const { return now.mono_ms() < fresh_until_ms_; }
+  // Also frees the libraries in the engine that the ring no longer has.
   void Take(Texts&& texts, const Now& now, ScriptEngine* engine);
 
   size_t library_count() const { return texts_.size(); }

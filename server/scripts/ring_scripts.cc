@@ -13,7 +13,31 @@ StoredScripts& Stored(Call& call) {
   return stored;
 }
 
+// `swept_before`: the last flush whose scripts are freed already.
+void FreeFlushedScripts(Server* server, uint64_t swept_before) {
+  constexpr int64_t kIntervalUs = 1'000'000;
+  const uint64_t flushed_before = server->node->ViewOf(kScriptsDb, server->now).flushed_before;
+  if (flushed_before != swept_before) {
+    server->stored_scripts.NoteFlush(flushed_before);
+    server->node->scripts()->DropScripts(
+        [&](const Script& script) { return !server->stored_scripts.Contains(script.sha); });
+  }
+  server->timers.Add(server->now.mono_us + kIntervalUs,
+                     [=] { FreeFlushedScripts(server, flushed_before); });
+}
+
+void FreeIdleLibraries(Server* server) {
+  constexpr int64_t kIntervalUs = 60'000'000;
+  server->node->scripts()->DropIdleLibraries();
+  server->timers.Add(server->now.mono_us + kIntervalUs, [=] { FreeIdleLibraries(server); });
+}
+
 }  // namespace
+
+void StartFreeingScripts(Server* server) {
+  FreeFlushedScripts(server, 0);
+  FreeIdleLibraries(server);
+}
 
 bool IsStored(Call& call, const Script& script) { return Stored(call).Contains(script.sha); }
 void NoteStored(Call& call, const Script& script) { Stored(call).Add(script.sha); }

@@ -24,6 +24,10 @@ const Sibling* FoundText(Call& call, const Answer& answer);
 // know it yet.
 bool OnlyReads(const Server& server, const Command& command, std::string_view name);
 
+// Starts the timers that free flushed scripts and idle libraries. A node that only runs them for
+// other nodes sees no command that would do so.
+void StartFreeingScripts(Server* server);
+
 // SCRIPT KILL and FUNCTION KILL. As in Redis, the command waits until a running script has ended or
 // has reached busy-reply-threshold.
 void KillScripts(Call& call);

@@ -41,19 +41,53 @@ TEST_F(ScriptsTest, TwoScriptsOfOneHashBothStay) {
   EXPECT_EQ(engine_.Find(Sha1Hex(head + "first..."))->text, head + "first...");
 }
 
-TEST_F(ScriptsTest, FreesAReplacedLibraryThatHoldsMuch) {
-  const std::string text =
-      "#!lua name=a\nlocal held = ('x'):rep(4e7) redis.register_function('f', function() return "
-      "#held end)";
-  const std::string sha = engine_.LoadLibrary(text).value()->sha;
-  ASSERT_TRUE(engine_.LoadLibrary(text + " -- again").has_value());
-  EXPECT_EQ(engine_.FindLibrary(sha), nullptr);
+constexpr size_t kFewBytes = 4 << 20;
+constexpr char kLargeLibrary[] =
+    "#!lua name=a\nlocal held = ('x'):rep(4e7) local function f() return #held end "
+    "redis.register_function('f', f) ";
+
+TEST_F(ScriptsTest, FreesAReplacedLibraryAndNoOther) {
+  const auto load = [&](std::string_view text) { return engine_.LoadLibrary(text).value()->sha; };
+  const std::string other = load("#!lua name=b\nredis.register_function('g', function() end)");
+  const std::string old = load(kLargeLibrary);
+  load("#!lua name=a\nredis.register_function('f', function() end)");
+  EXPECT_EQ(engine_.FindLibrary(old), nullptr);
+  EXPECT_NE(engine_.FindLibrary(other), nullptr);
+  EXPECT_LT(engine_.memory()->bytes, kFewBytes);
+}
+
+TEST_F(ScriptsTest, FreesALibraryThatFailsToLoad) {
+  for (const char* const end :
+       {"x = 1", "redis.register_function('f', f)", "redis.register_function{callback = f}"}) {
+    EXPECT_FALSE(engine_.LoadLibrary(std::string(kLargeLibrary) + end).has_value());
+    EXPECT_LT(engine_.memory()->bytes, kFewBytes) << end;
+  }
+}
+
+TEST_F(ScriptsTest, FreesALargeLibraryOnlyWhenItIsIdle) {
+  const std::string sha = engine_.LoadLibrary(kLargeLibrary).value()->sha;
+  for (int i = 0; i < 3; ++i) {
+    engine_.DropIdleLibraries();
+    EXPECT_NE(engine_.FindLibrary(sha), nullptr);
+  }
+  engine_.DropIdleLibraries();
+  engine_.DropIdleLibraries();
+  EXPECT_LT(engine_.memory()->bytes, kFewBytes);
+}
+
+TEST_F(ScriptsTest, FreesTheScriptsThatItDrops) {
+  const Script* const kept = engine_.Load("return 7").value();
+  const std::string sha = engine_.Load("return '" + std::string(40 << 20, 'x') + "'").value()->sha;
+  engine_.DropScripts([&](const Script& script) { return &script != kept; });
+  EXPECT_EQ(engine_.Find(sha), nullptr);
+  EXPECT_LT(engine_.memory()->bytes, kFewBytes);
+  EXPECT_EQ(keys_.Run({"evalsha", kept->sha, "0"}), Number(7));
 }
 
 TEST_F(ScriptsTest, KeepsNoLargeStringAfterItsEnd) {
   const std::string argument(40 << 20, 'x');
   EXPECT_EQ(keys_.Run({"eval", "return #(ARGV[1] .. 'x')", "0", argument}), Number((40 << 20) + 1));
-  EXPECT_LT(engine_.memory()->bytes, 4U << 20);
+  EXPECT_LT(engine_.memory()->bytes, kFewBytes);
 }
 
 TEST_F(ScriptsTest, CallsCommandsOnItsKeys) {
