@@ -90,6 +90,23 @@ class OneNode(unittest.TestCase):
         self.assertEqual(self.client.call("EVAL", "return redis.call('get', KEYS[1])", 1, 0), VALUE)
         self.assertEqual(self.client.call("EVAL", "#!lua flags=allow-oom\n" + write, 1, "new"), "OK")
 
+    def test_a_script_that_declares_writes_does_not_begin_past_the_bound(self):
+        self.configure("maxmemory-policy", "noeviction", "maxmemory", 0)
+        flags = {"f": "", "g": "'allow-oom'", "h": "'no-writes'"}
+        self.client.call("FUNCTION", "LOAD", "#!lua name=a\n" + "".join(
+            "redis.register_function{function_name = '%s', flags = {%s}, "
+            "callback = function() return 1 end}" % entry for entry in flags.items()))
+        sha = self.client.call("SCRIPT", "LOAD", "#!lua\nreturn 1")
+        overfill(self.client)
+        self.configure("maxmemory", BOUND)
+        for keys in ((0,), (1, "k")):
+            for call in (("EVAL", "#!lua flags=\nreturn 1"), ("EVALSHA", sha), ("FCALL", "f")):
+                self.assertEqual(self.client.raw(*call, *keys),
+                                 b"-OOM command not allowed when used memory > 'maxmemory'.\r\n")
+            for call in (("EVAL", "return 1"), ("EVAL", "#!lua flags=no-writes\nreturn 1"),
+                         ("EVAL", "#!lua flags=allow-oom\nreturn 1"), ("FCALL", "g"), ("FCALL", "h")):
+                self.assertEqual(self.client.call(*call, *keys), 1)
+
     def test_clients_with_large_buffers_are_closed_unless_they_ask_to_stay(self):
         self.configure("maxmemory-clients", "5%")
         self.client.call("CLIENT", "NO-EVICT", "ON")

@@ -11,6 +11,10 @@ bool FunctionLibrary::Function::only_reads() const {
   return std::ranges::find(flags, "no-writes") != flags.end();
 }
 
+bool FunctionLibrary::Function::allows_oom() const {
+  return std::ranges::find(flags, "allow-oom") != flags.end();
+}
+
 const FunctionLibrary::Function* FunctionLibrary::Find(std::string_view function) const {
   const auto found = std::ranges::find_if(functions, [&](const Function& candidate) {
     return EqualsIgnoreCase(candidate.name, function);

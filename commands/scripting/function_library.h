@@ -19,6 +19,9 @@ struct FunctionLibrary {
     int place = 0;  // in the registry of the ScriptEngine
 
     bool only_reads() const;
+    bool allows_oom() const;
+    // Whether a full node refuses to begin the function.
+    bool needs_room() const { return !only_reads() && !allows_oom(); }
   };
 
   std::string name;

@@ -391,7 +391,7 @@ void ScriptEngine::Call(Execution& x, const FunctionLibrary& library,
   running.place = function.place;
   running.arguments = 2;
   running.only_reads = request.only_reads || function.only_reads();
-  running.allows_oom = std::ranges::count(function.flags, "allow-oom") > 0;
+  running.allows_oom = function.allows_oom();
   ClearWords();
   PushWords(request.keys);
   PushWords(request.arguments);

@@ -35,6 +35,11 @@ struct Script {
   bool only_reads = false;  // it says "#!lua flags=no-writes"
   bool allows_oom = false;  // it may write although the engine is full
   int function = 0;         // its place in the registry
+
+  // Whether it has a line "#!lua", and may write. A script without that line declares nothing.
+  bool declares_writes() const { return !only_reads && text.starts_with("#!"); }
+  // Whether a full node refuses to begin the script.
+  bool needs_room() const { return declares_writes() && !allows_oom; }
 };
 
 class ScriptEngine {

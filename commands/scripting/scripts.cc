@@ -45,7 +45,8 @@ ScriptEngine* EngineOf(Execution& x) {
 void RunScript(Execution& x, const Script& script, bool only_reads) {
   const auto request = ReadRequest(x, only_reads, kNotAnInteger);
   if (!request) return;
-  if (only_reads && !script.only_reads && script.text.starts_with("#!")) return x.Error(kMayWrite);
+  if (script.needs_room() && x.lacks_room()) return x.Error(NoRoomError(x.settings().in_memory));
+  if (only_reads && script.declares_writes()) return x.Error(kMayWrite);
   x.settings().scripts->Run(x, script, *request);
 }
 
@@ -87,6 +88,7 @@ void CallFunction(Execution& x, bool only_reads) {
   if (function == nullptr) return x.Error("ERR Function not found");
   const auto request = ReadRequest(x, only_reads, kBadKeyCount);
   if (!request) return;
+  if (function->needs_room() && x.lacks_room()) return x.Error(NoRoomError(x.settings().in_memory));
   if (only_reads && !function->only_reads()) return x.Error(kMayWrite);
   engine->Call(x, *library, *function, *request);
 }

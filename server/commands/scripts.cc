@@ -12,6 +12,7 @@
 #include "server/execution/command.h"
 #include "server/execution/programs.h"
 #include "server/execution/replies.h"
+#include "server/process/server.h"
 #include "server/scripts/ring_scripts.h"
 
 namespace cartwheel {
@@ -98,6 +99,18 @@ void RunAtHome(Call& call) {
   call.Start(ProgramOperation{*state.key, std::move(bytes), call.r(), call.w()}, ReplyFromScript);
 }
 
+// Whether the script or function declares that it needs room. This node has just loaded it.
+bool DeclaresNeedOfRoom(Call& call) {
+  const auto& state = call.StateAs<ScriptState>();
+  if (state.function.empty()) {
+    const Script* const script = ScriptsOf(call).Find(state.sha);
+    return script != nullptr && script->needs_room();
+  }
+  const FunctionLibrary* const library = ScriptsOf(call).FindLibrary(state.sha);
+  const auto* const function = library != nullptr ? library->Find(state.function) : nullptr;
+  return function != nullptr && function->needs_room();
+}
+
 void RunScript(Call& call) {
   auto& state = call.StateAs<ScriptState>();
   if (!ShareSlot(call.server(), state.program)) {
@@ -108,6 +121,10 @@ void RunScript(Call& call) {
   state.program.ForEachKey([&](const KeyName& key) {
     if (!state.key) state.key = key.Copy();
   });
+  // A script without keys runs here, so this node's maxmemory decides.
+  const Server& server = call.server();
+  const bool is_full = server.options.engine == EngineKind::kMemory && server.engine->Full();
+  if (!state.key && is_full && DeclaresNeedOfRoom(call)) return call.Error(NoRoomError(true));
   RunAtHome(call);
 }
 
