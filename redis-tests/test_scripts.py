@@ -246,6 +246,16 @@ class ScriptTest(unittest.TestCase):
             other.call("SCRIPT", "FLUSH")
             wait_until(lambda: not holds_much(), "freed scripts")
 
+    def test_publish_counts_the_subscribers_of_its_node(self):
+        with Cluster(1) as ring, ring.nodes[0].connect() as client, \
+                ring.nodes[0].connect() as listener:
+            for words in (("SUBSCRIBE", "news"), ("PSUBSCRIBE", "n*"), ("PSUBSCRIBE", "x*")):
+                listener.call(*words)
+            for turns in (0, 10_000_000):  # the second script runs in slices
+                script = "for i = 1, %d do end return redis.call('publish', 'news', 1)" % turns
+                self.assertEqual(client.call("EVAL", script, 0), 2)
+                self.assertEqual(client.call("EVAL", script, 1, "k"), 2)
+
     def test_keys_that_a_script_does_not_declare(self):
         with Cluster(3) as ring, ring.nodes[0].connect() as client:
             script = "redis.call('set', 'a{k}', 1); return redis.call('incr', 'a{k}')"

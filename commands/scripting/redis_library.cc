@@ -60,7 +60,9 @@ bool RedisLibrary::RunWithoutKeys(ScriptEngine* engine, std::string_view name,
     db ? reply.Ok() : reply.Error(db.error().message);
   } else if (name == "publish") {
     x.Publish(words[1], words[2]);
-    reply.Integer(0);
+    // A killed script may outlive the server.
+    const bool counts = engine->count_receivers_ && !x.meter()->stopped();
+    reply.Integer(counts ? engine->count_receivers_(words[1], x.meter()) : 0);
   } else {
     return false;
   }

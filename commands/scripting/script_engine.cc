@@ -101,6 +101,7 @@ ScriptEngine::~ScriptEngine() = default;
 
 std::unique_ptr<ScriptEngine> ScriptEngine::MakeAnother() const {
   auto other = std::make_unique<ScriptEngine>(find_row_);
+  other->count_receivers_ = count_receivers_;
   other->memory_ = memory_;
   return other;
 }

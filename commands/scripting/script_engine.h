@@ -16,6 +16,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/status.h"
 #include "commands/execution.h"
@@ -51,6 +52,9 @@ class ScriptEngine {
   ~ScriptEngine();
   ScriptEngine(const ScriptEngine&) = delete;
   void set_find_row(FindRow find_row) { find_row_ = find_row; }
+  // Tells PUBLISH how many subscribers of this node get a message on the channel.
+  using CountReceivers = std::function<int64_t(std::string_view channel, WorkMeter* meter)>;
+  void set_count_receivers(CountReceivers count) { count_receivers_ = std::move(count); }
   // Returns an empty engine for the same node. The two share one bound on memory.
   std::unique_ptr<ScriptEngine> MakeAnother() const;
   LuaMemory* memory() const { return memory_.get(); }
@@ -133,6 +137,7 @@ class ScriptEngine {
   static constexpr uint64_t kMostSteps = 500'000'000;
 
   FindRow find_row_;
+  CountReceivers count_receivers_;
   uint64_t most_steps_ = kMostSteps;
   // Shared, because a sliced call may outlive its node.
   std::shared_ptr<LuaMemory> memory_ = std::make_shared<LuaMemory>();

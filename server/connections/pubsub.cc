@@ -54,6 +54,20 @@ std::shared_ptr<const Publication> PubSub::Publish(bool sharded, std::string_vie
   return message;
 }
 
+int64_t PubSub::CountReceivers(std::string_view channel, WorkMeter* meter) const {
+  auto receivers = static_cast<int64_t>(SubscribersOf(Subscription::kChannel, channel));
+  int64_t steps = kMatchSteps;
+  for (const auto& [pattern, listeners] : Of(Subscription::kPattern)) {
+    steps -= std::ssize(pattern) + std::ssize(channel);
+    if (steps <= 0) break;
+    const bool matches = GlobMatch(pattern, channel).Go(&steps) == GlobMatch::Outcome::kMatches;
+    if (matches) receivers += std::ssize(listeners);
+  }
+  // Only after the loop: the subscriptions may change while the meter pauses.
+  meter->Spend(static_cast<uint64_t>(kMatchSteps - steps));
+  return receivers;
+}
+
 void PubSub::TellChannel(bool sharded, Message* message) {
   const Listeners& named = Of(sharded ? Subscription::kShard : Subscription::kChannel);
   const auto found = named.find(message->channel);

@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "base/glob.h"
+#include "base/work_meter.h"
 #include "server/process/timers.h"
 
 namespace cartwheel {
@@ -43,6 +44,8 @@ class PubSub {
   // Tells the subscribers of this node. Past kMostWaitingBytes, slow patterns miss the message.
   std::shared_ptr<const Publication> Publish(bool sharded, std::string_view channel,
                                              std::string_view text);
+  // The receivers that Publish would find now. Patterns that are slow to match are left out.
+  int64_t CountReceivers(std::string_view channel, WorkMeter* meter) const;
   uint64_t dropped() const { return dropped_; }
 
   // Names with subscribers, for PUBSUB CHANNELS and SHARDCHANNELS; an empty pattern fits all.

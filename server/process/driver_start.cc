@@ -256,6 +256,7 @@ void Driver::ConnectServer() {
   node_->scripts()->set_find_row([](std::span<const std::string_view> words) -> const CommandRow* {
     return FindCommand(words);
   });
+  node_->scripts()->set_count_receivers(std::bind_front(&PubSub::CountReceivers, &server_.pubsub));
   StartFreeingScripts(&server_);
   server_.engine = engine_.get();
   server_.batcher = &batcher_;
