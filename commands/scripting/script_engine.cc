@@ -125,21 +125,23 @@ const Script* ScriptEngine::Add(std::unique_ptr<Script> script) {
   while (by_text_.contains(hash)) ++hash;
   text_bytes_ += script->text.size();
   by_sha_[script->sha] = script.get();
-  return (by_text_[hash] = std::move(script)).get();
+  by_text_[hash] = script.get();
+  return scripts_.emplace_back(std::move(script)).get();
 }
 
 void ScriptEngine::DropScripts(const std::function<bool(const Script&)>& is_chosen) {
+  by_text_.clear();
   by_sha_.clear();
   text_bytes_ = 0;
-  auto scripts = std::exchange(by_text_, {});
-  for (auto& [hash, script] : scripts) {
+  const size_t count = scripts_.size();
+  for (std::unique_ptr<Script>& script : std::exchange(scripts_, {})) {
     if (is_chosen(*script)) {
       luaL_unref(sandbox_->lua(), LUA_REGISTRYINDEX, script->function);
     } else {
       Add(std::move(script));
     }
   }
-  if (by_text_.size() < scripts.size() && holds_much()) sandbox_->Collect();
+  if (scripts_.size() < count && holds_much()) sandbox_->Collect();
 }
 
 void ScriptEngine::Release(const FunctionLibrary& library) {
@@ -149,14 +151,12 @@ void ScriptEngine::Release(const FunctionLibrary& library) {
 }
 
 void ScriptEngine::DropLibraries(const std::function<bool(const FunctionLibrary&)>& is_chosen) {
-  const size_t count = libraries_.size();
-  for (auto next = libraries_.begin(); next != libraries_.end();) {
-    const auto entry = next++;
-    if (!is_chosen(*entry->second)) continue;
-    Release(*entry->second);
-    libraries_.erase(entry);
-  }
-  if (libraries_.size() < count && holds_much()) sandbox_->Collect();
+  const size_t dropped = std::erase_if(libraries_, [&](const auto& entry) {
+    if (!is_chosen(*entry.second)) return false;
+    Release(*entry.second);
+    return true;
+  });
+  if (dropped > 0 && holds_much()) sandbox_->Collect();
 }
 
 void ScriptEngine::DropIdleLibraries() {
@@ -168,9 +168,9 @@ Result<const Script*> ScriptEngine::Load(std::string_view text) {
   Open();
   uint64_t hash = Hash64(text);
   for (auto known = by_text_.find(hash); known != by_text_.end(); known = by_text_.find(++hash)) {
-    if (known->second->text == text) return known->second.get();
+    if (known->second->text == text) return known->second;
   }
-  if (by_text_.size() >= kMostScripts || text_bytes_ > kMostTextBytes) {
+  if (scripts_.size() >= kMostScripts || text_bytes_ > kMostTextBytes) {
     DropScripts([](const Script&) { return true; });
   }
   auto script = std::make_unique<Script>();
@@ -230,7 +230,7 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
 }
 
 const FunctionLibrary* ScriptEngine::FindLibrary(std::string_view sha) const {
-  const auto found = libraries_.find(std::string(sha));
+  const auto found = libraries_.find(sha);
   if (found == libraries_.end()) return nullptr;
   found->second->is_idle = false;
   return found->second.get();

@@ -12,11 +12,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/status.h"
 #include "commands/execution.h"
@@ -141,11 +143,12 @@ class ScriptEngine {
   uint64_t most_steps_ = kMostSteps;
   // Shared, because a sliced call may outlive its node.
   std::shared_ptr<LuaMemory> memory_ = std::make_shared<LuaMemory>();
-  std::unique_ptr<Sandbox> sandbox_;                                // from the first script on
-  absl::flat_hash_map<uint64_t, std::unique_ptr<Script>> by_text_;  // by the hash of the text
+  std::unique_ptr<Sandbox> sandbox_;  // from the first script on
+  std::vector<std::unique_ptr<Script>> scripts_;
+  size_t text_bytes_ = 0;                                 // of all scripts
+  absl::flat_hash_map<uint64_t, const Script*> by_text_;  // by the hash of the text
   absl::flat_hash_map<std::string, const Script*> by_sha_;
-  size_t text_bytes_ = 0;                                                         // of all scripts
-  absl::flat_hash_map<std::string, std::unique_ptr<FunctionLibrary>> libraries_;  // by SHA1
+  std::map<std::string, std::unique_ptr<FunctionLibrary>, std::less<>> libraries_;  // by SHA1
   Running* running_ = nullptr;
 };
 
