@@ -5,7 +5,7 @@ import hashlib
 import shutil
 import unittest
 
-from cluster import Cluster, RedisServer, wait_until
+from cluster import Cluster, RedisServer, pairs, wait_until
 from same_bytes import differences
 from tables.scripts import CALLS, LANGUAGE, LIBRARIES, VALUES
 
@@ -255,6 +255,20 @@ class ScriptTest(unittest.TestCase):
                 script = "for i = 1, %d do end return redis.call('publish', 'news', 1)" % turns
                 self.assertEqual(client.call("EVAL", script, 0), 2)
                 self.assertEqual(client.call("EVAL", script, 1, "k"), 2)
+
+    def test_a_library_may_register_other_names_when_it_is_loaded_again(self):
+        library = """#!lua name=a
+            local name = 'f'
+            for i = 1, 20 do name = name .. ('%p'):format({}) end
+            redis.register_function(name, function() return 1 end)"""
+        with Cluster(1) as ring, ring.nodes[0].connect() as client:
+            client.call("FUNCTION", "LOAD", library)
+            name = pairs(pairs(client.call("FUNCTION", "LIST")[0])["functions"][0])["name"]
+            # This fails, but the node has freed the old version and must load it again.
+            client.ask("FUNCTION", "LOAD", "REPLACE", "#!lua name=a\nreturn")
+            # During a pause, the node looks up whether the function only reads.
+            client.call("CLIENT", "PAUSE", 300, "WRITE")
+            self.assertEqual(client.raw("FCALL", name, 0), b"-ERR Function not found\r\n")
 
     def test_keys_that_a_script_does_not_declare(self):
         with Cluster(3) as ring, ring.nodes[0].connect() as client:
