@@ -223,7 +223,6 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
   if (!good) Release(*library);
   if ((!good || library->functions.empty()) && holds_much()) sandbox_->Collect();
   if (running.stopped) return refuse("ERR Error registering functions: ERR FUNCTION LOAD timeout");
-  if (!good && running.error.empty()) running.error = "ERR not enough memory";
   if (!good) return refuse("ERR Error registering functions: " + running.error);
   if (library->functions.empty()) return refuse("ERR No functions registered");
   return (libraries_[sha] = std::move(library)).get();
@@ -347,13 +346,17 @@ bool ScriptEngine::RunProtected(Running* running) {
   lua_insert(lua, 3);
   lua_sethook(lua, Supervise, LUA_MASKCOUNT, kStepsAtOnce);
   sandbox_->Begin(running->x != nullptr ? running->x->meter() : nullptr);
-  const bool good = lua_pcall(lua, running->arguments + 1, 0, 1) == 0 && !running->stopped;
+  const int status = lua_pcall(lua, running->arguments + 1, 0, 1);
+  // Without memory or stack, LuaJIT does not call NoteError.
+  if (status != 0 && running->error.empty()) {
+    running->error = status == LUA_ERRMEM ? "ERR not enough memory" : "ERR stack overflow";
+  }
   lua_sethook(lua, nullptr, 0, 0);
   lua_settop(lua, 0);
   if (holds_much()) ClearWords();
   sandbox_->End();
   running_ = nullptr;
-  return good;
+  return status == 0 && !running->stopped;
 }
 
 void ScriptEngine::RunProgram(Running* running) {
@@ -365,7 +368,7 @@ void ScriptEngine::RunProgram(Running* running) {
   if (RunProtected(running)) return x.reply().Encoded(std::move(running->reply));
   if (x.misses_keys()) return;  // the home takes everything back
   x.TakeBack(mark);
-  x.Error(running->error.empty() ? "ERR not enough memory" : running->error);
+  x.Error(running->error);
 }
 
 void ScriptEngine::Run(Execution& x, const Script& script, const Request& request) {

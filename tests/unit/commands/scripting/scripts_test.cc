@@ -172,6 +172,8 @@ TEST_F(ScriptsTest, RefusesAStringOfAGigabyteBeforeItIsFilled) {
 }
 
 TEST_F(ScriptsTest, SurvivesEndlessRecursion) {
+  EXPECT_EQ(Eval("return setmetatable({}, {__index = function(t, k) return t[k] + 1 end}).x"),
+            ErrorLine("ERR stack overflow"));
   EXPECT_TRUE(Eval("local function f() return 1 + f() end return f()").starts_with("-ERR"));
   EXPECT_TRUE(Eval("local function f() string.gsub('a', '.', f) end f()").starts_with("-ERR"));
   EXPECT_TRUE(Eval("return string.rep('x', 2e9)").starts_with("-ERR not enough memory"));
