@@ -4,6 +4,7 @@
 #include <climits>
 #include <cmath>
 #include <cstdlib>
+#include <cstring>
 #include <utility>
 
 #include "base/check.h"
@@ -309,6 +310,21 @@ int ChargeAtMost(lua_State* lua) {
   return 0;
 }
 
+// Grows a block as realloc does, but writes all of it, with pauses. The first write to fresh memory
+// is slow, and Lua cannot pause while it fills a string.
+void* GrowInPieces(WorkMeter* meter, void* block, size_t old_bytes, size_t bytes) {
+  auto* const grown = static_cast<char*>(std::malloc(bytes));
+  CHECK(grown != nullptr);
+  ForEachPiece(meter, old_bytes, [&](size_t begin, size_t count) {
+    std::memcpy(grown + begin, static_cast<const char*>(block) + begin, count);
+  });
+  std::free(block);
+  ForEachPiece(meter, bytes - old_bytes, [&](size_t begin, size_t count) {
+    std::memset(grown + old_bytes + begin, 0, count);
+  });
+  return grown;
+}
+
 }  // namespace
 
 Sandbox::Sandbox(LuaMemory* memory, const std::function<void(lua_State*, bool loads)>& push_redis)
@@ -386,7 +402,11 @@ void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t byt
   if (bytes > old_bytes && self->is_bounded_ && !self->MayGrow(old_bytes, bytes)) return nullptr;
   self->bytes_ += bytes - old_bytes;
   self->memory_->bytes += bytes - old_bytes;
-  // Other scripts may run here. They must already see this block.
+  // Other scripts may run from here on. They must already see this block.
+  if (bytes > old_bytes && bytes >= kLargeBlockBytes && self->meter_ != nullptr &&
+      self->meter_->pauses()) {
+    return GrowInPieces(self->meter_, block, old_bytes, bytes);
+  }
   if (bytes >= kLeastMeteredBytes) Spend(self->meter_, bytes);
   if (bytes == 0) {
     std::free(block);

@@ -81,6 +81,15 @@ TEST_F(SlicedCallTest, ScriptsPauseAtAnyDepth) {
   }
 }
 
+TEST_F(SlicedCallTest, ALargeStringTakesManySlices) {
+  SlicedCall call(CallOf({"eval", "return ('ab'):rep(1e7):sub(-3)", "0"}), {.scripts = &engine_},
+                  kWall, {});
+  int slices = 0;
+  for (; !call.done(); ++slices) call.RunSlice(&spare_);
+  EXPECT_GT(slices, 20);
+  EXPECT_EQ(call.outcome()->reply, Bulk("bab"));
+}
+
 TEST_F(SlicedCallTest, ScriptsShareOneBoundOnMemory) {
   engine_.memory()->most_bytes = 50 << 20;
   const std::string takes = "local t = {} for i = 1, 30 do t[i] = ('x'):rep(2^20 + i) end ";
