@@ -1,7 +1,7 @@
 // HistoryChecker: checks one key's history from outside. It has the rules of
-// tests/simulation/checker.h, which sees every image that a replica stores. This checker sees only
-// the clients. It knows a dot only if an answer or DYN.SIBLINGS showed it. It never knows which
-// writes a plain write covers. So a plain write may cover any write that may have been minted
+// tests/simulation/checks/checker.h, which sees every image that a replica stores. This checker
+// sees only the clients. It knows a dot only if an answer or DYN.SIBLINGS showed it. It never knows
+// which writes a plain write covers. So a plain write may cover any write that may have been minted
 // before it.
 //
 // The rules:

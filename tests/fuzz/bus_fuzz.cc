@@ -20,7 +20,7 @@
 #include "tests/fuzz/forger.h"
 #include "tests/fuzz/sample_commands.h"
 #include "tests/simulation/programs.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 #include "tests/times.h"
 
 using namespace cartwheel;

@@ -13,7 +13,7 @@
 #include "storage/record.h"
 #include "storage/sibling_copy.h"
 #include "tests/simulation/programs.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/world/world.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {

@@ -9,12 +9,12 @@
 
 #include "cluster/repair/reaper.h"
 #include "storage/record.h"
-#include "tests/simulation/carts.h"
-#include "tests/simulation/faults.h"
-#include "tests/simulation/feeds.h"
-#include "tests/simulation/keepers.h"
-#include "tests/simulation/queues.h"
-#include "tests/simulation/workload.h"
+#include "tests/simulation/checks/keepers.h"
+#include "tests/simulation/clients/carts.h"
+#include "tests/simulation/clients/feeds.h"
+#include "tests/simulation/clients/queues.h"
+#include "tests/simulation/clients/workload.h"
+#include "tests/simulation/faults/faults.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {

@@ -8,10 +8,10 @@
 #include <optional>
 #include <string>
 
-#include "tests/simulation/cell.h"
-#include "tests/simulation/checker.h"
-#include "tests/simulation/fault_kind.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/checks/checker.h"
+#include "tests/simulation/faults/cell.h"
+#include "tests/simulation/faults/fault_kind.h"
+#include "tests/simulation/world/world.h"
 
 namespace cartwheel::sim {
 

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "tests/simulation/cache/cache_history.h"
-#include "tests/simulation/checker.h"
-#include "tests/simulation/world.h"
+#include "tests/simulation/checks/checker.h"
+#include "tests/simulation/world/world.h"
 
 namespace cartwheel::sim {
 

@@ -3,7 +3,7 @@
 
 #include "cluster/replica/key_notes.h"
 #include "tests/simulation/programs.h"
-#include "tests/simulation/small_world.h"
+#include "tests/simulation/world/small_world.h"
 
 namespace cartwheel::sim {
 namespace {

@@ -1,0 +1,281 @@
+// The home of a slot dies in the middle of a program, at one chosen moment after the other.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "cluster/messages/messages.h"
+#include "tests/simulation/programs.h"
+#include "tests/simulation/world/small_world.h"
+#include "tests/times.h"
+
+namespace cartwheel::sim {
+namespace {
+
+WorldOptions ThreeNodes(const ClusterSettings& settings) {
+  WorldOptions options;
+  options.nodes = 3;
+  options.spares = 1;
+  options.settings = settings;
+  return options;
+}
+
+class DyingHome : public testing::Test {
+ protected:
+  using Words = std::vector<std::string_view>;
+
+  explicit DyingHome(const ClusterSettings& settings = {}) : ring_(ThreeNodes(settings)) {
+    const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
+    const auto nodes = ring_.world.node(0).ring().Replicas(slot);
+    home_ = ring_.world.IndexOf(nodes[0]);
+    asked_ = ring_.world.IndexOf(nodes[2]);
+  }
+
+  // Drops all messages of that type from now on. With 0, all messages arrive.
+  void Lose(uint8_t type) {
+    ring_.world.set_tamper([type](Delivery* delivery) {
+      std::string& frame = delivery->frame;
+      // The type is the first byte of the first field. Nodes ignore a type that they do not know.
+      const size_t at = frame.find('\n', frame.find('$')) + 1;
+      if (at > 0 && static_cast<uint8_t>(frame[at]) == type) frame[at] = '\xff';
+    });
+  }
+  void Begin(const Words& words) {
+    ring_.Begin(asked_, {0, MakeProgram(key_, words, words[0].starts_with('b'))});
+    ring_.Run(15);
+  }
+  void KillHome(Loss loss = Loss::kNothing) {
+    ring_.world.Crash(home_, loss);
+    Lose(0);
+  }
+  // The last word of each answer, in the order of the commands.
+  std::string Answers() {
+    ring_.Run(1500);
+    std::string texts;
+    for (const auto& [id, answer] : ring_.Take()) {
+      const auto* program = std::get_if<ProgramAnswer>(&answer.result);
+      if (!texts.empty()) texts += ' ';
+      texts += program != nullptr ? TextsOf(program->outcome.reply).back() : "unknown";
+    }
+    return texts;
+  }
+  std::string Ask(const Words& words) {
+    Begin(words);
+    return Answers();
+  }
+
+  const Key key_ = {1, "key"};  // its database stays together
+  SmallWorld ring_;
+  int home_ = 0;
+  int asked_ = 0;
+};
+
+class DyingHomeThatReadsAlone : public DyingHome {
+ protected:
+  DyingHomeThatReadsAlone() : DyingHome({.r = 1}) {}
+};
+
+// The second move empties the list. Its delta would end the first element, too, which no replica
+// has in the other list.
+TEST_F(DyingHome, ALaterBatchSpreadsNoHalfOfAMove) {
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  Lose(WritesRequest::kType);
+  Begin({"rpoplpush", "key", "busy"});
+  Lose(0);
+  Begin({"rpoplpush", "key", "busy"});
+  KillHome(Loss::kAll);
+  Answers();
+  EXPECT_EQ(std::stoi(Ask({"llen", "key"})) + std::stoi(Ask({"llen", "busy"})), 2);
+}
+
+TEST_F(DyingHome, AReceiptBringsThePoppedElement) {
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b", "c"}), "3");
+  Lose(ProgramResponse::kType);
+  Begin({"blpop", "key", "0"});
+  Begin({"lpop", "key"});
+  KillHome();
+  EXPECT_EQ(Answers(), "a b");
+  EXPECT_EQ(Ask({"llen", "key"}), "1");
+}
+
+TEST_F(DyingHome, ProgramsThatNeverBeganRunAtTheNextHomeInTheirOrder) {
+  Lose(ConfirmRequest::kType);
+  Begin({"incr", "key"});
+  Begin({"incr", "key"});
+  KillHome();
+  ring_.Run(4);
+  Begin({"incr", "key"});
+  EXPECT_EQ(Answers(), "1 2 3");
+}
+
+TEST_F(DyingHome, AProgramThatOnlyTheHomeHasStoredDoesNotRunTwice) {
+  Lose(WritesRequest::kType);
+  Begin({"incr", "key"});
+  KillHome();
+  EXPECT_EQ(Answers(), "unknown");
+  ring_.world.Start(home_);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"get", "key"}), "1");
+}
+
+TEST_F(DyingHome, AWaitingClientTakesTheElementThatOnlyTheHomeHasPopped) {
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  Lose(WritesRequest::kType);
+  Begin({"blpop", "key", "0"});
+  KillHome();
+  EXPECT_EQ(Answers(), "a");
+  ring_.world.Start(home_);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"lpop", "key"}), "b");
+}
+
+// The home goes on soon enough to take the program for punctual. Only the witnesses stop it.
+TEST_F(DyingHome, AHomeThatStoodStillDoesNotRunADeniedProgram) {
+  ring_.world.Pause(home_, ring_.world.now_us() + 700 * kMs);
+  EXPECT_EQ(Ask({"incr", "key"}), "1");
+  EXPECT_EQ(ring_.world.node(asked_).counters().programs_recovered, 1);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"get", "key"}), "1");
+}
+
+TEST_F(DyingHome, AWitnessThatHasRestartedDeniesNothing) {
+  const int witness = 3 - home_ - asked_;
+  Lose(WritesRequest::kType);
+  Begin({"incr", "key"});
+  ring_.world.Crash(witness, Loss::kNothing);
+  ring_.world.Start(witness);
+  ring_.Run(300);
+  KillHome();
+  EXPECT_EQ(Answers(), "unknown");
+}
+
+TEST_F(DyingHome, ANodeThatWasCutOffPutsTheElementBack) {
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  const auto hear_nothing = [this](bool on) {
+    for (const int from : {home_, 3 - home_ - asked_})
+      ring_.world.network().Swallow(from, asked_, on);
+  };
+  hear_nothing(true);
+  EXPECT_EQ(Ask({"blpop", "key", "0"}), "unknown");
+  hear_nothing(false);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"lpop", "key"}), "a");
+  EXPECT_EQ(Ask({"llen", "key"}), "1");
+}
+
+// With R = 1, the node that is cut off from the home confirms nothing. Its copy missed the pop.
+TEST_F(DyingHomeThatReadsAlone, AMemberGoesBackThroughACopyThatStillHasIt) {
+  ASSERT_EQ(Ask({"zadd", "key", "1", "a"}), "1");
+  const int witness = std::exchange(asked_, 3 - home_ - asked_);
+  for (const int from : {home_, witness}) ring_.world.network().Swallow(from, asked_, true);
+  EXPECT_EQ(Ask({"bzpopmin", "key", "0"}), "unknown");
+  ring_.Run(5000);
+  ring_.world.network().Swallow(witness, asked_, false);
+  ring_.Run(5000);
+  ring_.world.network().Swallow(home_, asked_, false);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"zcard", "key"}), "1");
+}
+
+TEST_F(DyingHome, AHomeWithoutAQuorumPutsTheElementBack) {
+  asked_ = home_;
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  Lose(WritesRequest::kType);
+  EXPECT_EQ(Ask({"blpop", "key", "0"}), "unknown");
+  ring_.Run(5000);  // the push has no quorum either
+  Lose(0);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"lpop", "key"}), "a");
+  EXPECT_EQ(Ask({"llen", "key"}), "1");
+}
+
+// The parameter is the coordinator's place among the replicas: 0 is the home.
+class DyingCoordinator : public DyingHome, public testing::WithParamInterface<int> {
+ protected:
+  void SetUp() override {
+    other_ = 3 - home_ - asked_;
+    if (GetParam() == 0) asked_ = home_;
+    coordinator_ = asked_;
+    ASSERT_EQ(Ask({"rpush", "key", "a", "b", "c"}), "3");
+  }
+  // Two clients pop. The coordinator does not learn that their pops are stored.
+  void PopUnheard() {
+    Lose(asked_ == home_ ? MergeResponse::kType : ProgramResponse::kType);
+    Begin({"blpop", "key", "0"});
+    Begin({"blpop", "key", "0"});
+  }
+  void Kill() {
+    ring_.world.Crash(coordinator_, Loss::kNothing);
+    Lose(0);
+  }
+  std::string ListAfter(int64_t ms) {
+    ring_.Run(ms);
+    ring_.Take();
+    const Answer answer = ring_.Ask(other_, {0, MakeProgram(key_, {"lrange", "key", "0", "-1"})});
+    std::string list;
+    for (const std::string& text : TextsOf(std::get<ProgramAnswer>(answer.result).outcome.reply))
+      list += text;
+    return list;
+  }
+
+  int coordinator_ = 0;
+  int other_ = 0;
+};
+INSTANTIATE_TEST_SUITE_P(HomeOrNot, DyingCoordinator, testing::Values(0, 2));
+
+TEST_P(DyingCoordinator, ItsPopsGoBackOnceAndInOrder) {
+  PopUnheard();
+  Kill();
+  EXPECT_EQ(ListAfter(1000), "c");
+  EXPECT_EQ(ListAfter(5000), "abc");
+}
+
+TEST_P(DyingCoordinator, ItsPopsGoBackWhenItStartsAgain) {
+  PopUnheard();
+  Kill();
+  ring_.world.Start(coordinator_);
+  EXPECT_EQ(ListAfter(1000), "abc");
+  EXPECT_EQ(ListAfter(10'000), "abc");
+}
+
+TEST_P(DyingCoordinator, AnsweredPopsStayAway) {
+  Begin({"blpop", "key", "0"});
+  ring_.Run(15);
+  Kill();
+  EXPECT_EQ(ListAfter(10'000), "bc");
+}
+
+TEST_P(DyingCoordinator, AnsweredPopsStayAwayIfItLivesOnAfterALostFrame) {
+  Lose(PopsSettled::kType);
+  EXPECT_EQ(Ask({"blpop", "key", "0"}), "a");
+  ring_.Run(3000);
+  Kill();
+  EXPECT_EQ(ListAfter(10'000), "bc");
+}
+
+TEST_P(DyingCoordinator, AnsweredPopsStayAwayIfOnlyTheKeeperCannotHearIt) {
+  Lose(PopsSettled::kType);
+  Begin({"blpop", "key", "0"});
+  const int keeper = coordinator_ == home_ ? other_ : home_;
+  ring_.world.network().Swallow(coordinator_, keeper, true);
+  ring_.Run(8000);
+  ring_.world.network().Swallow(coordinator_, keeper, false);
+  EXPECT_EQ(ListAfter(10'000), "bc");
+}
+
+// The new node has denied nothing, and only its answers reach the home.
+TEST_F(DyingHome, ANodeThatJoinsConfirmsNoDeniedProgram) {
+  const int witness = 3 - home_ - asked_;
+  for (const int node : {witness, asked_}) ring_.world.network().Swallow(home_, node, true);
+  Begin({"incr", "key"});
+  ring_.Run(530);
+  ASSERT_EQ(ring_.world.node(asked_).counters().programs_recovered, 1);
+  ring_.world.Start(3);
+  Answers();
+  for (const int node : {witness, asked_}) ring_.world.network().Swallow(home_, node, false);
+  ring_.Run(20'000);
+  EXPECT_NE(Ask({"get", "key"}), "2");
+}
+
+}  // namespace
+}  // namespace cartwheel::sim

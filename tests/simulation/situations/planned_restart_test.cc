@@ -1,0 +1,64 @@
+// Nodes stop and start again, as in an upgrade, while clients count.
+#include <gtest/gtest.h>
+
+#include <set>
+#include <string>
+
+#include "tests/simulation/programs.h"
+#include "tests/simulation/world/small_world.h"
+
+namespace cartwheel::sim {
+namespace {
+
+constexpr int kNodes = 3;
+constexpr int kKeys = 20;
+
+class APlannedRestart : public testing::Test {
+ protected:
+  // Each millisecond, sends one INCR through every node but `except`.
+  void Count(int ms, int except = -1) {
+    for (int i = 0; i < ms; ++i) {
+      for (int node = 0; node < kNodes; ++node) {
+        if (node == except) continue;
+        const std::string key = "counter" + std::to_string(next_++ % kKeys);
+        ring_.Begin(node, {0, MakeProgram({0, key}, {"incr", key})});
+        ++asked_;
+      }
+      ring_.Run(1);
+      Judge();
+    }
+  }
+
+  void Judge() {
+    for (const auto& [id, answer] : ring_.Take()) {
+      const auto* done = std::get_if<ProgramAnswer>(&answer.result);
+      ASSERT_NE(done, nullptr) << "refused, or nobody knows: " << answer.result.index();
+      ++answered_;
+    }
+  }
+
+  SmallWorld ring_{kNodes};
+  int next_ = 0;
+  int asked_ = 0;
+  int answered_ = 0;
+};
+
+TEST_F(APlannedRestart, RefusesNoProgramAndRunsNoneTwice) {
+  for (int node = 0; node < kNodes; ++node) {
+    Count(300);
+    ring_.world.End(node);
+    while (ring_.world.IsUp(node)) Count(1, node);
+    Count(500, node);
+    ring_.world.Start(node);
+    Count(1000);
+  }
+  ring_.Run(2000);
+  Judge();
+  EXPECT_EQ(answered_, asked_);
+  int sum = 0;
+  for (int i = 0; i < kKeys; ++i) sum += std::stoi(ring_.Get(0, "counter" + std::to_string(i)));
+  EXPECT_EQ(sum, asked_);
+}
+
+}  // namespace
+}  // namespace cartwheel::sim

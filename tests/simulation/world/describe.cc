@@ -1,0 +1,178 @@
+#include "tests/simulation/world/describe.h"
+
+#include <absl/strings/escaping.h>
+
+#include "base/coding.h"
+#include "cluster/messages/messages.h"
+#include "commands/program_call.h"
+
+namespace cartwheel::sim {
+
+std::string Describer::Name(const Actor& actor) {
+  auto [it, fresh] = names_.try_emplace(actor);
+  if (fresh) {
+    const int birth = births_of_node_[actor.node]++;
+    it->second = std::to_string(actor.node / 0x1111111111111111ULL);
+    it->second +=
+        birth < 26 ? std::string(1, static_cast<char>('a' + birth)) : "z" + std::to_string(birth);
+  }
+  return it->second;
+}
+
+std::string Describer::Of(const Dot& dot) {
+  return Name(dot.actor) + ":" + std::to_string(dot.counter);
+}
+
+std::string Describer::Of(const CausalContext& context) {
+  std::string text = "{";
+  const auto append = [&](const std::string& part) {
+    if (text.size() > 1) text += ' ';
+    text += part;
+  };
+  for (const auto& entry : context.vector()) {
+    append(Name(entry.actor) + ":" + (entry.counter > 1 ? "1-" : "") +
+           std::to_string(entry.counter));
+  }
+  for (const DotRun& run : context.cloud()) {
+    append(Of(Dot{run.actor, run.first}) +
+           (run.last > run.first ? "-" + std::to_string(run.last) : ""));
+  }
+  return text + "}";
+}
+
+std::string Describer::Of(const Sibling& sibling) {
+  const std::string what =
+      sibling.kind == Kind::kTombstone ? "deleted" : std::string(sibling.bytes);
+  return what + "(" + Of(sibling.dot) + ")";
+}
+
+std::string Describer::Of(const Object& object) {
+  std::string text = Of(object.context);
+  for (const Sibling& sibling : object.siblings) text += " " + Of(sibling);
+  if (object.elements) text += Of(*object.elements);
+  return text;
+}
+
+std::string Describer::Of(const Elements& elements) {
+  std::string text;
+  if (!elements.cover.empty()) text += " dead" + Of(elements.cover);
+  if (!elements.sibling_cover.empty()) text += " dead-siblings" + Of(elements.sibling_cover);
+  elements.ForEach([&](ElementKind kind, const ElementKey& key, const Element& element) {
+    text += kind == ElementKind::kExpiry
+                ? " expiry"
+                : " " + absl::CHexEscape({key.rest.data(), key.rest.size()});
+    for (const Entry& entry : element.entries) text += "(" + Of(entry.dot) + ")";
+    if (!element.cover.empty()) text += "dead" + Of(element.cover);
+  });
+  return text;
+}
+
+namespace {
+
+struct Words {
+  Describer* describer;
+
+  std::string Object(std::string_view encoded) const {
+    const auto object = DecodeObject(encoded);
+    return object ? describer->Of(*object) : "?";
+  }
+  std::string operator()(const ReadRequest& m) const { return "read " + std::string(m.key); }
+  std::string operator()(const ReadResponse& m) const {
+    switch (m.status) {
+      case ReadStatus::kObject: return "has " + Object(m.object);
+      case ReadStatus::kSame: return "has the same";
+      case ReadStatus::kNothing: return "has nothing";
+      default: return "cannot read";
+    }
+  }
+  std::string operator()(const CompareRequest& m) const { return "compare " + std::string(m.key); }
+  std::string operator()(const MintRequest& m) const {
+    const std::string what = m.kind == Kind::kTombstone ? "(delete)" : std::string(m.bytes);
+    return "mint " + std::string(m.key) + (m.plain ? " plain " : " ") +
+           (m.attempt != 0 ? "again " : "") + what;
+  }
+  std::string operator()(const MintResponse& m) const {
+    return m.status == MintStatus::kMinted ? "minted " + Object(m.object) : "refuses to mint";
+  }
+  std::string operator()(const MergeRequest& m) const {
+    return "merge " + std::string(m.key) + " " + Object(m.object);
+  }
+  std::string operator()(const MergeResponse& m) const {
+    return m.stored ? "merged" : "cannot merge";
+  }
+  std::string operator()(const ProgramRequest& m) const {
+    ProgramCall call;
+    std::string text = "program";
+    if (!DecodeCall(m.call, &call)) return text;
+    for (const ProgramCall::Command& command : call.commands) {
+      for (const std::string_view word : command.words) text += " " + std::string(word);
+    }
+    return text;
+  }
+  std::string operator()(const ProgramResponse& m) const {
+    return m.status == ProgramStatus::kDone ? "program done" : "program failed";
+  }
+  std::string operator()(const ConfirmRequest& m) const {
+    std::string text = "confirm";
+    for (Reader in(m.keys); in.ok() && !in.done(); in.Fixed64()) {
+      in.Varint();
+      text += " " + std::string(in.Bytes());
+    }
+    return text;
+  }
+  std::string operator()(const ConfirmResponse& m) const {
+    std::string text = m.behind ? "is behind," : "";
+    text += m.objects.empty() ? "confirmed" : "knows more:";
+    for (Reader in(m.objects); in.ok() && !in.done();) {
+      in.Varint();
+      text += " " + Object(in.Bytes());
+    }
+    return text;
+  }
+  std::string operator()(const WritesRequest& m) const {
+    std::string text = "writes";
+    for (Reader in(m.writes); in.ok() && !in.done();) {
+      in.Varint();
+      text += " " + std::string(in.Bytes());
+      text += " " + Object(in.Raw(in.Fixed32()));
+    }
+    return text;
+  }
+  std::string operator()(const DutyNotice& m) const {
+    return m.off_duty ? "goes off duty" : "comes on duty";
+  }
+  std::string operator()(const DutyHeard&) const { return "duty heard"; }
+  std::string operator()(const TicketCall& m) const {
+    return "call ticket " + std::to_string(m.ticket);
+  }
+  std::string operator()(const PopsSettled&) const { return "pops settled"; }
+  std::string operator()(const SilenceRequest&) const { return "is it silent?"; }
+  std::string operator()(const SilenceResponse& m) const {
+    return "silent for " + std::to_string(m.silent_us) + " us";
+  }
+  std::string operator()(const TicketReturn& m) const {
+    return "return ticket " + std::to_string(m.ticket);
+  }
+  std::string operator()(const TicketsRequest& m) const {
+    return m.listed ? "renew tickets" : "same tickets?";
+  }
+  std::string operator()(const TicketsResponse& m) const {
+    return m.same ? "tickets" : "other tickets";
+  }
+  // The messages that a story about a key does not describe.
+  template <typename Other>
+  std::string operator()(const Other&) const {
+    return "message " + std::to_string(Other::kType);
+  }
+};
+
+}  // namespace
+
+std::string Describer::OfFrame(std::span<const std::string_view> fields) {
+  std::string text;
+  const Decoding decoding =
+      DecodeData(fields, [&](const auto& message) { text = Words{this}(message); });
+  return decoding == Decoding::kDone ? text : "control " + std::to_string(FrameType(fields));
+}
+
+}  // namespace cartwheel::sim

@@ -1,0 +1,389 @@
+#include "tests/simulation/world/world.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "base/hash.h"
+#include "cluster/messages/messages.h"
+
+namespace cartwheel::sim {
+namespace {
+
+// A thread takes this long to find memory for a large value.
+constexpr int64_t kWarmUpUs = 3000;
+// The driver gives a stopping node this much time.
+constexpr int64_t kStopTimeoutUs = 5'000'000;
+
+// The number of an input's type in the trace hash.
+template <typename Input>
+constexpr uint64_t kNumberOf = 0;
+template <>
+constexpr uint64_t kNumberOf<Tick> = 2;
+template <>
+constexpr uint64_t kNumberOf<LinkUp> = 3;
+template <>
+constexpr uint64_t kNumberOf<LinkLost> = 4;
+template <>
+constexpr uint64_t kNumberOf<Ending> = 5;
+template <>
+constexpr uint64_t kNumberOf<MemoryReady> = 6;
+
+ContextKey KeyFrom(uint64_t seed) {
+  Random random(seed);
+  ContextKey key;
+  for (char& byte : key) byte = static_cast<char>(random.Next());
+  return key;
+}
+
+}  // namespace
+
+World::World(const WorldOptions& options, WorldObserver* observer)
+    : options_(options),
+      observer_(observer),
+      random_(options.seed),
+      network_(options.nodes + options.spares, random_.Next(), &events_, &hits_,
+               {.stands_still = [this](int node) { return StandsStill(at(node)); },
+                .opening = [this](int node) { return at(node).node->Opening(NowOf(node)); }}),
+      parser_(ParserLimits()) {
+  network_.weather().min_latency_us = options.min_latency_us;
+  network_.weather().max_latency_us = options.max_latency_us;
+  for (int i = 0; i < options.nodes + options.spares; ++i) {
+    const auto uptime_us = static_cast<int64_t>(random_.Below(1'000'000'000'000));
+    nodes_.push_back(std::make_unique<SimNode>(options.sync, uptime_us));
+    SimNode& n = at(i);
+    NodeOptions& o = n.options;
+    o.id = IdOf(i);
+    o.self.id = o.id;
+    o.self.host = BusAddress(i).host;
+    o.self.port = static_cast<uint16_t>(7000 + i);
+    o.self.bus_port = BusAddress(i).port;
+    for (int seed = 0; seed < options.nodes; ++seed) o.seeds.push_back(BusAddress(seed));
+    o.settings = options.settings;
+    o.context_key = KeyFrom(options.seed);
+    o.tombstone_min_age_ms = options.tombstone_min_age_ms;
+    o.transfer_rate_bytes = options.transfer_rate_bytes;
+    o.large_value_bytes = options.large_value_bytes;
+    o.programs = options.programs;
+    o.evicts = options.evicts;
+    o.has_turns = true;
+    n.engine.set_put_observer([this, i](const Position& position, std::string_view image) {
+      observer_->OnPut(i, position, image);
+    });
+    n.engine.set_drop_observer([this, i](const Position& position, std::string_view image) {
+      observer_->OnDrop(i, position, image);
+    });
+    BreakEngine(i);
+  }
+}
+
+World::~World() = default;
+
+Address World::BusAddress(int node) {
+  return {"10.0.0." + std::to_string(node + 1), static_cast<uint16_t>(17000 + node)};
+}
+
+int World::IndexOf(NodeId id) const {
+  for (int i = 0; i < size(); ++i) {
+    if (IdOf(i) == id) return i;
+  }
+  return -1;
+}
+
+std::optional<uint32_t> World::LeftOver(int node) const {
+  if (!at(node).node->ready()) return std::nullopt;
+  const Ring& ring = at(node).node->ring();
+  for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
+    const uint16_t slot = ring.FirstSlot(partition);
+    if (ring.Holds(slot, IdOf(node))) continue;
+    const uint32_t end = (ring.LastSlot(partition) + 1U) * kBucketsPerSlot;
+    if (at(node).engine.SumOfLeaves(slot * kBucketsPerSlot, end) != 0) return partition;
+  }
+  return std::nullopt;
+}
+
+void World::Start(int node) {
+  SimNode& n = at(node);
+  CHECK(n.node == nullptr && !n.is_gone);
+  if (!n.was_started && node >= founders()) {
+    // The node's operator names the current members as seeds.
+    n.options.seeds.clear();
+    for (int seed = 0; seed < size(); ++seed) {
+      if (!IsOut(seed)) n.options.seeds.push_back(BusAddress(seed));
+    }
+  }
+  n.was_started = true;
+  const bool forgotten = options_.mutant == Mutant::kControlForgotten;
+  n.options.seed = random_.Next();
+  if (forgotten) n.options.seed = 1;
+  network_.NodeUp(node);
+  effects_.Clear();
+  auto started = Node::Start(n.options, &n.engine, forgotten ? n.first_control : n.control,
+                             NowOf(node), &effects_);
+  if (!started) {
+    if (!broken_) broken_ = "node " + std::to_string(node + 1) + ": " + started.error().message;
+    return;
+  }
+  n.node = *std::move(started);
+  Trace("node " + std::to_string(node + 1) + " starts");
+  Note(1, static_cast<uint64_t>(node), n.incarnation, 0);
+  EndTurn(node);
+}
+
+void World::StartInPlaceOf(int node, int member) {
+  at(node).options.replaces = IdOf(member);
+  Start(node);
+}
+
+bool World::Submit(int node, ClientOp op) {
+  SimNode& n = at(node);
+  if (n.node == nullptr) return false;
+  Note(2, static_cast<uint64_t>(node), op.id, 0);
+  if (StandsStill(n)) {
+    Defer(node, std::move(op));
+  } else {
+    effects_.Clear();
+    Apply(node, std::move(op));
+    EndTurn(node);
+  }
+  return true;
+}
+
+void World::RunUntil(int64_t time_us) {
+  while (!events_.empty() && events_.next_us() <= time_us && !broken_) Happen(events_.Pop());
+  now_us_ = std::max(now_us_, time_us);
+}
+
+bool World::RunOne() {
+  if (events_.empty()) return false;
+  Happen(events_.Pop());
+  return true;
+}
+
+void World::Call(int64_t time_us, std::function<void()> call) {
+  uint64_t slot = calls_.size();
+  if (free_calls_.empty()) {
+    calls_.push_back(std::move(call));
+  } else {
+    slot = free_calls_.back();
+    free_calls_.pop_back();
+    calls_[slot] = std::move(call);
+  }
+  events_.Push({.time_us = std::max(time_us, now_us_), .kind = EventKind::kCall, .c = slot});
+}
+
+void World::Happen(const Event& event) {
+  now_us_ = event.time_us;
+  ++steps_;
+  const int node = static_cast<int>(event.a);
+  std::optional<LinkEvent> link;
+  switch (event.kind) {
+    case EventKind::kDial: link = network_.Dialled(now_us_, event); break;
+    case EventKind::kReset: link = network_.Reset(event); break;
+    case EventKind::kDeliver: {
+      auto delivery = network_.Delivered(event);
+      if (delivery) Take(delivery->to, *std::move(delivery));
+      return;
+    }
+    case EventKind::kTick: {
+      SimNode& n = at(node);
+      if (n.tick_generation != event.b || n.node == nullptr) return;
+      n.tick_planned_us = INT64_MAX;
+      if (StandsStill(n)) return;  // Resume ticks
+      if (NowOf(node).mono_us < n.node->NextDeadline()) {
+        PlanTick(node);
+        return;
+      }
+      effects_.Clear();
+      Feed(node, Tick{});
+      EndTurn(node);
+      return;
+    }
+    case EventKind::kSynced: {
+      SimNode& n = at(node);
+      if (n.incarnation != event.b || n.node == nullptr) return;
+      if (event.flag) {
+        n.early_sync_planned = false;
+        n.engine.MarkSynced(event.c);
+      } else {
+        n.sync_planned = false;
+        const bool always = n.engine.policy() == SyncPolicy::kAlways;
+        n.engine.MarkSynced(always ? event.c : n.engine.written());
+      }
+      Release(node);
+      PlanSync(node);
+      PlanEarlySync(node);
+      return;
+    }
+    case EventKind::kResume: Resume(node); return;
+    case EventKind::kCall: {
+      const std::function<void()> call = std::move(calls_[event.c]);
+      free_calls_.push_back(event.c);
+      call();
+      return;
+    }
+  }
+  if (!link || at(link->dialer).node == nullptr) return;
+  Note(3, static_cast<uint64_t>(link->dialer), static_cast<uint64_t>(link->peer), link->up);
+  if (StandsStill(at(link->dialer))) {
+    Defer(link->dialer, *link);
+  } else {
+    effects_.Clear();
+    Apply(link->dialer, *link);
+    EndTurn(link->dialer);
+  }
+}
+
+void World::Take(int node, Delivery delivery) {
+  SimNode& n = at(node);
+  if (n.node == nullptr) return;
+  if (StandsStill(n)) {
+    Defer(node, std::move(delivery));
+    return;
+  }
+  effects_.Clear();
+  Apply(node, std::move(delivery));
+  EndTurn(node);
+}
+
+void World::Defer(int node, Deferred input) { at(node).deferred.push_back(std::move(input)); }
+
+void World::Resume(int node) {
+  SimNode& n = at(node);
+  if (n.node == nullptr || StandsStill(n)) return;
+  if (n.paused_since_us != 0) {
+    n.paused_total_us += now_us_ - n.paused_since_us;
+    n.paused_since_us = 0;
+    Trace("node " + std::to_string(node + 1) + " goes on");
+  }
+  effects_.Clear();
+  // A process that wakes takes all waiting inputs in one turn. A slow one takes them one by one.
+  while (!n.deferred.empty()) {
+    Deferred input = std::move(n.deferred.front());
+    n.deferred.pop_front();
+    Apply(node, std::move(input));
+    if (n.slow_us > 0) break;
+  }
+  Feed(node, Tick{});
+  EndTurn(node);
+}
+
+std::span<const std::string_view> World::FieldsOf(std::string_view frame) {
+  while (!frame.empty()) {
+    const std::span<char> room = parser_.Prepare();
+    const size_t part = std::min(room.size(), frame.size());
+    std::memcpy(room.data(), frame.data(), part);
+    parser_.Commit(part);
+    frame.remove_prefix(part);
+  }
+  if (parser_.Next() != RequestParser::Outcome::kCommand) return {};
+  return parser_.arguments();
+}
+
+Stamp World::StampOf(int node) {
+  Ping opening;
+  CHECK(Decode(FieldsOf(at(node).node->Opening(NowOf(node))), &opening));
+  return opening.stamp;
+}
+
+void World::Apply(int node, Deferred input) {
+  SimNode& n = at(node);
+  if (auto* op = std::get_if<ClientOp>(&input)) {
+    const auto* put = std::get_if<PutOperation>(&op->operation);
+    const bool has_context = put != nullptr && put->context.has_value();
+    // The node consumes the operation, so copy the context for the observer first.
+    const CausalContext given = has_context ? *put->context : CausalContext();
+    observer_->OnStep(node, has_context ? &given : nullptr);
+    n.node->Step(NowOf(node), std::move(*op), &effects_);
+    observer_->OnStep(node, nullptr);
+    return;
+  }
+  if (const auto* link = std::get_if<LinkEvent>(&input)) {
+    if (link->up) {
+      Feed(node, LinkUp{IdOf(link->peer)});
+    } else {
+      Feed(node, LinkLost{IdOf(link->peer)});
+    }
+    return;
+  }
+  Delivery& delivery = std::get<Delivery>(input);
+  if (tamper_) tamper_(&delivery);
+  auto fields = FieldsOf(delivery.frame);
+  if (const std::string spoilt = Spoilt(fields); !spoilt.empty()) {
+    delivery.frame = spoilt;
+    fields = FieldsOf(delivery.frame);
+  }
+  if (fields.empty()) {
+    if (!broken_) broken_ = "a frame that does not parse: " + delivery.frame;
+    return;
+  }
+  if (IsIgnored(fields)) return;
+  Note(4, static_cast<uint64_t>(delivery.from), static_cast<uint64_t>(node),
+       Hash64(delivery.frame));
+  if (trace_) {
+    Trace(std::to_string(delivery.from + 1) + "->" + std::to_string(node + 1) + " " +
+          describer_.OfFrame(fields));
+  }
+  CausalContext given;
+  bool known = false;
+  if (FrameType(fields) == MintRequest::kType) {
+    MintRequest mint;
+    if (Decode(fields, &mint) && !mint.plain) {
+      auto context = DecodeContext(mint.context);
+      known = context.has_value();
+      if (known) given = *std::move(context);
+    }
+  }
+  observer_->OnStep(node, known ? &given : nullptr);
+  const FrameFields coming(fields.begin(), fields.end());
+  n.node->LookAhead({&coming, 1});
+  n.node->Step(NowOf(node), FrameReceived{IdOf(delivery.from), fields}, &effects_);
+  observer_->OnStep(node, nullptr);
+}
+
+template <typename Input>
+void World::Feed(int node, const Input& input) {
+  Note(5, static_cast<uint64_t>(node), kNumberOf<Input>, 0);
+  at(node).node->Step(NowOf(node), input, &effects_);
+}
+
+void World::FindMemory(int node, uint64_t id) {
+  Call(now_us_ + kWarmUpUs, [=, this, incarnation = at(node).incarnation] {
+    if (!IsUp(node) || at(node).incarnation != incarnation) return;
+    if (StandsStill(at(node))) return FindMemory(node, id);
+    effects_.Clear();
+    Feed(node, MemoryReady{id});
+    EndTurn(node);
+  });
+}
+
+void World::End(int node) {
+  if (!IsUp(node) || StandsStill(at(node))) return;
+  Trace("node " + std::to_string(node + 1) + " is told to end");
+  const uint64_t incarnation = at(node).incarnation;
+  at(node).ends = true;
+  effects_.Clear();
+  Feed(node, Ending{});
+  EndTurn(node);
+  AwaitEnd(node, incarnation, now_us_ + kStopTimeoutUs);
+}
+
+// As in the driver, the node's last frames leave before the process ends.
+void World::AwaitEnd(int node, uint64_t incarnation, int64_t until_us) {
+  const SimNode& n = at(node);
+  if (n.node == nullptr || n.incarnation != incarnation) return;
+  const bool done = n.node->MayEnd() && n.waiting.empty() && n.deferred.empty();
+  if (!done && now_us_ < until_us) {
+    return Call(now_us_ + 1000, [=, this] { AwaitEnd(node, incarnation, until_us); });
+  }
+  Call(now_us_ + 2 * options_.max_latency_us, [=, this] {
+    if (IsUp(node) && at(node).incarnation == incarnation) Crash(node, Loss::kNothing);
+  });
+}
+
+void World::Note(uint64_t what, uint64_t a, uint64_t b, uint64_t c) {
+  const uint64_t words[] = {trace_hash_, static_cast<uint64_t>(now_us_), what, a, b, c};
+  trace_hash_ = Hash64({reinterpret_cast<const char*>(words), sizeof(words)});
+}
+
+}  // namespace cartwheel::sim
