@@ -14,7 +14,7 @@
 #include "server/connections/authentication.h"
 #include "server/connections/client_names.h"
 #include "server/execution/command.h"
-#include "server/execution/pipeline.h"
+#include "server/pipeline/pipeline.h"
 #include "server/process/version.h"
 
 namespace cartwheel {

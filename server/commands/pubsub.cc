@@ -10,8 +10,8 @@
 #include "base/text.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
-#include "server/execution/pipeline.h"
 #include "server/execution/replies.h"
+#include "server/pipeline/pipeline.h"
 
 namespace cartwheel {
 namespace {

@@ -1,5 +1,5 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH. See server/execution/transaction.h for their meaning here,
-// and server/execution/pipeline.h for the queueing.
+// and server/pipeline/pipeline.h for the queueing.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -11,9 +11,9 @@
 #include "commands/scripting/script_engine.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
-#include "server/execution/pipeline.h"
 #include "server/execution/programs.h"
 #include "server/execution/replies.h"
+#include "server/pipeline/pipeline.h"
 #include "server/scripts/ring_scripts.h"
 
 namespace cartwheel {

@@ -99,7 +99,7 @@ void Client::OnRead(ssize_t count) {
   if (count == 0) return;  // nothing there after all
   if (count == UV_EOF) {
     end_of_input_ = true;
-    pipeline_.DoubtClient();
+    pipeline_.pops().DoubtClient();
     StopReading();
     return events_->woken(this);
   }
@@ -199,9 +199,9 @@ void Client::Close() {
   if (closing()) return;
   if (HasUnconfirmedPops() && output_bytes() == 0 &&
       CheckSentBytes(session().fd) != SentBytes::kRefused) {
-    pipeline_.ConfirmPops();
+    pipeline_.pops().Confirm();
   }
-  pipeline_.DoubtClient();
+  pipeline_.pops().DoubtClient();
   reading_ = false;
   uv_close(&handle_.any, [](uv_handle_t* handle) {
     auto* self = static_cast<Client*>(handle->data);

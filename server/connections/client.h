@@ -10,8 +10,8 @@
 #include <string>
 
 #include "server/connections/stream_writer.h"
-#include "server/execution/pipeline.h"
 #include "server/memory/warm_up.h"
+#include "server/pipeline/pipeline.h"
 
 namespace cartwheel {
 
@@ -59,7 +59,7 @@ class Client {
   // All commands are answered, and all replies are sent.
   bool Quiet() const;
   // The client closed its side before a pop was answered, and may not have taken the reply.
-  bool HasUnconfirmedPops() const { return pipeline_.HasUnconfirmedPops(); }
+  bool HasUnconfirmedPops() const { return !pipeline_.pops().empty(); }
   // Begins no more commands, and closes after the last reply.
   void Finish();
   // Tracks whether, and since when, the client must authenticate. Until it does, its buffers are

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/execution/pipeline.h"
+#include "server/pipeline/pipeline.h"
 
 namespace cartwheel {
 namespace {

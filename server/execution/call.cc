@@ -1,16 +1,19 @@
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "base/check.h"
 #include "server/execution/command.h"
-#include "server/execution/pipeline.h"
+#include "server/pipeline/pipeline.h"
 #include "server/process/clocks.h"
 #include "server/statistics/command_stats.h"
+#include "server/statistics/shown_words.h"
 
 namespace cartwheel {
 namespace {
 
-// A call keeps this much capacity for the next call in its slot.
-constexpr size_t kKeptReplyBytes = 4096;
+// A call keeps room for this many answers for the next call in its slot.
 constexpr size_t kKeptAnswers = 16;
 
 }  // namespace
@@ -95,6 +98,51 @@ void Call::Submit(Operation&& operation) {
   server_->submit(ClientOp{uint64_t{slot_} << 32 | next_index_++, std::move(operation)});
 }
 
+void Call::Deliver(Answer&& answer) {
+  CHECK(outstanding_ > 0 && !in_handler_);
+  answer.id &= UINT32_MAX;
+  reply_.WaitFor(answer.after);
+  --outstanding_;
+  if (asleep_) WakeUp();
+  if (ChangedSomething(answer)) ++server_->counters.changes;
+  if (answer.id < events_.size()) NoteAnswer(server_, events_[answer.id], answer);
+  if (const auto* read = std::get_if<ReadAnswer>(&answer.result)) {
+    read_bytes_ = std::max(read_bytes_, ByteSize(read->object));
+  }
+  SubmitNext();                // even if the client is gone: an MSET must not stay half done
+  if (pipeline_ == nullptr) {  // nobody waits for the reply any more
+    if (outstanding_ == 0) server_->calls.Return(this);
+    return;
+  }
+  if (tracked_ != nullptr) Tracking::NoteAnswer(*this, answer, tracked_.get());
+  if (joined_ != nullptr) {
+    KeepJoined(std::move(answer));
+    if (outstanding_ == 0) std::exchange(joined_, nullptr)(*this);
+  } else {
+    const Continuation then = then_[answer.id];
+    then(*this, answer);
+  }
+  if (outstanding_ == 0) {
+    pipeline_->Finish(this);
+  } else {
+    pipeline_->Progress(reply_);
+  }
+}
+
+void Call::FallAsleep(uint64_t id) {
+  asleep_ = true;
+  slept_from_us_ = MonotonicUs();
+  if (pipeline_ == nullptr) return EndWait(WaitEnd::kGone);
+  session_->blocked = true;
+  session_->waits_for = id;
+  pipeline_->Wake();  // keep reading, to notice a disconnect
+}
+
+void Call::Abandon() {
+  pipeline_ = nullptr;
+  if ((command_->flags & kBlocking) != 0) EndWait(WaitEnd::kGone);
+}
+
 // Makes the core answer the operation that waits for keys.
 void Call::EndWait(WaitEnd how) {
   server_->submit(ClientOp{kNobody, EndWaitOperation{uint64_t{slot_} << 32, how}});
@@ -122,6 +170,24 @@ void Call::Later(int64_t delay_us, Joined then, bool works) {
     then(*this);
     if (outstanding_ == 0) pipeline_->Finish(this);
   });
+}
+
+void Call::KeepForSlowLog(std::span<const std::string_view> words) {
+  if (server_->options.slowlog_slower_than_us >= 0) PackWords(words, &shown_words_);
+}
+
+void Call::NoteDuration(int64_t now_us, std::span<const std::string_view> words) {
+  const int64_t limit_us = server_->options.slowlog_slower_than_us;
+  Finished finished{.command = command_,
+                    .session = session_,
+                    .duration_us = now_us - begun_us_,
+                    .failed = failed_,
+                    .words = {}};
+  if (limit_us >= 0 && finished.duration_us >= limit_us) {
+    if (!words.empty()) PackWords(words, &shown_words_);
+    finished.words = shown_words_;
+  }
+  NoteFinished(server_, finished);
 }
 
 void Call::Error(std::string_view line) {
@@ -187,23 +253,13 @@ void Call::Reset() {
   joined_ = nullptr;
   answers_.clear();
   if (answers_.capacity() > kKeptAnswers) answers_.shrink_to_fit();
-  next_ = nullptr;
-  reply_ = nullptr;
-  own_reply_.clear();
-  if (own_reply_.capacity() > kKeptReplyBytes) own_reply_.shrink_to_fit();
-  if (scratch.capacity() > kKeptReplyBytes) scratch.shrink_to_fit();
-  after_ = 0;
-  held_bytes_ = 0;
-  reserved_bytes_ = 0;
-  registered_ = false;
-  muted_ = false;
+  if (scratch.capacity() > CallReply::kKeptBytes) scratch.shrink_to_fit();
   failed_ = false;
   replayed_ = false;
   asleep_ = false;
-  ends_array_ = false;
   shown_words_.clear();
-  finished_ = false;
-  key_hashes_.clear();
+  reply_.Reset();
+  place_.Reset();
 }
 
 }  // namespace cartwheel

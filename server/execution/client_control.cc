@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/text.h"
-#include "server/execution/pipeline.h"
 #include "server/execution/replies.h"
+#include "server/pipeline/pipeline.h"
 
 namespace cartwheel {
 namespace {

@@ -1,6 +1,6 @@
 // Call: one execution of a command. Handlers are free functions over a Call. They decode arguments,
 // start operations of the core and write the reply. They never wait, touch sockets or keep a Call.
-// See server/execution/pipeline.h for how a connection orders calls. The loop's thread only.
+// See server/pipeline/pipeline.h for how a connection orders calls. The loop's thread only.
 //
 //   void GetCommand(Call& call) {
 //     call.Start(ReadOperation{call.KeyAt(1), call.r()}, [](Call& c, Answer& answer) {
@@ -23,9 +23,11 @@
 #include "base/check.h"
 #include "cluster/api/client_op.h"
 #include "protocol/reply_writer.h"
+#include "server/execution/call_reply.h"
 #include "server/execution/command_table.h"
 #include "server/execution/keyspace_events.h"
 #include "server/execution/session.h"
+#include "server/pipeline/queue_place.h"
 #include "server/process/server.h"
 
 namespace cartwheel {
@@ -106,10 +108,10 @@ class Call {
   }
 
   // --- the reply, in the protocol version in force when the call began ---
-  ReplyWriter Reply() { return ReplyWriter(reply_, resp_); }
+  ReplyWriter Reply() { return ReplyWriter(reply_.text(), resp_); }
   void Error(std::string_view line);  // Reply().Error, counted
   // CLIENT REPLY: whether this call's own reply is sent.
-  void Mute(bool muted) { muted_ = muted; }
+  void Mute(bool muted) { reply_.Mute(muted); }
   // HELLO: this reply and all later ones of the connection are in `version`.
   void SwitchTo(Resp version) { session_->resp = resp_ = version; }
 
@@ -131,21 +133,66 @@ class Call {
   // The error line of a failed operation: -NOQUORUM, -LOADING, -TOOMANYSIBLINGS ...
   void ReplyFailure(const Answer& answer);
 
- private:
-  friend class CallPool;
-  friend class Pipeline;
+  // --- for the pipeline and the pool; handlers use none of this ---
+  explicit Call(uint32_t slot) : slot_(slot) {}
+  // `command` is nullptr if the pipeline writes the reply itself. `replayed`: EXEC runs the call.
+  void Begin(Server* server, Session* session, const Command* command, bool replayed,
+             int64_t now_us) {
+    server_ = server;
+    session_ = session;
+    pipeline_ = session->pipeline;
+    command_ = command;
+    resp_ = session->resp;
+    db_ = session->db;
+    replayed_ = replayed;
+    begun_us_ = now_us;
+    reply_.Mute(session->reply_off || std::exchange(session->skip_next_reply, false));
+  }
+  // Runs the handler. If the command has run elsewhere, `reply` takes the handler's place.
+  void Run(std::span<const std::string_view> words, const std::string* reply) {
+    args_ = words;
+    if (session_->tracking.on) tracked_ = server_->tracking.Begin(*this);
+    in_handler_ = true;
+    if (reply != nullptr) {
+      failed_ = reply->starts_with('-');
+      reply_.text()->append(*reply);
+    } else {
+      command_->handler(*this);
+    }
+    in_handler_ = false;
+    args_ = {};
+  }
+  // Runs the continuation of an operation. After the last answer, the call may be back in the pool.
+  void Deliver(Answer&& answer);
+  // Its only operation, `id`, waits for keys. The client counts as blocked until the answer.
+  void FallAsleep(uint64_t id);
+  bool asleep() const { return asleep_; }
+  // The client is gone. The call returns to the pool after its last answer.
+  void Abandon();
+  // The call outlives its words, so it keeps what SLOWLOG may show of them.
+  void KeepForSlowLog(std::span<const std::string_view> words);
+  // Counts the finished call. `words` is empty if KeepForSlowLog has them.
+  void NoteDuration(int64_t now_us, std::span<const std::string_view> words);
+  // The reply is in the client's output, so invalidations of the keys that it read may follow.
+  void EndTracking() {
+    if (tracked_ != nullptr) server_->tracking.End(session_, *tracked_);
+  }
+  void Reset();
 
+  CallReply& reply_buffer() { return reply_; }
+  QueuePlace& place() { return place_; }
+  size_t read_bytes() const { return read_bytes_; }
+
+ private:
   static constexpr size_t kMostUnderWay = 128;
   static constexpr size_t kMostJoinedBytes = size_t{1} << 30;
 
-  Call(uint32_t slot) : slot_(slot) {}
   void KeepJoined(Answer&& answer);
   void BeginGroup();
   void SubmitNext();
   void EndWait(WaitEnd how);
   void WakeUp();
   void Submit(Operation&& operation);
-  void Reset();
 
   const uint32_t slot_;
   Server* server_ = nullptr;
@@ -168,24 +215,15 @@ class Call {
   size_t joined_bytes_ = 0;  // of the answers
   size_t read_bytes_ = 0;    // of the largest object that was read
 
-  Call* next_ = nullptr;  // the connection's next call
   bool in_handler_ = false;
-  bool muted_ = false;
   bool failed_ = false;
-  bool asleep_ = false;  // its only operation waits for keys
+  bool replayed_ = false;
+  bool asleep_ = false;
   int64_t slept_from_us_ = 0;
-  bool replayed_ = false;    // run by EXEC
-  bool ends_array_ = false;  // it is the last command of its EXEC
   int64_t begun_us_ = 0;
   std::string shown_words_;  // packed, for the slow log
-  bool registered_ = false;  // it holds up other calls on its keys
-  bool finished_ = false;
-  std::string* reply_ = nullptr;  // the connection's output while this call is its oldest
-  std::string own_reply_;
-  uint64_t after_ = 0;  // the storage sequence the reply must wait for
-  size_t held_bytes_ = 0;
-  size_t reserved_bytes_ = 0;         // for the reply to a read that is in flight
-  std::vector<uint64_t> key_hashes_;  // of the keys it holds up
+  CallReply reply_;
+  QueuePlace place_;
 };
 
 }  // namespace cartwheel

@@ -12,7 +12,7 @@
 #include "commands/sliced_call.h"
 #include "server/execution/batcher.h"
 #include "server/execution/keys_in_turn.h"
-#include "server/execution/pipeline.h"
+#include "server/pipeline/pipeline.h"
 #include "server/process/log.h"
 
 namespace cartwheel {
@@ -43,7 +43,7 @@ void ReplyFromHome(Call& call, Answer& answer) {
   }
   auto* const program = call.Expect<ProgramAnswer>(answer);
   if (program == nullptr) return;
-  if (!call.scratch.empty()) call.session().pipeline->NotePop(call.scratch, program->outcome.reply);
+  if (!call.scratch.empty()) call.pipeline().pops().Note(call.scratch, program->outcome.reply);
   ReplyWith(call, program->outcome);
 }
 
@@ -262,7 +262,7 @@ void RunProgram(Call& call) {
     scattered.result = Scattered{};
     return call.ReplyFailure(scattered);
   }
-  if (program.may_wait && !reads) call.scratch = bytes;  // for Pipeline::NotePop
+  if (program.may_wait && !reads) call.scratch = bytes;  // for UnconfirmedPops::Note
   if (program.may_wait && !reads && !ShareSlot(call.server(), program)) {
     return StartInTurn(call, bytes, ReplyFromHome);
   }

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "server/execution/pipeline.h"
+#include "server/pipeline/pipeline.h"
 
 namespace cartwheel {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster/node/node.h"
-#include "server/execution/pipeline.h"
+#include "server/pipeline/pipeline.h"
 #include "server/process/server.h"
 #include "storage/memory/memory_engine.h"
 

@@ -6,7 +6,7 @@
 
 #include "server/connections/conversation.h"
 #include "server/options/secrets.h"
-#include "tests/unit/server/execution/pipeline_fixture.h"
+#include "tests/unit/server/pipeline/pipeline_fixture.h"
 
 namespace cartwheel {
 namespace {

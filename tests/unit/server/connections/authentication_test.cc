@@ -1,4 +1,4 @@
-#include "tests/unit/server/execution/pipeline_fixture.h"
+#include "tests/unit/server/pipeline/pipeline_fixture.h"
 
 namespace cartwheel {
 namespace {

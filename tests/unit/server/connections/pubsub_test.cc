@@ -1,6 +1,6 @@
 #include "server/connections/pubsub.h"
 
-#include "tests/unit/server/execution/pipeline_fixture.h"
+#include "tests/unit/server/pipeline/pipeline_fixture.h"
 
 namespace cartwheel {
 namespace {

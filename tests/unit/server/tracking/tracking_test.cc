@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "tests/unit/server/execution/pipeline_fixture.h"
+#include "tests/unit/server/pipeline/pipeline_fixture.h"
 
 namespace cartwheel {
 namespace {

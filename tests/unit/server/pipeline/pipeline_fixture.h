@@ -14,7 +14,7 @@
 
 #include "cluster/node/node.h"
 #include "commands/program_call.h"
-#include "server/execution/pipeline.h"
+#include "server/pipeline/pipeline.h"
 #include "storage/memory/memory_engine.h"
 
 namespace cartwheel {

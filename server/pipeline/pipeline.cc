@@ -1,4 +1,4 @@
-#include "server/execution/pipeline.h"
+#include "server/pipeline/pipeline.h"
 
 #include <fmt/format.h>
 
@@ -8,14 +8,13 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "commands/programs.h"
+#include "commands/execution.h"
 #include "protocol/skim.h"
 #include "server/execution/programs.h"
-#include "server/options/secrets.h"
+#include "server/pipeline/monitor_line.h"
+#include "server/pipeline/refusals.h"
 #include "server/process/clocks.h"
-#include "server/scripts/ring_scripts.h"
 #include "server/statistics/command_stats.h"
-#include "server/statistics/shown_words.h"
 
 namespace cartwheel {
 namespace {
@@ -29,31 +28,13 @@ ParserLimits LimitsOf(const Options& options) {
   return limits;
 }
 
-std::string UnknownCommandText(std::span<const std::string_view> args) {
-  std::string shown;
-  for (size_t i = 1; i < args.size() && shown.size() < kShownBytes; ++i) {
-    fmt::format_to(std::back_inserter(shown), "'{}' ", Shown(args[i], kShownBytes - shown.size()));
-  }
-  return fmt::format("ERR unknown command '{}', with args beginning with: {}", Shown(args[0]),
-                     shown);
-}
-
-bool HasLongKey(const Command& command, std::span<const std::string_view> args) {
-  bool found = false;
-  ForEachKey(command, args,
-             [&](size_t index) { found = found || args[index].size() > kMaxKeyBytes; });
-  return found;
-}
-
-// A web page can make a browser send these words. We close such a connection without a reply.
-bool IsHttp(std::string_view name) {
-  return EqualsIgnoreCase(name, "post") || EqualsIgnoreCase(name, "host:");
-}
-
 }  // namespace
 
 Pipeline::Pipeline(Server* server, std::function<void()> wake)
-    : server_(server), wake_(std::move(wake)), parser_(LimitsOf(server->options)) {
+    : server_(server),
+      wake_(std::move(wake)),
+      parser_(LimitsOf(server->options)),
+      calls_(&server->calls, &output_) {
   session_.authenticated = server->options.requirepass.empty();
   session_.pipeline = this;
 }
@@ -63,16 +44,8 @@ Pipeline::~Pipeline() {
   server_->pubsub.UnsubscribeAll(this);
   server_->monitors.erase(this);
   server_->pause.waiting.erase(this);
-  while (oldest_ != nullptr) {
-    Call* call = std::exchange(oldest_, oldest_->next_);
-    if (call->finished_) {
-      server_->calls.Return(call);
-    } else {
-      call->pipeline_ = nullptr;  // the pool takes it back after its last answer
-      if ((call->command_->flags & kBlocking) != 0) call->EndWait(WaitEnd::kGone);
-    }
-  }
-  PutPopsBack();
+  calls_.Abandon();
+  pops_.PutBack(server_);
 }
 
 bool Pipeline::Full() const {
@@ -83,7 +56,7 @@ bool Pipeline::Full() const {
       output_bytes() + session_.kept_bytes >= kMaxStrangerOutputBytes) {
     return true;
   }
-  return calls_ >= kMaxCalls || call_bytes_ >= kMaxCallBytes ||
+  return calls_.size() >= kMaxCalls || calls_.bytes() >= kMaxCallBytes ||
          (!unheard_ && output_bytes() >= most_output);
 }
 
@@ -161,12 +134,13 @@ void Pipeline::Dispatch() {
     return Refuse(words_);
   }
   // EXEC's commands were checked when they were queued.
-  const std::string line = replay_.empty() ? WhyNot(*command) : std::string();
+  const std::string line =
+      Replaying() ? std::string() : WhyRefused(*server_, session_, *command, words_);
   if (!line.empty()) return Reject(*command, line);
   if (session_.transaction.open && (command->flags & kEndsMulti) == 0) return Queue(*command);
   paused_ = IsPaused(*command);
   if (paused_) Hold();
-  blocked_ = paused_ || Conflicts(*command);
+  blocked_ = paused_ || calls_.Conflicts(*command, session_.db, words_);
   wants_room_ = !blocked_ && !HasRoom(*command);
   if (wants_room_ && !WaitedTooLong()) blocked_ = true;
   if (blocked_) return;
@@ -215,72 +189,12 @@ void Pipeline::Reject(const Command& command, std::string_view line) {
   ReplyError(fmt::format("EXECABORT Transaction discarded because of: {}", line));
 }
 
-// Returns the error that refuses the command now, or an empty string if it may run.
-std::string Pipeline::WhyNot(const Command& command) const {
-  if (server_->NeedsAuth(session_) && (command.flags & kNoAuth) == 0) {
-    return "NOAUTH Authentication required.";
-  }
-  if (HasLongKey(command, words_)) return std::string(kKeyTooLong);
-  const bool subscribed = session_.resp == Resp::k2 && session_.Subscriptions() > 0;
-  if (subscribed && (command.flags & kWhileSubscribed) == 0) {
-    return fmt::format(
-        "ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are "
-        "allowed in this context",
-        command.name);
-  }
-  if (session_.transaction.open && (command.flags & kNoMulti) != 0) {
-    return "ERR Command not allowed inside a transaction";
-  }
-  if (server_->options.moved && session_.asked_for_map) return Moved(command);
-  return {};
-}
-
-// For the option `moved`: returns a MOVED error if the first key's first live node is another node.
-// After READONLY, a replica serves reads itself.
-std::string Pipeline::Moved(const Command& command) const {
-  const KeyRange& keys = command.keys[0];
-  const Node& node = *server_->node;
-  if (keys.first == 0 || (keys.flags & kKeyNotKey) != 0 || !node.ready()) return {};
-  const uint16_t slot =
-      node.state().settings.keys.SlotOf(session_.db, words_[static_cast<size_t>(keys.first)]);
-  const auto list = node.ring().PreferenceList(slot);
-  const auto first =
-      std::find_if(list.begin(), list.end(), [&node](NodeId id) { return node.IsAlive(id); });
-  if (first == list.end() || *first == node.id()) return {};
-  const auto replicas = node.ring().Replicas(slot);
-  const bool holds = std::find(replicas.begin(), replicas.end(), node.id()) != replicas.end();
-  if (holds && session_.readonly && (command.flags & kReadonly) != 0) return {};
-  const Member* const member = node.state().Find(*first);
-  if (member == nullptr) return {};
-  return fmt::format("MOVED {} {}:{}", slot, member->host, member->port);
-}
-
-namespace {
-
-// For CLIENT PAUSE. A script may say that it only reads.
-template <typename Words>
-bool WritesWith(const Server& server, const Command& command, const Words& words) {
-  if ((command.flags & (kWrite | kMayReplicate)) == 0) return false;
-  return (command.flags & kRunsScript) == 0 || !OnlyReads(server, command, words[1]);
-}
-
-}  // namespace
-
-// True while CLIENT PAUSE holds the command up. CLIENT UNPAUSE and the commands of a running EXEC
-// are exempt. So a pause that begins within a transaction affects only other clients and later
-// commands.
+// True while CLIENT PAUSE holds the command up. The commands of a running EXEC are exempt. So a
+// pause that begins within a transaction affects only other clients and later commands.
 bool Pipeline::IsPaused(const Command& command) {
-  Pause& pause = server_->pause;
-  if (pause.until_us == 0) return false;
-  if (!replay_.empty() || command.name == "client|unpause") return false;
-  const auto& queue = session_.transaction.queue;
-  const bool writes =
-      WritesWith(*server_, command, words_) ||
-      (command.name == "exec" && std::ranges::any_of(queue, [&](const auto& queued) {
-         return WritesWith(*server_, *queued.command, queued.words);
-       }));
-  if (pause.writes_only && !writes) return false;
-  pause.waiting.insert(this);
+  if (server_->pause.until_us == 0 || Replaying()) return false;
+  if (!PauseApplies(*server_, session_, command, words_)) return false;
+  server_->pause.waiting.insert(this);
   return true;
 }
 
@@ -305,7 +219,7 @@ void Pipeline::Queue(const Command& command) {
   transaction.queue.push_back({&command, {words_.begin(), words_.end()}});
   Call* const call = Begin(nullptr);
   call->Reply().Simple("QUEUED");
-  Finish(call);
+  calls_.Finish(call);
 }
 
 // Loads the keys of the next commands together, so that they wait for memory only once. A round
@@ -329,44 +243,42 @@ void Pipeline::Execute(const Command& command) {
   session_.last_command_at_us = server_->now.mono_us;
   if ((command.flags & kWrite) != 0) NoteWritten(command);
   Call* const call = Begin(&command);
-  call->args_ = words_;
-  if (session_.tracking.on) call->tracked_ = server_->tracking.Begin(*call);
-  call->in_handler_ = true;
-  if (Replaying() && replay_.front().reply) {
-    // The command has already run at the home, as part of EXEC.
-    call->failed_ = replay_.front().reply->starts_with('-');
-    call->reply_->append(*replay_.front().reply);
-  } else {
-    command.handler(*call);
-  }
-  call->in_handler_ = false;
+  const bool has_run = Replaying() && replay_.front().reply;  // at the home, as part of EXEC
+  call->Run(words_, has_run ? &*replay_.front().reply : nullptr);
   if (!server_->monitors.empty()) ShowMonitors(command);
   if (session_.close_after_reply) closing_ = true;
   parser_.set_authenticated(!server_->NeedsAuth(session_));
-  if (call->outstanding_ == 0) return Finish(call);
-
-  call->args_ = {};
-  if ((command.flags & kBarrier) != 0) barrier_ = call;
   executing_ = call;
+  if (call->outstanding() == 0) return Finish(call);
+
+  if ((command.flags & kBarrier) != 0) calls_.SetBarrier(call);
   server_->deliver();  // often the answer is there already
   if (executing_ != call) return;
-  Register(call, words_);
-  if (server_->options.slowlog_slower_than_us >= 0) PackWords(words_, &call->shown_words_);
+  calls_.NoteWaiting(call, words_);
+  call->KeepForSlowLog(words_);
   executing_ = nullptr;
   stamp_us_ = MonotonicUs();
 }
 
+void Pipeline::Finish(Call* call) {
+  const int64_t now_us = MonotonicUs();
+  const bool has_words = executing_ == call;
+  call->NoteDuration(now_us, has_words ? words_ : std::span<const std::string_view>());
+  if (has_words) executing_ = nullptr;
+  if (processing_) stamp_us_ = now_us;
+  calls_.Finish(call);
+  if (!processing_) wake_();
+}
+
+void Pipeline::Progress(const CallReply& reply) {
+  if (!reply.direct()) return;
+  output_.HoldUntil(reply.after());
+  if (!processing_) wake_();
+}
+
 void Pipeline::ShowMonitors(const Command& command) {
   if ((command.flags & (kSkipMonitor | kAdmin)) != 0) return;
-  const int64_t us = WallUs();
-  std::string line = fmt::format("{}.{:06} [{} {}]", us / 1'000'000, us % 1'000'000, session_.db,
-                                 session_.address);
-  std::vector<std::string> words(words_.begin(), words_.end());
-  HideSecrets(command, words);
-  for (const std::string& word : words) {
-    line += ' ';
-    AppendQuoted(word, &line);
-  }
+  std::string line = MonitorLine(session_, command, words_);
   // MONITOR shows EXEC after the commands that it runs.
   if (command.name == "exec") {
     exec_line_ = std::move(line);
@@ -377,7 +289,7 @@ void Pipeline::ShowMonitors(const Command& command) {
 
 // Shows EXEC once its commands have been shown.
 void Pipeline::ShowExec() {
-  if (!replay_.empty() || barrier_ != nullptr) return;
+  if (!replay_.empty() || calls_.barrier() != nullptr) return;
   for (Pipeline* const monitor : server_->monitors) monitor->PushLine(exec_line_);
   exec_line_.clear();
 }
@@ -397,29 +309,8 @@ void Pipeline::NoteWritten(const Command& command) {
 
 Call* Pipeline::Begin(const Command* command) {
   Call* const call = server_->calls.Take();
-  call->server_ = server_;
-  call->session_ = &session_;
-  call->pipeline_ = this;
-  call->command_ = command;
-  call->resp_ = session_.resp;
-  call->db_ = session_.db;
-  call->replayed_ = Replaying();
-  call->ends_array_ = replay_.size() == 1;
-  call->begun_us_ = stamp_us_;
-  call->muted_ = session_.reply_off || std::exchange(session_.skip_next_reply, false);
-  if (oldest_ == nullptr && !call->muted_) {
-    call->reply_ = &output_;
-  } else {
-    call->reply_ = &call->own_reply_;
-  }
-  if (oldest_ == nullptr) {
-    oldest_ = call;
-    oldest_from_ = Answered();
-  } else {
-    newest_->next_ = call;
-  }
-  newest_ = call;
-  ++calls_;
+  call->Begin(server_, &session_, command, Replaying(), stamp_us_);
+  calls_.Append(call, replay_.size() == 1);
   return call;
 }
 
@@ -427,7 +318,7 @@ void Pipeline::ReplyError(std::string_view line) {
   session_.tracking.caching = false;
   Call* const call = Begin(nullptr);
   call->Error(line);
-  Finish(call);
+  calls_.Finish(call);
 }
 
 void Pipeline::RunOut() {
@@ -440,7 +331,53 @@ void Pipeline::RunQueued() {
   replay_.assign(std::make_move_iterator(session_.transaction.queue.begin()),
                  std::make_move_iterator(session_.transaction.queue.end()));
   session_.transaction = {};
-  if (!replay_.empty()) ++open_arrays_;
+  if (!replay_.empty()) output_.OpenArray();
+}
+
+// --- output ---
+
+void Pipeline::Push(std::span<const std::string_view> words) {
+  ReplyWriter writer(output_.pushes(), session_.resp);
+  writer.Push(words.size());
+  for (const std::string_view word : words) writer.Bulk(word);
+  Pushed();
+}
+
+void Pipeline::PushLine(std::string_view line) {
+  ReplyWriter(output_.pushes(), session_.resp).Simple(line);
+  Pushed();
+}
+
+void Pipeline::PushEncoded(std::string_view message) {
+  output_.pushes()->append(message);
+  Pushed();
+}
+
+void Pipeline::Pushed() {
+  if (calls_.empty()) output_.ReleasePushes();
+  wake_();
+}
+
+void Pipeline::ReleasePushesIfBlocked() {
+  if (calls_.empty() || !calls_.oldest()->asleep()) return;
+  output_.ReleasePushes();
+  wake_();
+}
+
+void Pipeline::Consume(size_t bytes) {
+  output_.Consume(bytes);
+  Consumed();
+}
+
+void Pipeline::Swap(std::string* empty) {
+  output_.Swap(empty);
+  Consumed();
+}
+
+// Less output may let the next command begin.
+void Pipeline::Consumed() {
+  session_.output_bytes = output_bytes();
+  if (stalled_ && !blocked_ && calls_.barrier() == nullptr && !Full()) wake_();
 }
 
 }  // namespace cartwheel

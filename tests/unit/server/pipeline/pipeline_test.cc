@@ -1,5 +1,5 @@
 // The order of one connection's commands and replies, over a core that answers when it is told to.
-#include "tests/unit/server/execution/pipeline_fixture.h"
+#include "tests/unit/server/pipeline/pipeline_fixture.h"
 
 namespace cartwheel {
 namespace {

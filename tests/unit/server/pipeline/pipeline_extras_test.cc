@@ -1,5 +1,5 @@
 // Transactions, pushes, CLIENT REPLY and CLIENT PAUSE, as a pipeline carries them.
-#include "tests/unit/server/execution/pipeline_fixture.h"
+#include "tests/unit/server/pipeline/pipeline_fixture.h"
 
 namespace cartwheel {
 namespace {

@@ -5,11 +5,10 @@
 // Between MULTI and EXEC, commands are queued. EXEC's array holds their replies: either the home
 // has supplied them, or the commands run here. Pushes (published messages, MONITOR) go between
 // replies.
-// The pipeline knows no sockets: server/connections/client.h feeds it and takes its output. Input
-// and dispatch are in pipeline.cc, replies in pipeline_output.cc.
+// The pipeline parses, admits and runs the commands. Its CallQueue keeps their order, and its
+// ClientOutput has their replies. It knows no sockets: server/connections/client.h feeds it and
+// takes its output. The loop's thread only.
 #pragma once
-
-#include <absl/container/flat_hash_map.h>
 
 #include <cstdint>
 #include <deque>
@@ -22,6 +21,9 @@
 #include "protocol/request_parser.h"
 #include "server/execution/command.h"
 #include "server/execution/session.h"
+#include "server/pipeline/call_queue.h"
+#include "server/pipeline/client_output.h"
+#include "server/pipeline/unconfirmed_pops.h"
 
 namespace cartwheel {
 
@@ -39,8 +41,6 @@ class Pipeline {
   static constexpr size_t kMaxStrangerOutputBytes = 4 << 10;
   // A command on data waits this long for room in the core. Then it is refused with -BUSY.
   static constexpr int64_t kMostWaitUs = 1'000'000;
-  // The assumed size of a read's reply, until the first one is known.
-  static constexpr size_t kFirstReplyBytes = 256 << 10;
 
   // The pipeline calls `wake` when it has output or can go on with its input, from outside of
   // Process. It may call `wake` repeatedly.
@@ -58,8 +58,8 @@ class Pipeline {
     if (session_.waits_for) return !closing_ && parser_.pending_bytes() < kMaxWaiterInputBytes;
     if (HeldUp()) return !closing_ && parser_.pending_bytes() < kMaxHeldInputBytes;
     // Most clients send nothing behind a barrier. To stop reading would cost two system calls.
-    if (barrier_ != nullptr) {
-      const bool may_wait = (barrier_->command().flags & kBlocking) != 0;
+    if (const Call* const barrier = calls_.barrier()) {
+      const bool may_wait = (barrier->command().flags & kBlocking) != 0;
       const size_t most = may_wait ? kMaxHeldInputBytes : kMaxBarrierInputBytes;
       return !blocked_ && !closing_ && parser_.pending_bytes() < most;
     }
@@ -72,7 +72,7 @@ class Pipeline {
   size_t awaited_bytes() const { return parser_.awaited_bytes(); }
   uint64_t commands_read() const { return parser_.commands(); }
   // What the unanswered commands hold.
-  size_t call_bytes() const { return call_bytes_; }
+  size_t call_bytes() const { return calls_.bytes(); }
   // Lets this many commands begin from now on. Without a grant there is no limit.
   void Grant(size_t commands) { granted_ = commands; }
   // Runs commands as far as input, order, bounds and the grant allow.
@@ -84,38 +84,40 @@ class Pipeline {
   // If the client leaves in the middle of an EXEC, RunOut runs the rest without replies.
   bool Replaying() const { return !replay_.empty(); }
   void RunOut();
-  // The client has closed its side, or the connection closes. Replies may not reach it any more.
-  void DoubtClient() { doubts_client_ = true; }
-  // A blocking call has this reply. If the client is in doubt, the destructor puts the popped
-  // elements back, unless ConfirmPops comes first.
-  void NotePop(std::string_view call, std::string_view reply);
-  bool HasUnconfirmedPops() const { return !put_backs_.empty(); }
-  void ConfirmPops() { put_backs_.clear(); }
+  // The destructor puts back the elements that are still unconfirmed.
+  UnconfirmedPops& pops() { return pops_; }
+  const UnconfirmedPops& pops() const { return pops_; }
   // Called when a pause or another reason to wait may have ended.
   void Wake() { wake_(); }
 
   // --- output ---
   // The output that may be written, given the engine's stored sequence.
-  std::string_view Writable(uint64_t stored);
+  std::string_view Writable(uint64_t stored) { return output_.Writable(stored); }
   // The caller has written or kept the first `bytes` of the output.
   void Consume(size_t bytes);
   // Instead of Consume, when all output is writable: exchanges it for an empty string.
   void Swap(std::string* empty);
-  size_t output_bytes() const { return output_.size() + pushes_.size(); }
+  size_t output_bytes() const { return output_.bytes(); }
 
   // Messages that answer no command: a push (an array in RESP2), or a line of MONITOR.
   void Push(std::span<const std::string_view> words);
   void PushLine(std::string_view line);
   void PushEncoded(std::string_view message);
   // Pushes wait for the reply of the oldest call. If that call is blocked, they may go before it.
-  bool holds_pushes() const { return !pushes_.empty(); }
+  bool holds_pushes() const { return output_.holds_pushes(); }
   void ReleasePushesIfBlocked();
+
+  // --- for its calls ---
+  // The reply of a command's call is complete. The caller must not use the call afterwards.
+  void Finish(Call* call);
+  // A call has got an answer, and may have written a part of this reply.
+  void Progress(const CallReply& reply);
   // Called by EXEC: ends the transaction and runs the queued commands. Their replies follow.
   void RunQueued();
 
+  // --- state ---
   // No command will begin any more: QUIT or a protocol error. Once idle, the connection closes.
   bool closing() const { return closing_; }
-  void Close() { closing_ = true; }
   // The next command waits for room in the core. The pipeline's owner wakes it when there is room,
   // or when it has waited too long.
   bool Starved() const { return blocked_ && wants_room_; }
@@ -127,41 +129,23 @@ class Pipeline {
     if (waits_since_us_ != 0) waits_since_us_ += us;
   }
   // Nothing in flight, and no complete command left in the input that may begin.
-  bool Idle() const { return oldest_ == nullptr && !Replaying() && (closing_ || !stalled_); }
+  bool Idle() const { return calls_.empty() && !Replaying() && (closing_ || !stalled_); }
   // Frees the input buffer if it is empty.
   void ReleaseInput() { parser_.Release(); }
 
  private:
-  friend class Call;
-  friend class CallPool;
-
-  // Calls in flight that touch one key.
-  struct KeyUse {
-    uint32_t readers = 0;
-    uint32_t writers = 0;
-    uint32_t at_home = 0;  // of the writers, those that run at the key's home
-  };
-  // Up to `end`, output must wait for `after`.
-  struct Mark {
-    size_t end;
-    uint64_t after;
-  };
-
-  // Input.
   bool Full() const;
   // An EXEC that has begun is not left half done.
   bool GoesOn() const { return !closing_ || Replaying(); }
-  bool MayBegin() const { return GoesOn() && granted_ > 0 && barrier_ == nullptr && !Full(); }
-  bool MayGoOn() const { return stalled_ && !blocked_ && barrier_ == nullptr && !Full(); }
+  bool MayBegin() const {
+    return GoesOn() && granted_ > 0 && calls_.barrier() == nullptr && !Full();
+  }
   bool NextCommand();
   void Dispatch();
   void Refuse(std::span<const std::string_view> words);
   void Reject(const Command& command, std::string_view line);
-  std::string WhyNot(const Command& command) const;
-  std::string Moved(const Command& command) const;
   bool IsPaused(const Command& command);
   bool HasRoom(const Command& command);
-  bool Conflicts(const Command& command) const;
   void Queue(const Command& command);
   void Hold();
   void LookAhead(const Command& command);
@@ -171,19 +155,8 @@ class Pipeline {
   void NoteWritten(const Command& command);
   Call* Begin(const Command* command);
   void ReplyError(std::string_view line);
-  void Register(Call* call, std::span<const std::string_view> words);
-  void Unregister(Call* call);
-
-  // Output (pipeline_output.cc).
-  void NoteReply(Call* call);
-  uint64_t Answered() const { return consumed_ + output_.size(); }
-  void Finish(Call* call);
-  void NoteDuration(Call* call);
-  void Progress(Call* call);  // a part of its reply may be there
-  void Retire();
-  void ReleasePushes();
-  void MarkOutput(uint64_t after);
-  void PutPopsBack();
+  void Pushed();
+  void Consumed();
 
   Server* server_;
   std::function<void()> wake_;
@@ -208,36 +181,12 @@ class Pipeline {
   bool closing_ = false;
   bool unheard_ = false;  // its client is gone
   bool processing_ = false;
-  int64_t stamp_us_ = 0;  // when the command that begins now could begin
-  Call* executing_ = nullptr;
-  Call* barrier_ = nullptr;  // while it is in flight, no other call begins
+  int64_t stamp_us_ = 0;       // when the command that begins now could begin
+  Call* executing_ = nullptr;  // words_ are the words of this call
 
-  Call* oldest_ = nullptr;
-  Call* newest_ = nullptr;
-  size_t calls_ = 0;
-  size_t call_bytes_ = 0;
-  // The size of a read's reply is known only when it is too late to limit it. So a read in flight
-  // counts as much as the largest recent reply.
-  size_t expected_reply_ = kFirstReplyBytes;
-  uint64_t consumed_ = 0;     // of the output, so far
-  uint64_t oldest_from_ = 0;  // where in all output the oldest call's reply begins
-
-  // Of the calls whose operations are outstanding.
-  absl::flat_hash_map<uint64_t, KeyUse> keys_;
-  uint32_t readers_ = 0;
-  uint32_t writers_ = 0;
-  uint32_t all_keys_readers_ = 0;
-  uint32_t all_keys_writers_ = 0;
-
-  std::string output_;
-  std::string pushes_;  // wait for a place between replies
-  // The number of EXECs whose replies are incomplete. No push may go between those replies.
-  size_t open_arrays_ = 0;
-  std::vector<Mark> marks_;
-  bool mark_open_ = false;  // the last mark is of this loop turn and may grow
-
-  bool doubts_client_ = false;
-  std::vector<std::string> put_backs_;  // encoded calls that undo the unconfirmed pops
+  ClientOutput output_;
+  CallQueue calls_;
+  UnconfirmedPops pops_;
 };
 
 }  // namespace cartwheel

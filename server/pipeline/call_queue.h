@@ -1,0 +1,79 @@
+// CallQueue: the calls in flight of one connection, oldest first. Calls finish in any order, and
+// the queue passes their replies to the output in the order of the commands. It says whether the
+// next command must wait for them. The loop's thread only.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "server/execution/call_pool.h"
+#include "server/execution/command.h"
+#include "server/pipeline/client_output.h"
+#include "server/pipeline/key_order.h"
+
+namespace cartwheel {
+
+class CallQueue {
+ public:
+  // The assumed size of a read's reply, until the first one is known.
+  static constexpr size_t kFirstReplyBytes = 256 << 10;
+
+  // Both outlive this. The queue returns each call to the pool when its reply is in the output.
+  CallQueue(CallPool* pool, ClientOutput* output) : pool_(pool), output_(output) {}
+  CallQueue(const CallQueue&) = delete;
+  CallQueue& operator=(const CallQueue&) = delete;
+
+  bool empty() const { return oldest_ == nullptr; }
+  size_t size() const { return size_; }
+  // The words and replies of the calls, and the replies that they are expected to get.
+  size_t bytes() const { return bytes_; }
+  const Call* oldest() const { return oldest_; }
+  // While this call is in flight, no other call begins.
+  const Call* barrier() const { return barrier_; }
+  // Whether this command must wait for calls of the queue.
+  bool Conflicts(const Command& command, uint32_t db,
+                 std::span<const std::string_view> words) const {
+    return (command.flags & kBarrier) != 0 ? !empty() : keys_.Conflicts(command, db, words);
+  }
+
+  // Takes a call that has just begun. With `ends_array`, its reply is the last of an EXEC.
+  void Append(Call* call, bool ends_array) {
+    call->place().ends_array = ends_array;
+    if (oldest_ == nullptr) {
+      call->reply_buffer().WriteTo(output_->replies());
+      oldest_ = call;
+      oldest_from_ = output_->position();
+    } else {
+      newest_->place().next = call;
+    }
+    newest_ = call;
+    ++size_;
+  }
+  void SetBarrier(const Call* call) { barrier_ = call; }
+  // The call's operations were not answered at once. It now holds up other commands on its keys.
+  void NoteWaiting(Call* call, std::span<const std::string_view> words);
+  // The call's reply is complete. The caller must not use the call afterwards.
+  void Finish(Call* call);
+  // The client is gone. Unfinished calls return to the pool after their last answers.
+  void Abandon();
+
+ private:
+  void NoteReplySize(Call* call);
+  void Retire();
+
+  CallPool* const pool_;
+  ClientOutput* const output_;
+  Call* oldest_ = nullptr;
+  Call* newest_ = nullptr;
+  const Call* barrier_ = nullptr;
+  size_t size_ = 0;
+  size_t bytes_ = 0;
+  // The size of a read's reply is known only when it is too late to limit it. So a read in flight
+  // counts as much as the largest recent reply.
+  size_t expected_reply_ = kFirstReplyBytes;
+  uint64_t oldest_from_ = 0;  // the output's position where the oldest call's reply begins
+  KeyOrder keys_;
+};
+
+}  // namespace cartwheel

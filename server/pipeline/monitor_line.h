@@ -1,0 +1,16 @@
+// The line that MONITOR shows for a command. It hides passwords and other secrets.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "server/execution/command_table.h"
+#include "server/execution/session.h"
+
+namespace cartwheel {
+
+std::string MonitorLine(const Session& session, const Command& command,
+                        std::span<const std::string_view> words);
+
+}  // namespace cartwheel

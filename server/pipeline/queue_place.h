@@ -1,0 +1,31 @@
+// QueuePlace: what a CallQueue notes about one of its calls. The call carries it, so that the queue
+// allocates nothing. Plain data; only the queue reads it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+namespace cartwheel {
+
+class Call;
+
+struct QueuePlace {
+  Call* next = nullptr;
+  bool finished = false;
+  bool ends_array = false;           // it is the last command of its EXEC
+  bool waits = false;                // it holds up other calls on its keys
+  size_t held_bytes = 0;             // of its words and its buffered reply
+  size_t reserved_bytes = 0;         // for the reply to a read that is in flight
+  std::vector<uint64_t> key_hashes;  // of the keys that it holds up
+
+  // Keeps the memory of the hashes.
+  void Reset() {
+    next = nullptr;
+    finished = ends_array = waits = false;
+    held_bytes = reserved_bytes = 0;
+    key_hashes.clear();
+  }
+};
+
+}  // namespace cartwheel

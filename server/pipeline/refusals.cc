@@ -1,0 +1,98 @@
+#include "server/pipeline/refusals.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "commands/programs.h"
+#include "server/execution/programs.h"
+#include "server/scripts/ring_scripts.h"
+
+namespace cartwheel {
+namespace {
+
+bool HasLongKey(const Command& command, std::span<const std::string_view> args) {
+  bool found = false;
+  ForEachKey(command, args,
+             [&](size_t index) { found = found || args[index].size() > kMaxKeyBytes; });
+  return found;
+}
+
+// For the option `moved`: returns a MOVED error if the first key's first live node is another node.
+// After READONLY, a replica serves reads itself.
+std::string MovedText(const Server& server, const Session& session, const Command& command,
+                      std::span<const std::string_view> words) {
+  const KeyRange& keys = command.keys[0];
+  const Node& node = *server.node;
+  if (keys.first == 0 || (keys.flags & kKeyNotKey) != 0 || !node.ready()) return {};
+  const uint16_t slot =
+      node.state().settings.keys.SlotOf(session.db, words[static_cast<size_t>(keys.first)]);
+  const auto list = node.ring().PreferenceList(slot);
+  const auto first =
+      std::find_if(list.begin(), list.end(), [&node](NodeId id) { return node.IsAlive(id); });
+  if (first == list.end() || *first == node.id()) return {};
+  const auto replicas = node.ring().Replicas(slot);
+  const bool holds = std::find(replicas.begin(), replicas.end(), node.id()) != replicas.end();
+  if (holds && session.readonly && (command.flags & kReadonly) != 0) return {};
+  const Member* const member = node.state().Find(*first);
+  if (member == nullptr) return {};
+  return fmt::format("MOVED {} {}:{}", slot, member->host, member->port);
+}
+
+// For CLIENT PAUSE. A script may say that it only reads.
+template <typename Words>
+bool WritesWith(const Server& server, const Command& command, const Words& words) {
+  if ((command.flags & (kWrite | kMayReplicate)) == 0) return false;
+  return (command.flags & kRunsScript) == 0 || !OnlyReads(server, command, words[1]);
+}
+
+}  // namespace
+
+std::string WhyRefused(const Server& server, const Session& session, const Command& command,
+                       std::span<const std::string_view> words) {
+  if (server.NeedsAuth(session) && (command.flags & kNoAuth) == 0) {
+    return "NOAUTH Authentication required.";
+  }
+  if (HasLongKey(command, words)) return std::string(kKeyTooLong);
+  const bool subscribed = session.resp == Resp::k2 && session.Subscriptions() > 0;
+  if (subscribed && (command.flags & kWhileSubscribed) == 0) {
+    return fmt::format(
+        "ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are "
+        "allowed in this context",
+        command.name);
+  }
+  if (session.transaction.open && (command.flags & kNoMulti) != 0) {
+    return "ERR Command not allowed inside a transaction";
+  }
+  if (server.options.moved && session.asked_for_map) {
+    return MovedText(server, session, command, words);
+  }
+  return {};
+}
+
+// CLIENT UNPAUSE is exempt.
+bool PauseApplies(const Server& server, const Session& session, const Command& command,
+                  std::span<const std::string_view> words) {
+  if (command.name == "client|unpause") return false;
+  if (!server.pause.writes_only || WritesWith(server, command, words)) return true;
+  return command.name == "exec" &&
+         std::ranges::any_of(session.transaction.queue, [&](const QueuedCommand& queued) {
+           return WritesWith(server, *queued.command, queued.words);
+         });
+}
+
+std::string UnknownCommandText(std::span<const std::string_view> words) {
+  std::string shown;
+  for (size_t i = 1; i < words.size() && shown.size() < kShownBytes; ++i) {
+    fmt::format_to(std::back_inserter(shown), "'{}' ", Shown(words[i], kShownBytes - shown.size()));
+  }
+  return fmt::format("ERR unknown command '{}', with args beginning with: {}", Shown(words[0]),
+                     shown);
+}
+
+bool IsHttp(std::string_view name) {
+  return EqualsIgnoreCase(name, "post") || EqualsIgnoreCase(name, "host:");
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,28 @@
+// Refusals: the reasons why a client's command may not run now. These functions read the server and
+// the session, and change nothing. Errors are lines without the leading '-'.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "server/execution/command_table.h"
+#include "server/execution/session.h"
+#include "server/process/server.h"
+
+namespace cartwheel {
+
+// Returns the error that refuses the command, or an empty string if it may run.
+std::string WhyRefused(const Server& server, const Session& session, const Command& command,
+                       std::span<const std::string_view> words);
+
+// Whether the present CLIENT PAUSE holds the command up.
+bool PauseApplies(const Server& server, const Session& session, const Command& command,
+                  std::span<const std::string_view> words);
+
+std::string UnknownCommandText(std::span<const std::string_view> words);
+
+// A web page can make a browser send such a command. We close its connection without a reply.
+bool IsHttp(std::string_view name);
+
+}  // namespace cartwheel

@@ -1,0 +1,30 @@
+// UnconfirmedPops: the elements that blocking commands have popped for a client that may be gone.
+// If their replies never reach the client, the elements go back. The loop's thread only.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/process/server.h"
+
+namespace cartwheel {
+
+class UnconfirmedPops {
+ public:
+  // The client has closed its side, or the connection closes. Replies may not reach it any more.
+  void DoubtClient() { doubts_client_ = true; }
+  // A blocking call has this reply. It counts only while the client is in doubt.
+  void Note(std::string_view call, std::string_view reply);
+  bool empty() const { return put_backs_.empty(); }
+  // The client has received the replies so far.
+  void Confirm() { put_backs_.clear(); }
+  // The connection ends, so the elements go back to their keys.
+  void PutBack(Server* server);
+
+ private:
+  bool doubts_client_ = false;
+  std::vector<std::string> put_backs_;  // encoded calls that undo the pops
+};
+
+}  // namespace cartwheel
