@@ -1,6 +1,5 @@
 #include "server/process/driver.h"
 
-#include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -9,28 +8,21 @@
 #include <utility>
 
 #include "base/check.h"
-#include "cluster/messages/messages.h"
 #include "server/execution/keyspace_events.h"
 #include "server/process/log.h"
-#include "storage/lmdb/lmdb_engine.h"
+#include "server/process/open_engine.h"
 
 namespace cartwheel {
 namespace {
 
 constexpr int64_t kStopTimeoutUs = 5'000'000;
-constexpr int64_t kSweepUs = 1'000'000;
-// The limit for frames that wait until the engine has stored the writes they report.
-constexpr size_t kMaxWaitingBytes = 64 << 20;
-
-// A large frame shares its values with the engine. It must not push out all small ones.
-size_t CountedBytes(const Send& send) { return send.large ? Bytes::kLarge : send.bytes; }
 
 }  // namespace
 
 int Driver::Run() {
   EndTurn();  // carries out the effects of the node's start
   while (!stopped_) uv_run(&loop_, UV_RUN_ONCE);
-  const Result<void> closed = CloseEngine();
+  const Result<void> closed = CloseEngine(engine_.get());
   if (!closed) Fatal(closed.error());
   CloseConnections();
   LogEvent(LogLevel::kNotice, "stopped");
@@ -44,27 +36,6 @@ void Driver::RefreshTime() {
                 int64_t{wall.tv_sec} * 1000 + wall.tv_nsec / 1000000};
   server_.now = node_ == nullptr ? own : node_->Corrected(own);
   if (memory_engine_ != nullptr) memory_engine_->set_time(own.mono_us);
-}
-
-void Driver::WarmUpNext() {
-  if (memory_wanted_.empty() || std::exchange(prepares_, true)) return;
-  const MemoryWanted& wanted = memory_wanted_.front();
-  warm_up_->Begin(
-      wanted.bytes, [this] { PrepareValues(); }, wanted.stored);
-}
-
-// Takes one slice a turn.
-void Driver::PrepareValues() {
-  RefreshTime();
-  std::vector<Position>& places = memory_wanted_.front().places;
-  while (!places.empty() && engine_->Prepare(places.back())) places.pop_back();
-  if (!places.empty()) {
-    server_.timers.Add(server_.now.mono_us + 1, [this] { PrepareValues(); });
-    return;
-  }
-  Step(MemoryReady{memory_wanted_.front().id});
-  memory_wanted_.pop_front();
-  prepares_ = false;
 }
 
 void Driver::Deliver() {
@@ -136,12 +107,10 @@ void Driver::CarryOut() {
   const Result<void> flushed = engine_->Flush();
   if (!flushed) Fatal(flushed.error());
   const Sequences reached = engine_->sequences();
-  ReleaseSends(reached);
+  frame_sender_->Release(reached, &effects_);
   ReleaseSyncs(reached);
   bus_->Flush();
-  for (MemoryWanted& wanted : effects_.memory_wanted) memory_wanted_.push_back(std::move(wanted));
-  effects_.memory_wanted.clear();
-  WarmUpNext();
+  value_preparer_->Take(&effects_.memory_wanted);
   for (const Published& published : effects_.published) {
     server_.pubsub.Publish(published.sharded, published.channel, published.message);
   }
@@ -165,50 +134,6 @@ void Driver::CarryOut() {
   }
 }
 
-void Driver::Leave(const Send& send, Rope frame) {
-  if (frame.size() >= Bus::kLargeFrame) return bus_->SendLarge(send.to, std::move(frame));
-  bus_->Send(send.to, send.response, frame.Flatten());
-}
-
-void Driver::ReleaseSends(const Sequences& reached) {
-  std::erase_if(waiting_sends_, [&](WaitingSend& waiting) {
-    if (!MayLeave(waiting.send.after, waiting.send.synced, reached)) return false;
-    waiting_bytes_ -= CountedBytes(waiting.send);
-    Leave(waiting.send, std::move(waiting.frame));
-    return true;
-  });
-  std::swap(outbox_, effects_.outbox);
-  Bytes source;
-  if (outbox_.frames.size() >= Bus::kLargeFrame) source = std::exchange(outbox_.frames, {});
-  const std::string_view frames = source.empty() ? outbox_.frames : source.view();
-  for (const Send& send : outbox_.sends) {
-    const bool may_leave = MayLeave(send.after, send.synced, reached);
-    if (may_leave && send.bytes < Bytes::kLarge) {
-      bus_->Send(send.to, send.response, frames.substr(send.begin, send.bytes));
-      continue;
-    }
-    Rope frame = send.large ? outbox_.large_frames[send.begin]
-                            : Rope(source.Keep(frames.substr(send.begin, send.bytes)));
-    if (may_leave) {
-      Leave(send, std::move(frame));
-      continue;
-    }
-    // The engine is too far behind, so drop the frame. To the peer it looks like a lost message.
-    if (waiting_bytes_ > 0 && waiting_bytes_ + CountedBytes(send) > kMaxWaitingBytes) {
-      ++server_.bus.frames_dropped;
-      ++frames_late_;
-      continue;
-    }
-    waiting_bytes_ += CountedBytes(send);
-    if (send.synced) engine_->SyncSoon(send.after);
-    waiting_sends_.push_back({send, std::move(frame)});
-  }
-  outbox_.Clear();
-  sends_to_address_.swap(effects_.sends_to_address);
-  for (const SendToAddress& send : sends_to_address_) bus_->SendTo(send.to, send.frame);
-  sends_to_address_.clear();
-}
-
 void Driver::ReleaseSyncs(const Sequences& reached) {
   std::erase_if(waiting_syncs_, [&](const WaitingSync& sync) {
     if (sync.sequence > reached.synced) return false;
@@ -217,48 +142,17 @@ void Driver::ReleaseSyncs(const Sequences& reached) {
   });
 }
 
-// Rearms the timer only for an earlier deadline. A timer that fires too early does no harm.
 void Driver::ArmTimer() {
   const int64_t deadline_us = std::min(node_->NextDeadline(), server_.timers.NextDue());
-  if (deadline_us >= armed_for_us_) return;
-  armed_for_us_ = deadline_us;
+  if (deadline_timer_.Covers(deadline_us)) return;
   // Between two slices the loop only looks at its sockets.
-  const int64_t least_ms = node_->slicer()->empty() ? 1 : 0;
-  const int64_t delay_ms =
-      std::max<int64_t>((deadline_us - server_.now.mono_us + 999) / 1000, least_ms);
-  uv_update_time(&loop_);
-  uv_timer_start(
-      &deadline_timer_,
-      [](uv_timer_t* timer) {
-        auto* self = static_cast<Driver*>(timer->data);
-        self->armed_for_us_ = INT64_MAX;
-        self->RefreshTime();
-        self->server_.timers.RunDue(self->server_.now.mono_us);
-        self->Step(Tick{});
-      },
-      static_cast<uint64_t>(delay_ms), 0);
+  deadline_timer_.Arm(server_.now.mono_us, deadline_us, node_->slicer()->empty() ? 1 : 0);
 }
 
-void Driver::Sweep() {
+void Driver::OnDeadline() {
   RefreshTime();
-  bus_->Sweep();
-  if (const bool full = engine_->Full(); full != full_) {
-    full_ = full;
-    LogEvent(LogLevel::kWarning, "{}",
-             full ? "no room: new values are refused, deletions still go"
-                  : "there is room again: new values are taken");
-  }
-  if (server_.now.mono_us - swept_at_us_ < kSweepUs) return;
-  swept_at_us_ = server_.now.mono_us;
-  clients_->Sweep();
-  const ServerCounters& counters = server_.counters;
-  server_.rates.Note(server_.now.mono_us, counters.commands_processed, counters.input_bytes,
-                     counters.output_bytes);
-  std::vector<StatusEntry> faults = CountersOf(server_);
-  faults.push_back({"frames-late", frames_late_});
-  for (const std::string& line : fault_log_.Note(server_.now.mono_us, faults)) {
-    LogText(LogLevel::kWarning, line);
-  }
+  server_.timers.RunDue(server_.now.mono_us);
+  Step(Tick{});
 }
 
 void Driver::OnSignal(int number) {
@@ -274,23 +168,18 @@ void Driver::BeginStop(int exit_status, std::string_view why) {
   stopping_ = true;
   stop_deadline_us_ = server_.now.mono_us + kStopTimeoutUs;
   LogEvent(LogLevel::kNotice, "stopping: {}", why);
-  for (const auto& listener : listeners_) listener->Close();
+  ports_.StopListening();
   clients_->Finish();
   batcher_.Submit();
   if (node_ != nullptr) Step(Ending{});
 }
 
 void Driver::GoOnStopping() {
-  const bool done = clients_->empty() && waiting_sends_.empty() && bus_->Drained() &&
+  const bool done = clients_->empty() && frame_sender_->empty() && bus_->Drained() &&
                     (node_ == nullptr || node_->MayEnd());
   if (stopped_ || (!done && server_.now.mono_us < stop_deadline_us_)) return;
   stopped_ = true;
   uv_stop(&loop_);
-}
-
-Result<void> Driver::CloseEngine() {
-  auto* durable = dynamic_cast<LmdbEngine*>(engine_.get());
-  return durable != nullptr ? durable->Close() : Result<void>{};
 }
 
 void Driver::CloseConnections() {
@@ -300,7 +189,7 @@ void Driver::CloseConnections() {
   bus_->CloseAll();
   conversations_.CloseAll();
   clients_->CloseAll();
-  for (const auto& listener : listeners_) listener->Close();
+  ports_.StopListening();
 }
 
 // Closes the remaining handles, and runs the loop until all are closed.
@@ -308,11 +197,7 @@ void Driver::CloseLoop() {
   const auto close = [](uv_handle_t* handle, void*) {
     if (!uv_is_closing(handle)) uv_close(handle, nullptr);
   };
-  // From here on, a second SIGTERM must not kill a process that is stopping cleanly.
-  sigset_t stops;
-  sigemptyset(&stops);
-  for (const int number : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&stops, number);
-  pthread_sigmask(SIG_BLOCK, &stops, nullptr);
+  Signals::Block();
   uv_walk(&loop_, close, nullptr);
   uv_run(&loop_, UV_RUN_DEFAULT);
   CHECK(uv_loop_close(&loop_) == 0);

@@ -6,8 +6,6 @@
 
 #include <uv.h>
 
-#include <deque>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -20,16 +18,19 @@
 #include "server/connections/bus.h"
 #include "server/connections/clients.h"
 #include "server/connections/conversations.h"
-#include "server/connections/listener.h"
+#include "server/connections/ports.h"
 #include "server/execution/batcher.h"
 #include "server/memory/lazy_purge.h"
 #include "server/memory/memory_bound.h"
-#include "server/memory/warm_up.h"
+#include "server/memory/value_preparer.h"
 #include "server/options/options.h"
+#include "server/process/chores.h"
 #include "server/process/data_directory.h"
+#include "server/process/deadline_timer.h"
+#include "server/process/frame_sender.h"
 #include "server/process/server.h"
+#include "server/process/signals.h"
 #include "server/process/wake_policy.h"
-#include "server/statistics/fault_log.h"
 #include "storage/engine.h"
 #include "storage/memory/memory_engine.h"
 
@@ -48,11 +49,6 @@ class Driver {
  private:
   explicit Driver(CommandLine command_line);
 
-  struct WaitingSend {
-    Send send;
-    Rope frame;
-  };
-
   struct WaitingSync {
     uint64_t id;  // of the operation that is answered
     uint64_t sequence;
@@ -60,14 +56,11 @@ class Driver {
 
   // --- start (driver_start.cc) ---
   Result<void> Bind();
-  Result<void> OpenEngine();
   Result<void> StartNode();
   void Listen();
   void NoteClientPort(const Address& address);
   void StartHandles();
   void ConnectServer();
-  Result<void> OpenDurable();
-  NodeOptions MakeNodeOptions() const;
   Hello MakeHello() const;
   std::optional<Address> OtherAddress() const;
   Result<void> ChangeOptions(Options changed, std::string_view* name);
@@ -78,74 +71,53 @@ class Driver {
   void Step(const Input& input) {
     node_->Step(server_.now, input, &effects_);
   }
-  void WarmUpNext();
-  void PrepareValues();
   void Deliver();
   bool HasWork() const;
   void EndTurn();
   void CarryOut();
   // Returns false if the next turn must free more memory.
   bool HoldMemory();
-  void ReleaseSends(const Sequences& reached);
-  void Leave(const Send& send, Rope frame);
   void ReleaseSyncs(const Sequences& reached);
   void ArmTimer();
-  void Sweep();
+  void OnDeadline();
 
   // --- the end ---
   void BeginStop(int exit_status, std::string_view why);
   void GoOnStopping();
-  Result<void> CloseEngine();
   void CloseConnections();
   void CloseLoop();
   void OnSignal(int number);
   [[noreturn]] void Fatal(const Status& status);
 
-  CommandLine command_line_;
   Server server_;
   Batcher batcher_{&server_};
   uv_loop_t loop_{};
   uv_prepare_t prepare_{};
   uv_check_t check_{};
-  uv_timer_t deadline_timer_{};
-  uv_timer_t sweep_timer_{};
+  DeadlineTimer deadline_timer_;
+  uv_timer_t chores_timer_{};
   uv_idle_t no_sleep_{};  // active while work remains for the next turn
   uv_async_t engine_woke_{};
-  uv_signal_t signals_[3]{};
+  Signals signals_;
 
-  std::vector<int> client_descriptors_;
-  std::vector<int> bus_descriptors_;
-  int unix_descriptor_ = -1;
-  bool unix_bound_ = false;  // its file is ours to remove
+  Ports ports_;
   std::optional<DataDirectory> directory_;
   std::unique_ptr<StorageEngine> engine_;
   MemoryEngine* memory_engine_ = nullptr;    // engine_, if it is a memory engine
   std::optional<MemoryBound> memory_bound_;  // of that engine
   LazyPurge lazy_purge_{&loop_, &server_.lazyfree_pending, &server_.counters.lazyfreed_objects};
-  std::string may_have_lost_;  // why acknowledged writes may be missing, empty: none are
   std::unique_ptr<Node> node_;
   std::unique_ptr<Bus> bus_;
   std::set<Address> client_ports_;  // that the bus has dialled
   std::unique_ptr<Clients> clients_;
   Conversations conversations_{&loop_};
-  std::vector<std::unique_ptr<Listener>> listeners_;
 
   Effects effects_;
-  // Effects that are being carried out. They may cause more: a link that breaks is an input.
-  std::vector<Answer> answers_;
-  Outbox outbox_;
-  std::vector<SendToAddress> sends_to_address_;
-  std::vector<WaitingSend> waiting_sends_;  // for the engine, in order
-  size_t waiting_bytes_ = 0;
-  uint64_t frames_late_ = 0;  // dropped because the engine was too far behind
+  std::vector<Answer> answers_;  // being delivered; their calls may cause more
+  std::optional<FrameSender> frame_sender_;
   std::vector<WaitingSync> waiting_syncs_;
-  std::deque<MemoryWanted> memory_wanted_;  // by operations on large values, one at a time
-  bool prepares_ = false;                   // for the first of them
-  std::optional<WarmUp> warm_up_{std::in_place, &loop_};
-  int64_t armed_for_us_ = INT64_MAX;
-  int64_t swept_at_us_ = 0;
-  bool full_ = false;  // as the engine said last
-  FaultLog fault_log_;
+  std::optional<ValuePreparer> value_preparer_;
+  std::optional<Chores> chores_;
   WakePolicy wake_policy_;
   bool stopping_ = false;
   bool stopped_ = false;

@@ -10,21 +10,18 @@
 #include "base/text.h"
 #include "commands/scripting/script_engine.h"
 #include "server/execution/command_table.h"
-#include "server/memory/large_blocks.h"
 #include "server/memory/process_memory.h"
+#include "server/options/node_setup.h"
 #include "server/process/driver.h"
 #include "server/process/file_limit.h"
 #include "server/process/log.h"
+#include "server/process/open_engine.h"
 #include "server/process/random_bytes.h"
 #include "server/process/version.h"
 #include "server/scripts/ring_scripts.h"
-#include "storage/lmdb/lmdb_engine.h"
 
 namespace cartwheel {
 namespace {
-
-constexpr uint64_t kSweepMs = 250;
-constexpr int kSignals[] = {SIGTERM, SIGINT, SIGHUP};
 
 // The first address of this machine that others could dial.
 std::string OwnAddress() {
@@ -45,9 +42,9 @@ std::string OwnAddress() {
 
 }  // namespace
 
-Driver::Driver(CommandLine command_line) : command_line_(std::move(command_line)) {
-  server_.options = command_line_.options;
-  server_.config_file = command_line_.config_file;
+Driver::Driver(CommandLine command_line) {
+  server_.options = std::move(command_line.options);
+  server_.config_file = std::move(command_line.config_file);
   server_.run_id = Hex(RandomBytes(20));
   server_.random = Random(RandomNumber());
   CHECK(uv_loop_init(&loop_) == 0);
@@ -57,24 +54,18 @@ Driver::Driver(CommandLine command_line) : command_line_(std::move(command_line)
 }
 
 Driver::~Driver() {
-  warm_up_.reset();
+  value_preparer_.reset();
   server_.node = nullptr;  // the clients end later
   node_.reset();
   engine_.reset();  // its threads end before the loop that they wake
-  for (const int fd : client_descriptors_) close(fd);
-  for (const int fd : bus_descriptors_) close(fd);
-  if (unix_descriptor_ >= 0) close(unix_descriptor_);
-  if (unix_bound_) unlink(server_.options.unixsocket.c_str());
+  ports_.Unbind();
   CloseLoop();
 }
 
 Result<std::unique_ptr<Driver>> Driver::Open(CommandLine command_line) {
   std::unique_ptr<Driver> driver(new Driver(std::move(command_line)));
-  using Part = Result<void> (Driver::*)();
-  for (const Part part : {&Driver::Bind, &Driver::OpenEngine, &Driver::StartNode}) {
-    Result<void> done = (driver.get()->*part)();
-    if (!done) return tl::unexpected(std::move(done.error()));
-  }
+  const Result<void> started = driver->Bind().and_then([&] { return driver->StartNode(); });
+  if (!started) return tl::unexpected(started.error());
   driver->Listen();
   driver->StartHandles();
   return driver;
@@ -82,19 +73,7 @@ Result<std::unique_ptr<Driver>> Driver::Open(CommandLine command_line) {
 
 Result<void> Driver::Bind() {
   Options& options = server_.options;
-  Result<std::vector<int>> clients = BindAll(options.bind, options.port, "port");
-  if (!clients) return tl::unexpected(std::move(clients.error()));
-  client_descriptors_ = std::move(*clients);
-  Result<std::vector<int>> bus = BindAll(options.bind, options.bus_port, "bus-port");
-  if (!bus) return tl::unexpected(std::move(bus.error()));
-  bus_descriptors_ = std::move(*bus);
-  if (!options.unixsocket.empty()) {
-    const Result<int> bound = BindPath(options.unixsocket);
-    if (!bound) return tl::unexpected(bound.error());
-    unix_descriptor_ = *bound;
-    unix_bound_ = true;
-  }
-
+  if (Result<void> bound = ports_.Bind(options); !bound) return bound;
   Result<void> log = OpenLog(options.logfile, options.loglevel);
   if (!log) return log;
   const uint32_t served = RaiseFileLimit(options.maxclients);
@@ -107,128 +86,34 @@ Result<void> Driver::Bind() {
   return {};
 }
 
-Result<void> Driver::OpenEngine() {
-  const Options& options = server_.options;
-  Result<DataDirectory> directory = DataDirectory::Open(options.dir);
+Result<void> Driver::StartNode() {
+  Result<DataDirectory> directory = DataDirectory::Open(server_.options.dir);
   if (!directory) return tl::unexpected(std::move(directory.error()));
   directory_.emplace(std::move(*directory));
 
-  if (options.engine == EngineKind::kMemory) {
-    auto engine =
-        std::make_unique<MemoryEngine>(MemoryOptions{.evictable_dbs = kSelectableDatabases});
-    memory_engine_ = engine.get();
-    engine_ = std::move(engine);
-    if (!directory_->control().empty()) may_have_lost_ = "the memory engine keeps nothing";
-  } else if (auto opened = OpenDurable(); !opened) {
-    return opened;
-  }
-  if (may_have_lost_.empty()) return {};
-  LogEvent(LogLevel::kNotice, "acknowledged writes may be missing here: {}", may_have_lost_);
-  return {};
-}
-
-Result<void> Driver::OpenDurable() {
-  const Options& options = server_.options;
-  SetUpHugeHeap();  // not for the memory engine, which must hold maxmemory
-  LmdbOptions lmdb;
-  lmdb.dir = options.dir + "/store";
-  lmdb.fsync = options.fsync;
-  lmdb.recover = options.recover;
-  lmdb.wake = [this] {
+  Result<OpenedEngine> opened = OpenEngine(server_.options, !directory_->control().empty(), [this] {
     // If libuv 1.44 merges this send with an earlier one, the loop may miss our preceding writes.
     std::atomic_thread_fence(std::memory_order_seq_cst);
     uv_async_send(&engine_woke_);
-  };
-  const bool is_known = !directory_->control().empty();
-  const auto no_room = [&](std::string_view why) {
-    return Error(ErrorCode::kFull,
-                 fmt::format("option 'dir': bad value '{}': {}", options.dir, why));
-  };
-  Result<std::unique_ptr<LmdbEngine>> engine = LmdbEngine::Open(std::move(lmdb));
-  if (!engine && engine.error().code == ErrorCode::kFull) return no_room(engine.error().message);
-  if (!engine) return tl::unexpected(std::move(engine.error()));
-  if (!is_known && (*engine)->Full()) {
-    return no_room("No space left on device: a new node needs 200 MB");
-  }
-  const ReplayReport& replay = (*engine)->replay();
-  if (replay.replayed > 0) {
-    LogEvent(LogLevel::kNotice, "replayed {} writes from the log", replay.replayed);
-  }
-  if (!replay.cut.empty()) {
-    LogEvent(LogLevel::kNotice, "the log ends in an unsynced tail, cut off at {}", replay.cut);
-  }
-  for (const std::string& place : replay.damaged) {
-    LogEvent(LogLevel::kWarning, "recover: damaged log skipped, {}", place);
-  }
-  may_have_lost_ = (*engine)->may_have_lost();
-  if ((*engine)->made_new() && is_known) may_have_lost_ = "the store of this node is gone";
-  if (!is_known && (*engine)->stats().records > 0) {
-    return Error(
-        ErrorCode::kCorrupt,
-        fmt::format("option 'dir': bad value '{}': it has a store, but whose it is is gone "
-                    "(the files node.0 and node.1)",
-                    options.dir));
-  }
-  engine_ = std::move(*engine);
-  return {};
-}
+  });
+  if (!opened) return tl::unexpected(std::move(opened.error()));
+  engine_ = std::move(opened->engine);
+  memory_engine_ = opened->memory;
 
-NodeOptions Driver::MakeNodeOptions() const {
-  const Options& options = server_.options;
-  NodeOptions node;
-  node.id = directory_->id();
-  node.self.id = node.id;
-  node.self.host = options.announce_host;
-  node.self.port = options.announce_port;
-  node.self.bus_port = options.announce_bus_port;
-  node.self.zone = options.zone;
-  node.self.weight_thousandths = options.weight_thousandths;
-  node.seeds = options.seeds;
-  node.bootstrap = options.bootstrap;
-  node.replaces = options.replace;
-  node.cluster_name = options.cluster_name;
-  node.settings.n = options.n;
-  node.settings.r = options.r;
-  node.settings.w = options.w;
-  node.settings.partitions = options.partitions;
-  node.settings.placement = options.placement;
-  node.settings.keys = {options.partitioner, options.together};
-  node.settings.tokens = options.tokens;
-  node.partitions_given = options.Given("partitions");
-  node.placement_given = options.Given("placement");
-  node.partitioner_given = options.Given("partitioner");
-  node.together_given = options.Given("together");
-  node.quorum_given = options.Given("n") || options.Given("r") || options.Given("w");
-  node.replica_timeout_ms = options.replica_timeout_ms;
-  node.hedge_delay_ms = options.hedge_delay_ms;
-  node.gossip_interval_ms = options.gossip_interval_ms;
-  node.node_timeout_ms = options.node_timeout_ms;
-  node.max_clock_skew_ms = options.max_clock_skew_s * 1000;
-  node.siblings_warn = options.siblings_warn;
-  node.object_max_bytes = options.object_max_bytes;
-  node.hints_max_bytes = options.hints_max_bytes;
-  node.hints_max_age_ms = options.hints_max_age_s * 1000;
-  node.tombstone_min_age_ms = options.tombstone_min_age_s * 1000;
-  node.transfer_rate_bytes = options.transfer_rate_bytes;
-  node.repair_rate_bytes = options.repair_rate_bytes;
-  node.programs = options.ForPrograms();
-  node.evicts = options.maxmemory_policy.evicts;
-  node.has_turns = true;
-  node.seed = RandomNumber();
-  const std::string key = RandomBytes(node.context_key.size());
-  std::copy(key.begin(), key.end(), node.context_key.begin());
-  node.may_have_lost = !may_have_lost_.empty();
-  return node;
-}
-
-Result<void> Driver::StartNode() {
   RefreshTime();
-  Result<std::unique_ptr<Node>> node =
-      Node::Start(MakeNodeOptions(), engine_.get(), directory_->control(), server_.now, &effects_);
+  Result<std::unique_ptr<Node>> node = Node::Start(
+      MakeNodeOptions(server_.options, directory_->id(), !opened->may_have_lost.empty()),
+      engine_.get(), directory_->control(), server_.now, &effects_);
   if (!node) return tl::unexpected(std::move(node.error()));
   node_ = std::move(*node);
   server_.startup_bytes = MeasureMemory(memory_engine_ != nullptr).allocated;
   if (memory_engine_ != nullptr) memory_bound_.emplace(memory_engine_).Configure(server_.options);
+  const auto read_clock = [this] {
+    RefreshTime();
+    return server_.now;
+  };
+  value_preparer_.emplace(&loop_, engine_.get(), &server_.timers, read_clock,
+                          [this](uint64_t id) { Step(MemoryReady{id}); });
   return {};
 }
 
@@ -311,22 +196,9 @@ void Driver::Listen() {
   if (const auto before = OtherAddress()) bus_->AskFirst(*before);
   server_.list_links = [this] { return bus_->Links(); };
   server_.close_client = [this](uint64_t id) { return clients_->CloseNow(id); };
-
-  const auto accept_client = [](uv_stream_t* listener, void* context) {
-    static_cast<Clients*>(context)->Accept(listener, listener->type == UV_NAMED_PIPE);
-  };
-  const auto accept_peer = [](uv_stream_t* listener, void* context) {
-    static_cast<Bus*>(context)->Accept(listener);
-  };
-  for (const int fd : std::exchange(client_descriptors_, {})) {
-    listeners_.push_back(Listener::OnTcp(&loop_, fd, accept_client, clients_.get()));
-  }
-  for (const int fd : std::exchange(bus_descriptors_, {})) {
-    listeners_.push_back(Listener::OnTcp(&loop_, fd, accept_peer, bus_.get()));
-  }
-  if (!unix_bound_) return;
-  const int fd = std::exchange(unix_descriptor_, -1);
-  listeners_.push_back(Listener::OnUnix(&loop_, fd, accept_client, clients_.get()));
+  frame_sender_.emplace(bus_.get(), engine_.get(), &server_.bus);
+  chores_.emplace(&server_, bus_.get(), clients_.get(), &*frame_sender_);
+  ports_.Listen(&loop_, clients_.get(), bus_.get());
 }
 
 // If all other seeds are ports for clients, a node without a ring would wait for ever.
@@ -344,34 +216,27 @@ void Driver::NoteClientPort(const Address& address) {
 }
 
 void Driver::StartHandles() {
-  signal(SIGPIPE, SIG_IGN);
   uv_prepare_init(&loop_, &prepare_);
   uv_check_init(&loop_, &check_);
   uv_idle_init(&loop_, &no_sleep_);
-  uv_timer_init(&loop_, &deadline_timer_);
-  uv_timer_init(&loop_, &sweep_timer_);
-  prepare_.data = check_.data = deadline_timer_.data = sweep_timer_.data = this;
+  deadline_timer_.Start(&loop_, [this] { OnDeadline(); });
+  uv_timer_init(&loop_, &chores_timer_);
+  prepare_.data = check_.data = chores_timer_.data = this;
   // Timers run before the poll. Their effects must not wait until the poll ends.
   uv_prepare_start(&prepare_, [](uv_prepare_t* handle) {
     auto* self = static_cast<Driver*>(handle->data);
-    const bool fired = self->armed_for_us_ == INT64_MAX;  // and must be armed again
+    const bool fired = !self->deadline_timer_.armed();  // and must be armed again
     if (fired || self->HasWork()) self->EndTurn();
   });
   uv_check_start(&check_,
                  [](uv_check_t* handle) { static_cast<Driver*>(handle->data)->EndTurn(); });
-  uv_timer_start(
-      &sweep_timer_, [](uv_timer_t* timer) { static_cast<Driver*>(timer->data)->Sweep(); },
-      kSweepMs, kSweepMs);
-  for (size_t i = 0; i < std::size(kSignals); ++i) {
-    uv_signal_init(&loop_, &signals_[i]);
-    signals_[i].data = this;
-    uv_signal_start(
-        &signals_[i],
-        [](uv_signal_t* handle, int number) {
-          static_cast<Driver*>(handle->data)->OnSignal(number);
-        },
-        kSignals[i]);
-  }
+  const auto run_chores = [](uv_timer_t* timer) {
+    auto* self = static_cast<Driver*>(timer->data);
+    self->RefreshTime();
+    self->chores_->Run();
+  };
+  uv_timer_start(&chores_timer_, run_chores, Chores::kIntervalMs, Chores::kIntervalMs);
+  signals_.Start(&loop_, [this](int number) { OnSignal(number); });
   const Options& options = server_.options;
   LogEvent(LogLevel::kNotice, "Cartwheel {}, node {}, port {}, bus {}, data in {}", Version(),
            FormatNodeId(directory_->id()), options.port, options.bus_port, options.dir);
@@ -392,12 +257,7 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
   }
   if (memory_bound_) memory_bound_->Configure(changed);
   server_.options = std::move(changed);
-  node_->SetReplicaTimeout(server_.options.replica_timeout_ms);
-  node_->SetEvicts(server_.options.maxmemory_policy.evicts, server_.now);
-  node_->SetHedgeDelay(server_.options.hedge_delay_ms);
-  node_->SetProgramSettings(server_.options.ForPrograms());
-  node_->SetTransferRate(server_.options.transfer_rate_bytes);
-  node_->SetRepairRate(server_.options.repair_rate_bytes);
+  ReconfigureNode(server_.options, server_.now, node_.get());
   SetLogLevel(server_.options.loglevel);
   return {};
 }

@@ -1,0 +1,39 @@
+// Ports: all sockets on which this process listens, for clients and for the bus. The process binds
+// them first, so a start that fails on a taken port leaves nothing on disk. It must outlive the
+// loop's last run. The loop's thread only.
+#pragma once
+
+#include <uv.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "server/connections/listener.h"
+#include "server/options/options.h"
+
+namespace cartwheel {
+
+class Bus;
+class Clients;
+
+class Ports {
+ public:
+  // The error names the option, the port and the address.
+  Result<void> Bind(const Options& options);
+  // From now on, `clients` and `bus` get the new connections.
+  void Listen(uv_loop_t* loop, Clients* clients, Bus* bus);
+  void StopListening();
+  // Closes the sockets that Listen has not taken, and removes the file of the Unix socket.
+  void Unbind();
+
+ private:
+  std::vector<int> client_descriptors_;
+  std::vector<int> bus_descriptors_;
+  int unix_descriptor_ = -1;
+  std::string unix_path_;  // empty: no file is ours to remove
+  std::vector<std::unique_ptr<Listener>> listeners_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,66 @@
+#include "server/options/node_setup.h"
+
+#include <algorithm>
+#include <string>
+
+#include "server/process/random_bytes.h"
+
+namespace cartwheel {
+
+NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_lost) {
+  NodeOptions node;
+  node.id = id;
+  node.self.id = node.id;
+  node.self.host = options.announce_host;
+  node.self.port = options.announce_port;
+  node.self.bus_port = options.announce_bus_port;
+  node.self.zone = options.zone;
+  node.self.weight_thousandths = options.weight_thousandths;
+  node.seeds = options.seeds;
+  node.bootstrap = options.bootstrap;
+  node.replaces = options.replace;
+  node.cluster_name = options.cluster_name;
+  node.settings.n = options.n;
+  node.settings.r = options.r;
+  node.settings.w = options.w;
+  node.settings.partitions = options.partitions;
+  node.settings.placement = options.placement;
+  node.settings.keys = {options.partitioner, options.together};
+  node.settings.tokens = options.tokens;
+  node.partitions_given = options.Given("partitions");
+  node.placement_given = options.Given("placement");
+  node.partitioner_given = options.Given("partitioner");
+  node.together_given = options.Given("together");
+  node.quorum_given = options.Given("n") || options.Given("r") || options.Given("w");
+  node.replica_timeout_ms = options.replica_timeout_ms;
+  node.hedge_delay_ms = options.hedge_delay_ms;
+  node.gossip_interval_ms = options.gossip_interval_ms;
+  node.node_timeout_ms = options.node_timeout_ms;
+  node.max_clock_skew_ms = options.max_clock_skew_s * 1000;
+  node.siblings_warn = options.siblings_warn;
+  node.object_max_bytes = options.object_max_bytes;
+  node.hints_max_bytes = options.hints_max_bytes;
+  node.hints_max_age_ms = options.hints_max_age_s * 1000;
+  node.tombstone_min_age_ms = options.tombstone_min_age_s * 1000;
+  node.transfer_rate_bytes = options.transfer_rate_bytes;
+  node.repair_rate_bytes = options.repair_rate_bytes;
+  node.programs = options.ForPrograms();
+  node.evicts = options.maxmemory_policy.evicts;
+  node.has_turns = true;
+  node.seed = RandomNumber();
+  const std::string key = RandomBytes(node.context_key.size());
+  std::copy(key.begin(), key.end(), node.context_key.begin());
+  node.may_have_lost = may_have_lost;
+  return node;
+}
+
+void ReconfigureNode(const Options& options, Now now, Node* node) {
+  node->SetReplicaTimeout(options.replica_timeout_ms);
+  node->SetEvicts(options.maxmemory_policy.evicts, now);
+  node->SetHedgeDelay(options.hedge_delay_ms);
+  node->SetProgramSettings(options.ForPrograms());
+  node->SetTransferRate(options.transfer_rate_bytes);
+  node->SetRepairRate(options.repair_rate_bytes);
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,45 @@
+#include "server/process/chores.h"
+
+#include <string>
+#include <vector>
+
+#include "server/process/log.h"
+#include "server/statistics/status_list.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr int64_t kSweepClientsUs = 1'000'000;
+
+}  // namespace
+
+void Chores::Run() {
+  bus_->Sweep();
+  LogFullness();
+  const int64_t now_us = server_->now.mono_us;
+  if (now_us - swept_at_us_ < kSweepClientsUs) return;
+  swept_at_us_ = now_us;
+  clients_->Sweep();
+  const ServerCounters& counters = server_->counters;
+  server_->rates.Note(now_us, counters.commands_processed, counters.input_bytes,
+                      counters.output_bytes);
+  LogFaults();
+}
+
+void Chores::LogFullness() {
+  const bool full = server_->engine->Full();
+  if (full == full_) return;
+  full_ = full;
+  LogText(LogLevel::kWarning, full ? "no room: new values are refused, deletions still go"
+                                   : "there is room again: new values are taken");
+}
+
+void Chores::LogFaults() {
+  std::vector<StatusEntry> faults = CountersOf(*server_);
+  faults.push_back({"frames-late", frame_sender_->late()});
+  for (const std::string& line : fault_log_.Note(server_->now.mono_us, faults)) {
+    LogText(LogLevel::kWarning, line);
+  }
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,40 @@
+// Chores: the periodic work of the process, apart from the core's. It sweeps the links and the
+// clients, samples the rates for INFO, and logs new faults and a full engine. The loop's thread
+// only.
+#pragma once
+
+#include <cstdint>
+
+#include "server/connections/bus.h"
+#include "server/connections/clients.h"
+#include "server/process/frame_sender.h"
+#include "server/process/server.h"
+#include "server/statistics/fault_log.h"
+
+namespace cartwheel {
+
+class Chores {
+ public:
+  static constexpr uint64_t kIntervalMs = 250;
+
+  // All four outlive the last Run.
+  Chores(Server* server, Bus* bus, Clients* clients, const FrameSender* frame_sender)
+      : server_(server), bus_(bus), clients_(clients), frame_sender_(frame_sender) {}
+
+  // Call every kIntervalMs, with the server's time refreshed.
+  void Run();
+
+ private:
+  void LogFullness();
+  void LogFaults();
+
+  Server* const server_;
+  Bus* const bus_;
+  Clients* const clients_;
+  const FrameSender* const frame_sender_;
+  int64_t swept_at_us_ = 0;  // the clients
+  bool full_ = false;        // as the engine said last
+  FaultLog fault_log_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,82 @@
+#include "server/process/open_engine.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "server/memory/large_blocks.h"
+#include "server/process/log.h"
+#include "storage/lmdb/lmdb_engine.h"
+
+namespace cartwheel {
+namespace {
+
+OpenedEngine OpenInMemory(bool is_known) {
+  auto engine =
+      std::make_unique<MemoryEngine>(MemoryOptions{.evictable_dbs = kSelectableDatabases});
+  MemoryEngine* const memory = engine.get();
+  return {std::move(engine), memory, is_known ? "the memory engine keeps nothing" : ""};
+}
+
+void LogReplay(const ReplayReport& replay) {
+  if (replay.replayed > 0) {
+    LogEvent(LogLevel::kNotice, "replayed {} writes from the log", replay.replayed);
+  }
+  if (!replay.cut.empty()) {
+    LogEvent(LogLevel::kNotice, "the log ends in an unsynced tail, cut off at {}", replay.cut);
+  }
+  for (const std::string& place : replay.damaged) {
+    LogEvent(LogLevel::kWarning, "recover: damaged log skipped, {}", place);
+  }
+}
+
+Result<OpenedEngine> OpenDurable(const Options& options, bool is_known,
+                                 std::function<void()> wake) {
+  SetUpHugeHeap();  // not for the memory engine, which must hold maxmemory
+  LmdbOptions lmdb;
+  lmdb.dir = options.dir + "/store";
+  lmdb.fsync = options.fsync;
+  lmdb.recover = options.recover;
+  lmdb.wake = std::move(wake);
+  const auto no_room = [&](std::string_view why) {
+    return Error(ErrorCode::kFull,
+                 fmt::format("option 'dir': bad value '{}': {}", options.dir, why));
+  };
+  Result<std::unique_ptr<LmdbEngine>> engine = LmdbEngine::Open(std::move(lmdb));
+  if (!engine && engine.error().code == ErrorCode::kFull) return no_room(engine.error().message);
+  if (!engine) return tl::unexpected(std::move(engine.error()));
+  if (!is_known && (*engine)->Full()) {
+    return no_room("No space left on device: a new node needs 200 MB");
+  }
+  LogReplay((*engine)->replay());
+  std::string may_have_lost = (*engine)->may_have_lost();
+  if ((*engine)->made_new() && is_known) may_have_lost = "the store of this node is gone";
+  if (!is_known && (*engine)->stats().records > 0) {
+    return Error(
+        ErrorCode::kCorrupt,
+        fmt::format("option 'dir': bad value '{}': it has a store, but whose it is is gone "
+                    "(the files node.0 and node.1)",
+                    options.dir));
+  }
+  return OpenedEngine{std::move(*engine), nullptr, std::move(may_have_lost)};
+}
+
+}  // namespace
+
+Result<OpenedEngine> OpenEngine(const Options& options, bool is_known, std::function<void()> wake) {
+  Result<OpenedEngine> opened = options.engine == EngineKind::kMemory
+                                    ? OpenInMemory(is_known)
+                                    : OpenDurable(options, is_known, std::move(wake));
+  if (opened && !opened->may_have_lost.empty()) {
+    LogEvent(LogLevel::kNotice, "acknowledged writes may be missing here: {}",
+             opened->may_have_lost);
+  }
+  return opened;
+}
+
+Result<void> CloseEngine(StorageEngine* engine) {
+  auto* durable = dynamic_cast<LmdbEngine*>(engine);
+  return durable != nullptr ? durable->Close() : Result<void>{};
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,29 @@
+// Opens the storage engine that the options name, and logs what its recovery has found. It runs
+// once, at the start, and blocks.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/status.h"
+#include "server/options/options.h"
+#include "storage/engine.h"
+#include "storage/memory/memory_engine.h"
+
+namespace cartwheel {
+
+struct OpenedEngine {
+  std::unique_ptr<StorageEngine> engine;
+  MemoryEngine* memory = nullptr;  // the same engine, if it is a memory engine
+  std::string may_have_lost;       // why acknowledged writes may be missing; empty: none are
+};
+
+// `is_known`: the node has run in this directory before. The engine's threads call `wake` when they
+// have news for the loop. The error is one line for the user.
+Result<OpenedEngine> OpenEngine(const Options& options, bool is_known, std::function<void()> wake);
+
+// Writes all that a clean stop leaves on the disk.
+Result<void> CloseEngine(StorageEngine* engine);
+
+}  // namespace cartwheel

@@ -1,0 +1,27 @@
+#include "server/process/signals.h"
+
+#include <utility>
+
+namespace cartwheel {
+
+void Signals::Start(uv_loop_t* loop, std::function<void(int number)> handle) {
+  handle_ = std::move(handle);
+  signal(SIGPIPE, SIG_IGN);
+  const auto on_signal = [](uv_signal_t* from, int number) {
+    static_cast<Signals*>(from->data)->handle_(number);
+  };
+  for (size_t i = 0; i < std::size(kNumbers); ++i) {
+    uv_signal_init(loop, &handles_[i]);
+    handles_[i].data = this;
+    uv_signal_start(&handles_[i], on_signal, kNumbers[i]);
+  }
+}
+
+void Signals::Block() {
+  sigset_t blocked;
+  sigemptyset(&blocked);
+  for (const int number : kNumbers) sigaddset(&blocked, number);
+  pthread_sigmask(SIG_BLOCK, &blocked, nullptr);
+}
+
+}  // namespace cartwheel
