@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
-#include "base/check.h"
 #include "base/coding.h"
-#include "base/hash.h"
+#include "cluster/membership/joining/admission.h"
 
 namespace cartwheel {
 namespace {
@@ -16,18 +16,42 @@ namespace {
 //           [ring:8 host:bytes port:varint had_ring:varint] departing:varint
 constexpr uint64_t kDurableFormat = 2;
 
+void PutJoinTarget(std::string* out, const std::optional<JoinTarget>& target) {
+  PutVarint(out, target ? 1 : 0);
+  if (!target) return;
+  PutFixed64(out, target->ring);
+  PutBytes(out, target->peer.host);
+  PutVarint(out, target->peer.port);
+  PutVarint(out, target->had_ring ? 1 : 0);
+}
+
+std::optional<JoinTarget> ReadJoinTarget(Reader* in) {
+  if (in->Varint() == 0) return std::nullopt;
+  JoinTarget target;
+  target.ring = in->Fixed64();
+  target.peer.host = in->Bytes();
+  target.peer.port = static_cast<uint16_t>(in->Varint());
+  target.had_ring = in->Varint() != 0;
+  return target;
+}
+
+template <typename T, typename... Types>
+constexpr bool kIsOneOf = (std::is_same_v<T, Types> || ...);
+
 }  // namespace
 
 Membership::Membership(const NodeOptions& options, Random* random, HybridClock* clock)
     : options_(options),
       random_(random),
-      clock_(clock),
-      register_(options.id, options.replica_timeout_ms * 1000, random) {
-  for (const Address& address : options.seeds) {
-    const bool self = address == Address{options.self.host, options.self.bus_port};
-    seeds_.push_back(Seed{.address = address, .self = self});
-  }
-}
+      ring_(options.id),
+      gossip_(options, random, &ring_),
+      judge_(options, random, &ring_, &other_rings_),
+      departure_(options, &ring_, &gossip_),
+      decider_(options, {random, clock, &ring_, &gossip_, &judge_, &departure_, &flush_waits_}),
+      removals_(options, random, &ring_, &gossip_, &decider_),
+      joiner_(options, random, &ring_, &decider_, &other_rings_) {}
+
+// --- the durable data ---
 
 Result<void> Membership::Restore(std::string_view durable) {
   if (durable.empty()) return {};
@@ -37,161 +61,195 @@ Result<void> Membership::Restore(std::string_view durable) {
   AcceptorState acceptor;
   bool good = DecodeAcceptor(&in, &acceptor);
   if (acceptor.accepted.counter != 0) good = good && DecodeState(acceptor.value).has_value();
-  if (in.Varint() != 0) {
-    Target target;
-    target.ring = in.Fixed64();
-    target.peer.host = in.Bytes();
-    target.peer.port = static_cast<uint16_t>(in.Varint());
-    target.had_ring = in.Varint() != 0;
-    target_ = std::move(target);
-  }
+  std::optional<JoinTarget> target = ReadJoinTarget(&in);
   const bool departing = in.Varint() != 0;
   if (!good || !in.ok() || format != kDurableFormat) {
     return Error(ErrorCode::kCorrupt, "the stored cluster state is damaged");
   }
-  register_.Restore(std::move(acceptor));
+  decider_.Restore(std::move(acceptor));
+  joiner_.Restore(std::move(target));
   if (state.empty()) return {};
   Result<ClusterState> decoded = DecodeState(state);
   if (!decoded) return Error(ErrorCode::kCorrupt, decoded.error().message);
-  if (decoded->Find(self()) == nullptr && departing) {
-    removed_ = true;
-    unaware_ = decoded->MemberIds();
-  } else if (decoded->Find(self()) == nullptr) {
+  if (decoded->Find(ring_.self()) == nullptr && !departing) {
     return Error(
         ErrorCode::kInvalid,
         fmt::format("node {} left its ring or was removed from it (epoch {}): to join one, "
                     "give it an empty directory",
-                    FormatNodeId(self()), decoded->epoch));
+                    FormatNodeId(ring_.self()), decoded->epoch));
   }
-  SetState(*std::move(decoded));
+  ring_.Restore(*std::move(decoded));
+  if (removed()) departure_.Restore();
   return {};
-}
-
-void Membership::SetState(ClusterState state) {
-  state_ = std::move(state);
-  encoded_state_.clear();
-  if (state_.ring_id != 0) EncodeState(state_, &encoded_state_);
-  state_hash_ = Hash64(encoded_state_);
 }
 
 std::string Membership::Durable() const {
   std::string out;
   PutVarint(&out, kDurableFormat);
-  PutBytes(&out, encoded_state_);
-  EncodeAcceptor(register_.acceptor(), &out);
-  PutVarint(&out, target_ ? 1 : 0);
-  if (target_) {
-    PutFixed64(&out, target_->ring);
-    PutBytes(&out, target_->peer.host);
-    PutVarint(&out, target_->peer.port);
-    PutVarint(&out, target_->had_ring ? 1 : 0);
-  }
-  PutVarint(&out, unaware_.empty() ? 0 : 1);
+  PutBytes(&out, ring_.encoded());
+  EncodeAcceptor(decider_.acceptor(), &out);
+  PutJoinTarget(&out, joiner_.target());
+  PutVarint(&out, departure_.under_way() ? 1 : 0);
   return out;
 }
 
 bool Membership::TakeDirty() {
-  const bool acceptor = register_.TakeDirty();
-  return std::exchange(dirty_, false) || acceptor;
+  bool dirty = std::exchange(dirty_, false);
+  dirty |= ring_.TakeDirty();
+  dirty |= departure_.TakeDirty();
+  dirty |= decider_.TakeDirty();
+  dirty |= joiner_.TakeDirty();
+  return dirty;
 }
+
+// --- time ---
 
 void Membership::Start(Now now, Effects* effects) {
-  const Step step{now, effects};
+  const ControlStep step{now, effects};
   dirty_ = true;
-  started_us_ = now.mono_us;
-  next_gossip_us_ = now.mono_us;
-  if (removed_) return SpreadDeparture(step);
-  if (!ready()) {
-    next_wait_log_us_ = step.in_ms(1000);
-    if (options_.bootstrap) {
-      target_.reset();
-      MakeRingOfOne(step, "bootstrap yes");
-    } else {
-      ApplyStartRules(step);
-      if (!ready()) ProbeAll(step);
-    }
-    return;
-  }
-  Log(step, LogLevel::kNotice,
-      fmt::format("member of ring {:016x}, epoch {}, {} members", state_.ring_id, state_.epoch,
-                  state_.members.size()));
-  Adopt(step, ClusterState(state_));
-  Propose(step);
-}
-
-bool Membership::Receive(Now now, NodeId from, std::span<const std::string_view> fields,
-                         Effects* effects) {
-  const Step step{now, effects};
-  const Result<ControlMessage> message = DecodeControl(fields);
-  if (!message) return false;
-  if (removed_) {
-    WhenRemoved(step, from, *message);
-    return true;
-  }
-  std::visit([&](const auto& m) { On(step, from, m); }, *message);
-  Propose(step);
-  return true;
+  if (removed()) return departure_.Begin(step);
+  const bool was_member = ready();
+  gossip_.Start(step);
+  joiner_.Start(step);
+  if (!was_member) return;
+  step.Log(LogLevel::kNotice, fmt::format("member of ring {:016x}, epoch {}, {} members",
+                                          state().ring_id, state().epoch, state().members.size()));
+  decider_.Adopt(step, state());
+  decider_.Propose(step);
 }
 
 void Membership::Tick(Now now, Effects* effects) {
-  const Step step{now, effects};
-  if (removed_) return SpreadDeparture(step);
-  ExpireWishes(step);
-  ExpireFlushes(step);
-  ExpireInquiries(step);
-  if (join_op_ && now.mono_us >= join_op_->deadline_us) {
-    FinishJoinOp(
-        step, Status{ErrorCode::kIo, fmt::format("no decision about the join through {} in time{}",
-                                                 ToString(join_op_->peer),
-                                                 ready() ? "" : "; this node goes on asking")});
+  const ControlStep step{now, effects};
+  if (removed()) return departure_.Tick(step);
+  decider_.ExpireWishes(step);
+  flush_waits_.Tick(step);
+  removals_.Tick(step);
+  joiner_.ExpireJoinOp(step);
+  decider_.TickRegister(step);
+  joiner_.Tick(step);
+  if (gossip_.TakeDue(step)) {
+    if (ring_.IsAlone() || random_->Chance(1, 10)) joiner_.ProbeSomeSeed(step);
+    gossip_.TellSomeMember(step);
   }
-  Register::Output output;
-  register_.Tick(At(step), &output);
-  CarryOut(step, std::move(output));
-  if (!ready() || join_op_) TickWithoutRing(step);
-  if (ready() && now.mono_us >= next_gossip_us_) Gossip(step);
-  Propose(step);
+  decider_.Propose(step);
 }
 
 int64_t Membership::NextDeadline() const {
-  if (removed_) return unaware_.empty() ? INT64_MAX : next_gossip_us_;
-  int64_t next = std::min(register_.NextDeadline(), ready() ? next_gossip_us_ : INT64_MAX);
-  if (!ready() || join_op_) next = std::min(next, next_probe_us_);
-  if (!ready()) next = std::min(next, next_wait_log_us_);
-  if (join_op_) next = std::min(next, join_op_->deadline_us);
-  for (const Wish& wish : wishes_) next = std::min(next, wish.deadline_us);
-  for (const FlushWait& wait : flush_waits_) next = std::min(next, wait.deadline_us);
-  for (const Inquiry& inquiry : inquiries_) next = std::min(next, inquiry.deadline_us);
-  return next;
+  if (removed()) return departure_.NextDeadline();
+  return std::min({gossip_.NextDeadline(), flush_waits_.NextDeadline(), decider_.NextDeadline(),
+                   removals_.NextDeadline(), joiner_.NextDeadline()});
 }
 
-void Membership::SetAlive(NodeId member, bool alive) {
-  std::erase(down_, member);
-  if (!alive) down_.push_back(member);
+// --- messages ---
+
+bool Membership::Receive(Now now, NodeId from, std::span<const std::string_view> fields,
+                         Effects* effects) {
+  const ControlStep step{now, effects};
+  const Result<ControlMessage> message = DecodeControl(fields);
+  if (!message) return false;
+  if (removed()) {
+    departure_.Receive(step, from, *message);
+  } else {
+    Route(step, from, *message);
+    decider_.Propose(step);
+  }
+  return true;
 }
 
-Standing Membership::StandingOf(NodeId peer, int64_t mono_us) const {
-  if (state_.Find(peer) != nullptr) return Standing::kMember;
-  const auto gone = gone_until_us_.find(peer);
-  if (gone != gone_until_us_.end() && mono_us < gone->second) return Standing::kMember;
-  return state_.WasRemoved(peer) ? Standing::kFormer : Standing::kStranger;
+void Membership::Route(ControlStep step, NodeId from, const ControlMessage& message) {
+  std::visit(
+      [&]<typename Message>(const Message& m) {
+        if constexpr (kIsOneOf<Message, StateAsk>) {
+          gossip_.Receive(step, from, m);
+        } else if constexpr (kIsOneOf<Message, Prepare, Promise, Accept, Accepted>) {
+          decider_.Receive(step, from, m);
+        } else if constexpr (kIsOneOf<Message, HearAsk, HearAnswer>) {
+          removals_.Receive(step, from, m);
+        } else if constexpr (kIsOneOf<Message, SeedProbe, SeedAnswer>) {
+          joiner_.Receive(step, from, m);
+        } else {
+          On(step, from, m);  // it concerns several parts
+        }
+      },
+      message);
 }
 
-// --- saying ---
-
-void Membership::Say(Step step, NodeId to, bool response, const ControlMessage& message) const {
-  step.effects->outbox.Add(to, response, 0, EncodeControl(message));
+void Membership::On(ControlStep step, NodeId from, const Digest& digest) {
+  if (ring_.IsOurs(digest.ring)) flush_waits_.HearOfEpoch(step, from, digest.epoch);
+  gossip_.Receive(step, from, digest);
 }
 
-void Membership::Log(Step step, LogLevel level, std::string text) const {
-  step.effects->log.push_back({level, std::move(text)});
+void Membership::On(ControlStep step, NodeId from, const StatePush& push) {
+  Learn(step, from, push.nonce, push.state);
+  gossip_.Acknowledge(step, from, push);
 }
 
-void Membership::LogRarely(Step step, int64_t* next_us, int64_t interval_ms,
-                           std::string text) const {
-  if (step.now.mono_us < *next_us) return;
-  *next_us = step.in_ms(interval_ms);
-  Log(step, LogLevel::kWarning, std::move(text));
+void Membership::On(ControlStep step, NodeId from, const JoinRequest& request) {
+  std::optional<Wish> wish = AdmitJoiner(step, ring_, from, request);
+  if (!wish || decider_.Renew(*wish)) return;
+  if (decider_.Full()) return;  // the joiner asks again
+  if (wish->replaces != 0) return removals_.Inquire(step, *std::move(wish));
+  decider_.Submit(step, *std::move(wish));
+}
+
+void Membership::On(ControlStep step, NodeId from, const JoinAnswer& answer) {
+  if (ready()) return;
+  if (answer.status == JoinStatus::kRefused) joiner_.Refused(step, answer.text);
+  if (answer.status == JoinStatus::kJoined) Learn(step, from, 0, answer.state);
+}
+
+void Membership::Learn(ControlStep step, NodeId from, uint64_t nonce, std::string_view encoded) {
+  std::optional<ClusterState> next = judge_.Believe(step, from, nonce, encoded);
+  if (!next) return;
+  if (ring_.GoesOnIn(*next)) return decider_.Adopt(step, *std::move(next));
+  joiner_.Enter(step, *std::move(next));
+}
+
+// --- wishes ---
+
+Wish Membership::WishOfClient(Now now, Wish::Kind kind, uint64_t client_op_id) const {
+  return {.kind = kind,
+          .deadline_us = now.mono_us + 2 * options_.replica_timeout_ms * 1000,
+          .client_op_id = client_op_id};
+}
+
+void Membership::Leave(Now now, uint64_t client_op_id, Effects* effects) {
+  decider_.SubmitUnlessTrue({now, effects}, WishOfClient(now, Wish::Kind::kLeave, client_op_id));
+}
+
+void Membership::Remove(Now now, uint64_t client_op_id, const RemoveOperation& operation,
+                        Effects* effects) {
+  Wish wish = WishOfClient(now, Wish::Kind::kRemove, client_op_id);
+  wish.nodes = operation.nodes;
+  removals_.Remove({now, effects}, std::move(wish), operation.force);
+}
+
+void Membership::Set(Now now, uint64_t client_op_id, const QuorumSettings& settings,
+                     Effects* effects) {
+  Wish wish = WishOfClient(now, Wish::Kind::kSettings, client_op_id);
+  wish.settings = settings;
+  decider_.SubmitUnlessTrue({now, effects}, std::move(wish));
+}
+
+void Membership::Flush(Now now, uint64_t client_op_id, std::optional<uint32_t> db,
+                       Effects* effects) {
+  const ControlStep step{now, effects};
+  if (!ready()) return step.Reply(client_op_id, Loading{});
+  Wish wish = WishOfClient(now, Wish::Kind::kFlush, client_op_id);
+  wish.db = db.value_or(kAllDbs);
+  decider_.Submit(step, std::move(wish));
+}
+
+void Membership::EndPhase(Now now, uint64_t placement_version, Effects* effects) {
+  if (decider_.Wishes(Wish::Kind::kPhase, placement_version)) return;
+  decider_.Submit({now, effects},
+                  {.kind = Wish::Kind::kPhase, .placement_version = placement_version});
+}
+
+void Membership::Depart(Now now, Effects* effects) {
+  const ControlStep step{now, effects};
+  if (!departure_.MayBegin(step) || decider_.Wishes(Wish::Kind::kDepart)) return;
+  decider_.Submit(step, {.kind = Wish::Kind::kDepart});
 }
 
 }  // namespace cartwheel

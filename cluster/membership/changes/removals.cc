@@ -1,0 +1,123 @@
+#include "cluster/membership/changes/removals.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coding.h"
+
+namespace cartwheel {
+namespace {
+
+Status StillHeard(NodeId node, NodeId by) {
+  return {ErrorCode::kInvalid,
+          fmt::format("node {} is still heard by node {}: tell it DYN.LEAVE, or use FORCE",
+                      FormatNodeId(node), FormatNodeId(by))};
+}
+
+}  // namespace
+
+void Removals::Remove(ControlStep step, Wish wish, bool force) {
+  if (const Result<void> may = MayWish(ring_, wish); !may) {
+    return RefuseWish(step, wish, may.error());
+  }
+  if (!force) return Inquire(step, std::move(wish));
+  if (Contains(wish.nodes, ring_.self())) {
+    return RefuseWish(step, wish,
+                      {ErrorCode::kInvalid, "that is this node itself: tell it DYN.LEAVE"});
+  }
+  const size_t alive = ring_.state().members.size() - ring_.down().size();
+  if (alive < decider_.majority()) return Force(step, wish);
+  decider_.Submit(step, std::move(wish));
+}
+
+NodeId Removals::HeardHere(std::span<const NodeId> nodes) const {
+  for (const NodeId node : nodes) {
+    if (node == ring_.self() || (ring_.HasMember(node) && !ring_.IsDown(node))) return node;
+  }
+  return 0;
+}
+
+void Removals::Inquire(ControlStep step, Wish wish) {
+  const std::vector<NodeId> gone =
+      wish.kind == Wish::Kind::kJoin ? std::vector<NodeId>{wish.replaces} : wish.nodes;
+  if (const NodeId heard = HeardHere(gone); heard != 0) {
+    return RefuseWish(step, wish, StillHeard(heard, ring_.self()));
+  }
+  for (const Inquiry& inquiry : inquiries_) {
+    if (wish.kind == Wish::Kind::kJoin && inquiry.wish.member.id == wish.member.id) return;
+  }
+  Inquiry inquiry{random_->Next(), std::move(wish), step.in_ms(options_.replica_timeout_ms),
+                  ring_.LivePeers()};
+  if (inquiry.silent.empty()) return decider_.Submit(step, std::move(inquiry.wish));
+  std::string nodes;
+  for (const NodeId node : gone) PutFixed64(&nodes, node);
+  for (const NodeId member : inquiry.silent)
+    step.Say(member, false, HearAsk{inquiry.request, nodes});
+  inquiries_.push_back(std::move(inquiry));
+}
+
+void Removals::Receive(ControlStep step, NodeId from, const HearAsk& ask) const {
+  std::vector<NodeId> nodes;
+  Reader in(ask.nodes);
+  while (in.ok() && !in.done()) nodes.push_back(in.Fixed64());
+  if (!in.ok() || !ring_.ready()) return;
+  step.Say(from, true, HearAnswer{ask.request, HeardHere(nodes)});
+}
+
+void Removals::Receive(ControlStep step, NodeId from, const HearAnswer& answer) {
+  const auto at = std::find_if(inquiries_.begin(), inquiries_.end(), [&](const Inquiry& inquiry) {
+    return inquiry.request == answer.request;
+  });
+  if (at == inquiries_.end()) return;
+  std::erase(at->silent, from);
+  if (answer.heard == 0 && !at->silent.empty()) return;
+  Wish wish = std::move(at->wish);
+  inquiries_.erase(at);
+  if (answer.heard != 0) return RefuseWish(step, wish, StillHeard(answer.heard, from));
+  decider_.Submit(step, std::move(wish));
+}
+
+void Removals::Tick(ControlStep step) {
+  for (auto at = inquiries_.begin(); at != inquiries_.end();) {
+    if (step.now.mono_us < at->deadline_us) {
+      ++at;
+      continue;
+    }
+    decider_.Submit(step, std::move(at->wish));
+    at = inquiries_.erase(at);
+  }
+}
+
+int64_t Removals::NextDeadline() const {
+  int64_t next = INT64_MAX;
+  for (const Inquiry& inquiry : inquiries_) next = std::min(next, inquiry.deadline_us);
+  return next;
+}
+
+// A majority is lost, so the remaining members form a new ring. The wish must name every absent
+// member. Otherwise that member could be in both rings.
+void Removals::Force(ControlStep step, const Wish& wish) {
+  for (const NodeId node : ring_.down()) {
+    if (Contains(wish.nodes, node)) continue;
+    return RefuseWish(
+        step, wish,
+        {ErrorCode::kInvalid,
+         fmt::format("node {} does not answer either: name it as well", FormatNodeId(node))});
+  }
+  uint64_t ring = 0;
+  while (ring == 0) ring = random_->Next();
+  Result<ClusterState> next =
+      WithForced(ring_.state(), wish.nodes, ring, {ring_.self(), step.now.wall_ms});
+  if (!next) return RefuseWish(step, wish, next.error());
+  step.Log(LogLevel::kWarning, fmt::format("ring {:016x} is made by force of ring {:016x}", ring,
+                                           ring_.state().ring_id));
+  decider_.Adopt(step, *std::move(next));
+  for (const Member& member : ring_.state().members) {
+    if (member.id != ring_.self()) gossip_.PushState(step, member.id, false, false);
+  }
+  GrantWish(step, ring_, wish);
+}
+
+}  // namespace cartwheel

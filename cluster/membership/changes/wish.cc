@@ -1,0 +1,74 @@
+#include "cluster/membership/changes/wish.h"
+
+#include <algorithm>
+
+namespace cartwheel {
+
+Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t flush_time,
+                              int64_t wall_ms) {
+  const ClusterState& state = ring.state();
+  const Author author{ring.self(), wall_ms};
+  switch (wish.kind) {
+    case Wish::Kind::kJoin: return WithMember(state, wish.member, wish.replaces, author);
+    case Wish::Kind::kUpdate: return WithUpdatedMember(state, wish.member, author);
+    case Wish::Kind::kLeave: return WithLeaving(state, ring.self(), author);
+    case Wish::Kind::kRemove: return WithRemoved(state, wish.nodes, author);
+    case Wish::Kind::kSettings: return WithSettings(state, wish.settings, author);
+    case Wish::Kind::kPhase: return WithNextPhase(state, wish.placement_version, author);
+    case Wish::Kind::kDepart: return WithDeparted(state, ring.self(), author);
+    case Wish::Kind::kFlush: break;
+  }
+  return WithFlush(state, wish.db, flush_time, author);
+}
+
+Result<void> MayWish(const OwnRing& ring, const Wish& wish) {
+  if (wish.kind == Wish::Kind::kJoin) return MayJoin(ring.state(), wish.member, wish.replaces);
+  const Result<ClusterState> next = WithWish(ring, wish, 0, 0);
+  if (!next) return tl::unexpected(next.error());
+  return {};
+}
+
+bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
+  const ClusterState& state = ring.state();
+  const Member* known = state.Find(wish.member.id);
+  switch (wish.kind) {
+    case Wish::Kind::kJoin: return known != nullptr;
+    case Wish::Kind::kUpdate: {
+      Member wanted = wish.member;
+      if (known != nullptr) wanted.status = known->status;
+      return known != nullptr && *known == wanted;
+    }
+    case Wish::Kind::kLeave: return state.Find(ring.self())->status == MemberStatus::kLeaving;
+    case Wish::Kind::kRemove:
+      return std::none_of(wish.nodes.begin(), wish.nodes.end(),
+                          [&](NodeId node) { return ring.HasMember(node); });
+    case Wish::Kind::kSettings: {
+      const ClusterSettings& now = state.settings;
+      const auto is = [](uint8_t wanted, uint8_t in_force) {
+        return wanted == 0 || wanted == in_force;
+      };
+      return is(wish.settings.n, now.n) && is(wish.settings.r, now.r) && is(wish.settings.w, now.w);
+    }
+    case Wish::Kind::kPhase: return state.placement_version != wish.placement_version;
+    case Wish::Kind::kDepart: return state.Find(ring.self())->status != MemberStatus::kLeaving;
+    case Wish::Kind::kFlush: break;
+  }
+  return false;
+}
+
+void GrantWish(ControlStep step, const OwnRing& ring, const Wish& wish) {
+  if (wish.client_op_id) step.Reply(*wish.client_op_id, Done{});
+  if (wish.kind != Wish::Kind::kJoin) return;
+  step.Say(wish.member.id, true, JoinAnswer{JoinStatus::kJoined, {}, ring.encoded()});
+}
+
+void RefuseWish(ControlStep step, const Wish& wish, const Status& why) {
+  if (wish.client_op_id) step.Reply(*wish.client_op_id, why);
+  if (wish.kind == Wish::Kind::kJoin) {
+    step.Say(wish.member.id, true, JoinAnswer{JoinStatus::kRefused, why.message, {}});
+  } else if (wish.kind == Wish::Kind::kUpdate) {
+    step.Log(LogLevel::kWarning, "the ring does not take this node's new address: " + why.message);
+  }
+}
+
+}  // namespace cartwheel

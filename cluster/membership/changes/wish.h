@@ -1,0 +1,42 @@
+// Wish: a change of the cluster state that this node wants decided. The functions here say what
+// each kind of wish does to a state, and how its client or joiner learns the result. They keep
+// nothing.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "cluster/membership/control_step.h"
+#include "cluster/membership/own_ring.h"
+#include "cluster/ring/state_changes.h"
+
+namespace cartwheel {
+
+struct Wish {
+  enum class Kind { kJoin, kUpdate, kFlush, kLeave, kRemove, kSettings, kPhase, kDepart } kind;
+  uint64_t serial = 0;  // Decider numbers the wishes
+  int64_t deadline_us = INT64_MAX;
+  std::optional<uint64_t> client_op_id = {};  // the operation that waits for it
+  Member member = {};                         // kJoin: the joiner; kUpdate: this node
+  NodeId replaces = 0;                        // kJoin
+  uint32_t db = 0;                            // kFlush
+  std::vector<NodeId> nodes = {};             // kRemove
+  QuorumSettings settings = {};               // kSettings
+  uint64_t placement_version = 0;             // kPhase
+};
+
+// The next state, or why the ring refuses the wish. `flush_time` is a hybrid time, for kFlush.
+Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t flush_time,
+                              int64_t wall_ms);
+Result<void> MayWish(const OwnRing& ring, const Wish& wish);
+// Never true for a flush: the state does not show whose flush it holds.
+bool HasComeTrue(const OwnRing& ring, const Wish& wish);
+
+// Tell the wish's client or joiner that it has come true, or why the ring refuses it.
+void GrantWish(ControlStep step, const OwnRing& ring, const Wish& wish);
+void RefuseWish(ControlStep step, const Wish& wish, const Status& why);
+
+}  // namespace cartwheel

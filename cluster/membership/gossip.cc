@@ -1,0 +1,101 @@
+#include "cluster/membership/gossip.h"
+
+#include <utility>
+
+namespace cartwheel {
+
+bool Gossip::TakeDue(ControlStep step) {
+  if (step.now.mono_us < NextDeadline()) return false;
+  const auto interval = static_cast<uint64_t>(options_.gossip_interval_ms * 1000);
+  next_us_ =
+      step.now.mono_us + static_cast<int64_t>(interval * 3 / 4 + random_->Below(interval / 2 + 1));
+  return true;
+}
+
+void Gossip::TellSomeMember(ControlStep step) {
+  if (ring_.IsAlone()) return;
+  const std::vector<Member>& members = ring_.state().members;
+  size_t index = random_->Below(members.size() - 1);
+  if (members[index].id >= ring_.self()) ++index;
+  step.Say(members[index].id, false, MakeDigest(false));
+}
+
+Digest Gossip::MakeDigest(bool response) const {
+  const ClusterState& state = ring_.state();
+  return {state.ring_id, state.epoch, ring_.hash(), response, state.parent_ring_id};
+}
+
+void Gossip::PushState(ControlStep step, NodeId to, bool response, bool acknowledge,
+                       uint64_t nonce) const {
+  if (!ring_.HasMember(to) && !ring_.state().WasRemoved(to)) return;
+  step.Say(to, response, StatePush{response, acknowledge, ring_.encoded(), nonce});
+}
+
+void Gossip::AskState(ControlStep step, NodeId to, bool response) {
+  if (asks_.Allow(step, to)) step.Say(to, response, StateAsk{response});
+}
+
+// A node of another ring treats us as a member. If we have no ring or an empty one, it may be
+// right.
+void Gossip::AskStranger(ControlStep step, NodeId to, bool response) {
+  if (!ring_.ready() || ring_.IsEmptyRingOfOne()) AskState(step, to, response);
+}
+
+void Gossip::Receive(ControlStep step, NodeId from, const Digest& digest) {
+  if (!ring_.IsOurs(digest.ring)) return MeetOtherRing(step, from, digest);
+  const auto theirs = std::pair(digest.epoch, digest.hash);
+  const auto ours = std::pair(ring_.state().epoch, ring_.hash());
+  if (theirs < ours) PushState(step, from, !digest.response, false);
+  if (theirs > ours) AskState(step, from, !digest.response);
+}
+
+void Gossip::MeetOtherRing(ControlStep step, NodeId from, const Digest& digest) {
+  const ClusterState& state = ring_.state();
+  const bool from_ours =
+      ring_.IsForcedFromOurs(digest.parent, digest.epoch) && !state.WasRemoved(from);
+  if (from_ours || ring_.IsNewerSibling(digest.ring, digest.parent, digest.epoch)) {
+    AskState(step, from, !digest.response);  // made by force
+  } else if (ring_.ready() && digest.ring == state.parent_ring_id &&
+             (ring_.HasMember(from) || state.WasRemoved(from))) {
+    PushState(step, from, !digest.response, false);
+  } else {
+    AskStranger(step, from, !digest.response);
+  }
+}
+
+void Gossip::Receive(ControlStep step, NodeId from, const StateAsk& ask) const {
+  if (ring_.ready()) PushState(step, from, !ask.response, false, ask.nonce);
+}
+
+void Gossip::Acknowledge(ControlStep step, NodeId from, const StatePush& push) const {
+  if (push.acknowledge && ring_.ready()) step.Say(from, !push.response, MakeDigest(!push.response));
+}
+
+void Gossip::SawEpoch(ControlStep step, NodeId from, uint64_t epoch) {
+  if (epoch == 0 || (ring_.ready() && epoch == ring_.state().epoch)) return;
+  // On our own link where we can dial it, else back on the connection of the message.
+  const bool response = !ring_.HasMember(from);
+  if (!ring_.ready() || epoch > ring_.state().epoch) {
+    AskState(step, from, response);
+  } else if (pushes_.Allow(step, from)) {
+    PushState(step, from, response, false);
+  }
+}
+
+void Gossip::SawPlacement(ControlStep step, NodeId from, uint64_t placement_version) {
+  if (!ring_.ready() || placement_version <= ring_.state().placement_version) return;
+  AskState(step, from, !ring_.HasMember(from));
+}
+
+bool Gossip::IsCurrent(ControlStep step, NodeId from, uint64_t ring, uint64_t epoch) {
+  if (!ring_.IsOurs(ring)) {
+    AskStranger(step, from, true);
+    return false;
+  }
+  const uint64_t known = ring_.state().epoch;
+  if (epoch <= known) PushState(step, from, true, false);
+  if (epoch > known + 1) AskState(step, from, true);
+  return epoch == known + 1;
+}
+
+}  // namespace cartwheel

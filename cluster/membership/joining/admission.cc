@@ -1,0 +1,66 @@
+#include "cluster/membership/joining/admission.h"
+
+#include <fmt/format.h>
+
+namespace cartwheel {
+namespace {
+
+constexpr int64_t kForgetJoinerMs = 10000;  // after its last request
+
+}  // namespace
+
+std::string WhyNotAdmitted(const OwnRing& ring, NodeId from, const SeedProbe& probe) {
+  if (ring.HasMember(from)) return {};
+  Member asker;
+  asker.id = from;
+  asker.host = probe.host;
+  asker.bus_port = probe.bus_port;
+  const Result<void> may = MayJoin(ring.state(), asker, probe.replaces);
+  return may ? std::string() : may.error().message;
+}
+
+std::optional<Wish> AdmitJoiner(ControlStep step, const OwnRing& ring, NodeId from,
+                                const JoinRequest& request) {
+  if (from == ring.self() || request.member.id != from) return std::nullopt;
+  Wish wish{.kind = Wish::Kind::kJoin,
+            .deadline_us = step.in_ms(kForgetJoinerMs),
+            .member = request.member,
+            .replaces = request.replaces};
+  if (!ring.IsOurs(request.ring)) {
+    step.Say(from, true, JoinAnswer{JoinStatus::kOtherRing, {}, {}});
+  } else if (HasComeTrue(ring, wish)) {
+    GrantWish(step, ring, wish);
+  } else if (const Result<void> may = MayWish(ring, wish); !may) {
+    RefuseWish(step, wish, may.error());
+  } else {
+    return wish;
+  }
+  return std::nullopt;
+}
+
+std::string SettingsConflict(const NodeOptions& options, const ClusterSettings& theirs) {
+  const ClusterSettings& mine = options.settings;
+  if (options.partitions_given && mine.partitions != theirs.partitions) {
+    return fmt::format("partitions is {} here and {} in the ring to join", mine.partitions,
+                       theirs.partitions);
+  }
+  if (options.placement_given && mine.placement != theirs.placement) {
+    const auto name = [](PlacementStrategy p) {
+      return p == PlacementStrategy::kEqual ? "equal" : "tokens";
+    };
+    return fmt::format("placement is {} here and {} in the ring to join", name(mine.placement),
+                       name(theirs.placement));
+  }
+  if (options.partitioner_given && mine.keys.partitioner != theirs.keys.partitioner) {
+    const auto name = [](Partitioner p) { return p == Partitioner::kSlot ? "slot" : "md5"; };
+    return fmt::format("partitioner is {} here and {} in the ring to join",
+                       name(mine.keys.partitioner), name(theirs.keys.partitioner));
+  }
+  if (options.together_given && mine.keys.together != theirs.keys.together) {
+    return fmt::format("together is {} here and {} in the ring to join",
+                       mine.keys.together.ToString(), theirs.keys.together.ToString());
+  }
+  return {};
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,340 @@
+#include "cluster/membership/joining/joiner.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cluster/membership/joining/admission.h"
+#include "cluster/ring/state_changes.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr int64_t kProbeMs = 200;    // between probes of a node without a ring
+constexpr int64_t kEagerMs = 10000;  // after that only every gossip-interval
+constexpr int64_t kRequestMs = 500;  // between two JoinRequests
+constexpr int64_t kFirstWaitLogMs = 1000;
+
+}  // namespace
+
+void Joiner::Start(ControlStep step) {
+  started_us_ = step.now.mono_us;
+  if (ring_.ready()) return;
+  next_wait_log_us_ = step.in_ms(kFirstWaitLogMs);
+  if (options_.bootstrap) {
+    target_.reset();
+    return MakeRingOfOne(step, "bootstrap yes");
+  }
+  ApplyStartRules(step);
+  if (!ring_.ready()) ProbeAll(step);
+}
+
+void Joiner::Tick(ControlStep step) {
+  if (ring_.ready() && !join_op_) return;
+  if (step.now.mono_us >= next_probe_us_) {
+    ApplyStartRules(step);
+    ProbeAll(step);
+  }
+  if (!ring_.ready() && step.now.mono_us >= next_wait_log_us_) LogWaiting(step);
+}
+
+int64_t Joiner::NextDeadline() const {
+  int64_t next = INT64_MAX;
+  if (!ring_.ready()) next = std::min(next_probe_us_, next_wait_log_us_);
+  if (join_op_) next = std::min({next, next_probe_us_, join_op_->deadline_us});
+  return next;
+}
+
+// --- a ring of one ---
+
+void Joiner::ApplyStartRules(ControlStep step) {
+  if (ring_.ready() || target_) return;
+  if (const auto why = seeds_.WhyFound(step.now.mono_us)) MakeRingOfOne(step, *why);
+}
+
+void Joiner::MakeRingOfOne(ControlStep step, std::string_view why) {
+  uint64_t ring = 0;
+  while (ring == 0) ring = random_->Next();
+  Member founder = options_.self;
+  founder.id = ring_.self();
+  step.Log(LogLevel::kNotice, fmt::format("made a ring of one, {:016x} ({})", ring, why));
+  ClusterState state = NewRing(ring, options_.settings, founder, step.now.wall_ms);
+  state.context_key = options_.context_key;
+  decider_.Adopt(step, std::move(state));
+}
+
+// --- probes ---
+
+void Joiner::Probe(ControlStep step, const Address& address) const {
+  const std::string asked = ToString(address);
+  SeedProbe probe;
+  probe.asked = asked;
+  probe.node = ring_.self();
+  probe.host = options_.self.host;
+  probe.bus_port = options_.self.bus_port;
+  probe.ring = ring_.state().ring_id;
+  probe.members = ring_.state().members.size();
+  probe.has_data = ring_.has_data();
+  probe.joining = join_op_.has_value();
+  probe.replaces = Replaces();
+  step.SayTo(address, probe);
+}
+
+void Joiner::ProbeAll(ControlStep step) {
+  const bool eager = step.now.mono_us < started_us_ + kEagerMs * 1000 || join_op_;
+  next_probe_us_ = step.in_ms(eager ? std::min(kProbeMs, options_.gossip_interval_ms)
+                                    : options_.gossip_interval_ms);
+  if (join_op_) Probe(step, join_op_->peer);
+  if (ring_.ready()) return;
+  if (target_ && !(join_op_ && join_op_->peer == target_->peer)) Probe(step, target_->peer);
+  for (const Address& seed : seeds_.Others()) {
+    if (!target_ || target_->peer != seed) Probe(step, seed);
+  }
+}
+
+void Joiner::ProbeSomeSeed(ControlStep step) {
+  if (const std::optional<Address> seed = seeds_.Pick(random_)) Probe(step, *seed);
+}
+
+void Joiner::LogWaiting(ControlStep step) {
+  next_wait_log_us_ = step.in_ms(kRepeatLogMs);
+  std::vector<std::string> whom = seeds_.Describe(step.now.mono_us);
+  if (target_) {
+    whom.insert(whom.begin(), ToString(target_->peer) + " (asked to be taken into its ring)");
+  }
+  step.Log(LogLevel::kNotice, fmt::format("waiting for a ring: {}", fmt::join(whom, ", ")));
+}
+
+void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
+  if (from == ring_.self()) return AnsweredSelf(step, probe.asked);
+  const ClusterState& state = ring_.state();
+  SeedAnswer answer;
+  answer.asked = probe.asked;
+  answer.has_data = ring_.has_data();
+  answer.joining = join_op_.has_value();
+  std::string refusal;
+  if (ring_.ready()) {
+    answer.ring = state.ring_id;
+    answer.epoch = state.epoch;
+    answer.members = state.members.size();
+    answer.settings = state.settings;
+    refusal = WhyNotAdmitted(ring_, from, probe);
+    answer.refusal = refusal;
+    answer.refused_for_good = !refusal.empty() && state.WasRemoved(probe.replaces);
+  } else {
+    answer.candidate = seeds_.IsFirst();
+  }
+  step.Say(from, true, answer);
+  // This node may have to join the asker's ring. Probe it to find out.
+  if (probe.ring != 0 && probe.ring != state.ring_id && ring_.ready() && !probe.joining &&
+      ShouldYieldTo(probe.ring, probe.members, probe.has_data)) {
+    Probe(step, {std::string(probe.host), probe.bus_port});
+  }
+}
+
+// --- answers to probes ---
+
+void Joiner::Receive(ControlStep step, NodeId from, const SeedAnswer& answer) {
+  if (from == ring_.self()) return AnsweredSelf(step, answer.asked);
+  const Address asked = ParseAddress(answer.asked).value_or(Address());
+  seeds_.NoteAnswer(step.now.mono_us, from, answer);
+  if (join_op_ && join_op_->peer == asked && AnsweredJoinOp(step, from, asked, answer)) return;
+  if (!ring_.ready() && answer.ring == 0) {
+    AnsweredWithoutRing(step, asked);
+  } else if (!ring_.ready()) {
+    AnsweredWithRing(step, asked, answer);
+  } else if (answer.ring != 0 && answer.ring != ring_.state().ring_id) {
+    MetOtherRing(step, asked, answer);
+  }
+}
+
+void Joiner::AnsweredSelf(ControlStep step, std::string_view asked) {
+  seeds_.NoteSelf(asked);
+  if (join_op_ && ToString(join_op_->peer) == asked) {
+    FinishJoinOp(step, Status{ErrorCode::kInvalid, fmt::format("{} is this node itself", asked)});
+  }
+  ApplyStartRules(step);
+}
+
+void Joiner::AnsweredWithoutRing(ControlStep step, const Address& asked) {
+  if (!target_ || target_->peer != asked) {
+    ApplyStartRules(step);
+    return;
+  }
+  // The target ring is gone. Its node may have given it up to join ours. Stop asking after a random
+  // time, because that node may do the same.
+  if (give_up_join_us_ == INT64_MAX) {
+    give_up_join_us_ = step.in_ms(1000 + static_cast<int64_t>(random_->Below(2000)));
+  }
+  if (step.now.mono_us < give_up_join_us_) return;
+  Refused(step, fmt::format("{} has no ring any more", ToString(asked)));
+}
+
+void Joiner::AnsweredWithRing(ControlStep step, const Address& asked, const SeedAnswer& answer) {
+  give_up_join_us_ = INT64_MAX;
+  if (target_ && target_->peer != asked && target_->ring != answer.ring) return;
+  if (!target_ && join_op_ && join_op_->peer != asked) return;
+  if (!answer.refusal.empty()) {
+    if (answer.refused_for_good && !join_op_) step.effects->stop = answer.refusal;
+    Refused(step, answer.refusal);
+    return;
+  }
+  if (const std::string conflict = SettingsConflict(options_, answer.settings); !conflict.empty()) {
+    // The node's own options conflict with the ring, so it cannot start.
+    if (!target_ && !join_op_) step.effects->stop = conflict;
+    Refused(step, conflict);
+    return;
+  }
+  const ClusterSettings& mine = options_.settings;
+  const ClusterSettings& theirs = answer.settings;
+  const bool differ = mine.n != theirs.n || mine.r != theirs.r || mine.w != theirs.w;
+  if (options_.quorum_given && differ && !settings_logged_) {
+    settings_logged_ = true;
+    step.Log(LogLevel::kNotice,
+             fmt::format("the ring's n={} r={} w={} hold, not this node's n={} r={} w={}", theirs.n,
+                         theirs.r, theirs.w, mine.n, mine.r, mine.w));
+  }
+  RequestJoin(step, asked, answer.ring);
+}
+
+// --- joining ---
+
+// The member that this node wants to replace, from the current command or else from its options.
+NodeId Joiner::Replaces() const { return join_op_ ? join_op_->replaces : options_.replaces; }
+
+void Joiner::RequestJoin(ControlStep step, const Address& peer, uint64_t ring) {
+  if (step.now.mono_us < next_request_us_) return;
+  next_request_us_ = step.in_ms(kRequestMs);
+  if (!target_ || target_->ring != ring) {
+    target_ = JoinTarget{peer, ring, target_ && target_->had_ring};
+    dirty_ = true;
+  }
+  JoinRequest request;
+  request.ring = ring;
+  request.member = options_.self;
+  request.member.id = ring_.self();
+  request.replaces = Replaces();
+  step.SayTo(peer, request);
+}
+
+void Joiner::Enter(ControlStep step, ClusterState state) {
+  step.Log(LogLevel::kNotice, fmt::format("joined ring {:016x}, epoch {}, {} members",
+                                          state.ring_id, state.epoch, state.members.size()));
+  target_.reset();
+  decider_.Adopt(step, std::move(state));
+  FinishJoinOp(step, Done{});
+}
+
+void Joiner::Refused(ControlStep step, std::string_view text) {
+  refusal_warning_.Log(step, fmt::format("not taken into a ring: {}", text));
+  give_up_join_us_ = INT64_MAX;
+  FinishJoinOp(step, Status{ErrorCode::kInvalid, std::string(text)});
+  if (!target_) return;
+  const bool had_ring = target_->had_ring;
+  target_.reset();
+  dirty_ = true;
+  if (had_ring) {
+    MakeRingOfOne(step, "in place of the one that was given up");
+  } else {
+    ApplyStartRules(step);
+  }
+}
+
+// --- rings that meet ---
+
+// Only an empty ring of one yields. If both are such rings, the larger id yields.
+bool Joiner::ShouldYieldTo(uint64_t ring, uint64_t members, bool has_data) const {
+  if (!ring_.IsEmptyRingOfOne()) return false;
+  return members > 1 || has_data || ring < ring_.state().ring_id;
+}
+
+void Joiner::MetOtherRing(ControlStep step, const Address& asked, const SeedAnswer& answer) {
+  const bool it_yields = answer.members == 1 && !answer.has_data &&
+                         !(ring_.IsEmptyRingOfOne() && answer.ring < ring_.state().ring_id);
+  if (it_yields || answer.joining) return;
+  std::string why = "neither is empty";
+  if (ShouldYieldTo(answer.ring, answer.members, answer.has_data)) {
+    why = answer.refusal.empty() ? SettingsConflict(options_, answer.settings) : answer.refusal;
+    if (why.empty()) {
+      Yield(step, asked, answer.ring);
+      return;
+    }
+  }
+  other_rings_->Log(
+      step, fmt::format("{} is of another ring, {:016x}, than this node, {:016x}: they are not "
+                        "mixed ({})",
+                        ToString(asked), answer.ring, ring_.state().ring_id, why));
+}
+
+// Gives up the ring of one: the node has no ring until the other one has taken it.
+void Joiner::Yield(ControlStep step, const Address& peer, uint64_t ring) {
+  step.Log(LogLevel::kNotice, fmt::format("gave up the empty ring {:016x} for ring {:016x} of {}",
+                                          ring_.state().ring_id, ring, ToString(peer)));
+  decider_.GiveUpRing(step);
+  target_ = JoinTarget{peer, ring, true};
+  dirty_ = true;
+  next_request_us_ = step.now.mono_us;
+  next_probe_us_ = step.in_ms(kProbeMs);
+  next_wait_log_us_ = step.in_ms(kFirstWaitLogMs);
+  RequestJoin(step, peer, ring);
+}
+
+// --- DYN.JOIN ---
+
+void Joiner::Join(ControlStep step, uint64_t client_op_id, const JoinOperation& operation) {
+  const auto refuse = [&](std::string text) {
+    step.Reply(client_op_id, Status{ErrorCode::kInvalid, std::move(text)});
+  };
+  if (join_op_) return refuse("another join is under way");
+  if (ring_.ready() && !ring_.IsAlone()) {
+    return refuse(
+        fmt::format("this node is a member of a ring of {} already", ring_.state().members.size()));
+  }
+  if (ring_.has_data()) return refuse("this node holds data: rings that hold data are never mixed");
+  if (!ring_.ready()) target_.reset();  // the operator's peer replaces the earlier target
+  join_op_ = JoinOp{client_op_id, operation.peer, operation.replaces,
+                    step.in_ms(2 * options_.replica_timeout_ms)};
+  ProbeAll(step);
+}
+
+// Returns true if the answer is fully handled.
+bool Joiner::AnsweredJoinOp(ControlStep step, NodeId from, const Address& asked,
+                            const SeedAnswer& answer) {
+  if (target_) return false;  // the join is already requested
+  std::string why;
+  if (answer.ring == 0) {
+    why = fmt::format("{} has no ring yet", ToString(asked));
+  } else if (ring_.ready() && (answer.ring == ring_.state().ring_id || ring_.HasMember(from))) {
+    FinishJoinOp(step, Done{});
+    return true;
+  } else if (!answer.refusal.empty()) {
+    why = answer.refusal;
+  } else if (ring_.ready() && (!ring_.IsAlone() || ring_.has_data())) {
+    why = "this node's ring is not empty any more";
+  } else {
+    why = SettingsConflict(options_, answer.settings);
+  }
+  if (!why.empty()) {
+    FinishJoinOp(step, Status{ErrorCode::kInvalid, std::move(why)});
+    return true;
+  }
+  if (!ring_.ready()) return false;  // goes on as with any seed
+  Yield(step, asked, answer.ring);
+  return true;
+}
+
+void Joiner::ExpireJoinOp(ControlStep step) {
+  if (!join_op_ || step.now.mono_us < join_op_->deadline_us) return;
+  FinishJoinOp(
+      step, Status{ErrorCode::kIo, fmt::format("no decision about the join through {} in time{}",
+                                               ToString(join_op_->peer),
+                                               ring_.ready() ? "" : "; this node goes on asking")});
+}
+
+void Joiner::FinishJoinOp(ControlStep step, decltype(Answer::result) result) {
+  if (!join_op_) return;
+  step.Reply(join_op_->client_op_id, std::move(result));
+  join_op_.reset();
+}
+
+}  // namespace cartwheel

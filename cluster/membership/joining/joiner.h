@@ -1,0 +1,110 @@
+// Joiner: brings this node into a ring. It probes the seeds, and then founds a ring of one or asks
+// to join another ring. For that it may give up an empty ring of one. It also answers the probes of
+// other nodes. Its work ends when the state of the other ring arrives.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/random.h"
+#include "base/status.h"
+#include "cluster/membership/changes/decider.h"
+#include "cluster/membership/control_step.h"
+#include "cluster/membership/joining/seeds.h"
+#include "cluster/membership/own_ring.h"
+#include "cluster/ring/node_options.h"
+
+namespace cartwheel {
+
+// The ring that this node has asked to join. The node may already be a member without knowing it.
+// So this is durable, and the node must not make or join another ring meanwhile.
+struct JoinTarget {
+  Address peer;
+  uint64_t ring;
+  bool had_ring = false;  // a ring of one was given up for it
+};
+
+class Joiner {
+ public:
+  // All of these outlive this. `other_rings` limits the warnings about rings that differ from ours.
+  Joiner(const NodeOptions& options, Random* random, const OwnRing* ring, Decider* decider,
+         RareWarning* other_rings)
+      : options_(options),
+        random_(random),
+        ring_(*ring),
+        decider_(*decider),
+        other_rings_(other_rings),
+        seeds_(options) {}
+
+  void Restore(std::optional<JoinTarget> target) { target_ = std::move(target); }
+  const std::optional<JoinTarget>& target() const { return target_; }
+  // The target changed since the last call.
+  bool TakeDirty() { return std::exchange(dirty_, false); }
+
+  // If the node has no ring, begins to look for one.
+  void Start(ControlStep step);
+  // DYN.JOIN, DYN.REPLACE.
+  void Join(ControlStep step, uint64_t client_op_id, const JoinOperation& operation);
+  // A member does this now and then. That reveals a ring that was founded twice.
+  void ProbeSomeSeed(ControlStep step);
+
+  void Receive(ControlStep step, NodeId from, const SeedProbe& probe);
+  void Receive(ControlStep step, NodeId from, const SeedAnswer& answer);
+  // Another ring has taken this node, and this is its state.
+  void Enter(ControlStep step, ClusterState state);
+  // The ring has refused this node. It returns to a ring of one if it had one, or starts afresh.
+  void Refused(ControlStep step, std::string_view text);
+
+  void ExpireJoinOp(ControlStep step);
+  void Tick(ControlStep step);
+  int64_t NextDeadline() const;
+
+ private:
+  static constexpr int64_t kRepeatLogMs = 10'000;
+
+  struct JoinOp {
+    uint64_t client_op_id;
+    Address peer;
+    NodeId replaces;
+    int64_t deadline_us;
+  };
+
+  void ApplyStartRules(ControlStep step);
+  void MakeRingOfOne(ControlStep step, std::string_view why);
+  void Probe(ControlStep step, const Address& address) const;
+  void ProbeAll(ControlStep step);
+  void LogWaiting(ControlStep step);
+  void AnsweredSelf(ControlStep step, std::string_view asked);
+  void AnsweredWithoutRing(ControlStep step, const Address& asked);
+  void AnsweredWithRing(ControlStep step, const Address& asked, const SeedAnswer& answer);
+  NodeId Replaces() const;
+  void RequestJoin(ControlStep step, const Address& peer, uint64_t ring);
+  bool ShouldYieldTo(uint64_t ring, uint64_t members, bool has_data) const;
+  void MetOtherRing(ControlStep step, const Address& asked, const SeedAnswer& answer);
+  void Yield(ControlStep step, const Address& peer, uint64_t ring);
+  bool AnsweredJoinOp(ControlStep step, NodeId from, const Address& asked,
+                      const SeedAnswer& answer);
+  void FinishJoinOp(ControlStep step, decltype(Answer::result) result);
+
+  const NodeOptions& options_;
+  Random* const random_;
+  const OwnRing& ring_;
+  Decider& decider_;
+  RareWarning* const other_rings_;
+
+  Seeds seeds_;
+  std::optional<JoinTarget> target_;
+  bool dirty_ = false;
+  std::optional<JoinOp> join_op_;
+  int64_t started_us_ = 0;
+  int64_t next_probe_us_ = INT64_MAX;
+  int64_t next_request_us_ = 0;
+  int64_t give_up_join_us_ = INT64_MAX;  // the target's peer has no ring any more
+  int64_t next_wait_log_us_ = INT64_MAX;
+  RareWarning refusal_warning_{kRepeatLogMs};
+  bool settings_logged_ = false;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,124 @@
+#include "cluster/membership/state_judge.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.h"
+#include "cluster/ring/state_changes.h"
+#include "cluster/ring/state_rules.h"
+
+namespace cartwheel {
+namespace {
+
+// Clocks may be wrong by hours. A flush may lie this far ahead, plus max-clock-skew.
+constexpr int64_t kMostFlushAheadMs = 86'400'000;
+
+}  // namespace
+
+std::optional<ClusterState> StateJudge::Believe(ControlStep step, NodeId from, uint64_t nonce,
+                                                std::string_view encoded) {
+  const ClusterState& ours = ring_.state();
+  Result<ClusterState> state = DecodeState(encoded);
+  if (state && !IsForUs(step, *state)) return std::nullopt;
+  if (const Result<void> may = MayFollow(step, state); !may) {
+    if (!state || !CheckBranches(ours, *state, LatestFlushMs(step))) {
+      Refuse(step, from, may.error());
+      return std::nullopt;
+    }
+    other_rings_->Log(
+        step,
+        fmt::format("node {} knows other changes of the ring, up to epoch {}: a member has lied, "
+                    "or was started with an old directory; this node joins both states",
+                    FormatNodeId(from), state->epoch));
+    state = WithBranch(*state, ours);
+  }
+  const bool is_member = state->Find(ring_.self()) != nullptr;
+  if (!is_member && !IsToldByMember(step, from, nonce)) return std::nullopt;
+  if (ring_.IsForcedFromOurs(state->parent_ring_id, state->epoch)) {
+    step.Log(LogLevel::kWarning,
+             fmt::format("ring {:016x} was made by force of ring {:016x}, and this node is {}",
+                         state->ring_id, ours.ring_id, is_member ? "of it" : "given up"));
+  }
+  return *std::move(state);
+}
+
+bool StateJudge::MayDecide(ControlStep step, NodeId from, std::string_view value) {
+  const ClusterState& ours = ring_.state();
+  const Result<ClusterState> state = DecodeState(value);
+  const bool is_next = state && state->ring_id == ours.ring_id && state->epoch == ours.epoch + 1;
+  const Result<void> may =
+      state && !is_next ? Error(ErrorCode::kInvalid, "not the next") : MayFollow(step, state);
+  if (!may) Refuse(step, from, may.error());
+  return may.has_value();
+}
+
+// If a member has lied, one epoch may have two states. The higher hash then counts as later, so
+// that exactly one of two nodes joins them.
+bool StateJudge::IsLater(const ClusterState& state) const {
+  const ClusterState& ours = ring_.state();
+  if (state.epoch != ours.epoch || state == ours) return state.epoch > ours.epoch;
+  std::string encoded;
+  EncodeState(state, &encoded);
+  return Hash64(encoded) > ring_.hash();
+}
+
+// Whether the state is later than ours, or comes from another ring that this node may follow.
+bool StateJudge::IsForUs(ControlStep step, const ClusterState& state) {
+  if (ring_.IsOurs(state.ring_id)) return IsLater(state);
+  const ClusterState& ours = ring_.state();
+  const bool is_member = state.Find(ring_.self()) != nullptr;
+  if (!is_member && !state.WasRemoved(ring_.self())) return false;
+  if (is_member && ring_.IsNewerSibling(state.ring_id, state.parent_ring_id, state.epoch)) {
+    return true;
+  }
+  if (ring_.IsForcedFromOurs(state.parent_ring_id, state.epoch)) {
+    // If our majority has removed one of its members, the two rings must stay apart.
+    return std::none_of(state.members.begin(), state.members.end(),
+                        [&](const Member& member) { return ours.WasRemoved(member.id); });
+  }
+  if (!is_member) return false;
+  if (!ring_.ready() || ring_.IsEmptyRingOfOne()) return true;
+  other_rings_->Log(
+      step, fmt::format("ring {:016x} has this node as a member, which is in ring {:016x}: rings "
+                        "are never mixed",
+                        state.ring_id, ours.ring_id));
+  return false;
+}
+
+// A node that joins may have a clock that was never set, and does not know the ring's yet.
+int64_t StateJudge::LatestFlushMs(ControlStep step) const {
+  return ring_.ready() ? step.now.wall_ms + options_.max_clock_skew_ms + kMostFlushAheadMs
+                       : INT64_MAX;
+}
+
+Result<void> StateJudge::MayFollow(ControlStep step, const Result<ClusterState>& state) const {
+  if (!state) return tl::unexpected(state.error());
+  return CheckFollows(ring_.state(), *state, LatestFlushMs(step));
+}
+
+// A state that the rules refuse is not spread further.
+void StateJudge::Refuse(ControlStep step, NodeId from, const Status& why) {
+  refused_states_ += 1;
+  refused_warning_.Log(
+      step,
+      fmt::format("node {} sent a cluster state that breaks the rules ({}): it is not believed",
+                  FormatNodeId(from), why.message),
+      from);
+}
+
+// A removal ends this node. So it asks a member again, at a known address, and believes only that
+// answer.
+bool StateJudge::IsToldByMember(ControlStep step, NodeId from, uint64_t nonce) {
+  if (removal_nonce_ != 0 && nonce == removal_nonce_) return true;
+  while (removal_nonce_ == 0) removal_nonce_ = random_->Next();
+  const std::vector<Member>& members = ring_.state().members;
+  const bool is_known = from != ring_.self() && ring_.HasMember(from);
+  const NodeId whom = is_known ? from : members[random_->Below(members.size())].id;
+  if (whom == ring_.self() || !confirmations_.Allow(step, whom)) return false;
+  step.Say(whom, false, StateAsk{false, removal_nonce_});
+  return false;
+}
+
+}  // namespace cartwheel
