@@ -1,5 +1,5 @@
 // Control messages: the messages about the cluster state, types 30 to 42. Frames are as in
-// cluster/messages/messages.h: a RESP array with the type and the numbers in its first field.
+// cluster/messages/frame.h: a RESP array with the type and the numbers in its first field.
 // Readers ignore unknown trailing numbers and fields. Only cluster/membership reads and writes
 // them.
 #pragma once

@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
 #include <string_view>
 
+#include "cluster/messages/frame.h"
 #include "cluster/messages/transit.h"
 
 namespace cartwheel {
@@ -31,10 +31,5 @@ struct MissesResponse {
   std::string_view key_notes = {};  // { position:18 time:fixed64 }
   uint64_t given_up = 0;            // KeyNotes::GivenUpAfter
 };
-
-void Encode(const MissesRequest& message, std::string* out);
-void Encode(const MissesResponse& message, std::string* out);
-bool Decode(std::span<const std::string_view> fields, MissesRequest* message);
-bool Decode(std::span<const std::string_view> fields, MissesResponse* message);
 
 }  // namespace cartwheel

@@ -4,29 +4,18 @@
 #include "cluster/messages/message_coding.h"
 
 namespace cartwheel {
+namespace coding {
 
-void Encode(const FollowRequest& m, std::string* out) {
-  coding::AppendFrame(coding::Head(m.kType).Number(m.epoch), {}, out);
+bool Layout(auto& frame, Is<FollowRequest> auto& m) { return frame.Number(m.epoch).End(); }
+
+bool Layout(auto& frame, Is<ChangeReport> auto& m) {
+  return frame.Number(m.number).Number(m.known_epoch).End(m.changes);
 }
 
-void Encode(const ChangeReport& m, std::string* out) {
-  coding::AppendFrame(coding::Head(m.kType).Number(m.number).Number(m.known_epoch), {m.changes},
-                      out);
-}
+}  // namespace coding
 
-bool Decode(Fields fields, FollowRequest* m) {
-  coding::FrameReader in(fields);
-  m->epoch = in.Number();
-  return in.ok();
-}
-
-bool Decode(Fields fields, ChangeReport* m) {
-  coding::FrameReader in(fields);
-  m->number = in.Number();
-  m->known_epoch = in.Number();
-  m->changes = in.Field();
-  return in.ok();
-}
+template struct Codec<FollowRequest>;
+template struct Codec<ChangeReport>;
 
 void AppendKeyChange(const KeyChange& change, std::string* changes) {
   PutFixed64(changes, change.version);

@@ -6,12 +6,12 @@
 
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "cluster/api/types.h"
+#include "cluster/messages/frame.h"
 
 namespace cartwheel {
 
@@ -27,11 +27,6 @@ struct ChangeReport {
   uint64_t known_epoch = 0;  // the sender's
   std::string_view changes;  // encoded
 };
-
-void Encode(const FollowRequest& message, std::string* out);
-void Encode(const ChangeReport& message, std::string* out);
-bool Decode(std::span<const std::string_view> fields, FollowRequest* message);
-bool Decode(std::span<const std::string_view> fields, ChangeReport* message);
 
 void AppendKeyChange(const KeyChange& change, std::string* changes);
 // Nothing if the bytes are malformed.

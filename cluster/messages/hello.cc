@@ -1,11 +1,10 @@
 #include "cluster/messages/hello.h"
 
-#include <array>
 #include <utility>
 
 #include "base/coding.h"
 #include "base/hash.h"
-#include "protocol/reply_writer.h"
+#include "cluster/messages/message_coding.h"
 
 namespace cartwheel {
 namespace {
@@ -53,27 +52,26 @@ std::string ProofOf(std::string_view secret, HelloRole role, const Hello& hello,
 
 }  // namespace
 
+// The greetings have no layout. Their readers must also recognise those of older versions.
 std::string Encode(const Challenge& challenge) {
-  std::string head(1, static_cast<char>(Challenge::kType));
-  PutVarint(&head, challenge.bus_version);
-  PutVarint(&head, challenge.node);
   std::string frame;
-  WriteCommand(std::array<std::string_view, 2>{head, challenge.nonce}, &frame);
+  coding::FrameWriter(Challenge::kType, &frame)
+      .Number(challenge.bus_version)
+      .Number(challenge.node)
+      .End(challenge.nonce);
   return frame;
 }
 
 std::string Encode(const Hello& hello) {
-  std::string head(1, static_cast<char>(Hello::kType));
-  PutVarint(&head, hello.bus_version);
-  PutVarint(&head, hello.node);
-  PutVarint(&head, hello.ring_id);
-  PutVarint(&head, static_cast<uint64_t>(hello.started_at_ms));
-  PutVarint(&head, static_cast<uint64_t>(hello.up_ms));
-  PutVarint(&head, hello.address.port);
   std::string frame;
-  WriteCommand(std::array<std::string_view, 5>{head, hello.cluster_name, hello.nonce, hello.proof,
-                                               hello.address.host},
-               &frame);
+  coding::FrameWriter(Hello::kType, &frame)
+      .Number(hello.bus_version)
+      .Number(hello.node)
+      .Number(hello.ring_id)
+      .Number(hello.started_at_ms)
+      .Number(hello.up_ms)
+      .Number(hello.address.port)
+      .End(hello.cluster_name, hello.nonce, hello.proof, hello.address.host);
   return frame;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstring>
 
 namespace cartwheel::coding {
 namespace {
@@ -29,11 +30,17 @@ char* EndLine(char* at) { return std::copy_n("\r\n", 2, at); }
 
 }  // namespace
 
-void AppendFrame(const Head& head, std::initializer_list<std::string_view> fields,
-                 std::string* out) {
-  Writer writer(out);
+FrameWriter& FrameWriter::Fixed(uint64_t value) {
+  CHECK(size_ + sizeof(value) <= sizeof(head_));
+  std::memcpy(head_ + size_, &value, sizeof(value));
+  size_ += sizeof(value);
+  return *this;
+}
+
+void FrameWriter::Append(std::initializer_list<std::string_view> fields) const {
+  Writer writer(out_);
   WriteLength('*', 1 + fields.size(), &writer);
-  WriteField(head.view(), &writer);
+  WriteField({head_, size_}, &writer);
   for (const std::string_view field : fields) WriteField(field, &writer);
 }
 

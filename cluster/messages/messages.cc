@@ -3,140 +3,160 @@
 #include "cluster/messages/message_coding.h"
 
 namespace cartwheel {
+namespace coding {
 namespace {
 
-using namespace coding;
+// { key:bytes type:byte object:bytes }
+std::string PackEntries(const ScanResponse& m) {
+  std::string bytes;
+  for (const ScanResponse::Entry& entry : m.entries) {
+    PutBytes(&bytes, entry.key);
+    bytes.push_back(static_cast<char>(entry.type));
+    PutBytes(&bytes, entry.object);
+  }
+  return bytes;
+}
 
-// Beside a ReadResponse's status.
-constexpr uint64_t kBehind = 4;
-constexpr uint64_t kOfCache = 8;  // the floor and the use follow
-// Flags of a ReadRequest.
-constexpr uint64_t kReadsKept = 1;
-constexpr uint64_t kOnlyPeeks = 2;
-// Flags of a MintRequest.
-constexpr uint64_t kPlain = 1;
-constexpr uint64_t kMayPass = 2;
-constexpr uint64_t kWarm = 4;
-// Flags of a MergeRequest.
-constexpr uint64_t kExchange = 1;
-constexpr uint64_t kSynced = 2;
-constexpr uint64_t kCompared = 4;
+// If the entries are cut short, the scan has failed.
+bool UnpackEntries(std::string_view bytes, ScanResponse* m) {
+  Reader in(bytes);
+  while (in.ok() && !in.done()) {
+    const std::string_view key = in.Bytes();
+    const uint8_t type = in.Byte();
+    const std::string_view object = in.Bytes();
+    if (type > static_cast<uint8_t>(KeyType::kString)) return false;
+    if (in.ok()) m->entries.push_back({key, static_cast<KeyType>(type), object});
+  }
+  m->failed = m->failed || !in.ok();
+  return true;
+}
+
 }  // namespace
 
-void Encode(const ReadRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.epoch).Number(m.have).Number(m.db).Number(
-                  (m.fallback ? kReadsKept : 0) | (m.peeks ? kOnlyPeeks : 0)),
-              {m.key}, out);
+bool Layout(auto& frame, Is<ReadRequest> auto& m) {
+  return frame.Number(m.request)
+             .Number(m.epoch)
+             .Number(m.have)
+             .Db(m.db)
+             .Flags(m.fallback, m.peeks)
+             .End(m.key) &&
+         IsKey(m.key);
 }
-void Encode(const ReadResponse& m, std::string* out) {
-  const bool of_cache = m.floor != 0 || m.use.idle_s != 0 || m.use.frequency != 0;
-  const auto status = static_cast<uint64_t>(m.status) | (of_cache ? kOfCache : 0);
-  Head head =
-      Head(m.kType).Number(m.request).Number(status | (m.behind ? kBehind : 0)).Number(m.placement);
-  if (of_cache) head.Number(m.floor).Number(m.use.idle_s).Number(m.use.frequency);
-  if (m.status == ReadStatus::kObject) {
-    AppendFrame(head, {m.object}, out);
-  } else {
-    AppendFrame(head, {}, out);
-  }
+
+bool Layout(auto& frame, Is<ReadResponse> auto& m) {
+  bool of_cache = m.floor != 0 || m.use.idle_s != 0 || m.use.frequency != 0;
+  frame.Number(m.request).StatusAndFlags(m.status, m.behind, of_cache).Number(m.placement);
+  if (of_cache) frame.Number(m.floor).Number(m.use.idle_s).Number(m.use.frequency);
+  return m.status == ReadStatus::kObject ? frame.End(m.object) : frame.End();
 }
-void Encode(const LargeAnswer& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.bytes), {}, out);
+
+bool Layout(auto& frame, Is<LargeAnswer> auto& m) {
+  return frame.Number(m.request).Number(m.bytes).End();
 }
-void Encode(const CompareRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.epoch).Number(m.have).Number(m.holder).Number(m.db), {m.key},
-              out);
+
+bool Layout(auto& frame, Is<CompareRequest> auto& m) {
+  return frame.Number(m.epoch).Number(m.have).Number(m.holder).Db(m.db).End(m.key) && IsKey(m.key);
 }
-void Encode(const MintRequest& m, std::string* out) {
-  AppendFrame(
-      Head(m.kType)
-          .Number(m.request)
-          .Number(m.epoch)
-          .Number(m.operation)
-          .Number((m.plain ? kPlain : 0) | (m.may_pass ? kMayPass : 0) | (m.warm ? kWarm : 0))
-          .Number(m.attempt)
-          .Number(static_cast<uint64_t>(m.kind))
-          .Number(Unsigned(m.expires_at_ms))
-          .Number(Unsigned(m.patience_us))
-          .Number(m.db)
-          .Number(m.stamp.run)
-          .Number(Unsigned(m.stamp.sent_us))
-          .Number(m.hint_for),
-      {m.key, m.context, m.replaces, m.bytes}, out);
+
+bool Layout(auto& frame, Is<MintRequest> auto& m) {
+  return frame.Number(m.request)
+             .Number(m.epoch)
+             .Number(m.operation)
+             .Flags(m.plain, m.may_pass, m.warm)
+             .Number(m.attempt)
+             .Number(m.kind, Kind::kTombstone)
+             .Number(m.expires_at_ms)
+             .Number(m.patience_us)
+             .Db(m.db)
+             .Sent(m.stamp)
+             .Number(m.hint_for)
+             .End(m.key, m.context, m.replaces, m.bytes) &&
+         IsKey(m.key);
 }
-void Encode(const MintResponse& m, std::string* out) {
-  AppendFrame(Head(m.kType)
-                  .Number(m.request)
-                  .Number(static_cast<uint64_t>(m.status))
-                  .Number(m.fresh ? 1 : 0)
-                  .Number(m.placement),
-              {m.object, m.error}, out);
+
+bool Layout(auto& frame, Is<MintResponse> auto& m) {
+  return frame.Number(m.request)
+      .Number(m.status, MintStatus::kPrepared)
+      .Flags(m.fresh)
+      .Number(m.placement)
+      .End(m.object, m.error);
 }
-void Encode(const MergeRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType)
-                  .Number(m.request)
-                  .Number(m.epoch)
-                  .Number((m.exchange ? kExchange : 0) | (m.synced ? kSynced : 0) |
-                          (m.compared ? kCompared : 0))
-                  .Number(m.db)
-                  .Number(m.stamp.run)
-                  .Number(Unsigned(m.stamp.sent_us))
-                  .Number(m.hint_for),
-              {m.key, m.object}, out);
+
+bool Layout(auto& frame, Is<MergeRequest> auto& m) {
+  return frame.Number(m.request)
+             .Number(m.epoch)
+             .Flags(m.exchange, m.synced, m.compared)
+             .Db(m.db)
+             .Sent(m.stamp)
+             .Number(m.hint_for)
+             .End(m.key, m.object) &&
+         IsKey(m.key);
 }
-void Encode(const MergeResponse& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.stored ? 1 : 0).Number(m.placement), {},
-              out);
+
+bool Layout(auto& frame, Is<MergeResponse> auto& m) {
+  return frame.Number(m.request).Flags(m.stored).Number(m.placement).End();
 }
-void Encode(const ScanRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType)
-                  .Number(m.request)
-                  .Number(m.epoch)
-                  .Number(m.db)
-                  .Number(m.cursor)
-                  .Number(m.last_slot)
-                  .Number(m.count),
-              {}, out);
+
+bool Layout(auto& frame, Is<ScanRequest> auto& m) {
+  return frame.Number(m.request)
+      .Number(m.epoch)
+      .Db(m.db)
+      .Number(m.cursor, kCursorEnd)
+      .Slot(m.last_slot)
+      .Number(m.count)
+      .End();
 }
-void Encode(const ScanResponse& m, std::string* out) {
-  std::string entries;
-  for (const ScanResponse::Entry& entry : m.entries) {
-    PutBytes(&entries, entry.key);
-    entries.push_back(static_cast<char>(entry.type));
-    PutBytes(&entries, entry.object);
-  }
-  AppendFrame(
-      Head(m.kType).Number(m.request).Number(m.failed ? 1 : 0).Number(m.next).Number(m.placement),
-      {entries}, out);
+
+bool Layout(auto& frame, Is<ScanResponse> auto& m) {
+  return frame.Number(m.request)
+      .Flags(m.failed)
+      .Number(m.next, kCursorEnd)
+      .Number(m.placement)
+      .End(Packed(m, PackEntries, UnpackEntries));
 }
-void Encode(const CountRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.epoch).Number(m.db), {m.partitions}, out);
+
+bool Layout(auto& frame, Is<CountRequest> auto& m) {
+  return frame.Number(m.request).Number(m.epoch).Db(m.db).End(m.partitions);
 }
-void Encode(const CountResponse& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.placement), {m.counts}, out);
+
+bool Layout(auto& frame, Is<CountResponse> auto& m) {
+  return frame.Number(m.request).Number(m.placement).End(m.counts);
 }
-void Encode(const Ping& m, std::string* out) {
-  AppendFrame(Head(m.kType)
-                  .Number(m.request)
-                  .Number(m.epoch)
-                  .Number(m.stamp.run)
-                  .Number(Unsigned(m.stamp.sent_us))
-                  .Number(m.off_duty ? 1 : 0)
-                  .Number(m.full ? 1 : 0),
-              {}, out);
+
+bool Layout(auto& frame, Is<Ping> auto& m) {
+  return frame.Number(m.request)
+      .Number(m.epoch)
+      .Sent(m.stamp)
+      .Flags(m.off_duty)
+      .Flags(m.full)
+      .End();
 }
-void Encode(const Pong& m, std::string* out) {
-  AppendFrame(Head(m.kType)
-                  .Number(m.request)
-                  .Number(m.wall_ms)
-                  .Number(m.stamp.run)
-                  .Number(Unsigned(m.stamp.sent_us))
-                  .Number(m.off_duty ? 1 : 0),
-              {}, out);
+
+bool Layout(auto& frame, Is<Pong> auto& m) {
+  return frame.Number(m.request).Number(m.wall_ms).Sent(m.stamp).Flags(m.off_duty).End();
 }
-void Encode(const Publish& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.epoch).Number(m.sharded ? 1 : 0), {m.channel, m.message}, out);
+
+bool Layout(auto& frame, Is<Publish> auto& m) {
+  return frame.Number(m.epoch).Flags(m.sharded).End(m.channel, m.message);
 }
+
+}  // namespace coding
+
+template struct Codec<ReadRequest>;
+template struct Codec<ReadResponse>;
+template struct Codec<LargeAnswer>;
+template struct Codec<CompareRequest>;
+template struct Codec<MintRequest>;
+template struct Codec<MintResponse>;
+template struct Codec<MergeRequest>;
+template struct Codec<MergeResponse>;
+template struct Codec<ScanRequest>;
+template struct Codec<ScanResponse>;
+template struct Codec<CountRequest>;
+template struct Codec<CountResponse>;
+template struct Codec<Ping>;
+template struct Codec<Pong>;
+template struct Codec<Publish>;
 
 void FillBody(const Rope& body, Rope* frame) {
   constexpr std::string_view kEmpty = "$0\r\n\r\n";
@@ -151,170 +171,6 @@ void FillBody(const Rope& body, Rope* frame) {
 uint8_t FrameType(Fields fields) {
   if (fields.empty() || fields[0].empty()) return 0;
   return static_cast<uint8_t>(fields[0][0]);
-}
-
-bool Decode(Fields fields, ReadRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->have = in.Number();
-  m->db = in.Small<uint32_t>(kMaxDb);
-  const uint64_t flags = in.Number();
-  m->fallback = (flags & kReadsKept) != 0;
-  m->peeks = (flags & kOnlyPeeks) != 0;
-  m->key = in.Key();
-  return in.ok();
-}
-bool Decode(Fields fields, ReadResponse* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  const uint64_t status = in.Number();
-  m->behind = (status & kBehind) != 0;
-  m->status = static_cast<ReadStatus>(status & ~(kBehind | kOfCache));
-  m->placement = in.Number();
-  if ((status & kOfCache) != 0) {
-    m->floor = in.Number();
-    m->use = {in.Small<uint32_t>(UINT32_MAX), in.Small<uint8_t>(UINT8_MAX)};
-  }
-  if (m->status > ReadStatus::kFailed) return false;
-  if (m->status == ReadStatus::kObject) m->object = in.Field();
-  return in.ok();
-}
-bool Decode(Fields fields, LargeAnswer* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->bytes = in.Small<uint32_t>(UINT32_MAX);
-  return in.ok();
-}
-bool Decode(Fields fields, CompareRequest* m) {
-  FrameReader in(fields);
-  m->epoch = in.Number();
-  m->have = in.Number();
-  m->holder = in.Number();
-  m->db = in.Small<uint32_t>(kMaxDb);
-  m->key = in.Key();
-  return in.ok();
-}
-bool Decode(Fields fields, MintRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->operation = in.Number();
-  const uint64_t flags = in.Number();
-  m->plain = (flags & kPlain) != 0;
-  m->may_pass = (flags & kMayPass) != 0;
-  m->warm = (flags & kWarm) != 0;
-  m->attempt = in.Small<uint8_t>(UINT8_MAX);
-  m->kind = in.Small<Kind>(static_cast<uint64_t>(Kind::kTombstone));
-  m->expires_at_ms = in.Signed();
-  m->patience_us = in.Signed();
-  m->db = in.Small<uint32_t>(kMaxDb);
-  m->stamp = in.ReadStamp();
-  m->hint_for = in.Number();
-  m->key = in.Key();
-  m->context = in.Field();
-  m->replaces = in.Field();
-  m->bytes = in.Field();
-  return in.ok();
-}
-bool Decode(Fields fields, MintResponse* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->status = in.Small<MintStatus>(static_cast<uint64_t>(MintStatus::kPrepared));
-  m->fresh = in.Flag();
-  m->placement = in.Number();
-  m->object = in.Field();
-  m->error = in.Field();
-  return in.ok();
-}
-bool Decode(Fields fields, MergeRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  const uint64_t flags = in.Number();
-  m->exchange = (flags & kExchange) != 0;
-  m->synced = (flags & kSynced) != 0;
-  m->compared = (flags & kCompared) != 0;
-  m->db = in.Small<uint32_t>(kMaxDb);
-  m->stamp = in.ReadStamp();
-  m->hint_for = in.Number();
-  m->key = in.Key();
-  m->object = in.Field();
-  return in.ok();
-}
-bool Decode(Fields fields, MergeResponse* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->stored = in.Flag();
-  m->placement = in.Number();
-  return in.ok();
-}
-bool Decode(Fields fields, ScanRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->db = in.Small<uint32_t>(kMaxDb);
-  m->cursor = in.Small<uint64_t>(kCursorEnd);
-  m->last_slot = in.Small<uint16_t>(kSlotCount - 1);
-  m->count = in.Small<uint32_t>(UINT32_MAX);
-  return in.ok();
-}
-bool Decode(Fields fields, ScanResponse* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->failed = in.Flag();
-  m->next = in.Small<uint64_t>(kCursorEnd);
-  m->placement = in.Number();
-  Reader entries(in.Field());
-  while (entries.ok() && !entries.done()) {
-    const std::string_view key = entries.Bytes();
-    const uint8_t type = entries.Byte();
-    const std::string_view object = entries.Bytes();
-    if (type > static_cast<uint8_t>(KeyType::kString)) return false;
-    if (entries.ok()) m->entries.push_back({key, static_cast<KeyType>(type), object});
-  }
-  m->failed = m->failed || !entries.ok();
-  return in.ok();
-}
-bool Decode(Fields fields, CountRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->db = in.Small<uint32_t>(kMaxDb);
-  m->partitions = in.Field();
-  return in.ok();
-}
-bool Decode(Fields fields, CountResponse* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->placement = in.Number();
-  m->counts = in.Field();
-  return in.ok();
-}
-bool Decode(Fields fields, Ping* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->stamp = in.ReadStamp();
-  m->off_duty = in.Flag();
-  m->full = in.Flag();
-  return in.ok();
-}
-bool Decode(Fields fields, Pong* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->wall_ms = in.Number();
-  m->stamp = in.ReadStamp();
-  m->off_duty = in.Flag();
-  return in.ok();
-}
-bool Decode(Fields fields, Publish* m) {
-  FrameReader in(fields);
-  m->epoch = in.Number();
-  m->sharded = in.Flag();
-  m->channel = in.Field();
-  m->message = in.Field();
-  return in.ok();
 }
 
 }  // namespace cartwheel

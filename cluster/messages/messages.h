@@ -1,7 +1,6 @@
-// Messages: what nodes say to each other. On the wire a message is a RESP array of bulk strings, so
-// the clients' parser reads it. The first field holds the type and the message's numbers (varints).
-// The other fields are byte strings. A node ignores unknown trailing fields and numbers. It counts
-// and ignores an unknown type. Type numbers are never reused.
+// Messages: what nodes say to each other about data. Each travels as one frame
+// (cluster/messages/frame.h). A node counts and ignores an unknown type. Type numbers are never
+// reused.
 //
 // A request travels on the sender's own link. Its response returns on the same connection.
 #pragma once
@@ -18,6 +17,7 @@
 #include "cluster/api/types.h"
 #include "cluster/messages/cache_messages.h"
 #include "cluster/messages/change_messages.h"
+#include "cluster/messages/frame.h"
 #include "cluster/messages/program_messages.h"
 #include "cluster/messages/script_messages.h"
 #include "cluster/messages/transit.h"
@@ -334,76 +334,13 @@ struct Publish {
 // Cluster state: cluster/membership/control_messages.h, types 30 and up. Handshake:
 // cluster/messages/hello.h, 1 and 2.
 
-// Appends the message as a whole frame.
-void Encode(const ReadRequest& message, std::string* out);
-void Encode(const ReadResponse& message, std::string* out);
-void Encode(const LargeAnswer& message, std::string* out);
-void Encode(const CompareRequest& message, std::string* out);
-void Encode(const MintRequest& message, std::string* out);
-void Encode(const MintResponse& message, std::string* out);
-void Encode(const MergeRequest& message, std::string* out);
-void Encode(const MergeResponse& message, std::string* out);
-void Encode(const ScanRequest& message, std::string* out);
-void Encode(const ScanResponse& message, std::string* out);
-void Encode(const CountRequest& message, std::string* out);
-void Encode(const CountResponse& message, std::string* out);
-void Encode(const Ping& message, std::string* out);
-void Encode(const Pong& message, std::string* out);
-void Encode(const HoldsRequest& message, std::string* out);
-void Encode(const HoldsResponse& message, std::string* out);
-void Encode(const LeavesRequest& message, std::string* out);
-void Encode(const LeavesResponse& message, std::string* out);
-void Encode(const ReapRequest& message, std::string* out);
-void Encode(const ReapResponse& message, std::string* out);
-void Encode(const ReapCommit& message, std::string* out);
-void Encode(const TreeRequest& message, std::string* out);
-void Encode(const TreeResponse& message, std::string* out);
-void Encode(const FetchRequest& message, std::string* out);
-void Encode(const TransferRequest& message, std::string* out);
-void Encode(const TransferResponse& message, std::string* out);
-void Encode(const MotionReport& message, std::string* out);
-void Encode(const Publish& message, std::string* out);
-
 // Puts the body into a frame that was encoded with an empty one. A message's body() is the last
 // field of its frame, and may hold large values.
 void FillBody(const Rope& body, Rope* frame);
 
-// The fields of a received frame.
-using Fields = std::span<const std::string_view>;
 // The type of a frame, 0 when it has none.
 uint8_t FrameType(Fields fields);
 inline constexpr bool IsControlType(uint8_t type) { return type >= 30 && type < 50; }
-
-// Reads a frame of the message's type. The message's views then point into `fields`. Returns false
-// if the frame is malformed.
-bool Decode(Fields fields, ReadRequest* message);
-bool Decode(Fields fields, ReadResponse* message);
-bool Decode(Fields fields, LargeAnswer* message);
-bool Decode(Fields fields, CompareRequest* message);
-bool Decode(Fields fields, MintRequest* message);
-bool Decode(Fields fields, MintResponse* message);
-bool Decode(Fields fields, MergeRequest* message);
-bool Decode(Fields fields, MergeResponse* message);
-bool Decode(Fields fields, ScanRequest* message);
-bool Decode(Fields fields, ScanResponse* message);
-bool Decode(Fields fields, CountRequest* message);
-bool Decode(Fields fields, CountResponse* message);
-bool Decode(Fields fields, Ping* message);
-bool Decode(Fields fields, Pong* message);
-bool Decode(Fields fields, HoldsRequest* message);
-bool Decode(Fields fields, HoldsResponse* message);
-bool Decode(Fields fields, LeavesRequest* message);
-bool Decode(Fields fields, LeavesResponse* message);
-bool Decode(Fields fields, ReapRequest* message);
-bool Decode(Fields fields, ReapResponse* message);
-bool Decode(Fields fields, ReapCommit* message);
-bool Decode(Fields fields, TreeRequest* message);
-bool Decode(Fields fields, TreeResponse* message);
-bool Decode(Fields fields, FetchRequest* message);
-bool Decode(Fields fields, TransferRequest* message);
-bool Decode(Fields fields, TransferResponse* message);
-bool Decode(Fields fields, MotionReport* message);
-bool Decode(Fields fields, Publish* message);
 
 // Every data message. A message that is not in this list reaches no node.
 using DataMessage =

@@ -3,11 +3,11 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
 #include <string_view>
 
 #include "cluster/api/types.h"
+#include "cluster/messages/frame.h"
 #include "cluster/messages/transit.h"
 #include "commands/execution.h"
 
@@ -189,38 +189,5 @@ struct DutyHeard {
   uint64_t epoch = 0;
   Stamp stamp;
 };
-
-void Encode(const ProgramRequest& message, std::string* out);
-void Encode(const ProgramResponse& message, std::string* out);
-void Encode(const ConfirmRequest& message, std::string* out);
-void Encode(const ConfirmResponse& message, std::string* out);
-void Encode(const WritesRequest& message, std::string* out);
-void Encode(const InquiryRequest& message, std::string* out);
-void Encode(const InquiryResponse& message, std::string* out);
-void Encode(const PopsSettled& message, std::string* out);
-void Encode(const SilenceRequest& message, std::string* out);
-void Encode(const SilenceResponse& message, std::string* out);
-void Encode(const DutyNotice& message, std::string* out);
-void Encode(const DutyHeard& message, std::string* out);
-void Encode(const TicketCall& message, std::string* out);
-void Encode(const TicketReturn& message, std::string* out);
-void Encode(const TicketsRequest& message, std::string* out);
-void Encode(const TicketsResponse& message, std::string* out);
-bool Decode(std::span<const std::string_view> fields, ProgramRequest* message);
-bool Decode(std::span<const std::string_view> fields, ProgramResponse* message);
-bool Decode(std::span<const std::string_view> fields, ConfirmRequest* message);
-bool Decode(std::span<const std::string_view> fields, ConfirmResponse* message);
-bool Decode(std::span<const std::string_view> fields, WritesRequest* message);
-bool Decode(std::span<const std::string_view> fields, InquiryRequest* message);
-bool Decode(std::span<const std::string_view> fields, InquiryResponse* message);
-bool Decode(std::span<const std::string_view> fields, PopsSettled* message);
-bool Decode(std::span<const std::string_view> fields, SilenceRequest* message);
-bool Decode(std::span<const std::string_view> fields, SilenceResponse* message);
-bool Decode(std::span<const std::string_view> fields, DutyNotice* message);
-bool Decode(std::span<const std::string_view> fields, DutyHeard* message);
-bool Decode(std::span<const std::string_view> fields, TicketCall* message);
-bool Decode(std::span<const std::string_view> fields, TicketReturn* message);
-bool Decode(std::span<const std::string_view> fields, TicketsRequest* message);
-bool Decode(std::span<const std::string_view> fields, TicketsResponse* message);
 
 }  // namespace cartwheel

@@ -3,181 +3,91 @@
 #include "cluster/messages/messages.h"
 
 namespace cartwheel {
+namespace coding {
 
-using namespace coding;
-
-void Encode(const HoldsRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.epoch).Number(m.db), {m.key, m.context},
-              out);
-}
-void Encode(const HoldsResponse& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.holds ? 1 : 0).Number(m.placement), {}, out);
-}
-void Encode(const LeavesRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.epoch), {m.leaves}, out);
-}
-void Encode(const LeavesResponse& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.placement), {m.same}, out);
-}
-void Encode(const ReapRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.epoch), {m.entries}, out);
-}
-void Encode(const ReapResponse& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request), {m.votes}, out);
-}
-void Encode(const ReapCommit& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.epoch).Number(m.stamp.run).Number(Unsigned(m.stamp.sent_us)),
-              {m.entries}, out);
-}
-void Encode(const TreeRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType)
-                  .Number(m.request)
-                  .Number(m.epoch)
-                  .Number(static_cast<uint64_t>(m.level))
-                  .Number((m.catching_up ? 1 : 0) | (m.brief ? 2 : 0))
-                  .Place(m.from)
-                  .Number(m.placement),
-              {m.entries}, out);
-}
-void Encode(const TreeResponse& m, std::string* out) {
-  AppendFrame(Head(m.kType)
-                  .Number(m.request)
-                  .Number(static_cast<uint64_t>(m.status))
-                  .Number(m.more ? 1 : 0)
-                  .Place(m.next),
-              {m.groups}, out);
-}
-void Encode(const FetchRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.epoch).Number(m.placement), {m.positions},
-              out);
-}
-void Encode(const TransferRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType)
-                  .Number(m.request)
-                  .Number(m.epoch)
-                  .Number(m.placement)
-                  .Place(m.from)
-                  .Number(m.most_bytes),
-              {m.slots}, out);
-}
-void Encode(const TransferResponse& m, std::string* out) {
-  AppendFrame(Head(m.kType)
-                  .Number(m.request)
-                  .Number(static_cast<uint64_t>(m.status))
-                  .Number((m.behind ? 1 : 0) | (m.more ? 2 : 0))
-                  .Place(m.next),
-              {m.objects}, out);
-}
-void Encode(const MotionReport& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.epoch).Number(m.placement), {}, out);
+bool Layout(auto& frame, Is<HoldsRequest> auto& m) {
+  return frame.Number(m.request).Number(m.epoch).Db(m.db).End(m.key, m.context) && IsKey(m.key);
 }
 
-bool Decode(Fields fields, HoldsRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->db = in.Small<uint32_t>(kMaxDb);
-  m->key = in.Key();
-  m->context = in.Field();
-  return in.ok();
+bool Layout(auto& frame, Is<HoldsResponse> auto& m) {
+  return frame.Number(m.request).Flags(m.holds).Number(m.placement).End();
 }
-bool Decode(Fields fields, HoldsResponse* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->holds = in.Flag();
-  m->placement = in.Number();
-  return in.ok();
+
+bool Layout(auto& frame, Is<LeavesRequest> auto& m) {
+  return frame.Number(m.request).Number(m.epoch).End(m.leaves);
 }
-bool Decode(Fields fields, LeavesRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->leaves = in.Field();
-  return in.ok();
+
+bool Layout(auto& frame, Is<LeavesResponse> auto& m) {
+  return frame.Number(m.request).Number(m.placement).End(m.same);
 }
-bool Decode(Fields fields, LeavesResponse* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->placement = in.Number();
-  m->same = in.Field();
-  return in.ok();
+
+bool Layout(auto& frame, Is<ReapRequest> auto& m) {
+  return frame.Number(m.request).Number(m.epoch).End(m.entries);
 }
-bool Decode(Fields fields, ReapRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->entries = in.Field();
-  return in.ok();
+
+bool Layout(auto& frame, Is<ReapResponse> auto& m) { return frame.Number(m.request).End(m.votes); }
+
+bool Layout(auto& frame, Is<ReapCommit> auto& m) {
+  return frame.Number(m.epoch).Sent(m.stamp).End(m.entries);
 }
-bool Decode(Fields fields, ReapResponse* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->votes = in.Field();
-  return in.ok();
+
+bool Layout(auto& frame, Is<TreeRequest> auto& m) {
+  return frame.Number(m.request)
+      .Number(m.epoch)
+      .Number(m.level, TreeLevel::kMissed)
+      .Flags(m.catching_up, m.brief)
+      .Place(m.from)
+      .Number(m.placement)
+      .End(m.entries);
 }
-bool Decode(Fields fields, ReapCommit* m) {
-  FrameReader in(fields);
-  m->epoch = in.Number();
-  m->stamp = in.ReadStamp();
-  m->entries = in.Field();
-  return in.ok();
+
+bool Layout(auto& frame, Is<TreeResponse> auto& m) {
+  return frame.Number(m.request)
+      .Number(m.status, TreeStatus::kBusy)
+      .Flags(m.more)
+      .Place(m.next)
+      .End(m.groups);
 }
-bool Decode(Fields fields, TreeRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->level = in.Small<TreeLevel>(static_cast<uint64_t>(TreeLevel::kMissed));
-  const uint64_t flags = in.Number();
-  m->catching_up = (flags & 1) != 0;
-  m->brief = (flags & 2) != 0;
-  m->from = in.Place();
-  m->placement = in.Number();
-  m->entries = in.Field();
-  return in.ok();
+
+bool Layout(auto& frame, Is<FetchRequest> auto& m) {
+  return frame.Number(m.request).Number(m.epoch).Number(m.placement).End(m.positions);
 }
-bool Decode(Fields fields, TreeResponse* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->status = in.Small<TreeStatus>(static_cast<uint64_t>(TreeStatus::kBusy));
-  m->more = in.Number() != 0;
-  m->next = in.Place();
-  m->groups = in.Field();
-  return in.ok();
+
+bool Layout(auto& frame, Is<TransferRequest> auto& m) {
+  return frame.Number(m.request)
+      .Number(m.epoch)
+      .Number(m.placement)
+      .Place(m.from)
+      .Number(m.most_bytes)
+      .End(m.slots);
 }
-bool Decode(Fields fields, FetchRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->placement = in.Number();
-  m->positions = in.Field();
-  return in.ok();
+
+bool Layout(auto& frame, Is<TransferResponse> auto& m) {
+  return frame.Number(m.request)
+      .Number(m.status, TransferStatus::kLater)
+      .Flags(m.behind, m.more)
+      .Place(m.next)
+      .End(m.objects);
 }
-bool Decode(Fields fields, TransferRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->placement = in.Number();
-  m->from = in.Place();
-  m->most_bytes = in.Number();
-  m->slots = in.Field();
-  return in.ok();
+
+bool Layout(auto& frame, Is<MotionReport> auto& m) {
+  return frame.Number(m.epoch).Number(m.placement).End();
 }
-bool Decode(Fields fields, TransferResponse* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->status = in.Small<TransferStatus>(static_cast<uint64_t>(TransferStatus::kLater));
-  const uint64_t flags = in.Number();
-  m->behind = (flags & 1) != 0;
-  m->more = (flags & 2) != 0;
-  m->next = in.Place();
-  m->objects = in.Field();
-  return in.ok();
-}
-bool Decode(Fields fields, MotionReport* m) {
-  FrameReader in(fields);
-  m->epoch = in.Number();
-  m->placement = in.Number();
-  return in.ok();
-}
+
+}  // namespace coding
+
+template struct Codec<HoldsRequest>;
+template struct Codec<HoldsResponse>;
+template struct Codec<LeavesRequest>;
+template struct Codec<LeavesResponse>;
+template struct Codec<ReapRequest>;
+template struct Codec<ReapResponse>;
+template struct Codec<ReapCommit>;
+template struct Codec<TreeRequest>;
+template struct Codec<TreeResponse>;
+template struct Codec<FetchRequest>;
+template struct Codec<TransferRequest>;
+template struct Codec<TransferResponse>;
+template struct Codec<MotionReport>;
 
 }  // namespace cartwheel

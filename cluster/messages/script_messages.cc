@@ -3,48 +3,40 @@
 #include "cluster/messages/message_coding.h"
 
 namespace cartwheel {
+namespace coding {
 namespace {
 
-using namespace coding;  // NOLINT: how messages are written
+std::string PackScriptWords(const std::vector<std::string>& words) {
+  std::string bytes;
+  for (const std::string& word : words) PutBytes(&bytes, word);
+  return bytes;
+}
 
-constexpr auto kLastScriptKind = static_cast<uint64_t>(ScriptKind::kFunction);
+bool UnpackScriptWords(std::string_view bytes, std::vector<std::string>* words) {
+  if (!IsKey(bytes)) return false;  // a key's bound is enough for them
+  Reader in(bytes);
+  while (in.ok() && !in.done()) words->emplace_back(in.Bytes());
+  return in.ok();
+}
 
 }  // namespace
 
-void Encode(const ScriptsRequest& m, std::string* out) {
-  AppendFrame(Head(m.kType).Number(m.request).Number(m.epoch).Number(static_cast<uint64_t>(m.kill)),
-              {}, out);
-}
-void Encode(const ScriptsResponse& m, std::string* out) {
-  std::string words;
-  for (const std::string& word : m.oldest.words) PutBytes(&words, word);
-  AppendFrame(Head(m.kType)
-                  .Number(m.request)
-                  .Number(m.killed ? 1 : 0)
-                  .Number(static_cast<uint64_t>(m.oldest.kind))
-                  .Number(m.oldest.is_busy ? 1 : 0)
-                  .Number(Unsigned(m.oldest.duration_us)),
-              {m.oldest.name, words}, out);
+bool Layout(auto& frame, Is<ScriptsRequest> auto& m) {
+  return frame.Number(m.request).Number(m.epoch).Number(m.kill, ScriptKind::kFunction).End();
 }
 
-bool Decode(Fields fields, ScriptsRequest* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->epoch = in.Number();
-  m->kill = in.Small<ScriptKind>(kLastScriptKind);
-  return in.ok();
+bool Layout(auto& frame, Is<ScriptsResponse> auto& m) {
+  return frame.Number(m.request)
+      .Flags(m.killed)
+      .Number(m.oldest.kind, ScriptKind::kFunction)
+      .Flags(m.oldest.is_busy)
+      .Micros(m.oldest.duration_us)
+      .End(m.oldest.name, Packed(m.oldest.words, PackScriptWords, UnpackScriptWords));
 }
-bool Decode(Fields fields, ScriptsResponse* m) {
-  FrameReader in(fields);
-  m->request = in.Number();
-  m->killed = in.Flag();
-  m->oldest.kind = in.Small<ScriptKind>(kLastScriptKind);
-  m->oldest.is_busy = in.Flag();
-  m->oldest.duration_us = in.Small<int64_t>(kLongestRunUs);
-  m->oldest.name = in.Field();
-  Reader words(in.Key());  // a key's bound is enough for them
-  while (in.ok() && words.ok() && !words.done()) m->oldest.words.emplace_back(words.Bytes());
-  return in.ok() && words.ok();
-}
+
+}  // namespace coding
+
+template struct Codec<ScriptsRequest>;
+template struct Codec<ScriptsResponse>;
 
 }  // namespace cartwheel

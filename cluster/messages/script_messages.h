@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
 #include <string_view>
 
+#include "cluster/messages/frame.h"
 #include "commands/running_script.h"
 
 namespace cartwheel {
@@ -24,10 +24,5 @@ struct ScriptsResponse {
   bool killed = false;
   RunningScript oldest;
 };
-
-void Encode(const ScriptsRequest& message, std::string* out);
-void Encode(const ScriptsResponse& message, std::string* out);
-bool Decode(std::span<const std::string_view> fields, ScriptsRequest* message);
-bool Decode(std::span<const std::string_view> fields, ScriptsResponse* message);
 
 }  // namespace cartwheel
