@@ -69,7 +69,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   }
   const Turn turn{now, effects};
   parts->last_step_us = now.mono_us;
-  parts->probe_us = now.mono_us;
+  parts->prober.Start(now);
   parts->context.witness = Witness(now.mono_us);
   parts->context.replica.set_knows_time(false);
   parts->cache.SetEvicts(parts->context.options.evicts, now, !control.empty());
@@ -159,7 +159,7 @@ bool Node::MayEnd() const {
 
 std::string Node::Opening(const Now& now) const {
   std::string frame;
-  Encode(parts_->MakePing(now), &frame);
+  Encode(parts_->prober.MakePing(now), &frame);
   return frame;
 }
 
@@ -170,13 +170,14 @@ int64_t Node::NextDeadline() const {
     if (!parts_->OnlyCoordinates()) return always;
     return std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline()});
   }
-  int64_t next = std::min(
-      {always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
-       parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
-       parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
-       parts_->motion.NextDeadline(), parts_->duty.NextDeadline(), parts_->expiry.NextDeadline(),
-       parts_->flushes.NextDeadline(), parts_->scrub.NextDeadline(),
-       parts_->follower.NextDeadline(), parts_->cache.NextDeadline(), parts_->probe_us});
+  int64_t next =
+      std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
+                parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
+                parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
+                parts_->motion.NextDeadline(), parts_->duty.NextDeadline(),
+                parts_->expiry.NextDeadline(), parts_->flushes.NextDeadline(),
+                parts_->scrub.NextDeadline(), parts_->follower.NextDeadline(),
+                parts_->cache.NextDeadline(), parts_->prober.NextDeadline()});
   return next;
 }
 

@@ -32,6 +32,20 @@ constexpr bool kTellsPlacement = !kIsRequest<Message> && requires(const Message&
 constexpr int64_t kPauseUs = 100'000;
 constexpr int64_t kReadingUs = 50'000;
 
+// Sends a published message to all live members.
+void SpreadPublish(const Turn& turn, const NodeContext& context, uint64_t client,
+                   const PublishOperation& operation) {
+  for (const Member& member : context.state->members) {
+    if (member.id == context.self() || !context.liveness.IsAlive(member.id)) continue;
+    turn.Request(member.id, Publish{.epoch = context.epoch(),
+                                    .sharded = operation.sharded,
+                                    .channel = operation.channel,
+                                    .message = operation.message});
+  }
+  turn.effects->answers.emplace_back().id = client;
+  turn.effects->answers.back().result = Done{};
+}
+
 }  // namespace
 
 void Node::Parts::Dispatch(const Turn& turn, ClientOp&& op) {
@@ -69,24 +83,12 @@ void Node::Parts::Dispatch(const Turn& turn, ClientOp&& op) {
         } else if constexpr (std::is_same_v<Operation, RepairOperation>) {
           anti_entropy.StartRepair(turn, op.id);
         } else if constexpr (std::is_same_v<Operation, PublishOperation>) {
-          Spread(turn, op.id, operation);
+          SpreadPublish(turn, context, op.id, operation);
         } else if constexpr (!std::is_same_v<Operation, JoinOperation>) {
           coordinator.Start(turn, op.id, std::move(operation));
         }
       },
       op.operation);
-}
-
-void Node::Parts::Spread(const Turn& turn, uint64_t client, const PublishOperation& operation) {
-  for (const Member& member : context.state->members) {
-    if (member.id == context.self() || !context.liveness.IsAlive(member.id)) continue;
-    turn.Request(member.id, Publish{.epoch = context.epoch(),
-                                    .sharded = operation.sharded,
-                                    .channel = operation.channel,
-                                    .message = operation.message});
-  }
-  turn.effects->answers.emplace_back().id = client;
-  turn.effects->answers.back().result = Done{};
 }
 
 void Node::Parts::Dispatch(const Turn& turn, const FrameReceived& frame) {
@@ -154,7 +156,7 @@ void Node::Parts::Dispatch(const Turn& turn, const Tick&) {
   for (const EndedKey& key : ended) coordinator.DeleteEnded(turn, key);
   flushes.Tick(turn.now);
   scrub.Tick(turn.now, turn.effects);
-  if (turn.now.mono_us >= probe_us) Probe(turn);
+  if (turn.now.mono_us >= prober.NextDeadline()) Probe(turn);
 }
 
 void Node::Parts::Dispatch(const Turn& turn, const Ending&) {
@@ -172,7 +174,7 @@ void Node::Parts::Dispatch(const Turn& turn, const MemoryReady& ready) {
 void Node::Parts::Dispatch(const Turn& turn, const LinkUp& link) {
   coordinator.ForgetCompared();
   if (membership.ready() && context.ring_clock.may_be_ahead()) {
-    turn.Request(link.peer, MakePing(turn.now));
+    turn.Request(link.peer, prober.MakePing(turn.now));
   }
 }
 
@@ -192,7 +194,7 @@ void Node::Parts::NoticePause(const Turn& turn) {
   const int64_t gap = now_us - std::exchange(last_step_us, now_us);
   if (gap <= kPauseUs || !Serves()) return;
   int64_t due_us = std::min(coordinator.NextDeadline(), ranges.NextDeadline());
-  if (membership.ready()) due_us = std::min(due_us, probe_us);
+  if (membership.ready()) due_us = std::min(due_us, prober.NextDeadline());
   const int64_t late_us = now_us - due_us;
   if (late_us <= kPauseUs) return;
   context.liveness.Forgive(gap);
@@ -206,19 +208,8 @@ void Node::Parts::NoticePause(const Turn& turn) {
       {LogLevel::kWarning, fmt::format("this node stood still for {} ms", gap / 1000)});
 }
 
-Ping Node::Parts::MakePing(const Now& now) {
-  Ping ping = context.MakePing(now);
-  if (!membership.ready()) ping.epoch = 0;
-  return ping;
-}
-
 void Node::Parts::Probe(const Turn& turn) {
-  probe_us = turn.now.mono_us + context.options.node_timeout_ms * 1000 / 6;
-  context.liveness.Expire(turn.now.mono_us);
-  for (const NodeId node : context.liveness.ToProbe(turn.now.mono_us)) {
-    turn.Request(node, MakePing(turn.now));
-  }
-  AskClocks(turn);
+  prober.Probe(turn);
   for (const auto& [node, alive] : context.liveness.TakeTransitions()) {
     membership.SetAlive(node, alive);
     coordinator.RenewSoon();

@@ -1,6 +1,3 @@
-#include <fmt/format.h>
-
-#include <algorithm>
 #include <utility>
 
 #include "cluster/node/node_parts.h"
@@ -8,8 +5,16 @@
 namespace cartwheel {
 namespace {
 
-constexpr int64_t kManySiblingsPauseUs = 10'000'000;
-constexpr size_t kKeyBytesInLog = 100;
+bool HasComparedAll(const NodeContext& context) {
+  for (uint32_t partition = 0; partition < context.ring->partition_count(); ++partition) {
+    const uint16_t slot = context.ring->FirstSlot(partition);
+    if (!context.Replicates(slot, context.self())) continue;
+    // A node that still fetches the slot may have the only other copy of a write. This node
+    // compares with it once reads have switched.
+    if (context.IsBehind(slot) || !context.ring->OtherReplicas(slot).empty()) return false;
+  }
+  return true;
+}
 
 }  // namespace
 
@@ -52,13 +57,7 @@ void Node::Parts::MovePlacement(const Turn& turn, uint64_t before) {
 // restarts until then, so it is in the control image.
 void Node::Parts::NoticeComplete(const Turn& turn) {
   if (!context.catch_up.TakeNews() || !context.catch_up.may_have_lost()) return;
-  for (uint32_t partition = 0; partition < context.ring->partition_count(); ++partition) {
-    const uint16_t slot = context.ring->FirstSlot(partition);
-    if (!context.Replicates(slot, context.self())) continue;
-    // A node that still fetches the slot may have the only other copy of a write. This node
-    // compares with it once reads have switched.
-    if (context.IsBehind(slot) || !context.ring->OtherReplicas(slot).empty()) return;
-  }
+  if (!HasComparedAll(context)) return;
   context.catch_up.SetComplete();
   context.replica.ForgetSetAside();
   control_dirty = true;
@@ -67,39 +66,10 @@ void Node::Parts::NoticeComplete(const Turn& turn) {
                                "again, and answers of this node count"});
 }
 
-void Node::Parts::LogSetAside(const Turn& turn) {
-  bool lost = false;
-  for (const Position& place : context.replica.TakeSetAside()) {
-    turn.effects->log.push_back(
-        {LogLevel::kWarning,
-         IsHint(place)
-             ? fmt::format("slot {}: the hint {:016x} for node {} is damaged and set aside",
-                           place.slot - kSlotCount, place.low, FormatNodeId(place.high))
-             : fmt::format("slot {}: the record {:016x}{:016x} is damaged and set aside; other "
-                           "replicas repair it",
-                           place.slot, place.high, place.low)});
-    lost = lost || !IsHint(place);
-  }
-  if (lost && membership.ready()) NoteLost(turn);
-}
-
 void Node::Parts::NoteLost(const Turn& turn) {
   context.catch_up.Lose();
   control_dirty = true;
   anti_entropy.CompareAll(turn);
-}
-
-void Node::Parts::LogManySiblings(const Turn& turn) {
-  const auto many = context.replica.TakeManySiblings();
-  if (!many || turn.now.mono_us < many_siblings_us) return;
-  many_siblings_us = turn.now.mono_us + kManySiblingsPauseUs;
-  std::string key = many->key.substr(0, kKeyBytesInLog);
-  std::replace_if(
-      key.begin(), key.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
-  turn.effects->log.push_back(
-      {LogLevel::kWarning,
-       fmt::format("key '{}' has {} versions, past siblings-warn: its clients do not merge them",
-                   key, many->siblings)});
 }
 
 void Node::Parts::PassOnChanges(const Turn& turn) {
@@ -113,15 +83,15 @@ void Node::Parts::PassOnChanges(const Turn& turn) {
 
 void Node::Parts::Finish(const Turn& turn) {
   if (context.replica.HasNews()) {
-    LogSetAside(turn);
-    LogManySiblings(turn);
+    if (replica_log.LogSetAside(turn) && membership.ready()) NoteLost(turn);
+    replica_log.LogManySiblings(turn);
   }
   AdoptState(turn);
   if (std::exchange(context.wrote_left_over, false)) handoff.NoteLeftOver(turn.now);
   NoticeComplete(turn);
   if (membership.ready()) {
     duty.Finish(turn);
-    if (context.ring_clock.Jumped(turn.now)) AskClocks(turn);
+    if (context.ring_clock.Jumped(turn.now)) prober.AskClocks(turn);
   }
   if (Serves()) coordinator.FinishWaits(turn);
   if (context.replica.is_cache()) {

@@ -14,6 +14,8 @@
 #include "cluster/node/change_follower.h"
 #include "cluster/node/change_reporter.h"
 #include "cluster/node/node.h"
+#include "cluster/node/prober.h"
+#include "cluster/node/replica_log.h"
 #include "cluster/rebalance/motion.h"
 #include "cluster/rebalance/transfer.h"
 #include "cluster/repair/anti_entropy.h"
@@ -48,6 +50,8 @@ struct Node::Parts {
         reporter(&context),
         follower(&context),
         cache(&context),
+        prober(&context, &membership),
+        replica_log(&context.replica),
         expiry(&context.replica),
         flushes(&context.replica),
         scrub(&context.replica, &context.counters) {}
@@ -59,8 +63,6 @@ struct Node::Parts {
   void Dispatch(const Turn& turn, const MemoryReady& ready);
   void Dispatch(const Turn& turn, const LinkUp& link);
   void Dispatch(const Turn& turn, const LinkLost& link);
-
-  void Spread(const Turn& turn, uint64_t client, const PublishOperation& operation);
 
   // The data messages, one overload each.
   void On(const Turn& turn, NodeId, const Publish& m) {
@@ -164,14 +166,7 @@ struct Node::Parts {
   }
   void On(const Turn& turn, NodeId from, const Pong& m) {
     duty.Note(from, m.off_duty, m.stamp);
-    context.ring_clock.Heard(from, static_cast<int64_t>(m.wall_ms), static_cast<int64_t>(m.request),
-                             turn.now);
-    JudgeClock(turn);
-    const auto now_us = static_cast<uint64_t>(turn.now.mono_us);
-    if (m.request == 0 || m.request > now_us) return;  // the ping was not of this run
-    const auto took_us = static_cast<int64_t>(now_us - m.request);
-    context.liveness.Measure(from, took_us, turn.now.mono_us);
-    context.transit.Correct(from, m.stamp, took_us, turn.now.mono_us);
+    prober.OnPong(turn, from, m);
   }
   void On(const Turn& turn, NodeId from, const HoldsRequest& m) { service.OnHolds(turn, from, m); }
   void On(const Turn& turn, NodeId from, const LeavesRequest& m) {
@@ -213,19 +208,13 @@ struct Node::Parts {
   bool OnlyCoordinates() const { return membership.removed() && context.ring.has_value(); }
   bool Serves() const { return membership.ready() || OnlyCoordinates(); }
   void NoticePause(const Turn& turn);
-  void LogManySiblings(const Turn& turn);
-  Ping MakePing(const Now& now);
   void Probe(const Turn& turn);
-  void AskClocks(const Turn& turn);
-  void JudgeClock(const Turn& turn);
-  void FollowClock(const Turn& turn);
   void AdoptState(const Turn& turn);
   void MovePlacement(const Turn& turn, uint64_t before);
   std::string ControlImage();
   void NoticeComplete(const Turn& turn);
   // This node has lost keys. It fetches them from the other replicas.
   void NoteLost(const Turn& turn);
-  void LogSetAside(const Turn& turn);
   void PassOnChanges(const Turn& turn);
   void Finish(const Turn& turn);
 
@@ -244,6 +233,8 @@ struct Node::Parts {
   ChangeReporter reporter;
   ChangeFollower follower;
   CacheWatch cache;
+  Prober prober;
+  ReplicaLog replica_log;
   ExpirySweep expiry;
   FlushSweep flushes;
   Scrub scrub;
@@ -251,10 +242,7 @@ struct Node::Parts {
   uint64_t adopted_ring = 0;
   uint64_t adopted_epoch = 0;
   uint64_t adopted_placement = 0;
-  int64_t probe_us = 0;
-  size_t next_clock = 0;  // the index of the next member to ask for its time
   int64_t last_step_us = 0;
-  int64_t many_siblings_us = 0;  // the earliest time for the next warning
   bool control_dirty = true;
 };
 

@@ -1,0 +1,43 @@
+// Prober: pings the members, and learns from their answers. An answer shows that a member lives,
+// how fast its link is, and what its clock says. So the prober also keeps this node's clock in step
+// with the ring's (cluster/context/ring_clock.h). It does not act on a member that goes down or
+// returns.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "cluster/context/node_context.h"
+#include "cluster/context/turn.h"
+#include "cluster/membership/membership.h"
+#include "cluster/messages/messages.h"
+
+namespace cartwheel {
+
+class Prober {
+ public:
+  // Both outlive this.
+  Prober(NodeContext* context, const Membership* membership)
+      : context_(*context), membership_(*membership) {}
+
+  void Start(const Now& now) { next_us_ = now.mono_us; }
+  int64_t NextDeadline() const { return next_us_; }
+  // Call this at the deadline. Takes silent members for down, and pings those in doubt.
+  void Probe(const Turn& turn);
+  // Pings the next two members for their time. After a start or a clock jump, pings enough to
+  // judge.
+  void AskClocks(const Turn& turn);
+  void OnPong(const Turn& turn, NodeId from, const Pong& pong);
+  Ping MakePing(const Now& now);
+
+ private:
+  void JudgeClock(const Turn& turn);
+  void FollowClock(const Turn& turn);
+
+  NodeContext& context_;
+  const Membership& membership_;
+  int64_t next_us_ = 0;
+  size_t next_clock_ = 0;  // the index of the next member to ask for its time
+};
+
+}  // namespace cartwheel

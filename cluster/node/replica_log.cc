@@ -1,0 +1,45 @@
+#include "cluster/node/replica_log.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+
+namespace cartwheel {
+namespace {
+
+constexpr int64_t kManySiblingsPauseUs = 10'000'000;
+constexpr size_t kKeyBytesInLog = 100;
+
+}  // namespace
+
+bool ReplicaLog::LogSetAside(const Turn& turn) {
+  bool lost = false;
+  for (const Position& place : replica_.TakeSetAside()) {
+    turn.effects->log.push_back(
+        {LogLevel::kWarning,
+         IsHint(place)
+             ? fmt::format("slot {}: the hint {:016x} for node {} is damaged and set aside",
+                           place.slot - kSlotCount, place.low, FormatNodeId(place.high))
+             : fmt::format("slot {}: the record {:016x}{:016x} is damaged and set aside; other "
+                           "replicas repair it",
+                           place.slot, place.high, place.low)});
+    lost = lost || !IsHint(place);
+  }
+  return lost;
+}
+
+void ReplicaLog::LogManySiblings(const Turn& turn) {
+  const auto many = replica_.TakeManySiblings();
+  if (!many || turn.now.mono_us < many_siblings_us_) return;
+  many_siblings_us_ = turn.now.mono_us + kManySiblingsPauseUs;
+  std::string key = many->key.substr(0, kKeyBytesInLog);
+  std::replace_if(
+      key.begin(), key.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+  turn.effects->log.push_back(
+      {LogLevel::kWarning,
+       fmt::format("key '{}' has {} versions, past siblings-warn: its clients do not merge them",
+                   key, many->siblings)});
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,25 @@
+// ReplicaLog: turns the replica's news into warnings for the operator. These are damaged records,
+// and keys with too many siblings.
+#pragma once
+
+#include <cstdint>
+
+#include "cluster/context/turn.h"
+#include "cluster/replica/replica.h"
+
+namespace cartwheel {
+
+class ReplicaLog {
+ public:
+  explicit ReplicaLog(Replica* replica) : replica_(*replica) {}
+
+  // Returns true if the replica has lost a key. A lost hint does not count.
+  bool LogSetAside(const Turn& turn);
+  void LogManySiblings(const Turn& turn);
+
+ private:
+  Replica& replica_;
+  int64_t many_siblings_us_ = 0;  // the earliest time for the next warning
+};
+
+}  // namespace cartwheel
