@@ -15,6 +15,8 @@
 4. A library, or a test program, compiles several files as one. So the names in their unnamed
    namespaces must differ from file to file.
 5. No folder of the source has more than 30 files, and no file more than 500 lines.
+6. No class of the source has more than 500 lines. Its definition counts, and its functions in all
+   files.
 """
 
 import collections
@@ -109,6 +111,11 @@ MOST_LINES = 500
 OWN_NAME = re.compile(r"(?!TEST|return\b|namespace\b|template\b|using namespace\b)"
                       r"(?:(?:struct|class|enum|enum class|using) (\w+)\b(?! \w)|"
                       r"\w[\w:<>,*& ]*[ *&](\w+)(?:\(|\[| =|\{))")
+
+# The definitions of a class and of its functions begin at the left margin.
+CLASS_HEAD = re.compile(r"^(?:class|struct) (?:\[\[.*?\]\] )?(?P<name>\w+(?:::\w+)*)[^;{()]*\{", re.M)
+FUNCTION_HEAD = re.compile(r"^(?:[\w\[][^\n(=]*[ *&])?(?P<name>[A-Z]\w*(?:::\w+)*)(?:<[\w, ]*>)?::"
+                           r"(?:~?\w+|operator[^\n(]*(?:\(\))?)\(", re.M)
 
 
 def blank(match):
@@ -261,10 +268,42 @@ def size_findings(files):
             yield path, MOST_LINES + 1, f"more than {MOST_LINES} lines in one file"
 
 
+def end_of_definition(code, start):
+    """The offset of the brace or semicolon that ends the definition."""
+    depth = 0
+    for token in re.compile(r"[{};]").finditer(code, start):
+        depth += {"{": 1, "}": -1, ";": 0}[token.group()]
+        # After a member's initialiser in braces, a constructor goes on.
+        if depth == 0 and not re.compile(r"\s*[,{)]").match(code, token.end()):
+            return token.start()
+    return len(code)
+
+
+def class_parts(code):
+    """(class, first line, lines) of the definitions of classes and of their functions."""
+    for pattern in (CLASS_HEAD, FUNCTION_HEAD):
+        for head in pattern.finditer(code):
+            lines = code.count("\n", head.start(), end_of_definition(code, head.start())) + 1
+            yield head.group("name"), line_of(code, head.start()), lines
+
+
+def class_findings(files):
+    """Classes of one name count together only within a library."""
+    classes = collections.defaultdict(list)
+    for path, (_, code) in files.items():
+        for name, line, lines in class_parts(code):
+            classes[folder_of(path), name].append((lines, path, line))
+    for (_, name), parts in classes.items():
+        total = sum(lines for lines, _, _ in parts)
+        if total > MOST_LINES:
+            _, path, line = max(parts)
+            yield path, line, f"more than {MOST_LINES} lines in one class: {name} has {total}"
+
+
 def find_all(root):
     """[(path, line, what)] over the tree."""
     files = dict(read_all(root, sorted({folder.split("/")[0] for folder in MAY_INCLUDE})))
-    findings = list(size_findings(files))
+    findings = [*size_findings(files), *class_findings(files)]
     for path, (raw, code) in files.items():
         folder = folder_of(path)
         found = list(include_findings(path, folder, code))
@@ -292,7 +331,18 @@ def find_all(root):
 
 TWICE = ("namespace cartwheel {\nnamespace {\n\nvoid F() {\n}\nconstexpr int kTwice = 1;\n\n"
          "}  // namespace\n}\n")
+# With the planted functions of the same class, this file of 300 lines makes a large class.
+HUB = "class Hub {\n  Hub() {}\n" + "  int a_;\n" * 297 + "};\n"
+
+
+def hub_function(head, lines):
+    return head + " {\n" + "  G();\n" * (lines - head.count("\n") - 2) + "}\n"
+
+
 PLANTS = [
+    ("storage/b.cc", hub_function("void Hub::F()", 201), "one class: Hub has 501"),
+    ("storage/b.cc", hub_function("Hub::Hub(int a)\n    : a_{a}, b_{a}", 100) +
+     hub_function("std::vector<Other::Part> Hub::F(int a,\n    int b) const", 101), "Hub has 501"),
     ("base/a.cc", "\n" * 501, "more than 500 lines"),
     ("base/a.cc", '#include "storage/engine.h"\n', "may not include storage/"),
     ("protocol/a.h", '#include "cluster/node/node.h"\n', "may not include cluster/"),
@@ -342,6 +392,10 @@ PLANTS = [
     ("storage/b.cc", TWICE.replace("constexpr int kTwice = 1;", "std::string kTwice(int a) {\n}"),
      "kTwice is also in storage/a.cc"),
     # These must cause no finding.
+    ("storage/b.cc", hub_function("void Hub::F()", 200), None),
+    ("storage/b.cc", "Hub::Hub(int a)\n    : a_(a) {}\n\n// Why.\nint Hub::A() { return a_; }\n" +
+     hub_function("Hub::Part Free()", 300), None),
+    ("values/b.cc", hub_function("void Hub::F()", 300), None),
     ("values/b.cc", TWICE, None),
     ("storage/b.cc", TWICE.replace("kTwice", "kOnce").replace("F()", "G()"), None),
     ("cluster/node/a.cc", '#include <absl/container/flat_hash_map.h>\n\n#include "cluster/node/node.h"\n'
@@ -371,7 +425,7 @@ def self_test():
     for path, text, expected in PLANTS:
         with tempfile.TemporaryDirectory() as directory:
             root = pathlib.Path(directory)
-            for planted, content in (("storage/a.cc", TWICE), (path, text)):
+            for planted, content in (("storage/a.cc", TWICE), ("storage/hub.h", HUB), (path, text)):
                 (root / planted).parent.mkdir(parents=True, exist_ok=True)
                 (root / planted).write_text(content, encoding="utf-8")
             said = [what for _, _, what in find_all(root)[1]]
