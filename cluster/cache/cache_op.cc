@@ -46,7 +46,7 @@ void CacheOp::BringBack(const KeyRef& key, const Object& version, const Now& now
     replica.BringBack(key, version);
   }
   // This node may hold an earlier version.
-  (void)context_->MergeAt(key, Object(version), now);
+  (void)context_->local_writes.Merge(key, Object(version), now);
 }
 
 void CacheOp::Offer(size_t key, Object&& version) {

@@ -24,10 +24,10 @@ void CacheWatch::SetEvicts(Evicts evicts, const Now& now, bool returns) {
   if (!begins) return;
   emptied_time_ = HybridClock::FromWall(now.wall_ms);
   if (!returns) {
-    context_->informed_until_us = now.mono_us + LeaseUs();
+    context_->cache_standing.BeginLease(now.mono_us + LeaseUs());
     return;
   }
-  context_->settled_us = now.mono_us + (context_->SettleMs() + 1) * 1000;
+  context_->cache_standing.SettleAt(now.mono_us + (context_->SettleMs() + 1) * 1000);
   const uint64_t time = context_->clock.Tick(now.wall_ms);
   for (uint32_t cell = 0; cell < Floors::kCells; ++cell) replica.floors()->NoteEvicted(cell, time);
 }
@@ -127,7 +127,8 @@ bool CacheWatch::TakeKeyNotes(std::string_view notes) {
 
 // Only a node that was away empties itself. Otherwise both sides of a cut would lose their keys.
 bool CacheWatch::EmptyIfAway(const Turn& turn, const Peer& peer, uint64_t given_up) {
-  const bool was_away = turn.now.mono_us >= context_->informed_until_us || back_us_ > peer.heard_us;
+  const bool was_away =
+      !context_->cache_standing.IsInformed(turn.now.mono_us) || back_us_ > peer.heard_us;
   if (given_up <= emptied_time_ || !was_away) return false;
   emptied_time_ = given_up;
   const size_t dropped = context_->replica.DropStaying(given_up);
@@ -167,10 +168,10 @@ void CacheWatch::Renew(int64_t now_us) {
   half_until_us_ = leases[(leases.size() - 1) / 2];
   // After a lapse, the peer that answers last may be the one that has the notes.
   const bool has_waited = leases.back() > now_us || now_us >= half_since_us_ + LeaseUs();
-  const bool has_lapsed = now_us >= context_->informed_until_us;
+  const bool has_lapsed = !context_->cache_standing.IsInformed(now_us);
   if (has_lapsed && !has_waited) return;
   if (has_lapsed) back_us_ = now_us;
-  context_->informed_until_us = std::max(context_->informed_until_us, half_until_us_);
+  context_->cache_standing.ExtendLease(half_until_us_);
 }
 
 void CacheWatch::Ask(const Turn& turn) {

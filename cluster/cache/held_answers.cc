@@ -103,14 +103,13 @@ bool HeldAnswers::MayLeave(const SloppyAnswer& held, int64_t now_us) const {
 }
 
 void HeldAnswers::Finish(const Turn& turn) {
-  for (SloppyAnswer& sloppy : context_->sloppy_answers) {
+  for (SloppyAnswer& sloppy : context_->sloppy_answers.Take()) {
     if (!Acknowledges(sloppy.answer) || MayLeave(sloppy, turn.now.mono_us)) {
       turn.effects->answers.push_back(std::move(sloppy.answer));
     } else {
       held_.push_back(std::move(sloppy));
     }
   }
-  context_->sloppy_answers.clear();
   for (; NextDeadline() <= turn.now.mono_us; held_.pop_front()) {
     turn.effects->answers.push_back(std::move(held_.front().answer));
   }

@@ -28,7 +28,7 @@ MergedBatch MergeBatch(NodeContext* context, std::string_view batch, const Now& 
     }
     const KeyRef key = context->Locate(static_cast<uint32_t>(db), name);
     const auto before = context->replica.Head(key);
-    const auto merged = context->MergeAt(key, std::move(object), now);
+    const auto merged = context->local_writes.Merge(key, std::move(object), now);
     done.all = done.all && merged.has_value();
     ++done.objects;
     if (merged && before && before->hash != merged->hash) ++done.changed;

@@ -87,7 +87,7 @@ void Node::Parts::Finish(const Turn& turn) {
     replica_log.LogManySiblings(turn);
   }
   AdoptState(turn);
-  if (std::exchange(context.wrote_left_over, false)) handoff.NoteLeftOver(turn.now);
+  if (context.local_writes.TakeWroteLeftOver()) handoff.NoteLeftOver(turn.now);
   NoticeComplete(turn);
   if (membership.ready()) {
     duty.Finish(turn);

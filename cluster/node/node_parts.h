@@ -156,13 +156,12 @@ struct Node::Parts {
   }
   void On(const Turn& turn, NodeId from, const Ping& m) {
     duty.OnPing(from, m);
-    std::erase(context.full_peers, from);
-    if (m.full) context.full_peers.push_back(from);
+    context.full_disks.Note(from, m.full);
     const auto wall_ms = static_cast<uint64_t>(turn.now.own_wall_ms());
     turn.Respond(from, Pong{.request = m.request,
                             .wall_ms = wall_ms,
                             .stamp = context.StampOf(turn.now),
-                            .off_duty = context.IsOffDuty(context.self())});
+                            .off_duty = context.homes.IsOffDuty(context.self())});
   }
   void On(const Turn& turn, NodeId from, const Pong& m) {
     duty.Note(from, m.off_duty, m.stamp);

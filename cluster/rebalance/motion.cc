@@ -7,7 +7,7 @@ namespace cartwheel {
 
 void Motion::OnPlacementChanged(const Turn& turn) {
   reported_.clear();
-  context_->switched.clear();
+  context_->homes.ForgetSwitched();
   gainers_ = context_->ring->Gainers();
   report_us_ = 0;
   over_us_ = 0;
@@ -29,7 +29,7 @@ bool Motion::HasDonePart() {
 void Motion::Note(NodeId node) {
   if (HasReported(node)) return;
   reported_.push_back(node);
-  if (context_->state->phase == Phase::kSwitch) context_->switched.push_back(node);
+  if (context_->state->phase == Phase::kSwitch) context_->homes.NoteSwitched(node);
 }
 
 bool Motion::IsOver() const {

@@ -159,8 +159,8 @@ void Handoff::Offer(const Turn& turn, NodeId target, const Found& found) {
   EncodeContext(object.context, &context);
   for (const NodeId node : replicas) {
     if (node == context_->self()) {
-      const auto merged =
-          context_->MergeAt({copy.position, copy.key.db, copy.key.bytes}, Object(object), turn.now);
+      const auto merged = context_->local_writes.Merge({copy.position, copy.key.db, copy.key.bytes},
+                                                       Object(object), turn.now);
       if (merged) copy.own_after = std::max<uint64_t>(merged->sequence, 1);
     } else if (node == target) {
       if (alive(node)) SendCopy(turn, id, copy, record->object, node);

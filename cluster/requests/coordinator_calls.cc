@@ -144,7 +144,7 @@ void Coordinator::Look(const Turn& turn, const Key& key, bool changed, uint64_t 
 
 void Coordinator::NoteFlushes() {
   for (const KeyType type : {KeyType::kNone, KeyType::kStream}) {
-    for (Key& key : room_.AwaitedKeys(type)) context_->changed.push_back(std::move(key));
+    for (Key& key : room_.AwaitedKeys(type)) context_->local_writes.AddChanged(std::move(key));
   }
 }
 

@@ -19,7 +19,7 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
   const auto list = context_->ring->PreferenceList(slot);
   const bool moves =
       context_->ring->phase() == Phase::kSwitch && !context_->ring->OtherReplicas(slot).empty();
-  const NodeId first = context_->HomeOf(slot);
+  const NodeId first = context_->homes.Of(slot);
   if (!hands_over && (std::find(list.begin(), list.end(), context_->self()) == list.end() ||
                       (moves && first != context_->self()))) {
     return refuse(ProgramStatus::kElsewhere);
@@ -43,9 +43,9 @@ void Coordinator::OnProgramRequest(const Turn& turn, NodeId from, const ProgramR
   const uint8_t w = std::clamp<uint8_t>(request.w, 1, kMaxReplicas);
   // If this node sees another home, it passes the program on, once. If this node is off duty, it
   // does so again: the other node may not have known that yet.
-  const NodeId before = context_->FirstBefore(slot);
+  const NodeId before = context_->homes.OldHomeOf(slot);
   const NodeId home = before != 0 ? before : first;
-  const int most_passed = context_->IsOffDuty(context_->self()) ? kMostPassed : 1;
+  const int most_passed = context_->homes.IsOffDuty(context_->self()) ? kMostPassed : 1;
   const bool is_home = home == context_->self() || (before == 0 && request.passed >= most_passed);
   const int64_t sent_us = turn.now.mono_us - waited_us - request.age_us;
   if (!hands_over && (!is_home || holds_)) {
@@ -409,7 +409,7 @@ bool Coordinator::HasHandedOver() const {
 }
 
 bool Coordinator::HasRoundFor(NodeId home, uint64_t last) const {
-  return HasRoundUpTo(last, [&](uint16_t slot) { return context_->HomeOf(slot) == home; });
+  return HasRoundUpTo(last, [&](uint16_t slot) { return context_->homes.Of(slot) == home; });
 }
 
 // Whether a round of the slot is under way that this node began before reads switched.
@@ -421,7 +421,7 @@ bool Coordinator::IsHandingOver(uint16_t slot) const {
 // Whether the round has written nothing yet, and its slot now has another home.
 bool Coordinator::IsForAnother(const Operation& op) const {
   if (op.what != What::kRound || !HasNotRun(op) || context_->ring->in_motion()) return false;
-  return context_->HomeOf(op.position.slot) != context_->self() && op.hint_for == 0;
+  return context_->homes.Of(op.position.slot) != context_->self() && op.hint_for == 0;
 }
 
 }  // namespace cartwheel

@@ -12,7 +12,7 @@ namespace cartwheel {
 // used half of its time there. So a home that is silent here, too, gets only the time for a ping.
 void Coordinator::ProbeHome(const Turn& turn, Operation* op) {
   // In these cases the coordinator has other reasons to come here.
-  if (context_->ring->in_motion() || context_->IsOffDuty(context_->self())) return;
+  if (context_->ring->in_motion() || context_->homes.IsOffDuty(context_->self())) return;
   const NodeId home = op->asked.back().node;
   const int64_t until_us =
       turn.now.mono_us + std::max(context_->PatienceUs(home), context_->ReplicaTimeoutUs() / 2);

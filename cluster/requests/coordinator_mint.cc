@@ -18,8 +18,7 @@ void Coordinator::Start(const Turn& turn, uint64_t client, PutOperation&& operat
   if (TryPutAlone(turn, client, &operation)) return;
   Operation* op = Allocate(turn, What::kPut, std::move(operation.key));
   op->client = client;
-  op->w =
-      operation.w != 0 ? std::min(operation.w, context_->ring->n()) : context_->ring->nominal_w();
+  op->w = context_->WOf(operation.w);
   op->version.plain = !operation.context.has_value();
   if (operation.context) op->version.context = *std::move(operation.context);
   op->version.kind = operation.kind;
@@ -46,7 +45,7 @@ bool Coordinator::TryPutAlone(const Turn& turn, uint64_t client, PutOperation* o
                      .expires_at_ms = operation->expires_at_ms,
                      .bytes = std::move(operation->bytes)};
   if (operation->context) version.context = *std::move(operation->context);
-  auto minted = context_->MintAt(key, std::move(version), turn.now);
+  auto minted = context_->local_writes.Mint(key, std::move(version), turn.now);
   if (minted) {
     turn.effects->answers.push_back(
         {client, minted->sequence, PutAnswer{std::move(minted->delta.context), minted->fresh}});
@@ -60,9 +59,8 @@ void Coordinator::Start(const Turn& turn, uint64_t client, DeleteOperation&& ope
   ++context_->counters.writes;
   Operation* op = Allocate(turn, What::kDelete, std::move(operation.key));
   op->client = client;
-  op->r = operation.r != 0 ? std::min(operation.r, context_->ring->n()) : context_->ring->r();
-  op->w =
-      operation.w != 0 ? std::min(operation.w, context_->ring->n()) : context_->ring->nominal_w();
+  op->r = context_->ROf(operation.r);
+  op->w = context_->WOf(operation.w);
   BeginReading(turn, op);
 }
 
@@ -82,7 +80,8 @@ void Coordinator::DeleteAfterRead(const Turn& turn, Operation* op) {
 }
 
 void Coordinator::BeginMinting(const Turn& turn, Operation* op) {
-  if (op->version.kind == Kind::kValue && context_->LacksRoom(op->position.slot, op->w)) {
+  if (op->version.kind == Kind::kValue &&
+      context_->full_disks.LeaveTooFew(op->position.slot, op->w)) {
     ++context_->counters.disk_full_refusals;
     return RefuseWrite(turn, op, NoRoomForKey());
   }
@@ -175,7 +174,7 @@ void Coordinator::MintHere(const Turn& turn, Operation* op, const KeyRef& key) {
       return WarmUp(turn, op, beside, {&key, 1});
     }
   }
-  auto minted = context_->MintAt(key, std::move(op->version), turn.now);
+  auto minted = context_->local_writes.Mint(key, std::move(op->version), turn.now);
   op->version.plain = plain;
   if (minted) op->version.context = std::move(given);
   if (minted) {

@@ -20,9 +20,8 @@ Coordinator::Operation* Coordinator::AllocateProgram(const Turn& turn, uint64_t 
   Operation* op = AllocateAt(turn, What::kProgram, {context_->SlotOf(operation.key), 0, 0});
   op->key = std::move(operation.key);
   op->client = client;
-  op->r = operation.r != 0 ? std::min(operation.r, context_->ring->n()) : context_->ring->r();
-  op->w =
-      operation.w != 0 ? std::min(operation.w, context_->ring->n()) : context_->ring->nominal_w();
+  op->r = context_->ROf(operation.r);
+  op->w = context_->WOf(operation.w);
   op->call = std::move(operation.call);
   // The group's last move may be on the home alone. If the next move spread without it, the group
   // would skip entries. A second answer shows the gap, and the round then sends the whole stream.
@@ -38,7 +37,7 @@ void Coordinator::DeleteEnded(const Turn& turn, const EndedKey& ended) {
   constexpr int64_t kPatienceMs = 600'000;
   const Key& key = ended.key;
   const uint16_t slot = context_->SlotOf(key);
-  if (context_->HomeOf(slot) != context_->self()) return;
+  if (context_->homes.Of(slot) != context_->self()) return;
   const bool asks_all = turn.now.wall_ms - ended.expired_at_ms < kPatienceMs;
   const auto replicas = context_->ring->Replicas(slot);
   if (asks_all && !std::all_of(replicas.begin(), replicas.end(), [&](NodeId node) {
@@ -69,7 +68,7 @@ void Coordinator::PassOn(const Turn& turn, Operation* op) {
   op->stage = Stage::kForwarded;
   const auto list = context_->ring->PreferenceList(slot);
   auto able = std::find_if(list.begin(), list.end(), [&](NodeId node) {
-    return may_act(node) && !context_->IsOffDuty(node);
+    return may_act(node) && !context_->homes.IsOffDuty(node);
   });
   if (able == list.end()) able = std::find_if(list.begin(), list.end(), may_act);
   if (able == list.end() && !op->asked.empty() && !op->when_full && !NeedsRoom(op->call)) {
@@ -82,14 +81,14 @@ void Coordinator::PassOn(const Turn& turn, Operation* op) {
     return FinishProgram(turn, op, 0,
                          Status{ErrorCode::kFull, "no room on the nodes that store this key"});
   }
-  const NodeId first = context_->HomeOf(slot);
+  const NodeId first = context_->homes.Of(slot);
   NodeId home = able != list.end() ? *able : first;
   if (first == context_->self() && home != first) ++context_->counters.disk_full_refusals;
   op->passed = home != first;  // the first has no room
   if (home == context_->self() && !op->cleared) {
     // While reads switch, the old home may still be at work, so ask it first. It runs the program,
     // or says that it has stopped.
-    const NodeId before = context_->FirstBefore(slot);
+    const NodeId before = context_->homes.OldHomeOf(slot);
     if (before != 0) home = before;
   }
   if (home == context_->self() && holds_) return Park(turn, op, false);
@@ -200,7 +199,7 @@ void Coordinator::GoOn(const Turn& turn) {
 // Sends a peer's program to the home that the slot has now.
 void Coordinator::PassOnHeld(const Turn& turn, Operation* op) {
   op->parked = false;
-  const NodeId home = context_->HomeOf(op->position.slot);
+  const NodeId home = context_->homes.Of(op->position.slot);
   if (home == context_->self()) return RunForPeer(turn, op);
   SendProgram(turn, op, home);
 }
@@ -222,7 +221,7 @@ void Coordinator::OnProgramResponse(const Turn& turn, NodeId from, ProgramRespon
   }
   const uint16_t slot = op->position.slot;
   const bool moved_on =
-      response.status == ProgramStatus::kElsewhere && from == context_->FirstBefore(slot);
+      response.status == ProgramStatus::kElsewhere && from == context_->homes.OldHomeOf(slot);
   const bool has_popped = op->ticket.number != 0 && response.outcome.changed &&
                           from != context_->self() && TakesElementsAway(op->call);
   if (op->peer != 0) {

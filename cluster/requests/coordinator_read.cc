@@ -20,7 +20,7 @@ void Coordinator::Start(const Turn& turn, uint64_t client, ReadOperation&& opera
   if (TryReadAlone(turn, client, operation)) return;
   Operation* op = Allocate(turn, What::kRead, std::move(operation.key));
   op->client = client;
-  op->r = operation.r != 0 ? std::min(operation.r, context_->ring->n()) : context_->ring->r();
+  op->r = context_->ROf(operation.r);
   op->explain = operation.explain;
   if (operation.peeks) op->read.use = {.idle_s = UINT32_MAX};
   BeginReading(turn, op);
@@ -400,7 +400,7 @@ void Coordinator::RepairReplied(const Turn& turn, Operation* op) {
     ++context_->counters.read_repairs;
     if (replied.node == context_->self()) {
       // The answer rests on the other replicas' copies, so it does not wait for this write.
-      (void)context_->MergeAt(Ref(*op), Object(op->read.merged()), turn.now);
+      (void)context_->local_writes.Merge(Ref(*op), Object(op->read.merged()), turn.now);
       continue;
     }
     if (object.empty()) EncodeObject(op->read.merged(), &object);
@@ -431,7 +431,7 @@ void Coordinator::CompareUnasked(const Turn& turn, const KeyRef& key, uint64_t h
   for (const NodeId node : context_->ring->Replicas(key.position.slot)) {
     if (node == context_->self() && failed(node) && hash != 0) {
       // This node's copy was damaged. If the write fails too, a later read or repair tries again.
-      (void)context_->MergeAt(key, Object(op->read.merged()), turn.now);
+      (void)context_->local_writes.Merge(key, Object(op->read.merged()), turn.now);
     }
     if (node == holder || node == context_->self() || !context_->liveness.IsAlive(node)) continue;
     const bool was_asked = op != nullptr && !failed(node) &&

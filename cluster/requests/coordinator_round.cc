@@ -20,7 +20,7 @@ bool WroteSeveralKeys(Workspace* workspace) {
 
 Workspace::Room RoomIn(const NodeContext& context, uint16_t slot, uint8_t w) {
   const StorageEngine& engine = *context.replica.engine();
-  if (!engine.Full() && !context.LacksRoom(slot, w)) return Workspace::Room::kEnough;
+  if (!engine.Full() && !context.full_disks.LeaveTooFew(slot, w)) return Workspace::Room::kEnough;
   return engine.TakesNothing() ? Workspace::Room::kNone : Workspace::Room::kForRemovals;
 }
 
@@ -123,7 +123,7 @@ void Coordinator::OnConfirmResponse(const Turn& turn, NodeId from,
       continue;
     }
     const uint64_t theirs = VersionHash(key.position, object);
-    const auto mine = context_->MergeAt(key, std::move(object), turn.now);
+    const auto mine = context_->local_writes.Merge(key, std::move(object), turn.now);
     merged = mine.has_value();
     if (merged && mine->hash != theirs) op->round->lacked[index] = true;
   }
@@ -310,7 +310,7 @@ void Coordinator::RunRound(const Turn& turn, Operation* op) {
     return RefuseRound(turn, op, refusal);
   }
   if (!RefuseDenied(turn, op)) return;
-  const bool has_room = context_->HasRoomFor(op->hint_for);
+  const bool has_room = context_->local_writes.HasRoomFor(op->hint_for);
   const Workspace::Room room = RoomIn(*context_, slot, op->w);
   if (room != Workspace::Room::kEnough || !has_room) {
     ++context_->counters.disk_full_refusals;
@@ -450,11 +450,12 @@ void Coordinator::WriteRound(const Turn& turn, Operation* op,
       if (sends_all || must_stay) entry.events->delta = version.object;
     }
     const Minted minted =
-        entry.changed ? context_->OverwriteAt(
-                            key, std::move(version),
-                            {operation, TimeOf(turn, &round), std::move(entry.versions)}, turn.now)
-                      : Minted{.delta = std::move(entry.events->delta),
-                               .sequence = context_->RewriteAt(key, std::move(version), turn.now)};
+        entry.changed
+            ? context_->local_writes.Overwrite(
+                  key, std::move(version),
+                  {operation, TimeOf(turn, &round), std::move(entry.versions)}, turn.now)
+            : Minted{.delta = std::move(entry.events->delta),
+                     .sequence = context_->local_writes.Rewrite(key, std::move(version), turn.now)};
     op->after = std::max(op->after, minted.sequence);
     if (op->cache) op->cache->NoteWritten(key.position, round.time);
     round.AddWrite(entry.key, minted);

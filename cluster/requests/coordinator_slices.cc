@@ -79,7 +79,7 @@ void Coordinator::Slices::BeginRun(std::vector<Round::Sliced::Input> inputs) {
   const Now now = turn_.now;
   if (!sliced.call) {
     sliced.since_us = now.mono_us;
-    sliced.home = context_->HomeOf(slot);
+    sliced.home = context_->homes.Of(slot);
   }
   round.time = 0;
   const uint64_t time = coordinator_->TimeOf(turn_, &round);
@@ -154,7 +154,7 @@ bool Coordinator::Slices::MustMove() const {
   if (round.sliced.call->script().kind == ScriptKind::kNone) return false;
   if (coordinator_->holds_ || round.number <= coordinator_->handed_over_) return true;
   if (!context_->liveness.IsAlive(round.entries.front().from)) return true;
-  const NodeId home = context_->HomeOf(op_->position.slot);
+  const NodeId home = context_->homes.Of(op_->position.slot);
   return home != context_->self() && (home != round.sliced.home || context_->ring->in_motion());
 }
 

@@ -99,7 +99,7 @@ bool Coordinator::StoreHere(const Turn& turn, Operation* op, NodeId hint_for, Ob
   KeyRef key = Ref(*op);
   key.hint_for = hint_for;
   const std::string_view encoded = op->delta.is_flat() ? op->delta.tail_view() : "";
-  const auto merged = context_->MergeAt(key, std::move(delta), turn.now, encoded);
+  const auto merged = context_->local_writes.Merge(key, std::move(delta), turn.now, encoded);
   if (!merged) {
     MarkFailed(op, context_->self());
     return false;
@@ -221,7 +221,7 @@ void Coordinator::CheckWrite(const Turn& turn, Operation* op) {
     }
     // In a cache the answer waits while more replicas have leases than have stored the write.
     if (context_->sloppy_answers.size() > held) {
-      context_->sloppy_answers.back().w = static_cast<uint8_t>(op->write.ReplicasOf(replicas) + 1);
+      context_->sloppy_answers.SetLastW(static_cast<uint8_t>(op->write.ReplicasOf(replicas) + 1));
     }
   }
   size_t outstanding = 0;

@@ -193,7 +193,7 @@ void Coordinator::RenewTickets(const Turn& turn) {
       if (place.state != Sleeper::State::kWaits) continue;
       const uint64_t ticket = Sleepers::TicketOf(sleeper, index);
       const NodeId home =
-          context_->HomeOf(context_->Locate(place.key.db, place.key.bytes).position.slot);
+          context_->homes.Of(context_->Locate(place.key.db, place.key.bytes).position.slot);
       const bool is_lost = home == context_->self() && room_.Find({home, ticket}) == nullptr;
       if (place.home == home && !is_lost) {
         if (home != context_->self()) sums[home] += TicketSum(ticket);
@@ -243,8 +243,8 @@ void Coordinator::OnTicketsResponse(const Turn& turn, NodeId from,
 // One task may add others. The loop runs them in turn, so that none runs inside another.
 void Coordinator::FinishWaits(const Turn& turn) {
   while (true) {
-    if (!context_->changed.empty()) {
-      for (const Key& key : std::exchange(context_->changed, {})) Look(turn, key, true, 0);
+    if (context_->local_writes.has_changed()) {
+      for (const Key& key : context_->local_writes.TakeChanged()) Look(turn, key, true, 0);
     } else if (!served_.empty()) {
       EndCalls(turn, std::exchange(served_, {}));
     } else if (!dismissed_.empty()) {
@@ -272,7 +272,7 @@ void Coordinator::FinishWaits(const Turn& turn) {
       break;
     }
   }
-  context_->notes_changed = !room_.empty();
+  context_->local_writes.set_notes_changed(!room_.empty());
 }
 
 }  // namespace cartwheel

@@ -13,10 +13,8 @@ HomeDuty::HomeDuty(NodeContext* context, Coordinator* coordinator, bool returns)
 }
 
 void HomeDuty::SetOffDuty(NodeId node, bool off_duty) {
-  if (context_->IsOffDuty(node) == off_duty) return;
-  std::vector<NodeId>& nodes = context_->off_duty;
-  std::erase(nodes, node);
-  if (off_duty) nodes.push_back(node);
+  if (context_->homes.IsOffDuty(node) == off_duty) return;
+  context_->homes.SetOffDuty(node, off_duty);
   coordinator_->RenewSoon();
 }
 
@@ -50,7 +48,7 @@ void HomeDuty::Tell(const Turn& turn) {
   std::erase_if(deaf_, [&](NodeId peer) { return !context_->liveness.IsAlive(peer); });
   for (const NodeId peer : deaf_) {
     turn.Request(peer, DutyNotice{.epoch = context_->epoch(),
-                                  .off_duty = context_->IsOffDuty(context_->self()),
+                                  .off_duty = context_->homes.IsOffDuty(context_->self()),
                                   .stamp = told_});
   }
 }
@@ -81,9 +79,9 @@ void HomeDuty::Tick(const Turn& turn) {
   const int64_t now_us = turn.now.mono_us;
   if (now_us < next_us_) return;
   if (state_ == State::kOff) {
-    // Before settled_us, the home of a cache could not bring an evicted key back.
-    const bool is_settled =
-        now_us >= context_->settled_us || !context_->SharesCache() || context_->ring->n() == 1;
+    // Until it is settled, the home of a cache could not bring an evicted key back.
+    const bool is_settled = context_->cache_standing.IsSettled(now_us) ||
+                            !context_->SharesCache() || context_->ring->n() == 1;
     if (is_settled && HasHeardAll()) {
       state_ = State::kComes;
       deadline_us_ = now_us + context_->ReplicaTimeoutUs() / 2;
@@ -112,7 +110,7 @@ void HomeDuty::OnHeard(NodeId from, const DutyHeard& heard) {
 
 void HomeDuty::GoOn(const Turn& turn) {
   std::erase_if(owed_, [&](Owed& owed) {
-    if (!context_->IsOffDuty(owed.peer) && !context_->liveness.IsAlive(owed.peer)) {
+    if (!context_->homes.IsOffDuty(owed.peer) && !context_->liveness.IsAlive(owed.peer)) {
       owed.last_round = coordinator_->last_round();  // this node is still home in its place
       return false;
     }

@@ -215,7 +215,7 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
                      .kind = request.kind,
                      .expires_at_ms = request.expires_at_ms,
                      .bytes = turn.source.Keep(request.bytes)};
-  auto minted = context_->MintAt(key, std::move(version), turn.now);
+  auto minted = context_->local_writes.Mint(key, std::move(version), turn.now);
   if (!minted) {
     response.status = MintStatusOf(minted.error());
     response.error = minted.error().message;
@@ -261,7 +261,7 @@ bool ReplicaService::Merge(const Turn& turn, NodeId from, const MergeRequest& re
   const uint64_t incoming_hash = compares ? VersionHash(key.position, object) : 0;
   const Result<VersionHead> merged =
       late ? Error(ErrorCode::kInvalid, "the message is too old")
-           : context_->MergeAt(key, std::move(object), turn.now, request.object);
+           : context_->local_writes.Merge(key, std::move(object), turn.now, request.object);
   if (request.request != 0) {
     const MergeResponse response{.request = request.request,
                                  .stored = merged.has_value(),
@@ -364,7 +364,7 @@ bool ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
   const bool late = waited_us > context_->OldestDataUs();
   if (late) ++context_->counters.merges_too_late;
   // Store all writes or none, so that programs see another program's writes as a whole.
-  bool stored = !late && context_->HasRoomFor(request.hint_for);
+  bool stored = !late && context_->local_writes.HasRoomFor(request.hint_for);
   bool has_value = false;
   struct Write {
     KeyRef key;
@@ -396,7 +396,7 @@ bool ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
   uint64_t after = 0;
   for (auto& [key, encoded, object] : writes) {
     if (!stored) break;
-    const auto merged = context_->MergeAt(key, std::move(object), turn.now, encoded);
+    const auto merged = context_->local_writes.Merge(key, std::move(object), turn.now, encoded);
     stored = merged.has_value();
     if (stored) after = std::max(after, merged->sequence);
   }

@@ -19,7 +19,7 @@ void RangeCoordinator::Start(const Turn& turn, uint64_t client, const ScanOperat
   scan.cursor = std::clamp(operation.cursor, slot ? CursorOfSlot(*slot) : 0,
                            CursorAfterSlot(scan.end_slot) - 1);
   scan.count = std::max<uint32_t>(operation.count, 1);
-  scan.r = operation.r != 0 ? std::min(operation.r, context_->ring->n()) : context_->ring->r();
+  scan.r = context_->ROf(operation.r);
   scan.final_us = turn.now.mono_us + 2 * timeout_us;
   AskRun(turn, &scan);
   while (scan.pages.size() >= scan.needed) {
@@ -187,7 +187,7 @@ void RangeCoordinator::Begin(const Turn& turn, Count count) {
     for (const NodeId node : ring.Replicas(slot)) {
       if (node == context_->self()) {
         count.said[partition].push_back(CountLocally(context_->replica, ring, count.db, partition));
-      } else if (context_->liveness.IsAlive(node) || node == context_->FirstLive(slot)) {
+      } else if (context_->liveness.IsAlive(node) || node == context_->homes.FirstLive(slot)) {
         count.waits_for[node].push_back(partition);
       }
     }

@@ -109,7 +109,7 @@ TEST_F(CoordinatorHandoverTest, OnceItRefusesThisNodeActsAndAsksNobodyElse) {
 }
 
 TEST_F(CoordinatorHandoverTest, WhoHasSaidThatItHasStoppedIsNotAsked) {
-  context_.switched.push_back(before_);
+  context_.homes.NoteSwitched(before_);
   Increment();
   EXPECT_TRUE(asked_.empty());
   EXPECT_TRUE(reads_);

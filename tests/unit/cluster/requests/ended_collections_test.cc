@@ -14,7 +14,7 @@ class EndedCollectionsTest : public LoneCoordinator {
  protected:
   EndedCollectionsTest() : LoneCoordinator(1) {
     Know(RingOf(3));
-    while (context_.HomeOf(context_.Locate(0, key_).position.slot) != 1) key_ += "k";
+    while (context_.homes.Of(context_.Locate(0, key_).position.slot) != 1) key_ += "k";
   }
   bool AsksFor(int64_t expired_at_ms, int64_t now_ms) {
     Effects effects;

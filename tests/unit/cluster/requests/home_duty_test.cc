@@ -20,7 +20,7 @@ class HomeDutyTest : public LoneCoordinator {
  protected:
   HomeDutyTest() : LoneCoordinator(kSelf) {
     Know(RingOf(3));
-    while (context_.FirstLive(SlotOf(key_)) != kSelf) key_ += "k";
+    while (context_.homes.FirstLive(SlotOf(key_)) != kSelf) key_ += "k";
   }
   static uint16_t SlotOf(const std::string& key) {
     return PositionOf(0, key, Partitioner::kSlot).slot;
@@ -77,14 +77,14 @@ class HomeDutyTest : public LoneCoordinator {
 
 TEST_F(HomeDutyTest, WhoReturnsBeginsWhenTheOthersHaveFinished) {
   duty_.emplace(&context_, &coordinator_, true);
-  EXPECT_NE(context_.HomeOf(SlotOf(key_)), kSelf);
+  EXPECT_NE(context_.homes.Of(SlotOf(key_)), kSelf);
   Tick(kMs);
   EXPECT_EQ(sent_[DutyNotice::kType], 0) << "it has heard nobody";
   HearAll();
   Tick(100 * kMs);
   EXPECT_EQ(sent_[DutyNotice::kType], 2);
   EXPECT_FALSE(told_.off_duty);
-  EXPECT_EQ(context_.HomeOf(SlotOf(key_)), kSelf);
+  EXPECT_EQ(context_.homes.Of(SlotOf(key_)), kSelf);
 
   Increment(101 * kMs);
   Confirm(102 * kMs, 2);
@@ -98,10 +98,10 @@ TEST_F(HomeDutyTest, WhoReturnsFirstLearnsTheTime) {
   context_.replica.set_knows_time(false);
   HearAll();
   Tick(100 * kMs);
-  EXPECT_NE(context_.HomeOf(SlotOf(key_)), kSelf);
+  EXPECT_NE(context_.homes.Of(SlotOf(key_)), kSelf);
   context_.replica.set_knows_time(true);
   Tick(200 * kMs);
-  EXPECT_EQ(context_.HomeOf(SlotOf(key_)), kSelf);
+  EXPECT_EQ(context_.homes.Of(SlotOf(key_)), kSelf);
 }
 
 TEST_F(HomeDutyTest, WhoReturnsWaitsForNobodyForEver) {
@@ -138,18 +138,18 @@ TEST_F(HomeDutyTest, APeerThatComesIsAnsweredWhenItsRoundsAreDone) {
   while (context_.ring->PreferenceList(SlotOf(key_))[0] != 2) key_ += "k";
   duty_.emplace(&context_, &coordinator_, false);
   Step(kMs, [&](const Turn&) { duty_->Note(2, true, {1, 1}); });
-  if (context_.HomeOf(SlotOf(key_)) != kSelf) duty_->Note(3, true, {1, 1});
-  ASSERT_EQ(context_.HomeOf(SlotOf(key_)), kSelf);
+  if (context_.homes.Of(SlotOf(key_)) != kSelf) duty_->Note(3, true, {1, 1});
+  ASSERT_EQ(context_.homes.Of(SlotOf(key_)), kSelf);
   Increment(2 * kMs);
   const DutyNotice notice{.epoch = 1, .off_duty = false, .stamp = {1, 2}};
   Step(3 * kMs, [&](const Turn&) { duty_->OnNotice(2, notice); });
-  EXPECT_EQ(context_.HomeOf(SlotOf(key_)), 2u);
+  EXPECT_EQ(context_.homes.Of(SlotOf(key_)), 2u);
   EXPECT_EQ(sent_[DutyHeard::kType], 0);
   WaitForAnAnswer(4 * kMs);
   EXPECT_EQ(sent_[DutyHeard::kType], 1);
   // News that comes late changes nothing.
   Step(3000 * kMs, [&](const Turn&) { duty_->Note(2, true, {1, 1}); });
-  EXPECT_EQ(context_.HomeOf(SlotOf(key_)), 2u);
+  EXPECT_EQ(context_.homes.Of(SlotOf(key_)), 2u);
 }
 
 }  // namespace

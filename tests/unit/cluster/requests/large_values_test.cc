@@ -18,7 +18,7 @@ class LargeValuesTest : public testing::Test, public RingOfThree {
  protected:
   LargeValuesTest() {
     context_.options.large_value_bytes = kLarge / 2;
-    while (context_.HomeOf(Ref().position.slot) != context_.self()) key_.bytes += "k";
+    while (context_.homes.Of(Ref().position.slot) != context_.self()) key_.bytes += "k";
     NewVersion version;
     version.operation = 1;
     version.plain = true;

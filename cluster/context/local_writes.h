@@ -1,0 +1,103 @@
+// LocalWrites is the way of a write into this node's Replica. It decides whether the write goes to
+// the node's own copy or to a hint, and whether there is room. It notes left-overs for handoff, and
+// changed keys for waiting clients. Each function writes the copy for key.hint_for, if that is set.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "cluster/api/status_counters.h"
+#include "cluster/context/known_ring.h"
+#include "cluster/replica/replica.h"
+#include "cluster/ring/node_options.h"
+
+namespace cartwheel {
+
+class LocalWrites {
+ public:
+  LocalWrites(const NodeOptions* options, const KnownRing* known, Replica* replica,
+              StatusCounters* counters)
+      : options_(options), known_(known), replica_(replica), counters_(counters) {}
+
+  Result<Minted> Mint(KeyRef key, NewVersion&& version, const Now& now) {
+    const View view = known_->ViewOf(key.db, now);
+    NoteChanged(key);
+    if (!IsKept(&key)) return replica_->Mint(key, std::move(version), view);
+    if (auto room = RoomForHint(); !room) return tl::unexpected(room.error());
+    const auto replicas = known_->ring->Replicas(key.position.slot);
+    return replica_->MintKept(key, replicas, std::move(version), view);
+  }
+  Result<VersionHead> Merge(KeyRef key, Object&& object, const Now& now,
+                            std::string_view encoded = {}) {
+    if (IsKept(&key)) {
+      if (auto room = RoomForHint(); !room) return tl::unexpected(room.error());
+    }
+    if (replica_->Refuses(HoldsValue(object))) {
+      ++counters_->disk_full_refusals;
+      return Error(ErrorCode::kFull, "no room on this node");
+    }
+    NoteChanged(key);
+    return replica_->Merge(key, std::move(object), known_->ViewOf(key.db, now), encoded);
+  }
+
+  // Whether there is room for another hint. Always true for 0, the node's own copy.
+  bool HasRoomFor(NodeId hint_for) const {
+    return hint_for == 0 || replica_->hints().bytes() < options_->hints_max_bytes;
+  }
+  // These store a program's result. The caller must have checked that there is room.
+  Minted Overwrite(KeyRef key, StoredVersion&& current, Overwriting&& by, const Now& now) {
+    if (IsKept(&key)) ++counters_->hints_stored;
+    return replica_->Overwrite(key, std::move(current), std::move(by), known_->ViewOf(key.db, now));
+  }
+  uint64_t Rewrite(KeyRef key, StoredVersion&& current, const Now& now) {
+    if (IsKept(&key)) ++counters_->hints_stored;
+    return replica_->Rewrite(key, std::move(current), known_->ViewOf(key.db, now));
+  }
+
+  // Returns whether a write has made a left-over since the last call.
+  bool TakeWroteLeftOver() { return std::exchange(wrote_left_over_, false); }
+
+  // While this is set, Mint and Merge list the keys that they change.
+  void set_notes_changed(bool notes) { notes_changed_ = notes; }
+  // Lists a key that may have changed without a write.
+  void AddChanged(Key&& key) { changed_.push_back(std::move(key)); }
+  bool has_changed() const { return !changed_.empty(); }
+  std::vector<Key> TakeChanged() { return std::exchange(changed_, {}); }
+
+ private:
+  void NoteChanged(const KeyRef& key) {
+    if (notes_changed_) AddChanged({key.db, std::string(key.bytes)});
+  }
+  // Returns whether the write is a hint. It is not if this node has since become a replica.
+  bool IsKept(KeyRef* key) {
+    const bool holds = known_->Holds(key->position.slot, options_->id);
+    if (key->hint_for == 0) {
+      // The sender may use another placement.
+      if (!holds) wrote_left_over_ = true;
+      return false;
+    }
+    if (holds) key->hint_for = 0;
+    return key->hint_for != 0;
+  }
+  Result<void> RoomForHint() {
+    if (replica_->hints().bytes() >= options_->hints_max_bytes) {
+      ++counters_->hints_refused;
+      return Error(ErrorCode::kFull, "hints-max-bytes is reached");
+    }
+    ++counters_->hints_stored;
+    return {};
+  }
+
+  const NodeOptions* options_;
+  const KnownRing* known_;
+  Replica* replica_;
+  StatusCounters* counters_;
+  bool wrote_left_over_ = false;
+  bool notes_changed_ = false;
+  std::vector<Key> changed_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,36 @@
+// SloppyAnswers collects a cache's answers to the writes and programs whose quorum needed
+// fallbacks. HeldAnswers takes them at the end of the step (cluster/cache/held_answers.h).
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "cluster/api/client_op.h"
+
+namespace cartwheel {
+
+struct SloppyAnswer {
+  uint16_t slot = 0;
+  uint8_t w = 0;  // the answer waits while this many replicas have leases
+  int64_t since_us = 0;
+  Answer answer = {};
+};
+
+class SloppyAnswers {
+ public:
+  // Returns an empty answer to fill.
+  Answer& Add(uint16_t slot, uint8_t w, int64_t now_us) {
+    return answers_.emplace_back(SloppyAnswer{slot, w, now_us}).answer;
+  }
+  bool empty() const { return answers_.empty(); }
+  std::vector<SloppyAnswer> Take() { return std::exchange(answers_, {}); }
+  // Changes the W of the answer that was added last.
+  void SetLastW(uint8_t w) { answers_.back().w = w; }
+  size_t size() const { return answers_.size(); }
+
+ private:
+  std::vector<SloppyAnswer> answers_;
+};
+
+}  // namespace cartwheel
