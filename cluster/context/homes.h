@@ -1,5 +1,5 @@
 // Homes says which node is the home of a slot, in this node's view. It remembers the nodes that are
-// off duty (cluster/requests/home_duty.h), and those that have switched their reads
+// off duty (cluster/requests/home/home_duty.h), and those that have switched their reads
 // (cluster/rebalance/motion.h). It sends nothing.
 #pragma once
 

@@ -187,7 +187,7 @@ struct Ping {
   uint64_t request = 0;  // when it was sent, in the sender's mono_us
   uint64_t epoch = 0;
   Stamp stamp;
-  bool off_duty = false;  // the sender runs no programs (cluster/requests/home_duty.h)
+  bool off_duty = false;  // the sender runs no programs (cluster/requests/home/home_duty.h)
   bool full = false;      // the sender's disk has no room for values
 };
 struct Pong {

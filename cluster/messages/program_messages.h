@@ -175,7 +175,7 @@ struct SilenceResponse {
   uint64_t silent_us = 0;
 };
 
-// The sender stops or resumes running programs as a home (cluster/requests/home_duty.h).
+// The sender stops or resumes running programs as a home (cluster/requests/home/home_duty.h).
 struct DutyNotice {
   static constexpr uint8_t kType = 66;
   uint64_t epoch = 0;

@@ -25,7 +25,7 @@
 #include "cluster/replica/flush_sweep.h"
 #include "cluster/replica/scrub.h"
 #include "cluster/requests/coordinator.h"
-#include "cluster/requests/home_duty.h"
+#include "cluster/requests/home/home_duty.h"
 #include "cluster/requests/ranges/range_coordinator.h"
 #include "cluster/requests/replica_service.h"
 #include "cluster/requests/script_survey.h"

@@ -23,17 +23,17 @@
 #include "cluster/cache/cache_op.h"
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
-#include "cluster/requests/asked.h"
-#include "cluster/requests/compared_versions.h"
-#include "cluster/requests/inquiry.h"
-#include "cluster/requests/read_op.h"
-#include "cluster/requests/round.h"
+#include "cluster/requests/operations/asked.h"
+#include "cluster/requests/programs/inquiry.h"
+#include "cluster/requests/reads/compared_versions.h"
+#include "cluster/requests/reads/read_op.h"
+#include "cluster/requests/rounds/round.h"
 #include "cluster/requests/waiting/gate.h"
 #include "cluster/requests/waiting/lost_pops.h"
 #include "cluster/requests/waiting/pop_keeper.h"
 #include "cluster/requests/waiting/sleepers.h"
 #include "cluster/requests/waiting/waiting_room.h"
-#include "cluster/requests/write_op.h"
+#include "cluster/requests/writes/write_op.h"
 
 namespace cartwheel {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/coding.h"
-#include "cluster/requests/inquiry.h"
+#include "cluster/requests/programs/inquiry.h"
 #include "cluster/requests/ranges/local_keys.h"
 
 namespace cartwheel {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "cluster/requests/round.h"
+#include "cluster/requests/rounds/round.h"
 
 namespace cartwheel {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "cluster/requests/inquiry.h"
+#include "cluster/requests/programs/inquiry.h"
 #include "commands/collections/put_back.h"
 
 namespace cartwheel {

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "cluster/context/node_context.h"
-#include "cluster/requests/asked.h"
-#include "cluster/requests/round.h"
+#include "cluster/requests/operations/asked.h"
+#include "cluster/requests/rounds/round.h"
 #include "cluster/requests/waiting/lost_pops.h"
 
 namespace cartwheel {

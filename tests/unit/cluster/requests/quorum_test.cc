@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
 #include "cluster/context/liveness.h"
-#include "cluster/requests/read_op.h"
-#include "cluster/requests/write_op.h"
+#include "cluster/requests/reads/read_op.h"
+#include "cluster/requests/writes/write_op.h"
 
 namespace cartwheel {
 namespace {

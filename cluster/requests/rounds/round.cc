@@ -1,4 +1,4 @@
-#include "cluster/requests/round.h"
+#include "cluster/requests/rounds/round.h"
 
 #include <algorithm>
 #include <functional>

@@ -1,5 +1,5 @@
 // Node 1 of three stops, starts, or sees a peer do so.
-#include "cluster/requests/home_duty.h"
+#include "cluster/requests/home/home_duty.h"
 
 #include <gtest/gtest.h>
 

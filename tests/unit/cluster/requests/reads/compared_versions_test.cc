@@ -1,4 +1,4 @@
-#include "cluster/requests/compared_versions.h"
+#include "cluster/requests/reads/compared_versions.h"
 
 #include <gtest/gtest.h>
 

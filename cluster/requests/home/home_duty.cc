@@ -1,4 +1,4 @@
-#include "cluster/requests/home_duty.h"
+#include "cluster/requests/home/home_duty.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "cluster/requests/read_op.h"
+#include "cluster/requests/reads/read_op.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "cluster/requests/inquiry.h"
+#include "cluster/requests/programs/inquiry.h"
 
 #include <algorithm>
 #include <utility>
