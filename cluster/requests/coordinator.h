@@ -288,9 +288,6 @@ class Coordinator {
   bool GiveToFallback(const Turn& turn, Operation* op, NodeId hint_for);
   void ReplaceLate(const Turn& turn, Operation* op, size_t asked);
   void StoreOnOthers(const Turn& turn, Operation* op);
-  size_t Needed(const Operation& op, std::span<const NodeId> replicas) const {
-    return std::min<size_t>(op.write.needed(), replicas.size());
-  }
   // Visits the operation's first slot, and its other slots if their nodes may now differ.
   template <typename Visit>
   void ForEachSlot(const Operation& op, Visit visit) const {

@@ -481,8 +481,7 @@ void Coordinator::CheckRound(const Turn& turn, Operation* op) {
     const uint16_t slot = op->position.slot;
     const auto replicas = context_->ring->Replicas(slot);
     const auto others = context_->ring->OtherReplicas(slot);
-    op->sloppy = op->sloppy || op->write.ReplicasOf(replicas) < Needed(*op, replicas) ||
-                 op->write.ReplicasOf(others) < Needed(*op, others);
+    op->sloppy = op->sloppy || !op->write.AllReplicas(replicas) || !op->write.AllReplicas(others);
     context_->counters.sloppy_writes += op->sloppy ? 1 : 0;
     if (HasQuorum(*op, context_->self())) op->after = 0;  // the quorum needs no local disk
     if (!round.binds) return Settle(turn, op);

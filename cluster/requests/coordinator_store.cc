@@ -154,22 +154,15 @@ void Coordinator::OnMergeResponse(const Turn& turn, NodeId from, const MergeResp
   CheckWrite(turn, op);
 }
 
-// Whether W of the replicas hold the write, fallbacks included. While the ring is in motion, a
-// holder of the other placement counts as a fallback. It stands in for a replica that seems down
-// and has no fallback.
 bool Coordinator::IsQuorum(const Operation& op, std::span<const NodeId> replicas,
                            NodeId besides) const {
-  const size_t needed = Needed(op, replicas);
-  const size_t count = op.write.CountOf(replicas, besides);
-  if (count >= needed || !context_->ring->in_motion()) return count >= needed;
-  const size_t others = op.write.answered() - (op.write.HasStored(besides) ? 1U : 0U);
-  const size_t spare = others - count;
-  const auto without =
-      static_cast<size_t>(std::count_if(replicas.begin(), replicas.end(), [&](NodeId node) {
-        const bool down = !context_->liveness.IsAlive(node) || HasFailed(op, node);
-        return down && !op.write.HasStored(node) && !op.write.HasFallbackFor(node);
-      }));
-  return count + std::min(spare, without) >= needed;
+  if (op.write.Enough(replicas, besides)) return true;
+  if (!context_->ring->in_motion()) return false;
+  NodeList down;
+  for (const NodeId node : replicas) {
+    if (!context_->liveness.IsAlive(node) || HasFailed(op, node)) down.push_back(node);
+  }
+  return op.write.EnoughInMotion(replicas, down, besides);
 }
 
 bool Coordinator::HasQuorum(const Operation& op, NodeId besides) const {
@@ -183,17 +176,9 @@ bool Coordinator::HasQuorum(const Operation& op, NodeId besides) const {
 
 // Whether enough nodes have stored the write, or may still store it.
 bool Coordinator::HopesForQuorum(const Operation& op) const {
-  const auto hopes = [&](std::span<const NodeId> replicas) {
-    size_t count = op.write.CountOf(replicas);
-    for (const Asked& asked : op.asked) {
-      if (op.write.HasStored(asked.node) || HasFailed(op, asked.node)) continue;
-      const auto is = [&](NodeId node) { return node == asked.node || node == asked.hint_for; };
-      count += std::any_of(replicas.begin(), replicas.end(), is) ? 1 : 0;
-    }
-    return count >= Needed(op, replicas);
-  };
   const uint16_t slot = op.position.slot;
-  return hopes(context_->ring->Replicas(slot)) && hopes(context_->ring->OtherReplicas(slot));
+  return op.write.MayBeEnough(context_->ring->Replicas(slot), op.asked, op.failed) &&
+         op.write.MayBeEnough(context_->ring->OtherReplicas(slot), op.asked, op.failed);
 }
 
 void Coordinator::CheckWrite(const Turn& turn, Operation* op) {
@@ -203,8 +188,7 @@ void Coordinator::CheckWrite(const Turn& turn, Operation* op) {
   if (!op->answered && HasQuorum(*op)) {
     const auto replicas = context_->ring->Replicas(op->position.slot);
     const auto others = context_->ring->OtherReplicas(op->position.slot);
-    op->sloppy = op->sloppy || op->write.ReplicasOf(replicas) < Needed(*op, replicas) ||
-                 op->write.ReplicasOf(others) < Needed(*op, others);
+    op->sloppy = op->sloppy || !op->write.AllReplicas(replicas) || !op->write.AllReplicas(others);
     context_->counters.sloppy_writes += op->sloppy ? 1 : 0;
     const bool own_counts =
         op->write.HasStored(context_->self()) && !HasQuorum(*op, context_->self());

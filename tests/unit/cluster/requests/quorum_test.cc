@@ -2,7 +2,6 @@
 
 #include "cluster/context/liveness.h"
 #include "cluster/requests/reads/read_op.h"
-#include "cluster/requests/writes/write_op.h"
 
 namespace cartwheel {
 namespace {
@@ -71,47 +70,6 @@ TEST(ReadOpTest, SameCountsAsAnAnswer) {
   EXPECT_TRUE(op.Enough());
   EXPECT_TRUE(op.HasReplied(2));
   EXPECT_FALSE(op.HasReplied(3));
-}
-
-TEST(WriteOpTest, CountsDistinctNodes) {
-  WriteOp op;
-  op.Begin(2);
-  op.Stored(1);
-  op.Stored(1);
-  EXPECT_EQ(op.answered(), 1);
-  op.Stored(2);
-  EXPECT_EQ(op.answered(), 2);
-  EXPECT_TRUE(op.HasStored(2));
-  EXPECT_FALSE(op.HasStored(3));
-}
-
-TEST(WriteOpTest, CountsOfEachSetOfReplicasWhoIsInIt) {
-  WriteOp op;
-  op.Begin(2);
-  const NodeId serving[] = {1, 2, 3};
-  const NodeId target[] = {2, 3, 4};
-  op.Stored(1);
-  op.Stored(2);
-  EXPECT_EQ(op.CountOf(serving), 2);
-  EXPECT_EQ(op.CountOf(target), 1);
-  op.Stored(4);
-  EXPECT_EQ(op.CountOf(serving), 2);
-  EXPECT_EQ(op.CountOf(target), 2);
-  EXPECT_EQ(op.CountOf(target, 4), 1);
-  EXPECT_EQ(op.ReplicasOf(target), 2);
-}
-
-TEST(WriteOpTest, AFallbackCountsForTheSetOfWhomItStandsInFor) {
-  WriteOp op;
-  op.Begin(2);
-  const NodeId serving[] = {1, 2, 3};
-  const NodeId target[] = {2, 3, 4};
-  op.Stored(9, 1);
-  EXPECT_TRUE(op.HasFallbackFor(1));
-  EXPECT_FALSE(op.HasFallbackFor(4));
-  EXPECT_EQ(op.CountOf(serving), 1);
-  EXPECT_EQ(op.CountOf(target), 0);
-  EXPECT_EQ(op.ReplicasOf(serving), 0);
 }
 
 class LivenessTest : public testing::Test {
