@@ -127,11 +127,6 @@ struct NodeContext : KnownRing {
   // A peer's answer to a question for notes is a lease. It counts this long from the question on.
   int64_t LeaseUs() const { return 2 * ReplicaTimeoutUs(); }
   static constexpr int64_t kQuestionsPerLease = 5;
-  // Returns an empty answer to fill. `sloppy_w` is the W of a write that needed fallbacks, or 0.
-  Answer& AddAnswer(const Turn& turn, uint16_t slot, uint8_t sloppy_w) {
-    if (sloppy_w == 0 || !SharesCache()) return turn.effects->answers.emplace_back();
-    return sloppy_answers.Add(slot, sloppy_w, turn.now.mono_us);
-  }
   // After so long a write has reached its replicas, or they get a note of it.
   int64_t SettleMs() const { return 4 * options.replica_timeout_ms; }
   bool MintsPlain(uint16_t slot) const {

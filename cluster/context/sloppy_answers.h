@@ -25,9 +25,6 @@ class SloppyAnswers {
   }
   bool empty() const { return answers_.empty(); }
   std::vector<SloppyAnswer> Take() { return std::exchange(answers_, {}); }
-  // Changes the W of the answer that was added last.
-  void SetLastW(uint8_t w) { answers_.back().w = w; }
-  size_t size() const { return answers_.size(); }
 
  private:
   std::vector<SloppyAnswer> answers_;

@@ -13,7 +13,7 @@
 
 namespace cartwheel {
 
-// Asks the home of a slot to run a program (cluster/requests/coordinator_home.cc). The home refuses
+// Asks the home of a slot to run a program (cluster/requests/home/home.h). The home refuses
 // a request that was delayed for long.
 struct ProgramRequest {
   static constexpr uint8_t kType = 61;

@@ -66,25 +66,25 @@ void Node::Parts::Dispatch(const Turn& turn, ClientOp&& op) {
   }
   std::visit(
       [&](auto& operation) {
-        using Operation = std::decay_t<decltype(operation)>;
-        if constexpr (std::is_same_v<Operation, FlushOperation>) {
+        using Type = std::decay_t<decltype(operation)>;
+        if constexpr (std::is_same_v<Type, FlushOperation>) {
           membership.Flush(turn.now, op.id, operation.db, turn.effects);
-        } else if constexpr (std::is_same_v<Operation, LeaveOperation>) {
+        } else if constexpr (std::is_same_v<Type, LeaveOperation>) {
           membership.Leave(turn.now, op.id, turn.effects);
-        } else if constexpr (std::is_same_v<Operation, RemoveOperation>) {
+        } else if constexpr (std::is_same_v<Type, RemoveOperation>) {
           membership.Remove(turn.now, op.id, operation, turn.effects);
-        } else if constexpr (std::is_same_v<Operation, SettingsOperation>) {
+        } else if constexpr (std::is_same_v<Type, SettingsOperation>) {
           membership.Set(turn.now, op.id, operation.settings, turn.effects);
-        } else if constexpr (std::is_same_v<Operation, CountOperation> ||
-                             std::is_same_v<Operation, ScanOperation>) {
+        } else if constexpr (std::is_same_v<Type, CountOperation> ||
+                             std::is_same_v<Type, ScanOperation>) {
           ranges.Start(turn, op.id, operation);
-        } else if constexpr (std::is_same_v<Operation, ScriptsOperation>) {
+        } else if constexpr (std::is_same_v<Type, ScriptsOperation>) {
           survey.Start(turn, op.id, operation);
-        } else if constexpr (std::is_same_v<Operation, RepairOperation>) {
+        } else if constexpr (std::is_same_v<Type, RepairOperation>) {
           anti_entropy.StartRepair(turn, op.id);
-        } else if constexpr (std::is_same_v<Operation, PublishOperation>) {
+        } else if constexpr (std::is_same_v<Type, PublishOperation>) {
           SpreadPublish(turn, context, op.id, operation);
-        } else if constexpr (!std::is_same_v<Operation, JoinOperation>) {
+        } else if constexpr (!std::is_same_v<Type, JoinOperation>) {
           coordinator.Start(turn, op.id, std::move(operation));
         }
       },
@@ -160,7 +160,7 @@ void Node::Parts::Dispatch(const Turn& turn, const Tick&) {
 }
 
 void Node::Parts::Dispatch(const Turn& turn, const Ending&) {
-  coordinator.EndWaits(turn);
+  coordinator.waiting_clients().EndAll();
   context.slicer.End();
   duty.Leave(turn);
 }
@@ -212,7 +212,7 @@ void Node::Parts::Probe(const Turn& turn) {
   prober.Probe(turn);
   for (const auto& [node, alive] : context.liveness.TakeTransitions()) {
     membership.SetAlive(node, alive);
-    coordinator.RenewSoon();
+    coordinator.waiting_clients().RenewSoon();
     context.counters.nodes_lost += alive ? 0 : 1;
     if (alive) {
       coordinator.ForgetCompared();

@@ -46,7 +46,7 @@ struct Node::Parts {
         reaper(&context, &handoff),
         anti_entropy(&context),
         transfer(&context),
-        motion(&context, &membership, &transfer, &coordinator),
+        motion(&context, &membership, &transfer, &coordinator.hand_over()),
         reporter(&context),
         follower(&context),
         cache(&context),
@@ -113,16 +113,16 @@ struct Node::Parts {
     coordinator.OnInquiryResponse(turn, from, m);
   }
   void On(const Turn& turn, NodeId from, const TicketCall& m) {
-    coordinator.OnTicketCall(turn, from, m);
+    coordinator.waiting_clients().OnTicketCall(turn, from, m);
   }
   void On(const Turn& turn, NodeId from, const TicketReturn& m) {
-    coordinator.OnTicketReturn(turn, from, m);
+    coordinator.tickets().GiveUp(turn, {from, m.ticket});
   }
   void On(const Turn& turn, NodeId from, const TicketsRequest& m) {
-    coordinator.OnTicketsRequest(turn, from, m);
+    coordinator.tickets().OnRequest(turn, from, m);
   }
   void On(const Turn& turn, NodeId from, const TicketsResponse& m) {
-    coordinator.OnTicketsResponse(turn, from, m);
+    coordinator.waiting_clients().OnTicketsResponse(turn, from, m);
   }
   void On(const Turn& turn, NodeId from, const ScriptsRequest& m) {
     survey.OnRequest(turn, from, m);

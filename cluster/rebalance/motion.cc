@@ -22,7 +22,7 @@ bool Motion::HasPart() const {
 }
 
 bool Motion::HasDonePart() {
-  if (context_->state->phase == Phase::kSwitch) return coordinator_->HasHandedOver();
+  if (context_->state->phase == Phase::kSwitch) return hand_over_->HasHandedOver();
   return transfer_->complete();
 }
 

@@ -15,18 +15,15 @@
 #include "cluster/membership/membership.h"
 #include "cluster/messages/messages.h"
 #include "cluster/rebalance/transfer.h"
-#include "cluster/requests/coordinator.h"
+#include "cluster/requests/home/hand_over.h"
 
 namespace cartwheel {
 
 class Motion {
  public:
   Motion(NodeContext* context, Membership* membership, const Transfer* transfer,
-         Coordinator* coordinator)
-      : context_(context),
-        membership_(membership),
-        transfer_(transfer),
-        coordinator_(coordinator) {}
+         const HandOver* hand_over)
+      : context_(context), membership_(membership), transfer_(transfer), hand_over_(hand_over) {}
 
   void OnPlacementChanged(const Turn& turn);
   void OnReport(const Turn& turn, NodeId from, const MotionReport& report);
@@ -54,7 +51,7 @@ class Motion {
   NodeContext* context_;
   Membership* membership_;
   const Transfer* transfer_;
-  Coordinator* coordinator_;
+  const HandOver* hand_over_;
   std::vector<NodeId> gainers_;
   std::vector<NodeId> reported_;  // the nodes that have reported in this placement version
   int64_t report_us_ = 0;

@@ -15,7 +15,7 @@ HomeDuty::HomeDuty(NodeContext* context, Coordinator* coordinator, bool returns)
 void HomeDuty::SetOffDuty(NodeId node, bool off_duty) {
   if (context_->homes.IsOffDuty(node) == off_duty) return;
   context_->homes.SetOffDuty(node, off_duty);
-  coordinator_->RenewSoon();
+  coordinator_->waiting_clients().RenewSoon();
 }
 
 void HomeDuty::Note(NodeId peer, bool off_duty, const Stamp& stamp) {
@@ -101,7 +101,7 @@ void HomeDuty::OnNotice(NodeId from, const DutyNotice& notice) {
                 [&](const Owed& owed) { return owed.peer == from && owed.stamp < notice.stamp; });
   const bool known = std::any_of(owed_.begin(), owed_.end(),
                                  [from](const Owed& owed) { return owed.peer == from; });
-  if (!known) owed_.push_back({from, notice.stamp, coordinator_->last_round()});
+  if (!known) owed_.push_back({from, notice.stamp, coordinator_->hand_over().last_round()});
 }
 
 void HomeDuty::OnHeard(NodeId from, const DutyHeard& heard) {
@@ -111,10 +111,11 @@ void HomeDuty::OnHeard(NodeId from, const DutyHeard& heard) {
 void HomeDuty::GoOn(const Turn& turn) {
   std::erase_if(owed_, [&](Owed& owed) {
     if (!context_->homes.IsOffDuty(owed.peer) && !context_->liveness.IsAlive(owed.peer)) {
-      owed.last_round = coordinator_->last_round();  // this node is still home in its place
+      owed.last_round =
+          coordinator_->hand_over().last_round();  // this node is still home in its place
       return false;
     }
-    if (coordinator_->HasRoundFor(owed.peer, owed.last_round)) return false;
+    if (coordinator_->hand_over().HasRoundFor(owed.peer, owed.last_round)) return false;
     turn.Request(owed.peer, DutyHeard{.epoch = context_->epoch(), .stamp = owed.stamp});
     return true;
   });

@@ -1,4 +1,4 @@
-// HomeDuty decides when this node is a home (cluster/requests/coordinator_home.cc). While nodes
+// HomeDuty decides when this node is a home (cluster/requests/home/home.h). While nodes
 // stop and start again, a slot keeps one home at a time:
 //   - A stopping node finishes its rounds, then tells its peers that it is off duty.
 //   - A starting node announces its return. It begins when its peers have finished the rounds

@@ -1,6 +1,6 @@
 // Inquiry: finds out what became of the programs that this node sent to a silent home. It asks the
 // other nodes of their slots, and counts the answers (docs/decisions/0021-witnesses.md).
-// coordinator_inquiry.cc acts on its verdicts.
+// Inquiries acts on its verdicts.
 #pragma once
 
 #include <absl/container/btree_map.h>

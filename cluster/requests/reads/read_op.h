@@ -23,7 +23,7 @@ class ReadOp {
   };
 
   // `of_replicas` of the `needed` answers can come from replicas. The two are equal, unless fewer
-  // than R replicas serve the key (Coordinator::BeginReading). In a cache the latest version
+  // than R replicas serve the key (ReadQuorum::AskFirst). In a cache the latest version
   // replaces all others.
   void Begin(const Position& position, uint8_t needed, uint8_t of_replicas,
              Evicts evicts = Evicts::kNothing);

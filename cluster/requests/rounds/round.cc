@@ -78,6 +78,17 @@ void Round::PutPushesFirst() {
   add_yielded();
 }
 
+uint64_t Round::Time(Replica* replica, const Now& now) {
+  if (time != 0) return time;
+  uint64_t covered = 0;
+  for (const Workspace::Entry& entry : workspace.entries()) {
+    covered = std::max(covered, entry.object.LatestTime());
+  }
+  for (const Position& place : places) covered = std::max(covered, replica->FloorAt(place));
+  time = replica->TimeAbove(covered, now.wall_ms);
+  return time;
+}
+
 void Round::AddWrite(const Key& key, const Minted& minted) {
   Writer head(writes.tail());
   head.Varint(key.db);

@@ -1,6 +1,6 @@
 // Round: programs that run together at their home. One question to other replicas confirms all
 // their keys, all run in one step, and their writes leave as one batch. Slots may share a round if
-// they have the same nodes. Plain data of the Coordinator (coordinator_round.cc).
+// they have the same nodes. It is plain data: RoundDriver moves it through its steps.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -13,16 +13,22 @@
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "cluster/api/types.h"
 #include "commands/program_call.h"
 
 namespace cartwheel {
 
+class Replica;
 class SlicedCall;
 struct Minted;
 
 struct Round {
   static constexpr size_t kKeptBytes = 4096;  // of buffers, for the next round
+  static constexpr size_t kMostPrograms = 1024;
+  // A program that moves more bytes gets a round of its own.
+  static constexpr size_t kMostSharedBytes = 64 << 10;
+
   struct Entry {
     NodeId from = 0;  // the node that asked; this one for its own clients
     uint64_t request = 0;
@@ -53,7 +59,7 @@ struct Round {
     bool OnlyInserts() const;
   };
 
-  // The latest run of a long program (coordinator_slices.h).
+  // The latest run of a long program (slices.h).
   struct Sliced {
     // The version of a key that the run has copied.
     struct Input {
@@ -103,6 +109,10 @@ struct Round {
   std::optional<uint64_t> slot_sum;
 
   bool IsLong() const { return !entries.empty() && entries.front().is_long; }
+  // Whether one of its programs would delay the programs of other slots.
+  bool IsUneven() const {
+    return slots.size() > 1 && (largest > kMostSharedBytes || !has_copies || IsLong());
+  }
   // Whether the replicas get the whole collection in place of its delta.
   bool SendsAll(size_t key, const Object& delta, const Object& collection) const;
   // Whether all commands remove keys, like DEL. Those read no value and make none.
@@ -115,6 +125,8 @@ struct Round {
   // Pushes overtake earlier programs whose clients may wait. Those clients then need not wait.
   void PutPushesFirst();
 
+  // Returns one time for all keys. It is later than every version that the programs may replace.
+  uint64_t Time(Replica* replica, const Now& now);
   void AddWrite(const Key& key, const Minted& minted);
 
   // For witnesses (cluster/context/witness.h).

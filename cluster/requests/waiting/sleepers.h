@@ -1,6 +1,6 @@
 // Sleepers: this node's clients whose commands may wait for keys (BLPOP). This node keeps the
 // command and its timeout. The home of the keys has only a ticket. If the home dies, the command
-// goes to the next home. Plain data: coordinator_wait.cc has the logic.
+// goes to the next home. Plain data: WaitingClients has the logic.
 #pragma once
 
 #include <absl/container/btree_set.h>

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/requests/coordinator.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
 #include "tests/unit/cluster/ring/ring_states.h"
@@ -112,7 +113,7 @@ class MotionNode {
   Membership membership_{context_.options, &context_.random, &context_.clock};
   Transfer transfer_{&context_};
   Coordinator coordinator_{&context_};
-  Motion motion_{&context_, &membership_, &transfer_, &coordinator_};
+  Motion motion_{&context_, &membership_, &transfer_, &coordinator_.hand_over()};
   std::vector<std::pair<NodeId, uint64_t>> asked_;
 };
 

@@ -1,7 +1,8 @@
-#include "cluster/requests/coordinator_slices.h"
+#include "cluster/requests/rounds/slices.h"
 
 #include <algorithm>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 #include "commands/sliced_call.h"
@@ -41,12 +42,20 @@ void GuessLateKeys(NodeContext* context, uint16_t slot, uint64_t time, const Now
   });
 }
 
+RoundStep RefuseIfKilled(const SlicedCall& call) {
+  const std::string_view reason = call.kill_reason();
+  return reason.empty() ? RoundStep::GoOn() : RoundStep::Refuse(ProgramStatus::kFailed, reason);
+}
+
 }  // namespace
 
-bool Coordinator::Slices::TakeResults(const std::vector<StoredVersion>& versions) {
-  Round& round = *op_->round;
+RoundStep Slices::TakeResults(const Turn& turn, Operation* op,
+                              const std::vector<StoredVersion>& versions) {
+  Round& round = *op->round;
   Round::Sliced& sliced = round.sliced;
-  if (sliced.call && RefuseIfKilled()) return false;
+  if (sliced.call) {
+    if (RoundStep step = RefuseIfKilled(*sliced.call); !step.goes_on()) return step;
+  }
   Inputs inputs;
   for (const Workspace::Entry& entry : round.workspace.entries()) {
     const StoredVersion& version = versions[entry.number];
@@ -61,28 +70,28 @@ bool Coordinator::Slices::TakeResults(const std::vector<StoredVersion>& versions
       if (!only_read) std::swap(round.workspace, *sliced.call->workspace());
       round.entries.front().outcome = std::move(*outcome);
       sliced = {};
-      return true;
+      return RoundStep::GoOn();
     }
     if (++sliced.conflicts == kMostConflicts) {
-      Refuse(ProgramStatus::kBusy, "other clients keep changing the keys: nothing is written");
-      return false;
+      return RoundStep::Refuse(ProgramStatus::kBusy,
+                               "other clients keep changing the keys: nothing is written");
     }
   }
-  BeginRun(std::move(inputs));
-  return false;
+  BeginRun(turn, op, std::move(inputs));
+  return RoundStep::Wait();
 }
 
-void Coordinator::Slices::BeginRun(std::vector<Round::Sliced::Input> inputs) {
-  Round& round = *op_->round;
+void Slices::BeginRun(const Turn& turn, Operation* op, Inputs inputs) {
+  Round& round = *op->round;
   Round::Sliced& sliced = round.sliced;
-  const uint16_t slot = op_->position.slot;
-  const Now now = turn_.now;
+  const uint16_t slot = op->slot();
+  const Now now = turn.now;
   if (!sliced.call) {
     sliced.since_us = now.mono_us;
     sliced.home = context_->homes.Of(slot);
   }
   round.time = 0;
-  const uint64_t time = coordinator_->TimeOf(turn_, &round);
+  const uint64_t time = round.Time(&context_->replica, now);
   sliced.confirmed = inputs.size();
   sliced.inputs = std::make_shared<Inputs>(std::move(inputs));
   round.workspace.set_minter(
@@ -96,116 +105,72 @@ void Coordinator::Slices::BeginRun(std::vector<Round::Sliced::Input> inputs) {
   sliced.call = std::make_shared<SlicedCall>(round.entries.front().call, context_->options.programs,
                                              now.wall_ms, std::exchange(round.workspace, {}));
   // A cache must first learn what the others have evicted, and a fallback has no copies.
-  if (!op_->cache && op_->hint_for == 0)
+  if (!op->cache && op->hint_for == 0)
     GuessLateKeys(context_, slot, time, now, sliced.inputs, sliced.call->workspace());
   const int64_t holds_from_us = sliced.since_us + (sliced.conflicts == 0 ? kOpenUs : 0);
   context_->slicer.Add({sliced.call, sliced.since_us, slot, holds_from_us});
-  LookAgainIn(Slicer::kPauseUs);
+  operations_->AwaitSlices(turn, op, Slicer::kPauseUs);
 }
 
-void Coordinator::Slices::LookAgainIn(int64_t us) {
-  op_->stage = Stage::kSliced;
-  op_->timeout_us = kNever;
-  op_->hedge_us = turn_.now.mono_us + us;
-  coordinator_->Schedule(*op_);
-}
-
-void Coordinator::Slices::HoldWrite() {
-  coordinator_->Renumber(op_);
-  Prolong();
-  LookAgainIn(Slicer::kRetryUs);
-}
-
-void Coordinator::Slices::Prolong() {
-  const int64_t now_us = turn_.now.mono_us;
-  const int64_t step_us = coordinator_->StepUs(*op_);
-  op_->timeout_us = std::max(op_->timeout_us, now_us + step_us);
-  op_->final_us = std::max(op_->final_us, now_us + 2 * step_us);
-  coordinator_->Schedule(*op_);
-}
-
-void Coordinator::Slices::OnDue() {
-  if (op_->what != What::kRound) return coordinator_->TryFirstMinter(turn_, op_);
-  if (RefuseIfKilled()) return;
+RoundStep Slices::CheckRun(const Turn& turn, const Operation& op) const {
+  if (RoundStep step = RefuseIfKilled(*op.round->sliced.call); !step.goes_on()) return step;
   // The coordinator sends the program again, if it still waits.
-  if (IsOverdue() || MustMove()) return Refuse(ProgramStatus::kLate);
-  const uint16_t slot = op_->position.slot;
-  const ScriptKind busy = context_->slicer.HoldOf(slot, turn_.now.mono_us).busy;
-  if (busy != ScriptKind::kNone) RefuseLaterRounds(busy);
-  SlicedCall& call = *op_->round->sliced.call;
-  // The rounds behind also wait while the writes travel.
-  const size_t written = call.done() ? call.workspace()->WrittenBytes() : 0;
-  for (Operation* const other : coordinator_->lines_.at(slot).rounds) {
-    if (!HasNotRun(*other)) continue;
-    Slices(coordinator_, turn_, other).KeepAlive(std::max(written, op_->round->largest));
-  }
-  call.done() ? ConfirmAgain() : LookAgainIn(Slicer::kPauseUs);
-}
-
-bool Coordinator::Slices::RefuseIfKilled() {
-  const std::string_view reason = op_->round->sliced.call->kill_reason();
-  if (!reason.empty()) Refuse(ProgramStatus::kFailed, reason);
-  return !reason.empty();
+  const bool ends = operations_->IsOverdue(op, turn.now) || MustMove(op);
+  return ends ? RoundStep::Refuse(ProgramStatus::kLate) : RoundStep::GoOn();
 }
 
 // A script may never end, so no hand-over waits for it. It also ends when its coordinator is gone.
-bool Coordinator::Slices::MustMove() const {
-  const Round& round = *op_->round;
+bool Slices::MustMove(const Operation& op) const {
+  const Round& round = *op.round;
   if (round.sliced.call->script().kind == ScriptKind::kNone) return false;
-  if (coordinator_->holds_ || round.number <= coordinator_->handed_over_) return true;
+  if (hand_over_->holds() || hand_over_->BeganBeforeSwitch(round)) return true;
   if (!context_->liveness.IsAlive(round.entries.front().from)) return true;
-  const NodeId home = context_->homes.Of(op_->position.slot);
+  const NodeId home = context_->homes.Of(op.slot());
   return home != context_->self() && (home != round.sliced.home || context_->ring->in_motion());
 }
 
+RoundStep Slices::Continue(const Turn& turn, Operation* op) {
+  SlicedCall& call = *op->round->sliced.call;
+  // The rounds behind also wait while the writes travel.
+  const size_t written = call.done() ? call.workspace()->WrittenBytes() : 0;
+  for (Operation* const other : lines_->RoundsOf(op->slot())) {
+    if (other->HasNotRun()) KeepAlive(turn, other, std::max(written, op->round->largest));
+  }
+  if (call.done()) return EndRun(op);
+  operations_->AwaitSlices(turn, op, Slicer::kPauseUs);
+  return RoundStep::Wait();
+}
+
 // Four times in a replica-timeout, tells the round's coordinators that their programs still count.
-void Coordinator::Slices::KeepAlive(size_t bytes) {
-  const bool is_due = turn_.now.mono_us - op_->started_us >= context_->ReplicaTimeoutUs() / 4;
-  if (IsOverdue() || (!is_due && NodeContext::TransferUs(bytes) <= op_->transfer_us)) return;
-  op_->started_us = turn_.now.mono_us;
-  op_->forgiven_us = 0;  // the round has yet to confirm its keys
-  coordinator_->AllowTransfer(op_, bytes);
-  Prolong();
-  coordinator_->SayUnderWay(turn_, *op_->round, bytes);
+void Slices::KeepAlive(const Turn& turn, Operation* op, size_t bytes) {
+  const bool is_due = turn.now.mono_us - op->started_us >= context_->ReplicaTimeoutUs() / 4;
+  if (operations_->IsOverdue(*op, turn.now)) return;
+  if (!is_due && NodeContext::TransferUs(bytes) <= op->transfer_us) return;
+  op->started_us = turn.now.mono_us;
+  op->forgiven_us = 0;  // the round has yet to confirm its keys
+  operations_->AllowTransfer(op, bytes);
+  operations_->Prolong(turn, op);
+  answers_->SayUnderWay(turn, *op->round, bytes);
 }
 
-void Coordinator::Slices::RefuseLaterRounds(ScriptKind busy) {
-  std::vector<uint64_t> later;
-  for (const Operation* const other : coordinator_->lines_.at(op_->position.slot).rounds) {
-    if (other->stage == Stage::kCollecting && other->round->slots.size() == 1) {
-      later.push_back(other->id);
-    }
-  }
-  for (const uint64_t id : later) {
-    Operation* const other = coordinator_->Find(id);
-    if (other == nullptr) continue;
-    Slices(coordinator_, turn_, other).Refuse(ProgramStatus::kBusy, BusyText(busy));
-  }
-}
-
-void Coordinator::Slices::ConfirmAgain() {
-  Round& round = *op_->round;
+// The round confirms its keys again, with those that the run has named late.
+RoundStep Slices::EndRun(Operation* op) {
+  Round& round = *op->round;
   Workspace* const workspace = round.sliced.call->workspace();
   for (const Workspace::Entry& entry : workspace->entries()) {
     if (entry.number >= round.sliced.confirmed) round.late.push_back(entry.key);
   }
   if (workspace->misses() && round.late.size() >= kMostLateKeys)
-    return Refuse(ProgramStatus::kFailed, "the program names too many keys: nothing is written");
+    return RoundStep::Refuse(ProgramStatus::kFailed,
+                             "the program names too many keys: nothing is written");
   for (Key& key : workspace->TakeMissing()) {
-    if (context_->SlotOf(key) != op_->position.slot) {
-      return Refuse(ProgramStatus::kScattered);
+    if (context_->SlotOf(key) != op->slot()) {
+      return RoundStep::Refuse(ProgramStatus::kScattered);
     }
     round.late.push_back(std::move(key));
   }
-  op_->warm = false;  // a checkpoint may have moved its values to the disk
-  coordinator_->Renumber(op_);
-  coordinator_->BeginReading(turn_, op_);
-}
-
-void Coordinator::Slices::Refuse(ProgramStatus status, std::string_view text) {
-  ProgramResponse refusal{.status = status, .outcome = {}};
-  refusal.outcome.reply = text;
-  coordinator_->RefuseRound(turn_, op_, refusal);
+  op->warm = false;  // a checkpoint may have moved its values to the disk
+  return RoundStep::ConfirmAgain();
 }
 
 }  // namespace cartwheel

@@ -1,18 +1,30 @@
-// Coordinator, the second step of a write or a round: W nodes store the delta.
+#include "cluster/requests/writes/storing.h"
+
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "cluster/requests/coordinator.h"
+#include "base/check.h"
+#include "cluster/requests/operations/client_answers.h"
 
 namespace cartwheel {
+namespace {
 
-// Sends the delta to all nodes that hold the slot. `here` is the delta for this node's own copy.
-void Coordinator::Spread(const Turn& turn, Operation* op, const Asked& minter, Object&& here) {
+// Visits the operation's first slot, and its other slots if their nodes may now differ.
+template <typename Visit>
+void ForEachSlot(const Operation& op, Visit visit) {
+  visit(op.slot());
+  if (!op.is_round() || op.round->settled) return;
+  for (const uint16_t slot : op.round->slots) visit(slot);
+}
+
+}  // namespace
+
+void Storing::Spread(const Turn& turn, Operation* op, const Asked& minter, Object&& here) {
   Outbox& outbox = turn.effects->outbox;
   std::optional<Send> sent;
   NodeList down;
-  for (const NodeId node : context_->HoldersOf(op->position.slot)) {
+  for (const NodeId node : context_->HoldersOf(op->slot())) {
     if (node == minter.node || node == minter.hint_for) continue;
     if (node == context_->self()) {
       if (!StoreHere(turn, op, 0, std::move(here))) down.push_back(node);
@@ -32,16 +44,15 @@ void Coordinator::Spread(const Turn& turn, Operation* op, const Asked& minter, O
     // A replica that seems down gets the delta only if the other nodes are too few for W.
     if (!HopesForQuorum(*op)) SendDelta(turn, op, node, 0);
   }
-  CheckWrite(turn, op);
 }
 
-void Coordinator::SendDelta(const Turn& turn, Operation* op, NodeId to, NodeId hint_for) {
+void Storing::SendDelta(const Turn& turn, Operation* op, NodeId to, NodeId hint_for) {
   op->asked.push_back({.node = to, .have = 0, .hint_for = hint_for});
   RequestMerge(turn, *op, op->asked.back());
 }
 
-void Coordinator::RequestMerge(const Turn& turn, const Operation& op, const Asked& asked) const {
-  if (op.what == What::kRound) {
+void Storing::RequestMerge(const Turn& turn, const Operation& op, const Asked& asked) const {
+  if (op.is_round()) {
     return turn.RequestWith(asked.node,
                             WritesRequest{.request = op.id,
                                           .epoch = context_->epoch(),
@@ -63,7 +74,7 @@ void Coordinator::RequestMerge(const Turn& turn, const Operation& op, const Aske
 
 // Runs after replica-timeout. If too few nodes may still answer for W, sends the delta again to
 // each node that has not stored it. A second merge changes nothing.
-void Coordinator::StoreAgain(const Turn& turn, Operation* op) {
+void Storing::StoreAgain(const Turn& turn, Operation* op) {
   if (op->answered || HopesForQuorum(*op)) return;
   ++context_->counters.asked_again;
   for (const Asked& asked : op->asked) {
@@ -72,21 +83,18 @@ void Coordinator::StoreAgain(const Turn& turn, Operation* op) {
   StoreOnOthers(turn, op);
 }
 
-// Stores the delta on the replicas that have no part in this write yet.
-void Coordinator::StoreOnOthers(const Turn& turn, Operation* op) {
+void Storing::StoreOnOthers(const Turn& turn, Operation* op) {
   NodeList holders;
   ForEachSlot(*op, [&](uint16_t slot) {
     for (const NodeId node : context_->HoldersOf(slot)) {
-      if (std::find(holders.begin(), holders.end(), node) == holders.end()) holders.push_back(node);
+      if (!Contains(holders, node)) holders.push_back(node);
     }
   });
   for (const NodeId node : holders) {
-    const bool asked = std::any_of(op->asked.begin(), op->asked.end(),
-                                   [&](const Asked& a) { return a.node == node; });
-    if (asked || op->write.HasStored(node)) continue;
+    if (op->FindAsked(node) != nullptr || op->write.HasStored(node)) continue;
     if (node != context_->self()) {
       SendDelta(turn, op, node, 0);
-    } else if (!HasFailed(*op, node)) {
+    } else if (!op->HasFailed(node)) {
       Object delta;
       CHECK(DecodeObject(op->delta.Flatten(), &delta));
       StoreHere(turn, op, 0, std::move(delta));
@@ -95,13 +103,13 @@ void Coordinator::StoreOnOthers(const Turn& turn, Operation* op) {
 }
 
 // Merges the delta into this node's own copy, or into a hint. Returns false if there is no room.
-bool Coordinator::StoreHere(const Turn& turn, Operation* op, NodeId hint_for, Object&& delta) {
-  KeyRef key = Ref(*op);
+bool Storing::StoreHere(const Turn& turn, Operation* op, NodeId hint_for, Object&& delta) {
+  KeyRef key = op->Ref();
   key.hint_for = hint_for;
   const std::string_view encoded = op->delta.is_flat() ? op->delta.tail_view() : "";
   const auto merged = context_->local_writes.Merge(key, std::move(delta), turn.now, encoded);
   if (!merged) {
-    MarkFailed(op, context_->self());
+    op->MarkFailed(context_->self());
     return false;
   }
   op->after = std::max(op->after, merged->sequence);
@@ -111,13 +119,11 @@ bool Coordinator::StoreHere(const Turn& turn, Operation* op, NodeId hint_for, Ob
 
 // Hinted handoff (Dynamo, section 4.6): the next live fallback without a part in this write keeps
 // the delta for the replica. Returns false if there is no such fallback.
-bool Coordinator::GiveToFallback(const Turn& turn, Operation* op, NodeId hint_for) {
-  const auto list = context_->ring->PreferenceList(op->position.slot);
-  for (const NodeId node : list.subspan(context_->ring->Replicas(op->position.slot).size())) {
-    const bool taken = context_->Holds(op->position.slot, node) || op->write.HasStored(node) ||
-                       HasFailed(*op, node) ||
-                       std::any_of(op->asked.begin(), op->asked.end(),
-                                   [&](const Asked& asked) { return asked.node == node; });
+bool Storing::GiveToFallback(const Turn& turn, Operation* op, NodeId hint_for) {
+  const auto list = context_->ring->PreferenceList(op->slot());
+  for (const NodeId node : list.subspan(context_->ring->Replicas(op->slot()).size())) {
+    const bool taken = context_->Holds(op->slot(), node) || op->write.HasStored(node) ||
+                       op->HasFailed(node) || op->FindAsked(node) != nullptr;
     if (taken || !context_->liveness.IsAlive(node)) continue;
     if (node == context_->self()) {
       Object delta;
@@ -132,40 +138,52 @@ bool Coordinator::GiveToFallback(const Turn& turn, Operation* op, NodeId hint_fo
 }
 
 // If this asked node has not stored the delta, a fallback takes its place, once.
-void Coordinator::ReplaceLate(const Turn& turn, Operation* op, size_t asked) {
+void Storing::ReplaceLate(const Turn& turn, Operation* op, size_t asked) {
   const Asked late = op->asked[asked];
-  if (op->write.HasStored(late.node) || HasFailed(*op, late.node)) return;
-  MarkFailed(op, late.node);
+  if (!op->AwaitsCopyOf(late.node)) return;
+  op->MarkFailed(late.node);
   GiveToFallback(turn, op, late.hint_for != 0 ? late.hint_for : late.node);
 }
 
-void Coordinator::OnMergeResponse(const Turn& turn, NodeId from, const MergeResponse& response) {
-  Operation* op = Find(response.request);
-  if (op == nullptr || op->stage != Stage::kStoring) return;
-  const auto asked = std::find_if(op->asked.begin(), op->asked.end(),
-                                  [&](const Asked& a) { return a.node == from; });
-  if (asked == op->asked.end()) return;
+bool Storing::OnResponse(const Turn& turn, Operation* op, NodeId from,
+                         const MergeResponse& response) {
+  const Asked* const asked = op->FindAsked(from);
+  if (op->stage != Stage::kStoring || asked == nullptr) return false;
   op->placement = std::max(op->placement, response.placement);
   if (response.stored) {
     op->write.Stored(from, asked->hint_for);
   } else {
-    ReplaceLate(turn, op, static_cast<size_t>(asked - op->asked.begin()));
+    ReplaceLate(turn, op, static_cast<size_t>(asked - op->asked.data()));
   }
-  CheckWrite(turn, op);
+  return true;
 }
 
-bool Coordinator::IsQuorum(const Operation& op, std::span<const NodeId> replicas,
-                           NodeId besides) const {
+void Storing::OnPeerLost(const Turn& turn, Operation* op, NodeId peer) {
+  for (size_t at = 0; at < op->asked.size(); ++at) {
+    if (op->asked[at].node == peer) ReplaceLate(turn, op, at);
+  }
+}
+
+void Storing::OnTimeout(const Turn& turn, Operation* op) {
+  for (const Asked& asked : op->asked) {
+    if (op->AwaitsCopyOf(asked.node)) context_->liveness.Suspect(asked.node);
+  }
+  for (size_t at = 0, count = op->asked.size(); at < count; ++at) ReplaceLate(turn, op, at);
+  StoreAgain(turn, op);
+}
+
+bool Storing::IsQuorum(const Operation& op, std::span<const NodeId> replicas,
+                       NodeId besides) const {
   if (op.write.Enough(replicas, besides)) return true;
   if (!context_->ring->in_motion()) return false;
   NodeList down;
   for (const NodeId node : replicas) {
-    if (!context_->liveness.IsAlive(node) || HasFailed(op, node)) down.push_back(node);
+    if (!context_->liveness.IsAlive(node) || op.HasFailed(node)) down.push_back(node);
   }
   return op.write.EnoughInMotion(replicas, down, besides);
 }
 
-bool Coordinator::HasQuorum(const Operation& op, NodeId besides) const {
+bool Storing::HasQuorum(const Operation& op, NodeId besides) const {
   bool is_quorum = true;
   ForEachSlot(op, [&](uint16_t slot) {
     is_quorum = is_quorum && IsQuorum(op, context_->ring->Replicas(slot), besides) &&
@@ -175,44 +193,42 @@ bool Coordinator::HasQuorum(const Operation& op, NodeId besides) const {
 }
 
 // Whether enough nodes have stored the write, or may still store it.
-bool Coordinator::HopesForQuorum(const Operation& op) const {
-  const uint16_t slot = op.position.slot;
+bool Storing::HopesForQuorum(const Operation& op) const {
+  const uint16_t slot = op.slot();
   return op.write.MayBeEnough(context_->ring->Replicas(slot), op.asked, op.failed) &&
          op.write.MayBeEnough(context_->ring->OtherReplicas(slot), op.asked, op.failed);
 }
 
-void Coordinator::CheckWrite(const Turn& turn, Operation* op) {
-  if (IsHeld(*op)) return;
+bool Storing::ReachesQuorum(const Turn& turn, Operation* op) {
   if (op->cache && op->cache->IsOverdue(turn.now)) op->sloppy = true;
-  if (op->what == What::kRound) return CheckRound(turn, op);
-  if (!op->answered && HasQuorum(*op)) {
-    const auto replicas = context_->ring->Replicas(op->position.slot);
-    const auto others = context_->ring->OtherReplicas(op->position.slot);
-    op->sloppy = op->sloppy || !op->write.AllReplicas(replicas) || !op->write.AllReplicas(others);
-    context_->counters.sloppy_writes += op->sloppy ? 1 : 0;
-    const bool own_counts =
-        op->write.HasStored(context_->self()) && !HasQuorum(*op, context_->self());
-    const uint64_t after = own_counts ? op->after : 0;
-    const size_t held = context_->sloppy_answers.size();
-    switch (op->what) {
-      case What::kPut:
-        Reply(turn, op, after, PutAnswer{std::move(op->put_context), op->fresh});
-        break;
-      case What::kDelete: Reply(turn, op, after, DeleteAnswer{op->read.found}); break;
-      case What::kRead:
-      case What::kProgram:
-      case What::kRound: CHECK(false);
-    }
-    // In a cache the answer waits while more replicas have leases than have stored the write.
-    if (context_->sloppy_answers.size() > held) {
-      context_->sloppy_answers.SetLastW(static_cast<uint8_t>(op->write.ReplicasOf(replicas) + 1));
-    }
+  const bool has_reached = op->is_round() ? op->round->stored : op->answered;
+  if (has_reached || !HasQuorum(*op)) return false;
+  op->sloppy = op->sloppy || !op->write.AllReplicas(context_->ring->Replicas(op->slot())) ||
+               !op->write.AllReplicas(context_->ring->OtherReplicas(op->slot()));
+  context_->counters.sloppy_writes += op->sloppy ? 1 : 0;
+  return true;
+}
+
+void Storing::CheckWrite(const Turn& turn, Operation* op) {
+  if (operations_->IsHeld(*op)) return;
+  if (ReachesQuorum(turn, op)) AnswerWrite(turn, op);
+  operations_->FreeIfDone(op);
+}
+
+void Storing::AnswerWrite(const Turn& turn, Operation* op) {
+  const NodeId self = context_->self();
+  const bool own_counts = op->write.HasStored(self) && !HasQuorum(*op, self);
+  const uint64_t after = own_counts ? op->after : 0;
+  // In a cache the answer waits while more replicas have leases than have stored the write.
+  const auto leased = static_cast<uint8_t>(
+      op->sloppy ? op->write.ReplicasOf(context_->ring->Replicas(op->slot())) + 1 : 0);
+  if (op->type == OperationType::kPut) {
+    AnswerClient(context_, turn, op, after, PutAnswer{std::move(op->put_context), op->fresh},
+                 leased);
+  } else {
+    CHECK(op->type == OperationType::kDelete);
+    AnswerClient(context_, turn, op, after, DeleteAnswer{op->read.found}, leased);
   }
-  size_t outstanding = 0;
-  for (const Asked& asked : op->asked) {
-    outstanding += op->write.HasStored(asked.node) || HasFailed(*op, asked.node) ? 0 : 1;
-  }
-  if (op->answered && outstanding == 0) Free(op);
 }
 
 }  // namespace cartwheel

@@ -1,10 +1,11 @@
-// Coordinator, this node's clients that wait for keys (docs/architecture.md, "Waiting"). It sends
-// their programs to the homes again and again, until one finds something or the wait ends.
-#include <algorithm>
-#include <utility>
+#include "cluster/requests/waiting/waiting_clients.h"
+
+#include <absl/container/btree_map.h>
+
+#include <string>
+#include <string_view>
 
 #include "base/coding.h"
-#include "cluster/requests/coordinator.h"
 
 namespace cartwheel {
 namespace {
@@ -31,7 +32,7 @@ std::string_view ErrorOf(WaitEnd how) {
 
 }  // namespace
 
-void Coordinator::StartWaiter(const Turn& turn, uint64_t client, ProgramOperation&& operation) {
+uint64_t WaitingClients::Add(const Turn& turn, uint64_t client, ProgramOperation&& operation) {
   if (!sleepers_.IsSeeded()) sleepers_.Seed(context_->random.Next());
   Sleeper* const sleeper = sleepers_.Add(client, turn.now.mono_us);
   sleeper->r = operation.r;
@@ -40,14 +41,12 @@ void Coordinator::StartWaiter(const Turn& turn, uint64_t client, ProgramOperatio
   for (auto& [key, call] : operation.others) {
     sleeper->places.push_back({.key = std::move(key), .call = std::move(call)});
   }
-  TryNext(turn, sleeper->number);
+  return sleeper->number;
 }
 
-// Sends the next program of the client: one that has not run yet, or one whose key may have
-// something. If there is none, the client sleeps, or its wait is over.
-void Coordinator::TryNext(const Turn& turn, uint64_t number) {
+std::optional<WaitingClients::Try> WaitingClients::NextTry(const Turn& turn, uint64_t number) {
   Sleeper* const sleeper = sleepers_.Find(number);
-  if (sleeper == nullptr || sleeper->runs) return;
+  if (sleeper == nullptr || sleeper->runs) return std::nullopt;
   // Its first try may have taken longer than the client wants to wait.
   if (sleeper->end == WaitEnd::kNot && sleeper->until_us <= turn.now.mono_us) {
     sleeper->end = WaitEnd::kTimeout;
@@ -62,28 +61,41 @@ void Coordinator::TryNext(const Turn& turn, uint64_t number) {
     place = std::ranges::find(sleeper->places, Sleeper::State::kCalled, &Sleeper::Place::state);
   }
   if (place == sleeper->places.end()) {
-    if (is_over || sleeper->end != WaitEnd::kNot) return FinishSleeper(turn, sleeper);
-    if (renew_us_ == kNever) renew_us_ = turn.now.mono_us + kRenewUs;
+    if (is_over || sleeper->end != WaitEnd::kNot) {
+      FinishSleeper(turn, sleeper);
+      return std::nullopt;
+    }
+    if (renew_us_ == kNoDeadline) renew_us_ = turn.now.mono_us + kRenewUs;
     if (!std::exchange(sleeper->sleeps, true)) turn.effects->asleep.push_back(sleeper->client);
-    return;
+    return std::nullopt;
   }
   sleeper->runs = true;
   place->state = Sleeper::State::kRuns;
   place->called_early = false;
-  Operation* const op =
-      AllocateProgram(turn, sleeper->client, {place->key, place->call, sleeper->r, sleeper->w});
-  op->ticket = {context_->self(),
-                Sleepers::TicketOf(*sleeper, static_cast<size_t>(place - sleeper->places.begin()))};
-  op->since = place->since;
-  PassOn(turn, op);
+  const auto index = static_cast<size_t>(place - sleeper->places.begin());
+  return Try{.client = sleeper->client,
+             .program = {place->key, place->call, sleeper->r, sleeper->w},
+             .ticket = {context_->self(), Sleepers::TicketOf(*sleeper, index)},
+             .since = place->since};
 }
 
-// The program has found nothing, and its home keeps a ticket.
-void Coordinator::FallAsleep(const Turn& turn, Operation* op, const ProgramResponse& response) {
+void WaitingClients::EndWait(const EndWaitOperation& operation) {
+  Sleeper* const sleeper = sleepers_.FindClient(operation.operation);
+  if (sleeper == nullptr) return;
+  sleeper->end = operation.how;
+  tasks_->to_try.push_back(sleeper->number);
+}
+
+void WaitingClients::EndAll() {
+  ends_ = true;
+  sleepers_.ForEach([this](const Sleeper& sleeper) { tasks_->to_try.push_back(sleeper.number); });
+}
+
+bool WaitingClients::FallAsleep(const Operation& op, const ProgramResponse& response) {
   Sleeper::Place* place = nullptr;
-  Sleeper* const sleeper = sleepers_.FindTicket(op->ticket.number, &place);
+  Sleeper* const sleeper = sleepers_.FindTicket(op.ticket.number, &place);
   // A sound home never lets a program without a ticket wait.
-  if (op->ticket.number == 0 || sleeper == nullptr) return FinishProgram(turn, op, 0, Unknown{});
+  if (op.ticket.number == 0 || sleeper == nullptr) return false;
   place->state = place->called_early ? Sleeper::State::kCalled : Sleeper::State::kWaits;
   place->home = response.home;
   place->since = response.since;
@@ -99,32 +111,32 @@ void Coordinator::FallAsleep(const Turn& turn, Operation* op, const ProgramRespo
                           sleeper->asked_us + static_cast<int64_t>(response.timeout_ms) * 1000);
   }
   sleeper->runs = false;
-  to_try_.push_back(sleeper->number);
-  const uint16_t slot = op->position.slot;
-  Free(op);
-  LeaveLane(turn, slot);
+  tasks_->to_try.push_back(sleeper->number);
+  return true;
 }
 
-// Whether the client keeps waiting after its program found no quorum. It does if it was already
-// asleep, and the program has not run.
-bool Coordinator::GoesOnWaiting(const Operation& op, char which) {
+bool WaitingClients::GoesOnWaiting(const Operation& op, char which) {
   if (which != 'R' || op.ticket.number == 0 || op.peer != 0) return false;
   Sleeper::Place* place = nullptr;
   const Sleeper* const sleeper = sleepers_.FindTicket(op.ticket.number, &place);
   return sleeper != nullptr && sleeper->sleeps;
 }
 
-// The program goes to its home again when tickets are renewed.
-void Coordinator::WaitAgain(const Operation& op) {
+void WaitingClients::WaitAgain(const Operation& op) {
   Sleeper::Place* place = nullptr;
   Sleeper* const sleeper = sleepers_.FindTicket(op.ticket.number, &place);
   place->state = Sleeper::State::kWaits;
   place->home = 0;
   sleeper->runs = false;
-  to_try_.push_back(sleeper->number);
+  tasks_->to_try.push_back(sleeper->number);
 }
 
-void Coordinator::FinishSleeper(const Turn& turn, Sleeper* sleeper) {
+WaitEnd WaitingClients::EndOf(const Operation& op) {
+  const Sleeper* const sleeper = SleeperOf(op);
+  return sleeper == nullptr ? WaitEnd::kNot : sleeper->end;
+}
+
+void WaitingClients::FinishSleeper(const Turn& turn, Sleeper* sleeper) {
   ProgramOutcome outcome;
   if (sleeper->end == WaitEnd::kTimeout) {
     outcome.reply = ReplyOfTimeout(sleeper->places[0].call);
@@ -137,7 +149,7 @@ void Coordinator::FinishSleeper(const Turn& turn, Sleeper* sleeper) {
   RemoveSleeper(turn, sleeper);
 }
 
-void Coordinator::RemoveSleeper(const Turn& turn, Sleeper* sleeper) {
+void WaitingClients::RemoveSleeper(const Turn& turn, Sleeper* sleeper) {
   if (sleeper == nullptr) return;
   for (size_t index = 0; index < sleeper->places.size(); ++index) {
     const Sleeper::Place& place = sleeper->places[index];
@@ -148,19 +160,19 @@ void Coordinator::RemoveSleeper(const Turn& turn, Sleeper* sleeper) {
   sleepers_.Remove(sleeper->number);
 }
 
-void Coordinator::ReturnTicket(const Turn& turn, NodeId home, uint64_t ticket) {
+void WaitingClients::ReturnTicket(const Turn& turn, NodeId home, uint64_t ticket) {
   if (home == context_->self()) {
-    returned_.push_back(ticket);
+    tasks_->returned.push_back(ticket);
   } else if (home != 0) {
     turn.Request(home, TicketReturn{.epoch = context_->epoch(), .ticket = ticket});
   }
 }
 
-void Coordinator::OnTicketCall(const Turn& turn, NodeId from, const TicketCall& call) {
+void WaitingClients::OnTicketCall(const Turn& turn, NodeId from, const TicketCall& call) {
   call.ticket == 0 ? SendTickets(turn, from) : OnCalled(turn, from, call.ticket);
 }
 
-void Coordinator::OnCalled(const Turn& turn, NodeId home, uint64_t ticket) {
+void WaitingClients::OnCalled(const Turn& turn, NodeId home, uint64_t ticket) {
   Sleeper::Place* place = nullptr;
   Sleeper* const sleeper = sleepers_.FindTicket(ticket, &place);
   if (sleeper == nullptr) return ReturnTicket(turn, home, ticket);
@@ -168,24 +180,25 @@ void Coordinator::OnCalled(const Turn& turn, NodeId home, uint64_t ticket) {
   if (place->state == Sleeper::State::kRuns) place->called_early = true;
   if (place->state != Sleeper::State::kWaits) return;
   place->state = Sleeper::State::kCalled;
-  to_try_.push_back(sleeper->number);
+  tasks_->to_try.push_back(sleeper->number);
 }
 
-void Coordinator::Start(const Turn&, uint64_t, EndWaitOperation&& operation) {
-  Sleeper* const sleeper = sleepers_.FindClient(operation.operation);
-  if (sleeper == nullptr) return;
-  sleeper->end = operation.how;
-  to_try_.push_back(sleeper->number);
+void WaitingClients::Tick(const Turn& turn) {
+  while (Sleeper* const due = sleepers_.TakeDue(turn.now.mono_us)) {
+    if (due->end == WaitEnd::kNot) due->end = WaitEnd::kTimeout;
+    tasks_->to_try.push_back(due->number);
+  }
+  if (turn.now.mono_us >= renew_us_) RenewTickets(turn);
 }
 
-void Coordinator::EndWaits(const Turn&) {
-  ends_ = true;
-  sleepers_.ForEach([this](const Sleeper& sleeper) { to_try_.push_back(sleeper.number); });
+void WaitingClients::RenewAfterChange(const Turn& turn) {
+  if (HasEnoughWitnesses(*context_)) RenewTickets(turn);
+  renew_us_ = std::min(renew_us_, turn.now.mono_us + kRenewSoonUs);
 }
 
 // Sends a program again if its slot has a new home. Asks the other homes whether they still have
 // their tickets. So no client waits long with a lost ticket.
-void Coordinator::RenewTickets(const Turn& turn) {
+void WaitingClients::RenewTickets(const Turn& turn) {
   absl::btree_map<NodeId, uint64_t> sums;
   sleepers_.ForEach([&](Sleeper& sleeper) {
     for (size_t index = 0; index < sleeper.places.size(); ++index) {
@@ -194,24 +207,24 @@ void Coordinator::RenewTickets(const Turn& turn) {
       const uint64_t ticket = Sleepers::TicketOf(sleeper, index);
       const NodeId home =
           context_->homes.Of(context_->Locate(place.key.db, place.key.bytes).position.slot);
-      const bool is_lost = home == context_->self() && room_.Find({home, ticket}) == nullptr;
+      const bool is_lost = home == context_->self() && room_->Find({home, ticket}) == nullptr;
       if (place.home == home && !is_lost) {
         if (home != context_->self()) sums[home] += TicketSum(ticket);
         continue;
       }
       ReturnTicket(turn, std::exchange(place.home, 0), ticket);
       place.state = Sleeper::State::kCalled;
-      to_try_.push_back(sleeper.number);
+      tasks_->to_try.push_back(sleeper.number);
     }
   });
   for (const auto& [home, sum] : sums) {
     turn.Request(home, TicketsRequest{.epoch = context_->epoch(), .sum = sum, .tickets = {}});
   }
-  renew_us_ = sleepers_.empty() ? kNever : turn.now.mono_us + kRenewUs;
+  renew_us_ = sleepers_.empty() ? kNoDeadline : turn.now.mono_us + kRenewUs;
 }
 
 // Sends the list of all tickets that the home may have.
-void Coordinator::SendTickets(const Turn& turn, NodeId home) {
+void WaitingClients::SendTickets(const Turn& turn, NodeId home) {
   std::string tickets;
   sleepers_.ForEach([&](const Sleeper& sleeper) {
     for (size_t index = 0; index < sleeper.places.size(); ++index) {
@@ -225,8 +238,8 @@ void Coordinator::SendTickets(const Turn& turn, NodeId home) {
                TicketsRequest{.epoch = context_->epoch(), .listed = true, .tickets = tickets});
 }
 
-void Coordinator::OnTicketsResponse(const Turn& turn, NodeId from,
-                                    const TicketsResponse& response) {
+void WaitingClients::OnTicketsResponse(const Turn& turn, NodeId from,
+                                       const TicketsResponse& response) {
   if (!response.same) return SendTickets(turn, from);
   Reader in(response.missing);
   while (in.ok() && !in.done()) {
@@ -236,43 +249,8 @@ void Coordinator::OnTicketsResponse(const Turn& turn, NodeId from,
       continue;
     }
     place->state = Sleeper::State::kCalled;
-    to_try_.push_back(sleeper->number);
+    tasks_->to_try.push_back(sleeper->number);
   }
-}
-
-// One task may add others. The loop runs them in turn, so that none runs inside another.
-void Coordinator::FinishWaits(const Turn& turn) {
-  while (true) {
-    if (context_->local_writes.has_changed()) {
-      for (const Key& key : context_->local_writes.TakeChanged()) Look(turn, key, true, 0);
-    } else if (!served_.empty()) {
-      EndCalls(turn, std::exchange(served_, {}));
-    } else if (!dismissed_.empty()) {
-      for (const TicketId& ticket : std::exchange(dismissed_, {})) TakeBack(turn, ticket, 0);
-    } else if (!returned_.empty()) {
-      for (const uint64_t ticket : std::exchange(returned_, {})) {
-        GiveUp(turn, {context_->self(), ticket});
-      }
-    } else if (!waits_.empty()) {
-      for (auto& [to, response] : std::exchange(waits_, {})) Respond(turn, to, std::move(response));
-    } else if (!to_call_.empty()) {
-      for (const TicketId& ticket : std::exchange(to_call_, {})) {
-        if (ticket.node == context_->self()) {
-          OnCalled(turn, ticket.node, ticket.number);
-        } else {
-          turn.Request(ticket.node, TicketCall{context_->epoch(), ticket.number});
-        }
-      }
-    } else if (!to_try_.empty()) {
-      for (const uint64_t number : std::exchange(to_try_, {})) TryNext(turn, number);
-    } else if (std::exchange(renews_soon_, false) && !sleepers_.empty()) {
-      if (HasEnoughWitnesses(*context_)) RenewTickets(turn);
-      renew_us_ = std::min(renew_us_, turn.now.mono_us + kRenewSoonUs);
-    } else {
-      break;
-    }
-  }
-  context_->local_writes.set_notes_changed(!room_.empty());
 }
 
 }  // namespace cartwheel

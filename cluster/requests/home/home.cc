@@ -1,0 +1,111 @@
+#include "cluster/requests/home/home.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kMostGathered = 128;  // programs in a round of several slots: others wait
+
+// Whether there is a round, and it can take a program with these quorums.
+bool TakesProgram(const Operation* op, uint8_t r, uint8_t w) {
+  return op != nullptr && op->r == r && op->w == w &&
+         op->round->entries.size() < Round::kMostPrograms;
+}
+
+}  // namespace
+
+void Home::Run(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w, Round::Entry&& entry) {
+  if (entry.ticket.number != 0 && gates_->Receive(slot, r, w, &entry))
+    return OpenIfAllCame(turn, slot);
+  Operation* op = lines_->Open(slot);
+  if (!TakesProgram(op, r, w)) {
+    // An earlier round may still be gathering, although it is no longer open.
+    const bool idle = !gates_->IsClosed(slot) && op == nullptr && lines_->Current(slot) == nullptr;
+    op = idle && context_->options.has_turns ? GatheringFor(turn, slot, r, w)
+                                             : lines_->AddRound(turn, slot, r, w);
+    lines_->Append(slot, op);
+  }
+  if (Join(turn, op, slot, std::move(entry))) driver_->AskNext(turn, slot);
+}
+
+void Home::OpenIfAllCame(const Turn& turn, uint16_t slot) {
+  if (gates_->HaveAllCome(slot)) RunCalled(turn, slot, gates_->Open(slot));
+}
+
+void Home::RunCalled(const Turn& turn, uint16_t slot, Gate gate) {
+  uint64_t last = 0;
+  for (Called& called : gate) {
+    if (!called.came) continue;
+    Operation* op = operations_->Find(last);
+    if (!TakesProgram(op, called.r, called.w)) {
+      op = lines_->AddFirstRound(turn, slot, called.r, called.w);
+      last = op->id;
+    }
+    Join(turn, op, slot, std::move(called.entry));
+  }
+  driver_->AskNext(turn, slot);
+}
+
+// Adds the program to the round, or refuses it and returns false. Frees a round that stays empty.
+bool Home::Join(const Turn& turn, Operation* op, uint16_t slot, Round::Entry&& entry) {
+  Round::Entry& added = op->round->entries.emplace_back(std::move(entry));
+  added.slot = slot;
+  added.joined_us = turn.now.mono_us;
+  bool in_slot = true;
+  bool understood = added.Decode();
+  added.call.ForEachKey([&](const KeyName& key) {
+    understood = understood && NodeContext::MayName(key.db, key.bytes);
+    in_slot = in_slot && context_->SlotOf(key) == slot;
+  });
+  if (!understood || !in_slot) {
+    const NodeId from = added.from;
+    ProgramResponse refusal{.request = added.request, .outcome = {}};
+    refusal.status = understood ? ProgramStatus::kScattered : ProgramStatus::kFailed;
+    if (!understood) refusal.outcome.reply = "malformed program";
+    answers_->Dismiss(added);
+    op->round->entries.pop_back();
+    if (op->round->entries.empty()) {
+      lines_->Leave(op);
+      operations_->Free(op);
+    }
+    answers_->Respond(turn, from, std::move(refusal));
+    return false;
+  }
+  op->round->largest = std::max<size_t>(
+      {op->round->largest, added.bytes.size(), ReachOf(added.call, context_->options.programs)});
+  operations_->AllowTransfer(op, op->round->largest);
+  return true;
+}
+
+// Returns this turn's round for the slot. Slots share a round if they have the same nodes in the
+// same order. While the ring is in motion, each slot gets its own round.
+Operation* Home::GatheringFor(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w) {
+  const Ring& ring = *context_->ring;
+  const auto list = ring.PreferenceList(slot);
+  for (const uint64_t id : gathering_) {
+    Operation* op = operations_->Find(id);
+    // A round may have begun in EndTurn already, and its answer may bring more programs.
+    if (op == nullptr || !op->round->gathers || ring.in_motion()) continue;
+    if (op->r != r || op->w != w) continue;
+    if (op->round->entries.size() >= kMostGathered) continue;
+    const auto other = ring.PreferenceList(op->slot());
+    if (std::equal(list.begin(), list.end(), other.begin(), other.end())) return op;
+  }
+  Operation* op = lines_->AddRound(turn, slot, r, w);
+  op->round->gathers = true;
+  gathering_.push_back(op->id);
+  return op;
+}
+
+// Programs that arrive in the same turn run in one round.
+void Home::EndTurn(const Turn& turn) {
+  for (size_t i = 0; i < gathering_.size(); ++i) {
+    Operation* op = operations_->Find(gathering_[i]);
+    if (op != nullptr) driver_->Begin(turn, op);
+  }
+  gathering_.clear();
+}
+
+}  // namespace cartwheel

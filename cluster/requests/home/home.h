@@ -1,0 +1,54 @@
+// Home takes the programs that run on this node, and collects them in rounds
+// (docs/architecture.md, "Programs"). The programs of one turn share a round if their slots have
+// the same nodes. RoundDriver does the rest.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/rounds/round_answers.h"
+#include "cluster/requests/rounds/round_driver.h"
+#include "cluster/requests/rounds/round_lines.h"
+#include "cluster/requests/waiting/gates.h"
+
+namespace cartwheel {
+
+class Home {
+ public:
+  Home(NodeContext* context, OperationTable* operations, RoundLines* lines, Gates* gates,
+       RoundAnswers* answers, RoundDriver* driver)
+      : context_(context),
+        operations_(operations),
+        lines_(lines),
+        gates_(gates),
+        answers_(answers),
+        driver_(driver) {}
+
+  // Joins the program to the slot's open round, or to one that begins at the end of this turn.
+  void Run(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w, Round::Entry&& entry);
+  // If all called clients of the slot have come, opens its gate.
+  void OpenIfAllCame(const Turn& turn, uint16_t slot);
+  // The gate is open. The programs of its clients run in the order of the calls, and then all
+  // others.
+  void RunCalled(const Turn& turn, uint16_t slot, Gate gate);
+
+  // With NodeOptions::has_turns: begins the rounds that this turn has collected.
+  void EndTurn(const Turn& turn);
+  bool HasCollected() const { return !gathering_.empty(); }
+
+ private:
+  Operation* GatheringFor(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w);
+  bool Join(const Turn& turn, Operation* op, uint16_t slot, Round::Entry&& entry);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  RoundLines* lines_;
+  Gates* gates_;
+  RoundAnswers* answers_;
+  RoundDriver* driver_;
+  std::vector<uint64_t> gathering_;  // rounds that begin at the end of this turn
+};
+
+}  // namespace cartwheel

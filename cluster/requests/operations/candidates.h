@@ -1,0 +1,21 @@
+// The choice of the next node for an operation, and the doubt about a node that owes an answer.
+// Reads and writes share both (docs/architecture.md, "Stalls").
+#pragma once
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation.h"
+
+namespace cartwheel {
+
+// Returns the next node to ask in this step, never `except`, or 0 if all were asked. With
+// `self_first`, this node comes first if it is a replica. Then come the live replicas, the live
+// fallbacks, and last the replicas that seem down.
+NodeId NextCandidate(const NodeContext& context, const Operation& op, bool self_first,
+                     NodeId except = 0);
+
+// The node is slow to answer. Pings it, or notes that it stalls.
+void Doubt(NodeContext* context, const Turn& turn, NodeId node);
+// Doubts each peer that owes an answer to this read or mint.
+void DoubtSilent(NodeContext* context, const Turn& turn, const Operation& op);
+
+}  // namespace cartwheel

@@ -1,0 +1,55 @@
+// The functions that answer the client of an operation. Each operation gets exactly one answer.
+// They do not free the operation: a write may still await copies.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <type_traits>
+#include <utility>
+
+#include "base/check.h"
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation.h"
+
+namespace cartwheel {
+
+// `result` has one of the types of Answer::result. It leaves once the engine has stored `after`.
+// A cache holds a sloppy answer while `leased` replicas have leases. A peer's program gets no
+// answer: the peer finds out by itself.
+template <typename T>
+void AnswerClient(NodeContext* context, const Turn& turn, Operation* op, uint64_t after, T&& result,
+                  uint8_t leased) {
+  CHECK(!op->answered);
+  op->answered = true;
+  context->load.Note(turn.now.mono_us - op->started_us, turn.now.mono_us);
+  if (op->peer != 0 || op->client == kNobody) return;
+  Answer& answer = op->sloppy && leased != 0 && context->SharesCache()
+                       ? context->sloppy_answers.Add(op->slot(), leased, turn.now.mono_us)
+                       : turn.effects->answers.emplace_back();
+  answer.id = op->client;
+  answer.after = after;
+  answer.sloppy = op->sloppy;
+  answer.result.template emplace<std::decay_t<T>>(std::forward<T>(result));
+}
+
+// The same with the operation's W, which is 0 for a read.
+template <typename T>
+void AnswerClient(NodeContext* context, const Turn& turn, Operation* op, uint64_t after,
+                  T&& result) {
+  AnswerClient(context, turn, op, after, std::forward<T>(result), op->w);
+}
+
+// `which` is the quorum that failed: 'R' or 'W'.
+inline NoQuorum NoQuorumOf(const Ring& ring, const Operation& op, char which) {
+  return which == 'R' ? NoQuorum{'R', op.r, op.read.answered()}
+                      : NoQuorum{'W', std::min(op.w, ring.n()), op.write.answered()};
+}
+
+// Does nothing if the client has its answer already.
+inline void AnswerNoQuorum(NodeContext* context, const Turn& turn, Operation* op, char which) {
+  if (op->answered) return;
+  ++context->counters.no_quorum;
+  AnswerClient(context, turn, op, 0, NoQuorumOf(*context->ring, *op, which));
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,43 @@
+#include "cluster/requests/operations/operation.h"
+
+namespace cartwheel {
+
+void Operation::Clear() {
+  answered = false;
+  explain = false;
+  sloppy = false;
+  cleared = false;
+  parked = false;
+  passed = 0;
+  when_full = false;
+  r = 0;
+  w = 0;
+  hedge_us = timeout_us = final_us = again_us = refused_us = kNoDeadline;
+  transfer_us = 0;
+  forgiven_us = 0;
+  asked_before = 0;
+  widened = warm = false;
+  client = 0;
+  peer = 0;
+  hint_for = 0;
+  after = 0;
+  placement = 0;
+  ticket = {};
+  since = 0;
+  name = puts_back = 0;
+  asked.clear();
+  failed.clear();
+  call.clear();
+  if (type == OperationType::kProgram) return;
+  read.Begin(position, 0, 0);
+  read.use.reset();
+  replicas.clear();
+  if (type == OperationType::kRead) return;  // a read never uses the fields below
+  write.Begin(0);
+  version.Clear();
+  if (type == OperationType::kRound) round->Clear();
+  put_context.Clear();
+  delta.Clear();
+}
+
+}  // namespace cartwheel

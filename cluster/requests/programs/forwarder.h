@@ -1,0 +1,94 @@
+// Forwarder is the coordinator's side of a program. It sends the program to its slot's home, which
+// may be this node, and the home's answer to the client. If the home refuses the program, it tries
+// again or tries another node. The programs of one slot keep their order.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "cluster/api/client_op.h"
+#include "cluster/context/node_context.h"
+#include "cluster/requests/home/hand_over.h"
+#include "cluster/requests/home/home.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/waiting/lost_pops.h"
+#include "cluster/requests/waiting/pop_keeper.h"
+#include "cluster/requests/waiting/waiting_clients.h"
+
+namespace cartwheel {
+
+class Forwarder {
+ public:
+  Forwarder(NodeContext* context, OperationTable* operations, const HandOver* hand_over, Home* home,
+            WaitingClients* clients, LostPops* lost_pops, PopKeeper* keeper)
+      : context_(context),
+        operations_(operations),
+        hand_over_(hand_over),
+        home_(home),
+        clients_(clients),
+        lost_pops_(lost_pops),
+        keeper_(keeper) {}
+
+  void Start(const Turn& turn, uint64_t client, ProgramOperation&& operation);
+  // Sends the next program of a waiting client, if it has one.
+  void TryNext(const Turn& turn, uint64_t sleeper);
+  // Sends the program that puts back the elements of the lost pop with this name.
+  void PutBack(const Turn& turn, uint64_t name, ProgramOperation&& operation);
+  // `after`: the storage sequence that the client's answer must wait for.
+  void OnResponse(const Turn& turn, NodeId from, ProgramResponse&& response, uint64_t after = 0);
+
+  // Sends the program to this node, whatever its lane says. Peers' programs have no lane.
+  void SendProgram(const Turn& turn, Operation* op, NodeId node);
+  // Runs a peer's program here: this node has turned out to be its home.
+  void RunForPeer(const Turn& turn, Operation* op);
+
+  // Later programs of the slot wait until those in flight have ended, so that they overtake none.
+  void CloseLane(uint16_t slot) { lanes_.at(slot).home = 0; }
+  // The pause after a refusal is over.
+  void OnPauseOver(const Turn& turn, uint16_t slot);
+  // Sends the parked programs of all slots that have nothing in flight.
+  void ResumeAll(const Turn& turn);
+
+  // The program's final deadline has passed.
+  void OnFinal(const Turn& turn, Operation* op);
+  // The program may have run, and its client will not get that answer.
+  void NoteLost(const Turn& turn, const Operation& op);
+  // Tells the client that the outcome is unknown.
+  void FinishUnknown(const Turn& turn, Operation* op);
+
+ private:
+  // The programs of this node's clients for one slot. They go to one home at a time, so that they
+  // run in order.
+  struct Lane {
+    NodeId home = 0;
+    uint32_t in_flight = 0;
+    bool refused = false;           // the home refused one: wait until both know the same ring
+    std::vector<uint64_t> waiting;  // until nothing is in flight
+  };
+
+  Operation* AllocateProgram(const Turn& turn, uint64_t client, ProgramOperation&& operation);
+  void PassOn(const Turn& turn, Operation* op);
+  void Park(const Turn& turn, Operation* op, bool refused);
+  void LeaveLane(const Turn& turn, uint16_t slot);
+  void ResumeLane(const Turn& turn, uint16_t slot);
+  void ActOn(const Turn& turn, Operation* op, ProgramResponse&& response, uint64_t after,
+             bool moved_on);
+  bool PutsBackIfGone(const Turn& turn, const Operation& op, std::string_view reply);
+  template <typename T>
+  void Finish(const Turn& turn, Operation* op, uint64_t after, T&& result);
+  void Drop(const Turn& turn, Operation* op);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  const HandOver* hand_over_;
+  Home* home_;
+  WaitingClients* clients_;
+  LostPops* lost_pops_;
+  PopKeeper* keeper_;
+  absl::flat_hash_map<uint16_t, Lane> lanes_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,112 @@
+#include "cluster/requests/programs/inquiries.h"
+
+#include <absl/container/flat_hash_map.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace cartwheel {
+
+void Inquiries::Inquire(const Turn& turn, NodeId home, bool is_lost) {
+  std::vector<Operation*> sent;
+  operations_->ForEach([&](Operation* op) {
+    if (op->stage != Stage::kForwarded || op->parked || op->asked.empty()) return;
+    if (op->asked.back().node == home && !op->asked.back().lost) sent.push_back(op);
+  });
+  if (sent.empty()) return;
+  std::ranges::sort(sent, {}, &Operation::serial);
+  std::vector<Inquiry::Program> programs;
+  for (Operation* const op : sent) {
+    op->asked.back().lost = is_lost;
+    op->timeout_us = kNoDeadline;
+    operations_->Schedule(*op);
+    if (op->peer == 0) forwarder_->CloseLane(op->slot());
+    programs.push_back({.operation = op->id,
+                        .name = op->name,
+                        .sent_us = op->started_us,
+                        .placement = op->placement,
+                        .slot = op->slot(),
+                        .r = op->r,
+                        .w = op->w,
+                        .may_wait = op->ticket.number != 0});
+  }
+  inquiries_.emplace_back(context_, home, std::move(programs)).Tick(turn);
+}
+
+void Inquiries::OnResponse(const Turn& turn, NodeId from, const InquiryResponse& response) {
+  for (Inquiry& inquiry : inquiries_) inquiry.Hear(from, response, turn.now);
+  lost_pops_->Hear(from, response, turn.now);
+  Tick(turn);
+}
+
+void Inquiries::Tick(const Turn& turn) {
+  for (Inquiry& inquiry : std::exchange(inquiries_, {})) {
+    inquiry.Tick(turn);
+    if (inquiry.IsOver()) {
+      Conclude(turn, inquiry);
+    } else {
+      inquiries_.push_back(std::move(inquiry));
+    }
+  }
+  for (auto& [name, program] : lost_pops_->Tick(turn)) {
+    forwarder_->PutBack(turn, name, std::move(program));
+  }
+}
+
+int64_t Inquiries::NextDeadline() const {
+  int64_t next_us = lost_pops_->NextDeadline();
+  for (const Inquiry& inquiry : inquiries_) next_us = std::min(next_us, inquiry.NextDeadline());
+  return next_us;
+}
+
+// Gives each program the answer that its home would have given.
+void Inquiries::Conclude(const Turn& turn, const Inquiry& inquiry) {
+  using Verdict = Inquiry::Verdict;
+  // A program must not run after a later one of its client. A client that may wait has only one.
+  absl::flat_hash_map<uint16_t, const Inquiry::Program*> last_run;
+  for (const Inquiry::Program& program : inquiry.programs()) {
+    if (!program.may_wait && inquiry.VerdictOn(program) != Verdict::kNeverRuns)
+      last_run[program.slot] = &program;
+  }
+  for (const Inquiry::Program& program : inquiry.programs()) {
+    Operation* const op = operations_->Find(program.operation);
+    if (op == nullptr) continue;
+    ProgramResponse response{
+        .request = op->id, .status = ProgramStatus::kLate, .needed = op->r, .outcome = {}};
+    switch (inquiry.VerdictOn(program)) {
+      case Verdict::kStored:
+        ++context_->counters.programs_recovered;
+        response.status = ProgramStatus::kDone;
+        response.sloppy = true;  // a receipt does not say who made up the quorums
+        response.outcome = program.outcome;
+        break;
+      case Verdict::kNeverRuns: {
+        const Inquiry::Program* const last = last_run[program.slot];
+        const bool overtaken = !program.may_wait && last != nullptr && last > &program;
+        if (overtaken) response.status = ProgramStatus::kNoQuorum;
+        // A sleeping client has time. Its next try must not end as unknown for lack of it.
+        if (clients_->GoesOnWaiting(*op, 'R') && clients_->EndOf(*op) == WaitEnd::kNot) {
+          op->final_us = turn.now.mono_us + 2 * operations_->StepUs(*op);
+        }
+        context_->counters.programs_recovered += overtaken ? 0 : 1;
+        break;
+      }
+      case Verdict::kOpen:
+        if (!op->asked.back().lost) continue;  // the home may still answer
+        forwarder_->NoteLost(turn, *op);
+        // If this node has only passed the program on, its coordinator decides.
+        if (!program.may_wait || !inquiry.was_answered() || op->peer != 0) {
+          forwarder_->FinishUnknown(turn, op);
+          continue;
+        }
+        // The other nodes still have the element. It is safest if a client takes it before the home
+        // returns.
+        ++context_->counters.pops_repeated;
+        break;
+    }
+    forwarder_->OnResponse(turn, inquiry.home(), std::move(response),
+                           context_->replica.engine()->sequences().applied);
+  }
+}
+
+}  // namespace cartwheel

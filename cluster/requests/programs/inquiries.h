@@ -1,0 +1,46 @@
+// Inquiries deals with programs whose home is silent (docs/decisions/0021-witnesses.md). It begins
+// an Inquiry, and acts on its verdicts. A program then gets its answer from receipts, goes out
+// again if it never ran, or has an unknown outcome. Inquiries also drives the search for lost pops.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/programs/forwarder.h"
+#include "cluster/requests/programs/inquiry.h"
+#include "cluster/requests/waiting/lost_pops.h"
+#include "cluster/requests/waiting/waiting_clients.h"
+
+namespace cartwheel {
+
+class Inquiries {
+ public:
+  Inquiries(NodeContext* context, OperationTable* operations, WaitingClients* clients,
+            LostPops* lost_pops, Forwarder* forwarder)
+      : context_(context),
+        operations_(operations),
+        clients_(clients),
+        lost_pops_(lost_pops),
+        forwarder_(forwarder) {}
+
+  // Asks the witnesses about all programs that this node has sent to the home. `is_lost`: the link
+  // is gone, so the home's own answers will not come.
+  void Inquire(const Turn& turn, NodeId home, bool is_lost);
+  void OnResponse(const Turn& turn, NodeId from, const InquiryResponse& response);
+  void Tick(const Turn& turn);
+  int64_t NextDeadline() const;  // in mono_us
+
+ private:
+  void Conclude(const Turn& turn, const Inquiry& inquiry);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  WaitingClients* clients_;
+  LostPops* lost_pops_;
+  Forwarder* forwarder_;
+  std::vector<Inquiry> inquiries_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,147 @@
+#include "cluster/requests/programs/peer_programs.h"
+
+#include <algorithm>
+
+#include "cluster/requests/operations/candidates.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kRecentPrograms = 4096;
+constexpr int kMostPassed = 3;  // how many nodes may pass a program on
+// At this bound the node refuses peers' programs. server/ bounds the operations of clients.
+constexpr size_t kMaxInFlight = 32768;
+
+// How long a node waits for a program that it has passed on.
+int64_t ProgramLifeUs(const NodeContext& context, size_t bytes) {
+  return 2 * (context.ReplicaTimeoutUs() + NodeContext::TransferUs(bytes));
+}
+
+}  // namespace
+
+void PeerPrograms::OnRequest(const Turn& turn, NodeId from, const ProgramRequest& request) {
+  const uint16_t slot = request.slot;
+  const auto refuse = [&](ProgramStatus status) {
+    answers_->Respond(
+        turn, from,
+        {.request = request.request, .status = status, .needed = request.r, .outcome = {}});
+  };
+  // The link may deliver a request twice: the first answer counts.
+  if (!RememberProgram(from, request.request)) return;
+  const bool hands_over = hand_over_->IsHandingOver(slot);
+  if (!hands_over && BelongsElsewhere(slot)) return refuse(ProgramStatus::kElsewhere);
+  const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
+  if (const auto refusal = RefusalOf(request, waited_us)) return refuse(*refusal);
+  const uint8_t r = std::clamp<uint8_t>(request.r, 1, context_->ring->n());
+  const uint8_t w = std::clamp<uint8_t>(request.w, 1, kMaxReplicas);
+  // If this node sees another home, it passes the program on, once. If this node is off duty, it
+  // does so again: the other node may not have known that yet.
+  const NodeId before = context_->homes.OldHomeOf(slot);
+  const NodeId home = before != 0 ? before : context_->homes.Of(slot);
+  const int most_passed = context_->homes.IsOffDuty(context_->self()) ? kMostPassed : 1;
+  const bool is_home = home == context_->self() || (before == 0 && request.passed >= most_passed);
+  const int64_t sent_us = turn.now.mono_us - waited_us - request.age_us;
+  if (!hands_over && (!is_home || hand_over_->holds())) {
+    Operation* op = operations_->AllocateAt(turn, OperationType::kProgram, {slot, 0, 0});
+    op->stage = Stage::kForwarded;
+    op->peer = from;
+    op->client = request.request;
+    op->r = r;
+    op->w = w;
+    op->passed = static_cast<uint8_t>(std::min(request.passed + 1, kMostPassed));
+    op->when_full = request.when_full;
+    op->call = turn.source.Keep(request.call);
+    op->ticket = request.ticket;
+    op->since = request.since;
+    op->name = request.name;
+    op->placement = request.placement;
+    op->started_us = sent_us;
+    operations_->AllowTransfer(op, op->call.size());
+    if (!is_home) {
+      forwarder_->SendProgram(turn, op, home);
+      return ProbeHome(turn, op);
+    }
+    op->parked = true;
+    held_.push_back(op->id);
+    return;
+  }
+  home_->Run(turn, slot, r, w,
+             {from, request.request, turn.source.Keep(request.call), request.when_full,
+              request.ticket, request.since, request.name, sent_us, request.placement});
+}
+
+// Returns false if the peer's request came before. So a program that arrives twice runs once.
+bool PeerPrograms::RememberProgram(NodeId from, uint64_t request) {
+  if (!recent_programs_.insert({from, request}).second) return false;
+  recent_programs_order_.push_back({from, request});
+  if (recent_programs_order_.size() > kRecentPrograms) {
+    recent_programs_.erase(recent_programs_order_.front());
+    recent_programs_order_.pop_front();
+  }
+  return true;
+}
+
+// While reads switch, only the new home takes the programs of a slot that moves.
+bool PeerPrograms::BelongsElsewhere(uint16_t slot) const {
+  const Ring& ring = *context_->ring;
+  const bool moves = ring.phase() == Phase::kSwitch && !ring.OtherReplicas(slot).empty();
+  return !Contains(ring.PreferenceList(slot), context_->self()) ||
+         (moves && context_->homes.Of(slot) != context_->self());
+}
+
+// Returns why this node cannot take the program now, and counts that.
+std::optional<ProgramStatus> PeerPrograms::RefusalOf(const ProgramRequest& request,
+                                                     int64_t waited_us) {
+  // The asking node has told its client "unknown". The program must not run long after that.
+  if (waited_us > ProgramLifeUs(*context_, GrowthOf(request.call, context_->options.programs))) {
+    ++context_->counters.programs_too_late;
+    return ProgramStatus::kLate;
+  }
+  if (context_->replica.engine()->Full() && !request.when_full) {
+    ++context_->counters.disk_full_refusals;
+    return ProgramStatus::kFull;
+  }
+  if (operations_->in_flight() >= kMaxInFlight) {
+    ++context_->counters.programs_refused;
+    // The client learns that the program read nothing, and so wrote nothing.
+    return ProgramStatus::kNoQuorum;
+  }
+  return std::nullopt;
+}
+
+// This node has passed a program on to a home that the coordinator avoids. The coordinator may have
+// used half of its time there. So a home that is silent here, too, gets only the time for a ping.
+void PeerPrograms::ProbeHome(const Turn& turn, Operation* op) {
+  // In these cases the coordinator has other reasons to come here.
+  if (context_->ring->in_motion() || context_->homes.IsOffDuty(context_->self())) return;
+  const NodeId home = op->asked.back().node;
+  const int64_t until_us =
+      turn.now.mono_us + std::max(context_->PatienceUs(home), context_->ReplicaTimeoutUs() / 2);
+  if (!HasSilentHome(*op, until_us)) return;
+  Doubt(context_, turn, home);
+  op->hedge_us = until_us;
+  operations_->Schedule(*op);
+}
+
+bool PeerPrograms::HasSilentHome(const Operation& op, int64_t at_us) const {
+  if (op.timeout_us == kNoDeadline) return false;  // the witnesses are asked already
+  return at_us - context_->liveness.HeardUs(op.asked.back().node) >= operations_->StepUs(op);
+}
+
+void PeerPrograms::PassOnHeld(const Turn& turn) {
+  for (const uint64_t id : std::exchange(held_, {})) {
+    Operation* const op = operations_->Find(id);
+    if (op == nullptr) continue;
+    op->parked = false;
+    const NodeId home = context_->homes.Of(op->slot());
+    home == context_->self() ? forwarder_->RunForPeer(turn, op)
+                             : forwarder_->SendProgram(turn, op, home);
+  }
+}
+
+bool PeerPrograms::ServesPeers() const {
+  return operations_->HasAny(
+      [](const Operation& op) { return op.stage == Stage::kForwarded && op.peer != 0; });
+}
+
+}  // namespace cartwheel

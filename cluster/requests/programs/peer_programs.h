@@ -1,0 +1,59 @@
+// PeerPrograms receives the programs of peers that take this node for the home. It refuses a
+// program, gives it to the Home, passes it on to another home, or holds it during a hand-over.
+#pragma once
+
+#include <absl/container/flat_hash_set.h>
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/home/hand_over.h"
+#include "cluster/requests/home/home.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/programs/forwarder.h"
+#include "cluster/requests/rounds/round_answers.h"
+
+namespace cartwheel {
+
+class PeerPrograms {
+ public:
+  PeerPrograms(NodeContext* context, OperationTable* operations, const HandOver* hand_over,
+               RoundAnswers* answers, Home* home, Forwarder* forwarder)
+      : context_(context),
+        operations_(operations),
+        hand_over_(hand_over),
+        answers_(answers),
+        home_(home),
+        forwarder_(forwarder) {}
+
+  void OnRequest(const Turn& turn, NodeId from, const ProgramRequest& request);
+  // The hand-over has ended. Sends the held programs to the homes that their slots have now.
+  void PassOnHeld(const Turn& turn);
+  // Whether a peer's program that this node has passed on still lacks its answer.
+  bool ServesPeers() const;
+  // Whether the home of such a program has been silent for a whole timeout at `at_us`.
+  bool HasSilentHome(const Operation& op, int64_t at_us) const;
+
+ private:
+  bool RememberProgram(NodeId from, uint64_t request);
+  bool BelongsElsewhere(uint16_t slot) const;
+  std::optional<ProgramStatus> RefusalOf(const ProgramRequest& request, int64_t waited_us);
+  void ProbeHome(const Turn& turn, Operation* op);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  const HandOver* hand_over_;
+  RoundAnswers* answers_;
+  Home* home_;
+  Forwarder* forwarder_;
+  std::vector<uint64_t> held_;  // programs that wait for PassOnHeld
+  // The last requests for programs that peers sent.
+  absl::flat_hash_set<std::pair<NodeId, uint64_t>> recent_programs_;
+  std::deque<std::pair<NodeId, uint64_t>> recent_programs_order_;
+};
+
+}  // namespace cartwheel

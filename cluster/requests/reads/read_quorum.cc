@@ -1,0 +1,302 @@
+#include "cluster/requests/reads/read_quorum.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coding.h"
+#include "cluster/requests/operations/candidates.h"
+
+namespace cartwheel {
+
+ReadProgress ReadQuorum::AskFirst(const Turn& turn, Operation* op) {
+  // After members were removed, fewer than R replicas may serve a key until the target serves. The
+  // read then also asks the target's replicas, as fallbacks. They may lack the earlier writes, but
+  // they have all writes since the removal.
+  const auto replicas = context_->ring->Replicas(op->slot());
+  size_t readers = replicas.size();
+  for (const NodeId node : context_->ring->OtherReplicas(op->slot())) {
+    readers += Contains(replicas, node) ? 0 : 1;
+  }
+  const auto of_these = [op](size_t nodes) {
+    return static_cast<uint8_t>(std::min<size_t>(op->r, nodes));
+  };
+  const bool is_cached = op->cache && (op->is_round() || context_->replica.Caches(op->key.db));
+  op->read.Begin(op->position, of_these(readers), of_these(replicas.size()),
+                 is_cached ? context_->replica.evicts() : Evicts::kNothing);
+  if (op->cache) {
+    const size_t keys = op->is_round() ? op->round->places.size() : 1;
+    op->cache->BeginReading(keys, std::max<size_t>(1, of_these(replicas.size())), turn.now);
+  }
+  op->hedge_us = turn.now.mono_us + context_->options.hedge_delay_ms * 1000;
+  operations_->Schedule(*op);
+  const size_t want =
+      op->explain ? context_->ring->PreferenceList(op->slot()).size() : op->read.needed();
+  while (op->asked.size() - op->failed.size() < want && AskNextReplica(turn, op)) {
+    if (op->stage == Stage::kWarming) return ReadProgress::kWaits;  // the read starts again later
+  }
+  return Check(turn, op);
+}
+
+// If fewer than R replicas serve the key, the other placement's replicas are the first fallbacks.
+// Otherwise the first fallbacks are the nodes that may have hints.
+NodeId ReadQuorum::NextReader(const Operation& op) const {
+  const NodeId next = NextCandidate(*context_, op, true);
+  if (context_->ring->Replicas(op.slot()).size() >= op.r) return next;
+  if (context_->Replicates(op.slot(), next) && context_->liveness.IsAlive(next)) return next;
+  for (const NodeId node : context_->ring->OtherReplicas(op.slot())) {
+    if (!op.WasAsked(node) && context_->liveness.IsAlive(node)) return node;
+  }
+  return next;
+}
+
+// A hedge asks no fallback: those seldom hold anything.
+ReadProgress ReadQuorum::Hedge(const Turn& turn, Operation* op) {
+  const NodeId next = NextCandidate(*context_, *op, true);
+  if (next != 0 && context_->Replicates(op->slot(), next) && AskNextReplica(turn, op)) {
+    ++context_->counters.hedges;
+    op->hedge_us = turn.now.mono_us + context_->options.hedge_delay_ms * 1000;
+  }
+  operations_->Schedule(*op);
+  return Check(turn, op);
+}
+
+// Returns false if no node is left to ask.
+bool ReadQuorum::AskNextReplica(const Turn& turn, Operation* op) {
+  const NodeId node = NextReader(*op);
+  if (node == 0) return false;
+  const uint64_t have = op->explain ? 0 : op->read.merged_hash();
+  op->asked.push_back({.node = node, .have = have});
+  const bool fallback = !context_->Replicates(op->slot(), node);
+  if (node == context_->self()) {
+    fallback ? ReadKept(turn, op) : ReadLocally(turn, op);
+    return true;
+  }
+  SendRead(turn, *op, op->asked.back());
+  return true;
+}
+
+void ReadQuorum::SendRead(const Turn& turn, const Operation& op, const Asked& asked) const {
+  if (op.is_round()) return SendQuestion(turn, op, asked.node);
+  turn.Request(asked.node, ReadRequest{.request = op.id,
+                                       .epoch = context_->epoch(),
+                                       .have = asked.have,
+                                       .fallback = !context_->Replicates(op.slot(), asked.node),
+                                       .db = op.key.db,
+                                       .key = op.key.bytes,
+                                       .peeks = op.read.use.has_value()});
+}
+
+void ReadQuorum::SendQuestion(const Turn& turn, const Operation& op, NodeId node) const {
+  std::string keys;
+  Writer out(&keys);
+  for (const Workspace::Entry& entry : op.round->workspace.entries()) {
+    out.Varint(entry.key.db);
+    out.Bytes(entry.key.bytes);
+    out.Fixed64(op.round->have[entry.number]);
+  }
+  out.Flush();
+  turn.Request(node, ConfirmRequest{.request = op.id,
+                                    .epoch = context_->epoch(),
+                                    .fallback = !context_->Replicates(op.slot(), node),
+                                    .keys = keys,
+                                    .names = op.round->Names(),
+                                    .slot = op.round->slots[0]});
+}
+
+// If no node is left to ask, asks the silent nodes once more after replica-timeout. A lost link may
+// be back by then. Returns true while that second try is pending, or if it begins now.
+bool ReadQuorum::ReadsAgain(const Turn& turn, Operation* op) {
+  const bool lost = std::any_of(op->asked.begin(), op->asked.end(),
+                                [](const Asked& asked) { return asked.lost; });
+  if (!lost || op->again_us == kNoDeadline) return false;
+  if (turn.now.mono_us < op->again_us) return true;
+  op->again_us = kNoDeadline;
+  ++context_->counters.asked_again;
+  for (Asked& asked : op->asked) {
+    if (!std::exchange(asked.lost, false)) continue;
+    op->failed.erase(std::remove(op->failed.begin(), op->failed.end(), asked.node),
+                     op->failed.end());
+    SendRead(turn, *op, asked);
+  }
+  return true;
+}
+
+void ReadQuorum::ReadLocally(const Turn& turn, Operation* op) {
+  const bool behind = context_->IsBehind(op->slot());
+  if (op->is_round()) {
+    // The round's programs run on this node's copies. If a copy is lost and no other replica
+    // exists, the round still runs. It refuses the programs that name that key.
+    const bool is_alone = context_->ring->Replicas(op->slot()).size() == 1;
+    if (!op->round->has_copies && !is_alone) return op->MarkFailed(context_->self());
+    for (size_t key = 0; op->cache && key < op->round->have.size(); ++key) {
+      op->cache->AddFloor(
+          key, context_->FloorOf(op->round->places[key], op->round->have[key], turn.now));
+    }
+    return AddReply(turn, op, context_->self(), behind, 1, Object());
+  }
+  StoredVersion version;
+  // A DEL needs no bytes.
+  const Replacing by{.all = op->type == OperationType::kDelete};
+  // If this node is asked first, no other node has sent the value yet.
+  const size_t most =
+      op->warm || op->asked.size() > 1 ? kAnySize : context_->options.large_value_bytes;
+  if (!context_->replica.Load(op->Ref(), &version, by, most)) {
+    return op->MarkFailed(context_->self());
+  }
+  if (version.record_bytes > most && version.object.context.empty()) {
+    operations_->AllowTransfer(op, version.record_bytes);
+    const KeyRef key = op->Ref();
+    return operations_->WarmUp(turn, op, by.all ? 0 : version.record_bytes, {&key, 1});
+  }
+  op->after = std::max(op->after, version.sequence);
+  operations_->AllowTransfer(op, version.record_bytes);
+  if (op->cache) op->cache->AddFloor(0, context_->FloorOf(op->position, version.hash, turn.now));
+  if (version.hash != 0)
+    op->read.AddUse(context_->replica.Use(op->Ref(), op->read.use.has_value()));
+  AddReply(turn, op, context_->self(), behind, version.hash, std::move(version.object));
+}
+
+// Answers as a fallback, from the copies that this node keeps for others.
+void ReadQuorum::ReadKept(const Turn& turn, Operation* op) {
+  if (op->is_round()) {
+    if (!op->round->has_copies) return op->MarkFailed(context_->self());
+    return AddReply(turn, op, context_->self(), false, op->round->knows_all ? 1 : 0, Object());
+  }
+  StoredVersion kept;
+  const auto replicas = context_->ring->Replicas(op->slot());
+  if (!context_->replica.LoadKept(op->Ref(), replicas, &kept)) {
+    op->MarkFailed(context_->self());
+    return;
+  }
+  op->after = std::max(op->after, kept.sequence);
+  AddReply(turn, op, context_->self(), false, kept.hash, std::move(kept.object));
+}
+
+void ReadQuorum::AddReply(const Turn& turn, Operation* op, NodeId node, bool behind, uint64_t hash,
+                          Object&& object) {
+  // The other replicas' copies, and any repair, are just as large.
+  if (!object.siblings.empty())
+    operations_->AllowTransfer(op, object.siblings.front().bytes.size());
+  if (object.elements) operations_->AllowTransfer(op, object.elements->ByteSize());
+  const bool fallback = !context_->Replicates(op->slot(), node);
+  if (op->explain && (hash != 0 || !fallback)) {
+    op->replicas.push_back({.node = node,
+                            .primary = !fallback,
+                            .answered_in_us = turn.now.mono_us - op->started_us,
+                            .object = WithoutBytes(object),
+                            .different_elements = 0,
+                            .same = false});
+    op->replicas.back().object.elements = object.elements;
+  }
+  op->read.Add({node, hash, fallback, behind}, std::move(object));
+}
+
+ReadProgress ReadQuorum::OnResponse(const Turn& turn, Operation* op, NodeId from,
+                                    const ReadResponse& response) {
+  if (op->stage != Stage::kReading || op->read.HasReplied(from)) return ReadProgress::kWaits;
+  const Asked* const asked = op->FindAsked(from);
+  if (asked == nullptr) return ReadProgress::kWaits;
+  op->placement = std::max(op->placement, response.placement);
+  switch (response.status) {
+    case ReadStatus::kSame:
+      op->read.AddSame(
+          {from, asked->have, !context_->Replicates(op->slot(), from), response.behind});
+      break;
+    case ReadStatus::kNothing: AddReply(turn, op, from, response.behind, 0, Object()); break;
+    case ReadStatus::kFailed: op->MarkFailed(from); break;
+    case ReadStatus::kObject: {
+      Object object;
+      if (!DecodeObject(response.object, &object, turn.source)) {
+        ++context_->counters.messages_bad;
+        op->MarkFailed(from);
+        break;
+      }
+      const uint64_t hash = VersionHash(op->position, object);
+      AddReply(turn, op, from, response.behind, hash, std::move(object));
+      break;
+    }
+  }
+  if (!op->is_round() && op->read.HasReplied(from)) {
+    if (op->cache && context_->Replicates(op->slot(), from)) op->cache->AddFloor(0, response.floor);
+    if (response.status != ReadStatus::kNothing) op->read.AddUse(response.use);
+  }
+  return Check(turn, op);
+}
+
+ReadProgress ReadQuorum::OnPeerLost(const Turn& turn, Operation* op, NodeId peer) {
+  if (op->read.HasReplied(peer)) return ReadProgress::kWaits;
+  for (Asked& asked : op->asked) asked.lost = asked.lost || asked.node == peer;
+  op->MarkFailed(peer);
+  return Check(turn, op);
+}
+
+ReadProgress ReadQuorum::OnTimeout(const Turn& turn, Operation* op) {
+  for (Asked& asked : op->asked) {
+    if (op->read.HasReplied(asked.node) || op->HasFailed(asked.node)) continue;
+    context_->liveness.Suspect(asked.node);
+    asked.lost = true;
+    op->MarkFailed(asked.node);
+  }
+  if (!op->read.Enough()) CountBehind(op);
+  return Check(turn, op);
+}
+
+// Before a cache answers with a miss, it hears all prompt replicas. Returns true while it waits.
+bool ReadQuorum::SeeksVouchers(const Turn& turn, Operation* op) {
+  if (op->cache->IsDecided() || op->timeout_us == kNoDeadline) return false;
+  if (!op->is_round() && op->read.merged_hash() != 0 &&
+      op->cache->HasVouchers(0, op->read.merged().LatestTime())) {
+    return false;
+  }
+  bool waits = false;
+  for (const NodeId node : context_->ring->Replicas(op->slot())) {
+    if (node == context_->self() || !context_->liveness.IsPrompt(node)) continue;
+    if (op->read.HasReplied(node) || op->HasFailed(node)) continue;
+    waits = true;
+    if (op->WasAsked(node)) continue;
+    op->asked.push_back({.node = node, .have = op->read.merged_hash()});
+    SendRead(turn, *op, op->asked.back());
+  }
+  if (waits && op->hedge_us == kNoDeadline) {
+    // A replica that stalls is noticed when this time comes.
+    op->hedge_us = turn.now.mono_us + (context_->options.hedge_delay_ms + 1) * 1000;
+    operations_->Schedule(*op);
+  }
+  return waits;
+}
+
+ReadProgress ReadQuorum::Check(const Turn& turn, Operation* op) {
+  if (operations_->IsHeld(*op)) return ReadProgress::kWaits;
+  const auto settled = [&] {
+    size_t count = op->read.replied().size();
+    for (const NodeId node : op->failed) count += op->read.HasReplied(node) ? 0 : 1;
+    return count;
+  };
+  // Ask another node at once for each node that failed.
+  while (!op->explain && !op->read.Enough() &&
+         op->asked.size() - settled() + op->read.answered() < op->read.needed() &&
+         AskNextReplica(turn, op)) {
+  }
+  if (op->cache && op->read.Enough() && SeeksVouchers(turn, op)) return ReadProgress::kWaits;
+  const bool all_settled = settled() >= op->asked.size();
+  if (op->read.Enough() && (all_settled || !op->explain)) return Finish(op);
+  if (!all_settled) return ReadProgress::kWaits;
+  if (!op->explain && (NextReader(*op) != 0 || ReadsAgain(turn, op))) return ReadProgress::kWaits;
+  CountBehind(op);
+  return op->read.Enough() ? Finish(op) : ReadProgress::kTooFew;
+}
+
+// Answers from replicas that are behind are better than no answers.
+void ReadQuorum::CountBehind(Operation* op) {
+  if (op->read.CountBehind()) ++context_->counters.reads_behind;
+}
+
+ReadProgress ReadQuorum::Finish(Operation* op) {
+  context_->counters.sloppy_reads += op->read.AllReplicas() ? 0 : 1;
+  if (op->cache && !op->is_round() && !op->cache->Counts(0, op->key.db, op->read.merged())) {
+    op->read.ClearMerged();
+  }
+  return ReadProgress::kEnough;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,61 @@
+// ReadQuorum collects R answers for an operation in Stage::kReading (Dynamo, section 5). It chooses
+// the nodes, hedges, and asks again. A GET, a DEL and a round all begin with this step. Each
+// function returns how far the step is, and the caller decides what follows. ReadOp counts.
+#pragma once
+
+#include <cstdint>
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation_table.h"
+
+namespace cartwheel {
+
+enum class ReadProgress : uint8_t {
+  kWaits,
+  kEnough,
+  kTooFew,  // and no node is left to ask
+};
+
+class ReadQuorum {
+ public:
+  ReadQuorum(NodeContext* context, OperationTable* operations)
+      : context_(context), operations_(operations) {}
+
+  // Enters the step, and asks the first nodes.
+  [[nodiscard]] ReadProgress Begin(const Turn& turn, Operation* op) {
+    operations_->EnterStep(turn, op, Stage::kReading);
+    return AskFirst(turn, op);
+  }
+  // The same for a round, which has entered the step and listed its keys.
+  [[nodiscard]] ReadProgress AskFirst(const Turn& turn, Operation* op);
+
+  [[nodiscard]] ReadProgress OnResponse(const Turn& turn, Operation* op, NodeId from,
+                                        const ReadResponse& response);
+  [[nodiscard]] ReadProgress OnPeerLost(const Turn& turn, Operation* op, NodeId peer);
+  [[nodiscard]] ReadProgress OnTimeout(const Turn& turn, Operation* op);
+  // Asks another replica early.
+  [[nodiscard]] ReadProgress Hedge(const Turn& turn, Operation* op);
+
+  // Counts a node's answer. `hash` is 0 if the node has nothing. Call Check afterwards.
+  void AddReply(const Turn& turn, Operation* op, NodeId node, bool behind, uint64_t hash,
+                Object&& object);
+  // Asks another node for each one that has failed.
+  [[nodiscard]] ReadProgress Check(const Turn& turn, Operation* op);
+
+ private:
+  NodeId NextReader(const Operation& op) const;
+  bool AskNextReplica(const Turn& turn, Operation* op);
+  void SendRead(const Turn& turn, const Operation& op, const Asked& asked) const;
+  void SendQuestion(const Turn& turn, const Operation& op, NodeId node) const;
+  bool ReadsAgain(const Turn& turn, Operation* op);
+  void ReadLocally(const Turn& turn, Operation* op);
+  void ReadKept(const Turn& turn, Operation* op);
+  bool SeeksVouchers(const Turn& turn, Operation* op);
+  void CountBehind(Operation* op);
+  ReadProgress Finish(Operation* op);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+};
+
+}  // namespace cartwheel

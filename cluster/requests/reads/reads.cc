@@ -1,0 +1,76 @@
+#include "cluster/requests/reads/reads.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/requests/operations/client_answers.h"
+#include "storage/collection/merge.h"
+#include "storage/shown.h"
+
+namespace cartwheel {
+
+void Reads::Start(const Turn& turn, uint64_t client, ReadOperation&& operation) {
+  ++context_->counters.reads;
+  if (TryReadAlone(turn, client, operation)) return;
+  Operation* op = operations_->Allocate(turn, OperationType::kRead, std::move(operation.key));
+  op->client = client;
+  op->r = context_->ROf(operation.r);
+  op->explain = operation.explain;
+  if (operation.peeks) op->read.use = {.idle_s = UINT32_MAX};
+  AfterRead(turn, op, quorum_->Begin(turn, op));
+}
+
+// With R = 1, a replica answers at once and needs no Operation.
+bool Reads::TryReadAlone(const Turn& turn, uint64_t client, const ReadOperation& operation) {
+  const uint8_t r = operation.r != 0 ? operation.r : context_->ring->r();
+  if (r != 1 || operation.explain) return false;
+  const KeyRef key = context_->Locate(operation.key.db, operation.key.bytes);
+  const uint16_t slot = key.position.slot;
+  if (!context_->Replicates(slot, context_->self()) || context_->IsBehind(slot)) return false;
+  StoredVersion version;
+  const size_t most = context_->options.large_value_bytes;
+  if (!context_->replica.Load(key, &version, {}, most) || version.record_bytes > most) return false;
+  // In a cache another replica may have what this one has evicted.
+  const bool is_only_miss = version.hash == 0 && context_->ring->n() == 1;
+  if (!is_only_miss && context_->FloorOf(key.position, version.hash, turn.now) != 0) return false;
+  const KeyUse use = context_->replica.Use(key, operation.peeks);
+  UniteCounters(&version.object, context_->ViewOf(key.db, turn.now));
+  const size_t siblings = version.object.siblings.size();
+  if (siblings > 0) ++context_->counters.reads_by_siblings[std::min<size_t>(siblings, 4) - 1];
+  turn.effects->answers.push_back(
+      {client, version.sequence, ReadAnswer{std::move(version.object), {}, use}});
+  if (context_->ring->n() == 1 || (operation.peeks && context_->replica.is_cache())) return true;
+  repair_->CompareUnasked(turn, key, version.hash, context_->self(), nullptr);
+  return true;
+}
+
+void Reads::AfterRead(const Turn& turn, Operation* op, ReadProgress progress) {
+  if (progress == ReadProgress::kWaits) return;
+  if (progress == ReadProgress::kEnough) {
+    repair_->Repair(turn, op);
+    AnswerRead(turn, op);
+  } else {
+    AnswerNoQuorum(context_, turn, op, 'R');
+  }
+  operations_->Free(op);
+}
+
+void Reads::AnswerRead(const Turn& turn, Operation* op) {
+  const size_t siblings = op->read.merged().siblings.size();
+  for (ReplicaAnswer& replica : op->replicas) {
+    replica.different_elements =
+        DifferentElements(op->read.merged().elements, replica.object.elements);
+    replica.same = replica.object.context == op->read.merged().context &&
+                   replica.object.siblings.size() == siblings && replica.different_elements == 0;
+  }
+  op->sloppy = !op->read.AllReplicas();
+  ReadAnswer answer{op->read.TakeMerged(), std::move(op->replicas),
+                    op->read.use.value_or(KeyUse())};
+  UniteTwins(&answer.object);
+  UniteCounters(&answer.object, context_->ViewOf(op->key.db, turn.now));
+  const size_t shown = answer.object.siblings.size();
+  if (shown > 0) ++context_->counters.reads_by_siblings[std::min<size_t>(shown, 4) - 1];
+  AnswerClient(context_, turn, op, op->after, std::move(answer));
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,34 @@
+// Reads begins and ends the reads of this node's clients, such as GET. ReadQuorum collects the
+// answers in between. With R = 1 a replica answers at once.
+#pragma once
+
+#include <cstdint>
+
+#include "cluster/api/client_op.h"
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/reads/read_quorum.h"
+#include "cluster/requests/reads/read_repair.h"
+
+namespace cartwheel {
+
+class Reads {
+ public:
+  Reads(NodeContext* context, OperationTable* operations, ReadQuorum* quorum, ReadRepair* repair)
+      : context_(context), operations_(operations), quorum_(quorum), repair_(repair) {}
+
+  void Start(const Turn& turn, uint64_t client, ReadOperation&& operation);
+  // Unless the quorum still waits, answers the client and frees the operation.
+  void AfterRead(const Turn& turn, Operation* op, ReadProgress progress);
+
+ private:
+  bool TryReadAlone(const Turn& turn, uint64_t client, const ReadOperation& operation);
+  void AnswerRead(const Turn& turn, Operation* op);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  ReadQuorum* quorum_;
+  ReadRepair* repair_;
+};
+
+}  // namespace cartwheel

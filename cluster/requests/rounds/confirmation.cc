@@ -1,0 +1,104 @@
+#include "cluster/requests/rounds/confirmation.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coding.h"
+
+namespace cartwheel {
+
+void Confirmation::NoteKeys(const Turn& turn, Operation* op) {
+  operations_->EnterStep(turn, op, Stage::kReading);
+  Round& round = *op->round;
+  round.workspace.Clear();
+  round.places.clear();
+  round.have.clear();
+  round.has_copies = round.knows_all = true;
+  round.slot_sum.reset();
+  // In a cache equal sums do not show what a replica has evicted.
+  if (!op->cache && round.slots.size() == 1 && op->hint_for == 0 &&
+      context_->Replicates(op->slot(), context_->self()))
+    round.slot_sum = context_->SumOfSlot(round.slots[0]);
+  const auto note = [&](const KeyName& key) {
+    if (round.workspace.Find(key) != nullptr) return;
+    round.workspace.Add(key, context_->ViewOf(key.db, turn.now));
+    round.places.push_back(context_->Locate(key.db, key.bytes).position);
+  };
+  for (const Round::Entry& entry : round.entries) entry.call.ForEachKey(note);
+  for (const Key& key : round.late) note(key);
+  context_->replica.engine()->LookAhead(round.places);
+  size_t index = 0;
+  for (const Workspace::Entry& entry : round.workspace.entries()) {
+    const auto head = HeadHere({round.places[index++], entry.key.db, entry.key.bytes}, *op);
+    round.has_copies = round.has_copies && head.has_value();
+    round.have.push_back(head ? head->hash : 0);
+    round.knows_all = round.knows_all && round.have.back() != 0;
+    if (!head) continue;
+    round.largest = std::max<size_t>(round.largest, head->record_bytes);
+    operations_->AllowTransfer(op, head->record_bytes);
+  }
+  round.lacked.assign(round.places.size(), false);
+  if (op->transfer_us > 0) answers_->SayUnderWay(turn, round, round.largest);
+}
+
+// Returns this node's own copy. A fallback returns the merge of all hints that it keeps of the key.
+Result<VersionHead> Confirmation::HeadHere(const KeyRef& key, const Operation& op) {
+  if (op.hint_for == 0) return context_->replica.Head(key);
+  StoredVersion kept;
+  auto loaded = context_->replica.LoadKept(key, context_->ring->Replicas(key.position.slot), &kept);
+  if (!loaded) return tl::unexpected(std::move(loaded.error()));
+  return kept;
+}
+
+ReadProgress Confirmation::OnResponse(const Turn& turn, Operation* op, NodeId from,
+                                      const ConfirmResponse& response) {
+  if (op->stage != Stage::kReading || !op->is_round()) return ReadProgress::kWaits;
+  if (op->read.HasReplied(from) || op->FindAsked(from) == nullptr) return ReadProgress::kWaits;
+  Round& round = *op->round;
+  const bool is_replica = context_->Replicates(op->slot(), from);
+  op->placement = std::max(op->placement, response.placement);
+  if (round.slot_sum != response.slot_sum || !is_replica) round.slot_sum.reset();
+  round.Deny(response.denied);
+  if (response.failed || round.HasNamesBefore(turn.now.mono_us - response.denied_for_us) ||
+      !MergeObjects(turn, op, response.objects)) {
+    op->MarkFailed(from);
+    return Check(turn, op);
+  }
+  if (round.knows_all && !response.knows_all)
+    round.lacked.assign(round.workspace.entries().size(), true);
+  if (op->cache && is_replica) op->cache->AddFloors(response.floors);
+  quorum_->AddReply(turn, op, from, response.behind, response.knows_all ? 1 : 0, Object());
+  return Check(turn, op);
+}
+
+// Merges the newer versions of another replica into this node's copy. The programs run on the
+// result. Returns false if one of them is malformed, or cannot be stored.
+bool Confirmation::MergeObjects(const Turn& turn, Operation* op, std::string_view objects) {
+  auto& entries = op->round->workspace.entries();
+  Reader in(objects);
+  while (in.ok() && !in.done()) {
+    const uint64_t index = in.Varint();
+    const std::string_view bytes = in.Bytes();
+    Object object;
+    if (!in.ok() || index >= entries.size() || !DecodeObject(bytes, &object, turn.source)) {
+      ++context_->counters.messages_bad;
+      return false;
+    }
+    const Key& name = entries[index].key;
+    const KeyRef key{op->round->places[index], name.db, name.bytes, op->hint_for};
+    op->round->largest = std::max(op->round->largest, bytes.size());
+    operations_->AllowTransfer(op, bytes.size());
+    if (op->cache && op->round->have[index] == 0 && op->hint_for == 0 &&
+        context_->replica.MayEvict(key.db, object)) {
+      op->cache->Offer(index, std::move(object));
+      continue;
+    }
+    const uint64_t theirs = VersionHash(key.position, object);
+    const auto mine = context_->local_writes.Merge(key, std::move(object), turn.now);
+    if (!mine) return false;
+    if (mine->hash != theirs) op->round->lacked[index] = true;
+  }
+  return true;
+}
+
+}  // namespace cartwheel

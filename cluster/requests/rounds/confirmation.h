@@ -1,0 +1,50 @@
+// Confirmation is the read of a round. It lists the round's keys with this node's versions, and
+// merges the newer versions of other replicas into this node's copies. ReadQuorum chooses the
+// replicas and counts their answers.
+#pragma once
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/reads/read_quorum.h"
+#include "cluster/requests/reads/read_repair.h"
+#include "cluster/requests/rounds/round_answers.h"
+
+namespace cartwheel {
+
+class Confirmation {
+ public:
+  Confirmation(NodeContext* context, OperationTable* operations, ReadQuorum* quorum,
+               ReadRepair* repair, RoundAnswers* answers)
+      : context_(context),
+        operations_(operations),
+        quorum_(quorum),
+        repair_(repair),
+        answers_(answers) {}
+
+  // Enters the step. Lists all keys of the round, and the version of each that this node has.
+  void NoteKeys(const Turn& turn, Operation* op);
+  [[nodiscard]] ReadProgress Ask(const Turn& turn, Operation* op) {
+    return quorum_->AskFirst(turn, op);
+  }
+  [[nodiscard]] ReadProgress OnResponse(const Turn& turn, Operation* op, NodeId from,
+                                        const ConfirmResponse& response);
+  [[nodiscard]] ReadProgress Check(const Turn& turn, Operation* op) {
+    return quorum_->Check(turn, op);
+  }
+  // The round has its R answers.
+  void Finish(const Turn& turn, const Operation& op) {
+    if (op.cache) repair_->ShareUses(turn, op);
+  }
+
+ private:
+  Result<VersionHead> HeadHere(const KeyRef& key, const Operation& op);
+  bool MergeObjects(const Turn& turn, Operation* op, std::string_view objects);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  ReadQuorum* quorum_;
+  ReadRepair* repair_;
+  RoundAnswers* answers_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,70 @@
+// RoundAnswers sends the home's answers and refusals to the coordinators of its programs. It
+// answers the rounds of a slot in the order in which they ran. It begins no round.
+//
+// An answer to this node itself goes straight to its Forwarder, which may bring new programs at
+// once. This is the only call from the home back to the classes above it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/rounds/round_lines.h"
+#include "cluster/requests/rounds/round_step.h"
+#include "cluster/requests/waiting/pop_keeper.h"
+#include "cluster/requests/waiting/wait_tasks.h"
+
+namespace cartwheel {
+
+class Forwarder;
+
+class RoundAnswers {
+ public:
+  RoundAnswers(NodeContext* context, OperationTable* operations, RoundLines* lines,
+               PopKeeper* keeper, WaitTasks* tasks, Forwarder* forwarder)
+      : context_(context),
+        operations_(operations),
+        lines_(lines),
+        keeper_(keeper),
+        tasks_(tasks),
+        forwarder_(forwarder) {}
+
+  // Sends one answer to a peer, or to this node itself.
+  void Respond(const Turn& turn, NodeId to, ProgramResponse&& response, uint64_t after = 0);
+  // A large value or a long program takes its time: the asking nodes must wait longer.
+  void SayUnderWay(const Turn& turn, const Round& round, size_t bytes);
+
+  // The round is stored. Its answer waits for earlier rounds, and for the clients that it has
+  // called.
+  void Settle(const Turn& turn, Operation* op);
+  // One client that the round `caller` has called is served, or no longer waits.
+  void EndCall(const Turn& turn, uint64_t caller);
+  // The answer of a stored round stops waiting for called clients. Returns false if it did not
+  // wait.
+  bool GiveUpCalls(const Turn& turn, Operation* op);
+
+  // All programs of the round get this answer, and the round is freed. It has written nothing, or
+  // its outcome is unknown.
+  void RefuseAll(const Turn& turn, Operation* op, const ProgramResponse& refusal);
+  // Refuses the programs for which `is` holds, before they run. If that is all of them, it leaves
+  // this to the driver, and returns `refusal`.
+  RoundStep RefuseSome(const Turn& turn, Operation* op, RoundStep refusal,
+                       const std::function<bool(const Round::Entry&)>& is);
+  // The program is refused. If its client was called, others get that client's turn.
+  void Dismiss(const Round::Entry& entry);
+
+ private:
+  void Release(const Turn& turn, std::vector<uint64_t> rounds);
+  void AnswerRound(const Turn& turn, Operation* op);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  RoundLines* lines_;
+  PopKeeper* keeper_;
+  WaitTasks* tasks_;
+  Forwarder* forwarder_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,35 @@
+// RoundChecks decides whether a round with confirmed keys may run now. It refuses the programs that
+// are too late, that a witness has denied, or that find no room. It makes the round wait for
+// earlier writes and for memory.
+#pragma once
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/rounds/round_answers.h"
+#include "cluster/requests/rounds/round_lines.h"
+#include "cluster/requests/rounds/round_step.h"
+
+namespace cartwheel {
+
+class RoundChecks {
+ public:
+  RoundChecks(NodeContext* context, OperationTable* operations, const RoundLines* lines,
+              RoundAnswers* answers)
+      : context_(context), operations_(operations), lines_(lines), answers_(answers) {}
+
+  // Returns GoOn if the round's remaining programs may run.
+  RoundStep Admit(const Turn& turn, Operation* op);
+
+ private:
+  RoundStep AfterPause(const Turn& turn, Operation* op);
+  RoundStep RefuseDenied(const Turn& turn, Operation* op);
+  RoundStep CheckRoom(const Turn& turn, Operation* op);
+  RoundStep AwaitMemory(const Turn& turn, Operation* op);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  const RoundLines* lines_;
+  RoundAnswers* answers_;
+};
+
+}  // namespace cartwheel

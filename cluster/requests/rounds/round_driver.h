@@ -1,0 +1,77 @@
+// RoundDriver moves the rounds of this home through their steps (docs/architecture.md, "Programs"):
+//
+//   collect -> confirm (Confirmation) -> run (RoundRunner) -> store (Storing) -> answer
+//   (RoundAnswers)
+//
+// It decides when a round begins, and what follows each step. The named classes do the work.
+#pragma once
+
+#include <cstdint>
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/rounds/confirmation.h"
+#include "cluster/requests/rounds/round_answers.h"
+#include "cluster/requests/rounds/round_lines.h"
+#include "cluster/requests/rounds/round_runner.h"
+#include "cluster/requests/rounds/round_step.h"
+#include "cluster/requests/rounds/slices.h"
+#include "cluster/requests/waiting/gates.h"
+#include "cluster/requests/writes/storing.h"
+
+namespace cartwheel {
+
+class RoundDriver {
+ public:
+  RoundDriver(NodeContext* context, OperationTable* operations, RoundLines* lines,
+              const Gates* gates, Confirmation* confirmation, RoundRunner* runner, Slices* slices,
+              Storing* storing, RoundAnswers* answers)
+      : context_(context),
+        operations_(operations),
+        lines_(lines),
+        gates_(gates),
+        confirmation_(confirmation),
+        runner_(runner),
+        slices_(slices),
+        storing_(storing),
+        answers_(answers) {}
+
+  // The round has gathered the programs of a turn. It begins as soon as its slots allow it.
+  void Begin(const Turn& turn, Operation* op);
+  // If no round of the slot is asking, begins the next one.
+  void AskNext(const Turn& turn, uint16_t slot);
+  // The round confirms its keys anew, and ignores answers to its earlier questions.
+  void ConfirmAgain(const Turn& turn, Operation* op);
+  // Runs or refuses the round, unless its confirmation still waits.
+  void AfterRead(const Turn& turn, Operation* op, ReadProgress progress);
+  // The round's keys are confirmed.
+  void Run(const Turn& turn, Operation* op);
+  // The round is in Stage::kSliced, and its time has come.
+  void OnSlicesDue(const Turn& turn, Operation* op);
+  // A replica has stored the round's writes, or has failed to.
+  void CheckWrite(const Turn& turn, Operation* op);
+
+  // These end the round. `which` is the quorum that failed: 'R' or 'W'.
+  void Refuse(const Turn& turn, Operation* op, const ProgramResponse& refusal);
+  void EndWithoutQuorum(const Turn& turn, Operation* op, char which);
+
+ private:
+  bool MayAsk(const Operation& op) const;
+  void Ask(const Turn& turn, Operation* op);
+  void Confirm(const Turn& turn, Operation* op);
+  void SplitAndAsk(const Turn& turn, Operation* op);
+  void Follow(const Turn& turn, Operation* op, const RoundStep& step);
+  void RefuseLaterRounds(const Turn& turn, uint16_t slot, ScriptKind busy);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  RoundLines* lines_;
+  const Gates* gates_;
+  Confirmation* confirmation_;
+  RoundRunner* runner_;
+  Slices* slices_;
+  Storing* storing_;
+  RoundAnswers* answers_;
+};
+
+}  // namespace cartwheel

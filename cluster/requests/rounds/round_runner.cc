@@ -1,0 +1,175 @@
+#include "cluster/requests/rounds/round_runner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/shown.h"
+
+namespace cartwheel {
+namespace {
+
+bool WroteSeveralKeys(Workspace* workspace) {
+  if (workspace->CountTouched() < 2) return false;
+  size_t keys = 0;
+  workspace->ForEachWritten([&](const Workspace::Entry*) { ++keys; });
+  return keys > 1;
+}
+
+// A script's log lines go to the log of the node that runs it.
+void LogScripts(const Turn& turn, ProgramOutcome* outcome) {
+  for (auto& [level, text] : std::exchange(outcome->logged, {})) {
+    turn.effects->log.push_back({static_cast<LogLevel>(level), "script: " + std::move(text)});
+  }
+}
+
+}  // namespace
+
+RoundStep RoundRunner::Run(const Turn& turn, Operation* op) {
+  Round& round = *op->round;
+  op->sloppy = op->sloppy || !op->read.AllReplicas();
+  if (RoundStep step = checks_.Admit(turn, op); !step.goes_on()) return step;
+  std::vector<StoredVersion> versions;
+  if (RoundStep step = LoadKeys(turn, op, &versions); !step.goes_on()) return step;
+  if (round.IsLong()) {
+    if (RoundStep step = slices_->TakeResults(turn, op, versions); !step.goes_on()) return step;
+  }
+  const size_t ran = RunPrograms(turn, op, &versions);
+  if (ran < round.entries.size()) RunLater(turn, op, ran);
+  round.ran = true;
+  lines_->EndAsking(*op);
+  writer_->Write(turn, op, &versions);
+  return RoundStep::GoOn();
+}
+
+// Loads the keys into the workspace.
+RoundStep RoundRunner::LoadKeys(const Turn& turn, Operation* op,
+                                std::vector<StoredVersion>* versions) {
+  Round& round = *op->round;
+  const auto replicas = context_->ring->Replicas(op->slot());
+  context_->replica.engine()->LookAhead(round.places);
+  versions->reserve(round.places.size());
+  const bool peeks = round.AllHave(kPeeks);
+  size_t index = 0;
+  for (Workspace::Entry& entry : round.workspace.entries()) {
+    StoredVersion& version = versions->emplace_back();
+    const KeyRef key{round.places[index], entry.key.db, entry.key.bytes};
+    if (op->cache && op->cache->Decide(index, key, turn.now)) round.have[index] = 0;
+    const auto loaded = op->hint_for == 0 ? context_->replica.Load(key, &version)
+                                          : context_->replica.LoadKept(key, replicas, &version);
+    if (!loaded) return OnUnreadable(turn, op, entry.key, loaded.error());
+    // The copy that the other replicas compared with may have been dropped.
+    if (version.hash == 0 && round.have[index] != 0) return RoundStep::ConfirmAgain();
+    ++index;
+    op->after = std::max(op->after, version.sequence);
+    entry.object = std::move(version.object);
+    entry.use = context_->replica.Use(key, peeks);
+    entry.view = context_->ViewOf(entry.key.db, turn.now);  // FLUSHDB may have come since
+    UniteCounters(&entry.object, entry.view);
+  }
+  return RoundStep::GoOn();
+}
+
+// Refuses the programs that name the key, unless another replica can repair it.
+RoundStep RoundRunner::OnUnreadable(const Turn& turn, Operation* op, const KeyName& key,
+                                    const Status& error) {
+  const Round& round = *op->round;
+  // Damage in a large record shows only now. The other replicas have the value.
+  if (error.code == ErrorCode::kDamaged && round.has_copies) return RoundStep::ConfirmAgain();
+  const auto names_it = [&](const Round::Entry& program) {
+    bool names = false;
+    program.call.ForEachKey([&](const KeyName& name) { names = names || name == key; });
+    return names || !round.late.empty();
+  };
+  RoundStep step = answers_->RefuseSome(
+      turn, op, RoundStep::Refuse(ProgramStatus::kFailed, error.message), names_it);
+  return step.goes_on() ? RoundStep::ConfirmAgain() : step;
+}
+
+// Adds a key that a running program names. Returns false if the key needs a question of its own.
+bool RoundRunner::LoadLate(const Turn& turn, Operation* op, const KeyName& name,
+                           std::vector<StoredVersion>* versions) {
+  constexpr size_t kMostKeys = 4096;
+  constexpr size_t kMostBytes = 1 << 20;
+  Round& round = *op->round;
+  if (!round.slot_sum || round.places.size() >= kMostKeys ||
+      !NodeContext::MayName(name.db, name.bytes))
+    return false;
+  const KeyRef key = context_->Locate(name.db, name.bytes);
+  if (key.position.slot != round.slots[0] || context_->IsBehind(key.position.slot)) return false;
+  StoredVersion version;
+  if (!context_->replica.Load(key, &version, {}, kMostBytes) || version.record_bytes > kMostBytes)
+    return false;
+  // All writes of the round have one time, which must be later than what they replace.
+  if (round.time != 0 && round.time <= version.object.LatestTime()) return false;
+  context_->replica.Touch(key);
+  const View view = context_->ViewOf(name.db, turn.now);
+  UniteCounters(&version.object, view);
+  round.workspace.Add(name, view, std::exchange(version.object, {}));
+  round.places.push_back(key.position);
+  op->after = std::max(op->after, version.sequence);
+  versions->push_back(std::move(version));
+  return true;
+}
+
+// Returns how many programs have run.
+size_t RoundRunner::RunPrograms(const Turn& turn, Operation* op,
+                                std::vector<StoredVersion>* versions) {
+  Round& round = *op->round;
+  round.workspace.set_minter([&](const Workspace::Entry& entry) {
+    const uint64_t mark = (*versions)[entry.number].mark;
+    return Events{.next = context_->replica.FirstDot(entry.object, mark, turn.now.wall_ms),
+                  .time = round.Time(&context_->replica, turn.now),
+                  .operation = context_->NewOperation()};
+  });
+  round.workspace.set_loader(
+      [&](const KeyName& name) { return LoadLate(turn, op, name, versions); });
+  size_t ran = 0;
+  size_t written = 0;
+  while (ran < round.entries.size() && written < kMostWrittenBytes) {
+    Round::Entry& entry = round.entries[ran];
+    if (!entry.is_long && !RunInline(turn, &round, &entry)) break;
+    written += round.workspace.WrittenBytes();
+    round.binds = round.binds || WroteSeveralKeys(&round.workspace);
+    if (!entry.outcome.logged.empty()) LogScripts(turn, &entry.outcome);
+    ++ran;
+    summoner_->NoteRun(turn, op, &entry);
+  }
+  round.workspace.set_minter(nullptr);
+  round.workspace.set_loader(nullptr);
+  return ran;
+}
+
+// Runs a program in one piece. Returns false if it must run in a later round.
+bool RoundRunner::RunInline(const Turn& turn, Round* round, Round::Entry* entry) {
+  if (summoner_->Overtakes(*entry)) return false;
+  const ProgramSettings& settings = context_->options.programs;
+  Workspace* const workspace = &round->workspace;
+  entry->call.may_wait = entry->call.may_wait && entry->ticket.number != 0;
+  *workspace->meter() = WorkMeter(settings.inline_work);
+  if (RunCall(entry->call, settings, turn.now.wall_ms, workspace, &entry->outcome)) return true;
+  entry->is_long = workspace->needs_slices();
+  return false;
+}
+
+void RoundRunner::RunLater(const Turn& turn, Operation* op, size_t first) {
+  Round& round = *op->round;
+  const uint16_t slot = round.entries[first].slot;
+  std::vector<Key> late = round.workspace.TakeMissing();
+  const bool in_slot = std::all_of(late.begin(), late.end(),
+                                   [&](const Key& key) { return context_->SlotOf(key) == slot; });
+  if (!in_slot) {
+    const NodeId from = round.entries[first].from;
+    ProgramResponse refusal{.request = round.entries[first].request, .outcome = {}};
+    refusal.status = ProgramStatus::kScattered;
+    answers_->Dismiss(round.entries[first]);
+    round.entries[first].answered = true;
+    round.entries[first].called = false;
+    round.entries[first].caller = 0;
+    late.clear();
+    answers_->Respond(turn, from, std::move(refusal));
+    if (++first == round.entries.size()) return;
+  }
+  lines_->SplitOff(turn, op, first, std::move(late));
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,55 @@
+// RoundRunner runs a round whose keys are confirmed. It loads the keys, runs the programs one after
+// the other, and has their changes written. All that happens within one step, so nothing runs in
+// between. Programs that cannot run now move to the next round.
+#pragma once
+
+#include <vector>
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/rounds/round_answers.h"
+#include "cluster/requests/rounds/round_checks.h"
+#include "cluster/requests/rounds/round_lines.h"
+#include "cluster/requests/rounds/round_step.h"
+#include "cluster/requests/rounds/round_writer.h"
+#include "cluster/requests/rounds/slices.h"
+#include "cluster/requests/waiting/summoner.h"
+
+namespace cartwheel {
+
+class RoundRunner {
+ public:
+  RoundRunner(NodeContext* context, OperationTable* operations, RoundLines* lines,
+              RoundAnswers* answers, Slices* slices, Summoner* summoner, RoundWriter* writer)
+      : context_(context),
+        lines_(lines),
+        answers_(answers),
+        slices_(slices),
+        summoner_(summoner),
+        writer_(writer),
+        checks_(context, operations, lines, answers) {}
+
+  // Returns GoOn if the round has run, and its writes are on their way.
+  RoundStep Run(const Turn& turn, Operation* op);
+  // Moves the programs from `first` on to a new round, which runs next. Either that program is long
+  // or has named an unconfirmed key, or the earlier programs have written much.
+  void RunLater(const Turn& turn, Operation* op, size_t first);
+
+ private:
+  RoundStep LoadKeys(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
+  RoundStep OnUnreadable(const Turn& turn, Operation* op, const KeyName& key, const Status& error);
+  bool LoadLate(const Turn& turn, Operation* op, const KeyName& name,
+                std::vector<StoredVersion>* versions);
+  size_t RunPrograms(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
+  bool RunInline(const Turn& turn, Round* round, Round::Entry* entry);
+
+  NodeContext* context_;
+  RoundLines* lines_;
+  RoundAnswers* answers_;
+  Slices* slices_;
+  Summoner* summoner_;
+  RoundWriter* writer_;
+  RoundChecks checks_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,40 @@
+// RoundStep says what a round does next. The classes that work on a round return it, and
+// RoundDriver carries it out. So none of them calls back into the driver.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "cluster/messages/messages.h"
+
+namespace cartwheel {
+
+struct [[nodiscard]] RoundStep {
+  enum class Next : uint8_t {
+    kGoOn,
+    kWait,  // a later event continues the round
+    kConfirmAgain,
+    kRefuse,  // all its programs get `status` and `text`
+  };
+
+  static RoundStep GoOn() { return {Next::kGoOn}; }
+  static RoundStep Wait() { return {Next::kWait}; }
+  static RoundStep ConfirmAgain() { return {Next::kConfirmAgain}; }
+  static RoundStep Refuse(ProgramStatus why, std::string_view message = {}) {
+    return {Next::kRefuse, why, std::string(message)};
+  }
+
+  bool goes_on() const { return next == Next::kGoOn; }
+  ProgramResponse Refusal() const {
+    ProgramResponse refusal{.status = status, .outcome = {}};
+    refusal.outcome.reply = text;
+    return refusal;
+  }
+
+  Next next;
+  ProgramStatus status = ProgramStatus::kFailed;
+  std::string text = {};
+};
+
+}  // namespace cartwheel

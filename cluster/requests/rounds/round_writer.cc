@@ -1,0 +1,66 @@
+#include "cluster/requests/rounds/round_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cartwheel {
+
+void RoundWriter::Write(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions) {
+  Round& round = *op->round;
+  MintChanged(turn, op, versions);
+  if (round.writes.empty()) return operations_->EnterStep(turn, op, Stage::kAnswering);
+  operations_->EnterStep(turn, op, Stage::kStoring);
+  operations_->AllowTransfer(op, round.writes.size());
+  round.WriteReceipts(round.waits > 0 && lines_->FollowsUnstored(*op, &Round::ran));
+  context_->witness.Keep(round.receipts, turn.now.mono_us);
+  keeper_->KeepRound(&round, turn.now);
+  op->write.Begin(op->w);
+  op->write.Stored(context_->self(), op->hint_for);
+  storing_->Spread(turn, op, {.node = context_->self(), .hint_for = op->hint_for}, Object());
+}
+
+// Writes this node's copies, and collects the deltas in Round::writes.
+void RoundWriter::MintChanged(const Turn& turn, Operation* op,
+                              std::vector<StoredVersion>* versions) {
+  Round& round = *op->round;
+  const uint64_t operation = context_->NewOperation();
+  // In a cache a missing key gets a tombstone: a replica may hold what a program would have
+  // changed.
+  const bool buries = op->cache && !round.AllHave(kReadonly);
+  const bool buries_dead = buries && round.RemovesAny();
+  for (Workspace::Entry& entry : round.workspace.entries()) {
+    StoredVersion& version = (*versions)[entry.number];
+    const bool has_events = entry.events && !entry.events->empty();
+    if (entry.events) version.mark = entry.events->next.actor.birth;
+    const bool is_missing =
+        buries_dead ? entry.type() == KeyType::kNone : entry.object.context.empty();
+    if (buries && is_missing && !has_events && context_->replica.Caches(entry.key.db)) {
+      entry.changed = true;
+    } else if (entry.changed
+                   ? entry.versions.empty() && !entry.had_value && entry.object.context.empty()
+                   : !has_events) {
+      continue;
+    }
+    version.object = std::move(entry.object);
+    const KeyRef key{round.places[entry.number], entry.key.db, entry.key.bytes, op->hint_for};
+    if (!entry.changed) {
+      const bool sends_all = round.SendsAll(entry.number, entry.events->delta, version.object);
+      // A cache drops its copy if a delta does not fit that copy.
+      const bool must_stay = op->cache && !context_->replica.MayEvict(key.db, version.object);
+      if (sends_all || must_stay) entry.events->delta = version.object;
+    }
+    const Minted minted =
+        entry.changed
+            ? context_->local_writes.Overwrite(
+                  key, std::move(version),
+                  {operation, round.Time(&context_->replica, turn.now), std::move(entry.versions)},
+                  turn.now)
+            : Minted{.delta = std::move(entry.events->delta),
+                     .sequence = context_->local_writes.Rewrite(key, std::move(version), turn.now)};
+    op->after = std::max(op->after, minted.sequence);
+    if (op->cache) op->cache->NoteWritten(key.position, round.time);
+    round.AddWrite(entry.key, minted);
+  }
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,39 @@
+// RoundWriter stores what the programs of a round have changed. It mints all changed keys with one
+// hybrid time, and sends them to the replicas as one batch, with receipts for the witnesses.
+#pragma once
+
+#include <vector>
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/rounds/round_lines.h"
+#include "cluster/requests/waiting/pop_keeper.h"
+#include "cluster/requests/writes/storing.h"
+
+namespace cartwheel {
+
+class RoundWriter {
+ public:
+  RoundWriter(NodeContext* context, OperationTable* operations, const RoundLines* lines,
+              Storing* storing, PopKeeper* keeper)
+      : context_(context),
+        operations_(operations),
+        lines_(lines),
+        storing_(storing),
+        keeper_(keeper) {}
+
+  // `versions` has the stored version of each key of the workspace. Leaves the round in
+  // Stage::kStoring, or in Stage::kAnswering if it has changed nothing.
+  void Write(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
+
+ private:
+  void MintChanged(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  const RoundLines* lines_;
+  Storing* storing_;
+  PopKeeper* keeper_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,51 @@
+// Slices looks after the round of a long program, and the rounds that wait behind it
+// (docs/architecture.md, "Long programs"). The program runs in slices on copies of its keys. Then
+// the round confirms the keys again. If they are unchanged, the round stores the program's writes.
+// Otherwise the program runs again. The state of a run is in Round::sliced.
+#pragma once
+
+#include <vector>
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/home/hand_over.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/rounds/round_answers.h"
+#include "cluster/requests/rounds/round_lines.h"
+#include "cluster/requests/rounds/round_step.h"
+
+namespace cartwheel {
+
+class Slices {
+ public:
+  Slices(NodeContext* context, OperationTable* operations, const RoundLines* lines,
+         const HandOver* hand_over, RoundAnswers* answers)
+      : context_(context),
+        operations_(operations),
+        lines_(lines),
+        hand_over_(hand_over),
+        answers_(answers) {}
+
+  // The round has loaded these versions. Returns GoOn if the round now holds the results of a run
+  // on them. Otherwise a run begins, or the round is refused.
+  RoundStep TakeResults(const Turn& turn, Operation* op,
+                        const std::vector<StoredVersion>& versions);
+
+  // The round is in Stage::kSliced, and its time has come. Returns GoOn unless the run must end.
+  RoundStep CheckRun(const Turn& turn, const Operation& op) const;
+  // Follows CheckRun. Keeps the slot's rounds alive, and looks whether the run is done.
+  RoundStep Continue(const Turn& turn, Operation* op);
+
+ private:
+  void BeginRun(const Turn& turn, Operation* op, std::vector<Round::Sliced::Input> inputs);
+  bool MustMove(const Operation& op) const;
+  void KeepAlive(const Turn& turn, Operation* op, size_t bytes);
+  RoundStep EndRun(Operation* op);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  const RoundLines* lines_;
+  const HandOver* hand_over_;
+  RoundAnswers* answers_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,149 @@
+#include "cluster/requests/waiting/summoner.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "commands/streams/stream_group.h"
+
+namespace cartwheel {
+
+bool Summoner::Overtakes(const Round::Entry& entry) const {
+  if (entry.called || !gates_->IsClosed(entry.slot)) return false;
+  const auto is_xadd = [](const auto& command) { return command.row->name == "xadd"; };
+  return !entry.OnlyInserts() && !std::ranges::all_of(entry.call.commands, is_xadd);
+}
+
+void Summoner::CallAfterRun(const Turn& turn, Operation* op, Round::Entry* entry) {
+  if (entry->ticket.number != 0) room_->Leave(entry->ticket);
+  if (entry->outcome.waiting) LetWait(turn, entry);
+  if (room_->empty()) return;
+  Workspace& workspace = op->round->workspace;
+  const auto look = [&](Workspace::Entry* key) {
+    const KeyType type = key->type();
+    const bool is_stream = type == KeyType::kStream;
+    // Of several called consumers, only the last one must see whether entries are left.
+    const bool others_follow = is_stream && entry->called && room_->HasCalled(key->key, type);
+    if (room_->Awaits(key->key, KeyType::kStream) && !others_follow) {
+      *workspace.meter() = WorkMeter();  // this is not the program's work
+      CallGroups(turn, key->key, is_stream ? &workspace.Read(key, ElementKind::kStream) : nullptr);
+    }
+    if (is_stream || type == KeyType::kNone || !room_->Awaits(key->key, type)) return;
+    const size_t count = workspace.Read(key, static_cast<ElementKind>(type)).Count();
+    CallFor(turn, key->key, type, count, op->id);
+  };
+  workspace.ForEachWritten([&](Workspace::Entry* key) {
+    CallFor(turn, key->key, KeyType::kNone, SIZE_MAX, op->id);
+    look(key);
+  });
+  if (entry->ticket.number == 0) return;
+  // A called client may have left its element in the key.
+  entry->call.ForEachKey([&](const KeyName& name) {
+    Workspace::Entry* const key = workspace.Find(name);
+    if (key != nullptr) look(key);
+  });
+}
+
+void Summoner::LetWait(const Turn& turn, Round::Entry* entry) {
+  const Waiting waiting = std::move(*entry->outcome.waiting);
+  entry->outcome.waiting = {};
+  if (!room_->HasRoomFor(waiting.keys.size())) {
+    entry->outcome.reply = "-ERR too many clients wait for keys\r\n";
+    return;
+  }
+  if (entry->since == 0) entry->since = context_->replica.TimeAbove(0, turn.now.wall_ms);
+  const bool moves = entry->call.commands[0].row->keys[1].first != 0;
+  Ticket ticket{entry->ticket, entry->since, waiting.type, waiting.keys, moves};
+  if (waiting.type == KeyType::kStream) ticket.group = GroupNamedIn(entry->call.commands[0].words);
+  room_->Enter(std::move(ticket));
+  ProgramResponse response{.request = entry->request,
+                           .status = ProgramStatus::kWaits,
+                           .outcome = {},
+                           .home = context_->self(),
+                           .since = entry->since,
+                           .timeout_ms = static_cast<uint64_t>(waiting.timeout_ms)};
+  if (!waiting.words.empty()) response.outcome.reply = CallAfterWait(entry->call, waiting);
+  tasks_->waits.emplace_back(entry->from, std::move(response));
+  entry->answered = true;
+}
+
+// Calls one client for each of the key's `count` elements of that type. Other programs of the slot
+// wait until these clients have come. Clients that wait for any change (kNone) take nothing from
+// others, so no program waits for them.
+void Summoner::CallFor(const Turn& turn, const KeyName& key, KeyType type, size_t count,
+                       uint64_t caller) {
+  Summon(turn, room_->Call(key, type, count), type != KeyType::kNone, caller);
+}
+
+// Calls one more consumer of each group that has new entries, and all consumers of a group that is
+// gone. `stream` is nullptr if the key holds no stream.
+void Summoner::CallGroups(const Turn& turn, const KeyName& key, Collection* stream) {
+  for (const std::string& name : room_->WaitingGroups(key)) {
+    std::optional<StreamGroup> group;
+    if (stream != nullptr) group.emplace(Stream(stream), name);
+    if (!group || !group->exists()) {
+      Summon(turn, room_->CallGroup(key, name, SIZE_MAX), false, 0);
+    } else if (group->HasNew()) {
+      Summon(turn, room_->CallGroup(key, name, 1), true, 0);
+    }
+  }
+}
+
+// Sends the calls for tickets of one slot. `gated`: other programs wait for these clients.
+void Summoner::Summon(const Turn& turn, const std::vector<TicketId>& tickets, bool gated,
+                      uint64_t caller) {
+  if (tickets.empty()) return;
+  tasks_->to_call.insert(tasks_->to_call.end(), tickets.begin(), tickets.end());
+  if (!gated || hand_over_->holds()) {
+    for (const TicketId& ticket : tickets) room_->Leave(ticket);
+    return;
+  }
+  const Key& key = room_->Find(tickets[0])->keys[0];
+  const uint16_t slot = context_->SlotOf(key);
+  Operation* const round = operations_->Find(caller);
+  for (const TicketId& ticket : tickets) {
+    const bool holds_answer = round != nullptr && room_->Find(ticket)->moves;
+    const int64_t patience_us = ticket.node == context_->self() ? context_->ReplicaTimeoutUs() / 2
+                                                                : context_->PatienceUs(ticket.node);
+    gates_->Await(slot, ticket, holds_answer ? caller : 0, turn.now.mono_us + patience_us);
+    if (holds_answer) ++round->round->calls;
+  }
+}
+
+void Summoner::Look(const Turn& turn, const Key& key, bool changed, uint64_t caller) {
+  if (changed) CallFor(turn, key, KeyType::kNone, SIZE_MAX, caller);
+  if (!room_->Awaits(key, KeyType::kList) && !room_->Awaits(key, KeyType::kSortedSet) &&
+      !room_->Awaits(key, KeyType::kStream)) {
+    return;
+  }
+  const KeyRef ref = context_->Locate(key.db, key.bytes);
+  const uint16_t slot = ref.position.slot;
+  StoredVersion version;
+  const auto loaded =
+      context_->Holds(slot, context_->self())
+          ? context_->replica.Load(ref, &version)
+          : context_->replica.LoadKept(ref, context_->ring->Replicas(slot), &version);
+  if (!loaded) return;
+  const View view = context_->ViewOf(key.db, turn.now);
+  const KeyType type = TypeOf(version.object, view);
+  if (type != KeyType::kStream) CallGroups(turn, key, nullptr);
+  if (type == KeyType::kNone || !room_->Awaits(key, type)) return;
+  Collection elements(static_cast<ElementKind>(type), view, &version.object);
+  if (type == KeyType::kStream) return CallGroups(turn, key, &elements);
+  CallFor(turn, key, type, elements.Count(), caller);
+}
+
+void Summoner::TakeBack(const Turn& turn, const TicketId& id, uint64_t caller) {
+  if (!room_->IsCalled(id)) return;
+  const std::vector<Key> keys = room_->Find(id)->keys;
+  room_->Leave(id);
+  for (const Key& key : keys) Look(turn, key, false, caller);
+}
+
+void Summoner::NoteFlushes() {
+  for (const KeyType type : {KeyType::kNone, KeyType::kStream}) {
+    for (Key& key : room_->AwaitedKeys(type)) context_->local_writes.AddChanged(std::move(key));
+  }
+}
+
+}  // namespace cartwheel

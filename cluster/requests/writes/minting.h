@@ -1,0 +1,46 @@
+// Minting is the first step of a write: one replica mints the version (Dynamo, section 4.4). It
+// chooses the minter, and asks the next node if the minter is silent or refuses
+// (docs/decisions/0009-retried-writes.md). It hands the delta to Storing, or refuses the write.
+#pragma once
+
+#include <cstdint>
+
+#include "cluster/context/node_context.h"
+#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/writes/storing.h"
+
+namespace cartwheel {
+
+class Minting {
+ public:
+  Minting(NodeContext* context, OperationTable* operations, Storing* storing)
+      : context_(context), operations_(operations), storing_(storing) {}
+
+  // op->version says what to write.
+  void Begin(const Turn& turn, Operation* op);
+  // Begins the step anew. Call it after the write has waited for memory or for a long program.
+  void TryFirstMinter(const Turn& turn, Operation* op);
+
+  void OnResponse(const Turn& turn, NodeId from, const MintResponse& response);
+  void OnPeerLost(const Turn& turn, Operation* op, NodeId peer);
+  void OnTimeout(const Turn& turn, Operation* op);
+  // Asks the next replica if the minter stalls.
+  void Hedge(const Turn& turn, Operation* op);
+
+ private:
+  void TryNextMinter(const Turn& turn, Operation* op);
+  void RequestMint(const Turn& turn, const Operation& op, bool may_pass, int64_t patience_us) const;
+  void MintHere(const Turn& turn, Operation* op, const KeyRef& key);
+  int64_t GrantTime(const Turn& turn, Operation* op, NodeId minter, bool hedged);
+  void HoldWrite(const Turn& turn, Operation* op);
+  void RefuseWrite(const Turn& turn, Operation* op, const Status& refusal);
+  void MintAgain(const Turn& turn, Operation* op);
+  void TakeDelta(const Turn& turn, Operation* op, NodeId from, const MintResponse& response);
+  void OnMinted(const Turn& turn, Operation* op, Minted&& minted, const Asked& asked);
+
+  NodeContext* context_;
+  OperationTable* operations_;
+  Storing* storing_;
+};
+
+}  // namespace cartwheel

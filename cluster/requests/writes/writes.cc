@@ -1,0 +1,79 @@
+#include "cluster/requests/writes/writes.h"
+
+#include <utility>
+
+#include "cluster/requests/operations/client_answers.h"
+
+namespace cartwheel {
+
+void Writes::Start(const Turn& turn, uint64_t client, PutOperation&& operation) {
+  ++context_->counters.writes;
+  if (TryPutAlone(turn, client, &operation)) return;
+  Operation* op = operations_->Allocate(turn, OperationType::kPut, std::move(operation.key));
+  op->client = client;
+  op->w = context_->WOf(operation.w);
+  op->version.plain = !operation.context.has_value();
+  if (operation.context) op->version.context = *std::move(operation.context);
+  op->version.kind = operation.kind;
+  op->version.bytes = std::move(operation.bytes);
+  op->version.expires_at_ms = operation.expires_at_ms;
+  op->version.replaces = std::move(operation.replaces);
+  operations_->AllowTransfer(op, op->version.bytes.size());
+  minting_->Begin(turn, op);
+}
+
+// In a ring with N = 1, the replica answers at once and needs no Operation.
+bool Writes::TryPutAlone(const Turn& turn, uint64_t client, PutOperation* operation) {
+  if (context_->ring->n() != 1 || context_->ring->in_motion()) return false;
+  const KeyRef key = context_->Locate(operation->key.db, operation->key.bytes);
+  if (!context_->Replicates(key.position.slot, context_->self())) return false;
+  if (context_->HoldOf(key.position.slot, 0, turn.now).waits) return false;
+  if (operation->context && context_->LargeBytesBeside(key, *operation->context) > 0) return false;
+  NewVersion version{.operation = context_->NewOperation(),
+                     .attempt = 0,
+                     .context = {},
+                     .replaces = std::move(operation->replaces),
+                     .plain = !operation->context.has_value(),
+                     .kind = operation->kind,
+                     .expires_at_ms = operation->expires_at_ms,
+                     .bytes = std::move(operation->bytes)};
+  if (operation->context) version.context = *std::move(operation->context);
+  auto minted = context_->local_writes.Mint(key, std::move(version), turn.now);
+  if (minted) {
+    turn.effects->answers.push_back(
+        {client, minted->sequence, PutAnswer{std::move(minted->delta.context), minted->fresh}});
+  } else {
+    turn.effects->answers.push_back({client, 0, std::move(minted.error())});
+  }
+  return true;
+}
+
+void Writes::Start(const Turn& turn, uint64_t client, DeleteOperation&& operation) {
+  ++context_->counters.writes;
+  Operation* op = operations_->Allocate(turn, OperationType::kDelete, std::move(operation.key));
+  op->client = client;
+  op->r = context_->ROf(operation.r);
+  op->w = context_->WOf(operation.w);
+  AfterRead(turn, op, quorum_->Begin(turn, op));
+}
+
+void Writes::AfterRead(const Turn& turn, Operation* op, ReadProgress progress) {
+  if (progress == ReadProgress::kWaits) return;
+  if (progress == ReadProgress::kTooFew) {
+    AnswerNoQuorum(context_, turn, op, 'R');
+    return operations_->Free(op);
+  }
+  op->read.found = IsAlive(op->read.merged(), context_->ViewOf(op->key.db, turn.now));
+  // In a cache a miss does not prove that no replica has the key.
+  if (!op->read.found && !op->cache) {
+    AnswerClient(context_, turn, op, op->after, DeleteAnswer{false});
+    return operations_->Free(op);
+  }
+  op->version.plain = true;
+  op->version.kind = Kind::kTombstone;
+  op->version.replaces = ReplacedWith(op->read.merged());
+  op->version.context = op->read.TakeMerged().context;
+  minting_->Begin(turn, op);
+}
+
+}  // namespace cartwheel
