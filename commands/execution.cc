@@ -24,6 +24,24 @@ std::optional<Execution::Value> NewestValue(const Workspace::Entry& entry) {
   return Execution::Value{newest->bytes, newest->expires_at_ms};
 }
 
+// All live values of a string, newest first.
+std::vector<Execution::Value> LiveValues(const Workspace::Entry& entry) {
+  std::vector<Execution::Value> values;
+  if (entry.changed) {
+    for (const SiblingCopy& version : entry.versions) {
+      if (version.LiveAt(entry.view.wall_ms)) {
+        values.push_back({version.bytes, version.expires_at_ms});
+      }
+    }
+    return values;
+  }
+  for (const Sibling& sibling : entry.object.siblings) {
+    if (!IsShown(entry.object, sibling, entry.view)) continue;
+    values.push_back({sibling.bytes, sibling.expires_at_ms});
+  }
+  return values;
+}
+
 // The live versions, to be written again with another expiry or a sum.
 Versions KeptVersions(const Workspace::Entry& entry) {
   if (!entry.changed) return CopiesOf(entry.object, entry.view);
@@ -176,14 +194,14 @@ void Execution::SetExpiry(const KeyName& key, int64_t expires_at_ms) {
   if (type == KeyType::kString) {
     Versions versions = KeptVersions(*entry);
     for (SiblingCopy& version : versions) version.expires_at_ms = expires_at_ms;
-    Write(key, std::move(versions));
+    PutVersions(key, std::move(versions));
   } else if (type != KeyType::kNone) {
     Open(key, static_cast<ElementKind>(type)).SetExpiry(expires_at_ms);
   }
   Note(kNotifyGeneric, expires_at_ms != 0 ? "expire" : "persist", key);
 }
 
-void Execution::Remove(const KeyName& key) { Write(key, {}); }
+void Execution::Remove(const KeyName& key) { PutVersions(key, {}); }
 
 size_t Execution::StoredBytes(const KeyName& key) {
   const Workspace::Entry* entry = Find(key);
@@ -298,7 +316,7 @@ void Execution::CopyKey(const KeyName& from, const KeyName& to) {
     Versions versions = KeptVersions(*source);
     for (SiblingCopy& version : versions)
       version = {version.expires_at_ms, std::move(version.bytes)};
-    return Write(to, std::move(versions));
+    return PutVersions(to, std::move(versions));
   }
   const auto kind = static_cast<ElementKind>(type);
   Collection elements(kind, source->view, &source->object);
@@ -334,29 +352,16 @@ std::optional<Execution::Value> Execution::GetShown(const KeyName& key) {
 }
 
 std::vector<Execution::Value> Execution::GetVersions(const KeyName& key) {
-  std::vector<Value> values;
   const Workspace::Entry* entry = Find(key);
-  if (entry == nullptr) return values;
+  if (entry == nullptr) return {};
   if (HoldsCollection(*entry)) {
     Refuse(kWrongType);
-    return values;
+    return {};
   }
-  if (entry->changed) {
-    for (const SiblingCopy& version : entry->versions) {
-      if (version.LiveAt(entry->view.wall_ms)) {
-        values.push_back({version.bytes, version.expires_at_ms});
-      }
-    }
-    return values;
-  }
-  for (const Sibling& sibling : entry->object.siblings) {
-    if (!IsShown(entry->object, sibling, entry->view)) continue;
-    values.push_back({sibling.bytes, sibling.expires_at_ms});
-  }
-  return values;
+  return LiveValues(*entry);
 }
 
-void Execution::Write(const KeyName& key, Versions&& versions) {
+void Execution::PutVersions(const KeyName& key, Versions&& versions) {
   Workspace::Entry* entry = Find(key);
   if (entry == nullptr) return;
   if (setting_.wants_events && !versions.empty() && entry->type() == KeyType::kNone)
@@ -372,35 +377,7 @@ void Execution::Write(const KeyName& key, Versions&& versions) {
 void Execution::Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms) {
   Versions versions;
   versions.push_back({expires_at_ms, std::move(bytes)});
-  Write(key, std::move(versions));
-}
-
-// Slices cost a second confirmation. Only a very large copy is worth that.
-bool Execution::AffordsCopy(size_t bytes) { return bytes < 16 * Bytes::kLarge || Affords(bytes); }
-
-std::optional<std::string> Execution::Overlay(std::string_view value, size_t offset,
-                                              std::string_view part) {
-  const size_t end = offset + part.size();
-  if (end > std::max<size_t>(value.size(), settings().max_write_bytes)) {
-    Refuse(kPastMemoryShare);
-    return std::nullopt;
-  }
-  if (!AffordsCopy(std::max(value.size(), end))) return std::nullopt;
-  std::string copy;
-  copy.reserve(std::max(value.size(), end));
-  AppendMetered(meter(), value.substr(0, offset), &copy);
-  ForEachPiece(meter(), offset - copy.size(), [&](size_t, size_t count) { copy.append(count, 0); });
-  AppendMetered(meter(), part, &copy);
-  if (end < value.size()) AppendMetered(meter(), value.substr(end), &copy);
-  return copy;
-}
-
-void Execution::ReplyString(std::string_view value) {
-  if (AffordsCopy(value.size())) reply().Bulk(value, meter());
-}
-
-void Execution::PutVersions(const KeyName& key, Versions versions) {
-  Write(key, std::move(versions));
+  PutVersions(key, std::move(versions));
 }
 
 void Execution::PutSum(const KeyName& key, std::string sum, std::optional<Amount> amount) {
@@ -417,7 +394,7 @@ void Execution::PutSum(const KeyName& key, std::string sum, std::optional<Amount
     number.added = 0;
   }
   number.bytes = std::move(sum);
-  Write(key, std::move(versions));
+  PutVersions(key, std::move(versions));
 }
 
 }  // namespace cartwheel

@@ -234,14 +234,9 @@ class Execution {
   std::optional<Value> GetShown(const KeyName& key);
   // All live versions, newest first.
   std::vector<Value> GetVersions(const KeyName& key);
-  // Copies the value, with `part` from `offset` on. Zeros fill a gap. Nothing if Affords says no.
-  std::optional<std::string> Overlay(std::string_view value, size_t offset,
-                                     std::string_view part = {});
-  // Replies with a value of any size. Asks Affords by itself.
-  void ReplyString(std::string_view value);
   // These replace all that the key holds.
   void Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms = 0);
-  void PutVersions(const KeyName& key, Versions versions);
+  void PutVersions(const KeyName& key, Versions&& versions);
   // Puts `sum`, which is `amount` more than Get shows, and keeps the expiry. Additions on two sides
   // of a network partition add up. Without an amount the sum is a plain value.
   void PutSum(const KeyName& key, std::string sum, std::optional<Amount> amount);
@@ -271,9 +266,9 @@ class Execution {
   Mark SetMark();
   void TakeBack(const Mark& mark);
 
-  // The bytes of all values that this run has written, including those that are gone again.
   // Whether the running program has left more than max_write_bytes. It looks only now and then.
   bool WritesTooMuch();
+  // The bytes of all values that this run has written, including those that are gone again.
   size_t written_bytes() const { return written_bytes_; }
   // Past this bound keys read as if they had no value, and RunCall takes the program back.
   void set_most_read_bytes(size_t bytes) { most_read_bytes_ = bytes; }
@@ -309,14 +304,11 @@ class Execution {
 
   // nullptr: the program goes on as if the key had no value.
   Workspace::Entry* Find(const KeyName& key);
-  bool AffordsCopy(size_t bytes);
   bool only_reads() const { return (row_.flags & kReadonly) != 0; }
   void CountRead(const KeyName& key, bool exists);
   Workspace::Entry* FindOfKind(const KeyName& key, ElementKind kind);
   Collection& Change(Workspace::Entry* entry, ElementKind kind);
   Collection& OpenNothing(ElementKind kind);
-  // Replaces all versions of the key.
-  void Write(const KeyName& key, Versions&& versions);
 
   const CommandRow& row_;
   const std::span<const std::string_view> words_;

@@ -6,6 +6,7 @@
 #include "commands/key_options.h"
 #include "commands/programs.h"
 #include "commands/streams/stream_dumps.h"
+#include "commands/strings/large_strings.h"
 #include "values/rdb/dump_writer.h"
 #include "values/rdb/dumped_value.h"
 
@@ -48,7 +49,7 @@ void Dump(Execution& x) {
   DumpWriter out(kDumpedString, x.meter());
   out.Reserve(value->bytes.size());
   out.String(value->bytes);
-  x.ReplyString(out.Finish());
+  ReplyString(x, out.Finish());
 }
 
 std::string_view ErrorOf(const Status& status) {

@@ -11,6 +11,7 @@
 #include "commands/execution.h"
 #include "commands/programs.h"
 #include "commands/strings/bit_offset.h"
+#include "commands/strings/large_strings.h"
 
 namespace cartwheel {
 namespace {
@@ -85,7 +86,7 @@ void BitField(Execution& x) {
   if (reach > most + 8) return x.Error(kValueTooLong);
   const auto old = x.Get(x.Key(1));
   const std::string_view before = old ? old->bytes : std::string_view();
-  auto copy = x.Overlay(before, reach);
+  auto copy = Overlay(x, before, reach);
   if (!copy) return;
   std::string& bytes = *copy;
   ReplyWriter reply = x.reply();

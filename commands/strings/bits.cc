@@ -12,6 +12,7 @@
 #include "commands/execution.h"
 #include "commands/programs.h"
 #include "commands/strings/bit_offset.h"
+#include "commands/strings/large_strings.h"
 #include "values/index_range.h"
 
 namespace cartwheel {
@@ -149,7 +150,7 @@ void SetBit(Execution& x) {
   x.reply().Integer(was ? 1 : 0);
   const size_t least = *offset / 8 + 1;
   if (bit == was && bytes.size() >= least) return;
-  auto changed = x.Overlay(bytes, least);
+  auto changed = Overlay(x, bytes, least);
   if (!changed) return;
   PutBit(&*changed, *offset, bit);
   x.Put(x.Key(1), *std::move(changed), old ? old->expires_at_ms : 0);

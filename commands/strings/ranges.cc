@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
+#include "commands/strings/large_strings.h"
 #include "values/index_range.h"
 #include "values/lcs.h"
 
@@ -23,7 +24,7 @@ void GetRange(Execution& x) {
   const auto value = x.Get(x.Key(1));
   if (!value || IsReversed(*first, *last)) return x.reply().Bulk("");
   const IndexRange range = CutRange(*first, *last, value->bytes.size());
-  x.ReplyString(value->bytes.substr(range.begin, range.end - range.begin));
+  ReplyString(x, value->bytes.substr(range.begin, range.end - range.begin));
 }
 
 void SetRange(Execution& x) {
@@ -37,7 +38,7 @@ void SetRange(Execution& x) {
   const auto begin = static_cast<uint64_t>(*offset);
   const uint64_t most = x.settings().max_value_bytes;
   if (part.size() > most || begin > most - part.size()) return x.Error(kValueTooLong);
-  auto changed = x.Overlay(bytes, begin, part);
+  auto changed = Overlay(x, bytes, begin, part);
   if (!changed) return;
   const auto length = static_cast<int64_t>(changed->size());
   x.Put(x.Key(1), *std::move(changed), old ? old->expires_at_ms : 0);

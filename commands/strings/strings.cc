@@ -7,13 +7,14 @@
 #include "commands/execution.h"
 #include "commands/key_options.h"
 #include "commands/programs.h"
+#include "commands/strings/large_strings.h"
 
 namespace cartwheel {
 namespace {
 
 void ReplyValue(Execution& x, const std::optional<Execution::Value>& value) {
   if (value) {
-    x.ReplyString(value->bytes);
+    ReplyString(x, value->bytes);
   } else {
     x.reply().Null();
   }
@@ -96,7 +97,7 @@ void GetEx(Execution& x) {
     if (!time) return x.Error(time.error().message);
     expires_at_ms = *time;
   }
-  x.ReplyString(old->bytes);
+  ReplyString(x, old->bytes);
   const bool persists = (options->flags & kPersistTtl) != 0 && old->expires_at_ms != 0;
   if (!options->expiry.given && !persists) return;
   x.SetExpiry(key, expires_at_ms);
@@ -137,7 +138,7 @@ void Append(Execution& x) {
   const std::string_view before = old ? old->bytes : std::string_view();
   const size_t length = before.size() + x.word(2).size();
   if (length > x.settings().max_value_bytes) return x.Error(kValueTooLong);
-  auto bytes = x.Overlay(before, before.size(), x.word(2));
+  auto bytes = Overlay(x, before, before.size(), x.word(2));
   if (!bytes) return;
   x.Put(key, *std::move(bytes), old ? old->expires_at_ms : 0);
   x.Note(kNotifyString, "append", key);
