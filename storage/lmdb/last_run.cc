@@ -90,4 +90,26 @@ std::string WhatMayBeLost(const LastRun& run, std::string_view boot_now) {
   return "the machine went down while the last run had writes that were not synced";
 }
 
+Result<void> RunNotes::Judge(std::string lost_in_replay, bool tree_is_new) {
+  const auto last = ReadLastRun(files_, directory_);
+  if (!last) return tl::unexpected(last.error());
+  made_new_ = !last->has_value();
+  if (!made_new_)
+    may_have_lost_ = tree_is_new ? "tree.mdb is gone" : WhatMayBeLost(**last, run_.boot);
+  if (!lost_in_replay.empty()) may_have_lost_ = std::move(lost_in_replay);
+  return {};
+}
+
+Result<void> RunNotes::NoteClosed() {
+  if (!noted_ && !may_have_lost_.empty()) return {};
+  run_.closed = true;
+  return Write();
+}
+
+Result<void> RunNotes::Write() {
+  auto done = WriteLastRun(files_, directory_, run_);
+  noted_ = done.has_value();
+  return done;
+}
+
 }  // namespace cartwheel

@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/status.h"
 #include "storage/file.h"
@@ -40,5 +41,37 @@ Result<void> WriteLastRun(FileSystem* files, const std::string& directory, const
 
 // Why writes that the last run acknowledged may be missing now. Empty if none can be.
 std::string WhatMayBeLost(const LastRun& run, std::string_view boot_now);
+
+// Reads the last run's note at a start, and keeps this run's note true.
+class RunNotes {
+ public:
+  // `run` has this run's `synced` and `boot`.
+  RunNotes(FileSystem* files, std::string directory, LastRun run)
+      : files_(files), directory_(std::move(directory)), run_(std::move(run)) {}
+
+  // `lost_in_replay` says what the replay of the log has lost, if anything.
+  Result<void> Judge(std::string lost_in_replay, bool tree_is_new);
+  const std::string& may_have_lost() const { return may_have_lost_; }
+  // True when there was no store in the directory.
+  bool made_new() const { return made_new_; }
+
+  // Replaces the last run's note. So call it only once the caller knows what may be lost.
+  Result<void> NoteRunning() { return noted_ ? Result<void>() : Write(); }
+  // The next NoteRunning tells the next start.
+  void NoteDroppedDamaged() {
+    if (!std::exchange(run_.dropped, true)) noted_ = false;
+  }
+  Result<void> NoteClosed();
+
+ private:
+  Result<void> Write();
+
+  FileSystem* const files_;
+  const std::string directory_;
+  LastRun run_;
+  std::string may_have_lost_;
+  bool made_new_ = false;
+  bool noted_ = false;  // the file has `run_`
+};
 
 }  // namespace cartwheel

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "storage/lmdb/log/logged_changes.h"
 #include "storage/lmdb/tree/paced_writes.h"
 #include "storage/record.h"
 
@@ -21,6 +22,24 @@ constexpr uint64_t kMostLargeBytes = uint64_t{3} << 30;
 constexpr uint64_t kRoomyBytes = 1 << 30;
 // How often the log tries again on a full disk.
 constexpr std::chrono::milliseconds kLogRetry{250};
+
+bool IsRoomy(const std::string& directory) {
+  std::error_code error;
+  const uint64_t free_bytes = std::filesystem::space(directory, error).available;
+  return !error && free_bytes >= kRoomyBytes;
+}
+
+// How long a turn must still wait if it has used up that share of the room which is left. The
+// checkpoint has written the share `done` of its buffer.
+std::chrono::microseconds DelayFor(double done, double used,
+                                   std::chrono::steady_clock::time_point checkpoint_began,
+                                   std::chrono::steady_clock::time_point turn_began) {
+  const auto now = std::chrono::steady_clock::now();
+  done = std::max(0.02, done);
+  const auto remaining = std::chrono::duration<double>(now - checkpoint_began) * (1 - done) / done;
+  const auto delay = remaining * used - (now - turn_began);
+  return std::min(std::chrono::duration_cast<std::chrono::microseconds>(delay), kLongestDelay);
+}
 
 }  // namespace
 
@@ -62,7 +81,7 @@ void LmdbEngine::Apply(const Position& position, std::string_view image, uint64_
     return;
   }
   if (!*was_damaged) return layers_.leaves()->Refine(*this);
-  if (image.empty() && !std::exchange(dropped_damaged_, true)) run_noted_ = false;
+  if (image.empty()) run_notes_.NoteDroppedDamaged();
   // A damaged record no longer shows its share of the sums, so they need a recount.
   if (auto done = Recount(position); !done && state_) state_ = done;
 }
@@ -123,10 +142,7 @@ Result<void> LmdbEngine::Flush() {
   if (auto done = Failure(); !done) return done;
   layers_.EndTurn();
   // Closing is no sign that the caller knows of a loss.
-  if (!run_noted_ && !closed_) {
-    if (auto done = NoteRun(false); !done) return done;
-    run_noted_ = true;
-  }
+  if (auto done = closed_ ? Result<void>() : run_notes_.NoteRunning(); !done) return done;
   if (auto done = WriteLog(); !done) return done;
   auto done = MoveCheckpoint();
   turn_bytes_ = 0;
@@ -192,11 +208,8 @@ Result<void> LmdbEngine::Recount(const Position& at) {
 // Writes that repeat their keys fill the log long before the buffer. A longer log then saves
 // checkpoints of the same keys (docs/decisions/0005-object-buffer.md).
 bool LmdbEngine::MayExtendLog() const {
-  if (Full() || log_->segment_offset() >= options_.segment_growth * options_.segment_bytes)
-    return false;
-  std::error_code error;
-  const uint64_t free_bytes = std::filesystem::space(options_.dir, error).available;
-  return !error && free_bytes >= kRoomyBytes;
+  const uint64_t most_bytes = options_.segment_growth * options_.segment_bytes;
+  return !Full() && log_->segment_offset() < most_bytes && IsRoomy(options_.dir);
 }
 
 bool LmdbEngine::WantsFreeze() const {
@@ -248,15 +261,9 @@ Result<void> LmdbEngine::Pace() {
       std::min(options_.buffer_bytes - held, 2 * options_.segment_bytes - log_bytes);
   const ObjectBuffer* const frozen = layers_.frozen().get();
   if (frozen == nullptr || frozen->empty() || turn_bytes_ == 0) return {};
-  const auto now = Clock::now();
-  const double done = std::max(
-      0.02, static_cast<double>(checkpointer_->progress()) / static_cast<double>(frozen->size()));
-  const auto elapsed = std::chrono::duration<double>(now - frozen_since_);
-  const auto remaining = elapsed * (1 - done) / done;
-  const auto due = remaining * (static_cast<double>(turn_bytes_) / static_cast<double>(room));
-  const auto spent = std::chrono::duration<double>(now - last_flush_);
-  const auto delay =
-      std::min(std::chrono::duration_cast<std::chrono::microseconds>(due - spent), kLongestDelay);
+  const auto delay = DelayFor(
+      static_cast<double>(checkpointer_->progress()) / static_cast<double>(frozen->size()),
+      static_cast<double>(turn_bytes_) / static_cast<double>(room), frozen_since_, last_flush_);
   if (delay.count() <= 0) return {};
   checkpointer_->WaitForChange(Checkpointer::JobPhase::kWriting, delay);
   return ServeCheckpointer();

@@ -25,7 +25,6 @@
 #include "storage/lmdb/log/large_writes.h"
 #include "storage/lmdb/log/log.h"
 #include "storage/lmdb/log/log_syncer.h"
-#include "storage/lmdb/log/logged_changes.h"
 #include "storage/lmdb/posix_file.h"
 #include "storage/lmdb/tree/tree.h"
 
@@ -66,9 +65,9 @@ class LmdbEngine final : public StorageEngine {
   const ReplayReport& replay() const { return log_->report(); }
   // Why writes that were acknowledged earlier may be missing here. Empty if none are. The next
   // start reports it again, unless Flush was called in between: by then the caller has noted it.
-  const std::string& may_have_lost() const { return may_have_lost_; }
+  const std::string& may_have_lost() const { return run_notes_.may_have_lost(); }
   // True when there was no store in the directory.
-  bool made_new() const { return made_new_; }
+  bool made_new() const { return run_notes_.made_new(); }
   // Whether a checkpoint, or the clean-up after one, is under way.
   bool checkpoints_now() const { return layers_.frozen() != nullptr || cleaning_; }
 
@@ -122,9 +121,6 @@ class LmdbEngine final : public StorageEngine {
   Result<void> Start();
   Result<void> StartThreads();
   Result<void> Replay(const LogMark& mark);
-  void ReplayChange(const LoggedChange& logged);
-  Result<void> JudgeLastRun();
-  Result<void> NoteRun(bool closed);
 
   RecordDraft* DraftOf(std::string_view part) const {
     return large_->empty() ? nullptr : large_->DraftOf(part);
@@ -175,14 +171,12 @@ class LmdbEngine final : public StorageEngine {
   Clock::time_point active_since_;
   Clock::time_point frozen_since_;
   Clock::time_point last_flush_;
-  Clock::time_point log_retry_;   // on a full disk
-  std::string change_;            // for PutOpen
-  std::set<Position> unchanged_;  // in a replay: records that lack a change of the log
-  std::string may_have_lost_;
-  bool made_new_ = false;
-  bool run_noted_ = false;        // the next start can see that this run took place
-  bool dropped_damaged_ = false;  // the next start also learns this
-  Result<void> state_;            // our first failure
+  Clock::time_point log_retry_;  // on a full disk
+  std::string change_;           // for PutOpen
+  RunNotes run_notes_{options_.files,
+                      options_.dir,
+                      {.synced = options_.fsync == FsyncPolicy::kAlways, .boot = options_.boot}};
+  Result<void> state_;  // our first failure
   bool closed_ = false;
 
   // Declared last, so that their threads end before the members that they use.

@@ -8,6 +8,7 @@
 
 #include "base/coding.h"
 #include "base/hash.h"
+#include "storage/lmdb/change_replay.h"
 #include "storage/lmdb/lmdb_engine.h"
 
 namespace cartwheel {
@@ -27,6 +28,14 @@ uint64_t NewSalt() {
 Result<void> MakeDirectory(const std::string& path) {
   if (::mkdir(path.c_str(), 0700) == 0 || errno == EEXIST) return {};
   return Error(ErrorCode::kIo, path + ": cannot make the directory: " + std::strerror(errno));
+}
+
+// Empty if the replay lost nothing.
+std::string WhatReplayLost(const ReplayReport& report, const ChangeReplay& changes) {
+  if (!report.damaged.empty()) return "damage in the log was skipped at " + report.damaged.front();
+  if (!report.cut.empty()) return "the log was cut off at " + report.cut;
+  if (!changes.LeftAnyBehind()) return {};
+  return "the log has changes of a collection whose record is damaged or missing";
 }
 
 }  // namespace
@@ -59,7 +68,6 @@ Result<void> LmdbEngine::Start() {
   reserve_ = std::make_unique<DiskReserve>(options_.files, options_.dir, options_.reserve_bytes);
   if (auto done = reserve_->Restore(tree_->FreeBytes()); !done) return done;
   if (auto done = Replay(*mark); !done) return done;
-  if (auto done = JudgeLastRun(); !done) return done;
   return StartThreads();
 }
 
@@ -72,14 +80,14 @@ Result<void> LmdbEngine::Replay(const LogMark& mark) {
   log_options.recover = options_.recover;
   log_options.make_room = [this] { reserve_->GiveUp(); };
   LargeImageReader large;
-  const auto replace = [this](const Position& position, std::string_view image) {
-    unchanged_.erase(position);
+  ChangeReplay changes(&layers_);
+  const auto replace = [&](const Position& position, std::string_view image) {
+    changes.NoteReplaced(position);
     Apply(position, image, 0);
   };
   auto log = Log::Open(std::move(log_options), mark, [&](const LogRecord& record) {
-    if (record.position.slot == kChangeSlot) {
-      if (const auto change = DecodeLoggedChange(record.image)) ReplayChange(*change);
-    } else if (record.position.slot != kPartSlot) {
+    if (record.position.slot == kChangeSlot) return changes.Apply(record.image);
+    if (record.position.slot != kPartSlot) {
       replace(record.position, record.image);
     } else if (const auto whole = large.Add(record.image)) {
       replace(whole->position, whole->image);
@@ -92,64 +100,15 @@ Result<void> LmdbEngine::Replay(const LogMark& mark) {
   base_ = written_ = log_->last_sequence();
   large_.emplace(base_, options_.part_bytes);
   checkpointed_ = mark.sequence;
-  return {};
-}
-
-// A change applies only to the version that it was made from. A checkpoint that was cut short may
-// have left a later version, which a later change then leads to. Damage may have left an older one.
-void LmdbEngine::ReplayChange(const LoggedChange& logged) {
-  const Position& position = logged.position;
-  if (layers_.FindOpen(position) == nullptr) {
-    layers_.EndTurn();  // bounds the open records
-    const auto found = layers_.Find(position, false);
-    if (!found && state_) state_ = tl::unexpected(found.error());
-    if (found && found->has_value() && !(*found)->damaged) {
-      if (auto record = DecodeOpenRecord((*found)->image)) KeepOpen(position, *std::move(record));
-    }
-  }
-  unchanged_.insert(position);
-  const OpenRecord* const open = layers_.FindOpen(position);
-  if (open == nullptr) return;
-  OpenRecord next = *open;
-  const bool applies = ApplyChange(logged.change, &next);
-  if (next.version_hash == VersionAfter(logged.change)) unchanged_.erase(position);
-  if (applies) layers_.SetOpen(position, std::move(next));
-}
-
-Result<void> LmdbEngine::JudgeLastRun() {
-  const auto last = ReadLastRun(options_.files, options_.dir);
-  if (!last) return tl::unexpected(last.error());
-  made_new_ = !last->has_value();
-  if (!made_new_) {
-    may_have_lost_ = WhatMayBeLost(**last, options_.boot);
-    if (tree_->made_new()) may_have_lost_ = "tree.mdb is gone";
-  }
-  if (!std::exchange(unchanged_, {}).empty()) {
-    may_have_lost_ = "the log has changes of a collection whose record is damaged or missing";
-  }
-  if (!replay().cut.empty()) may_have_lost_ = "the log was cut off at " + replay().cut;
-  if (!replay().damaged.empty()) {
-    may_have_lost_ = "damage in the log was skipped at " + replay().damaged.front();
-  }
-  return {};
-}
-
-Result<void> LmdbEngine::NoteRun(bool closed) {
-  return WriteLastRun(
-      options_.files, options_.dir,
-      {closed, options_.fsync == FsyncPolicy::kAlways, dropped_damaged_, options_.boot});
+  return run_notes_.Judge(WhatReplayLost(replay(), changes), tree_->made_new());
 }
 
 // Checkpoints the replayed records at once. The next start then has little to do, and skipped
 // damage is gone.
 Result<void> LmdbEngine::StartThreads() {
   syncer_ = std::make_unique<LogSyncer>(options_.fsync, base_, options_.wake);
-  CheckpointerOptions checkpointer;
-  checkpointer.files = options_.files;
-  checkpointer.directory = options_.dir;
-  checkpointer.wake = options_.wake;
-  checkpointer.before_commit = options_.before_commit;
-  checkpointer.batch_records = options_.checkpoint_records;
+  CheckpointerOptions checkpointer{options_.files, options_.dir, options_.wake,
+                                   options_.before_commit, options_.checkpoint_records};
   checkpointer_ = std::make_unique<Checkpointer>(std::move(checkpointer), tree_.get(),
                                                  syncer_.get(), reserve_.get());
   const bool must_wait =
@@ -169,7 +128,7 @@ Result<void> LmdbEngine::Close() {
   checkpointer_.reset();
   syncer_.reset();
   tree_.reset();
-  if (done && (run_noted_ || may_have_lost_.empty())) done = NoteRun(true);
+  if (done) done = run_notes_.NoteClosed();
   lock_.reset();
   return done;
 }
