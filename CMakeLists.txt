@@ -44,16 +44,18 @@ if(FUZZERS)
 endif()
 # We throw nothing. Calls into shared libraries need no stub, since all are bound at the start.
 add_compile_options(-fno-exceptions -fno-plt)
+# g++ need not collect its own garbage below 1 GB.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   # g++ clears and copies small structs with `rep`, which starts slowly.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-mstringop-strategy=libcall>)
 endif()
 include_directories(${CMAKE_SOURCE_DIR})
 
-# Includes take most of the compile time, so the build compiles a few files of a library as one.
+# Includes take most of the compile time, so the build compiles many files of a library as one.
 # -DCMAKE_UNITY_BUILD=OFF compiles each file by itself. Use it while you change one file often.
-set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile the files of a library a few at a time")
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)
+set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile the files of a library many at a time")
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 32)
 
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
@@ -146,6 +148,7 @@ endif()
 option(TESTS "build the tests, the simulator, the benchmarks and the examples" ON)
 if(TESTS)
   enable_testing()
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)  # the names of tests collide more often
   find_package(GTest REQUIRED)
   # Optimising a test takes far longer than running it.
   precompiled_headers(test_headers <gtest/gtest.h>)

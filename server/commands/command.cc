@@ -184,7 +184,7 @@ KeyRange LegacyRange(const Command& command) {
   return all;
 }
 
-void WriteCommand(ReplyWriter* reply, const Command& command) {
+void WriteCommandInfo(ReplyWriter* reply, const Command& command) {
   const KeyRange range = LegacyRange(command);
   reply->Array(10);
   reply->Bulk(command.name);
@@ -197,7 +197,7 @@ void WriteCommand(ReplyWriter* reply, const Command& command) {
   reply->Set(0);  // tips
   WriteKeySpecs(reply, command);
   reply->Set(command.subcommands.size());
-  for (const Command& subcommand : command.subcommands) WriteCommand(reply, subcommand);
+  for (const Command& subcommand : command.subcommands) WriteCommandInfo(reply, subcommand);
 }
 
 void WriteWord(ReplyWriter* reply, std::string_view name, std::string_view value) {
@@ -249,7 +249,7 @@ void WriteDoc(ReplyWriter* reply, const Command& command) {
 void ReplyAllCommands(Call& call) {
   ReplyWriter reply = call.Reply();
   reply.Array(CommandTable().size());
-  for (const Command& command : CommandTable()) WriteCommand(&reply, command);
+  for (const Command& command : CommandTable()) WriteCommandInfo(&reply, command);
 }
 
 void CommandCount(Call& call) { call.Reply().Integer(static_cast<int64_t>(CommandTable().size())); }
@@ -263,7 +263,7 @@ void CommandInfo(Call& call) {
     if (command == nullptr) {
       reply.Null();
     } else {
-      WriteCommand(&reply, *command);
+      WriteCommandInfo(&reply, *command);
     }
   }
 }
