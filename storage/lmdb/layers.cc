@@ -34,8 +34,9 @@ const ObjectBuffer::Entry* Layers::FindBuffered(const Position& position,
   return entry == nullptr && settled != nullptr ? settled->Find(position) : entry;
 }
 
-Result<std::optional<Found>> Layers::Locate(const Position& position, const ObjectBuffer* settled,
-                                            bool peek) {
+Result<std::optional<Found>> Layers::Locate(const Position& position, Source source, bool peek) {
+  const bool takes_copies = source == Source::kCopies;
+  const ObjectBuffer* const settled = takes_copies ? settled_.get() : nullptr;
   leaves_.Prefetch(position);
   if (const OpenRecord* const open = FindAhead(position)) {
     memo_ = Memo{position, open->head()};
@@ -46,6 +47,10 @@ Result<std::optional<Found>> Layers::Locate(const Position& position, const Obje
     memo_ = Memo{position, HeadOf(image)};
     if (image.empty()) return std::nullopt;
     return Found{image, entry->sequence};
+  }
+  if (const auto copy = takes_copies ? recent_.Find(position) : ""; !copy.empty()) {
+    memo_ = Memo{position, HeadOf(copy)};
+    return Found{copy, 0};
   }
   if (const Bytes* const copy = reads_.Find(position)) {
     memo_ = Memo{position, HeadOf(*copy)};
@@ -67,6 +72,7 @@ Result<std::optional<Found>> Layers::Locate(const Position& position, const Obje
   memo_ = Memo{position, HeadOf(image), damaged};
   if (damaged) damaged_at_ = position;
   if (!stored->has_value()) return std::nullopt;
+  if (!damaged) recent_.Add(position, image);
   return Found{image, 0, damaged};
 }
 
@@ -79,6 +85,7 @@ void Layers::LookAhead(std::span<const Position> positions) const {
     positions = positions.subspan(group.size());
     for (const Position& position : group) {
       leaves_.Prefetch(position);
+      recent_.PrefetchBucket(position);
       for (const ObjectBuffer* buffer : buffers) {
         if (buffer != nullptr) buffer->PrefetchPlace(position);
       }
@@ -88,7 +95,7 @@ void Layers::LookAhead(std::span<const Position> positions) const {
       for (const ObjectBuffer* buffer : buffers) {
         if (entries[i] == nullptr && buffer != nullptr) entries[i] = buffer->LikelyEntry(group[i]);
       }
-      if (entries[i] != nullptr) PrefetchWhole(entries[i]);
+      entries[i] != nullptr ? PrefetchWhole(entries[i]) : recent_.PrefetchCopy(group[i]);
     }
     for (size_t i = 0; i < group.size(); ++i) {
       if (entries[i] != nullptr) entries[i]->image.Prefetch();
@@ -116,11 +123,12 @@ Result<bool> Layers::Set(const Position& position, std::string_view image, uint6
   }
   if (!memo_.has_value() || memo_->position != position) {
     // A drop may be for a damaged record that a scan met in the tree, so it reads the tree's copy.
-    const ObjectBuffer* const settled = image.empty() ? nullptr : settled_.get();
-    auto found = Locate(position, settled, true);
-    if (found && !memo_.has_value()) found = Locate(position, settled);
+    const Source source = image.empty() ? Source::kTree : Source::kCopies;
+    auto found = Locate(position, source, true);
+    if (found && !memo_.has_value()) found = Locate(position, source);
     if (!found) return tl::unexpected(found.error());
   }
+  recent_.Forget(position);
   if (damaged_at_ == position) damaged_at_.reset();
   const RecordHead after = HeadOf(image);
   const bool damaged = memo_->damaged && !IsHint(position);
@@ -147,6 +155,7 @@ Result<bool> Layers::Set(const Position& position, std::string_view image, uint6
 void Layers::SetOpen(const Position& position, OpenRecord&& record) {
   leaves_.Replace(position, open_.Find(position)->head(), record.head());
   open_.Set(position, std::move(record), true);
+  recent_.Forget(position);
   memo_.reset();
 }
 
@@ -154,6 +163,7 @@ void Layers::EndTurn() {
   if (!open_.empty()) open_.EndTurn(active_.get());
   memo_.reset();
   tree_->EndTurn();
+  recent_.EndTurn();
   if (!reads_.empty()) reads_.Trim();
 }
 
@@ -210,7 +220,7 @@ Result<void> Layers::Scan(const Position& first, const Position& last,
 }
 
 uint64_t Layers::memory_bytes() const {
-  uint64_t bytes = open_.bytes() + active_->held();
+  uint64_t bytes = open_.bytes() + recent_.held() + active_->held();
   for (const auto& buffer : {frozen_, settled_}) {
     if (buffer != nullptr) bytes += buffer->held();
   }

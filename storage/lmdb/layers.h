@@ -1,7 +1,7 @@
 // Layers: the places where the durable engine holds records, newest first: the open records, the
-// active buffer, the frozen buffer, the settled buffer, and the tree. It finds the newest record of
-// a position, and keeps the leaf sums true. It knows nothing of the log, and does not decide when a
-// checkpoint runs. The loop's thread.
+// active buffer, the frozen buffer, the settled buffer, the recent reads, and the tree. It finds
+// the newest record of a position, and keeps the leaf sums true. It knows nothing of the log, and
+// does not decide when a checkpoint runs. The loop's thread.
 #pragma once
 
 #include <cstdint>
@@ -16,19 +16,20 @@
 #include "storage/lmdb/large_reads.h"
 #include "storage/lmdb/object_buffer.h"
 #include "storage/lmdb/open_records.h"
+#include "storage/lmdb/recent_reads.h"
 #include "storage/lmdb/tree/tree.h"
 
 namespace cartwheel {
 
 class Layers {
  public:
-  explicit Layers(uint64_t open_bytes) : open_(open_bytes) {}
+  Layers(uint64_t open_bytes, size_t recent_bytes) : open_(open_bytes), recent_(recent_bytes) {}
   // Reads the sums and counts of the tree. Call it first.
   Result<void> Load(Tree* tree);
 
   // With `peek`, reads only the head of a large image in the tree.
   Result<std::optional<Found>> Find(const Position& position, bool peek) {
-    return Locate(position, settled_.get(), peek);
+    return Locate(position, Source::kCopies, peek);
   }
   // These three are those of StorageEngine.
   void LookAhead(std::span<const Position> positions) const;
@@ -87,17 +88,18 @@ class Layers {
   }
   const ObjectBuffer::Entry* FindBuffered(const Position& position,
                                           const ObjectBuffer* settled) const;
-  // Finds the newest image. Fills memo_, so that a following write does not search again. Searches
-  // `settled` before the tree; pass nullptr to get the tree's own copy. After a peek at a large
-  // image in the tree, memo_ stays empty unless the image has an outline.
-  Result<std::optional<Found>> Locate(const Position& position, const ObjectBuffer* settled,
-                                      bool peek = false);
+  // Without kCopies, Locate skips the settled buffer and the recent reads, which repeat the tree.
+  enum class Source : uint8_t { kCopies, kTree };
+  // Finds the newest image. Fills memo_, so that a following write does not search again. After a
+  // peek at a large image in the tree, memo_ stays empty unless the image has an outline.
+  Result<std::optional<Found>> Locate(const Position& position, Source source, bool peek = false);
 
   Tree* tree_ = nullptr;
   OpenRecords open_;
   std::shared_ptr<ObjectBuffer> active_ = std::make_shared<ObjectBuffer>();
   std::shared_ptr<const ObjectBuffer> frozen_;   // a checkpoint writes it
   std::shared_ptr<const ObjectBuffer> settled_;  // already in the tree, but faster to search
+  RecentReads recent_;
   LargeReads reads_;
   LeafTable leaves_;
   uint64_t records_ = 0;

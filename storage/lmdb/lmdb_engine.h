@@ -36,6 +36,7 @@ struct LmdbOptions {
   bool recover = false;                // skip damaged records instead of refusing
   std::function<void()> wake = [] {};  // from helper threads
   uint64_t buffer_bytes = 32 << 20;    // really held, each of two buffers
+  size_t recent_bytes = 64 << 20;      // of records that were read from the tree
   uint64_t open_bytes = 128 << 20;     // of open records, besides the largest
   size_t opens_from_bytes = 4096;      // smaller collections stay records
   uint64_t segment_bytes = 32 << 20;   // preallocated; there are at least two
@@ -117,7 +118,7 @@ class LmdbEngine final : public StorageEngine {
   using Clock = std::chrono::steady_clock;
 
   explicit LmdbEngine(LmdbOptions options)
-      : options_(std::move(options)), layers_(options_.open_bytes) {}
+      : options_(std::move(options)), layers_(options_.open_bytes, options_.recent_bytes) {}
   Result<void> Start();
   Result<void> StartThreads();
   Result<void> Replay(const LogMark& mark);

@@ -1,0 +1,80 @@
+#include "storage/lmdb/recent_reads.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/check.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kCopyHeadBytes = kPositionBytes + sizeof(uint16_t);
+
+}  // namespace
+
+uint64_t RecentReads::held() const {
+  return empty() ? 0 : std::min<uint64_t>(head_, ring_bytes_) + CountBuckets() * sizeof(Bucket);
+}
+
+const char* RecentReads::LikelyCopy(const Position& position) const {
+  if (empty()) return nullptr;
+  for (const uint64_t entry : BucketOf(position)) {
+    if (entry == 0 || (entry & ~kOffsetMask) != TagOf(position)) continue;
+    const uint64_t offset = entry & kOffsetMask;
+    if (offset + ring_bytes_ < turn_head_ + TurnBytes()) return nullptr;
+    return ring_.get() + (offset & (ring_bytes_ - 1));
+  }
+  return nullptr;
+}
+
+void RecentReads::PrefetchCopy(const Position& position) const {
+  const char* const copy = LikelyCopy(position);
+  if (copy != nullptr) PrefetchRange(copy, copy + 3 * kCacheLineBytes);
+}
+
+std::string_view RecentReads::Find(const Position& position) const {
+  const char* const copy = LikelyCopy(position);
+  if (copy == nullptr || DecodePosition(copy) != position) return {};
+  uint16_t length = 0;
+  std::memcpy(&length, copy + kPositionBytes, sizeof(length));
+  return {copy + kCopyHeadBytes, length};
+}
+
+void RecentReads::Add(const Position& position, std::string_view image) {
+  const size_t bytes = kCopyHeadBytes + image.size();
+  if (image.size() > kMostImageBytes || head_ + bytes > turn_head_ + TurnBytes()) return;
+  if (ring_ == nullptr) {
+    // A copy at the ring's end runs on behind it. calloc's pages take memory once they are written.
+    const size_t room = ring_bytes_ + kCopyHeadBytes + kMostImageBytes;
+    ring_.reset(static_cast<char*>(std::malloc(room)));
+    buckets_.reset(static_cast<Bucket*>(std::calloc(CountBuckets(), sizeof(Bucket))));
+    CHECK(ring_ != nullptr && buckets_ != nullptr);
+  }
+  char* const copy = ring_.get() + (head_ & (ring_bytes_ - 1));
+  const auto length = static_cast<uint16_t>(image.size());
+  EncodePosition(position, copy);
+  std::memcpy(copy + kPositionBytes, &length, sizeof(length));
+  image.copy(copy + kCopyHeadBytes, length);
+  Forget(position);
+  const auto offset_of = [](uint64_t entry) { return entry & kOffsetMask; };
+  *std::ranges::min_element(BucketOf(position), {}, offset_of) = TagOf(position) | head_;
+  head_ += bytes;
+}
+
+void RecentReads::Forget(const Position& position) {
+  if (empty()) return;
+  for (uint64_t& entry : BucketOf(position)) {
+    if (entry != 0 && (entry & ~kOffsetMask) == TagOf(position)) entry = 0;
+  }
+}
+
+void RecentReads::EndTurn() {
+  if (head_ + ring_bytes_ > kOffsetMask) {
+    ring_.reset();
+    buckets_.reset();
+    head_ = 0;
+  }
+  turn_head_ = head_;
+}
+
+}  // namespace cartwheel

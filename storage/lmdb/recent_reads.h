@@ -1,0 +1,74 @@
+// RecentReads: copies of small records that were read from the tree and found intact. A search in
+// the tree waits for memory a dozen times. This one waits twice, and LookAhead can prefetch both.
+// The loop's thread.
+//
+// The copies lie one behind the other in a ring of bytes, where new ones overwrite the oldest. So
+// nothing is ever freed. An index of buckets finds them. It may forget any copy.
+//
+//   copy := position:18 bytes length:2 image
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <memory>
+#include <string_view>
+
+#include "base/prefetch.h"
+#include "storage/position.h"
+
+namespace cartwheel {
+
+class RecentReads {
+ public:
+  static constexpr size_t kMostImageBytes = 2048;
+
+  // `bytes` is a power of two, and at least 256 KiB. The index takes an eighth more. Both take
+  // their memory as they fill.
+  explicit RecentReads(size_t bytes) : ring_bytes_(bytes) {}
+
+  bool empty() const { return head_ == 0; }
+  uint64_t held() const;
+
+  // Empty if there is no copy. The view lasts until the turn ends.
+  std::string_view Find(const Position& position) const;
+  // The position has no copy yet. Ignores a large image.
+  void Add(const Position& position, std::string_view image);
+  // Call this for each write.
+  void Forget(const Position& position);
+  void EndTurn();
+
+  // A Find visits the index first, then a copy.
+  void PrefetchBucket(const Position& position) const {
+    if (!empty()) PrefetchLine(&BucketOf(position));
+  }
+  void PrefetchCopy(const Position& position) const;
+
+ private:
+  // An entry is 16 bits of the position's hash above the copy's offset. 0: free.
+  using Bucket = std::array<uint64_t, 4>;
+  static constexpr int kOffsetBits = 48;
+  static constexpr uint64_t kOffsetMask = (uint64_t{1} << kOffsetBits) - 1;
+  struct Free {
+    void operator()(void* block) const { std::free(block); }
+  };
+
+  size_t CountBuckets() const { return ring_bytes_ / 8 / sizeof(Bucket); }
+  // A turn adds at most this much. So it cannot reach a copy that Find has given.
+  size_t TurnBytes() const { return ring_bytes_ / 32; }
+  Bucket& BucketOf(const Position& position) const {
+    return buckets_.get()[position.low & (CountBuckets() - 1)];
+  }
+  static uint64_t TagOf(const Position& position) { return position.low & ~kOffsetMask; }
+  // The copy that the index names for the position's hash, or nullptr.
+  const char* LikelyCopy(const Position& position) const;
+
+  const size_t ring_bytes_;
+  std::unique_ptr<char, Free> ring_;
+  std::unique_ptr<Bucket, Free> buckets_;
+  uint64_t head_ = 0;       // the offset of the next copy; it does not wrap with the ring
+  uint64_t turn_head_ = 0;  // at the start of the turn
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,61 @@
+#include "storage/lmdb/recent_reads.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "tests/unit/storage/lmdb_engine_fixture.h"
+
+namespace cartwheel {
+namespace {
+
+TEST(RecentReads, GivesOnlyTheLastImageAndKeepsItForTheTurn) {
+  RecentReads reads(256 << 10);
+  Random random(1);
+  std::map<Position, std::string> tree;
+  int hits = 0;
+  for (int turn = 0; turn < 2000; ++turn) {
+    std::vector<std::pair<std::string_view, std::string>> given;
+    for (uint64_t steps = random.Below(100); steps > 0; --steps) {
+      const Position at = TestPosition(std::to_string(random.Below(2000)));
+      if (!tree.contains(at) || random.Chance(1, 10)) {
+        const size_t bytes = random.Below(random.Chance(1, 20) ? 3000 : 200);
+        tree[at] = std::to_string(random.Next()) + std::string(bytes, 'v');
+        reads.Forget(at);
+      } else if (const std::string_view copy = reads.Find(at); copy.empty()) {
+        reads.Add(at, tree[at]);
+      } else {
+        given.emplace_back(copy, tree[at]);
+      }
+    }
+    for (const auto& [copy, image] : given) ASSERT_EQ(copy, image);
+    hits += static_cast<int>(given.size());
+    reads.EndTurn();
+  }
+  EXPECT_GT(hits, 40'000);
+  EXPECT_EQ(reads.held(), (256 + 32) << 10);
+}
+
+TEST_F(LmdbEngineTest, ARecentReadDoesNotComeBackAfterItsReplacementHasLeftTheBuffers) {
+  Put(Open(Options()).get(), 0, 1);
+  LmdbOptions options = Options();
+  options.checkpoint_interval = {};
+  const auto engine = Open(options);
+  const Position at = TestPosition("key0");
+  const std::string old(engine->Get(at).value()->image);
+  for (int round = 0; round < 4; ++round) {
+    Put(engine.get(), round, 2);
+    const uint64_t before = engine->stats().checkpoints;
+    ASSERT_TRUE(waker_.FlushUntil(engine.get(), [&] {
+      return engine->stats().checkpoints > before && !engine->checkpoints_now();
+    }));
+    ASSERT_NE(engine->Get(at).value()->image, old);
+  }
+}
+
+}  // namespace
+}  // namespace cartwheel
