@@ -98,7 +98,7 @@ MUTANTS = [
     ("every slot with many keys has fine leaves", "storage/leaf_table.cc",
      " && count * kSlotCount >= kTimesEvenShare * all_records_", "", STORAGE),
     ("a compared version is never compared again", "cluster/requests/reads/compared_versions.h",
-     "age < kFreshUs / 1'000'000", "age < 5000", CLUSTER),
+     "age(entry) < kFreshUs / 1'000'000", "age(entry) < 5000", CLUSTER),
     ("expired values stay", "cluster/replica/sweeps.cc",
      "if (any_over) {", "if (false) {", CLUSTER),
     ("what waited too long is minted all the same", "cluster/requests/replica_service.cc",

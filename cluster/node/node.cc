@@ -111,9 +111,9 @@ void Node::Step(const Now& now, LinkLost link, Effects* effects) { StepInput(now
 void Node::LookAhead(std::span<const FrameFields> frames) const {
   if (!ready()) return;
   // Messages with many keys look ahead in their own handlers.
-  using WithOneKey = std::variant<ReadRequest, MintRequest, MergeRequest>;
+  using WithOneKey = std::variant<ReadRequest, CompareRequest, MintRequest, MergeRequest>;
   const NodeContext& context = parts_->context;
-  std::vector<Position> places;
+  absl::InlinedVector<Position, 64> places;
   const auto note = [&](const auto& message) {
     places.push_back(context.Locate(message.db, message.key).position);
   };

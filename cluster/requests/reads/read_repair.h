@@ -15,6 +15,8 @@ class ReadRepair {
  public:
   explicit ReadRepair(NodeContext* context) : context_(context) {}
 
+  // The read will probably end with this version.
+  void LookAhead(uint64_t hash) const { compared_.Prefetch(hash); }
   // The read has its R answers.
   void Repair(const Turn& turn, Operation* op);
   // `holder` has the version with this hash. `op` is nullptr if this node has read alone.

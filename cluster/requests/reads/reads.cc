@@ -17,7 +17,9 @@ void Reads::Start(const Turn& turn, uint64_t client, ReadOperation&& operation) 
   op->r = context_->ROf(operation.r);
   op->explain = operation.explain;
   if (operation.peeks) op->read.use = {.idle_s = UINT32_MAX};
-  AfterRead(turn, op, quorum_->Begin(turn, op));
+  const ReadProgress progress = quorum_->Begin(turn, op);
+  repair_->LookAhead(op->read.merged_hash());
+  AfterRead(turn, op, progress);
 }
 
 // With R = 1, a replica answers at once and needs no Operation.

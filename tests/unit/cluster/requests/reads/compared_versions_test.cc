@@ -16,11 +16,12 @@ TEST(ComparedVersions, AreFreshForAWhile) {
   EXPECT_TRUE(compared.Noted(0x123456789abcdef0, 61 * kSecond));
 }
 
-TEST(ComparedVersions, TwoOfOnePlaceAreTold) {
+TEST(ComparedVersions, TheFifthOfOnePlacePushesTheOldestOut) {
   ComparedVersions compared;
-  EXPECT_FALSE(compared.Noted(0x123456789abcdef0, kSecond));
-  EXPECT_FALSE(compared.Noted(0x223456789abcdef0, kSecond));
-  EXPECT_FALSE(compared.Noted(0x123456789abcdef0, kSecond));
+  const auto hash = [](uint64_t number) { return number << 60 | 0xdef0; };
+  for (int i = 1; i <= 5; ++i) EXPECT_FALSE(compared.Noted(hash(i), i * kSecond));
+  for (int i = 2; i <= 5; ++i) EXPECT_TRUE(compared.Noted(hash(i), 6 * kSecond));
+  EXPECT_FALSE(compared.Noted(hash(1), 6 * kSecond));
 }
 
 TEST(ComparedVersions, AreForgotten) {
