@@ -20,7 +20,7 @@ std::string_view ClientOutput::Writable(uint64_t stored) {
   if (all) {
     marks_.clear();
   } else if (ready > 1) {
-    marks_.erase(marks_.begin(), marks_.begin() + static_cast<ptrdiff_t>(ready - 1));
+    marks_.erase(marks_.begin(), marks_.begin() + static_cast<std::ptrdiff_t>(ready - 1));
   }
   return std::string_view(replies_).substr(0, all ? replies_.size() : end);
 }
