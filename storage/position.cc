@@ -48,9 +48,13 @@ uint16_t KeyPlacement::SlotOf(uint32_t db, std::string_view key) const {
   return together.Contains(db) ? *SlotOfAll(db) : HashSlot(key, partitioner);
 }
 
-Position PositionOf(uint32_t db, std::string_view key, const KeyPlacement& placement) {
+Position PositionIn(uint16_t slot, uint32_t db, std::string_view key) {
   const Hash128 hash = HashWide(key, db);
-  return {placement.SlotOf(db, key), hash.high, hash.low};
+  return {slot, hash.high, hash.low};
+}
+
+Position PositionOf(uint32_t db, std::string_view key, const KeyPlacement& placement) {
+  return PositionIn(placement.SlotOf(db, key), db, key);
 }
 
 void EncodePosition(const Position& position, char out[kPositionBytes]) {

@@ -69,6 +69,8 @@ inline constexpr Position HintPosition(uint64_t node, const Position& key) {
 inline constexpr size_t kPositionBytes = 18;
 
 Position PositionOf(uint32_t db, std::string_view key, const KeyPlacement& placement);
+// The same for a key whose slot is known.
+Position PositionIn(uint16_t slot, uint32_t db, std::string_view key);
 void EncodePosition(const Position& position, char out[kPositionBytes]);
 Position DecodePosition(const char bytes[kPositionBytes]);
 

@@ -34,7 +34,8 @@ bool UnpackEntries(std::string_view bytes, ScanResponse* m) {
 }  // namespace
 
 bool Layout(auto& frame, Is<ReadRequest> auto& m) {
-  return frame.Number(m.request)
+  return frame.Slot(m.slot)
+             .Number(m.request)
              .Number(m.epoch)
              .Number(m.have)
              .Db(m.db)
@@ -55,11 +56,13 @@ bool Layout(auto& frame, Is<LargeAnswer> auto& m) {
 }
 
 bool Layout(auto& frame, Is<CompareRequest> auto& m) {
-  return frame.Number(m.epoch).Number(m.have).Number(m.holder).Db(m.db).End(m.key) && IsKey(m.key);
+  return frame.Slot(m.slot).Number(m.epoch).Number(m.have).Number(m.holder).Db(m.db).End(m.key) &&
+         IsKey(m.key);
 }
 
 bool Layout(auto& frame, Is<MintRequest> auto& m) {
-  return frame.Number(m.request)
+  return frame.Slot(m.slot)
+             .Number(m.request)
              .Number(m.epoch)
              .Number(m.operation)
              .Flags(m.plain, m.may_pass, m.warm)
@@ -83,7 +86,8 @@ bool Layout(auto& frame, Is<MintResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<MergeRequest> auto& m) {
-  return frame.Number(m.request)
+  return frame.Slot(m.slot)
+             .Number(m.request)
              .Number(m.epoch)
              .Flags(m.exchange, m.synced, m.compared)
              .Db(m.db)

@@ -37,6 +37,7 @@ struct ReadRequest {
   uint32_t db = 0;
   std::string_view key;
   bool peeks = false;  // ReadOperation::peeks
+  uint16_t slot = 0;
 };
 enum class ReadStatus : uint8_t { kObject = 0, kSame = 1, kNothing = 2, kFailed = 3 };
 struct ReadResponse {
@@ -70,6 +71,7 @@ struct CompareRequest {
   NodeId holder = 0;
   uint32_t db = 0;
   std::string_view key;
+  uint16_t slot = 0;
 };
 
 // Asks a replica to mint a version: to apply the write locally under a new dot. If the request is
@@ -94,6 +96,7 @@ struct MintRequest {
   std::string_view context;   // encoded
   std::string_view replaces;  // the retried siblings in the context, encoded; or empty
   std::string_view bytes = {};
+  uint16_t slot = 0;
 
   std::string_view& body() { return bytes; }
 };
@@ -132,6 +135,7 @@ struct MergeRequest {
   uint32_t db = 0;
   std::string_view key;
   std::string_view object = {};
+  uint16_t slot = 0;
 
   std::string_view& body() { return object; }
 };
@@ -207,6 +211,7 @@ struct HoldsRequest {
   uint32_t db = 0;
   std::string_view key;
   std::string_view context;  // encoded
+  uint16_t slot = 0;
 };
 struct HoldsResponse {
   static constexpr uint8_t kType = 51;

@@ -125,10 +125,10 @@ bool Layout(auto& frame, Is<ProgramResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<ConfirmRequest> auto& m) {
-  return frame.Number(m.request)
+  return frame.Slot(m.slot)
+      .Number(m.request)
       .Number(m.epoch)
       .Flags(m.fallback)
-      .Slot(m.slot)
       .End(m.keys, m.names);
 }
 
@@ -142,7 +142,8 @@ bool Layout(auto& frame, Is<ConfirmResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<WritesRequest> auto& m) {
-  return frame.Number(m.request)
+  return frame.Slot(m.slot)
+      .Number(m.request)
       .Number(m.epoch)
       .Number(m.hint_for)
       .Sent(m.stamp)

@@ -133,6 +133,7 @@ struct WritesRequest {
   std::string_view writes = {};    // { db:varint key:bytes length:fixed32 object }
   std::string_view receipts = {};  // for Witness::Keep
   std::string_view pops = {};      // of the home's own clients, for PopKeeper::KeepAll
+  uint16_t slot = 0;               // the round's first slot
 
   std::string_view& body() { return writes; }
 };

@@ -6,7 +6,8 @@ namespace cartwheel {
 namespace coding {
 
 bool Layout(auto& frame, Is<HoldsRequest> auto& m) {
-  return frame.Number(m.request).Number(m.epoch).Db(m.db).End(m.key, m.context) && IsKey(m.key);
+  return frame.Slot(m.slot).Number(m.request).Number(m.epoch).Db(m.db).End(m.key, m.context) &&
+         IsKey(m.key);
 }
 
 bool Layout(auto& frame, Is<HoldsResponse> auto& m) {

@@ -115,7 +115,7 @@ void Node::LookAhead(std::span<const FrameFields> frames) const {
   const NodeContext& context = parts_->context;
   absl::InlinedVector<Position, 64> places;
   const auto note = [&](const auto& message) {
-    places.push_back(context.Locate(message.db, message.key).position);
+    places.push_back(PositionIn(message.slot, message.db, message.key));
   };
   for (const FrameFields& fields : frames) {
     switch (FrameType(fields)) {

@@ -169,7 +169,8 @@ void Handoff::Offer(const Turn& turn, NodeId target, const Found& found) {
                                       .epoch = context_->epoch(),
                                       .db = copy.key.db,
                                       .key = copy.key.bytes,
-                                      .context = context});
+                                      .context = context,
+                                      .slot = context_->SlotOf(copy.key)});
     }
   }
   const uint64_t sent = turn.effects->outbox.frames.size() - frames_before;
@@ -191,7 +192,8 @@ void Handoff::SendCopy(const Turn& turn, uint64_t id, const Copy& copy, std::str
                                 .stamp = context_->StampOf(turn.now),
                                 .db = copy.key.db,
                                 .key = copy.key.bytes,
-                                .object = object});
+                                .object = object,
+                                .slot = context_->SlotOf(copy.key)});
   limit_.Take(object.size(), turn.now.mono_us);
 }
 

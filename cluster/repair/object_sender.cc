@@ -124,7 +124,8 @@ void ObjectSender::SendNext(const Turn& turn, uint64_t number, Job* job) {
                             .stamp = context_->StampOf(turn.now),
                             .db = record->db,
                             .key = record->key,
-                            .object = record->object},
+                            .object = record->object,
+                            .slot = position.slot},
                (*found)->sequence);
   const uint64_t bytes = turn.effects->outbox.frames.size() - frames_before;
   context_->counters.anti_entropy_bytes_sent += bytes;

@@ -160,7 +160,8 @@ void ReplicaService::SendCopy(const Turn& turn, NodeId to, const KeyName& name, 
                              .exchange = exchange,
                              .stamp = context_->StampOf(turn.now),
                              .db = key.db,
-                             .key = key.bytes};
+                             .key = key.bytes,
+                             .slot = key.position.slot};
   turn.RequestWith(to, request, body, head.sequence);
 }
 

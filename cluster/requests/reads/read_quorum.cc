@@ -83,7 +83,8 @@ void ReadQuorum::SendRead(const Turn& turn, const Operation& op, const Asked& as
                                        .fallback = !context_->Replicates(op.slot(), asked.node),
                                        .db = op.key.db,
                                        .key = op.key.bytes,
-                                       .peeks = op.read.use.has_value()});
+                                       .peeks = op.read.use.has_value(),
+                                       .slot = op.slot()});
 }
 
 void ReadQuorum::SendQuestion(const Turn& turn, const Operation& op, NodeId node) const {

@@ -35,7 +35,8 @@ void ReadRepair::Repair(const Turn& turn, Operation* op) {
                                   .epoch = context_->epoch(),
                                   .stamp = context_->StampOf(turn.now),
                                   .db = op->key.db,
-                                  .key = op->key.bytes},
+                                  .key = op->key.bytes,
+                                  .slot = op->slot()},
                      object);
   }
   if (holder != 0) CompareUnasked(turn, op->Ref(), hash, holder, op);
@@ -63,7 +64,8 @@ void ReadRepair::CompareUnasked(const Turn& turn, const KeyRef& key, uint64_t ha
                                       .have = hash,
                                       .holder = holder,
                                       .db = key.db,
-                                      .key = key.bytes});
+                                      .key = key.bytes,
+                                      .slot = key.position.slot});
   }
 }
 

@@ -96,7 +96,8 @@ void Minting::RequestMint(const Turn& turn, const Operation& op, bool may_pass,
                                .stamp = context_->StampOf(turn.now),
                                .key = op.key.bytes,
                                .context = given,
-                               .replaces = replaces},
+                               .replaces = replaces,
+                               .slot = op.slot()},
                    op.version.bytes);
 }
 

@@ -59,7 +59,8 @@ void Storing::RequestMerge(const Turn& turn, const Operation& op, const Asked& a
                                           .hint_for = asked.hint_for,
                                           .stamp = context_->StampOf(turn.now),
                                           .receipts = op.round->receipts,
-                                          .pops = op.round->pops},
+                                          .pops = op.round->pops,
+                                          .slot = op.slot()},
                             op.round->writes);
   }
   turn.RequestWith(asked.node,
@@ -68,7 +69,8 @@ void Storing::RequestMerge(const Turn& turn, const Operation& op, const Asked& a
                                 .hint_for = asked.hint_for,
                                 .stamp = context_->StampOf(turn.now),
                                 .db = op.key.db,
-                                .key = op.key.bytes},
+                                .key = op.key.bytes,
+                                .slot = op.slot()},
                    op.delta);
 }
 

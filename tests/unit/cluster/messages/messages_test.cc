@@ -131,6 +131,20 @@ std::vector<DataMessage> Samples() {
   };
 }
 
+TEST(Messages, ARequestAboutKeysBeginsWithItsSlot) {
+  const auto head_of = [](auto request) {
+    request.slot = 77;
+    const std::string frame = FrameOf(request);
+    return frame.substr(frame.find('\n', frame.find('$')) + 1);
+  };
+  for (const std::string& head :
+       {head_of(ReadRequest()), head_of(CompareRequest()), head_of(MintRequest()),
+        head_of(MergeRequest()), head_of(HoldsRequest()), head_of(ProgramRequest()),
+        head_of(ConfirmRequest()), head_of(WritesRequest())}) {
+    EXPECT_EQ(head[1], 77) << "type " << int{head[0]};
+  }
+}
+
 TEST(MessagesTest, EveryMessageReadsBackAsItWasWritten) {
   for (const DataMessage& message : Samples()) {
     const std::string frame = FrameOf(message);
