@@ -23,6 +23,18 @@ SLOTS = 16384 // PARTITIONS  # of a partition
 KEYS = ["five:%d" % i for i in range(1500)]
 
 
+def places_of(nodes):
+    """Returns the id at each partition that has a token. Of two tokens there, the later moves on."""
+    places = {}
+    for place, name in sorted((hashlib.md5(b"%s:0" % name[:16].encode()).digest()[:8], name)
+                              for name in (node.id() for node in nodes)):
+        at = int.from_bytes(place, "big") * PARTITIONS >> 64
+        while at in places:
+            at = (at + 1) % PARTITIONS
+        places[at] = name
+    return places
+
+
 class DocumentedNode(Node):
     """A node that is started by a command of the document."""
 
@@ -90,14 +102,7 @@ class FiveNodes(unittest.TestCase):
 
     def circle(self):
         """Returns each partition's replica ids. The first is at its hash, or next clockwise."""
-        places = {}  # partition: node
-        ids = [node.id() for node in self.terminals.nodes]
-        for place, name in sorted((hashlib.md5(b"%s:0" % name[:16].encode()).digest()[:8], name)
-                                  for name in ids):
-            at = int.from_bytes(place, "big") * PARTITIONS >> 64
-            while at in places:
-                at = (at + 1) % PARTITIONS
-            places[at] = name
+        places = places_of(self.terminals.nodes)
         order = [places[at] for at in sorted(places)]
         lists = []
         for partition in range(PARTITIONS):
@@ -189,6 +194,17 @@ class FiveNodes(unittest.TestCase):
         self.assert_all_same("while it is away ")
         self.assert_nothing_lost(load)
 
+    def assert_only_neighbours_changed(self, before, after, new):
+        changed = [(old, now) for old, now in zip(before, after) if old != now]
+        for old, now in changed:
+            self.assertIn(new, now)
+            self.assertEqual([name for name in now if name != new], old[:2])
+        # The new node owns only partitions that its successor owned. It also follows the two nodes
+        # before it in their lists.
+        neighbours = [{old[0] for old, now in changed if now[place] == new} for place in range(3)]
+        self.assertEqual([len(nodes) for nodes in neighbours], [1, 1, 1])
+        self.assertEqual({now[1] for _, now in changed if now[0] == new}, neighbours[0])
+
     def add_a_sixth(self):
         before, five = self.assert_circle(), list(self.terminals.nodes)
         with RingLoad(five) as load:
@@ -203,17 +219,11 @@ class FiveNodes(unittest.TestCase):
             time.sleep(0.5)
         after, new = self.assert_circle(), sixth.id()
         self.say(2)
-        changed = [(old, now) for old, now in zip(before, after) if old != now]
-        for old, now in changed:
-            self.assertIn(new, now)
-            self.assertEqual([name for name in now if name != new], old[:2])
-        # The new node owns only partitions that its successor owned. It also follows the two nodes
-        # before it in their lists.
-        neighbours = [{old[0] for old, now in changed if now[place] == new} for place in range(3)]
-        self.assertEqual([len(nodes) for nodes in neighbours], [1, 1, 1])
-        self.assertEqual({now[1] for _, now in changed if now[0] == new}, neighbours[0])
+        # Once in a hundred runs the new token pushes an old one on, whose node then gains keys, too.
+        if places_of(five).items() <= places_of(self.terminals.nodes).items():
+            self.assert_only_neighbours_changed(before, after, new)
+            self.assertEqual([node.status("transfer-keys") for node in five], [0] * 5)
         self.assertGreater(sixth.status("transfer-keys"), 0)
-        self.assertEqual([node.status("transfer-keys") for node in five], [0] * 5)
         self.assert_all_same("while it is away ")
         self.assert_nothing_lost(load)
 
