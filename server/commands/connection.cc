@@ -1,5 +1,5 @@
 // Commands about the connection: PING, ECHO, HELLO, AUTH, SELECT, QUIT, RESET. CLIENT is in
-// commands/client.cc.
+// server/commands/client.cc.
 #include <fmt/format.h>
 
 #include <memory>

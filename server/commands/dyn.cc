@@ -1,5 +1,5 @@
 // The DYN. commands about a key's versions: GET, PUT, DEL, SIBLINGS, EXPLAIN, and QUORUM. Those
-// about the ring are in commands/ring.cc.
+// about the ring are in server/commands/ring.cc.
 #include <fmt/format.h>
 
 #include <algorithm>

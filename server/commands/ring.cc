@@ -1,5 +1,5 @@
 // The DYN. commands that show the ring: PREFLIST, NODES, RING, STATUS, HISTORY; and REPAIR. Those
-// that change it are in commands/members.cc.
+// that change it are in server/commands/members.cc.
 #include <algorithm>
 #include <string>
 #include <utility>

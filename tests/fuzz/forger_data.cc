@@ -337,7 +337,7 @@ void Forger::Fill(TransferRequest* m) {
 void Forger::Fill(TransferResponse* m) {
   *m = {Request(), Small(TransferStatus::kLater), Flag(), Chance(1, 4), Place(), Objects()};
 }
-// An ObjectBatch.
+// A batch of objects (cluster/context/object_batch.h).
 std::string_view Forger::Objects() {
   std::string objects;
   for (uint64_t count = random_.Below(4); count > 0; --count) {
