@@ -1,3 +1,4 @@
+// SHA-1, by which clients name their scripts.
 #pragma once
 
 #include <string>

@@ -48,7 +48,7 @@ Result<int64_t> ExpiryTime(const ExpiryWord& expiry, std::string_view command, i
 Result<int64_t> ExpireCommandTime(const ExpiryWord& expiry, std::string_view command,
                                   int64_t wall_ms);
 
-// [NX | XX | GT | LT] of EXPIRE: ValueOptions.
+// [NX | XX | GT | LT] of EXPIRE: ValueOption bits.
 Result<uint32_t> ParseExpireConditions(std::span<const std::string_view> words);
 
 struct RestoreOptions {

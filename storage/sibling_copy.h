@@ -1,6 +1,6 @@
 // SiblingCopy: the value and the expiry of one live version of a string. RENAME, COPY and MOVE
 // carry these, without the dots. At the destination the copies become new versions, which replace
-// the old ones (Replica::MintSiblings).
+// the old ones (Replica::Overwrite).
 //
 // Grammar (varint, bytes as in base/coding.h):
 //   copies := count { expires_at_ms:varint bytes }    newest first, at least one

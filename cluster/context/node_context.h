@@ -77,7 +77,7 @@ struct NodeContext : KnownRing {
   static int64_t TransferUs(size_t bytes) {
     return bytes < kSlowBytes ? 0 : static_cast<int64_t>(bytes / 16);
   }
-  // Replica::BytesBeside, if the record needs extra time or memory.
+  // Copies::BytesBeside, if the record needs extra time or memory.
   size_t LargeBytesBeside(const KeyRef& key, const CausalContext& replaced) {
     return replica.BytesBeside(key, replaced, std::min(kSlowBytes, options.large_value_bytes));
   }

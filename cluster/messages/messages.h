@@ -283,7 +283,7 @@ struct TreeResponse {
   TreeStatus status = TreeStatus::kHere;
   bool more = false;        // with leaves: the answer ends before `next`
   Position next;            // when there is more
-  std::string_view groups;  // TreeGroup, ascending by index; with kMissed an ObjectBatch
+  std::string_view groups;  // TreeGroup, ascending by index; with kMissed a batch of objects
 };
 // "Send me the objects at these positions" (MergeRequest): the asker has nothing there.
 struct FetchRequest {
@@ -317,7 +317,7 @@ struct TransferResponse {
   bool behind = false;       // the source may lack acknowledged writes, so it does not count
   bool more = false;         // the answer ends before `next`
   Position next;             // when there is more
-  std::string_view objects;  // TransferObject
+  std::string_view objects;  // a batch (cluster/context/object_batch.h)
 };
 
 // "My part of this phase of the motion is done" (cluster/rebalance/motion.h).

@@ -1,4 +1,4 @@
-// The messages of programs, of their homes, and of the clients that wait (messages.h has the
+// The messages of programs, of their homes, and of the clients that wait (frame.h has the
 // frames).
 #pragma once
 

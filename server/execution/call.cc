@@ -18,7 +18,7 @@ constexpr size_t kKeptAnswers = 16;
 
 }  // namespace
 
-void Call::Start(Operation&& operation, Continuation then) {
+void Call::Start(AnyOperation&& operation, Continuation then) {
   CHECK(joined_ == nullptr);
   if (outstanding_ == 0) BeginGroup();
   then_.push_back(then);
@@ -39,7 +39,7 @@ uint64_t Call::Await(Continuation then) {
   return uint64_t{slot_} << 32 | next_index_++;
 }
 
-void Call::Join(Operation operation, Joined done) {
+void Call::Join(AnyOperation operation, Joined done) {
   if (joined_ == nullptr) {  // the first of a group
     CHECK(outstanding_ == 0);
     BeginGroup();
@@ -62,7 +62,7 @@ void Call::BeginGroup() {
 
 void Call::SubmitNext() {
   if (to_submit_.empty()) return;
-  Operation next = std::move(to_submit_.front());
+  AnyOperation next = std::move(to_submit_.front());
   to_submit_.pop_front();
   Submit(std::move(next));
 }
@@ -89,7 +89,7 @@ void Call::KeepJoined(Answer&& answer) {
   answers_[index] = std::move(answer);
 }
 
-void Call::Submit(Operation&& operation) {
+void Call::Submit(AnyOperation&& operation) {
   server_->calls.NoteStarted();
   if (KeyspaceEventsWanted(*server_)) {
     events_.resize(next_index_);

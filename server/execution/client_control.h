@@ -1,5 +1,5 @@
 // The subcommands of CLIENT that act on connections: KILL, PAUSE, REPLY, UNBLOCK. Their rows are in
-// commands/client.cc.
+// server/commands/client.cc.
 #pragma once
 
 #include <cstdint>

@@ -77,11 +77,11 @@ class Call {
   uint8_t w() const { return session_->w; }
 
   // --- operations of the core ---
-  void Start(Operation&& operation, Continuation then);
+  void Start(AnyOperation&& operation, Continuation then);
   // Keeps the answer in answers()[index]. Runs `done` once, when no operation is outstanding. Do
   // not mix Join with Start. At most kMostUnderWay operations run at a time, and kMostJoinedBytes
   // limits the total size of their values.
-  void Join(Operation operation, Joined done);
+  void Join(AnyOperation operation, Joined done);
   // As Join, for reads whose values are not needed.
   void JoinHead(ReadOperation operation, Joined done) {
     heads_only_ = true;
@@ -192,7 +192,7 @@ class Call {
   void SubmitNext();
   void EndWait(WaitEnd how);
   void WakeUp();
-  void Submit(Operation&& operation);
+  void Submit(AnyOperation&& operation);
 
   const uint32_t slot_;
   Server* server_ = nullptr;
@@ -210,7 +210,7 @@ class Call {
   std::unique_ptr<TrackedCall> tracked_;       // only if its client caches
   Joined joined_ = nullptr;
   std::vector<Answer> answers_;
-  std::deque<Operation> to_submit_;  // joined, in order
+  std::deque<AnyOperation> to_submit_;  // joined, in order
   bool heads_only_ = false;
   size_t joined_bytes_ = 0;  // of the answers
   size_t read_bytes_ = 0;    // of the largest object that was read

@@ -48,7 +48,7 @@ bool KeyspaceEventsWanted(const Server& server) {
   return (server.options.notifications & (kNotifyKeyspace | kNotifyKeyevent)) != 0;
 }
 
-ExpectedEvent EventOf(const Command& command, const Operation& operation) {
+ExpectedEvent EventOf(const Command& command, const AnyOperation& operation) {
   // Programs report their own events.
   if (command.handler == RunProgram) return {};
   if (const auto* read = std::get_if<ReadOperation>(&operation)) {

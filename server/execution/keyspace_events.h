@@ -14,7 +14,7 @@ namespace cartwheel {
 
 struct Server;
 
-using Operation = decltype(ClientOp::operation);
+using AnyOperation = decltype(ClientOp::operation);
 
 // The event to publish if an operation of a direct path changes something.
 struct ExpectedEvent {
@@ -25,7 +25,7 @@ struct ExpectedEvent {
 };
 
 // The event to expect from an operation that the command starts now.
-ExpectedEvent EventOf(const Command& command, const Operation& operation);
+ExpectedEvent EventOf(const Command& command, const AnyOperation& operation);
 // Publishes the event if the answer shows that it happened.
 void NoteAnswer(Server* server, const ExpectedEvent& event, const Answer& answer);
 // Publishes an event that a program has noted.
