@@ -19,6 +19,7 @@
 #include "storage/key.h"
 #include "storage/position.h"
 #include "storage/record.h"
+#include "storage/scanned_record.h"
 
 namespace cartwheel {
 
@@ -76,6 +77,15 @@ class StorageEngine {
   using Visitor = std::function<bool(const Position&, std::string_view image)>;
   virtual Result<void> Scan(const Position& first, const Position& last,
                             const Visitor& visit) const = 0;
+  // The same for visitors that need no values. It encodes no open record.
+  using OutlineVisitor = std::function<bool(const Position&, ScannedRecord& record)>;
+  virtual Result<void> ScanOutlines(const Position& first, const Position& last,
+                                    const OutlineVisitor& visit) const {
+    return Scan(first, last, [&visit](const Position& position, std::string_view image) {
+      ScannedRecord record(image);
+      return visit(position, record);
+    });
+  }
 
   // The sum mod 2^64 of the version hashes of all records of a Merkle leaf.
   virtual uint64_t LeafSum(uint32_t leaf) const = 0;

@@ -95,9 +95,9 @@ std::vector<uint64_t> MerkleTree::SumsBelow(TreeLevel level, uint64_t index) con
 
 bool MerkleTree::HoldsFew(const Bucket& bucket) const {
   size_t records = 0;
-  (void)engine_->Scan(bucket.first(), bucket.last(), [&records](const Position&, std::string_view) {
-    return ++records <= kFewRecords;
-  });
+  (void)engine_->ScanOutlines(
+      bucket.first(), bucket.last(),
+      [&records](const Position&, ScannedRecord&) { return ++records <= kFewRecords; });
   return records <= kFewRecords;
 }
 
@@ -106,14 +106,14 @@ Result<std::optional<Position>> MerkleTree::List(const Position& first, const Po
                                                  std::vector<VersionAt>* versions) const {
   std::optional<Position> stopped;
   const auto scanned =
-      engine_->Scan(first, last, [&](const Position& position, std::string_view image) {
+      engine_->ScanOutlines(first, last, [&](const Position& position, ScannedRecord& met) {
         if (limit == 0) {
           stopped = position;
           return false;
         }
         --limit;
         // A damaged record counts as none, so the peer sends its own.
-        if (const auto record = ReadOutline(image)) {
+        if (const auto& record = met.Head()) {
           versions->push_back({position, record->version_hash});
         }
         return true;

@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "cluster/api/hybrid_clock.h"
-#include "storage/object_outline.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -148,8 +147,8 @@ void Reaper::Tick(const Turn& turn) {
 void Reaper::Find(const Turn& turn) {
   uint32_t looked = 0;
   bool at_end = true;
-  (void)context_->replica.engine()->Scan(
-      from_, kLastPosition, [&](const Position& position, std::string_view image) {
+  (void)context_->replica.engine()->ScanOutlines(
+      from_, kLastPosition, [&](const Position& position, ScannedRecord& met) {
         if (found_.size() == kBatchEntries || looked++ == kSliceRecords) {
           from_ = position;
           at_end = false;
@@ -157,9 +156,10 @@ void Reaper::Find(const Turn& turn) {
         }
         const std::optional<int64_t> patience = Patience(position.slot);
         if (!patience) return true;
-        const auto record = ReadOutline(image);
-        Object object;
-        if (!record || !DecodeOutline(record->outline, &object)) return true;
+        const auto& record = met.Head();
+        const Object* const outline = record ? met.Outline() : nullptr;
+        if (outline == nullptr) return true;
+        const Object& object = *outline;
         if (!MayGo(turn.now, *record, object, *patience)) return true;
         const bool lives = !AllDead(object, context_->ViewOf(record->db, turn.now));
         found_.push_back({position, record->version_hash, lives});

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "storage/object_outline.h"
-
 namespace cartwheel {
 
 bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, uint32_t budget,
@@ -13,18 +11,19 @@ bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, u
   std::vector<Position> dead;
   bool more = false;
   const auto scanned =
-      engine->Scan(*from, last, [&](const Position& position, std::string_view image) {
+      engine->ScanOutlines(*from, last, [&](const Position& position, ScannedRecord& met) {
         if (budget-- == 0) {
           *from = position;
           more = true;
           return false;
         }
-        const auto record = ReadOutline(image);
+        const auto& record = met.Head();
         const bool is_in =
             record && (record->db == db || (db == UINT32_MAX && record->db < kSelectableDatabases));
         if (!is_in) return true;
-        Object object;
-        if (!DecodeOutline(record->outline, &object)) return true;
+        const Object* const outline = met.Outline();
+        if (outline == nullptr) return true;
+        const Object& object = *outline;
         if (AllFlushed(object, flushed_before)) {
           dead.push_back(position);
           budget -= std::min(budget, kDropCost - 1);
@@ -49,16 +48,17 @@ bool SweepExpired(Replica* replica, int64_t wall_ms, uint32_t budget, ExpiryWalk
   };
   std::vector<Over> over;
   bool more = false;
-  const auto scanned = engine->Scan(
-      walk->from, kLastPosition, [&](const Position& position, std::string_view image) {
+  const auto scanned = engine->ScanOutlines(
+      walk->from, kLastPosition, [&](const Position& position, ScannedRecord& met) {
         if (budget-- == 0) {
           walk->from = position;
           more = true;
           return false;
         }
-        const auto record = ReadOutline(image);
-        Object object;
-        if (!record || !DecodeOutline(record->outline, &object)) return true;
+        const auto& record = met.Head();
+        const Object* const outline = record ? met.Outline() : nullptr;
+        if (outline == nullptr) return true;
+        const Object& object = *outline;
         const bool is_empty = LacksTombstone(object);
         if (!record->has_value && !is_empty) return true;
         const int64_t over_ms = object.elements && !is_empty ? KeyExpiryOf(*object.elements) : 0;

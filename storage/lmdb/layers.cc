@@ -179,8 +179,9 @@ std::shared_ptr<const ObjectBuffer> Layers::Settle(bool keep) {
   return std::exchange(frozen_, nullptr);
 }
 
-Result<void> Layers::Scan(const Position& first, const Position& last,
-                          const StorageEngine::Visitor& visit) const {
+template <typename Visit>
+Result<void> Layers::ScanImages(const Position& first, const Position& last,
+                                const Visit& visit) const {
   auto tree = tree_->Seek(first);
   if (!tree) return tl::unexpected(tree.error());
   Tree::Cursor& stored = **tree;
@@ -210,13 +211,27 @@ Result<void> Layers::Scan(const Position& first, const Position& last,
     };
     if (old.has_value()) take(&*old);
     take(&fresh);
-    std::string encoded;
-    if (const OpenRecord* const open = FindAhead(*least)) image = encoded = open->Encode();
     if (!image.empty() && !visit(*least, image)) return {};
     if (in_tree) {
       if (auto done = stored.Next(); !done) return done;
     }
   }
+}
+
+Result<void> Layers::Scan(const Position& first, const Position& last,
+                          const StorageEngine::Visitor& visit) const {
+  return ScanImages(first, last, [&](const Position& position, std::string_view image) {
+    const OpenRecord* const open = FindAhead(position);
+    return open != nullptr ? visit(position, open->Encode()) : visit(position, image);
+  });
+}
+
+Result<void> Layers::ScanOutlines(const Position& first, const Position& last,
+                                  const StorageEngine::OutlineVisitor& visit) const {
+  return ScanImages(first, last, [&](const Position& position, std::string_view image) {
+    ScannedRecord record(image, open_.Peek(position));
+    return visit(position, record);
+  });
 }
 
 uint64_t Layers::memory_bytes() const {

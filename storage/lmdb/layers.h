@@ -31,11 +31,13 @@ class Layers {
   Result<std::optional<Found>> Find(const Position& position, bool peek) {
     return Locate(position, Source::kCopies, peek);
   }
-  // These three are those of StorageEngine.
+  // These four are those of StorageEngine.
   void LookAhead(std::span<const Position> positions) const;
   Bytes Share(const Position& position) const;
   Result<void> Scan(const Position& first, const Position& last,
                     const StorageEngine::Visitor& visit) const;
+  Result<void> ScanOutlines(const Position& first, const Position& last,
+                            const StorageEngine::OutlineVisitor& visit) const;
   // Copies about `bytes` more of a large image out of the tree. Returns true when none are left.
   bool CopySome(const Position& position, std::string_view image, size_t bytes);
 
@@ -86,6 +88,9 @@ class Layers {
   const OpenRecord* FindAhead(const Position& position) const {
     return open_.AnyAhead() ? open_.FindAhead(position) : nullptr;
   }
+  // Scan over the buffers and the tree. A record that is ahead shows an older image there.
+  template <typename Visit>
+  Result<void> ScanImages(const Position& first, const Position& last, const Visit& visit) const;
   const ObjectBuffer::Entry* FindBuffered(const Position& position,
                                           const ObjectBuffer* settled) const;
   // Without kCopies, Locate skips the settled buffer and the recent reads, which repeat the tree.

@@ -98,6 +98,10 @@ class LmdbEngine final : public StorageEngine {
                     const Visitor& visit) const override {
     return layers_.Scan(first, last, visit);
   }
+  Result<void> ScanOutlines(const Position& first, const Position& last,
+                            const OutlineVisitor& visit) const override {
+    return layers_.ScanOutlines(first, last, visit);
+  }
   uint64_t LeafSum(uint32_t leaf) const override { return layers_.leaves().sum(leaf); }
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override {
     return layers_.leaves().SumOf(first, end);

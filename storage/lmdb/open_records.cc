@@ -12,6 +12,11 @@ const OpenRecord* OpenRecords::Find(const Position& position) {
   return &found->second.record;
 }
 
+const OpenRecord* OpenRecords::Peek(const Position& position) const {
+  const auto found = entries_.find(position);
+  return found != entries_.end() ? &found->second.record : nullptr;
+}
+
 const OpenRecord* OpenRecords::FindAhead(const Position& position) const {
   const auto found = entries_.find(position);
   return found != entries_.end() && found->second.is_ahead ? &found->second.record : nullptr;

@@ -28,6 +28,8 @@ class OpenRecords {
 
   // Counts as a use of the record.
   const OpenRecord* Find(const Position& position);
+  // These two do not.
+  const OpenRecord* Peek(const Position& position) const;
   const OpenRecord* FindAhead(const Position& position) const;
   // The image of a record that is ahead. It lasts until the record changes or the turn ends.
   std::string_view ImageOf(const Position& position);

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "storage/collection/merge.h"
-#include "storage/object_outline.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -19,8 +18,8 @@ LocalPage ScanLocally(const StorageEngine& engine, uint32_t db, uint64_t cursor,
   uint32_t alive = 0;
   uint64_t last_cursor = kCursorEnd;
   const Position last{last_slot, UINT64_MAX, UINT64_MAX};
-  const auto scanned =
-      engine.Scan(FromCursor(cursor), last, [&](const Position& position, std::string_view image) {
+  const auto scanned = engine.ScanOutlines(
+      FromCursor(cursor), last, [&](const Position& position, ScannedRecord& met) {
         const uint64_t at = ToCursor(position);
         // A page never ends inside a cursor's prefix.
         if ((alive >= count || looked >= look_at_most) && at != last_cursor) {
@@ -29,14 +28,16 @@ LocalPage ScanLocally(const StorageEngine& engine, uint32_t db, uint64_t cursor,
         }
         last_cursor = at;
         ++looked;
-        const auto record = ReadOutline(image);
+        const auto& record = met.Head();
         if (!record || record->db != db) return true;
-        Object object;
-        if (!DecodeOutline(record->outline, &object)) return true;
+        const Object* const outline = met.Outline();
+        if (outline == nullptr) return true;
+        const Object& object = *outline;
         const KeyType type = TypeOf(object, view);
         if (type != KeyType::kNone) ++alive;
-        if (object.elements) object = {.context = SeenIn(object), .siblings = {}};
-        page.entries.push_back({std::string(record->key), type, std::move(object)});
+        page.entries.push_back(
+            {std::string(record->key), type,
+             object.elements ? Object{.context = SeenIn(object), .siblings = {}} : object});
         return true;
       });
   page.failed = !scanned.has_value();

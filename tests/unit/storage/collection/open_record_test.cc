@@ -75,6 +75,12 @@ TEST_F(OpenRecordTest, AWriteLogsItsElementAndNotTheCollection) {
   EXPECT_EQ(records.at(TestPosition("big")), now.Encode());
   CheckSums(*engine, records);
 
+  ASSERT_TRUE(engine->ScanOutlines({}, kLastPosition, [&](const Position& at, ScannedRecord& met) {
+    EXPECT_EQ(met.Head()->version_hash, now.version_hash);
+    EXPECT_EQ(met.Outline(), &engine->FindOpen(at)->object);
+    return true;
+  }));
+
   const auto restarted = OpenCopy(engine.get(), [](std::string*) {});
   EXPECT_EQ(OpenHash(restarted.get(), "big").record().object, now.object);
   EXPECT_EQ(OpenHash(restarted.get(), "big").record().mark, now.mark);
