@@ -115,13 +115,12 @@ uint64_t LmdbEngine::Put(const Position& position, std::string_view image) {
 
 std::optional<uint64_t> LmdbEngine::PutOpen(const Position& position, OpenRecord&& record) {
   const OpenRecord* const old = layers_.FindOpen(position);
-  // In the log a change must follow the whole image that it changes.
-  if (old == nullptr || large_->Awaits(position)) return std::nullopt;
   const size_t most = std::min(ByteSize(record.object), options_.part_bytes);
-  if (!EncodeLoggedChange(position, *old, record, most, &change_)) return std::nullopt;
+  if (!old || !EncodeLoggedChange(position, *old, record, most, &change_)) return std::nullopt;
   turn_bytes_ += kLogHeadBytes + change_.size();
-  const uint64_t sequence = large_->SequenceOf(log_->Append(kChangePosition, change_));
-  record.sequence = sequence;
+  auto sequence = large_->HoldChange(position, change_);
+  if (!sequence) sequence = large_->SequenceOf(log_->Append(kChangePosition, change_));
+  record.sequence = *sequence;
   if (layers_.AllFrozen()) active_since_ = Clock::now();
   layers_.SetOpen(position, std::move(record));
   return sequence;

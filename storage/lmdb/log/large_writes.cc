@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "storage/lmdb/log/logged_changes.h"
 
 namespace cartwheel {
 
@@ -22,10 +23,13 @@ RecordDraft* LargeWrites::DraftOf(std::string_view part) const {
   return nullptr;
 }
 
-bool LargeWrites::Awaits(const Position& position) const {
-  return std::any_of(waiting_.begin(), waiting_.end(), [&](const Waiting& waiting) {
-    return waiting.position == position && !waiting.done;
-  });
+std::optional<uint64_t> LargeWrites::HoldChange(const Position& position, std::string_view change) {
+  for (Waiting& waiting : waiting_) {
+    if (waiting.position != position || waiting.done || waiting.draft == nullptr) continue;
+    waiting.changes.emplace_back(change);
+    return waiting.sequence;
+  }
+  return std::nullopt;
 }
 
 void LargeWrites::Replaced(const Position& position) {
@@ -67,11 +71,14 @@ size_t LargeWrites::AppendPart(Log* log) {
   PutFixed64(&part_, image.size());
   PutFixed64(&part_, next->offset);
   part_.append(bytes);
-  const uint64_t log_sequence = log->Append(kPartPosition, part_);
+  log->Append(kPartPosition, part_);
   logged_bytes_ += kLogHeadBytes + part_.size();
   next->offset += bytes.size();
   next->done = next->offset == image.size();
-  if (next->done) FinishDone(log_sequence);
+  if (next->done) {
+    for (const std::string& change : next->changes) log->Append(kChangePosition, change);
+    FinishDone(log->last_sequence());
+  }
   if (waiting_.empty()) std::string().swap(part_);
   return bytes.size();
 }

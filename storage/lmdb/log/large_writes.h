@@ -36,8 +36,9 @@ class LargeWrites {
   void Add(const Position& position, RecordDraft&& draft);
   // The unfinished draft that contains these bytes, or nullptr.
   RecordDraft* DraftOf(std::string_view part) const;
-  // Whether an image of the position is not yet whole in the log.
-  bool Awaits(const Position& position) const;
+  // In the log a change must follow the image that it changes (logged_changes.h). If that image
+  // still waits, the change waits with it, and gets its sequence.
+  std::optional<uint64_t> HoldChange(const Position& position, std::string_view change);
   // Another image has replaced the position's. Its write is in the log's batch, or is added next.
   void Replaced(const Position& position);
   // Fills a part of the next draft. If the draft is complete, appends its next part instead.
@@ -63,7 +64,8 @@ class LargeWrites {
     std::unique_ptr<RecordDraft> draft;  // nullptr: it was replaced
     uint64_t offset;
     uint64_t sequence;
-    bool done = false;  // the image or its replacement is in the log
+    std::vector<std::string> changes = {};  // they follow its last part
+    bool done = false;                      // the image or its replacement is in the log
   };
   // From the record `log_sequence` on, sequences continue from `sequence`.
   struct Step {

@@ -120,7 +120,10 @@ TEST_F(OpenRecordTest, NoChangeOvertakesTheImageThatItChanges) {
   options.part_bytes = 10'000;
   const auto engine = OpenQuiet(options);
   Fill(engine.get(), "big", 1000);
-  EXPECT_FALSE(Set(engine.get(), "big", "second", "v"));
+  ASSERT_TRUE(engine->Flush());
+  EXPECT_TRUE(Set(engine.get(), "big", "second", "v"));
+  ASSERT_TRUE(engine->Flush());
+  EXPECT_LT(engine->sequences().stored, engine->FindOpen(TestPosition("big"))->sequence);
   ASSERT_TRUE(waker_.FlushUntilStored(engine.get()));
   EXPECT_TRUE(Set(engine.get(), "big", "third", "v"));
   EXPECT_EQ(OpenHash(OpenCopy(engine.get(), [](std::string*) {}).get(), "big").Count(), 1002U);
