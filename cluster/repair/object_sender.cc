@@ -4,21 +4,26 @@
 #include <limits>
 #include <utility>
 
+#include "storage/collection/merge.h"
 #include "storage/object_outline.h"
 #include "storage/record.h"
 
 namespace cartwheel {
 namespace {
 
-// Whether this is a large value so recent that its own write may still be delivering it.
-bool IsOnItsWay(std::string_view image, int64_t wall_ms) {
+enum class Need : uint8_t { kSend, kWait, kExchange };
+
+// A large value may be so recent that its own write is still delivering it. A busy collection is
+// always that recent. If it has a gap, this node has missed a write, and needs the peer's copy.
+Need NeedOf(std::string_view image, int64_t wall_ms) {
   const int64_t transfer_ms = NodeContext::TransferUs(image.size()) / 1000;
-  if (transfer_ms == 0) return false;
+  if (transfer_ms == 0) return Need::kSend;
   const auto record = ReadOutline(image);
   Object object;
-  if (!record || !DecodeOutline(record->outline, &object)) return false;
-  return object.LatestTime() != 0 &&
-         static_cast<int64_t>(object.LatestTime() >> 16) + transfer_ms > wall_ms;
+  if (!record || !DecodeOutline(record->outline, &object)) return Need::kSend;
+  const auto latest_ms = static_cast<int64_t>(object.LatestTime() >> 16);
+  if (latest_ms == 0 || latest_ms + transfer_ms <= wall_ms) return Need::kSend;
+  return object.elements && !LacksNothing(object, object) ? Need::kExchange : Need::kWait;
 }
 
 }  // namespace
@@ -105,7 +110,8 @@ void ObjectSender::SendNext(const Turn& turn, uint64_t number, Job* job) {
   if (!found || !found->has_value()) return;
   const std::string_view image = (*found)->image;
   if (!HasOutline(image) && !engine->Fetch(image)) return;
-  if (IsOnItsWay(image, turn.now.wall_ms)) {
+  const Need need = NeedOf(image, turn.now.wall_ms);
+  if (need == Need::kWait) {
     // Treat the object as lost. The next comparison finds it again.
     ++job->in_flight;
     const int64_t now_us = turn.now.mono_us;
@@ -119,7 +125,7 @@ void ObjectSender::SendNext(const Turn& turn, uint64_t number, Job* job) {
   turn.Request(job->to,
                MergeRequest{.request = ++last_request_,
                             .epoch = context_->epoch(),
-                            .exchange = context_->replica.is_cache(),
+                            .exchange = need == Need::kExchange || context_->replica.is_cache(),
                             .compared = true,
                             .stamp = context_->StampOf(turn.now),
                             .db = record->db,
