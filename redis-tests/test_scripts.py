@@ -256,15 +256,25 @@ class ScriptTest(unittest.TestCase):
                 self.assertEqual(client.call("EVAL", script, 0), 2)
                 self.assertEqual(client.call("EVAL", script, 1, "k"), 2)
 
+    def test_a_replacement_that_fails_leaves_the_variables_of_a_library(self):
+        library = """#!lua name=a
+            local count = 0
+            redis.register_function('f', function() count = count + 1 return count end)"""
+        with Cluster(1) as ring, ring.nodes[0].connect() as client:
+            client.call("FUNCTION", "LOAD", library)
+            for count, code in enumerate(("(", "error()", "return"), 1):
+                client.ask("FUNCTION", "LOAD", "REPLACE", "#!lua name=a\n" + code)
+                self.assertEqual(client.call("FCALL", "f", 0), count)
+
     def test_a_library_may_register_other_names_when_it_is_loaded_again(self):
         library = """#!lua name=a
-            local name = 'f'
+            local name, held = 'f', ('x'):rep(4e7)
             for i = 1, 20 do name = name .. ('%p'):format({}) end
-            redis.register_function(name, function() return 1 end)"""
+            redis.register_function(name, function() return #held end)"""
         with Cluster(1) as ring, ring.nodes[0].connect() as client:
             client.call("FUNCTION", "LOAD", library)
             name = pairs(pairs(client.call("FUNCTION", "LIST")[0])["functions"][0])["name"]
-            # This fails, but the node has freed the old version and must load it again.
+            # This fails. But Lua holds much, so the node has freed the old version first.
             client.ask("FUNCTION", "LOAD", "REPLACE", "#!lua name=a\nreturn")
             # During a pause, the node looks up whether the function only reads.
             client.call("CLIENT", "PAUSE", 300, "WRITE")

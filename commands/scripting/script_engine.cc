@@ -203,9 +203,10 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
   std::string_view body = text;
   auto name = ReadLibraryName(&body);
   if (!name) return tl::unexpected(std::move(name.error()));
-  // The old version goes first, because the new one may need its memory.
-  const bool is_full = libraries_.size() >= kMostLibraries;
-  DropLibraries([&](const FunctionLibrary& other) { return is_full || other.name == *name; });
+  const auto is_replaced = [name = *name](const FunctionLibrary& old) { return old.name == name; };
+  // A failed load should leave the old version's variables. But the new one may need their memory.
+  if (holds_much()) DropLibraries(is_replaced);
+  if (libraries_.size() >= kMostLibraries) DropLibraries([](const auto&) { return true; });
   const std::string mistake = sandbox_->Compile(body, kFunctionSource);
   if (!mistake.empty()) return refuse("ERR Error compiling function: " + mistake);
   auto library = std::make_unique<FunctionLibrary>();
@@ -225,6 +226,7 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
   if (running.stopped) return refuse("ERR Error registering functions: ERR FUNCTION LOAD timeout");
   if (!good) return refuse("ERR Error registering functions: " + running.error);
   if (library->functions.empty()) return refuse("ERR No functions registered");
+  DropLibraries(is_replaced);
   return (libraries_[sha] = std::move(library)).get();
 }
 
