@@ -140,6 +140,16 @@ void Node::LookAhead(uint32_t db, std::span<const std::string_view> keys) const 
   context.replica.engine()->LookAhead(places);
 }
 
+bool Node::ReadsBetterAtHome(const KeyName& key, bool wants_collection) const {
+  constexpr size_t kLargeBytes = 32 << 10;
+  const NodeContext& context = parts_->context;
+  if (!ready() || context.state->members.size() == 1) return false;
+  const Position position = context.Locate(key.db, key.bytes).position;
+  if (!context.Replicates(position.slot, context.self())) return wants_collection;
+  const OpenRecord* const open = context.replica.engine()->FindOpen(position);
+  return open != nullptr && ByteSize(open->object) >= kLargeBytes;
+}
+
 void Node::EndTurn(const Now& now, Effects* effects) {
   const Turn turn{now, effects};
   // A client that was called may send its program to this node itself.

@@ -96,6 +96,9 @@ class Node {
   View ViewOf(uint32_t db, Now now) const;
   // Only while the node serves.
   Position Place(const KeyName& key) const;
+  // Whether a read here could make a whole collection travel. It does if this node is no replica of
+  // the key, or if the read meets a write on its way. Only a large open collection counts for that.
+  bool ReadsBetterAtHome(const KeyName& key, bool wants_collection) const;
   uint16_t SlotOf(const KeyName& key) const { return Place(key).slot; }
   // The nodes that a ring in motion waits for, as far as this node has heard. These are gainers
   // that have not fetched everything, sources that this node lacks, or nodes that do not know of

@@ -51,6 +51,11 @@ void StartAtHome(Call& call, const KeyName& key, std::string bytes) {
   call.Start(ProgramOperation{key.Copy(), std::move(bytes), call.r(), call.w()}, ReplyFromHome);
 }
 
+bool IsOfCollections(const Command& command) {
+  constexpr std::string_view kGroups[] = {"hash", "set", "sorted-set", "list", "stream", "geo"};
+  return std::ranges::count(kGroups, command.group) > 0;
+}
+
 void ReplyScattered(Call& call) {
   if (call.ExpectAll<PutAnswer>()) ReplyWith(call, call.StateAs<ScatteredState>().outcome);
 }
@@ -251,7 +256,8 @@ void RunProgram(Call& call) {
   }
   const bool reads = (command.flags & kWrite) == 0;
   const bool one_slot = NeedsOneSlot(command, call.args());
-  if (reads && keys == 1 && !one_slot) {
+  if (reads && keys == 1 && !one_slot &&
+      !call.server().node->ReadsBetterAtHome(*first, IsOfCollections(command))) {
     EncodeCall(program, &call.scratch);
     return call.Start(ReadOf(call, first->Copy()), RunOnOneKey);
   }
