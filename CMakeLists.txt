@@ -100,6 +100,8 @@ function(cartwheel_library name folder)
 endfunction()
 
 cartwheel_library(base base PkgConfig::XXHASH OpenSSL::Crypto fmt::fmt)
+# In a large unit g++ stops inlining XXH3's loads, and a hash takes four times as long.
+set_source_files_properties(base/hash.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 cartwheel_library(protocol protocol base)
 cartwheel_library(storage storage base absl::btree absl::inlined_vector absl::strings)
 cartwheel_library(values values base absl::flat_hash_set)
