@@ -1,5 +1,8 @@
 #include "server/scripts/ring_scripts.h"
 
+#include <set>
+#include <string>
+
 #include "base/text.h"
 #include "server/process/server.h"
 #include "storage/collection/collection.h"
@@ -13,17 +16,23 @@ StoredScripts& Stored(Call& call) {
   return stored;
 }
 
-// `swept_before`: the last flush whose scripts are freed already.
-void FreeFlushedScripts(Server* server, uint64_t swept_before) {
+// `swept_before`: the last flush that this has seen. After a flush it notes the scripts that are
+// not stored, and frees them one interval later. A script that was being stored is stored by then.
+void FreeFlushedScripts(Server* server, uint64_t swept_before, const std::set<std::string>& noted) {
   constexpr int64_t kIntervalUs = 1'000'000;
   const uint64_t flushed_before = server->node->ViewOf(kScriptsDb, server->now).flushed_before;
-  if (flushed_before != swept_before) {
+  std::set<std::string> unstored;
+  if (flushed_before != swept_before || !noted.empty()) {
     server->stored_scripts.NoteFlush(flushed_before);
-    server->node->scripts()->DropScripts(
-        [&](const Script& script) { return !server->stored_scripts.Contains(script.sha); });
+    server->node->scripts()->DropScripts([&](const Script& script) {
+      if (server->stored_scripts.Contains(script.sha)) return false;
+      if (noted.contains(script.sha)) return true;
+      if (flushed_before != swept_before) unstored.insert(script.sha);
+      return false;
+    });
   }
   server->timers.Add(server->now.mono_us + kIntervalUs,
-                     [=] { FreeFlushedScripts(server, flushed_before); });
+                     [=] { FreeFlushedScripts(server, flushed_before, unstored); });
 }
 
 void FreeIdleLibraries(Server* server) {
@@ -35,7 +44,7 @@ void FreeIdleLibraries(Server* server) {
 }  // namespace
 
 void StartFreeingScripts(Server* server) {
-  FreeFlushedScripts(server, 0);
+  FreeFlushedScripts(server, 0, {});
   FreeIdleLibraries(server);
 }
 
