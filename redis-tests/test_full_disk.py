@@ -106,6 +106,7 @@ class FullDiskTest(unittest.TestCase):
     def test_others_take_the_writes_of_a_full_node(self):
         nodes = cluster.Cluster(3)
         self.addCleanup(nodes.stop)
+        unknown = 0  # both other nodes must answer each write, and one may be late
         full = self.disk(nodes, "small", 200, nodes.nodes[0])
         others = self.disk(nodes, "larger", 500, *nodes.nodes[1:])
         nodes.start()
@@ -114,7 +115,10 @@ class FullDiskTest(unittest.TestCase):
         for number in range(250):
             with nodes.nodes[number % 3].connect() as connection:
                 key, value = "k%d" % number, b"%d" % number + b"v" * 300000
-                self.assertEqual(connection.call("SET", key, value), "OK")
+                while (reply := connection.ask("SET", key, value)) != "OK":
+                    unknown += 1
+                    self.assertRegex(str(reply), "^NOQUORUM")
+                    self.assertEqual(unknown, 1)
                 self.assertEqual(connection.call("INCR", "counter"), number + 1)
                 written[key] = value
         self.assertGreater(nodes.nodes[0].status("disk-full-refusals"), 0)
@@ -126,7 +130,9 @@ class FullDiskTest(unittest.TestCase):
                 reply = connection.ask("SET", "k", b"v" * 1000000)
                 return str(reply).startswith("MISCONF ")
             cluster.wait_until(is_refused, "a refusal by all three", 60)
-            self.refused(connection, "INCR", "counter")
+            # Until the home has heard that its peers are full, the outcome is unknown.
+            cluster.wait_until(lambda: str(connection.ask("INCR", "counter")).startswith("MISCONF "),
+                               "a refusal by the home")
         self.check_all(nodes, written)
 
         full.make_room()
