@@ -45,7 +45,8 @@ class FormatReader {
       *field = {letter, SizeOf(letter), 0};
       const size_t step = field->size < alignment_ ? field->size : alignment_;
       if (letter != 'c' && letter != 'x' && step > 1) {
-        field->padding = (step - position % step) % step;
+        // Redis masks the position, also where the step is no power of two.
+        field->padding = (step - (position & (step - 1))) & (step - 1);
       }
       return true;
     }
