@@ -50,23 +50,23 @@ uint32_t PartitionAt(uint64_t place, uint32_t partitions) {
 }  // namespace
 
 std::vector<uint32_t> PlaceByTokens(const PlacementRule& rule, const std::vector<Seat>& seats) {
-  constexpr uint32_t kNobody = UINT32_MAX;
-  std::vector<uint32_t> owners(rule.partitions, kNobody);
+  constexpr uint32_t kNoOwner = UINT32_MAX;
+  std::vector<uint32_t> owners(rule.partitions, kNoOwner);
   uint32_t held = 0;
   for (const Token& token : TokensOf(rule, seats)) {
     if (held == rule.partitions) break;
     uint32_t at = PartitionAt(token.place, rule.partitions);
     if (owners[at] == token.seat) continue;
-    while (owners[at] != kNobody) at = (at + 1) % rule.partitions;
+    while (owners[at] != kNoOwner) at = (at + 1) % rule.partitions;
     owners[at] = token.seat;
     held += 1;
   }
   CHECK(held > 0);
   // Walks backwards. Partitions after the last token belong to the first token.
   uint32_t next =
-      *std::find_if(owners.begin(), owners.end(), [](uint32_t owner) { return owner != kNobody; });
+      *std::find_if(owners.begin(), owners.end(), [](uint32_t owner) { return owner != kNoOwner; });
   for (uint32_t p = rule.partitions; p-- > 0;) {
-    if (owners[p] == kNobody) owners[p] = next;
+    if (owners[p] == kNoOwner) owners[p] = next;
     next = owners[p];
   }
   return owners;

@@ -12,7 +12,7 @@
 namespace cartwheel {
 namespace {
 
-tl::unexpected<Status> Refuse(std::string why) {
+tl::unexpected<Status> RefuseChange(std::string why) {
   return Error(ErrorCode::kInvalid, std::move(why));
 }
 
@@ -104,7 +104,7 @@ void Erase(ClusterState* state, NodeId id) {
 Result<void> MayGo(const ClusterState& state, std::span<const NodeId> gone) {
   for (const NodeId id : gone) {
     if (state.Find(id) == nullptr) {
-      return Refuse(fmt::format("node {} is not a member", FormatNodeId(id)));
+      return RefuseChange(fmt::format("node {} is not a member", FormatNodeId(id)));
     }
   }
   const bool any_stays =
@@ -112,7 +112,7 @@ Result<void> MayGo(const ClusterState& state, std::span<const NodeId> gone) {
         return member.status != MemberStatus::kLeaving &&
                std::find(gone.begin(), gone.end(), member.id) == gone.end();
       });
-  if (!any_stays) return Refuse("nobody would be left in the ring");
+  if (!any_stays) return RefuseChange("nobody would be left in the ring");
   return {};
 }
 
@@ -179,25 +179,25 @@ ClusterState NewRing(uint64_t ring_id, const ClusterSettings& settings, const Me
 
 Result<void> MayJoin(const ClusterState& state, const Member& joiner, NodeId replaced) {
   if (state.Find(joiner.id) != nullptr) {
-    return Refuse(fmt::format("node {} is a member already", FormatNodeId(joiner.id)));
+    return RefuseChange(fmt::format("node {} is a member already", FormatNodeId(joiner.id)));
   }
   if (state.WasRemoved(joiner.id)) {
-    return Refuse(
+    return RefuseChange(
         fmt::format("node {} left the ring or was removed from it: give it an empty "
                     "directory",
                     FormatNodeId(joiner.id)));
   }
   if (replaced != 0 && state.WasRemoved(replaced)) {
-    return Refuse(
+    return RefuseChange(
         fmt::format("node {} left the ring or was removed from it: join without taking its place",
                     FormatNodeId(replaced)));
   }
   if (replaced != 0 && state.Find(replaced) == nullptr) {
-    return Refuse(fmt::format("node {} is not a member", FormatNodeId(replaced)));
+    return RefuseChange(fmt::format("node {} is not a member", FormatNodeId(replaced)));
   }
   const Member* other = state.FindByBus({joiner.host, joiner.bus_port});
   if (other != nullptr && other->id != replaced) {
-    return Refuse(
+    return RefuseChange(
         fmt::format("{}:{} is the address of member {}: to take its place use DYN.REPLACE",
                     joiner.host, joiner.bus_port, FormatNodeId(other->id)));
   }
@@ -243,12 +243,12 @@ Result<ClusterState> WithUpdatedMember(const ClusterState& state, const Member& 
                                        const Author& author) {
   const Member* known = state.Find(member.id);
   if (known == nullptr) {
-    return Refuse(fmt::format("node {} is not a member", FormatNodeId(member.id)));
+    return RefuseChange(fmt::format("node {} is not a member", FormatNodeId(member.id)));
   }
   const Member* other = state.FindByBus({member.host, member.bus_port});
   if (other != nullptr && other->id != member.id) {
-    return Refuse(fmt::format("{}:{} is the address of member {}", member.host, member.bus_port,
-                              FormatNodeId(other->id)));
+    return RefuseChange(fmt::format("{}:{} is the address of member {}", member.host,
+                                    member.bus_port, FormatNodeId(other->id)));
   }
   ClusterState next = Next(state, author, "UPDATE " + Describe(member));
   Member* changed = FindIn(&next, member.id);
@@ -273,7 +273,7 @@ Result<ClusterState> WithLeaving(const ClusterState& state, NodeId leaver, const
 Result<ClusterState> WithDeparted(const ClusterState& state, NodeId leaver, const Author& author) {
   const Member* member = state.Find(leaver);
   if (member == nullptr || member->status != MemberStatus::kLeaving || state.in_motion()) {
-    return Refuse(fmt::format("node {} is not about to leave", FormatNodeId(leaver)));
+    return RefuseChange(fmt::format("node {} is not about to leave", FormatNodeId(leaver)));
   }
   ClusterState next = Next(state, author, "LEFT " + FormatNodeId(leaver));
   Erase(&next, leaver);
@@ -306,10 +306,10 @@ Result<ClusterState> WithSettings(const ClusterState& state, const QuorumSetting
   if (wanted.n != 0) settings.n = wanted.n;
   if (wanted.r != 0) settings.r = wanted.r;
   if (wanted.w != 0) settings.w = wanted.w;
-  if (settings.n > kMaxReplicas) return Refuse(fmt::format("N is at most {}", kMaxReplicas));
+  if (settings.n > kMaxReplicas) return RefuseChange(fmt::format("N is at most {}", kMaxReplicas));
   if (settings.r > settings.n || settings.w > settings.n) {
-    return Refuse(fmt::format("R {} and W {} must not be more than N {}", settings.r, settings.w,
-                              settings.n));
+    return RefuseChange(fmt::format("R {} and W {} must not be more than N {}", settings.r,
+                                    settings.w, settings.n));
   }
   ClusterState next = Next(
       state, author, fmt::format("SETTINGS N {} R {} W {}", settings.n, settings.r, settings.w));
@@ -332,7 +332,7 @@ ClusterState WithFlush(const ClusterState& state, uint32_t db, uint64_t flushed_
 Result<ClusterState> WithNextPhase(const ClusterState& state, uint64_t placement_version,
                                    const Author& author) {
   if (!state.in_motion() || state.placement_version != placement_version) {
-    return Refuse("the ring has moved on");
+    return RefuseChange("the ring has moved on");
   }
   const bool fetched = state.phase == Phase::kFetch;
   ClusterState next = Next(state, author, fetched ? "MOVE: all is fetched" : "MOVE: done");
