@@ -2,6 +2,8 @@
 // cache, and a miss costs hundreds of instructions.
 #pragma once
 
+#include <cstddef>
+
 namespace cartwheel {
 
 inline void PrefetchLine(const void* address) {
@@ -10,7 +12,7 @@ inline void PrefetchLine(const void* address) {
   asm volatile("");
 }
 
-inline constexpr int kCacheLineBytes = 64;
+inline constexpr size_t kCacheLineBytes = 64;
 
 inline void PrefetchRange(const void* begin, const void* end) {
   for (const auto* at = static_cast<const char*>(begin); at < end; at += kCacheLineBytes)

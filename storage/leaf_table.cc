@@ -96,11 +96,10 @@ Result<void> LeafTable::Recount(const StorageEngine& engine, const Position& at)
   const Position first = FirstOfFineLeaf(slot, fine ? at.fine_leaf() : 0);
   const Position last = LastOfFineLeaf(slot, fine ? at.fine_leaf() : kFineLeavesPerSlot - 1);
   std::vector<std::pair<Position, RecordHead>> heads;
-  const auto done =
-      engine.Scan(first, last, [&heads](const Position& position, std::string_view image) {
-        heads.emplace_back(position, HeadOf(image));
-        return true;
-      });
+  auto done = engine.Scan(first, last, [&heads](const Position& position, std::string_view image) {
+    heads.emplace_back(position, HeadOf(image));
+    return true;
+  });
   if (!done) return done;
   if (fine) {
     uint64_t sum = 0;

@@ -152,8 +152,9 @@ bool ReadContext(Reader* reader, ActorList* actors, CausalContext* context) {
     }
   }
   auto whole = CausalContext::FromParts(vector, std::move(cloud));
-  if (whole) *context = *std::move(whole);
-  return whole.has_value();
+  if (!whole) return false;
+  *context = *std::move(whole);
+  return true;
 }
 
 bool ReadReplaces(Reader* reader, std::vector<Replaced>* replaces) {

@@ -40,8 +40,9 @@ std::string PackMember(const Member& member) {
 bool UnpackMember(std::string_view bytes, Member* member) {
   Reader in(bytes);
   Result<Member> decoded = DecodeMember(&in);
-  if (decoded) *member = *std::move(decoded);
-  return decoded.has_value();
+  if (!decoded) return false;
+  *member = *std::move(decoded);
+  return true;
 }
 
 }  // namespace

@@ -51,7 +51,7 @@ void SayLarge(const Turn& turn, NodeId asker, uint64_t request, size_t bytes) {
 }  // namespace
 
 void ReplicaService::Postpone(const Turn& turn, std::span<const Position> places, NodeId asker,
-                              uint64_t request, Job job) {
+                              uint64_t request, Job&& job) {
   constexpr size_t kMostPostponed = 1024;  // more requests are dropped, as a link may do
   if (postponed_.size() >= kMostPostponed) return;
   MemoryWanted wanted{.id = ++last_postponed_};

@@ -49,7 +49,7 @@ class ReplicaService {
   void SendCopy(const Turn& turn, NodeId to, const KeyName& name, bool exchange, size_t most);
   // Runs the job when the records are prepared. If there is a request, tells `asker` to wait.
   void Postpone(const Turn& turn, std::span<const Position> places, NodeId asker, uint64_t request,
-                Job job);
+                Job&& job);
   void OnReadKept(const Turn& turn, NodeId from, const ReadRequest& request);
 
   NodeContext* context_;

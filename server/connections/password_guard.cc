@@ -16,7 +16,7 @@ constexpr int kMostNamed = 8;
 }  // namespace
 
 std::string NetworkOf(std::string_view client) {
-  const std::string host(client.substr(0, client.rfind(':')));
+  std::string host(client.substr(0, client.rfind(':')));
   in6_addr address{};
   if (!host.starts_with('[') ||
       inet_pton(AF_INET6, host.substr(1, host.size() - 2).c_str(), &address) != 1) {

@@ -41,13 +41,13 @@ bool Merge(extent_hooks_t*, void*, size_t, void*, size_t, bool, unsigned) { retu
 
 void UseHugePages(const std::string& arena) {
   extent_hooks_t* inner = nullptr;
-  size_t size = sizeof(inner);
+  size_t size = sizeof(void*);
   if (mallctl((arena + ".extent_hooks").c_str(), &inner, &size, nullptr, 0) != 0) return;
   auto* hooks = new Hooks{*inner, inner};  // the allocator uses them to the end
   hooks->alloc = Allocate;
   hooks->merge = Merge;
   extent_hooks_t* given = hooks;
-  mallctl((arena + ".extent_hooks").c_str(), nullptr, nullptr, &given, sizeof(given));
+  mallctl((arena + ".extent_hooks").c_str(), nullptr, nullptr, &given, size);
 }
 
 }  // namespace

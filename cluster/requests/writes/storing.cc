@@ -27,6 +27,7 @@ void Storing::Spread(const Turn& turn, Operation* op, const Asked& minter, Objec
   for (const NodeId node : context_->HoldersOf(op->slot())) {
     if (node == minter.node || node == minter.hint_for) continue;
     if (node == context_->self()) {
+      // NOLINTNEXTLINE(bugprone-use-after-move): the list names this node only once
       if (!StoreHere(turn, op, 0, std::move(here))) down.push_back(node);
     } else if (!context_->liveness.IsAlive(node)) {
       down.push_back(node);
