@@ -299,18 +299,18 @@ void UnwatchCommand(Call& call) {
   call.Reply().Ok();
 }
 
-constexpr uint32_t kTransaction = kNoScript | kAnytime | kFast | kAllowBusy;
+constexpr uint32_t kAroundMulti = kNoScript | kAnytime | kFast | kAllowBusy;
 
 constexpr CommandRow kTransactionCommands[] = {
-    {"discard", 1, kTransaction | kEndsMulti, kNoKeys, DiscardCommand, "2.0.0",
+    {"discard", 1, kAroundMulti | kEndsMulti, kNoKeys, DiscardCommand, "2.0.0",
      "Forgets the queued commands and the watched keys."},
     {"exec", 1, kNoScript | kAnytime | kSkipSlowlog | kEndsMulti | kBarrier, kNoKeys, ExecCommand,
      "1.2.0", "Runs the queued commands.", "",
      "over several slots in order, but not isolated from other clients"},
-    {"multi", 1, kTransaction | kEndsMulti, kNoKeys, MultiCommand, "1.2.0",
+    {"multi", 1, kAroundMulti | kEndsMulti, kNoKeys, MultiCommand, "1.2.0",
      "Begins to queue commands."},
-    {"unwatch", 1, kTransaction, kNoKeys, UnwatchCommand, "2.2.0", "Forgets the watched keys."},
-    {"watch", -2, kTransaction | kEndsMulti, AllKeys(kKeyRead), WatchCommand, "2.2.0",
+    {"unwatch", 1, kAroundMulti, kNoKeys, UnwatchCommand, "2.2.0", "Forgets the watched keys."},
+    {"watch", -2, kAroundMulti | kEndsMulti, AllKeys(kKeyRead), WatchCommand, "2.2.0",
      "Lets EXEC run only if these keys have not changed.", "key ...",
      "over several slots a write that comes between EXEC and the first queued command is not "
      "noticed"},
