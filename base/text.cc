@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 
 namespace cartwheel {
 namespace {
@@ -34,7 +33,7 @@ std::string UpperCase(std::string_view text) {
 std::string Hex(std::string_view bytes) {
   std::string text;
   for (const char byte : bytes) {
-    fmt::format_to(std::back_inserter(text), "{:02x}", static_cast<uint8_t>(byte));
+    text += fmt::format("{:02x}", static_cast<uint8_t>(byte));
   }
   return text;
 }
@@ -57,7 +56,7 @@ void AppendQuoted(std::string_view text, std::string* out) {
         if (c >= ' ' && c <= '~') {
           *out += c;
         } else {
-          fmt::format_to(std::back_inserter(*out), "\\x{:02x}", static_cast<uint8_t>(c));
+          *out += fmt::format("\\x{:02x}", static_cast<uint8_t>(c));
         }
     }
   }

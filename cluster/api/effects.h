@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/log_level.h"
 #include "base/rope.h"
 #include "cluster/api/client_op.h"
 #include "cluster/api/types.h"
@@ -58,8 +59,6 @@ struct SendToAddress {
   Address to;
   std::string frame;
 };
-
-enum class LogLevel : uint8_t { kDebug, kVerbose, kNotice, kWarning };
 
 struct LogLine {
   LogLevel level = LogLevel::kNotice;

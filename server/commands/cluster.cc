@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <map>
 #include <memory>
 #include <string>
@@ -67,17 +66,17 @@ void ClusterNodes(Call& call) {
   const Node& node = *call.server().node;
   const auto runs = FirstReplicaRuns(node.ring());
   std::string text;
-  auto out = std::back_inserter(text);
   for (const Member& member : node.state().members) {
     const bool alive = node.IsAlive(member.id);
-    fmt::format_to(out, "{} {}:{}@{} {}master{} - 0 0 {} {}", FormatNodeId(member.id), member.host,
-                   member.port, member.bus_port, member.id == node.id() ? "myself," : "",
-                   alive ? "" : ",fail", node.state().epoch, alive ? "connected" : "disconnected");
+    text +=
+        fmt::format("{} {}:{}@{} {}master{} - 0 0 {} {}", FormatNodeId(member.id), member.host,
+                    member.port, member.bus_port, member.id == node.id() ? "myself," : "",
+                    alive ? "" : ",fail", node.state().epoch, alive ? "connected" : "disconnected");
     const auto found = runs.find(member.id);
     if (found != runs.end()) {
       for (const SlotRun& run : found->second) {
-        fmt::format_to(out, " {}", run.first);
-        if (run.last != run.first) fmt::format_to(out, "-{}", run.last);
+        text += fmt::format(" {}", run.first);
+        if (run.last != run.first) text += fmt::format("-{}", run.last);
       }
     }
     text += '\n';

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <string>
 #include <vector>
 
@@ -69,9 +68,8 @@ void LatencyGraph(Call& call) {
   for (const LatencyEvent::Sample& sample : event->samples) {
     const int64_t width =
         std::max<int64_t>(1, sample.ms * kBarWidth / std::max<int64_t>(1, most->ms));
-    fmt::format_to(std::back_inserter(text), "{:>7} s ago {:>8} ms {}\n",
-                   call.now().wall_ms / 1000 - sample.wall_s, sample.ms,
-                   std::string(static_cast<size_t>(width), '#'));
+    text += fmt::format("{:>7} s ago {:>8} ms {}\n", call.now().wall_ms / 1000 - sample.wall_s,
+                        sample.ms, std::string(static_cast<size_t>(width), '#'));
   }
   call.Reply().Verbatim("txt", text);
 }
@@ -88,10 +86,10 @@ void LatencyDoctor(Call& call) {
   for (const auto& [kind, event] : events) {
     int64_t sum_ms = 0;
     for (const LatencyEvent::Sample& sample : event.samples) sum_ms += sample.ms;
-    fmt::format_to(std::back_inserter(text),
-                   "{}: {} times since {} s ago, {} ms on average, {} ms at most ever.\n", kind,
-                   event.samples.size(), call.now().wall_ms / 1000 - event.samples.front().wall_s,
-                   sum_ms / static_cast<int64_t>(event.samples.size()), event.most_ms);
+    text +=
+        fmt::format("{}: {} times since {} s ago, {} ms on average, {} ms at most ever.\n", kind,
+                    event.samples.size(), call.now().wall_ms / 1000 - event.samples.front().wall_s,
+                    sum_ms / static_cast<int64_t>(event.samples.size()), event.most_ms);
   }
   if (!events.empty()) {
     text +=

@@ -334,7 +334,11 @@ std::string ReadPercentiles(Options* options, Words words) {
   return {};
 }
 std::string PrintPercentiles(const Options& options) {
-  return fmt::format("{}", fmt::join(options.latency_percentiles, " "));
+  std::string text;
+  for (const double percentile : options.latency_percentiles) {
+    text += fmt::format("{}{}", text.empty() ? "" : " ", percentile);
+  }
+  return text;
 }
 
 std::string ReadNotifications(Options* options, Words words) {

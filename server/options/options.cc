@@ -440,8 +440,8 @@ std::string HelpText() {
       "Usage: cartwheel [CONFIG_FILE] [--OPTION VALUE]...\n\n"
       "CONFIG_FILE holds lines `option value`; flags win over it.\n\n";
   for (const OptionRow& row : kTable) {
-    fmt::format_to(std::back_inserter(text), "  --{:<27} {} (default: {})\n", row.name, row.help,
-                   row.default_text.empty() ? "none" : row.default_text);
+    text += fmt::format("  --{:<27} {} (default: {})\n", row.name, row.help,
+                        row.default_text.empty() ? "none" : row.default_text);
   }
   text +=
       "  --help                        this text\n  --version                     the version\n";

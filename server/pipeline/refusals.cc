@@ -85,7 +85,7 @@ bool PauseApplies(const Server& server, const Session& session, const Command& c
 std::string UnknownCommandText(std::span<const std::string_view> words) {
   std::string shown;
   for (size_t i = 1; i < words.size() && shown.size() < kShownBytes; ++i) {
-    fmt::format_to(std::back_inserter(shown), "'{}' ", Shown(words[i], kShownBytes - shown.size()));
+    shown += fmt::format("'{}' ", Shown(words[i], kShownBytes - shown.size()));
   }
   return fmt::format("ERR unknown command '{}', with args beginning with: {}", Shown(words[0]),
                      shown);

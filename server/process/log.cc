@@ -54,7 +54,8 @@ Result<void> OpenLog(const std::string& path, LogLevel level) {
 void SetLogLevel(LogLevel level) { spdlog::set_level(ToSpdlog(level)); }
 
 void LogText(LogLevel level, std::string_view text) {
-  spdlog::log(ToSpdlog(level), "{}{}", level == LogLevel::kWarning ? "warning: " : "", text);
+  const std::string line = (level == LogLevel::kWarning ? "warning: " : "") + std::string(text);
+  spdlog::default_logger_raw()->log(ToSpdlog(level), spdlog::string_view_t(line));
 }
 
 }  // namespace cartwheel

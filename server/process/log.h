@@ -8,8 +8,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/log_level.h"
 #include "base/status.h"
-#include "cluster/api/effects.h"
 
 namespace cartwheel {
 

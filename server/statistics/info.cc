@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <initializer_list>
-#include <iterator>
 
 #include "base/text.h"
 #include "commands/redis_version.h"
@@ -25,7 +24,7 @@ std::string KiB(uint64_t bytes) { return fmt::format("{:.2f}", static_cast<doubl
 
 template <typename Value>
 void Field(std::string* out, std::string_view name, const Value& value) {
-  fmt::format_to(std::back_inserter(*out), "{}:{}\r\n", name, value);
+  *out += fmt::format("{}:{}\r\n", name, value);
 }
 
 void ByteCount(std::string* out, std::string_view name, uint64_t bytes) {
@@ -241,8 +240,7 @@ void CommandStatsSection(const Server& server, std::string* out) {
     const double mean = counters.calls == 0 ? 0
                                             : static_cast<double>(counters.us) /
                                                   static_cast<double>(counters.calls);
-    fmt::format_to(
-        std::back_inserter(*out),
+    *out += fmt::format(
         "cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}\r\n",
         command.name, counters.calls, counters.us, mean, counters.rejected, counters.failed);
   });
@@ -250,7 +248,7 @@ void CommandStatsSection(const Server& server, std::string* out) {
 
 void ErrorStatsSection(const Server& server, std::string* out) {
   for (const auto& [code, count] : server.stats.errors) {
-    fmt::format_to(std::back_inserter(*out), "errorstat_{}:count={}\r\n", code, count);
+    *out += fmt::format("errorstat_{}:count={}\r\n", code, count);
   }
 }
 
@@ -260,11 +258,10 @@ void LatencyStatsSection(const Server& server, std::string* out) {
     if (times.total() == 0) return;
     std::string shown;
     for (const double percentile : server.options.latency_percentiles) {
-      fmt::format_to(std::back_inserter(shown), "{}p{}={:.3f}", shown.empty() ? "" : ",",
-                     percentile, static_cast<double>(times.AtPercentile(percentile)) / 1000);
+      shown += fmt::format("{}p{}={:.3f}", shown.empty() ? "" : ",", percentile,
+                           static_cast<double>(times.AtPercentile(percentile)) / 1000);
     }
-    fmt::format_to(std::back_inserter(*out), "latency_percentiles_usec_{}:{}\r\n", command.name,
-                   shown);
+    *out += fmt::format("latency_percentiles_usec_{}:{}\r\n", command.name, shown);
   });
 }
 
@@ -336,7 +333,7 @@ std::string InfoText(const Server& server, std::span<const std::string_view> sec
   for (const Section& section : kSections) {
     if (!Wanted(section, sections)) continue;
     if (!text.empty()) text += "\r\n";
-    fmt::format_to(std::back_inserter(text), "# {}\r\n", section.title);
+    text += fmt::format("# {}\r\n", section.title);
     section.write(server, &text);
   }
   return text;
