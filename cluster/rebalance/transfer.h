@@ -11,10 +11,10 @@
 // long, only a trickle moves (Dynamo, section 6.5, admission control).
 #pragma once
 
-#include <absl/container/btree_map.h>
 #include <absl/container/inlined_vector.h>
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -105,8 +105,8 @@ class Transfer {
   NodeContext* context_;
   RateLimit asking_;
   RateLimit giving_;
-  absl::btree_map<Partition, Gain> gains_;
-  absl::btree_map<NodeId, Flow> flows_;  // by source
+  std::map<Partition, Gain> gains_;
+  std::map<NodeId, Flow> flows_;  // by source
   // Starts at random, so that answers to an earlier run of this node match no request.
   uint64_t last_request_;
   std::optional<uint64_t> synced_after_;  // all is fetched once this sequence is on the disk

@@ -6,9 +6,8 @@
 // It also answers the peers' comparisons, but admits only one at a time that finds differences.
 #pragma once
 
-#include <absl/container/btree_map.h>
-
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -119,7 +118,7 @@ class AntiEntropy {
   NodeId last_in_turn_ = 0;
   NodeId guest_ = 0;  // the peer whose comparison found differences here
   int64_t guest_us_ = INT64_MIN / 2;
-  absl::btree_map<uint64_t, Fetch> fetches_;  // by the sender's job
+  std::map<uint64_t, Fetch> fetches_;  // by the sender's job
 };
 
 }  // namespace cartwheel

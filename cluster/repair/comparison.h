@@ -8,11 +8,10 @@
 // has all that the peer had at the beginning.
 #pragma once
 
-#include <absl/container/btree_map.h>
-
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -124,8 +123,8 @@ class Comparison {
   std::vector<Position> suspects_;  // sorted once all are found
   std::vector<Position> to_send_;
   std::deque<VersionAt> to_fetch_;
-  absl::btree_map<Position, uint64_t> fetching_;  // with the hash of the peer's version
-  std::optional<uint64_t> sending_;               // the sender's job
+  std::map<Position, uint64_t> fetching_;  // with the hash of the peer's version
+  std::optional<uint64_t> sending_;        // the sender's job
   uint64_t keys_repaired_ = 0;
   bool complete_ = true;
 };

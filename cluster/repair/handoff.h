@@ -11,10 +11,10 @@
 // state machine.
 #pragma once
 
-#include <absl/container/btree_map.h>
 #include <absl/container/inlined_vector.h>
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -113,8 +113,8 @@ class Handoff {
 
   NodeContext* context_;
   RateLimit limit_;
-  absl::btree_map<uint64_t, Copy> copies_;  // by request id: in the order of their deadlines
-  absl::btree_map<NodeId, Walk> walks_;     // by target
+  std::map<uint64_t, Copy> copies_;  // by request id: in the order of their deadlines
+  std::map<NodeId, Walk> walks_;     // by target
   LeftOvers left_overs_;
   bool has_left_overs_ = false;
   uint64_t bytes_ = 0;  // of the copies in flight

@@ -1,5 +1,7 @@
 #include "cluster/repair/left_overs.h"
 
+#include <map>
+
 #include "base/coding.h"
 
 namespace cartwheel {
@@ -71,7 +73,7 @@ void LeftOvers::Ask(const Turn& turn) {
   leaves_.clear();
   next_leaf_ = 0;
   const auto alive = [&](NodeId node) { return context_->liveness.IsAlive(node); };
-  absl::btree_map<NodeId, std::string> questions;
+  std::map<NodeId, std::string> questions;
   while (next_slot_ < kSlotCount && leaves_.size() < kMostLeaves) {
     const auto slot = static_cast<uint16_t>(next_slot_);
     const uint32_t partition = context_->ring->PartitionOf(slot);

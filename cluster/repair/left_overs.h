@@ -4,9 +4,8 @@
 // (cluster/repair/handoff.h).
 #pragma once
 
-#include <absl/container/btree_map.h>
-
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -64,7 +63,7 @@ class LeftOvers {
   size_t next_leaf_ = 0;  // the next of leaves_ to handle
   Position from_;         // within it
   // The nodes that have not answered yet, and which of leaves_ each was asked about.
-  absl::btree_map<NodeId, std::vector<size_t>> asked_;
+  std::map<NodeId, std::vector<size_t>> asked_;
   // Starts at random, so that answers to an earlier run of this node match no request.
   uint64_t last_request_;
   int64_t due_us_ = 0;  // when the wait for answers ends

@@ -5,9 +5,8 @@
 // (cluster/repair/comparison.h).
 #pragma once
 
-#include <absl/container/btree_map.h>
-
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "cluster/context/node_context.h"
@@ -42,7 +41,7 @@ class MissedWrites {
   static constexpr size_t kMostObjectBytes = 64 << 10;  // the comparison repairs larger objects
 
   const NodeContext* context_;
-  absl::btree_map<NodeId, Absence> absences_;
+  std::map<NodeId, Absence> absences_;
 };
 
 }  // namespace cartwheel

@@ -40,7 +40,7 @@ uint64_t ObjectSender::Begin(const Turn& turn, NodeId to, std::vector<Position> 
 
 void ObjectSender::Cancel(uint64_t job) {
   jobs_.erase(job);
-  absl::erase_if(flights_, [job](const auto& entry) { return entry.second.job == job; });
+  std::erase_if(flights_, [job](const auto& entry) { return entry.second.job == job; });
 }
 
 void ObjectSender::End(uint64_t number, bool failed) {

@@ -4,9 +4,8 @@
 // reads each record just before sending it, and skips records that are gone or unreadable.
 #pragma once
 
-#include <absl/container/btree_map.h>
-
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "cluster/api/rate_limit.h"
@@ -89,8 +88,8 @@ class ObjectSender {
   uint64_t last_request_;
   uint64_t last_job_ = 0;
   uint64_t last_served_ = 0;
-  absl::btree_map<uint64_t, Job> jobs_;
-  absl::btree_map<uint64_t, Flight> flights_;  // by request, in the order of sending
+  std::map<uint64_t, Job> jobs_;
+  std::map<uint64_t, Flight> flights_;  // by request, in the order of sending
   std::vector<Ended> ended_;
 };
 

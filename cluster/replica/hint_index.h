@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 
 #include "cluster/api/types.h"
 #include "storage/position.h"
@@ -38,7 +39,7 @@ class HintIndex {
     if (--target.records == 0) targets_.erase(hint.high);
   }
 
-  const absl::btree_map<NodeId, Target>& targets() const { return targets_; }
+  const std::map<NodeId, Target>& targets() const { return targets_; }
   uint64_t records() const { return records_; }
   uint64_t bytes() const { return bytes_; }
   bool AnyIn(uint16_t slot) const {
@@ -49,7 +50,7 @@ class HintIndex {
   }
 
  private:
-  absl::btree_map<NodeId, Target> targets_;
+  std::map<NodeId, Target> targets_;
   uint64_t records_ = 0;
   uint64_t bytes_ = 0;
 };

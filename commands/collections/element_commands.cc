@@ -1,10 +1,9 @@
 #include "commands/collections/element_commands.h"
 
-#include <absl/container/btree_set.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -170,7 +169,7 @@ void RemoveElements(Execution& x, ElementKind kind, uint32_t event_class) {
 
 std::vector<size_t> ChooseRanks(size_t count, size_t size, Random* random) {
   // Robert Floyd's way, in Communications of the ACM of September 1987.
-  absl::btree_set<size_t> ranks;
+  std::set<size_t> ranks;
   for (size_t last = size - count; last < size; ++last) {
     if (!ranks.insert(random->Below(last + 1)).second) ranks.insert(last);
   }

@@ -3,10 +3,10 @@
 // Inquiries acts on its verdicts.
 #pragma once
 
-#include <absl/container/btree_map.h>
 #include <absl/container/flat_hash_map.h>
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -24,7 +24,7 @@ void Testify(NodeContext* context, std::string_view names, const Now& now, Tell 
 }
 
 // Sends the questions. `asker` hears this node's own answer at once.
-using NamesByNode = absl::btree_map<NodeId, std::string>;
+using NamesByNode = std::map<NodeId, std::string>;
 template <typename Asker>
 void AskWitnesses(NodeContext* context, const Turn& turn, const NamesByNode& questions,
                   Asker* asker) {

@@ -3,9 +3,8 @@
 // the programs of these clients until all have come. It sends nothing.
 #pragma once
 
-#include <absl/container/btree_map.h>
-
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -51,7 +50,7 @@ class Gates {
   void Forgive(int64_t us);
 
  private:
-  absl::btree_map<uint16_t, Gate> gates_;
+  std::map<uint16_t, Gate> gates_;
 };
 
 }  // namespace cartwheel

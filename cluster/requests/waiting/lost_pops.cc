@@ -34,7 +34,7 @@ std::vector<std::pair<uint64_t, ProgramOperation>> LostPops::Tick(const Turn& tu
   std::vector<std::pair<uint64_t, ProgramOperation>> programs;
   const int64_t now_us = turn.now.mono_us;
   if (now_us < due_us_) return programs;
-  absl::erase_if(pops_, [now_us](const auto& entry) {
+  std::erase_if(pops_, [now_us](const auto& entry) {
     const Pop& pop = entry.second;
     return pop.until_us < now_us || (!pop.is_found && pop.in_vain >= kMostInVain);
   });

@@ -2,9 +2,8 @@
 // receipts, and puts the elements back (docs/decisions/0021-witnesses.md).
 #pragma once
 
-#include <absl/container/btree_map.h>
-
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -52,7 +51,7 @@ class LostPops {
   };
 
   NodeContext* context_;
-  absl::btree_map<uint64_t, Pop> pops_;
+  std::map<uint64_t, Pop> pops_;
   std::vector<NodeId> heard_;  // nodes that have answered since the last question
   int64_t due_us_ = INT64_MAX;
 };

@@ -1,9 +1,9 @@
 #include "cluster/requests/waiting/pop_keeper.h"
 
-#include <absl/container/btree_set.h>
-
 #include <algorithm>
 #include <functional>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "base/coding.h"
@@ -110,7 +110,7 @@ void PopKeeper::EndTurn(const Turn& turn) {
     return true;
   });
   const bool is_due = now_us >= tell_us_;
-  absl::erase_if(untold_, [&](const auto& entry) {
+  std::erase_if(untold_, [&](const auto& entry) {
     const auto goes_there = [&](const Send& send) {
       return send.to == entry.first && !send.response;
     };
@@ -180,7 +180,7 @@ void PopKeeper::Tick(const Turn& turn) {
   if (now_us < look_us_) return;
   std::vector<uint64_t> settled;
   std::vector<uint64_t> lost;
-  absl::btree_set<NodeId> silent;
+  std::set<NodeId> silent;
   for (auto& [name, pop] : kept_) {  // order stays inside: PutBack sorts the names
     const Fate fate = FateOfCoordinator(pop, now_us);
     if (fate == Fate::kAlive) settled.push_back(name);
@@ -202,7 +202,7 @@ void PopKeeper::PutBack(const Turn& turn, std::vector<uint64_t> names) {
   // The last pop goes back first, so the list gets its old order. LostPops goes by its own names.
   std::ranges::sort(names, std::greater(), [this](uint64_t name) { return kept_.at(name).serial; });
   uint64_t lost_name = context_->NewOperation();
-  absl::btree_map<NodeId, std::string> news;
+  std::map<NodeId, std::string> news;
   for (const uint64_t name : names) {
     const Pop& pop = kept_.at(name);
     lost_->Add(++lost_name, AnyKeyOf(pop.call()), pop.call(), turn.now);

@@ -5,10 +5,10 @@
 //   pops := { name:fixed64 call:bytes reply:bytes }
 #pragma once
 
-#include <absl/container/btree_map.h>
 #include <absl/container/flat_hash_map.h>
 
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -96,7 +96,7 @@ class PopKeeper {
   int64_t look_us_ = INT64_MAX;
 
   std::vector<Answered> answered_;
-  absl::btree_map<NodeId, std::string> untold_;  // names whose answers have left, by keeper
+  std::map<NodeId, std::string> untold_;  // names whose answers have left, by keeper
   int64_t tell_us_ = INT64_MAX;
 };
 

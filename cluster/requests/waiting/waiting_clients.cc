@@ -1,7 +1,6 @@
 #include "cluster/requests/waiting/waiting_clients.h"
 
-#include <absl/container/btree_map.h>
-
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -199,7 +198,7 @@ void WaitingClients::RenewAfterChange(const Turn& turn) {
 // Sends a program again if its slot has a new home. Asks the other homes whether they still have
 // their tickets. So no client waits long with a lost ticket.
 void WaitingClients::RenewTickets(const Turn& turn) {
-  absl::btree_map<NodeId, uint64_t> sums;
+  std::map<NodeId, uint64_t> sums;
   sleepers_.ForEach([&](Sleeper& sleeper) {
     for (size_t index = 0; index < sleeper.places.size(); ++index) {
       Sleeper::Place& place = sleeper.places[index];
