@@ -68,7 +68,8 @@ asan:
 tsan:
 	@scripts/install-deps
 	@$(CONFIGURE) -B build-tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=thread > /dev/null
-	@exec scripts/run-tests build-tsan -L threads -LE soak
+	@TSAN_OPTIONS="suppressions=$(CURDIR)/tests/tsan_suppressions.txt $$TSAN_OPTIONS" \
+	  exec scripts/run-tests build-tsan -L threads -LE soak
 
 # Compiles each file by itself, so that it must include the headers that it needs.
 clang:
