@@ -13,9 +13,10 @@ namespace cartwheel {
 namespace {
 
 bool HasLongKey(const Command& command, std::span<const std::string_view> args) {
+  const auto is_long = [](std::string_view arg) { return arg.size() > kMaxKeyBytes; };
+  if (std::none_of(args.begin(), args.end(), is_long)) return false;
   bool found = false;
-  ForEachKey(command, args,
-             [&](size_t index) { found = found || args[index].size() > kMaxKeyBytes; });
+  ForEachKey(command, args, [&](size_t index) { found = found || is_long(args[index]); });
   return found;
 }
 

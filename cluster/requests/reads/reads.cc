@@ -39,8 +39,13 @@ bool Reads::TryReadAlone(const Turn& turn, uint64_t client, const ReadOperation&
   UniteCounters(&version.object, context_->ViewOf(key.db, turn.now));
   const size_t siblings = version.object.siblings.size();
   if (siblings > 0) ++context_->counters.reads_by_siblings[std::min<size_t>(siblings, 4) - 1];
-  turn.effects->answers.push_back(
-      {client, version.sequence, ReadAnswer{std::move(version.object), {}, use}});
+  // An object is slow to move, so the answer is built in its place.
+  Answer& answer = turn.effects->answers.emplace_back();
+  answer.id = client;
+  answer.after = version.sequence;
+  auto& read = answer.result.emplace<ReadAnswer>();
+  read.object = std::move(version.object);
+  read.use = use;
   if (context_->ring->n() == 1 || (operation.peeks && context_->replica.is_cache())) return true;
   repair_->CompareUnasked(turn, key, version.hash, context_->self(), nullptr);
   return true;
