@@ -16,9 +16,10 @@ set(SANITIZE "" CACHE STRING "sanitizers to build with")
 option(FUZZERS "build the libFuzzer targets (clang only)" OFF)
 
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Werror -fno-omit-frame-pointer)
-# g++ 12 mistakes the move of an empty absl::InlinedVector for a use of uninitialised memory. clang
-# still looks for real cases.
-add_compile_options("$<$<CXX_COMPILER_ID:GNU>:-Wno-uninitialized;-Wno-maybe-uninitialized>")
+# g++ 12 mistakes the move of an empty absl::InlinedVector for a use of uninitialised memory, or for
+# an index out of bounds. clang still looks for real cases.
+add_compile_options(
+  "$<$<CXX_COMPILER_ID:GNU>:-Wno-uninitialized;-Wno-maybe-uninitialized;-Wno-array-bounds>")
 if(SANITIZE)
   add_compile_options(-fsanitize=${SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${SANITIZE})
@@ -52,10 +53,10 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
 endif()
 include_directories(${CMAKE_SOURCE_DIR})
 
-# Includes take most of the compile time, so the build compiles many files of a library as one.
+# Includes and templates take most of the compile time, so the build compiles a library as one unit.
 # -DCMAKE_UNITY_BUILD=OFF compiles each file by itself. Use it while you change one file often.
-set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile the files of a library many at a time")
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 32)
+set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile the files of a library as one")
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
@@ -90,26 +91,25 @@ function(use_headers target headers)
 endfunction()
 precompiled_headers(headers)
 
-# Each folder is one static library, so a dependency on a higher layer does not link.
-function(cartwheel_library name folder)
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${folder}/*.cc)
-  list(FILTER sources EXCLUDE REGEX "/${folder}/(lmdb|memory|scripting)/")  # targets of their own
+# Each layer is one static library, so a dependency on a higher layer does not link.
+function(cartwheel_library name)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${name}/*.cc)
+  list(FILTER sources EXCLUDE REGEX "/commands/scripting/")  # a target of its own
   add_library(${name} STATIC ${sources})
   target_link_libraries(${name} PUBLIC ${ARGN})
   use_headers(${name} headers)
 endfunction()
 
-cartwheel_library(base base PkgConfig::XXHASH OpenSSL::Crypto fmt::fmt)
+cartwheel_library(base PkgConfig::XXHASH OpenSSL::Crypto fmt::fmt)
 # In a large unit g++ stops inlining XXH3's loads, and a hash takes four times as long.
 set_source_files_properties(base/hash.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-cartwheel_library(protocol protocol base)
-cartwheel_library(storage storage base absl::btree absl::inlined_vector absl::strings)
-cartwheel_library(values values base absl::flat_hash_set)
-cartwheel_library(storage_memory storage/memory storage)
-cartwheel_library(storage_lmdb storage/lmdb storage absl::node_hash_map ${LMDB} Threads::Threads)
+cartwheel_library(protocol base)
+cartwheel_library(storage base absl::btree absl::inlined_vector absl::node_hash_map absl::strings
+                  ${LMDB} Threads::Threads)
 # For storage/lmdb/tree/paced_writes.cc. It works only with the static LMDB.
-target_link_options(storage_lmdb INTERFACE LINKER:--wrap=pwrite,--wrap=writev,-u,__wrap_pwrite)
-cartwheel_library(commands commands storage values protocol absl::flat_hash_map PkgConfig::LUAJIT
+target_link_options(storage INTERFACE LINKER:--wrap=pwrite,--wrap=writev,-u,__wrap_pwrite)
+cartwheel_library(values base absl::flat_hash_set)
+cartwheel_library(commands storage values protocol absl::flat_hash_map PkgConfig::LUAJIT
                   ${LUA_CJSON})
 # An error in Lua unwinds these frames.
 file(GLOB scripting_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/commands/scripting/*.cc)
@@ -117,26 +117,13 @@ add_library(scripting OBJECT ${scripting_sources})
 target_compile_options(scripting PRIVATE -fexceptions)
 target_link_libraries(scripting PRIVATE fmt::fmt PkgConfig::LUAJIT)
 target_sources(commands PRIVATE $<TARGET_OBJECTS:scripting>)
-cartwheel_library(cluster_api cluster/api commands)
-cartwheel_library(cluster_ring cluster/ring cluster_api)
-cartwheel_library(cluster_messages cluster/messages cluster_api)
-cartwheel_library(cluster_replica cluster/replica cluster_api)
-cartwheel_library(cluster_context cluster/context cluster_ring cluster_messages cluster_replica)
-cartwheel_library(cluster_membership cluster/membership cluster_ring cluster_messages)
-cartwheel_library(cluster_cache cluster/cache cluster_context)
-cartwheel_library(cluster_requests cluster/requests cluster_cache)
-cartwheel_library(cluster_repair cluster/repair cluster_context)
-cartwheel_library(cluster_rebalance cluster/rebalance cluster_membership cluster_requests
-                  cluster_repair)
-cartwheel_library(cluster cluster/node cluster_rebalance)
+cartwheel_library(cluster commands)
 file(GLOB server_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/*/*.cc)
 list(REMOVE_ITEM server_sources ${CMAKE_SOURCE_DIR}/server/process/main.cc)
 add_library(server STATIC ${server_sources})
 target_compile_definitions(server PRIVATE CARTWHEEL_VERSION="${PROJECT_VERSION}")
-target_link_libraries(server PUBLIC cluster storage_memory storage_lmdb PkgConfig::UV
-                                    spdlog::spdlog Threads::Threads)
-# Most files of the server include this header first.
-target_precompile_headers(server PRIVATE server/execution/command.h)
+target_link_libraries(server PUBLIC cluster PkgConfig::UV spdlog::spdlog Threads::Threads)
+use_headers(server headers)
 # spdlog throws.
 set_source_files_properties(server/process/log.cc PROPERTIES COMPILE_OPTIONS -fexceptions
                             SKIP_PRECOMPILE_HEADERS ON)

@@ -9,7 +9,7 @@ foreach(source ${bench_sources})
   get_filename_component(name ${source} NAME_WE)
   add_executable(${name} ${source})
   # The linker takes from these libraries only the parts that the benchmark uses.
-  target_link_libraries(${name} cluster storage_memory storage_lmdb benchmark::benchmark)
+  target_link_libraries(${name} cluster benchmark::benchmark)
 endforeach()
 
 add_executable(load_generator load_generator.cc load_options.cc client_socket.cc slot_map.cc)

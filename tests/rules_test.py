@@ -234,7 +234,7 @@ def read_all(root, tops):
 def program_of(path):
     """The library or the test program that a file belongs to."""
     parts = path.split("/")
-    return "/".join(parts[:3]) if path.startswith("tests/unit/") else folder_of(path)
+    return "/".join(parts[:3]) if path.startswith("tests/unit/") else parts[0]
 
 
 def own_names(code):

@@ -17,7 +17,7 @@ constexpr size_t kRunBytes = 8 + kBootAt + kBootBytes + 8;
 
 std::string PathIn(const std::string& directory) { return directory + "/" + std::string(kName); }
 
-std::string Encode(const LastRun& run, uint64_t inode) {
+std::string EncodeLastRun(const LastRun& run, uint64_t inode) {
   std::string body;
   body.push_back(run.closed ? 1 : 0);
   body.push_back(run.synced ? 1 : 0);
@@ -30,7 +30,7 @@ std::string Encode(const LastRun& run, uint64_t inode) {
   return out + body;
 }
 
-LastRun Decode(std::string_view bytes, const FileIdentity& file) {
+LastRun DecodeLastRun(std::string_view bytes, const FileIdentity& file) {
   Reader reader(bytes);
   const uint64_t checksum = reader.Fixed64();
   const std::string_view body = reader.rest();
@@ -65,7 +65,7 @@ Result<std::optional<LastRun>> ReadLastRun(FileSystem* files, const std::string&
   if (!bytes) return tl::unexpected(bytes.error());
   const auto identity = (*file)->Identity();
   if (!identity) return tl::unexpected(identity.error());
-  return Decode(*bytes, *identity);
+  return DecodeLastRun(*bytes, *identity);
 }
 
 Result<void> WriteLastRun(FileSystem* files, const std::string& directory, const LastRun& run) {
@@ -76,7 +76,7 @@ Result<void> WriteLastRun(FileSystem* files, const std::string& directory, const
   if (!file) return tl::unexpected(file.error());
   const auto identity = (*file)->Identity();
   if (!identity) return tl::unexpected(identity.error());
-  if (auto done = (*file)->Write(0, Encode(run, identity->inode)); !done) return done;
+  if (auto done = (*file)->Write(0, EncodeLastRun(run, identity->inode)); !done) return done;
   if (auto done = (*file)->Sync(); !done) return done;
   return exists ? Result<void>() : files->SyncDirectory(directory);
 }

@@ -10,12 +10,12 @@
 namespace cartwheel {
 namespace {
 
-constexpr uint64_t kMagic = 0x31474f4c48575443;  // "CTWHLOG1", the 1 being the format
+constexpr uint64_t kSegmentMagic = 0x31474f4c48575443;  // "CTWHLOG1", the 1 being the format
 constexpr std::string_view kNamePrefix = "log-";
 constexpr size_t kNameDigits = 10;
 constexpr size_t kChecksumBytes = 8;
-constexpr size_t kLengthAt = kChecksumBytes;
-constexpr size_t kSequenceAt = kLengthAt + 4;
+constexpr size_t kRecordLengthAt = kChecksumBytes;
+constexpr size_t kSequenceAt = kRecordLengthAt + 4;
 constexpr size_t kSyncedAt = kSequenceAt + 8;
 constexpr size_t kPositionAt = kSyncedAt + 8;
 
@@ -40,7 +40,7 @@ std::optional<uint64_t> SegmentNumber(std::string_view name) {
 
 std::string EncodeSegmentHeader(const SegmentHeader& header) {
   std::string out;
-  PutFixed64(&out, kMagic);
+  PutFixed64(&out, kSegmentMagic);
   PutFixed64(&out, header.number);
   PutFixed64(&out, header.salt);
   PutFixed64(&out, Hash64(out));
@@ -56,7 +56,7 @@ std::optional<SegmentHeader> DecodeSegmentHeader(std::string_view segment) {
   header.salt = reader.Fixed64();
   const uint64_t checksum = reader.Fixed64();
   const std::string_view covered = segment.substr(0, kSegmentHeaderBytes - kChecksumBytes);
-  if (magic != kMagic || checksum != Hash64(covered)) return std::nullopt;
+  if (magic != kSegmentMagic || checksum != Hash64(covered)) return std::nullopt;
   return header;
 }
 
@@ -64,7 +64,7 @@ void AppendLogHead(const LogRecord& record, uint64_t salt, std::string* out) {
   // Little-endian as in base/coding.h, in place: this runs for every write.
   char head[kLogHeadBytes];
   const auto length = static_cast<uint32_t>(record.image.size());
-  std::memcpy(head + kLengthAt, &length, sizeof(length));
+  std::memcpy(head + kRecordLengthAt, &length, sizeof(length));
   std::memcpy(head + kSequenceAt, &record.sequence, sizeof(record.sequence));
   std::memcpy(head + kSyncedAt, &record.synced, sizeof(record.synced));
   EncodePosition(record.position, head + kPositionAt);
@@ -83,7 +83,7 @@ std::optional<LogRecord> LogRecordAt(std::string_view segment, size_t offset, ui
   const std::string_view head = segment.substr(offset, kLogHeadBytes);
   const std::string_view rest = segment.substr(offset + kLogHeadBytes);
   const uint64_t checksum = GetFixed64(head.data());
-  const uint32_t length = GetFixed32(head.data() + kLengthAt);
+  const uint32_t length = GetFixed32(head.data() + kRecordLengthAt);
   if (length > rest.size()) return std::nullopt;
   LogRecord record;
   record.sequence = GetFixed64(head.data() + kSequenceAt);
