@@ -47,6 +47,14 @@ endif()
 add_compile_options(-fno-exceptions -fno-plt)
 # g++ need not collect its own garbage below 1 GB.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  # These passes take a tenth of the compile time, and we measure no gain from them (decision 28).
+  set(idle_passes code-hoisting crossjumping devirtualize-speculatively expensive-optimizations gcse
+      ipa-bit-cp ipa-icf ipa-modref ipa-vrp rerun-cse-after-loop schedule-insns2 tree-slp-vectorize
+      tree-tail-merge)
+  list(TRANSFORM idle_passes PREPEND -fno-)
+  add_compile_options(${idle_passes})
+endif()
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   # g++ clears and copies small structs with `rep`, which starts slowly.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-mstringop-strategy=libcall>)
