@@ -192,11 +192,11 @@ class Unpacker {
       case 0xcb: return lua_pushnumber(lua_, std::bit_cast<double>(Number(8)));
       case 0xcc:
       case 0xcd:
-      case 0xce:
-      case 0xcf: return lua_pushnumber(lua_, static_cast<lua_Number>(Number(1 << (type - 0xcc))));
+      case 0xce: return lua_pushnumber(lua_, static_cast<lua_Number>(Number(1 << (type - 0xcc))));
       case 0xd0: return PushSigned(static_cast<int8_t>(Number(1)));
       case 0xd1: return PushSigned(static_cast<int16_t>(Number(2)));
       case 0xd2: return PushSigned(static_cast<int32_t>(Number(4)));
+      case 0xcf:  // unsigned, but Redis reads it as signed
       case 0xd3: return PushSigned(static_cast<int64_t>(Number(8)));
       case 0xd9:
       case 0xda:

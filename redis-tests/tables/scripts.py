@@ -307,6 +307,7 @@ return {struct.unpack('Bc0', '\2text')}
 return {struct.unpack('c1c0', '2text')}
 return {struct.unpack('c1c0', 'xtext')}
 return {struct.pack('!3 i', 1)}
+return cmsgpack.unpack(string.char(207) .. string.char(255):rep(8))
 return {struct.pack('!4 b i3 b i3 b i3', 1, 2, 3, 4, 5, 6)}
 return {struct.pack('l', -1e300)}
 return {struct.pack('s s', string.rep('x', 20000))}
