@@ -39,6 +39,8 @@ class WorkMeter {
   }
   void Stop() { stopped_ = true; }
   bool stopped() const { return stopped_; }
+  // The work since the last pause.
+  uint64_t spent() const { return spent_; }
   bool pauses() const { return fiber_ != nullptr; }
 
  private:

@@ -81,6 +81,14 @@ class OneNode(unittest.TestCase):
             self.kill()
             self.assertLess(time.monotonic() - began, 10, loop)
 
+    def test_a_loop_of_slow_steps_stops_nobody(self):
+        start = "local s = ('1'):rep(1e6) local a, b, t = s .. 'a', s .. 'b', {s:byte(1, 7000)} "
+        for loop in ("tonumber(s)", "local less = a < b", "unpack(t)"):
+            began = time.monotonic()
+            self.begin("EVAL", start + "while true do %s end" % loop, 1, "k")
+            self.kill()
+            self.assertLess(time.monotonic() - began, 10, loop)
+
     def test_a_script_names_many_keys_late(self):
         self.caller.call("SELECT", 1)
         for command, each in ("incr", 1), ("incr", 2), ("del", 1):

@@ -46,6 +46,7 @@ struct NodeOptions {
   uint64_t seed = 0;                           // of the node's own generator
   // The driver calls Node::EndTurn, so the programs of one turn run together.
   bool has_turns = false;
+  int64_t (*script_stopwatch)() = nullptr;  // ScriptEngine::set_stopwatch
   // Writes that this node acknowledged may be missing from the engine.
   bool may_have_lost = false;
 };

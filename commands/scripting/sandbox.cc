@@ -396,12 +396,20 @@ bool Sandbox::MayGrow(size_t old_bytes, size_t bytes) {
   return bytes < kLargeBlockBytes || meter_ == nullptr || meter_->Affords(bytes);
 }
 
+// Steps on a large block take long. So the hook runs at once, and decides when it runs next.
+void Sandbox::NoteBlock(size_t bytes) {
+  if (bytes < kLeastMeteredBytes || bytes <= largest_block_) return;
+  largest_block_ = bytes;
+  if (is_bounded_) lua_sethook(lua(), lua_gethook(lua()), lua_gethookmask(lua()), 1);
+}
+
 // Refuses memory only in a script, where that raises an error. Elsewhere Lua would end the process.
 void* Sandbox::Allocate(void* sandbox, void* block, size_t old_bytes, size_t bytes) {
   auto* const self = static_cast<Sandbox*>(sandbox);
   if (bytes > old_bytes && self->is_bounded_ && !self->MayGrow(old_bytes, bytes)) return nullptr;
   self->bytes_ += bytes - old_bytes;
   self->memory_->bytes += bytes - old_bytes;
+  self->NoteBlock(bytes);
   // Other scripts may run from here on. They must already see this block.
   if (bytes > old_bytes && bytes >= kLargeBlockBytes && self->meter_ != nullptr &&
       self->meter_->pauses()) {
@@ -433,6 +441,7 @@ void Sandbox::End() {
   meter_ = nullptr;
   if (std::exchange(has_lacked_memory_, false) || bytes_ > live_bytes_ + kMostIdleBytes) Collect();
   live_bytes_ = std::min(live_bytes_, bytes_);
+  largest_block_ = 0;
   lua_rawgeti(lua(), LUA_REGISTRYINDEX, views_);
   const auto count = static_cast<int>(lua_objlen(lua(), -1));
   for (int i = 1; i <= count; ++i) {

@@ -40,6 +40,8 @@ class Sandbox {
   }
   // Call after a script. Clears its writes to the views, which table.insert does not refuse.
   void End();
+  // The largest string or table that was made since the last End.
+  size_t largest_block() const { return largest_block_; }
   // Whether the state takes many megabytes.
   bool holds_much() const;
   // Frees all garbage. Call it only between scripts.
@@ -52,10 +54,12 @@ class Sandbox {
 
   static void* Allocate(void* sandbox, void* block, size_t old_bytes, size_t bytes);
   bool MayGrow(size_t old_bytes, size_t bytes);
+  void NoteBlock(size_t bytes);
 
   LuaMemory* const memory_;
   size_t bytes_ = 0;
-  size_t live_bytes_ = 0;  // after the last full collection; libraries may hold much
+  size_t live_bytes_ = 0;     // after the last full collection; libraries may hold much
+  size_t largest_block_ = 0;  // 0 if all are small
   bool is_bounded_ = false;
   bool has_lacked_memory_ = false;  // in the running script
   WorkMeter* meter_ = nullptr;

@@ -20,7 +20,11 @@ constexpr size_t kMostScripts = 5000;
 constexpr size_t kMostTextBytes = 128 << 20;
 constexpr size_t kMostLibraries = 1000;
 // The interpreter's steps between two checks of a script.
-constexpr int kStepsAtOnce = 500;
+constexpr size_t kStepsAtOnce = 500;
+// One step may read a script's largest string. The steps between two checks should read at most
+// this much. But a check costs about as much as kLeastSteps ordinary steps.
+constexpr size_t kBytesAtOnce = 4 << 20;
+constexpr size_t kLeastSteps = 16;
 constexpr uint64_t kStepWork = 4;
 constexpr size_t kMostRunBytes = size_t{1} << 30;
 // LuaJIT does not bound a recursion through functions in C, such as string.gsub.
@@ -103,6 +107,7 @@ std::unique_ptr<ScriptEngine> ScriptEngine::MakeAnother() const {
   auto other = std::make_unique<ScriptEngine>(find_row_);
   other->count_receivers_ = count_receivers_;
   other->memory_ = memory_;
+  other->stopwatch_ = stopwatch_;
   return other;
 }
 
@@ -272,7 +277,31 @@ void ScriptEngine::Spend(uint64_t work) {
 }
 
 void ScriptEngine::Supervise(lua_State* lua, lua_Debug* /*where*/) {
-  Charge(lua, kStepsAtOnce * kStepWork);
+  ScriptEngine* const engine = OwnerOf(lua);
+  const auto steps = static_cast<uint64_t>(lua_gethookcount(lua));
+  Charge(lua, std::max(steps * kStepWork, engine->UncountedWork()));
+  engine->ScheduleCheck();
+}
+
+void ScriptEngine::ScheduleCheck() {
+  const size_t steps = kBytesAtOnce / (sandbox_->largest_block() + 1);
+  lua_sethook(sandbox_->lua(), Supervise, LUA_MASKCOUNT,
+              static_cast<int>(std::clamp(steps, kLeastSteps, kStepsAtOnce)));
+  if (stopwatch_ == nullptr) return;
+  running_->checked_us = stopwatch_();
+  running_->checked_work = running_->x != nullptr ? running_->x->meter()->spent() : 0;
+}
+
+// The nanoseconds since the last check that the meter has not seen.
+uint64_t ScriptEngine::UncountedWork() const {
+  // More is likely time in which the process did not run. One such gap must not make a script long.
+  constexpr int64_t kMostUs = 2000;
+  const uint64_t work = running_->x != nullptr ? running_->x->meter()->spent() : 0;
+  const bool has_paused = work < running_->checked_work;
+  if (stopwatch_ == nullptr || has_paused) return 0;
+  const int64_t took_us = std::clamp<int64_t>(stopwatch_() - running_->checked_us, 0, kMostUs);
+  const auto took = static_cast<uint64_t>(took_us) * 1000;
+  return took - std::min(took, work - running_->checked_work);
 }
 
 void ScriptEngine::Charge(lua_State* lua, uint64_t work) {
@@ -316,6 +345,10 @@ int ScriptEngine::NoteError(lua_State* lua) {
     if (lua_type(lua, -1) == LUA_TSTRING) text = lua_tostring(lua, -1);
     running.error = text;
   } else {
+    if (lua_isboolean(lua, 1)) {
+      lua_pushstring(lua, lua_toboolean(lua, 1) != 0 ? "true" : "false");
+      lua_replace(lua, 1);
+    }
     const bool is_text = lua_isstring(lua, 1) != 0;
     running.error =
         std::string("ERR ").append(is_text ? lua_tostring(lua, 1) : luaL_typename(lua, 1));
@@ -346,7 +379,7 @@ bool ScriptEngine::RunProtected(Running* running) {
   lua_insert(lua, 2);
   lua_pushlightuserdata(lua, this);
   lua_insert(lua, 3);
-  lua_sethook(lua, Supervise, LUA_MASKCOUNT, kStepsAtOnce);
+  ScheduleCheck();
   sandbox_->Begin(running->x != nullptr ? running->x->meter() : nullptr);
   const int status = lua_pcall(lua, running->arguments + 1, 0, 1);
   // Without memory or stack, LuaJIT does not call NoteError.

@@ -64,6 +64,10 @@ class ScriptEngine {
   bool holds_much() const;
   // A script that cannot pause is ended after this many steps of the interpreter.
   void set_most_steps(uint64_t steps) { most_steps_ = steps; }
+  // One step may take long, such as a comparison of large strings. With a stopwatch, which gives
+  // microseconds, such time counts as work too. A simulation has none, so that it repeats.
+  using Stopwatch = int64_t (*)();
+  void set_stopwatch(Stopwatch stopwatch) { stopwatch_ = stopwatch; }
 
   // Compiles the script, unless it is here already. The error is a line for the client.
   Result<const Script*> Load(std::string_view text);
@@ -114,7 +118,9 @@ class ScriptEngine {
     bool stopped = false;                // nothing that it does has an effect any more
     uint64_t steps = 0;
     uint64_t most_steps = 0;
-    uintptr_t stack = 0;  // the address of the C stack at its start
+    int64_t checked_us = 0;     // the stopwatch after the last check
+    uint64_t checked_work = 0;  // the meter at that time
+    uintptr_t stack = 0;        // the address of the C stack at its start
     std::string error = {};
     std::string reply = {};
   };
@@ -122,6 +128,8 @@ class ScriptEngine {
   static int RunCode(lua_State* lua);
   static int NoteError(lua_State* lua);
   static void Supervise(lua_State* lua, lua_Debug* where);
+  void ScheduleCheck();
+  uint64_t UncountedWork() const;
   void Open();
   void PushWords(std::span<const std::string_view> words);
   void ClearWords();
@@ -141,6 +149,7 @@ class ScriptEngine {
   FindRow find_row_;
   CountReceivers count_receivers_;
   uint64_t most_steps_ = kMostSteps;
+  Stopwatch stopwatch_ = nullptr;
   // Shared, because a sliced call may outlive its node.
   std::shared_ptr<LuaMemory> memory_ = std::make_shared<LuaMemory>();
   std::unique_ptr<Sandbox> sandbox_;  // from the first script on

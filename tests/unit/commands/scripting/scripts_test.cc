@@ -171,6 +171,24 @@ TEST_F(ScriptsTest, RefusesAStringOfAGigabyteBeforeItIsFilled) {
   EXPECT_EQ(keys_.WrittenTo("k"), kLeft);
 }
 
+TEST_F(ScriptsTest, CountsTheTimeOfSlowStepsAsWork) {
+  // By this stopwatch a millisecond passes between any two checks.
+  engine_.set_stopwatch([] {
+    static int64_t us = 0;
+    return us += 1000;
+  });
+  const auto is_short = [&](const std::string& script) {
+    *keys_.workspace().meter() = WorkMeter(keys_.settings.inline_work);
+    Eval(script);
+    return keys_.workspace().meter()->Affords(0);
+  };
+  EXPECT_TRUE(is_short("local s = 'a' for i = 1, 100 do local less = s < 'b' end"));
+  EXPECT_FALSE(is_short("local s = 'a' for i = 1, 10000 do local less = s < 'b' end"));
+  // Beside a large string the checks come more often.
+  EXPECT_FALSE(is_short("local s = ('a'):rep(5e5) for i = 1, 100 do local less = s < 'b' end"));
+  EXPECT_TRUE(is_short("local s = 'a' for i = 1, 100 do local less = s < 'b' end"));
+}
+
 TEST_F(ScriptsTest, SurvivesEndlessRecursion) {
   EXPECT_EQ(Eval("return setmetatable({}, {__index = function(t, k) return t[k] + 1 end}).x"),
             ErrorLine("ERR stack overflow"));
