@@ -89,6 +89,8 @@ class OneNode(unittest.TestCase):
         self.assertRegex(str(self.client.ask("EVAL", write, 1, "new")), "^OOM")
         self.assertEqual(self.client.call("EVAL", "return redis.call('get', KEYS[1])", 1, 0), VALUE)
         self.assertEqual(self.client.call("EVAL", "#!lua flags=allow-oom\n" + write, 1, "new"), "OK")
+        frees = self.client.call("SCRIPT", "LOAD", "return redis.call('del', KEYS[1])")
+        self.assertEqual(self.client.call("EVALSHA", frees, 1, "new"), 1)
 
     def test_a_script_that_declares_writes_does_not_begin_past_the_bound(self):
         self.configure("maxmemory-policy", "noeviction", "maxmemory", 0)

@@ -5,7 +5,7 @@ import hashlib
 import shutil
 import unittest
 
-from cluster import Cluster, RedisServer, pairs, wait_until
+from cluster import Cluster, RedisServer, encoded, pairs, wait_until
 from same_bytes import differences
 from tables.scripts import CALLS, LANGUAGE, LIBRARIES, VALUES
 
@@ -290,6 +290,36 @@ class ScriptTest(unittest.TestCase):
             self.assertIn("CROSSSLOT", str(client.ask("EVAL", "return 1", 2, "a", "b")))
             client.call("SELECT", 1)
             self.assertEqual(client.call("EVAL", script, 2, "a", "b"), 2)
+
+    def test_pipelined_commands_keep_their_order_around_scripts(self):
+        def write(value):
+            return f"return redis.call('set', 'unnamed', '{value}')"
+
+        def library(number):
+            return f"#!lua name=l\nredis.register_function('f', function() return {number} end)"
+
+        with Cluster(3) as ring:
+            for number, node in enumerate(ring.nodes * 5):
+                fresh = f"return {number}"
+                sha = hashlib.sha1(fresh.encode()).hexdigest()
+                steps = [
+                    (("SELECT", 1), "OK"),
+                    (("EVAL", write("first"), 1, "a"), "OK"), (("SET", "unnamed", "second"), "OK"),
+                    (("EVAL", "return redis.call('get', 'unnamed')", 1, "b"), b"second"),
+                    (("EVAL", write("third"), 0), "OK"), (("GET", "unnamed"), b"third"),
+                    (("EVAL", write(number), 1, "a"), "OK"), (("EVAL", write("first"), 1, "b"), "OK"),
+                    (("GET", "unnamed"), b"first"),
+                    (("SELECT", 0), "OK"),
+                    (("EVAL", fresh, 1, "a"), number), (("EVALSHA", sha, 1, "b"), number),
+                    (("FUNCTION", "FLUSH"), "OK"), (("FUNCTION", "LOAD", library(number)), b"l"),
+                    (("FCALL", "f", 1, "a"), number),
+                    (("MULTI",), "OK"), (("FUNCTION", "LOAD", "REPLACE", library(-1)), "QUEUED"),
+                    (("FCALL", "f", 1, "a"), "QUEUED"), (("EXEC",), [b"l", -1]),
+                    (("SCRIPT", "FLUSH"), "OK"), (("SCRIPT", "EXISTS", sha), [0])]
+                with node.connect() as client:
+                    client.send_bytes(b"".join(encoded(*words) for words, _ in steps))
+                    for words, reply in steps:
+                        self.assertEqual(client.read()[1], reply, words)
 
     def test_a_script_that_fails_leaves_nothing(self):
         with Cluster(3) as ring, ring.nodes[0].connect() as client:

@@ -339,7 +339,7 @@ void FunctionRestore(Call& call) {
   });
 }
 
-constexpr uint32_t kChanges = kWrite | kNoScript;
+constexpr uint32_t kChanges = kWrite | kNoScript | kBarrier;
 
 constexpr CommandRow kFunctionTable[] = {
     {"function|delete", 3, kChanges, kNoKeys, FunctionDelete, "7.0.0", "Deletes a library.",

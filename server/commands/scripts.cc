@@ -12,6 +12,7 @@
 #include "server/execution/command.h"
 #include "server/execution/programs.h"
 #include "server/execution/replies.h"
+#include "server/pipeline/pipeline.h"
 #include "server/process/server.h"
 #include "server/scripts/ring_scripts.h"
 
@@ -135,15 +136,15 @@ void Store(Call& call, const Script& script) {
   auto& state = call.StateAs<ScriptState>();
   state.sha = script.sha;
   if (IsStored(call, script)) return then(call);
+  call.pipeline().HoldUpBehind(&call);  // the next command may name the script by its SHA1
   call.Start(StoreOf(call, script), [](Call& stored, Answer& answer) {
-    // A full ring still runs the text of an EVAL.
+    // If the ring is full, only this node keeps the script. The script may be one that frees room.
     const auto* const status = std::get_if<Status>(&answer.result);
     const bool is_full = status != nullptr && status->code == ErrorCode::kFull;
-    if (is_full && stored.StateAs<ScriptState>().sends_text) return then(stored);
-    if (stored.Expect<PutAnswer>(answer) == nullptr) return;
+    if (!is_full && stored.Expect<PutAnswer>(answer) == nullptr) return;
     // The engine may have dropped the script meanwhile.
     const Script* const known = ScriptsOf(stored).Find(stored.StateAs<ScriptState>().sha);
-    if (known != nullptr) NoteStored(stored, *known);
+    if (known != nullptr) is_full ? NoteKeptHere(stored, *known) : NoteStored(stored, *known);
     then(stored);
   });
 }
@@ -162,7 +163,7 @@ void EvalShaCommand(Call& call) {
   state->sha = LowerCase(call.arg(1));
   call.state = std::move(state);
   const Script* const known = ScriptsOf(call).Find(call.arg(1));
-  if (known != nullptr && IsStored(call, *known)) return RunScript(call);
+  if (known != nullptr && IsLoaded(call, *known)) return RunScript(call);
   call.Start(SearchFor(call, call.arg(1)), [](Call& read, Answer& answer) {
     if (read.Expect<ReadAnswer>(answer) == nullptr) return;
     const Sibling* const text = FoundText(read, answer);
@@ -237,8 +238,8 @@ constexpr CommandRow kScriptTable[] = {
      "mode:(YES | SYNC | NO)", "always an error: there is no debugger"},
     {"script|exists", -3, kNoScript, kNoKeys, ScriptExists, "2.6.0",
      "Which of these scripts the ring knows.", "sha1 ..."},
-    {"script|flush", -2, kNoScript, kNoKeys, ScriptFlush, "2.6.0", "Forgets all scripts.",
-     "async:[ASYNC | SYNC]", kMajority},
+    {"script|flush", -2, kNoScript | kBarrier, kNoKeys, ScriptFlush, "2.6.0",
+     "Forgets all scripts.", "async:[ASYNC | SYNC]", kMajority},
     {"script|kill", 2, kNoScript | kAllowBusy, kNoKeys, KillScripts, "2.6.0",
      "Ends the scripts that are past busy-reply-threshold.", "",
      "on all nodes; also after a write, which is taken back"},

@@ -87,7 +87,7 @@ bool MustRunInTurn(const Transaction& transaction) {
 const Script* ScriptOf(Call& call, const QueuedCommand& queued) {
   if (!IsEvalSha(queued)) return nullptr;
   const Script* const script = call.server().node->scripts()->Find(queued.words[1]);
-  return script != nullptr && IsStored(call, *script) ? script : nullptr;
+  return script != nullptr && IsLoaded(call, *script) ? script : nullptr;
 }
 
 // The program of the commands on keys, which run at the home. SELECT applies to later commands.

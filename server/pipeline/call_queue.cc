@@ -4,8 +4,12 @@
 #include <utility>
 
 #include "server/execution/programs.h"
+#include "server/process/server.h"
 
 namespace cartwheel {
+
+CallQueue::CallQueue(Server* server, ClientOutput* output)
+    : pool_(&server->calls), output_(output), keys_(server) {}
 
 void CallQueue::NoteWaiting(Call* call, std::span<const std::string_view> words) {
   QueuePlace& place = call->place();

@@ -20,7 +20,7 @@ class CallQueue {
   static constexpr size_t kFirstReplyBytes = 256 << 10;
 
   // Both outlive this. The queue returns each call to the pool when its reply is in the output.
-  CallQueue(CallPool* pool, ClientOutput* output) : pool_(pool), output_(output) {}
+  CallQueue(Server* server, ClientOutput* output);
   CallQueue(const CallQueue&) = delete;
   CallQueue& operator=(const CallQueue&) = delete;
 

@@ -34,7 +34,7 @@ Pipeline::Pipeline(Server* server, std::function<void()> wake)
     : server_(server),
       wake_(std::move(wake)),
       parser_(LimitsOf(server->options)),
-      calls_(&server->calls, &output_) {
+      calls_(server, &output_) {
   session_.authenticated = server->options.requirepass.empty();
   session_.pipeline = this;
 }

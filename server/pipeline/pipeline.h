@@ -112,6 +112,8 @@ class Pipeline {
   void Finish(Call* call);
   // A call has got an answer, and may have written a part of this reply.
   void Progress(const CallReply& reply);
+  // No later command begins until this call has finished.
+  void HoldUpBehind(const Call* call) { calls_.SetBarrier(call); }
   // Called by EXEC: ends the transaction and runs the queued commands. Their replies follow.
   void RunQueued();
 

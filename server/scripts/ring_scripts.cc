@@ -48,8 +48,10 @@ void StartFreeingScripts(Server* server) {
   FreeIdleLibraries(server);
 }
 
-bool IsStored(Call& call, const Script& script) { return Stored(call).Contains(script.sha); }
-void NoteStored(Call& call, const Script& script) { Stored(call).Add(script.sha); }
+bool IsStored(Call& call, const Script& script) { return Stored(call).IsInRing(script.sha); }
+void NoteStored(Call& call, const Script& script) { Stored(call).Add(script.sha, true); }
+bool IsLoaded(Call& call, const Script& script) { return Stored(call).Contains(script.sha); }
+void NoteKeptHere(Call& call, const Script& script) { Stored(call).Add(script.sha, false); }
 
 PutOperation StoreOf(Call& call, const Script& script) {
   return {Key{kScriptsDb, script.sha}, std::nullopt, Kind::kValue, script.text, 0, call.w()};

@@ -15,6 +15,9 @@ inline ScriptEngine& ScriptsOf(Call& call) { return *call.server().node->scripts
 bool IsStored(Call& call, const Script& script);
 void NoteStored(Call& call, const Script& script);
 PutOperation StoreOf(Call& call, const Script& script);
+// If the ring is too full to store a script, the node that got it keeps it. It counts as loaded.
+void NoteKeptHere(Call& call, const Script& script);
+bool IsLoaded(Call& call, const Script& script);
 
 ReadOperation SearchFor(Call& call, std::string_view sha);
 // The text that a search has found; nullptr if there is none.

@@ -47,6 +47,26 @@ TEST_F(PipelineTest, AReadWaitsForAWriteButNotForARead) {
   EXPECT_FALSE(pipeline_->WantsInput());
 }
 
+TEST(KeyOrder, AScriptWaitsForAllButScriptsOfOtherSlots) {
+  FakeCore core;
+  const auto waits = [&](std::vector<std::string_view> first, std::vector<std::string_view> next) {
+    KeyOrder order(core.server());
+    std::vector<uint64_t> hashes;
+    order.Claim(*FindCommand(first), 0, first, &hashes);
+    const bool conflicts = order.Conflicts(*FindCommand(next), 0, next);
+    order.Release(*FindCommand(first), hashes);
+    EXPECT_FALSE(order.Conflicts(*FindCommand(next), 0, next));
+    return conflicts;
+  };
+  EXPECT_TRUE(waits({"eval", "", "1", "a"}, {"get", "b"}));
+  EXPECT_TRUE(waits({"get", "b"}, {"eval", "", "1", "a"}));
+  EXPECT_TRUE(waits({"eval", "", "1", "{a}1"}, {"eval_ro", "", "1", "{a}2"}));
+  EXPECT_TRUE(waits({"eval", "", "0"}, {"eval", "", "1", "a"}));
+  EXPECT_TRUE(waits({"eval", "", "1", "a"}, {"eval", "", "0"}));
+  EXPECT_FALSE(waits({"eval", "", "1", "a"}, {"eval", "", "1", "b"}));
+  EXPECT_FALSE(waits({"eval", "", "1", "a"}, {"ping"}));
+}
+
 TEST_F(PipelineTest, KeysOfOtherDatabasesDoNotConflict) {
   Send("SET a 1\r\n");
   pipeline_->session().db = 1;
