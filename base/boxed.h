@@ -1,5 +1,5 @@
-// Boxed: a value that most owners do not have. Empty, it takes the room of one pointer. It copies
-// and compares as the value does.
+// Boxed: an optional value that is usually absent. An empty one takes the room of one pointer. It
+// copies and compares as the value does.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
-// CHECK: an invariant of ours that must hold, on in release. A failed check is a bug in Cartwheel
-// and ends the process; it is never used on bytes that came from the network or a disk.
+// CHECK tests one of our own invariants, also in a release build. A failed check is a bug in
+// Cartwheel, and ends the process. Never use it on bytes from the network or a disk.
 #pragma once
 
 namespace cartwheel {

@@ -3,7 +3,7 @@
 namespace cartwheel {
 
 void Writer::AppendLong(std::string_view bytes) {
-  // Later fields must not make the string move a large one.
+  // Reserve room, so that later fields do not make the string move this large one.
   constexpr size_t kLargeField = 64 << 10;
   if (bytes.size() >= kLargeField) out_->reserve(out_->size() + bytes.size() + kLargeField);
   Flush();

@@ -68,7 +68,7 @@ inline uint64_t GetFixed64(const char* bytes) {
 
 inline constexpr size_t kMostVarintBytes = 10;
 
-// Returns the end of what it has written.
+// Returns the end of the written bytes.
 [[gnu::always_inline]] inline char* WriteVarint(uint64_t value, char* at) {
   for (; value >= 0x80; value >>= 7) *at++ = static_cast<char>(value | 0x80);
   *at++ = static_cast<char>(value);
@@ -100,7 +100,7 @@ class Writer {
   void Flush();
 
   static constexpr size_t kMostBuffered = 256;
-  // Returns room for so many bytes, kMostBuffered at most. The caller then says where they end.
+  // Returns room for this many bytes, kMostBuffered at most. The caller then says where they end.
   [[gnu::always_inline]] char* MakeRoom(size_t bytes) {
     if (size_ > kMostBuffered - bytes) [[unlikely]]
       Flush();

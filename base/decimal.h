@@ -1,5 +1,5 @@
-// Decimal: the one form of an integer that Redis takes in arguments and values: an optional '-', no
-// leading zeros, no blanks, no '+', within 64 bits.
+// Decimal: the only form of an integer that Redis accepts in arguments and values. It may begin
+// with '-', and fits in 64 bits. It has no leading zeros, no blanks and no '+'.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Random: a small seeded generator (SplitMix64, Steele, Lea and Flood 2014). One per node; the same
-// seed gives the same run. Not for secrets.
+// Random: a small seeded generator (SplitMix64, Steele, Lea and Flood 2014). Each node has one. The
+// same seed gives the same run. Never use it for secrets.
 #pragma once
 
 #include <cstdint>
@@ -20,8 +20,8 @@ class Random {
     return z ^ (z >> 31);
   }
 
-  // Uniform in [0, bound); bound must be positive. Multiply-shift: the bias is below 2^-32 for the
-  // bounds in use.
+  // Returns a uniform number in [0, bound). `bound` must be positive. The method is multiply-shift.
+  // Its bias is below 2^-32 for our bounds.
   uint64_t Below(uint64_t bound) {
     CHECK(bound > 0);
     return static_cast<uint64_t>((static_cast<unsigned __int128>(Next()) * bound) >> 64);

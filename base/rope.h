@@ -16,7 +16,7 @@ class Rope {
   Rope() = default;
   explicit Rope(const Bytes& bytes) { Append(bytes); }
 
-  // All behind the last large part. The caller appends small fields to it.
+  // The bytes after the last large part. The caller appends small fields to them.
   std::string* tail() { return &tail_; }
   std::string_view tail_view() const { return tail_; }
   bool is_flat() const { return parts_.empty(); }

@@ -10,7 +10,7 @@ namespace cartwheel {
 
 enum class ErrorCode {
   kInvalid,     // the bytes or the arguments make no sense
-  kCorrupt,     // stored bytes are not what was written
+  kCorrupt,     // the stored bytes have changed since their write
   kDamaged,     // one key's record was corrupt, and is set aside
   kIo,          // the operating system refused
   kFull,        // no room: disk, memory or a bound of ours

@@ -13,7 +13,7 @@
 
 namespace cartwheel {
 
-// The work of common steps. To read or copy a byte is one unit.
+// The work of common steps. Reading or copying a byte costs one unit.
 inline constexpr uint64_t kCompareWork = 20;
 inline constexpr uint64_t kReadElementWork = 200;
 inline constexpr uint64_t kWriteElementWork = 1000;

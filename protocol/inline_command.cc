@@ -84,7 +84,7 @@ bool SplitInlineCommand(char* line, size_t length, std::vector<std::string_view>
     bool open = true;
     while (open && rest.in < rest.end) {
       const char c = *rest.in;
-      // \v and \f separate words but do not end one: as Redis has it.
+      // As in Redis, \v and \f may stand between words, but do not end one.
       if (c == ' ' || c == '\t' || c == '\n' || c == '\r') {
         open = false;
       } else if (c == '"' || c == '\'') {

@@ -1,6 +1,6 @@
-// Inline commands: a line typed by a person, as redis-cli and Redis's server split it. Blanks
-// separate words; "..." knows \n \r \t \b \a \xHH and \ before any other byte; '...' knows only \'.
-// A closing quote must end its word.
+// Inline commands: splits a typed line into words, as redis-cli and Redis's server do. Blanks
+// separate words. Double quotes allow \n \r \t \b \a \xHH, and \ before any other byte. Single
+// quotes allow only \'. A closing quote must end its word.
 #pragma once
 
 #include <cstddef>

@@ -66,7 +66,7 @@ class ReplyParser {
   Step ReadItem(Reply* item);
   Step ReadScalar(char type, std::string_view line, Reply* item);
   Step ReadBlob(char type, std::string_view line, size_t header, Reply* item);
-  // kOpened: its elements follow; an empty one is done at once.
+  // Returns kOpened if elements follow. An empty aggregate is complete at once.
   Step OpenAggregate(char type, std::string_view line, Reply* item);
   // Adds a complete item to its aggregate. Returns true if that completes a reply.
   bool Close(Reply item, Reply* reply);

@@ -1,5 +1,5 @@
-// ReplyWriter: replies to bytes, RESP2 or RESP3, appended to one string. Also the writer of
-// requests and bus frames, which are arrays of bulk strings. Nothing here knows a command.
+// ReplyWriter encodes replies as RESP2 or RESP3, and appends them to one string. It also writes
+// requests, which are arrays of bulk strings. It knows no commands.
 #pragma once
 
 #include <cstdint>
@@ -22,13 +22,13 @@ class ReplyWriter {
 
   void Simple(std::string_view text);  // +text
   void Ok() { Simple("OK"); }
-  // `line` is the whole error, its code first ("ERR unknown command ..."); CR and LF become blanks.
+  // `line` is the whole error, such as "ERR unknown command ...". CR and LF become blanks.
   void Error(std::string_view line);
   void Integer(int64_t value);
   void Bulk(std::string_view bytes);
   // The meter may pause during the copy.
   void Bulk(std::string_view bytes, WorkMeter* meter);
-  // A reply that is encoded already. A large one is not copied into an empty output.
+  // Appends an encoded reply. If the output is empty, a large reply needs no copy.
   void Encoded(std::string&& reply);
   void Verbatim(std::string_view format, std::string_view text);  // RESP2: a bulk
   void Null();                                                    // RESP2: $-1
@@ -50,7 +50,7 @@ class ReplyWriter {
   Resp version_;
 };
 
-// *N and N bulks: a request, or a bus frame.
+// Writes a request: *N and N bulks.
 void WriteCommand(std::span<const std::string_view> arguments, std::string* out);
 
 }  // namespace cartwheel

@@ -49,7 +49,8 @@ class RequestParser {
   std::string_view rest() const { return {input_.data(), input_.size()}; }
   // After kCommand: whether the command is worth sharing.
   bool HoldsLarge() const { return input_.consumed() >= 8 * Bytes::kLarge + input_.size(); }
-  // Then this gives away the memory of the commands so far. Their bytes last as long as the result.
+  // After a large command, gives away the memory of the commands so far. Their bytes last as long
+  // as the result.
   Bytes TakeLarge() { return input_.TakeConsumed(); }
   const std::string& error() const { return error_; }
 
@@ -62,7 +63,7 @@ class RequestParser {
   size_t awaited_bytes() const {
     return too_large_ ? 0 : cursor_ + (bulk_length_ > 0 ? static_cast<size_t>(bulk_length_) : 0);
   }
-  // How many commands of bulks have ended so far.
+  // The number of complete commands so far, without inline ones.
   uint64_t commands() const { return commands_; }
   // The unconsumed input, and the allocated memory.
   size_t pending_bytes() const { return input_.size(); }
