@@ -67,7 +67,7 @@ class StorageEngine {
   virtual Result<void> Flush() = 0;
 
   virtual Sequences sequences() const = 0;
-  // Has the sequence synced soon, whatever the policy. For callers that wait for the disk.
+  // Syncs the sequence soon, whatever the policy. For callers that wait for the disk.
   virtual void SyncSoon(uint64_t sequence) = 0;
 
   // Visits the records with first <= position <= last in order, until `visit` returns false. Both

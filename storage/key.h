@@ -31,7 +31,7 @@ struct KeyName {
 // Which keys a cache may evict. Each value includes the keys of the values before it.
 enum class Evicts : uint8_t { kNothing, kExpiring, kAll };
 
-// What OBJECT IDLETIME and OBJECT FREQ show.
+// The values of OBJECT IDLETIME and OBJECT FREQ.
 struct KeyUse {
   uint32_t idle_s = 0;
   uint8_t frequency = 0;

@@ -53,7 +53,8 @@ bool Carries(const Siblings& siblings) {
                      [](const Sibling& sibling) { return !sibling.replaces.empty(); });
 }
 
-// The siblings of `of` that a sibling of `by` takes. Each of the two must be new to the other side.
+// Returns the siblings of `of` that a sibling of `by` drops. Each of the two must be new to the
+// other side.
 std::vector<Dot> TwinsIn(const Object& of, const Object& by) {
   std::vector<Dot> twins;
   for (const Sibling& twin : of.siblings) {

@@ -26,8 +26,8 @@ namespace cartwheel {
 
 enum class Kind : uint8_t { kValue = 0, kTombstone = 1 };
 
-// The times that decide whether a version is live: the reader's wall clock, and the hybrid time
-// before which the key's db was flushed (0: never).
+// Two times decide whether a version is live. One is the reader's wall clock. The other is the
+// hybrid time of the last flush of the key's db (0: never).
 struct View {
   int64_t wall_ms = 0;
   uint64_t flushed_before = 0;
@@ -59,7 +59,8 @@ struct Sibling {
   // The retried siblings that this one replaced, directly or indirectly, the latest last. The
   // siblings of their earlier attempts count as replaced, too. The list is fixed with the dot.
   std::vector<Replaced> replaces = {};
-  // Set for a number that INCR wrote, that got another expiry, or that ended with such a number.
+  // Set if INCR wrote the number, or if it got another expiry. Also set if the sibling ended
+  // together with such a number.
   Boxed<Counter> counter = {};
 
   // The base from which the number grew. A plain write is a base itself. Its operation names it,
@@ -90,7 +91,7 @@ struct Object {
   CausalContext context;
   // Newest first: by time, then by dot.
   absl::InlinedVector<Sibling, 1> siblings;
-  // Of a hash, a set or another collection (storage/collection/). A string has none.
+  // The elements of a hash, a set or another collection (storage/collection/). A string has none.
   Boxed<Elements> elements = {};
 
   // The sibling of an operation, the newest of its twins, or nullptr.

@@ -18,8 +18,8 @@ inline constexpr uint32_t kLeafCount = kSlotCount * kBucketsPerSlot;
 // Engines keep finer sums for slots with many keys (storage/leaf_table.h).
 inline constexpr uint32_t kFineLeavesPerSlot = 65536;
 
-// How a key's hash slot is found. kSlot: CRC16 modulo 16384 (Redis Cluster specification); kMd5:
-// the first 14 bits of the MD5 digest (Dynamo, section 4.2). Both honour hash tags.
+// The hash that gives a key's slot. kSlot uses CRC16 modulo 16384 (Redis Cluster specification).
+// kMd5 uses the first 14 bits of the MD5 digest (Dynamo, section 4.2). Both honour hash tags.
 enum class Partitioner : uint8_t { kSlot = 0, kMd5 = 1 };
 
 uint16_t HashSlot(std::string_view key, Partitioner partitioner);
@@ -75,7 +75,7 @@ void EncodePosition(const Position& position, char out[kPositionBytes]);
 Position DecodePosition(const char bytes[kPositionBytes]);
 
 // A SCAN cursor: the slot and the top 39 bits of the hash, 53 bits in all. FromCursor gives the
-// first position of that prefix; any cursor above the largest is clamped to it.
+// first position of that prefix. It treats a cursor above the largest as the largest.
 uint64_t ToCursor(const Position& position);
 Position FromCursor(uint64_t cursor);
 inline constexpr int kCursorHashBits = 39;

@@ -24,8 +24,8 @@
 
 namespace cartwheel {
 
-// Raised with every change of a record's bytes, those of the object included. A directory of
-// another version is refused (storage/lmdb/tree/tree.cc).
+// Raise this with every change of a record's bytes, including the object's. The engine refuses a
+// directory of another version (storage/lmdb/tree/tree.cc).
 inline constexpr uint8_t kRecordVersion = 5;
 // Flags of a record.
 inline constexpr uint8_t kRecordHasMark = 1;
@@ -56,7 +56,7 @@ struct RecordView {
   bool IsPieceIntact(size_t index) const;
 };
 
-// Appends a record; `version_hash` is VersionHash of the position and the object. A caller that has
+// Appends a record. `version_hash` is VersionHash of the position and the object. A caller that has
 // the object's bytes passes them as `encoded`.
 void AppendRecord(uint64_t version_hash, uint32_t db, std::string_view key, const Object& object,
                   uint64_t mark, std::string* image, std::string_view encoded = {});
@@ -106,7 +106,8 @@ Result<RecordView> ParseRecord(std::string_view image);
 
 // Looks only at the flags.
 bool HasOutline(std::string_view image);
-// The record if all but its pieces is intact. The caller may use `outline`, and not `object`.
+// Returns the record if it is intact apart from its pieces. The caller may use `outline`, but not
+// `object`.
 std::optional<RecordView> ReadOutline(std::string_view image);
 // True when all checksums hold.
 bool RecordIntact(std::string_view image);

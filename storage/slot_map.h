@@ -33,7 +33,7 @@ class SlotMap {
   Place LowerBound(const Position& position) {
     return slots_[position.slot].lower_bound(HashOf(position));
   }
-  // The value of exactly this position, or nullptr; `place` is LowerBound of it.
+  // Returns the value of exactly this position, or nullptr. `place` is its LowerBound.
   Value* At(Place place, const Position& position) {
     const bool there = place != slots_[position.slot].end() && place->first == HashOf(position);
     return there ? &place->second : nullptr;
@@ -44,7 +44,7 @@ class SlotMap {
     return found == slot.end() ? nullptr : &found->second;
   }
 
-  // Adds a position that is not there; `place` is LowerBound of it. No second search.
+  // Adds a new position, without a second search. `place` is its LowerBound.
   Place Insert(Place place, const Position& position, Value value) {
     ++size_;
     return slots_[position.slot].emplace_hint(place, HashOf(position), std::move(value));

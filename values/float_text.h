@@ -15,7 +15,8 @@ std::optional<long double> ParseFloat(std::string_view text);
 // The same for a double, such as a score.
 std::optional<double> ParseDouble(std::string_view text);
 
-// With up to 17 digits behind the point and no exponent; a zero has no sign. `value` is finite.
+// Prints up to 17 digits behind the point, and no exponent. A zero has no sign. `value` must be
+// finite.
 std::string FormatFloat(long double value);
 
 }  // namespace cartwheel

@@ -73,7 +73,7 @@ double Tau(double x) {
 
 HllMark MarkOf(std::string_view element) {
   const uint64_t hash = Murmur64(element, kElementSeed);
-  // A bit above the 50 that are left makes the rank of a hash of zeros the greatest.
+  // Set a bit above the remaining 50. A hash of zeros then gets the greatest rank.
   const uint64_t rest = hash >> kIndexBits | 1ULL << (64 - kIndexBits);
   return {static_cast<uint16_t>(hash % kHllRegisters),
           static_cast<uint8_t>(std::countr_zero(rest) + 1)};

@@ -35,7 +35,7 @@ inline IndexRange CutRanks(int64_t first, int64_t last, uint64_t size) {
 }
 
 // Whether both ends are negative and in the wrong order. In a short value CutRange may move both to
-// the first byte. GETRANGE and BITCOUNT treat such a range as empty first; BITPOS does not.
+// the first byte. GETRANGE and BITCOUNT treat such a range as empty first. BITPOS does not.
 inline bool IsReversed(int64_t first, int64_t last) {
   return first < 0 && last < 0 && first > last;
 }

@@ -1,5 +1,5 @@
-// StreamId: the name of an entry in a stream, "1700000000000-0": a time in milliseconds, and a
-// number among the entries of that time.
+// StreamId names an entry in a stream, such as "1700000000000-0". It is a time in milliseconds, and
+// a number among the entries of that time.
 #pragma once
 
 #include <compare>
@@ -18,7 +18,7 @@ struct StreamId {
 };
 inline constexpr StreamId kLastStreamId = {UINT64_MAX, UINT64_MAX};
 
-// The next id and the one before; nothing at the ends.
+// Return the next id and the previous one, or nothing at the ends.
 std::optional<StreamId> IdAfter(StreamId id);
 std::optional<StreamId> IdBefore(StreamId id);
 

@@ -46,7 +46,7 @@ class BlockList {
   // The last block that does not begin behind the key.
   std::optional<Spot> Search(const ElementKey& key) const;
   size_t ElementsBefore(Spot spot) const;
-  // Passes whole blocks of at most *count elements together, and takes those off *count.
+  // Skips whole blocks with at most *count elements in all, and subtracts those from *count.
   Spot Skip(Spot spot, size_t* count) const;
   // Moves both spots past the blocks that the lists share there. Returns whether there were any.
   bool SkipShared(Spot* spot, const BlockList& other, Spot* other_spot) const;
@@ -70,7 +70,7 @@ class BlockList {
 
   struct Held {
     std::shared_ptr<std::string> bytes;
-    // Of the block's bytes, so that a search need not visit them.
+    // A copy from the block's bytes, so that a search need not visit them.
     uint64_t first_order = 0;
     size_t elements = 0;
   };

@@ -31,8 +31,8 @@ inline constexpr auto kLastElementKind = ElementKind::kStream;
 struct Entry {
   Dot dot;
   uint64_t time = 0;  // hybrid logical clock: later than all that the entry replaced
-  // The expiry that the key had when the entry was written, 0: never. It holds if a concurrent DEL
-  // took the key's own expiry away.
+  // The key's expiry when the entry was written, 0: never. It applies if a concurrent DEL has
+  // removed the key's own expiry.
   int64_t expires_at_ms = 0;
   std::string_view value = {};  // a view: the entry does not own the bytes
   Boxed<Counter> counter = {};

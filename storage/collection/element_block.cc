@@ -132,7 +132,7 @@ void InsertInto(std::string* block, size_t index, const PackedElement& element) 
   std::memmove(orders + (index + 1) * kOrderBytes, orders + index * kOrderBytes,
                (count - index) * kOrderBytes + (count - 1) * kEndBytes);
   std::memcpy(orders + index * kOrderBytes, &element.key.order, kOrderBytes);
-  // The element before the new one keeps its end. All from there on end later.
+  // The element before the new one keeps its end. All later elements end later.
   for (size_t i = count; i-- > index;) {
     const size_t old_end =
         i == index ? begin : ElementBlock::GetFixed16(ends + (i - 1) * kEndBytes);

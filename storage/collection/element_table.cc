@@ -97,7 +97,7 @@ void ElementTable::PutAt(Place place, const ElementKey& key, std::string_view da
     });
   }
   const std::string fresh = BlockOf({&element, 1});
-  // Elements that come in order leave full blocks behind.
+  // If elements arrive in order, the earlier blocks stay full.
   if (is_last && !fits) return blocks_.Append(fresh);
   const BlockSlice added{ElementBlock(fresh), 0, 1};
   const size_t count = block.count();

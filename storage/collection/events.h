@@ -34,15 +34,15 @@ struct Events {
 void ChangeElement(ElementKind kind, const ElementKey& key, std::optional<Entry> entry,
                    Object* object, Events* events);
 
-// Completes `next`, which has replaced a whole object that had seen `seen`. The dots of `seen` that
-// its context lacks are dead, too, so they become its cover.
+// Completes `next`, which has replaced a whole object. That object had seen the dots `seen`. Those
+// dots are dead, too. If the context of `next` lacks some, they become its cover.
 void CoverReplaced(CausalContext seen, uint64_t time, Object* next);
 
 // Replaces all elements and siblings by one sibling: SET, or DEL with a tombstone. It costs the
 // same for any number of elements.
 void ReplaceAll(Sibling&& sibling, Object* object, Events* events);
-// DEL. If the key has ended, `ended_ms` says when. This keeps a later number from adding up with
-// the one that ended (storage/counter/counter.h).
+// DEL. If the key has ended, `ended_ms` says when. So a later number does not add up with the ended
+// one (storage/counter/counter.h).
 void DeleteAll(int64_t ended_ms, Object* object, Events* events);
 
 // Removes the last element that this replica has, and the key with it. Unlike DEL it spares

@@ -15,7 +15,7 @@ void AppendNumber(std::string* out, uint64_t order) { PutFixed64(out, __builtin_
 
 uint64_t OrderAt(std::string_view place) { return __builtin_bswap64(GetFixed64(place.data())); }
 
-// `number` tells the elements apart that a node puts into the list at one time.
+// If a node inserts several elements at one time, `number` tells them apart.
 std::string MakePlace(uint64_t order, const Actor& who, uint64_t number) {
   const uint64_t folded =
       Hash64(std::string_view(reinterpret_cast<const char*>(&who), sizeof(who)));

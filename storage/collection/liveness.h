@@ -33,7 +33,7 @@ inline bool IsAlive(const Object& object, const View& view) {
   return TypeOf(object, view) != KeyType::kNone;
 }
 
-// When the last element ends, 0: never. Of concurrent EXPIREs the latest expiry wins, and an expiry
+// When the last element ends, 0: never. Among concurrent EXPIREs the latest expiry wins. Any expiry
 // beats none.
 int64_t KeyExpiryOf(const Elements& elements);
 // The same for a collection, or for a string's newest version.

@@ -1,5 +1,5 @@
-// OpenRecord: the record of a large collection, decoded. An engine that keeps it in memory reads
-// and writes single elements at a cost that does not grow with the collection. It logs only the
+// OpenRecord: the record of a large collection, decoded. An engine may keep it in memory. Reading
+// or writing one element then costs the same in a collection of any size. The engine logs only the
 // change from one version to the next (docs/decisions/0027-open-records.md).
 //
 //   change := before:fixed64 after:fixed64 mark:fixed64 head:bytes elements

@@ -27,8 +27,8 @@ struct CounterPart {
 using CounterParts = absl::InlinedVector<CounterPart, 1>;
 
 struct Counter {
-  // The operation of the plain write that the number grew from. If it grew from nothing: the expiry
-  // that ended the previous value, the time of the last flush, or 0.
+  // The operation of the plain write that the number grew from. The number may have grown from
+  // nothing. The base is then the previous value's expiry, the time of the last flush, or 0.
   uint64_t base = 0;
   CounterParts parts = {};  // sorted by name
 

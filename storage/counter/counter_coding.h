@@ -15,10 +15,10 @@
 
 namespace cartwheel {
 
-// All actors of a context, sorted; counter 0 for those in the cloud only.
+// All actors of a context, sorted. An actor that is only in the cloud has counter 0.
 using Actors = std::span<const CausalContext::Entry>;
 
-// The place of an actor in the list; the list's length if it is not there.
+// Returns the actor's index in the list. If it is missing, returns the list's length.
 inline uint64_t FindActor(Actors actors, const Actor& actor) {
   if (!actors.empty() && actors.front().actor == actor) return 0;  // most keys have one
   const auto entry = std::ranges::lower_bound(actors, actor, {}, &CausalContext::Entry::actor);

@@ -47,7 +47,7 @@ class Layers {
                    Image adopted);
   // The next Set does not trust the last Find, and a drop looks at the tree's own copy.
   void ForgetLastFind() { memo_.reset(); }
-  // The images that Find has given end here.
+  // Invalidates the images that Find has returned.
   void EndTurn();
 
   const OpenRecord* FindOpen(const Position& position) {

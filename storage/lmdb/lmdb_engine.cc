@@ -29,7 +29,7 @@ bool IsRoomy(const std::string& directory) {
   return !error && free_bytes >= kRoomyBytes;
 }
 
-// How long a turn must still wait if it has used up that share of the room which is left. The
+// Returns how long a turn must still wait, after it has used that share of the remaining room. The
 // checkpoint has written the share `done` of its buffer.
 std::chrono::microseconds DelayFor(double done, double used,
                                    std::chrono::steady_clock::time_point checkpoint_began,
@@ -140,7 +140,7 @@ Result<void> LmdbEngine::Failure() {
 Result<void> LmdbEngine::Flush() {
   if (auto done = Failure(); !done) return done;
   layers_.EndTurn();
-  // Closing is no sign that the caller knows of a loss.
+  // A caller that closes the engine may still not know of a loss.
   if (auto done = closed_ ? Result<void>() : run_notes_.NoteRunning(); !done) return done;
   if (auto done = WriteLog(); !done) return done;
   auto done = MoveCheckpoint();

@@ -54,7 +54,7 @@ struct LmdbOptions {
 class LmdbEngine final : public StorageEngine {
  public:
   static Result<std::unique_ptr<LmdbEngine>> Open(LmdbOptions options);
-  // Closes; use Close when a failure matters.
+  // Closes the engine. If a failure matters, call Close instead.
   ~LmdbEngine() override;
 
   // Checkpoints everything and ends the threads. Unless the disk is full, the next start has
@@ -62,7 +62,7 @@ class LmdbEngine final : public StorageEngine {
   // afterwards.
   Result<void> Close();
 
-  // What the start found: records replayed, an unsynced tail cut off, damage that was skipped.
+  // The start's findings: replayed records, an unsynced tail that it cut off, and skipped damage.
   const ReplayReport& replay() const { return log_->report(); }
   // Why writes that were acknowledged earlier may be missing here. Empty if none are. The next
   // start reports it again, unless Flush was called in between: by then the caller has noted it.

@@ -1,6 +1,7 @@
 // OpenRecords: the large collections that the durable engine keeps decoded in memory
-// (storage/collection/open_record.h). A record is ahead if it has changes that only the log has
-// besides. Closing such a record writes its image into the object buffer. The loop's thread.
+// (storage/collection/open_record.h). A record is ahead if the buffers and the tree lack some of
+// its changes. The log has those changes. Closing such a record writes its image into the object
+// buffer. The loop's thread.
 #pragma once
 
 #include <absl/container/node_hash_map.h>

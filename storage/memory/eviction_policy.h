@@ -18,7 +18,8 @@ struct EvictionPolicy {
   bool operator==(const EvictionPolicy&) const = default;
 };
 
-// lazyfree-lazy-*: why a large record has gone, if another thread is to give its pages back.
+// The reasons why a large record goes. For each reason, an option lazyfree-lazy-* lets another
+// thread give the pages back.
 struct LazyFree {
   bool eviction = false;
   bool expire = false;

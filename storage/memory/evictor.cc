@@ -15,7 +15,7 @@ constexpr size_t kFewRecords = 16;
 // A deleted or expired key that was unused for this long is evicted before all values. A younger
 // one would raise its floor above writes that are still on their way.
 constexpr uint32_t kDeadTicks = 10;
-// A larger record weighs no more, so that it does not go right after its write.
+// Larger records get no more weight. Otherwise they would go right after their write.
 constexpr size_t kMostWeighedBytes = 4096;
 
 // Whether a volatile policy may evict the record.
@@ -40,7 +40,8 @@ uint8_t Evictor::FrequencyOf(UseNote use) const {
 UseNote Evictor::NextUse(UseNote use) {
   if (settings_.policy.order != EvictionOrder::kLeastFrequent) return {tick_, use.frequency};
   uint8_t frequency = FrequencyOf(use);
-  // The rest of a period counts by chance, so that the frequency of a key in steady use falls, too.
+  // A partial period counts with some probability. So the frequency of a key in steady use falls,
+  // too.
   const uint64_t period = uint64_t{settings_.lfu_decay_minutes} * 60 * kTicksPerSecond;
   if (period != 0 && frequency > 0 && random_.Chance((tick_ - use.tick) % period, period))
     --frequency;

@@ -44,7 +44,7 @@ Result<void> MemoryEngine::Flush() {
   return {};
 }
 
-// An expired value keeps its hash. A drop that is no eviction belongs to a flush, as a rule.
+// An expired value keeps its hash. A drop that is no eviction usually belongs to a flush.
 bool MemoryEngine::IsLazy(const Position& position, const RecordHead& old,
                           const RecordHead& next) const {
   if (next.version_hash == 0) return victim_ == position ? lazy_.eviction : lazy_.user_flush;

@@ -45,9 +45,9 @@ class DumpedValue {
                                   WorkMeter* meter = nullptr);
 
   Type type() const { return type_; }
-  // Of a list, set, hash or sorted set.
+  // The size of a list, set, hash or sorted set.
   uint64_t elements() const { return elements_; }
-  // Of a string.
+  // Only for a string.
   std::string& text() { return text_; }
   const DumpedStream& stream() const { return stream_; }
   // For all other types. There is at least one element. Only a list may have a name twice.

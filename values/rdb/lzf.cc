@@ -32,7 +32,7 @@ void PutRepetition(size_t distance, size_t length, std::string* packed) {
   packed->push_back(static_cast<char>(distance - 1));
 }
 
-// Of the first three bytes.
+// Hashes the first three bytes.
 size_t HashOf(std::string_view text) {
   const auto byte = [text](size_t i) { return uint32_t{static_cast<uint8_t>(text[i])}; };
   return (byte(0) << 16 | byte(1) << 8 | byte(2)) * 2654435761U >> 16;

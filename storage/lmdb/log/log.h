@@ -17,7 +17,7 @@
 
 namespace cartwheel {
 
-// All that is needed to make a segment; a helper thread may do it.
+// The data that is needed to make a segment. A helper thread may make it.
 struct SegmentPlan {
   FileSystem* files = nullptr;
   std::string directory;
@@ -56,7 +56,8 @@ class Log {
 
   const ReplayReport& report() const { return report_; }
 
-  // Adds a record to the batch; an empty image is a drop. Returns its sequence, one above the last.
+  // Adds a record to the batch, and returns its sequence, one above the last. An empty image is a
+  // drop.
   uint64_t Append(const Position& position, std::string_view image);
   // Writes the batch: one write(2), unless images are large. Without room the batch waits for the
   // next call. After any other failure the log is unusable.

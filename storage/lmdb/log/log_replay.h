@@ -16,7 +16,7 @@
 
 namespace cartwheel {
 
-// Everything up to `sequence` is stored elsewhere; segments below `segment` are not needed.
+// Everything up to `sequence` is stored elsewhere. The replay needs no segment below `segment`.
 struct LogMark {
   uint64_t sequence = 0;
   uint64_t segment = 0;

@@ -29,7 +29,7 @@ class LogSyncer {
 
   // All records up to the sequence are written. The newest are in `file`.
   void Written(uint64_t sequence, const std::shared_ptr<File>& file);
-  // Has the sequence synced now, whatever the policy.
+  // Syncs the sequence now, whatever the policy.
   void SyncSoon(uint64_t sequence);
   // The same, and waits. Any thread but the syncer's.
   Result<void> WaitSynced(uint64_t sequence);

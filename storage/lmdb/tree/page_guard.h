@@ -35,8 +35,8 @@ class PageGuard {
 
   // Looks at every page of the bytes, so that using them later does not fault.
   static void Touch(std::string_view bytes);
-  // Reads all pages from the disk at once; LMDB's map would read them one by one. The bytes may be
-  // gone by now. Worth it for large values.
+  // Reads all pages from the disk at once. LMDB's map would read them one by one. The bytes may be
+  // gone by now. This pays only for large values.
   static void ReadAhead(std::string_view bytes);
 
  private:

@@ -129,7 +129,8 @@ Result<void> Tree::Handles::OpenEnvironment(uint64_t map_bytes) {
   mdb_env_set_maxdbs(env, 4);
   PageGuard::Install();
   mdb_env_set_assert(env, [](MDB_env*, const char*) { PageGuard::Fault(); });
-  // NOTLS ties the read transaction to its handle; NORDAHEAD because reads come in hash order.
+  // NOTLS ties the read transaction to its handle. We set NORDAHEAD because reads come in hash
+  // order.
   const unsigned flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NORDAHEAD;
   if (int error = mdb_env_open(env, path.c_str(), flags, 0600); error != 0) {
     return Fail("cannot open", error);

@@ -17,9 +17,9 @@
 namespace cartwheel {
 namespace {
 
-// Some tens of microseconds of work. Checkpoints are not urgent, and the loops of this machine's
-// nodes would wait for the rest of this thread's time slice. Without the yield, p99 beside a repair
-// was a quarter longer.
+// Some tens of microseconds of work. The thread then yields, because checkpoints are not urgent.
+// Otherwise the loops of this machine's nodes would wait until its time slice ends. Without the
+// yield, p99 beside a repair was a quarter longer.
 constexpr size_t kYieldEvery = 16;  // records
 
 // How often to try a transaction that LMDB could not write.
@@ -37,8 +37,8 @@ bool IsDiskFull(MDB_env* env) {
   return errno == ENOSPC || errno == EDQUOT;
 }
 
-// One write transaction of a checkpoint. Errors are LMDB's codes; the destructor aborts what was
-// not committed.
+// One write transaction of a checkpoint. Errors are LMDB's codes. The destructor aborts an
+// uncommitted transaction.
 class BatchWriter {
  public:
   struct Databases {
