@@ -16,8 +16,8 @@ namespace cartwheel {
 
 class Call;
 class Execution;
-// The function of a command. A program works on keys and runs at their home. A handler does all
-// else, in the server.
+// The function of a command. A program works on keys and runs at their home. A handler does
+// everything else, in the server.
 using Program = void (*)(Execution& x);
 using Handler = void (*)(Call& call);
 struct Action {
@@ -53,7 +53,8 @@ enum CommandFlag : uint32_t {
   kAllowBusy = 1 << 18,
   kAskingFlag = 1 << 19,
   // Ours: touches keys that its arguments do not name (FLUSHALL, DBSIZE, SCAN). With kWrite it
-  // waits for and holds up all calls of its connection. With kReadonly it does so for all writes.
+  // waits for its connection's earlier calls, and later calls wait for it. With kReadonly this
+  // applies only to writes.
   kAllKeys = 1 << 24,
   // Ours: waits for all earlier calls of its connection, and all later calls wait for it.
   kBarrier = 1 << 25,
@@ -149,7 +150,7 @@ struct CommandRow {
   std::string_view summary;
   // The arguments, in the language of server/execution/command_syntax.h: "key [EX seconds]".
   std::string_view syntax = {};
-  // How it differs from Redis's command of that name; empty: not at all.
+  // How it differs from Redis's command of that name. Empty if it does not differ.
   std::string_view difference = {};
   std::span<const CommandRow> subcommands = {};
 };
@@ -189,7 +190,8 @@ inline size_t SecretsAfter(std::string_view option) {
   return EqualsIgnoreCase(option, "AUTH2") ? 2 : 0;
 }
 
-// Where the keys behind MIGRATE's option KEYS begin; words.size() + 1 without that option.
+// The index of the first key after MIGRATE's option KEYS.
+// Without that option, returns words.size() + 1.
 inline size_t FirstMigratedOf(std::span<const std::string_view> words) {
   for (size_t index = 6; index < words.size(); index += 1 + SecretsAfter(words[index])) {
     if (EqualsIgnoreCase(words[index], "KEYS")) return index + 1;

@@ -65,7 +65,8 @@ struct ProgramSettings {
   int64_t busy_reply_threshold_ms = 5000;
   bool in_memory = false;    // the memory engine runs, which knows when a key was used
   bool counts_uses = false;  // and how often: the policy is an LFU one
-  // A program may do this much work in one piece (base/work_meter.h). A longer one runs in slices.
+  // A program may do this much work in one piece (base/work_meter.h). A longer program runs in
+  // slices.
   uint64_t inline_work = 5'000'000;
   uint64_t slice_work = 1'000'000;
   ScriptEngine* scripts = nullptr;  // of the node; without one there are no scripts
@@ -234,7 +235,7 @@ class Execution {
   std::optional<Value> GetShown(const KeyName& key);
   // All live versions, newest first.
   std::vector<Value> GetVersions(const KeyName& key);
-  // These replace all that the key holds.
+  // These replace the key's whole contents.
   void Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms = 0);
   void PutVersions(const KeyName& key, Versions&& versions);
   // Puts `sum`, which is `amount` more than Get shows, and keeps the expiry. Additions on two sides
@@ -256,7 +257,7 @@ class Execution {
   void Log(int level, std::string_view text);
   // Whether the program must run again, with keys that it has named late.
   bool misses_keys() const { return workspace_->misses(); }
-  // A point in the run. TakeBack undoes all that the program has done since.
+  // A point in the run. TakeBack undoes the program's later effects.
   struct Mark {
     size_t undo;
     size_t events;
@@ -266,7 +267,8 @@ class Execution {
   Mark SetMark();
   void TakeBack(const Mark& mark);
 
-  // Whether the running program has left more than max_write_bytes. It looks only now and then.
+  // Whether the running program's remaining writes exceed max_write_bytes. It checks only now and
+  // then.
   bool WritesTooMuch();
   // The bytes of all values that this run has written, including those that are gone again.
   size_t written_bytes() const { return written_bytes_; }

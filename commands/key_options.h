@@ -69,8 +69,8 @@ struct WriteOptions {
   uint8_t quorum = 0;  // R or W; 0: not given
 };
 
-// [EX s | PX ms | EXAT s | PXAT ms] (if expiries are allowed) and [R n] or [W n] in any order; the
-// quorum must be 1 to `max_quorum`.
+// Parses [EX s | PX ms | EXAT s | PXAT ms], if expiries are allowed, and [R n] or [W n]. They may
+// come in any order. The quorum must be 1 to `max_quorum`.
 Result<WriteOptions> ParseDynOptions(std::span<const std::string_view> words, bool expiries,
                                      std::string_view quorum_word, uint8_t max_quorum);
 

@@ -106,7 +106,7 @@ uint64_t WatchedVersion(const Object& object, const View& view);
 // Takes either kind of version.
 bool HasChangedSince(uint64_t version, const Object& object, const View& view);
 
-// A program may leave this many bytes behind, or one value of any size.
+// A program's remaining writes may take this many bytes, or be one value of any size.
 inline constexpr size_t kMostWrittenBytes = 64 << 20;
 // A program may read this many bytes. It may also write and replace as many.
 inline constexpr size_t kMostMovedBytes = 1 << 30;

@@ -94,7 +94,8 @@ inline constexpr CommandRow kMemoryUsage = {
     "key [SAMPLES count]",
     "the size of the stored record with all its versions; nothing is sampled"};
 
-// By the full name in lower case, "object|encoding"; nullptr when there is none.
+// Finds a row by its full name in lower case, such as "object|encoding". Returns nullptr if there
+// is none.
 const CommandRow* FindProgram(std::string_view name);
 
 }  // namespace cartwheel

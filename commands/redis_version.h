@@ -1,4 +1,4 @@
-// The Redis whose commands and replies we speak.
+// The version of Redis whose commands and replies Cartwheel follows.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
 // SlicedCall: one run of a long call, a slice at a time (docs/decisions/0020-scripts.md). It owns
-// all that its programs touch: the words, copies of the keys, and a Lua state. So the node may do
+// all data of its programs: the words, copies of the keys, and a Lua state. So the node may do
 // anything between two slices. The run stores nothing. The loop's thread.
 #pragma once
 

@@ -9,8 +9,8 @@
 
 namespace cartwheel {
 
-// Reads a word as a timeout in seconds, and returns it in ms; 0: for ever. For a bad word, writes
-// the error reply and returns nothing.
+// Reads a word as a timeout in seconds, and returns it in ms. 0 means for ever. For a bad word,
+// writes the error reply and returns nothing.
 std::optional<int64_t> ReadTimeout(Execution& x, size_t index);
 // The same for a word in ms, as XREAD has it.
 std::optional<int64_t> ReadTimeoutMs(Execution& x, size_t index);

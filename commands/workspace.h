@@ -78,7 +78,7 @@ class Workspace {
   using Minter = std::function<Events(const Entry& entry)>;
   void set_minter(Minter minter) { minter_ = std::move(minter); }
 
-  // What the node's engine still takes.
+  // Which writes the node's engine still accepts.
   enum class Room : uint8_t { kEnough, kForRemovals, kNone };
   void set_room(Room room) { room_ = room; }
   Room room() const { return room_; }

@@ -168,7 +168,7 @@ void RemoveElements(Execution& x, ElementKind kind, uint32_t event_class) {
 }
 
 std::vector<size_t> ChooseRanks(size_t count, size_t size, Random* random) {
-  // Robert Floyd's way, in Communications of the ACM of September 1987.
+  // Robert Floyd's algorithm (Communications of the ACM, September 1987).
   std::set<size_t> ranks;
   for (size_t last = size - count; last < size; ++last) {
     if (!ranks.insert(random->Below(last + 1)).second) ranks.insert(last);

@@ -1,5 +1,5 @@
-// Commands that look for places around a point: GEORADIUS, GEORADIUSBYMEMBER, GEOSEARCH, and their
-// kin that only read or that store what they find.
+// Commands that look for places around a point: GEORADIUS, GEORADIUSBYMEMBER and GEOSEARCH. Their
+// other forms only read, or store the results.
 #include <fmt/format.h>
 
 #include <algorithm>

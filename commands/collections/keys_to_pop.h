@@ -1,4 +1,4 @@
-// The words that LMPOP, ZMPOP and their kin share: numkeys key ... WHERE [COUNT count].
+// The words that LMPOP, ZMPOP and their blocking forms share: numkeys key ... WHERE [COUNT count].
 #pragma once
 
 #include <cstddef>

@@ -8,13 +8,12 @@
 
 namespace cartwheel {
 
-// Whether the encoded call is BLPOP or one of its kin, whose elements are only in its reply. BLMOVE
+// Whether the encoded call is a blocking pop such as BLPOP. Only its reply has its elements. BLMOVE
 // and XREADGROUP leave them in a key.
 bool TakesElementsAway(std::string_view call);
 bool TakesElementsAway(const ProgramCall& call);
 
-// The encoded call that puts the elements of the reply back in their place; empty if there are
-// none.
+// Returns the encoded call that puts the reply's elements back. It is empty if the reply has none.
 std::string CallThatPutsBack(std::string_view call, std::string_view reply);
 
 }  // namespace cartwheel

@@ -1,5 +1,5 @@
-// Commands that take elements from an end of a sorted set: ZPOPMIN, ZPOPMAX, ZMPOP, and those that
-// wait for one: BZPOPMIN, BZPOPMAX, BZMPOP.
+// Commands that take elements from an end of a sorted set: ZPOPMIN, ZPOPMAX and ZMPOP. BZPOPMIN,
+// BZPOPMAX and BZMPOP also wait for an element.
 #include <algorithm>
 #include <optional>
 #include <string>

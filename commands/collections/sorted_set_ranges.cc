@@ -28,7 +28,7 @@ struct RankRange {
   int64_t last;
 };
 
-// A place between elements: before all that have a score or a name, or behind them.
+// A place between elements. It lies before or after all elements with one score or name.
 struct ScoreCut {
   double score;
   bool behind;
@@ -57,7 +57,8 @@ std::optional<ScoreCut> ParseScoreCut(std::string_view word, bool upper) {
   return ScoreCut{score, open != upper};
 }
 
-// "[name", or "(name" without the name itself; "-" and "+" are before and behind all names.
+// Parses a bound. "[name" includes the name, and "(name" excludes it. "-" lies before all names,
+// and "+" after them.
 std::optional<NameCut> ParseNameCut(std::string_view word, bool upper) {
   if (word == "-") return NameCut{{}, false};
   if (word == "+") return NameCut{{}, false, true};
@@ -171,7 +172,7 @@ std::optional<std::string_view> ParseRangeOptions(std::span<const std::string_vi
   return std::nullopt;
 }
 
-// What LIMIT leaves of a range. A negative offset leaves nothing, a negative count takes all.
+// Applies LIMIT to a range. A negative offset leaves nothing. A negative count takes everything.
 IndexRange Limited(const IndexRange& ranks, const RangeOptions& options) {
   if (options.offset < 0) return {};
   const uint64_t skipped = std::min<uint64_t>(options.offset, ranks.size());

@@ -1,4 +1,4 @@
-// Commands on keys whatever they hold: DEL, EXISTS, TYPE, the EXPIRE and TTL families.
+// Commands on keys of any type: DEL, EXISTS, TYPE, and the EXPIRE and TTL families.
 #include <algorithm>
 
 #include "commands/execution.h"

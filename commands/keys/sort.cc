@@ -78,7 +78,8 @@ struct Named {
   std::string_view field = {};  // empty: the key is a string
 };
 
-// What a pattern with a '*' names for an element: "weight_*" a key, "thing_*->weight" a field.
+// The target of a pattern with a '*', for one element. "weight_*" names a key, and
+// "thing_*->weight" names a field.
 Named NamedBy(std::string_view pattern, std::string_view element) {
   const size_t star = pattern.find('*');
   Named named{std::string(pattern.substr(0, star))};

@@ -19,7 +19,7 @@ namespace {
 // A state gets this much even if others have taken all. So small scripts always run.
 constexpr size_t kAssuredBytes = 8 << 20;
 constexpr size_t kMostIdleBytes = 32 << 20;
-// LuaJIT builds a string of more than 512 MB in a buffer of this size. To fill it takes seconds.
+// LuaJIT builds a string of more than 512 MB in a buffer of this size. Filling it takes seconds.
 constexpr size_t kRefusedBlockBytes = 1 << 30;
 // A run in one piece gives up before it fills such a block. Lua's stack is always smaller.
 constexpr size_t kLargeBlockBytes = 1 << 20;

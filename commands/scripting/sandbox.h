@@ -1,8 +1,8 @@
-// Sandbox: a Lua state in which scripts see what scripts of Redis see, and nothing else: no files,
-// no clock, no bytecode, and no global variable that outlives a script.
+// Sandbox: a Lua state in which scripts see only the environment of a script in Redis. It has no
+// files, no clock and no bytecode. No global variable outlives a script.
 //
-// Stock Lua has no read-only tables. Scripts get views of the shared tables instead: empty tables
-// that look up what they lack in the real one, and refuse to be written.
+// Stock Lua has no read-only tables. Scripts get views of the shared tables instead. A view is an
+// empty table that refuses writes, and looks up its fields in the real table.
 #pragma once
 
 #include <cstdint>

@@ -5,7 +5,8 @@
 // from its start with that key. A script that fails leaves nothing behind, whereas Redis keeps its
 // earlier writes.
 //
-// One engine for each node, and one for each script that runs in slices; the loop's thread.
+// Each node has one engine, and each script that runs in slices has another. The loop's thread
+// only.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -77,10 +78,11 @@ class ScriptEngine {
   Result<const FunctionLibrary*> LoadLibrary(std::string_view text);
   const FunctionLibrary* FindLibrary(std::string_view sha) const;
 
-  // These free what the function chooses. Pointers to the others stay valid.
+  // These free the scripts or libraries that the function chooses. Pointers to the others stay
+  // valid.
   void DropScripts(const std::function<bool(const Script&)>& is_chosen);
   void DropLibraries(const std::function<bool(const FunctionLibrary&)>& is_chosen);
-  // If the engine holds much, frees the libraries that nobody has asked for since the last call.
+  // If the engine holds much memory, frees the libraries that were unused since the last call.
   void DropIdleLibraries();
 
   struct Request {

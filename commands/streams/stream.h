@@ -23,7 +23,7 @@ namespace cartwheel {
 inline constexpr std::string_view kInvalidStreamId =
     "ERR Invalid stream ID specified as stream command argument";
 
-// What a stream remembers beside its entries.
+// A stream's data apart from its entries.
 struct StreamHead {
   StreamId last;         // no entry gets this id or an earlier one
   StreamId max_deleted;  // the latest entry that XDEL removed

@@ -1,5 +1,4 @@
-// XCLAIM and XAUTOCLAIM: a consumer takes over entries that another one has got and not
-// acknowledged.
+// XCLAIM and XAUTOCLAIM: a consumer takes over the pending entries of another consumer.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -174,7 +173,7 @@ void XClaim(Execution& x) {
 constexpr uint64_t kLooksForEach = 10;
 constexpr int64_t kMostClaims = INT64_MAX / 16;
 
-// What XAUTOCLAIM finds in a group.
+// The result of XAUTOCLAIM's search in a group.
 struct Findings {
   std::vector<Claimed> idle;
   std::vector<Claimed> absent;  // pending, but not yet on this node

@@ -35,7 +35,7 @@ uint32_t FoldedActor(const Actor& actor);
 
 std::string StreamHeadName();
 std::string StreamEntryName(const StreamPlace& place);
-// Of an entry's name, or of any other that ends with a place.
+// The name must end with a place, as an entry's name does.
 StreamPlace PlaceIn(std::string_view name);
 
 // The bounds of the names that begin with a prefix: BeginOf is inclusive, EndOf is exclusive.

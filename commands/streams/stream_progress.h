@@ -33,8 +33,8 @@ class StreamProgress {
     }
   };
 
-  // Two sides of a network partition may have written the group. The group has got what either side
-  // says.
+  // Two sides of a network partition may have written the group. An entry counts as delivered if
+  // either side says so.
   void Join(std::string_view value);
   std::string Encode() const;
 

@@ -53,7 +53,7 @@ struct LcsOptions {
   uint64_t least_match = 0;
 };
 
-// [LEN] [IDX] [MINMATCHLEN n] [WITHMATCHLEN]; the failure's message is the error line.
+// Parses [LEN] [IDX] [MINMATCHLEN n] [WITHMATCHLEN]. A failure's message is the error line.
 Result<LcsOptions> ParseLcs(std::span<const std::string_view> words) {
   LcsOptions options;
   for (size_t index = 0; index < words.size(); ++index) {

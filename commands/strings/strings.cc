@@ -1,4 +1,4 @@
-// Commands on string values: GET, SET and their kin.
+// Commands on string values: GET, SET and related commands.
 #include <fmt/format.h>
 
 #include <string>
