@@ -30,11 +30,12 @@ struct ReadOperation {
   Key key;
   uint8_t r = 0;
   bool explain = false;
-  bool peeks = false;  // the read is no use of the key, and its answer tells of the uses
+  bool peeks = false;  // the read counts as no use, and its answer reports the uses
 };
 
-// A write that needs no read. Without a context it is a plain SET: it replaces all that the minting
-// replica holds. With one, a DYN.PUT or DYN.DEL: it replaces what the context covers.
+// A write that needs no read. Without a context it is a plain SET, which replaces all of the
+// minter's versions. With a context it is a DYN.PUT or DYN.DEL, which replaces the covered
+// versions.
 struct PutOperation {
   Key key;
   std::optional<CausalContext> context;

@@ -27,8 +27,8 @@ class RateLimit {
   void Take(uint64_t bytes, int64_t mono_us) {
     if (rate_ != 0) ready_us_ = std::max(ready_us_, mono_us - kBurstUs) + CostUs(bytes);
   }
-  // For bytes that count as more while clients are served. That adds one second at most: a large
-  // object must not stop all work for minutes.
+  // For bytes that cost extra while the node serves clients. The extra time is one second at most:
+  // a large object must not stop all work for minutes.
   void TakeAs(uint64_t bytes, uint64_t counted, int64_t mono_us) {
     Take(std::min(counted, bytes + rate_), mono_us);
   }

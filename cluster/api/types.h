@@ -14,7 +14,7 @@
 
 namespace cartwheel {
 
-// 64 random bits made with the data directory; 0 is nobody.
+// 64 random bits, drawn when the data directory is made. 0 names no node.
 using NodeId = uint64_t;
 
 // An engine keeps counts for each.
@@ -27,7 +27,7 @@ inline constexpr uint32_t kLibrariesDb = kSelectableDatabases + 1;
 
 // 40 hex digits, as Redis tools expect: the first 16 are the id itself, the rest a hash of it.
 std::string FormatNodeId(NodeId id);
-// Takes 16 or 40 hex digits; 0 when they are no node id.
+// Takes 16 or 40 hex digits. Returns 0 if they are no node id.
 NodeId ParseNodeId(std::string_view text);
 
 // An encoded message, as the fields of its RESP array.
@@ -44,9 +44,9 @@ std::string ToString(const Address& address);
 // "host:port" or "[::1]:port".
 std::optional<Address> ParseAddress(std::string_view text);
 
-// Whether the text can stand in a line of a log or a reply: it does not break it.
+// Whether the text is safe to print in a line of a log or a reply.
 bool IsPrintable(std::string_view text);
-// The same between others: it has no blanks, and is not longer than a host or a zone may be.
+// The same for one word of a line. It has no blanks, and is no longer than a host or a zone may be.
 bool IsName(std::string_view text);
 
 inline bool Contains(std::span<const NodeId> nodes, NodeId node) {
@@ -59,7 +59,7 @@ struct KeyChange {
   uint64_t version = 0;  // VersionHash
 };
 
-// Names a client that waits for keys: the node that it has asked, and a number of that node.
+// Names a client that waits for keys, by its coordinator and a number from that node.
 struct TicketId {
   NodeId node = 0;
   uint64_t number = 0;  // 0: nobody waits
@@ -67,7 +67,7 @@ struct TicketId {
   auto operator<=>(const TicketId&) const = default;
 };
 
-// Of the cluster; 0: as it is.
+// 0 keeps the ring's current value.
 struct QuorumSettings {
   uint8_t n = 0;
   uint8_t r = 0;

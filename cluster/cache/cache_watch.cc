@@ -32,7 +32,7 @@ void CacheWatch::SetEvicts(Evicts evicts, const Now& now, bool returns) {
   for (uint32_t cell = 0; cell < Floors::kCells; ++cell) replica.floors()->NoteEvicted(cell, time);
 }
 
-// The floors know nothing of the slots that this node gains.
+// The floors do not cover the slots that this node gains.
 void CacheWatch::OnPlacementChanged(const Now& now, bool distrusts) {
   Floors* const floors = context_->replica.floors();
   const uint64_t time = context_->clock.Tick(now.wall_ms);

@@ -56,8 +56,8 @@ void HeldAnswers::OnResponse(const Turn& turn, NodeId from, const MissesResponse
   Release(turn);
 }
 
-// Whether the node had no lease at all a short while ago. Before it vouches again, it then hears
-// this node, or asks the others for a whole lease. By then the others have the notes.
+// Whether the node had no lease at all a short while ago. Before it vouches again, it must then
+// hear this node, or ask the others for the length of a lease. By then the others have the notes.
 bool HeldAnswers::HasLostLeases(NodeId node, int64_t now_us) const {
   const auto own = peers_.find(node);
   // A node that answers may have leases from peers that this node does not hear.
@@ -83,8 +83,9 @@ bool HeldAnswers::IsInformed(NodeId node, int64_t since_us) const {
   return peer != peers_.end() && peer->second.informed_us > since_us;
 }
 
-// An answer does not name the replicas that lack the write. If the replicas without a lease explain
-// why W was not reached, it takes those for the ones. Otherwise it doubts all.
+// An answer does not name the replicas that lack the write. The replicas without a lease may be
+// enough to explain the missing copies. This node then assumes that only they lack it. Otherwise it
+// doubts all replicas.
 bool HeldAnswers::MayLeave(const SloppyAnswer& held, int64_t now_us) const {
   const auto are_safe = [&](std::span<const NodeId> replicas) {
     size_t leased = 0;

@@ -29,7 +29,7 @@ class HeldAnswers {
 
   // Takes NodeContext::sloppy_answers, and lets the overdue answers go.
   void Finish(const Turn& turn);
-  // Lets all answers go that need not wait any longer.
+  // Releases all answers that need not wait any longer.
   void Release(const Turn& turn);
   bool empty() const { return held_.empty(); }
   int64_t NextDeadline() const;  // in mono_us

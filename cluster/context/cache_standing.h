@@ -9,7 +9,7 @@ namespace cartwheel {
 
 class CacheStanding {
  public:
-  // Whether this node holds leases of its peers. Only then it vouches for versions.
+  // Whether this node holds leases of its peers. It vouches for versions only while it does.
   bool IsInformed(int64_t now_us) const { return now_us < informed_until_us_; }
   void BeginLease(int64_t until_us) { informed_until_us_ = until_us; }
   void ExtendLease(int64_t until_us) {

@@ -1,6 +1,6 @@
-// LocalWrites is the way of a write into this node's Replica. It decides whether the write goes to
-// the node's own copy or to a hint, and whether there is room. It notes left-overs for handoff, and
-// changed keys for waiting clients. Each function writes the copy for key.hint_for, if that is set.
+// LocalWrites passes writes to this node's Replica. It decides whether the write goes to the node's
+// own copy or to a hint, and whether there is room. It notes left-overs for handoff, and changed
+// keys for waiting clients. Each function writes the copy for key.hint_for, if that is set.
 #pragma once
 
 #include <string>

@@ -124,10 +124,11 @@ struct NodeContext : KnownRing {
     if (!cache_standing.IsInformed(now.mono_us)) return UINT64_MAX;
     return hash != 0 ? 0 : replica.FloorAt(position);
   }
-  // A peer's answer to a question for notes is a lease. It counts this long from the question on.
+  // When a peer answers a question for notes, it gives a lease. The lease lasts this long, counted
+  // from the question.
   int64_t LeaseUs() const { return 2 * ReplicaTimeoutUs(); }
   static constexpr int64_t kQuestionsPerLease = 5;
-  // After so long a write has reached its replicas, or they get a note of it.
+  // After this time, a write has reached its replicas, or they get a note of it.
   int64_t SettleMs() const { return 4 * options.replica_timeout_ms; }
   bool MintsPlain(uint16_t slot) const {
     return catch_up.MintsPlain(ring->Replicas(slot), WWithoutRemoved(slot), liveness);

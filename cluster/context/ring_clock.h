@@ -30,7 +30,7 @@ class RingClock {
   // Converts this machine's time to the ring's.
   Now Correct(const Now& own) const;
 
-  // Asked at `asked_us`, the peer has answered that its clock shows `wall_ms`.
+  // This node asked at `asked_us`. The peer has answered that its clock shows `wall_ms`.
   void Heard(NodeId peer, int64_t wall_ms, int64_t asked_us, const Now& now);
   // Whether this machine's clock has jumped since the last NoticeJump.
   bool Jumped(const Now& own) const;
@@ -45,7 +45,7 @@ class RingClock {
   bool may_be_ahead() const { return !is_alone_ && !follows_peers_ && !is_early_; }
   // Whether Correct goes by the median.
   bool corrects() const { return correction_ms_ != 0; }
-  // How far a peer's clock is ahead of the median; nothing while it was not heard.
+  // How far a peer's clock is ahead of the median. Returns nothing until the peer has answered.
   std::optional<int64_t> SkewOf(NodeId peer) const;
   // The same for this machine's clock.
   int64_t OwnSkew() const { return -median_ms_; }

@@ -38,7 +38,7 @@ bool ForEachReceipt(std::string_view receipts, Visit visit) {
 
 class Witness {
  public:
-  // It remembers at least so much, and at most twice that.
+  // The witness remembers at least this much, and at most twice as much.
   static constexpr size_t kMostNames = 128 << 10;
   static constexpr size_t kMostReceiptBytes = 2 << 20;
 

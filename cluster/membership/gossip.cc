@@ -73,7 +73,7 @@ void Gossip::Acknowledge(ControlStep step, NodeId from, const StatePush& push) c
 
 void Gossip::SawEpoch(ControlStep step, NodeId from, uint64_t epoch) {
   if (epoch == 0 || (ring_.ready() && epoch == ring_.state().epoch)) return;
-  // On our own link where we can dial it, else back on the connection of the message.
+  // Use our own link if we can dial the peer. Otherwise use the connection of its message.
   const bool response = !ring_.HasMember(from);
   if (!ring_.ready() || epoch > ring_.state().epoch) {
     AskState(step, from, response);

@@ -7,7 +7,7 @@
 // This class hands each input to one of its parts, and stores their durable data together. A part
 // uses only the parts that are declared before it.
 //
-// It is a state machine inside Node. After TakeDirty(), the owner must put Durable() into
+// It is a state machine inside Node. After TakeDirty(), the caller must put Durable() into
 // Effects.control. The frames of that call may leave only when the image is durable.
 #pragma once
 

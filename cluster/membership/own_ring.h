@@ -1,6 +1,6 @@
-// OwnRing: what this node knows of its ring. That is the cluster state, the members that are
-// down, and those that have just left. It sends nothing and decides nothing. All parts of
-// Membership read it, and Decider changes its state.
+// OwnRing holds the cluster state, the members that are down, and the members that have just left.
+// It sends nothing and decides nothing. All parts of Membership read it, and Decider changes its
+// state.
 #pragma once
 
 #include <cstdint>

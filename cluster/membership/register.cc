@@ -17,7 +17,7 @@ constexpr int64_t kFinishAfterUs = 2'000'000;
 // block all decisions.
 constexpr uint64_t kMostBallotsMissed = uint64_t{1} << 32;
 
-// Adds the node; false when it was in already.
+// Adds the node. Returns false if it was there already.
 bool AddOnce(NodeId node, std::vector<NodeId>* nodes) {
   if (std::find(nodes->begin(), nodes->end(), node) != nodes->end()) return false;
   nodes->push_back(node);

@@ -2,7 +2,7 @@
 // each epoch (Lamport, "Paxos Made Simple", 2001). The previous epoch's value names the members
 // that vote. As in CASPaxos (Rystsov, 2018), a proposal is a change of the current value. A
 // proposer that finds another accepted value finishes that one first. Values are opaque bytes. The
-// register's owner does all storing and sending.
+// caller does all storing and sending.
 //
 // The acceptor's state must be durable before the frames that a call emitted leave.
 #pragma once
@@ -61,7 +61,7 @@ class Register {
   };
   struct Output {
     std::vector<Send> sends;
-    std::optional<Decision> decision;  // of the open epoch; the owner opens the next one
+    std::optional<Decision> decision;  // of the open epoch; the caller opens the next one
   };
   // The time of a call, and the hybrid clock for our promises.
   struct At {
@@ -90,7 +90,7 @@ class Register {
   size_t answered() const { return granted_.size(); }
   size_t majority() const { return members_.size() / 2 + 1; }
 
-  // Retries until a value is decided here, or the owner calls Open.
+  // Retries until this node learns of a decision, or until the next Open.
   void Propose(At at, Change change, Output* out);
   void Cancel() { phase_ = BallotPhase::kIdle; }
 

@@ -235,8 +235,8 @@ struct LeavesResponse {
   std::string_view same;   // a byte for each leaf, in the order of the question: 1, or 0
 };
 
-// May these dead versions be dropped (cluster/repair/reaper.h)? Asks every member; `entries` is a
-// list of (position, version hash).
+// Asks every member whether these dead versions may be dropped (cluster/repair/reaper.h). `entries`
+// is a list of (position, version hash).
 struct ReapRequest {
   static constexpr uint8_t kType = 52;
   uint64_t request = 0;

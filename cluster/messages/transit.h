@@ -34,7 +34,8 @@ class Transit {
   static constexpr int64_t kTooOld = INT64_MAX;
   int64_t Waited(NodeId from, const Stamp& stamp, int64_t now_us) {
     Sender& sender = senders_[from];
-    // If a peer was set up anew with a clock that is behind, its run is accepted after kQuietUs.
+    // A peer may be set up again, with a clock that is behind. Transit accepts its new run after
+    // kQuietUs.
     const int64_t silent_us = now_us - sender.heard_us;
     if (stamp.run < sender.run && silent_us < kQuietUs) return kTooOld;
     const int64_t took = now_us - stamp.sent_us;

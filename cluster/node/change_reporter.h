@@ -1,6 +1,6 @@
-// ChangeReporter: tells followers (cluster/node/change_follower.h) of every version that this
-// replica stores: by a write, a repair or an expiry. It numbers its reports and never sends one
-// again. Not in the Dynamo paper.
+// ChangeReporter tells followers (cluster/node/change_follower.h) of every version that this
+// replica stores. A write, a repair or an expiry may cause that version. It numbers its reports and
+// never sends one again. Not in the Dynamo paper.
 #pragma once
 
 #include <cstdint>

@@ -89,15 +89,16 @@ class Node {
   bool IsAlive(NodeId id) const;  // in this node's view; always true for this node
   // Returns the time to pass to Step when this machine's clocks show `own`.
   Now Corrected(const Now& own) const;
-  // How far that node's clock is ahead of the ring's median; 0 until the node is heard.
+  // How far that node's clock is ahead of the ring's median. 0 until that node has answered.
   int64_t ClockSkewMs(NodeId id) const;
   // Whether the node may lack writes that it acknowledged before (cluster/context/catch_up.h).
   bool MayHaveLost() const;
   View ViewOf(uint32_t db, Now now) const;
   // Only while the node serves.
   Position Place(const KeyName& key) const;
-  // Whether a read here could make a whole collection travel. It does if this node is no replica of
-  // the key, or if the read meets a write on its way. Only a large open collection counts for that.
+  // Whether a read here could make a whole collection travel. It can if this node is no replica of
+  // the key. It also can if the key is a large open collection, because the read may meet a write
+  // on its way.
   bool ReadsBetterAtHome(const KeyName& key, bool wants_collection) const;
   uint16_t SlotOf(const KeyName& key) const { return Place(key).slot; }
   // The nodes that a ring in motion waits for, as far as this node has heard. These are gainers

@@ -180,7 +180,7 @@ std::vector<AntiEntropy::Soon>::iterator AntiEntropy::FindSoon(NodeId peer) {
 }
 
 void AntiEntropy::OnAlive(const Turn& turn, NodeId peer) {
-  // Two parted nodes each see the other return. The jitter lets one of them begin first.
+  // After a network partition, each node sees the other return. The jitter lets one begin first.
   CompareSoon(peer, turn.now.mono_us + static_cast<int64_t>(context_->random.Below(kJitterUs)));
 }
 
@@ -258,8 +258,8 @@ void AntiEntropy::EndFetches(const Turn& turn) {
   }
 }
 
-// The peer counts as compared only once its objects are on this node's disk. This node may lose its
-// power the next moment, and the peer its disk.
+// The peer counts as compared only once its objects are on this node's disk. In the next moment
+// this node may lose its power, and the peer may lose its disk.
 void AntiEntropy::NoteEqual(const Turn& turn, NodeId peer) {
   if (context_->catch_up.HasCompared(peer)) return;
   StorageEngine* engine = context_->replica.engine();

@@ -51,8 +51,8 @@ void Comparison::GoOn(const Turn& turn) {
   GoOn(turn);
 }
 
-// Asks the deepest level first. So the walk handles its finds before it seeks more, and positions
-// come in order.
+// Asks the deepest level first. So the walk handles the known differences before it looks for more,
+// and positions come in order.
 bool Comparison::AskNext(const Turn& turn) {
   const LeafQueue& leaves = *LeavesInHand();
   if (!leaves.leaves.empty()) {
@@ -106,7 +106,7 @@ void Comparison::OnTreeResponse(const Turn& turn, const TreeResponse& response) 
   if (response.status == TreeStatus::kRefused) return End(State::kRefused);
   if (response.status == TreeStatus::kBusy) return End(State::kBusy);
   if (phase_ == ComparePhase::kRepairing) {
-    // The peer has sent all that it can.
+    // The peer has nothing more to send.
     complete_ = complete_ && (fetching_.empty() || context_->replica.is_cache());
     fetching_.clear();
     return GoOn(turn);

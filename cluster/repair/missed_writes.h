@@ -1,5 +1,5 @@
 // MissedWrites gives peers the writes that they missed while they were away. A ring of N nodes has
-// no fallback to keep hints. But each of the other replicas has all that the peer missed. This node
+// no fallback to keep hints. But each of the other replicas has the missed writes. This node
 // remembers when it lost the peer. From the leaves that differ, it sends the versions written since
 // then. That costs little more than the versions themselves. A comparison finds the rest
 // (cluster/repair/comparison.h).

@@ -25,7 +25,7 @@ class ObjectSender {
   uint64_t Begin(const Turn& turn, NodeId to, std::vector<Position> positions);
   void Cancel(uint64_t job);
 
-  // A job that is over: all was sent and answered, or the peer does not answer.
+  // A finished job. The peer has answered for every object, or has stopped answering.
   struct Ended {
     uint64_t job = 0;
     NodeId to = 0;

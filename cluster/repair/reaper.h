@@ -93,7 +93,8 @@ class Reaper {
   uint64_t own_after_ = 0;  // the sequence that this node's own vote rests on
   int64_t deadline_us_ = 0;
   std::deque<Batch> waiting_;  // for their second round
-  // The walk: its finds that are not proposed yet, its next position, and the count of its finds.
+  // The state of the walk: entries that it has found and not proposed, its next position, and how
+  // many it has found.
   std::vector<Entry> found_;
   Position from_;
   uint64_t met_ = 0;

@@ -19,7 +19,7 @@ class Births {
   // One start a minute uses up the 64 bits in sixty years.
   static constexpr uint64_t kMaxLeap = uint64_t{1} << 40;
 
-  // `durable_bound` is the bound that was last made durable, 0 at the first start; `leap` is
+  // `durable_bound` is the bound that was last made durable, or 0 at the first start. `leap` is
   // random, below kMaxLeap. The new bound() must be durable before Next is called.
   Births(uint64_t durable_bound, int64_t wall_ms, uint64_t leap = 0)
       : era_(std::max(durable_bound, HybridClock::FromWall(wall_ms)) + 1 + leap),

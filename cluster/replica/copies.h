@@ -1,6 +1,6 @@
 // Copies: the records on this node, its own and the hints that it keeps for others. It loads and
-// drops them, sets damaged ones aside, and keeps the counts that follow each write. It does not
-// know how a new version comes about: only Replica stores one (replica.h).
+// drops them, sets damaged ones aside, and keeps the counts that follow each write. Only Replica
+// makes and stores new versions (replica.h).
 #pragma once
 
 #include <cstdint>
@@ -50,7 +50,7 @@ struct StoredVersion : VersionHead {
   uint64_t mark = 0;  // the birth under which this node may continue counting; 0: none
 };
 
-// What a write replaces: all siblings of a copy, or those that a context covers.
+// The siblings that a write replaces: all of a copy, or those that a context covers.
 struct Replacing {
   bool all = false;
   const CausalContext* context = nullptr;
@@ -67,12 +67,11 @@ class Copies {
   // Counts the hints that the engine holds. Call it once, at the start.
   Result<void> FindHints();
 
-  // Fills an empty `version`. If there is no record, `version` stays empty.
-  // If `by` replaces all siblings of a large copy, Load leaves out their bytes. Of any other record
-  // over `most` bytes it reads only the head, and no object.
-  // kCollision: another key stands at the position.
-  // kDamaged: the record was damaged. Load has set it aside (dropped it), so that other replicas
-  // repair it. The key gives this error until something is stored there.
+  // Fills an empty `version`. If there is no record, `version` stays empty. If `by` replaces all
+  // siblings of a large copy, Load leaves out their bytes. If any other record has over `most`
+  // bytes, Load reads only its head. kCollision: another key stands at the position. kDamaged: the
+  // record was damaged. Load has set it aside (dropped it), so that other replicas repair it. The
+  // key gives this error until something is stored there.
   Result<void> Load(const KeyRef& key, StoredVersion* version, const Replacing& by = {},
                     size_t most = kAnySize);
   // Like Load, without decoding. If `object` is given, it gets a view of the encoded object. The
@@ -165,8 +164,8 @@ class Copies {
   bool MayOpen(const KeyRef& key) const { return key.hint_for == 0 && !is_cache(); }
   // Returns the key's open record, if any, and fills its head.
   const OpenRecord* FindOpen(const KeyRef& key, VersionHead* head);
-  // Returns the key's intact record, if any, and fills its head. Of a large record over `most`
-  // bytes, the caller may read only the head.
+  // Returns the key's intact record, if any, and fills its head. If a large record has over `most`
+  // bytes, the caller may read only its head.
   Result<std::optional<RecordView>> Find(const KeyRef& key, VersionHead* head,
                                          size_t most = kAnySize);
   // Decodes the record that Find has found.

@@ -1,4 +1,4 @@
-// How values end without a write of their key: they expire, or FLUSHDB comes after them.
+// A value can end without a write of its key: it expires, or a FLUSHDB follows it.
 #pragma once
 
 #include <algorithm>

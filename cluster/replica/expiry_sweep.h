@@ -44,7 +44,7 @@ class ExpirySweep {
       if (told_.insert(key).second && !told_before_.contains(key)) gone->push_back(key);
     }
   }
-  // In mono_us; INT64_MAX while nothing that is stored expires.
+  // In mono_us. INT64_MAX while no stored value has an expiry.
   int64_t NextDeadline() const {
     if (!active_ || !replica_->knows_time()) return std::numeric_limits<int64_t>::max();
     const bool idle = !walks_ && FirstEndMs() == kNoEnd;

@@ -1,7 +1,8 @@
-// KeyNotes: under a volatile policy, the keys whose versions that had to stay were replaced. The
-// new version may be evicted. A replica that has missed it would then bring the old one back. The
-// note of a cell (cluster/replica/miss_notes.h) cannot prevent that: other keys of the cell must
-// stay. cluster/cache/cache_watch.h hands the notes over. Plain data of the Replica.
+// KeyNotes: under a volatile policy, some versions must stay. KeyNotes lists the keys in which a
+// write has replaced such a version. A node may evict the new version. A replica that has missed it
+// would then bring the old one back. The note of a cell (cluster/replica/miss_notes.h) cannot
+// prevent that: other keys of the cell must stay. cluster/cache/cache_watch.h hands the notes over.
+// Plain data of the Replica.
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -63,7 +64,8 @@ class KeyNotes {
       if (at->second.is_own) visit(at->second);
     }
   }
-  // If a note above that number was given up: a time that none of those is after. Otherwise 0.
+  // Returns 0 unless a note above that number was given up. Then returns an upper bound on the
+  // times of those notes.
   uint64_t GivenUpAfter(uint64_t taken) const {
     return given_up_number_ > taken ? given_up_time_ : 0;
   }

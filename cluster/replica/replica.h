@@ -22,7 +22,7 @@
 
 namespace cartwheel {
 
-// A write that is to be minted.
+// A write for Mint.
 struct NewVersion {
   uint64_t operation = 0;
   uint8_t attempt = 0;    // nodes that were asked before and may have minted it
@@ -100,7 +100,7 @@ class Replica : public Copies {
   // Returns the dot of a program's first event on an object with that mark. If the dot has a new
   // birth, that birth becomes the mark.
   Dot FirstDot(const Object& object, uint64_t mark, int64_t wall_ms);
-  // A hybrid time for a program's writes, later than all that they replace.
+  // Returns a hybrid time for a program's writes. It is later than the versions that they replace.
   uint64_t TimeAbove(uint64_t covered, int64_t wall_ms);
   // Merges another node's object into this copy. Writes nothing if the object adds nothing, or only
   // a version that was just reaped here. Fails with kTooMany if the merge is too large for a
@@ -108,7 +108,8 @@ class Replica : public Copies {
   Result<VersionHead> Merge(const KeyRef& key, Object&& incoming, const View& view,
                             std::string_view encoded = {});
 
-  // While the node's clock may be wrong, it empties no expired values. Nothing brings them back.
+  // While the node's clock may be wrong, it empties no expired values. Nothing would bring them
+  // back.
   void set_knows_time(bool knows) { knows_time_ = knows; }
   bool knows_time() const { return knows_time_; }
 

@@ -1,5 +1,5 @@
-// Coordinator runs the reads, writes and programs of this node's clients (Dynamo, section 5). It is
-// also the home of the slots whose first live node is this one. It has no state of its own. It
+// Coordinator runs the reads, writes and programs of this node's clients (Dynamo, section 5). It
+// also runs the programs of the slots whose home is this node. It has no state of its own. It
 // connects the classes that do the work, and routes each event to the class of the operation's
 // stage.
 //
@@ -94,7 +94,7 @@ class Coordinator {
   void EndTurn(const Turn& turn) { home_.EndTurn(turn); }
   bool HasCollected() const { return home_.HasCollected(); }
 
-  // For HomeDuty. Between Hold and GoOn no round takes programs here, so new programs wait.
+  // For HomeDuty. Between Hold and GoOn, this node's rounds take no programs. New programs wait.
   void Hold(const Turn& turn);
   void GoOn(const Turn& turn);
   bool HasRounds() const { return !lines_.empty() || !gates_.empty(); }

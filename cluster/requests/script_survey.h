@@ -1,5 +1,5 @@
-// ScriptSurvey: asks every live member for its long scripts, and has them killed. A script runs at
-// the home of its keys, so SCRIPT KILL cannot know where. A member that stays silent for
+// ScriptSurvey: asks every live member for its long scripts, and tells it to kill them. A script
+// runs at the home of its keys, so SCRIPT KILL cannot know where. A member that stays silent for
 // replica-timeout counts as having no script.
 #pragma once
 

@@ -43,7 +43,7 @@ class PlacementCircle {
   static bool SameNode(int64_t crowd) { return crowd >= kSameNode; }
 
   void Exchange(uint32_t a, uint32_t b) { std::swap(owners_[a], owners_[b]); }
-  // How many partitions more will have moved after an exchange.
+  // How many more partitions move if the two exchange their owners.
   int MovesOf(uint32_t a, uint32_t b) const;
   // How many more rows of n partitions would repeat a node after an exchange. Ignores zones.
   int64_t RowsOf(uint32_t a, uint32_t b);

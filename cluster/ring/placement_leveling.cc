@@ -28,7 +28,7 @@ struct List {
   uint32_t reach = 0;  // how many partitions the walk looked at
 };
 
-// The walks over a circle of owners, as Ring walks: distinct zones first.
+// Walks over a circle of owners as Ring does: distinct zones come first.
 class Walks {
  public:
   Walks(const PlacementCircle& circle, const std::vector<uint32_t>& owners);
@@ -87,7 +87,8 @@ class Leveling {
   bool RunOnce(bool more_rows);
 
  private:
-  // If owners stand apart, each holds n times its own partitions, and no copy is needless.
+  // If neighbouring owners are distinct, each holds n copies for each of its partitions. No copy is
+  // then needless.
   bool Done() const { return steps_left_ <= 0 || (imbalance_ == 0 && !circle_.HasZones()); }
   int64_t Cost() const { return imbalance_ + kCostOfCopy * copies_; }
   bool ExchangeIfBetter(uint32_t a, uint32_t b, bool more_rows);

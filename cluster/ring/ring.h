@@ -45,7 +45,7 @@ class Ring {
   std::span<const NodeId> Replicas(uint16_t slot) const {
     return reading_.Replicas(PartitionOf(slot));
   }
-  // How many of the slot's replicas, as it is served, were removed and are not replaced yet.
+  // How many of the slot's serving replicas were removed, and are not replaced yet.
   size_t RemovedOf(uint16_t slot) const {
     const uint32_t partition = PartitionOf(slot);
     const size_t nominal = reading_.nominal[partition];

@@ -35,7 +35,7 @@ Result<void> MayWish(const OwnRing& ring, const Wish& wish);
 // Never true for a flush: the state does not show whose flush it holds.
 bool HasComeTrue(const OwnRing& ring, const Wish& wish);
 
-// Tell the wish's client or joiner that it has come true, or why the ring refuses it.
+// These tell the wish's client or joiner that the wish is decided, or why the ring refuses it.
 void GrantWish(ControlStep step, const OwnRing& ring, const Wish& wish);
 void RefuseWish(ControlStep step, const Wish& wish, const Status& why);
 

@@ -1,4 +1,4 @@
-// The choice of the next node for an operation, and the doubt about a node that owes an answer.
+// These functions choose the next node for an operation, and check on a node that owes an answer.
 // Reads and writes share both (docs/architecture.md, "Stalls").
 #pragma once
 
@@ -7,7 +7,7 @@
 
 namespace cartwheel {
 
-// Returns the next node to ask in this step, never `except`, or 0 if all were asked. With
+// Returns the next node to ask in this step, or 0 if none is left. It never returns `except`. With
 // `self_first`, this node comes first if it is a replica. Then come the live replicas, the live
 // fallbacks, and last the replicas that seem down.
 NodeId NextCandidate(const NodeContext& context, const Operation& op, bool self_first,

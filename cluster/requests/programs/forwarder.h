@@ -45,7 +45,8 @@ class Forwarder {
   // Runs a peer's program here: this node has turned out to be its home.
   void RunForPeer(const Turn& turn, Operation* op);
 
-  // Later programs of the slot wait until those in flight have ended, so that they overtake none.
+  // Later programs of the slot wait until the programs in flight have ended. So they keep their
+  // order.
   void CloseLane(uint16_t slot) { lanes_.at(slot).home = 0; }
   // The pause after a refusal is over.
   void OnPauseOver(const Turn& turn, uint16_t slot);

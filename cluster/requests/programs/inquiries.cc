@@ -84,7 +84,8 @@ void Inquiries::Conclude(const Turn& turn, const Inquiry& inquiry) {
         const Inquiry::Program* const last = last_run[program.slot];
         const bool overtaken = !program.may_wait && last != nullptr && last > &program;
         if (overtaken) response.status = ProgramStatus::kNoQuorum;
-        // A sleeping client has time. Its next try must not end as unknown for lack of it.
+        // A waiting client has time. Its next try gets a full deadline, so that it does not end as
+        // unknown.
         if (clients_->GoesOnWaiting(*op, 'R') && clients_->EndOf(*op) == WaitEnd::kNot) {
           op->final_us = turn.now.mono_us + 2 * operations_->StepUs(*op);
         }

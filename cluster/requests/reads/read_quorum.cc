@@ -259,7 +259,7 @@ bool ReadQuorum::SeeksVouchers(const Turn& turn, Operation* op) {
     SendRead(turn, *op, op->asked.back());
   }
   if (waits && op->hedge_us == kNoDeadline) {
-    // A replica that stalls is noticed when this time comes.
+    // At this time the coordinator notices a replica that stalls.
     op->hedge_us = turn.now.mono_us + (context_->options.hedge_delay_ms + 1) * 1000;
     operations_->Schedule(*op);
   }

@@ -3,7 +3,7 @@
 namespace cartwheel {
 namespace {
 
-// Of this many quorum reads that find nothing, one compares with the unasked replicas.
+// Among this many quorum reads that find nothing, only one compares with the unasked replicas.
 constexpr uint64_t kAbsentCompares = 8;
 
 }  // namespace

@@ -39,7 +39,7 @@ bool Reads::TryReadAlone(const Turn& turn, uint64_t client, const ReadOperation&
   UniteCounters(&version.object, context_->ViewOf(key.db, turn.now));
   const size_t siblings = version.object.siblings.size();
   if (siblings > 0) ++context_->counters.reads_by_siblings[std::min<size_t>(siblings, 4) - 1];
-  // An object is slow to move, so the answer is built in its place.
+  // An object is slow to move, so build the answer in place.
   Answer& answer = turn.effects->answers.emplace_back();
   answer.id = client;
   answer.after = version.sequence;

@@ -52,7 +52,7 @@ class RoundAnswers {
   // this to the driver, and returns `refusal`.
   RoundStep RefuseSome(const Turn& turn, Operation* op, RoundStep refusal,
                        const std::function<bool(const Round::Entry&)>& is);
-  // The program is refused. If its client was called, others get that client's turn.
+  // The home has refused the program. If it had called that client, it now calls others.
   void Dismiss(const Round::Entry& entry);
 
  private:

@@ -71,7 +71,7 @@ RoundStep RoundChecks::RefuseDenied(const Turn& turn, Operation* op) {
   return answers_->RefuseSome(turn, op, RoundStep::Refuse(ProgramStatus::kLate), is_denied);
 }
 
-// On a full disk only programs run that need no room.
+// If the disk is full, the home runs only programs that need no room.
 RoundStep RoundChecks::CheckRoom(const Turn& turn, Operation* op) {
   const bool has_room = context_->local_writes.HasRoomFor(op->hint_for);
   const Workspace::Room room = RoomIn(*context_, op->slot(), op->w);

@@ -173,7 +173,7 @@ void RoundLines::Split(const Turn& turn, Operation* op) {
 void RoundLines::SplitOff(const Turn& turn, Operation* op, size_t first, std::vector<Key> late) {
   Round& round = *op->round;
   Operation* next = AddRound(turn, round.entries[first].slot, op->r, op->w);
-  // The programs keep the time that the oldest of them has left.
+  // The programs get the remaining time of the oldest one.
   const auto oldest =
       std::ranges::min_element(round.entries.begin() + static_cast<ptrdiff_t>(first),
                                round.entries.end(), {}, &Round::Entry::joined_us);
@@ -183,7 +183,8 @@ void RoundLines::SplitOff(const Turn& turn, Operation* op, size_t first, std::ve
   operations_->Schedule(*next);
   next->round->number = round.number;  // it counts as begun with this round
   next->round->largest = round.largest;
-  // A script names one key in each run. In slices it goes on, and needs only one more question.
+  // In one piece, a script names only one late key in each run. In slices it continues, and needs
+  // only one more question.
   constexpr size_t kMostRuns = 16;
   if (late.size() == 1 && round.late.size() >= kMostRuns && !op->cache)
     round.entries[first].is_long = true;

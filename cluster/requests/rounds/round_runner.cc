@@ -99,7 +99,7 @@ bool RoundRunner::LoadLate(const Turn& turn, Operation* op, const KeyName& name,
   StoredVersion version;
   if (!context_->replica.Load(key, &version, {}, kMostBytes) || version.record_bytes > kMostBytes)
     return false;
-  // All writes of the round have one time, which must be later than what they replace.
+  // All writes of the round have one time. It must be later than the versions that they replace.
   if (round.time != 0 && round.time <= version.object.LatestTime()) return false;
   context_->replica.Touch(key);
   const View view = context_->ViewOf(name.db, turn.now);

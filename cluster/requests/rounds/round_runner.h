@@ -1,6 +1,6 @@
 // RoundRunner runs a round whose keys are confirmed. It loads the keys, runs the programs one after
-// the other, and has their changes written. All that happens within one step, so nothing runs in
-// between. Programs that cannot run now move to the next round.
+// the other, and passes their changes to RoundWriter. All of this happens within one step, so
+// nothing runs in between. Programs that cannot run now move to the next round.
 #pragma once
 
 #include <vector>

@@ -31,7 +31,7 @@ void GuessLateKeys(NodeContext* context, uint16_t slot, uint64_t time, const Now
     StoredVersion version;
     if (key.position.slot != slot || !context->replica.Load(key, &version, {}, kMostGuessedBytes))
       return false;
-    // The time of the run's writes must be later than what they replace.
+    // The run's writes must be later than the versions that they replace.
     if (version.record_bytes > kMostGuessedBytes || time <= version.object.LatestTime())
       return false;
     const View view = context->ViewOf(name.db, now);
@@ -64,7 +64,7 @@ RoundStep Slices::TakeResults(const Turn& turn, Operation* op,
   // A run that has missed a key had fewer inputs.
   if (sliced.call && inputs.size() == sliced.inputs->size()) {
     ProgramOutcome* const outcome = sliced.call->outcome();
-    // A program that has only read counts at the moment when its keys were copied.
+    // A program that has only read takes effect at the moment when the round copied its keys.
     const bool only_read = !outcome->changed && !outcome->waiting;
     if ((only_read && sliced.confirmed == inputs.size()) || inputs == *sliced.inputs) {
       if (!only_read) std::swap(round.workspace, *sliced.call->workspace());

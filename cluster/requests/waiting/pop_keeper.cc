@@ -98,7 +98,7 @@ void PopKeeper::NoteAnswered(Round* round, std::span<const Asked> asked, uint64_
 }
 
 // The driver writes to peers before it writes to clients. So a name must not leave in the same turn
-// as its answer. Two turns never have the same time, or else the name just waits longer.
+// as its answer. If two turns have the same time, the name just waits longer.
 void PopKeeper::EndTurn(const Turn& turn) {
   if (HasToldAll()) return;
   const int64_t now_us = turn.now.mono_us;

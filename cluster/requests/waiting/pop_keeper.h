@@ -50,7 +50,7 @@ class PopKeeper {
   // Names wait this long for another frame to the same keeper, which saves a system call.
   static constexpr int64_t kTellUs = 4000;
   static constexpr int64_t kLookUs = 250'000;
-  // Each keeper leaves the keepers before it this much time to put a pop back.
+  // Each keeper gives the earlier keepers this much time to put a pop back.
   static constexpr int64_t kTurnUs = 500'000;
   static constexpr size_t kMostBytes = 32 << 20;
   static constexpr size_t kMostRoundBytes = 4 << 20;
@@ -74,7 +74,7 @@ class PopKeeper {
     uint64_t after = 0;
     int64_t leaves_us = INT64_MAX;  // the time of the turn in which the answer leaves
   };
-  // What other nodes have said of a coordinator that this node does not hear.
+  // The other nodes' answers about a coordinator that this node does not hear.
   struct Hearsay {
     int64_t heard_us = INT64_MIN;     // the last time that one of them heard it
     int64_t answered_us = INT64_MIN;  // their last answer

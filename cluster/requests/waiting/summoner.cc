@@ -22,7 +22,7 @@ void Summoner::CallAfterRun(const Turn& turn, Operation* op, Round::Entry* entry
   const auto look = [&](Workspace::Entry* key) {
     const KeyType type = key->type();
     const bool is_stream = type == KeyType::kStream;
-    // Of several called consumers, only the last one must see whether entries are left.
+    // If the home calls several consumers, only the last one must check for remaining entries.
     const bool others_follow = is_stream && entry->called && room_->HasCalled(key->key, type);
     if (room_->Awaits(key->key, KeyType::kStream) && !others_follow) {
       *workspace.meter() = WorkMeter();  // this is not the program's work

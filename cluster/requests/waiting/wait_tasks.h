@@ -13,12 +13,12 @@
 namespace cartwheel {
 
 struct WaitTasks {
-  // Of this node as a home.
+  // Tasks of this node as a home.
   std::vector<uint64_t> served;     // a round's id for each of its called clients that is served
   std::vector<TicketId> dismissed;  // called clients whose programs were refused
   std::vector<std::pair<NodeId, ProgramResponse>> waits;  // answers to clients that now wait
   std::vector<TicketId> to_call;
-  // Of this node's clients.
+  // Tasks for this node's clients.
   std::vector<uint64_t> returned;  // tickets at this node that are not needed
   std::vector<uint64_t> to_try;    // sleepers that may have something to try
 };

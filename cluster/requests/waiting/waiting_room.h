@@ -1,7 +1,7 @@
 // WaitingRoom: the tickets of the clients that wait for a home's keys. The home calls as many
-// clients as a key has elements, and first the one that has waited longest. A called client sends
-// its program again, which takes its ticket out of the room. Plain data: Summoner and
-// TicketService have the logic.
+// clients as a key has elements. It begins with the longest wait. A called client sends its program
+// again, which takes its ticket out of the room. Plain data: Summoner and TicketService have the
+// logic.
 #pragma once
 
 #include <absl/container/btree_map.h>

@@ -138,8 +138,8 @@ int64_t Minting::GrantTime(const Turn& turn, Operation* op, NodeId minter, bool 
   return patience_us;
 }
 
-// Replaces a stalled minter, but only once that minter would refuse the write. Of two attempts, the
-// earlier one must be minted first (docs/decisions/0009-retried-writes.md).
+// Replaces a stalled minter, but only once that minter would refuse the write. The earlier attempt
+// must be minted before the later one (docs/decisions/0009-retried-writes.md).
 void Minting::Hedge(const Turn& turn, Operation* op) {
   const NodeId minter = op->asked.back().node;
   if (turn.now.mono_us >= op->refused_us && !context_->liveness.IsPrompt(minter)) {
