@@ -1,4 +1,4 @@
-// ACL: there is one user, "default", who may do everything; requirepass is its password. Commands
+// ACL: there is one user, "default", who may do everything. Its password is requirepass. Commands
 // that would create or change users fail.
 #include <fmt/format.h>
 

@@ -1,6 +1,6 @@
-// CLUSTER and its kin: the ring in the terms of Redis Cluster, for cluster-aware clients and
-// redis-cli. A node is "master" of the slots whose preference list it heads; N-1 others hold copies
-// of them as well. Any node serves any key, so nothing here moves a client.
+// CLUSTER and related commands show the ring in the terms of Redis Cluster, for cluster clients and
+// redis-cli. A node is "master" of the slots whose preference list it heads. N - 1 other nodes hold
+// copies of them, too. Any node serves any key, so nothing here moves a client.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -319,7 +319,7 @@ constexpr CommandRow kClusterTable[] = {
      "last"},
 };
 
-// Cluster clients send these; every node serves reads and writes of every key.
+// Cluster clients send these. But every node already serves reads and writes of every key.
 void ReadonlyCommand(Call& call) {
   call.session().readonly = true;
   call.Reply().Ok();

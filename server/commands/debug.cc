@@ -1,4 +1,5 @@
-// DEBUG: for tests of clients and of this server; only where enable-debug-command allows it.
+// DEBUG serves tests of clients and of this server. It works only if enable-debug-command allows
+// it.
 #include <fmt/format.h>
 #include <time.h>
 

@@ -99,7 +99,7 @@ void LatencyDoctor(Call& call) {
   call.Reply().Verbatim("txt", text);
 }
 
-// The commands that are asked for and have been called; a container stands for its subcommands.
+// The requested commands that have run at least once. A container stands for its subcommands.
 std::vector<const Command*> CalledCommands(Call& call) {
   std::vector<const Command*> called;
   const auto add = [&](const Command& command) {

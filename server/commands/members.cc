@@ -1,5 +1,5 @@
-// The DYN. commands by which an operator changes the ring: JOIN, LEAVE, REMOVE, REPLACE, SETTINGS;
-// and PLAN, which says what such a change would move.
+// The DYN. commands that change the ring: JOIN, LEAVE, REMOVE, REPLACE and SETTINGS. PLAN previews
+// the data that such a change would move.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,5 +1,5 @@
-// The DYN. commands that show the ring: PREFLIST, NODES, RING, STATUS, HISTORY; and REPAIR. Those
-// that change it are in server/commands/members.cc.
+// The DYN. commands that show the ring: PREFLIST, NODES, RING, STATUS and HISTORY. REPAIR is here,
+// too. The commands that change the ring are in server/commands/members.cc.
 #include <algorithm>
 #include <string>
 #include <utility>

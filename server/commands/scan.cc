@@ -27,7 +27,7 @@ constexpr uint32_t kRandomKeys = 16;
 constexpr int64_t kScanSteps = 2'000'000;
 constexpr int64_t kScanPauseUs = 1000;
 
-// What SCAN and KEYS keep between pages.
+// The state of SCAN and KEYS between pages.
 struct ScanState : CallState {
   std::string pattern;
   bool matches_all = true;

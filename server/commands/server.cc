@@ -1,5 +1,5 @@
-// Commands about the process: INFO, TIME, SHUTDOWN, and about whole databases: DBSIZE,
-// FLUSHALL, FLUSHDB.
+// Commands about the process (INFO, TIME, SHUTDOWN) and about whole databases (DBSIZE, FLUSHALL,
+// FLUSHDB).
 #include <fmt/format.h>
 
 #include <string>
@@ -68,7 +68,7 @@ void ShutdownCommand(Call& call) {
   call.server().shut_down();
 }
 
-// There are no masters and replicas among Dynamo's nodes; to a tool each is a master.
+// All nodes are equal. So each one tells tools that it is a master.
 void RoleCommand(Call& call) {
   ReplyWriter reply = call.Reply();
   reply.Array(3);

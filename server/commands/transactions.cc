@@ -193,8 +193,8 @@ void LearnScripts(Call& call) {
   RunTransaction(call);
 }
 
-// Before scripts run, the ring must store those that are sent as text, and this node must fetch
-// those named by EVALSHA. Returns false if there is nothing to store or fetch.
+// Before scripts run, the ring must store the texts of EVAL. This node must also fetch the scripts
+// that EVALSHA names. Returns false if there is nothing to store or fetch.
 bool ExchangeScripts(Call& call) {
   bool exchanges = false;
   for (const QueuedCommand& queued : call.session().transaction.queue) {

@@ -18,7 +18,8 @@ constexpr size_t kMaxStrangers = 64;  // accepted links whose handshake is not d
 constexpr size_t kMaxLoggedPeers = 1024;
 constexpr size_t kReasonKindBytes = 15;  // the rest of a reason may be a stranger's text
 
-// Wall clocks may be wrong. They decide only between uptimes that a slow handshake could reverse.
+// Wall clocks may be wrong. They decide only if two uptimes are so close that a slow handshake
+// could reverse their order.
 bool StartedEarlier(const Hello& other, const Hello& own) {
   constexpr int64_t kCloseMs = 1000;
   const bool is_close = other.up_ms > own.up_ms - kCloseMs && other.up_ms < own.up_ms + kCloseMs;

@@ -55,7 +55,7 @@ class Bus {
   void Send(NodeId to, bool response, std::string_view frame);
   void SendLarge(NodeId to, Rope frame);
   void SendTo(const Address& to, std::string_view frame);
-  // Writes what was sent in this turn: one write per link.
+  // Writes this turn's frames, with one write for each link.
   void Flush();
   // Nothing waits to be written to a peer that is connected.
   bool Drained() const;

@@ -56,7 +56,7 @@ class BusLink {
   int Accept(uv_stream_t* listener);
   void Dial(const Address& address);
 
-  // Queues a frame; the link fails when too much is queued.
+  // Queues a frame. If the queue grows too long, the link fails.
   void Send(std::string_view frame);
   // The same without a copy.
   void Send(Rope frame);

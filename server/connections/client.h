@@ -17,7 +17,7 @@ namespace cartwheel {
 
 class Client;
 
-// What a client tells its owner.
+// The calls from a client to its owner.
 struct ClientEvents {
   std::function<void(Client*)> woken;   // the owner must call Process and Flush in this turn
   std::function<void(Client*)> closed;  // the loop has let go of it: it may be destroyed

@@ -1,4 +1,4 @@
-// What Cartwheel calls itself to clients, and which names clients may give themselves.
+// Cartwheel's name as clients see it, and the rule for the names of clients.
 #pragma once
 
 #include <string_view>

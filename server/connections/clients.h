@@ -31,12 +31,12 @@ class Clients {
   // Whether some client waits only for its next share.
   bool AnySpent() const { return !spent_.empty(); }
 
-  // CLIENT KILL; false when there is none.
+  // For CLIENT KILL. Returns false if there is no such client.
   bool CloseNow(uint64_t id);
 
   // maxmemory-clients: closes the clients with the largest buffers. Returns true if it closed any.
   bool EvictLargest();
-  // Whether the node has evicted all that it must.
+  // Whether the node has evicted enough.
   void NoteRoom(bool has_room);
 
   // Once a second: `timeout`, `auth-timeout`, the soft output limit, and a line on wrong passwords.

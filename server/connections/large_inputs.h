@@ -32,7 +32,7 @@ class LargeInputs {
     int64_t until_us;  // after that, the rest of the command takes no room from others
   };
 
-  // What the admitted commands take, until they are answered.
+  // The memory of the admitted commands, until they are answered.
   uint64_t AdmittedBytes();
 
   const Server* server_;

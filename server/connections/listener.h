@@ -25,8 +25,8 @@ Result<int> BindPath(const std::string& path);
 // Calls uv_accept. Returns UV_EMFILE if the connection would use a reserved descriptor.
 int AcceptWithin(uv_stream_t* listener, uv_stream_t* connection, FileUse use);
 
-// One listening socket on the loop. It calls `accept` for each connection that waits; the callee
-// takes it with AcceptWithin.
+// One listening socket on the loop. It calls `accept` for each waiting connection. That function
+// takes the connection with AcceptWithin.
 class Listener {
  public:
   using Accept = void (*)(uv_stream_t* listener, void* context);

@@ -33,7 +33,8 @@ class PasswordGuard {
   // Records a wrong password. Returns the delay for its reply.
   int64_t NoteWrong(std::string_view client, uint64_t digest, int64_t now_us);
 
-  // One line for the log on the wrong passwords since the last call; empty: there were none.
+  // Returns a log line about the wrong passwords since the last call. It is empty if there were
+  // none.
   std::string TakeReport();
   size_t addresses() const { return by_address_.size(); }
 

@@ -48,7 +48,8 @@ class PubSub {
   int64_t CountReceivers(std::string_view channel, WorkMeter* meter) const;
   uint64_t dropped() const { return dropped_; }
 
-  // Names with subscribers, for PUBSUB CHANNELS and SHARDCHANNELS; an empty pattern fits all.
+  // The names with subscribers, for PUBSUB CHANNELS and SHARDCHANNELS. An empty pattern matches
+  // all.
   std::vector<std::string_view> Names(Subscription kind, std::string_view pattern,
                                       GlobBudget* budget) const;
   size_t SubscribersOf(Subscription kind, std::string_view name) const;

@@ -9,8 +9,8 @@ void KeepSocketBuffersSmall(int fd);
 // Lets the kernel choose their sizes again.
 void FreeSocketBuffers(int fd);
 
-// What became of the bytes that were written. A peer that has closed its socket refuses them. A
-// peer that has only closed its side takes them.
+// The fate of the written bytes. A peer that has closed its socket refuses them. A peer that has
+// only closed its side takes them.
 enum class SentBytes { kTaken, kUnderWay, kRefused };
 SentBytes CheckSentBytes(int fd);
 

@@ -13,7 +13,7 @@
 namespace cartwheel {
 namespace {
 
-// A buffer's length is an unsigned int in places; larger outputs go in pieces.
+// Some functions keep a buffer's length in an unsigned int. So larger outputs go in pieces.
 constexpr size_t kPieceBytes = 1 << 30;
 
 uv_buf_t BufferOf(const char* bytes, size_t size) {

@@ -43,9 +43,9 @@ struct CallState {
 using Continuation = void (*)(Call& call, Answer& answer);
 using Joined = void (*)(Call& call);
 
-// A call is finished when its handler, or a continuation, returns and no operation is outstanding.
-// By then its whole reply must be written; replies of later calls of the connection wait for it.
-// Answers are delivered after the handler has returned, in any order.
+// A call is finished when its handler or a continuation returns, and no operation is outstanding.
+// By then the handler must have written the whole reply. The connection's later replies wait for
+// it. Answers arrive after the handler has returned, in any order.
 class Call {
  public:
   // --- what was asked; the views are valid only until the handler returns ---
@@ -122,7 +122,7 @@ class Call {
     if (result == nullptr) ReplyFailure(answer);
     return result;
   }
-  // After Join: true when every answer is a T; otherwise the first failure is the reply.
+  // After Join: returns true if every answer is a T. Otherwise replies with the first failure.
   template <typename T>
   bool ExpectAll() {
     for (Answer& answer : answers_) {

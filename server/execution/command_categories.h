@@ -1,5 +1,5 @@
 // CommandCategories: the ACL categories of commands, as COMMAND INFO, COMMAND LIST and ACL CAT show
-// them. Most follow from a row's flags and its group; the others are in one small table.
+// them. Most follow from a row's flags and its group. The others are in one small table.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace cartwheel {
 
 // All names in Redis's order, without the '@'.
 std::span<const std::string_view> CategoryNames();
-// The bit of a category, case-insensitive; nothing when there is none of that name.
+// Returns the bit of a category, or nothing for an unknown name. Case does not matter.
 std::optional<uint32_t> FindCategory(std::string_view name);
 
 // A bit for each category that the command is in.

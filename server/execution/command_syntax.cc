@@ -78,7 +78,7 @@ class SyntaxParser {
   }
 
  private:
-  // Steps to the next word; brackets and bars are words of their own. Returns the previous word.
+  // Steps to the next word, and returns the previous one. Brackets and bars count as words.
   std::string_view Next() {
     const std::string_view last = word_;
     rest_.remove_prefix(std::min(rest_.find_first_not_of(' '), rest_.size()));

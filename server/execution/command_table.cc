@@ -42,7 +42,8 @@ Handler HandlerOf(const CommandRow& row) {
 
 constexpr size_t kMostNameBytes = 64;
 
-// ASCII letters fold by their sixth bit; other characters may collide, which costs a comparison.
+// The sixth bit folds the case of ASCII letters. Other characters may collide, which costs a
+// comparison.
 size_t HashName(std::string_view name) {
   uint32_t hash = static_cast<uint32_t>(name.size());
   for (const char c : name) hash = hash * 31 + (static_cast<uint8_t>(c) | 0x20u);

@@ -102,7 +102,7 @@ void WriteKeys(Call& call, Workspace* workspace) {
       writes.push_back(Overwrite(call, entry));
       continue;
     }
-    // Deletes what was read, and nothing newer.
+    // Deletes the versions that the command has read, and nothing newer.
     CausalContext read = entry.object.context;
     if (entry.events && entry.events->next.counter > 1) {
       CausalContext made_here;

@@ -10,7 +10,7 @@ void ReplyPutOk(Call& call, Answer& answer);
 // +OK for Done.
 void ReplyDone(Call& call, Answer& answer);
 
-// +OK for the Done of a change of the ring; it needs a majority of the members.
+// Replies +OK when a change of the ring is Done. Such a change needs a majority of the members.
 void ReplyDecided(Call& call, Answer& answer);
 
 // Whether the key holds a live collection, such as a hash.

@@ -25,8 +25,8 @@ struct SlotRun {
 std::vector<SlotRun> ReplicaRuns(const Ring& ring,
                                  const std::function<bool(NodeId)>& alive = nullptr);
 
-// The runs of slots of which each node is the first replica; `nodes` is left empty. A node without
-// such slots has no entry.
+// Returns for each node the runs of slots whose first replica it is. `nodes` stays empty. A node
+// without such slots has no entry.
 std::map<NodeId, std::vector<SlotRun>> FirstReplicaRuns(const Ring& ring);
 
 // The number of slots without a live replica. Their data is out of reach.

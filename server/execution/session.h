@@ -1,5 +1,5 @@
-// Session: what a client's connection remembers between commands, and what CLIENT INFO shows of it.
-// Plain data; the loop's thread only. The connection itself is server/connections/client.h.
+// Session: the state of a client's connection between commands. CLIENT INFO shows it. The
+// connection itself is server/connections/client.h. Plain data, for the loop's thread only.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // Transaction: what a connection keeps between MULTI and EXEC, and the keys it watches. When all
-// keys share a slot, their commands run at the slot's home as one program: isolated, and WATCH is
-// exact. Over several slots they run in order like others of the connection. Plain data.
+// keys share a slot, their commands run at the slot's home as one program. They are then isolated,
+// and WATCH is exact. Over several slots they run in order, like the connection's other commands.
+// Plain data.
 #pragma once
 
 #include <cstddef>

@@ -16,7 +16,7 @@ class LazyPurge {
   LazyPurge(uv_loop_t* loop, uint64_t* pending, uint64_t* done)
       : loop_(loop), pending_(pending), done_(done) {}
 
-  // So many more large values were freed.
+  // This many more large values were freed.
   void Add(uint64_t values);
 
  private:

@@ -8,7 +8,7 @@
 namespace cartwheel {
 namespace {
 
-// A lower bound is reached in steps, so that clients are served meanwhile.
+// The node reaches a lower bound in steps, so that it serves clients meanwhile.
 constexpr uint64_t kEvictionStepBytes = 32 << 10;
 constexpr int64_t kEvictionSliceUs = 1000;
 // Otherwise writes must wait for room, or they would outrun the eviction.

@@ -1,5 +1,6 @@
 // MemoryBound: holds a process with the memory engine to `maxmemory`. The engine counts only its
-// records. This class measures all else, and gives the engine what is left. The loop's thread only.
+// records. This class measures all other memory, and gives the engine the rest. The loop's thread
+// only.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,7 @@ class MemoryBound {
   bool Hold(int64_t now_us, const std::function<void()>& evict);
 
  private:
-  // What the engine's records may take now.
+  // The bytes that the engine's records may take now.
   uint64_t Room() const;
   void LookAtPages();
 

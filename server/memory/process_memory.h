@@ -1,5 +1,5 @@
-// ProcessMemory: what the kernel and the allocator (jemalloc, in the server; libc's malloc in
-// tests) say about this process's memory, for INFO and MEMORY.
+// ProcessMemory: this process's memory as the kernel and the allocator report it, for INFO and
+// MEMORY. The server uses jemalloc, and tests use libc's malloc.
 #pragma once
 
 #include <cstdint>

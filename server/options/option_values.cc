@@ -106,7 +106,7 @@ std::string ReadShare(Words words, std::string_view malformed, MemoryShare* shar
   return {};
 }
 
-// The pieces of `text` between the characters of `separators`; empty ones are left out.
+// Splits `text` at the characters of `separators`, and omits empty pieces.
 std::vector<std::string_view> Split(std::string_view text, std::string_view separators) {
   std::vector<std::string_view> pieces;
   while (true) {

@@ -1,6 +1,7 @@
-// Options: what a user may set, in the configuration file (redis.conf's syntax) or as --flags. One
-// row per option (options.cc) holds its name, default, parser and printer; --help, the file, the
-// flags, CONFIG GET and CONFIG SET all read the same rows. An option exists only when it works.
+// Options: the settings of a user, from the configuration file (redis.conf's syntax) or from
+// --flags. Each option has one row in options.cc, with its name, default, parser and printer.
+// --help, the file, the flags, CONFIG GET and CONFIG SET all read these rows. An option exists only
+// when it works.
 #pragma once
 
 #include <algorithm>
@@ -146,8 +147,8 @@ struct Options {
             .in_memory = engine == EngineKind::kMemory,
             .counts_uses = maxmemory_policy.order == EvictionOrder::kLeastFrequent};
   }
-  // The bound for one command, key or transaction. A write holds a few copies for a moment, and
-  // evicting small keys frees no pages for them. So they must fit beside a full cache.
+  // The bound for one command, key or transaction. A write holds a few copies for a moment.
+  // Evicting small keys frees no pages for these copies, so they must fit beside a full cache.
   uint64_t MostWriteBytes() const {
     if (maxmemory.bytes == 0) return UINT64_MAX;
     const uint64_t room = maxmemory.bytes - std::min(maxmemory.bytes, kEmptyNodeBytes);
@@ -179,7 +180,7 @@ struct CommandLine {
   bool help = false;
   bool version = false;
 };
-// Reads the file and the flags; the error names the option and the value.
+// Reads the file and the flags. An error names the option and the value.
 Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments);
 
 // The lines of a configuration file, applied to `options`.

@@ -69,8 +69,8 @@ class CallQueue {
   const Call* barrier_ = nullptr;
   size_t size_ = 0;
   size_t bytes_ = 0;
-  // The size of a read's reply is known only when it is too late to limit it. So a read in flight
-  // counts as much as the largest recent reply.
+  // The queue learns the size of a read's reply too late to limit it. So a read in flight counts as
+  // much as the largest recent reply.
   size_t expected_reply_ = kFirstReplyBytes;
   uint64_t oldest_from_ = 0;  // the output's position where the oldest call's reply begins
   KeyOrder keys_;

@@ -57,7 +57,7 @@ class Pipeline {
     // Keep reading during a long wait, to notice a disconnect.
     if (session_.waits_for) return !closing_ && parser_.pending_bytes() < kMaxWaiterInputBytes;
     if (HeldUp()) return !closing_ && parser_.pending_bytes() < kMaxHeldInputBytes;
-    // Most clients send nothing behind a barrier. To stop reading would cost two system calls.
+    // Most clients send nothing behind a barrier. Stopping the reads would cost two system calls.
     if (const Call* const barrier = calls_.barrier()) {
       const bool may_wait = (barrier->command().flags & kBlocking) != 0;
       const size_t most = may_wait ? kMaxHeldInputBytes : kMaxBarrierInputBytes;
@@ -71,7 +71,7 @@ class Pipeline {
   void Commit(size_t bytes) { parser_.Commit(bytes); }
   size_t awaited_bytes() const { return parser_.awaited_bytes(); }
   uint64_t commands_read() const { return parser_.commands(); }
-  // What the unanswered commands hold.
+  // The memory of the unanswered commands.
   size_t call_bytes() const { return calls_.bytes(); }
   // Lets this many commands begin from now on. Without a grant there is no limit.
   void Grant(size_t commands) { granted_ = commands; }

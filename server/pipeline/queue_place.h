@@ -1,5 +1,5 @@
-// QueuePlace: what a CallQueue notes about one of its calls. The call carries it, so that the queue
-// allocates nothing. Plain data; only the queue reads it.
+// QueuePlace: a CallQueue's notes about one of its calls. The call carries them, so that the queue
+// allocates nothing. Plain data, which only the queue reads.
 #pragma once
 
 #include <cstddef>

@@ -203,7 +203,7 @@ void Driver::CloseLoop() {
   CHECK(uv_loop_close(&loop_) == 0);
 }
 
-// The process cannot keep its promises any more; the ring goes on without it.
+// The process cannot keep its promises any more. The ring goes on without it.
 void Driver::Fatal(const Status& status) {
   LogEvent(LogLevel::kWarning, "{}", status.message);
   std::fprintf(stderr, "cartwheel: %s\n", status.message.c_str());

@@ -1,7 +1,7 @@
 // Driver: the process around a Node. It owns the loop, the engine, the sockets and the data
-// directory, and carries out what the core asks (cluster/api/effects.h). A turn of the loop: read
-// all sockets that are ready, step all inputs, hand the engine one batch, then write each peer's
-// link once and each client once.
+// directory. It carries out the core's effects (cluster/api/effects.h). In each turn it reads all
+// ready sockets, steps all inputs, and hands the engine one batch. Then it writes once to each
+// peer's link and to each client.
 #pragma once
 
 #include <uv.h>
@@ -38,8 +38,8 @@ namespace cartwheel {
 
 class Driver {
  public:
-  // Binds, then opens the directory and the engine, then starts the node. The error is one line
-  // for the user; until the ports are bound nothing is made on disk.
+  // Binds the ports, opens the directory and the engine, and starts the node. It creates nothing on
+  // disk until the ports are bound. An error is one line for the user.
   static Result<std::unique_ptr<Driver>> Open(CommandLine command_line);
   ~Driver();
 

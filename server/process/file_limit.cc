@@ -23,7 +23,7 @@ uint32_t RaiseFileLimit(uint32_t clients) {
     rlimit raised = limit;
     raised.rlim_cur = wanted;
     raised.rlim_max = std::max(limit.rlim_max, wanted);
-    // Without privileges the hard limit stays what it is.
+    // Only a privileged process can raise the hard limit.
     if (setrlimit(RLIMIT_NOFILE, &raised) != 0) {
       raised.rlim_cur = raised.rlim_max = limit.rlim_max;
       setrlimit(RLIMIT_NOFILE, &raised);

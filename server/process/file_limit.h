@@ -10,8 +10,8 @@ namespace cartwheel {
 uint32_t RaiseFileLimit(uint32_t clients);
 
 enum class FileUse : uint8_t { kClient, kPeer };
-// Whether a connection may keep the descriptor that it got. The kernel gives out the lowest that is
-// free, so a high one says that few are left.
+// Whether a connection may keep the descriptor that it got. The kernel gives out the lowest free
+// descriptor. So a high one means that few are left.
 bool MayKeep(int descriptor, FileUse use);
 
 }  // namespace cartwheel

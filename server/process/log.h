@@ -1,5 +1,6 @@
-// Log: the process's log lines, on standard output or in a file. spdlog underneath; lines are
-// short, one event each, and written at once. The loop's thread opens it; any thread may write.
+// Log writes the process's log lines to standard output or a file, through spdlog. Each line is
+// short, reports one event, and is written at once. The loop's thread opens the log. Any thread may
+// write.
 #pragma once
 
 #include <fmt/format.h>

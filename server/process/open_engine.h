@@ -23,7 +23,7 @@ struct OpenedEngine {
 // have news for the loop. The error is one line for the user.
 Result<OpenedEngine> OpenEngine(const Options& options, bool is_known, std::function<void()> wake);
 
-// Writes all that a clean stop leaves on the disk.
+// Writes the data of a clean stop to the disk.
 Result<void> CloseEngine(StorageEngine* engine);
 
 }  // namespace cartwheel

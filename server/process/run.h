@@ -1,5 +1,5 @@
-// RunCommandLine: all that the program does. It is not in main.cc, so that the build reads the
-// server's headers only once.
+// RunCommandLine is the whole program. It is not in main.cc, so that the build reads the server's
+// headers only once.
 #pragma once
 
 namespace cartwheel {

@@ -1,6 +1,6 @@
-// Server: what command handlers see of the process: the node, the engine, the options, the time,
-// the connected clients and the counters. It holds no sockets; server/process/driver.h runs it. One
-// per process, handed around by reference; the loop's thread only.
+// Server is the process as command handlers see it. It has the node, the engine, the options, the
+// time, the connected clients and the counters. It holds no sockets: server/process/driver.h runs
+// it. A process has one Server, and passes it by reference. The loop's thread only.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ namespace cartwheel {
 class Pipeline;
 struct Conversation;
 
-// INFO's numbers; they only grow.
+// The counters of INFO. They only grow.
 struct ServerCounters {
   uint64_t connections_received = 0;
   uint64_t connections_rejected = 0;
@@ -159,7 +159,7 @@ struct Server {
   // For CONFIG SET: applies the changed options, all or none. On failure, the error gives the
   // reason and `name` gets the option's name.
   std::function<Result<void>(Options changed, std::string_view* name)> change_options;
-  // The connections on the bus; unset while there is no bus.
+  // Lists the connections on the bus. It is unset while there is no bus.
   std::function<std::vector<LinkInfo>()> list_links;
 };
 

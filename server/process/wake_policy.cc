@@ -8,8 +8,8 @@
 namespace cartwheel {
 namespace {
 
-// A node is busy after kBusyTurns turns without a pause. A process that keeps its processor for a
-// whole time slice causes such a pause, so the node does not keep waiting for that process.
+// A node is busy after kBusyTurns turns without a pause. Another process may keep the processor for
+// a whole time slice. That causes such a pause, so the node does not keep waiting for that process.
 constexpr int kBusyTurns = 100;
 constexpr int64_t kPauseUs = 2'000;
 

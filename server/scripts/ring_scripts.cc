@@ -16,8 +16,9 @@ StoredScripts& Stored(Call& call) {
   return stored;
 }
 
-// `swept_before`: the last flush that this has seen. After a flush it notes the scripts that are
-// not stored, and frees them one interval later. A script that was being stored is stored by then.
+// `swept_before` is the last flush that this function has seen. After a flush, it notes the scripts
+// that are not stored. It frees them one interval later. By then, any write of a script has
+// finished.
 void FreeFlushedScripts(Server* server, uint64_t swept_before, const std::set<std::string>& noted) {
   constexpr int64_t kIntervalUs = 1'000'000;
   const uint64_t flushed_before = server->node->ViewOf(kScriptsDb, server->now).flushed_before;

@@ -195,7 +195,7 @@ void StatsSection(const Server& server, std::string* out) {
   }
 }
 
-// There are no masters and replicas among Dynamo's nodes; to a tool each is a master.
+// All nodes are equal. So each one tells tools that it is a master.
 void ReplicationSection(const Server& server, std::string* out) {
   Field(out, "role", "master");
   Field(out, "connected_slaves", 0);

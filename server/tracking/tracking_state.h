@@ -1,5 +1,5 @@
-// What client-side caching keeps of one connection, and of one of its calls. Plain data for
-// server/tracking/tracking.h; the loop's thread only.
+// The state of client-side caching for one connection, and for one of its calls. Plain data for
+// server/tracking/tracking.h. The loop's thread only.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // TrackingTable: which clients have read which keys. As in Redis it knows no databases. It sends
-// nothing; the loop's thread only.
+// nothing. The loop's thread only.
 #pragma once
 
 #include <absl/container/btree_map.h>
