@@ -310,8 +310,8 @@ def find_all(root):
         if folder in CORE:
             found += banned_findings(path, code)
             found += static_findings(code)
-            # Members are named in headers and walked elsewhere in the folder; their names end in
-            # '_' or are reached through '.' and '->', so a folder's headers count for its files.
+            # Headers declare members, and other files of the folder walk them. Their names end in
+            # '_', or follow '.' or '->'. So a folder's headers count for all its files.
             names = hashed_names(code)
             for other, (_, other_code) in files.items():
                 if other.endswith(".h") and folder_of(other) == folder:

@@ -48,7 +48,7 @@ class SmallWorld : public WorldObserver {
     if (ttl_ms != 0) put.expires_at_ms = world.NowOf(node).wall_ms + ttl_ms;
     return std::holds_alternative<PutAnswer>(Ask(node, {0, std::move(put)}).result);
   }
-  // GET: the newest version that lives by the node's time; empty when there is none.
+  // GET: returns the newest version that is live by the node's time. Empty if there is none.
   std::string Get(int node, const std::string& key) {
     const Sibling* const newest = Newest(node, key);
     return newest == nullptr ? "" : std::string(newest->bytes);

@@ -207,7 +207,7 @@ TEST(PlaceEqually, SpreadsANewRingOfMany) {
   }
 }
 
-// Of two nodes in each of three zones, every list must have one per zone.
+// Each of three zones has two nodes. Every list must have one node of each zone.
 TEST(PlaceEqually, ThreeZonesOfTwoShareEvenlyInWhateverOrderTheyJoin) {
   const PlacementRule rule = Equal(256);
   std::vector<char> order = {'a', 'a', 'b', 'b', 'c', 'c'};
@@ -414,8 +414,8 @@ TEST(PlaceByTokens, PutsATokenAtTheMd5OfItsNodeAndNumber) {
   EXPECT_EQ(placement.owners[11219 + 1], 0U);
 }
 
-// Of four partitions node 1's tokens fall into 0 and 0, node 2's into 2 and 0, node 4's into 3
-// and 2.
+// There are four partitions. Node 1's tokens fall into 0 and 0, node 2's into 2 and 0, and node 4's
+// into 3 and 2.
 TEST(PlaceByTokens, ATokenMakesWayForAnotherNodesButNotForItsOwn) {
   EXPECT_EQ(Next(Tokens(4, 2), {MakeSeat(1), MakeSeat(2)}, Placement()).owners, List({0, 1, 1, 0}));
   EXPECT_EQ(Next(Tokens(4, 2), {MakeSeat(1), MakeSeat(4)}, Placement()).owners, List({0, 1, 1, 1}));

@@ -1,4 +1,4 @@
-// What each change makes of a state, at rest and in both phases of a motion.
+// Tests each change of a cluster state, at rest and in both phases of a motion.
 #include "cluster/ring/state_changes.h"
 
 #include <gtest/gtest.h>

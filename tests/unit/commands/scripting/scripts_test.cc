@@ -1,4 +1,4 @@
-// EVAL as a program: what a script sees and returns, and what is left of one that fails.
+// Tests EVAL as a program: a script's environment, its replies, and the effects of a failed script.
 // redis-tests/test_scripts.py compares several hundred scripts with redis-server.
 #include <gtest/gtest.h>
 

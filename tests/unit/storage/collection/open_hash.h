@@ -1,4 +1,4 @@
-// OpenHash: changes a hash in an engine as a replica does: through its open record if there is one.
+// OpenHash changes a hash in an engine, as a replica does. It uses the open record if there is one.
 #pragma once
 
 #include <string>
