@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/coding.h"
 #include "base/decimal.h"
 
 namespace cartwheel {
@@ -13,7 +12,6 @@ namespace {
 using Wide = __int128;
 using UnsignedWide = unsigned __int128;
 
-constexpr uint64_t kMaxOffset = (1ULL << 60) - 1;
 // A field begins in the first byte of its window, and always ends within the window.
 constexpr uint64_t kWindowBytes = 9;
 
@@ -101,40 +99,6 @@ std::optional<int64_t> TakeStep(const FieldStep& step, std::string* bytes) {
   if (!value) return std::nullopt;
   WriteField(step.type, step.offset, *value, bytes);
   return step.verb == FieldVerb::kSet ? old : *value;
-}
-
-std::string EncodeSteps(std::span<const FieldStep> steps) {
-  std::string bytes;
-  for (const FieldStep& step : steps) {
-    bytes.push_back(static_cast<char>(static_cast<int>(step.verb) |
-                                      static_cast<int>(step.overflow) << 2 |
-                                      (step.type.is_signed ? 1 << 4 : 0)));
-    bytes.push_back(static_cast<char>(step.type.bits));
-    PutVarint(&bytes, step.offset);
-    if (step.verb != FieldVerb::kGet) PutVarint(&bytes, static_cast<uint64_t>(step.value));
-  }
-  return bytes;
-}
-
-std::optional<std::vector<FieldStep>> DecodeSteps(std::string_view bytes) {
-  std::vector<FieldStep> steps;
-  Reader in(bytes);
-  while (!in.rest().empty()) {
-    const uint8_t head = in.Byte();
-    FieldStep step;
-    step.verb = static_cast<FieldVerb>(head & 3);
-    step.overflow = static_cast<FieldOverflow>((head >> 2) & 3);
-    step.type = {(head & 16) != 0, in.Byte()};
-    step.offset = in.Varint();
-    if (step.verb != FieldVerb::kGet) step.value = static_cast<int64_t>(in.Varint());
-    const bool known =
-        step.verb <= FieldVerb::kIncrement && step.overflow <= FieldOverflow::kFail && head < 32;
-    const bool fits = step.type.bits >= 1 && step.type.bits <= (step.type.is_signed ? 64 : 63) &&
-                      step.offset <= kMaxOffset;
-    if (!in.ok() || !known || !fits) return std::nullopt;
-    steps.push_back(step);
-  }
-  return steps;
 }
 
 }  // namespace cartwheel

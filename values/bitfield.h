@@ -40,10 +40,4 @@ int64_t ReadField(std::string_view bytes, FieldType type, uint64_t offset);
 // refused the step. The string must be as long as ReachOf says.
 std::optional<int64_t> TakeStep(const FieldStep& step, std::string* bytes);
 
-// Grammar (varint as in base/coding.h): { verb | overflow << 2 | signed << 4 : byte, bits : byte,
-// offset : varint, [value : varint unless kGet] }.
-std::string EncodeSteps(std::span<const FieldStep> steps);
-// Nothing when malformed.
-std::optional<std::vector<FieldStep>> DecodeSteps(std::string_view bytes);
-
 }  // namespace cartwheel

@@ -89,25 +89,4 @@ uint64_t EstimateCount(const HllRegisters& registers) {
   return static_cast<uint64_t>(std::llround(kAlpha * kCount * kCount / sum));
 }
 
-std::string EncodeMarks(std::span<const HllMark> marks) {
-  std::string bytes;
-  for (const HllMark& mark : marks) {
-    PutVarint(&bytes, uint64_t{mark.index} << kRankBits | mark.rank);
-  }
-  return bytes;
-}
-
-std::optional<std::vector<HllMark>> DecodeMarks(std::string_view bytes) {
-  std::vector<HllMark> marks;
-  Reader in(bytes);
-  while (!in.rest().empty()) {
-    const uint64_t number = in.Varint();
-    const uint64_t index = number >> kRankBits;
-    const auto rank = static_cast<uint8_t>(number & ((1 << kRankBits) - 1));
-    if (!in.ok() || index >= kHllRegisters || rank == 0 || rank > kHllMaxRank) return std::nullopt;
-    marks.push_back({static_cast<uint16_t>(index), rank});
-  }
-  return marks;
-}
-
 }  // namespace cartwheel

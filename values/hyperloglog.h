@@ -41,9 +41,4 @@ inline bool Raise(HllRegisters* registers, const HllMark& mark) {
 
 uint64_t EstimateCount(const HllRegisters& registers);
 
-// Marks as they travel: a varint index << 6 | rank each.
-std::string EncodeMarks(std::span<const HllMark> marks);
-// Nothing when malformed.
-std::optional<std::vector<HllMark>> DecodeMarks(std::string_view bytes);
-
 }  // namespace cartwheel

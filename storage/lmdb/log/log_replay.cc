@@ -226,7 +226,6 @@ Result<void> Replay::CutAndSync() {
     }
     // The node serves replayed records at once, so they must not be lost afterwards.
     if (auto done = (*file)->Sync(); !done) return done;
-    report_.segments.push_back(numbers_[index]);
   }
   return {};
 }

@@ -29,12 +29,11 @@ struct ReplayReport {
   uint64_t replayed = 0;             // records
   std::string cut;                   // path and offset where an unsynced tail was cut off
   std::vector<std::string> damaged;  // path and offset of each place that `recover` skipped
-  std::vector<uint64_t> segments;    // those that hold replayed records, ascending
 };
 
 using LogVisitor = std::function<Result<void>(const LogRecord&)>;
 
-// Afterwards the directory holds exactly report.segments, synced.
+// Afterwards the directory holds only the segments with replayed records, and they are synced.
 Result<ReplayReport> ReplayLog(FileSystem* files, const std::string& directory, const LogMark& mark,
                                bool recover, const LogVisitor& visit);
 

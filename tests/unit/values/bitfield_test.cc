@@ -150,37 +150,5 @@ TEST(BitfieldTest, AgreesWithNumbersOfAnySize) {
   }
 }
 
-TEST(BitfieldTest, StepsReadBackAsTheyWereWritten) {
-  Random random(4);
-  std::vector<FieldStep> steps;
-  for (int i = 0; i < 100; ++i) steps.push_back(RandomStep(&random, 1ULL << 40));
-  EXPECT_EQ(DecodeSteps(EncodeSteps(steps)), steps);
-  EXPECT_EQ(DecodeSteps(""), std::vector<FieldStep>());
-}
-
-TEST(BitfieldTest, MalformedStepsAreRefused) {
-  const FieldStep step = Set(kU8, 1);
-  const std::string good = EncodeSteps({&step, 1});
-  for (size_t length = 1; length < good.size(); ++length) {
-    EXPECT_EQ(DecodeSteps(good.substr(0, length)), std::nullopt) << length;
-  }
-  for (const auto& [at, byte] : {std::pair{0, 3}, {0, 12}, {0, 32}, {1, 0}, {1, 64}}) {
-    std::string bad = good;
-    bad[static_cast<size_t>(at)] = static_cast<char>(byte);
-    EXPECT_EQ(DecodeSteps(bad), std::nullopt) << at << " " << byte;
-  }
-  FieldStep far = Get(kU8, 1ULL << 60);
-  EXPECT_EQ(DecodeSteps(EncodeSteps({&far, 1})), std::nullopt);
-  Random random(5);
-  for (int round = 0; round < 20000; ++round) {
-    std::string bytes(random.Below(12), '\0');
-    for (char& byte : bytes) byte = static_cast<char>(random.Next());
-    const auto read = DecodeSteps(bytes);
-    if (read) {
-      EXPECT_EQ(DecodeSteps(EncodeSteps(*read)), *read);
-    }
-  }
-}
-
 }  // namespace
 }  // namespace cartwheel

@@ -171,16 +171,6 @@ TEST(HyperLogLogTest, DamagedRunsAreReadOrRefused) {
   EXPECT_LT(refused, 3000);
 }
 
-TEST(HyperLogLogTest, MarksReadBackAndMalformedOnesAreRefused) {
-  std::vector<HllMark> marks = {{0, 1}, {16383, 51}, {77, 3}};
-  EXPECT_EQ(DecodeMarks(EncodeMarks(marks)), marks);
-  EXPECT_EQ(DecodeMarks(""), std::vector<HllMark>());
-  for (const HllMark& bad : {HllMark{16384, 1}, HllMark{1, 0}, HllMark{1, 52}}) {
-    EXPECT_EQ(DecodeMarks(EncodeMarks({&bad, 1})), std::nullopt);
-  }
-  EXPECT_EQ(DecodeMarks("\x80"), std::nullopt);
-}
-
 TEST(HyperLogLogTest, TheCheckOfItsOwnPasses) { EXPECT_EQ(CheckHyperLogLog(), ""); }
 
 }  // namespace
