@@ -11,25 +11,25 @@ namespace cartwheel {
 
 // Differences from Redis that several rows name.
 inline constexpr std::string_view kConcurrentUpdates =
-    "concurrent ones on two sides of a partition are both taken and kept as versions";
+    "both sides of a network partition accept it, and the results become siblings";
 inline constexpr std::string_view kEachForItself =
-    "over several slots each key for itself: the whole is not one moment";
+    "over several slots it is not atomic: it handles each key separately";
 inline constexpr std::string_view kManySlots =
-    "over several slots the keys are read first and then written: the whole is not one moment";
+    "over several slots it is not atomic: it reads all keys, then writes each";
 inline constexpr std::string_view kOwnClock =
     "a time is absolute, and the clocks of two nodes may be a second apart";
 inline constexpr std::string_view kAddsUp =
-    "what two sides of a partition add is added up when they meet";
+    "after a network partition, the increments of both sides add up";
 inline constexpr std::string_view kNoLock =
-    "on two sides of a partition both may set it: no lock across it";
+    "both sides of a network partition may set the key, so it is no lock there";
 inline constexpr std::string_view kElementCursors = "cursors hold on every node";
 inline constexpr std::string_view kFewTimes = "a count of less than -10,000,000 is an error";
 inline constexpr std::string_view kBothMayTake =
-    "on two sides of a partition both may take the same one: no lock across it";
+    "both sides of a network partition may take the same element";
 inline constexpr std::string_view kDeliversAgain =
-    "what both sides of a partition deliver comes twice; no entry is skipped";
+    "both sides of a network partition may deliver the same entry; none is skipped";
 inline constexpr std::string_view kTwoWithOneId =
-    "on two sides of a partition two entries may get one id: both stay";
+    "the sides of a network partition may give two entries one id; both stay";
 
 // Error lines that several families need.
 inline constexpr std::string_view kNotAnInteger = "ERR value is not an integer or out of range";

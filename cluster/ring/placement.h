@@ -40,23 +40,23 @@ struct PlacementRule {
 };
 
 // Places `seats`, which must be sorted by id and not empty. `present` is the result of the last
-// change, and `home` is the serving placement. In a settled ring they are equal. In a new ring,
+// change, and `serving` is the one that serves. In a settled ring they are equal. In a new ring,
 // `present` has no owners.
 //
 // kEqual: every seat owns its share by weight. Where possible, any n neighbouring partitions have
 // distinct nodes and zones. As few partitions as possible move from `present`. A partition of a
-// removed seat returns to its owner in `home`, if that seat has room. With at most n seats, more
+// removed seat returns to its owner in `serving`, if that seat has room. With at most n seats, more
 // owners change, to prepare the circle for later members. That moves no data, because every seat
 // holds everything.
 //
 // kTokens: a partition belongs to the first token at or after it, clockwise. The result depends
 // only on the seats.
 Placement Place(const PlacementRule& rule, std::vector<Seat> seats, const Placement& present,
-                const Placement& home);
+                const Placement& serving);
 
 // The two strategies of Place. Both return the owners as indexes into `seats`.
 std::vector<uint32_t> PlaceEqually(const PlacementRule& rule, const std::vector<Seat>& seats,
-                                   const Placement& present, const Placement& home);
+                                   const Placement& present, const Placement& serving);
 std::vector<uint32_t> PlaceByTokens(const PlacementRule& rule, const std::vector<Seat>& seats);
 
 }  // namespace cartwheel

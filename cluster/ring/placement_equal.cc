@@ -67,12 +67,12 @@ std::vector<uint32_t> Renumber(const std::vector<Seat>& from, const std::vector<
 class Reseating {
  public:
   Reseating(const PlacementRule& rule, const std::vector<Seat>& seats, const Placement& present,
-            const Placement& home);
+            const Placement& serving);
 
   std::vector<uint32_t> Run();
 
  private:
-  std::vector<bool> TakeOver(const Placement& present, const Placement& home);
+  std::vector<bool> TakeOver(const Placement& present, const Placement& serving);
   bool MayGive(uint32_t partition) const;
   void Give(uint32_t partition, uint32_t seat);
   // Among the seats that would crowd least, returns the one with most room relative to its quota.
@@ -99,7 +99,7 @@ class Reseating {
 };
 
 Reseating::Reseating(const PlacementRule& rule, const std::vector<Seat>& seats,
-                     const Placement& present, const Placement& home)
+                     const Placement& present, const Placement& serving)
     : seats_(seats),
       n_(rule.n),
       n_changed_(present.n != rule.n),
@@ -108,7 +108,7 @@ Reseating::Reseating(const PlacementRule& rule, const std::vector<Seat>& seats,
       circle_(rule, seats),
       surplus_(seat_count_),
       room_(seat_count_) {
-  const std::vector<bool> returned = TakeOver(present, home);
+  const std::vector<bool> returned = TakeOver(present, serving);
   std::vector<uint32_t> held(seat_count_);
   for (const uint32_t owner : circle_.owners()) {
     if (owner != kNobody) held[owner] += 1;
@@ -127,11 +127,11 @@ Reseating::Reseating(const PlacementRule& rule, const std::vector<Seat>& seats,
 }
 
 // Gives each partition to its present owner. If that seat is gone, the partition returns to its
-// owner in `home`, or becomes an orphan. The result marks the partitions that returned.
-std::vector<bool> Reseating::TakeOver(const Placement& present, const Placement& home) {
+// owner in `serving`, or becomes an orphan. The result marks the partitions that returned.
+std::vector<bool> Reseating::TakeOver(const Placement& present, const Placement& serving) {
   std::vector<bool> returned(count_);
   std::vector<uint32_t> numbers = Renumber(present.seats, seats_);
-  const std::vector<uint32_t> home_numbers = Renumber(home.seats, seats_);
+  const std::vector<uint32_t> serving_numbers = Renumber(serving.seats, seats_);
   uint32_t gone = seat_count_;
   for (uint32_t i = 0; i < numbers.size(); ++i) {
     if (numbers[i] != kNobody) continue;
@@ -143,8 +143,8 @@ std::vector<bool> Reseating::TakeOver(const Placement& present, const Placement&
     circle_.SetBefore(p, owner);
     if (owner < seat_count_) {
       circle_.Give(p, owner);
-    } else if (p < home.owners.size() && home_numbers[home.owners[p]] != kNobody) {
-      circle_.Give(p, home_numbers[home.owners[p]]);
+    } else if (p < serving.owners.size() && serving_numbers[serving.owners[p]] != kNobody) {
+      circle_.Give(p, serving_numbers[serving.owners[p]]);
       circle_.SetBefore(p, circle_.owner(p));
       returned[p] = true;
     }
@@ -246,17 +246,17 @@ std::vector<uint32_t> Reseating::HomeColumns() const {
   std::vector<bool> housed(seat_count_);
   for (uint32_t i = 0; i < seat_count_; ++i) {
     uint32_t seat = kNobody;
-    uint32_t home = 0;
+    uint32_t best = 0;
     for (uint32_t s = 0; s < seat_count_; ++s) {
       if (housed[s]) continue;
       for (uint32_t column = 0; column < n_; ++column) {
         if (columns[column] != kNobody) continue;
-        if (seat != kNobody && held[s][column] <= held[seat][home]) continue;
+        if (seat != kNobody && held[s][column] <= held[seat][best]) continue;
         seat = s;
-        home = column;
+        best = column;
       }
     }
-    columns[home] = seat;
+    columns[best] = seat;
     housed[seat] = true;
   }
   return columns;
@@ -323,18 +323,18 @@ std::vector<uint32_t> Reseating::Run() {
 }  // namespace
 
 std::vector<uint32_t> PlaceEqually(const PlacementRule& rule, const std::vector<Seat>& seats,
-                                   const Placement& present, const Placement& home) {
-  return Reseating(rule, seats, present, home).Run();
+                                   const Placement& present, const Placement& serving) {
+  return Reseating(rule, seats, present, serving).Run();
 }
 
 Placement Place(const PlacementRule& rule, std::vector<Seat> seats, const Placement& present,
-                const Placement& home) {
+                const Placement& serving) {
   CHECK(!seats.empty());
   Placement placement;
   placement.n = rule.n;
   placement.owners = rule.strategy == PlacementStrategy::kTokens
                          ? PlaceByTokens(rule, seats)
-                         : PlaceEqually(rule, seats, present, home);
+                         : PlaceEqually(rule, seats, present, serving);
   placement.seats = std::move(seats);
   return placement;
 }

@@ -118,7 +118,7 @@ constexpr CommandRow kSortedSetPrograms[] = {
      "Gives elements of a sorted set their scores.",
      "key condition:[NX | XX] comparison:[GT | LT] change:[CH] increment:[INCR] "
      "(score:double member) ...",
-     "INCR: what two sides of a partition add is added up when they meet"},
+     "with INCR, the increments of both sides of a network partition add up"},
     {"zcard", 2, kFastRead, OneKey(kKeyRead), ZCard, "1.2.0", "How many elements a sorted set has.",
      "key"},
     {"zincrby", 4, kValueWrite | kFast | kBatches, OneKey(kChangesKey), ZIncrBy, "1.2.0",

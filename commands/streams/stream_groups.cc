@@ -252,7 +252,7 @@ constexpr CommandRow kGroupTable[] = {
      "Removes a consumer, and forgets its pending entries.", "key groupname consumername"},
     {"xgroup|destroy", 4, kWrite, GroupKey(kKeyDelete), DestroyGroup, "5.0.0", "Removes a group.",
      "key groupname",
-     "a group that another side of a partition uses meanwhile is there again when they meet"},
+     "the group returns if the other side of a network partition has used it meanwhile"},
     {"xgroup|setid", -5, kWrite, GroupKey(kKeyUpdate), SetGroupId, "5.0.0",
      "Says behind which entry a group goes on.",
      "key groupname id:(id | new_id='$') [ENTRIESREAD entries_read:integer]"},

@@ -175,7 +175,7 @@ constexpr CommandRow kStringPrograms[] = {
      "Writes a value over every version.",
      "key value condition:[NX | XX] [GET] expiration:[EX seconds | PX milliseconds | EXAT "
      "unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
-     "NX, XX, GET and KEEPTTL on two sides of a partition are both taken: no lock across it"},
+     "both sides of a network partition accept NX, XX, GET and KEEPTTL, so it is no lock there"},
     {"setex", 4, kValueWrite, OneKey(kKeyOverwrite | kKeyUpdate), SetEx, "2.0.0",
      "Writes a value that expires after seconds.", "key seconds value"},
     {"setnx", 3, kValueWrite | kFast, OneKey(kKeyOverwrite | kKeyInsert), SetNx, "1.0.0",

@@ -148,7 +148,7 @@ void DynHistoryCommand(Call& call) {
 
 constexpr CommandRow kRingCommands[] = {
     {"dyn.history", 1, kFast | kAnytime, kNoKeys, DynHistoryCommand, "7.0.0",
-     "Lists the last changes of the cluster."},
+     "Lists the last changes of the ring."},
     {"dyn.nodes", 1, kFast | kAnytime, kNoKeys, DynNodesCommand, "7.0.0",
      "Lists the members of the ring."},
     {"dyn.preflist", -2, kFast | kStale, OneKey(kKeyRead), DynPreflistCommand, "7.0.0",

@@ -37,7 +37,7 @@ Bus::Bus(uv_loop_t* loop, Server* server, BusEvents events)
   link_events_.frame = [this](BusLink* link, std::span<const std::string_view> fields,
                               const Bytes& source) {
     ++server_->bus.frames_in;
-    if (link->is_twin || !OpensInTime(link)) return;
+    if (link->is_clone || !OpensInTime(link)) return;
     events_.frame(link->peer(), fields, source);
   };
   link_events_.coming = events_.coming;
@@ -78,14 +78,14 @@ void Bus::CloseOldestStranger() {
 }
 
 void Bus::AskFirst(const Address& before) {
-  LookForTwin(before);
-  asks_first_ = twin_search_ != nullptr;
+  LookForClone(before);
+  asks_first_ = clone_search_ != nullptr;
 }
 
-void Bus::LookForTwin(const Address& address) {
-  if (twin_search_ != nullptr || closing_) return;
-  twin_search_ = Add(HelloRole::kDialler);
-  twin_search_->Dial(address);
+void Bus::LookForClone(const Address& address) {
+  if (clone_search_ != nullptr || closing_) return;
+  clone_search_ = Add(HelloRole::kDialler);
+  clone_search_->Dial(address);
 }
 
 void Bus::Send(NodeId to, bool response, std::string_view frame) {
@@ -180,16 +180,16 @@ bool Bus::OpensInTime(BusLink* link) {
   return false;
 }
 
-// Here a twin is another process with this node's id. A link to ourselves, through a seed's
+// Here a clone is another process with this node's id. A link to ourselves, through a seed's
 // address, is not one. The later process stops. The earlier one lets it finish the handshake, so
 // that it finds out.
-bool Bus::IsTwin(BusLink* link) {
+bool Bus::IsClone(BusLink* link) {
   const Hello own = events_.hello();
   const Hello& other = link->peer_hello();
   if (other.node != own.node || other.started_at_ms == own.started_at_ms) return false;
-  link->is_twin = true;
+  link->is_clone = true;
   if (StartedEarlier(other, own)) {
-    events_.twin(link->address());
+    events_.clone(link->address());
   } else if (link->role() == HelloRole::kDialler) {
     link->Close("it has this node's id");
   }
@@ -202,8 +202,8 @@ void Bus::OnUp(BusLink* link) {
            link->role() == HelloRole::kDialler ? "to" : "from", FormatNodeId(peer),
            link->address().host);
   link->was_up = true;
-  if (IsTwin(link)) return;
-  if (link == twin_search_) return link->Close("another node is there now");
+  if (IsClone(link)) return;
+  if (link == clone_search_) return link->Close("another node is there now");
   WantFlush(link);
   if (link->role() == HelloRole::kAcceptor) {
     accepted_[peer] = link;  // a newer one takes over
@@ -266,8 +266,8 @@ void Bus::OnDown(BusLink* link, std::string_view reason) {
     return;
   }
   if (reason == kIsClientPort) events_.client_port(link->address());
-  if (link == twin_search_) {
-    twin_search_ = nullptr;
+  if (link == clone_search_) {
+    clone_search_ = nullptr;
     asks_first_ = false;
   }
   for (auto& [address, route] : by_address_) {

@@ -33,7 +33,7 @@ struct BusEvents {
   std::function<void()> activity;                            // the time moves on
   std::function<void(const Address&)> client_port;           // this node has dialled one
   // Another process has this node's id, and had it before this one was started.
-  std::function<void(const Address&)> twin;
+  std::function<void(const Address&)> clone;
 };
 
 class Bus {
@@ -44,7 +44,7 @@ class Bus {
   void Accept(uv_stream_t* listener);
   // Call this if the ring knows this node by another address. If a directory was copied, a second
   // process may run there as this node. Then the later one stops.
-  void LookForTwin(const Address& address);
+  void LookForClone(const Address& address);
   // The same at the start. The bus sends nothing else until it knows. Otherwise peers would think
   // that the original has ended.
   void AskFirst(const Address& before);
@@ -78,7 +78,7 @@ class Bus {
   };
 
   bool OpensInTime(BusLink* link);
-  bool IsTwin(BusLink* link);
+  bool IsClone(BusLink* link);
   // `address_of` is asked only when the route has no link. False: the frame is dropped.
   template <typename AddressOf, typename Frame>
   bool SendOn(Route* route, AddressOf address_of, Frame frame);
@@ -103,7 +103,7 @@ class Bus {
   std::map<Address, Route> by_address_;
   absl::flat_hash_map<NodeId, BusLink*> accepted_;
   std::vector<BusLink*> flush_due_;
-  BusLink* twin_search_ = nullptr;
+  BusLink* clone_search_ = nullptr;
   bool asks_first_ = false;
   std::map<std::string, int64_t> logged_at_us_;  // by peer and kind of reason
   bool closing_ = false;

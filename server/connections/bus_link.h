@@ -82,7 +82,7 @@ class BusLink {
   // For the owner.
   bool flush_due = false;  // it is on the list of those to flush
   bool was_up = false;
-  bool is_twin = false;        // the peer has this node's id; ignore its frames
+  bool is_clone = false;       // the peer has this node's id; ignore its frames
   int64_t opening_due_us = 0;  // an accepted link's deadline for its first frame; then 0
 
  private:

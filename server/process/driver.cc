@@ -102,7 +102,7 @@ void Driver::CarryOut() {
     if (!written) Fatal(written.error());
     effects_.control.reset();
     // A copy of this node may have taken its place while it stood still.
-    if (const auto other = OtherAddress()) bus_->LookForTwin(*other);
+    if (const auto other = OtherAddress()) bus_->LookForClone(*other);
   }
   const Result<void> flushed = engine_->Flush();
   if (!flushed) Fatal(flushed.error());

@@ -186,7 +186,7 @@ void Driver::Listen() {
   events.link_lost = [this](NodeId peer) { Step(LinkLost{peer}); };
   events.activity = [this] { RefreshTime(); };
   events.client_port = [this](const Address& address) { NoteClientPort(address); };
-  events.twin = [this](const Address& address) {
+  events.clone = [this](const Address& address) {
     // An orderly stop would tell the peers that this node is off duty.
     Fatal({ErrorCode::kInvalid,
            fmt::format("another process, at {}, is node {} already: was its directory copied?",
