@@ -30,7 +30,7 @@ constexpr size_t kMostRunBytes = size_t{1} << 30;
 // LuaJIT does not bound a recursion through functions in C, such as string.gsub.
 constexpr uintptr_t kMostStackBytes = 2 << 20;
 // Loading a library may take a script's steps divided by this.
-constexpr uint64_t kLoadingShare = 10;
+constexpr uint64_t kLoadingShare = 4;
 constexpr char kScriptSource[] = "@user_script";
 constexpr char kFunctionSource[] = "@user_function";
 // Its address is the engine's key in the registry.
