@@ -1,7 +1,7 @@
 # One fuzz target per *_fuzz.cc, named fuzz_<name>. With -DFUZZERS=ON (clang), each is a libFuzzer
 # program. Otherwise replay_corpus.cc is its main, and it makes two tests under any compiler and
 # sanitizer. fuzz_<name>_corpus feeds it the files of corpus/<name>/, which keep all past findings.
-# fuzz_<name> goes on with mutations of them, for its share of `fuzz_seconds`.
+# fuzz_<name> runs mutations of them, for its share of `fuzz_seconds`.
 set(fuzz_seconds 60)
 file(GLOB fuzz_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_fuzz.cc)
 # The commands target gets two shares, and the remainder of the division.

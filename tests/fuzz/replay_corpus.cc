@@ -1,7 +1,7 @@
 // The main of a fuzz target that is built without libFuzzer.
 //   fuzz_NAME [--seconds N] [--inputs N] [--seed N] [--findings DIRECTORY] FILE_OR_DIRECTORY...
-// First it feeds the target every named file, and a directory's files in order of name. Then it
-// feeds the target's own inputs, if there are any. Then it feeds mutations of them all, until it
+// It feeds the target every named file, and a directory's files in order of name. Then it feeds the
+// target's own inputs, if there are any. With --seconds it feeds only mutations of them, until it
 // reaches --seconds or --inputs. It writes a failing input to DIRECTORY, by default the current
 // one. An empty or missing corpus fails, because such a test would test nothing.
 #include <algorithm>
@@ -75,16 +75,25 @@ void Run(std::string_view input) {
   cartwheel::NoteInput(nullptr, 0);
 }
 
-std::vector<std::string> RunOwnInputs() {
+std::vector<std::string> OwnInputs() {
   std::vector<std::string> own;
   if (FuzzSeed == nullptr) return own;
   std::vector<uint8_t> room(cartwheel::Mutator::kMaxBytes);
   while (const size_t size = FuzzSeed(own.size(), room.data(), room.size())) {
     own.emplace_back(room.begin(), room.begin() + static_cast<ptrdiff_t>(size));
-    Run(own.back());
+  }
+  return own;
+}
+
+void Replay(const Arguments& arguments, const std::vector<std::string>& corpus,
+            const std::vector<std::string>& own) {
+  for (size_t i = 0; i < corpus.size(); ++i) {
+    std::printf("%s, %zu bytes\n", arguments.files[i].c_str(), corpus[i].size());
+    std::fflush(stdout);  // names the culprit if it crashes
+    Run(corpus[i]);
   }
   std::printf("%zu inputs of the target's own\n", own.size());
-  return own;
+  for (const std::string& input : own) Run(input);
 }
 
 void RunMutations(const Arguments& arguments, const std::vector<std::string>& corpus,
@@ -118,11 +127,8 @@ int main(int argc, char** argv) {
       return 1;
     }
     corpus.emplace_back((std::istreambuf_iterator<char>(in)), std::istreambuf_iterator<char>());
-    std::printf("%s, %zu bytes\n", file.c_str(), corpus.back().size());
-    std::fflush(stdout);  // names the culprit if it crashes
-    Run(corpus.back());
   }
-  const std::vector<std::string> own = RunOwnInputs();
-  if (arguments.seconds > 0) RunMutations(arguments, corpus, own);
+  const std::vector<std::string> own = OwnInputs();
+  arguments.seconds > 0 ? RunMutations(arguments, corpus, own) : Replay(arguments, corpus, own);
   return 0;
 }
