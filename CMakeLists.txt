@@ -65,6 +65,10 @@ include_directories(${CMAKE_SOURCE_DIR})
 # -DCMAKE_UNITY_BUILD=OFF compiles each file by itself. Use it while you change one file often.
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile the files of a library as one")
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+if(CMAKE_UNITY_BUILD)
+  # clang would warn of names that only meet in such a unit.
+  add_compile_options($<$<CXX_COMPILER_ID:Clang>:-Wno-shadow>)
+endif()
 
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
@@ -145,7 +149,7 @@ endif()
 option(TESTS "build the tests, the simulator, the benchmarks and the examples" ON)
 if(TESTS)
   enable_testing()
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)  # the names of tests collide more often
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 32)  # so that the largest test program takes both processors
   find_package(GTest REQUIRED)
   # Optimising a test takes far longer than running it.
   precompiled_headers(test_headers <gtest/gtest.h>)

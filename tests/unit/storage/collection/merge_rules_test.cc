@@ -33,7 +33,7 @@ constexpr size_t kElements = kNames.size();
 ElementKind KindOf(size_t element) { return element < 4 ? ElementKind::kHash : ElementKind::kList; }
 ElementKey PlainName(size_t element) { return KeyOf(KindOf(element), kNames[element]); }
 
-struct Plain {
+struct ModelPlain {
   Dots known;                           // every effect of these events is here
   Dots cover;                           // these are dead in every element
   std::array<Dots, kElements> entries;  // the live puts
@@ -46,11 +46,11 @@ struct Plain {
     for (size_t i = 0; i < kElements; ++i) seen |= SeenIn(i);
     return seen;
   }
-  bool operator==(const Plain&) const = default;
+  bool operator==(const ModelPlain&) const = default;
 };
 
-Plain Merged(const Plain& a, const Plain& b) {
-  Plain merged;
+ModelPlain Merged(const ModelPlain& a, const ModelPlain& b) {
+  ModelPlain merged;
   merged.known = a.known | b.known;
   merged.cover = (a.cover | b.cover) & ~merged.known;
   for (size_t i = 0; i < kElements; ++i) {
@@ -63,7 +63,7 @@ Plain Merged(const Plain& a, const Plain& b) {
 
 struct Side {
   Object object;
-  Plain plain;
+  ModelPlain plain;
 };
 
 class Sides {
@@ -116,7 +116,7 @@ class Sides {
   void Write(size_t node) {
     Side& copy = copies_[node];
     Events events{.next = next_[node], .time = ++time_, .operation = time_};
-    Plain delta;
+    ModelPlain delta;
     const uint64_t programs = 1 + random_.Below(3);
     for (uint64_t i = 0; i < programs; ++i) delta = Merged(delta, WriteOne(&copy, &events));
     next_[node] = events.next;
@@ -133,13 +133,13 @@ class Sides {
   }
 
   // Returns the delta of the plain replica, which merges it here.
-  Plain WriteOne(Side* copy, Events* events) {
+  ModelPlain WriteOne(Side* copy, Events* events) {
     const std::string value = ToString(events->next);
-    const Plain& minter = copy->plain;
+    const ModelPlain& minter = copy->plain;
     Dots event;
     event.set(dots_.size());
     dots_.push_back(events->next);
-    Plain delta;
+    ModelPlain delta;
     delta.known = event;
     const uint64_t luck = random_.Below(100);
     size_t element = 1 + random_.Below(kElements - 1);
@@ -174,7 +174,7 @@ class Sides {
     copy->plain = Merged(copy->plain, delta);
     return delta;
   }
-  void Put(size_t element, const Dots& event, Plain* delta) {
+  void Put(size_t element, const Dots& event, ModelPlain* delta) {
     delta->entries[element] = event;
     puts_[element] |= event;
   }
@@ -280,7 +280,7 @@ class Sides {
 
   void CheckQuestion(const Side& mine, const Side& theirs) {
     if (!LacksNothing(mine.object, theirs.object)) return;
-    const Plain merged = Merged(mine.plain, theirs.plain);
+    const ModelPlain merged = Merged(mine.plain, theirs.plain);
     if (merged.known != mine.plain.known || merged.entries != mine.plain.entries) {
       Fail("a node seemed to lack nothing, but a merge changed it");
     }
