@@ -17,7 +17,7 @@ option(FUZZERS "build the libFuzzer targets (clang only)" OFF)
 
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Werror -fno-omit-frame-pointer)
 # g++ 12 mistakes the move of an empty absl::InlinedVector for a use of uninitialised memory, or for
-# an index out of bounds. clang still looks for real cases.
+# an index out of bounds. clang checks the first, and ASan the second.
 add_compile_options(
   "$<$<CXX_COMPILER_ID:GNU>:-Wno-uninitialized;-Wno-maybe-uninitialized;-Wno-array-bounds>")
 if(SANITIZE)
