@@ -66,7 +66,7 @@ void BM_MergeConcurrent(benchmark::State& state) {
 }
 BENCHMARK(BM_MergeConcurrent);
 
-// The two copies that each round of the merges above begins with.
+// Measures only the two copies with which each merge above begins.
 void BM_CopyTwice(benchmark::State& state) {
   const Object object = NewObject(1000, 1, 16);
   for (auto _ : state) {

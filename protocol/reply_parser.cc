@@ -50,7 +50,7 @@ ReplyParser::Outcome ReplyParser::Next(Reply* reply) {
     const Step step = ReadItem(&item);
     if (step == Step::kNeedMore) return Outcome::kNeedMore;
     if (step == Step::kError) return Outcome::kError;
-    // NOLINTNEXTLINE(clang-analyzer-cplusplus.Move): it is a new one in each round
+    // NOLINTNEXTLINE(clang-analyzer-cplusplus.Move): each iteration has a new item
     if (step == Step::kDone && Close(std::move(item), reply)) return Outcome::kReply;
   }
 }

@@ -302,8 +302,8 @@ void HistoryChecker::CheckLost() {
     standings_[i].latest_us = LatestMint(history_.writes[i]);
     AddTo(&cover, i);
   }
-  // A write mostly covers earlier ones, so the loop starts at the newest and needs few rounds. A
-  // later round may raise a safe write's `latest_us`. That write may then explain more writes.
+  // A write mostly covers earlier ones, so the loop starts at the newest and needs few passes. A
+  // later pass may raise a safe write's `latest_us`. That write may then explain more writes.
   for (bool changed = true; changed;) {
     changed = false;
     for (size_t i = history_.writes.size(); i-- > 0;) {

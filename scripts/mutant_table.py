@@ -409,8 +409,8 @@ MUTANTS = [
      "if (!reaped_.empty() && WasReaped(", "if (false && WasReaped(", CLUSTER),
     ("who has nothing agrees to prune", "cluster/repair/reaper.cc",
      "(vote == Vote::kHasNothing && !entry.prunes)", "vote == Vote::kHasNothing", CLUSTER),
-    ("simulated: dead versions go in one round", "cluster/repair/reaper.cc",
-     "  if (batch.round == 1) {", "  if (false) {", SIMULATION),
+    ("simulated: dead versions go after one poll", "cluster/repair/reaper.cc",
+     "  if (batch.poll == 1) {", "  if (false) {", SIMULATION),
     ("messages of old are heard", "cluster/requests/replica_service.cc",
      "late = waited_us > context_->OldestDataUs();\n  if (late) ++context_->counters."
      "merges_too_late;\n  const", "late = false;\n  const", CLUSTER),

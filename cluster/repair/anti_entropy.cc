@@ -197,11 +197,11 @@ void AntiEntropy::OnPlacementChanged(const Turn& turn) {
   // The peers learn of the placement at about this time. After a start, their hints come first.
   const auto jitter_us = static_cast<int64_t>(context_->random.Below(kJitterUs));
   const int64_t soon_us =
-      turn.now.mono_us + jitter_us + (round_us_ == kNever ? GossipIntervalUs() : 0);
+      turn.now.mono_us + jitter_us + (regular_us_ == kNever ? GossipIntervalUs() : 0);
   for (const Member& member : context_->state->members) {
     if (member.id != context_->self()) CompareSoon(member.id, soon_us);
   }
-  round_us_ = turn.now.mono_us + kGossipIntervalsBetween * GossipIntervalUs() + jitter_us;
+  regular_us_ = turn.now.mono_us + kGossipIntervalsBetween * GossipIntervalUs() + jitter_us;
   GoOn(turn);
 }
 
@@ -229,7 +229,7 @@ int64_t AntiEntropy::NextDeadline() const {
   const int64_t next = std::min(sender_.NextDeadline(), unsynced_us_);
   if (comparison_) return std::min(next, comparison_->NextDeadline());
   if (repair_) return std::min(next, repair_->next_us);
-  int64_t begin_us = round_us_;
+  int64_t begin_us = regular_us_;
   for (const Soon& soon : soon_) begin_us = std::min(begin_us, soon.due_us);
   return std::min(next, begin_us);
 }
@@ -288,7 +288,7 @@ void AntiEntropy::Conclude(const Turn& turn) {
   comparison_.reset();
   if (context_->replica.is_cache() && state == Comparison::State::kDone) {
     const int64_t took_us = turn.now.mono_us - began_us_;
-    round_us_ = std::max(round_us_, turn.now.mono_us + kCacheRestFactor * took_us);
+    regular_us_ = std::max(regular_us_, turn.now.mono_us + kCacheRestFactor * took_us);
   }
   counters.anti_entropy_keys_repaired += keys;
   if (state == Comparison::State::kDone) {
@@ -353,7 +353,7 @@ void AntiEntropy::BeginDue(const Turn& turn) {
   // to stay, so the regular comparisons do not wait for kept hints.
   if (now_us < hinted_us_ + kHintsPauseUs) {
     for (Soon& soon : soon_) soon.due_us = std::max(soon.due_us, hinted_us_ + kHintsPauseUs);
-    round_us_ = std::max(round_us_, hinted_us_ + kHintsPauseUs);
+    regular_us_ = std::max(regular_us_, hinted_us_ + kHintsPauseUs);
     return;
   }
   const auto& hinted = context_->replica.hints().targets();
@@ -367,8 +367,8 @@ void AntiEntropy::BeginDue(const Turn& turn) {
     soon_.erase(soon);
     return Begin(turn, peer, true);
   }
-  if (round_us_ > now_us) return;
-  round_us_ = now_us + kGossipIntervalsBetween * GossipIntervalUs();
+  if (regular_us_ > now_us) return;
+  regular_us_ = now_us + kGossipIntervalsBetween * GossipIntervalUs();
   const NodeId peer = NextInTurn();
   if (peer == 0) return;
   last_in_turn_ = peer;

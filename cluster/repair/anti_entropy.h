@@ -111,7 +111,7 @@ class AntiEntropy {
   std::vector<uint64_t> repair_clients_;  // clients that wait for the next RepairRun
   std::optional<RepairRun> repair_;
   std::vector<Soon> soon_;
-  int64_t round_us_ = kNever;          // the next regular comparison; kNever: no ring is known
+  int64_t regular_us_ = kNever;        // the next regular comparison; kNever: no ring is known
   int64_t hinted_us_ = INT64_MIN / 2;  // when this node last received a hint
   std::vector<Equal> unsynced_;
   int64_t unsynced_us_ = kNever;  // when to check unsynced_ again

@@ -222,13 +222,13 @@ void Reaper::FinishWhenAllSaidSo(const Turn& turn) {
   if (silent_.empty() && own_vote_counts) Finish(turn);
 }
 
-// A round is over. Keeps the entries that no member has voted against.
+// A poll is over. Keeps the entries that no member has voted against.
 void Reaper::Finish(const Turn& turn) {
   Batch batch = *std::exchange(asked_, std::nullopt);
   std::erase_if(batch.entries, [](const Entry& entry) { return entry.hash == 0; });
   if (batch.entries.empty() || batch.epoch != context_->epoch()) return;
-  if (batch.round == 1) {
-    batch.round = 2;
+  if (batch.poll == 1) {
+    batch.poll = 2;
     batch.due_us = turn.now.mono_us + context_->OldestDataUs() + kSliceUs;
     waiting_.push_back(std::move(batch));
     return;

@@ -3,12 +3,12 @@
 // leaves this open. Other stores drop a tombstone by its age, and a replica that was away never
 // learns of it.
 //
-// One of the key's replicas proposes, in two rounds. Each round needs these votes, after a sync:
+// One of the key's replicas proposes, in two polls. Each poll needs these votes, after a sync:
 //   - All N replicas hold exactly this object, or nothing. To prune, all must hold the object.
 //     Each finds it dead and old by its own clock.
 //   - No member of the ring keeps a hint or a left-over of the slot.
-// After the first round, no node holds an older version. Nodes refuse messages older than
-// OldestDataUs. So the second round comes after that time, and finds whatever has arrived
+// After the first poll, no node holds an older version. Nodes refuse messages older than
+// OldestDataUs. So the second poll comes after that time, and finds whatever has arrived
 // meanwhile.
 //
 // Then the replicas drop the versions that are unchanged. They refuse them for a while, because
@@ -53,12 +53,12 @@ class Reaper {
   };
   // A member's vote on an entry, as a ReapResponse carries it.
   enum class Vote : char { kAgainst = 0, kFor = 1, kHasNothing = 2 };
-  // Proposed entries, on their way through the two rounds.
+  // Proposed entries, on their way through the two polls.
   struct Batch {
     uint64_t epoch = 0;
     std::vector<Entry> entries;
-    int round = 1;
-    int64_t due_us = 0;  // of the second round
+    int poll = 1;
+    int64_t due_us = 0;  // of the second poll
   };
 
   void Find(const Turn& turn);
@@ -77,7 +77,7 @@ class Reaper {
   static std::optional<std::vector<Entry>> Decode(std::string_view bytes);
 
   static constexpr size_t kBatchEntries = 1000;
-  // How many batches may wait for their second round, which comes a minute after the first.
+  // How many batches may wait for their second poll, which comes a minute after the first.
   static constexpr size_t kMaxWaiting = 128;
   static constexpr uint32_t kSliceRecords = 1000;
   static constexpr int64_t kSliceUs = 100'000;
@@ -92,7 +92,7 @@ class Reaper {
   uint64_t request_;
   uint64_t own_after_ = 0;  // the sequence that this node's own vote rests on
   int64_t deadline_us_ = 0;
-  std::deque<Batch> waiting_;  // for their second round
+  std::deque<Batch> waiting_;  // for their second poll
   // The state of the walk: entries that it has found and not proposed, its next position, and how
   // many it has found.
   std::vector<Entry> found_;

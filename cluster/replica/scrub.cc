@@ -12,7 +12,7 @@ namespace cartwheel {
 
 void Scrub::Tick(const Now& now, Effects* effects) {
   if (now.mono_us < next_us_) return;
-  next_us_ = now.mono_us + (Slice(effects) ? kSlicePauseUs : kRoundPauseUs);
+  next_us_ = now.mono_us + (Slice(effects) ? kSlicePauseUs : kPassPauseUs);
 }
 
 bool Scrub::Slice(Effects* effects) {

@@ -31,10 +31,10 @@ class Scrub {
   static constexpr uint64_t kSliceBytes = 1 << 20;
   static constexpr uint32_t kSliceSlots = 64;
   static constexpr int64_t kSlicePauseUs = 100'000;
-  static constexpr int64_t kRoundPauseUs = 600'000'000;
+  static constexpr int64_t kPassPauseUs = 600'000'000;
 
  private:
-  // Returns false at the end of a round.
+  // Returns false at the end of a pass.
   bool Slice(Effects* effects);
   bool CheckNextPiece(std::string_view image);
   bool Sound(const Position& position, std::string_view image);
@@ -55,7 +55,7 @@ class Scrub {
   uint64_t sum_ = 0;         // of its records so far
   uint64_t expected_ = 0;    // the engine's sum when the scrub entered the leaf
   Object object_;            // of the current record
-  bool unreadable_ = false;  // this round has logged a read error
+  bool unreadable_ = false;  // this pass has logged a read error
   std::vector<Position> rot_;
   std::vector<Position> wrong_;  // the first positions of the leaves with wrong sums
 };

@@ -115,7 +115,7 @@ void Builder::Store(uint32_t partition, const Encounters& met) {
   table_.nominal[partition] = static_cast<uint8_t>(nominal);
 }
 
-// Goes backwards round the circle twice. The first pass only prepares the walks that wrap around.
+// Goes backwards around the circle twice. The first pass only prepares the walks that wrap around.
 Ring::Table Builder::Build() {
   const auto partitions = static_cast<uint32_t>(placement_.owners.size());
   table_.lists.resize(partitions * table_.stride);

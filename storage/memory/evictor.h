@@ -36,7 +36,7 @@ class Evictor {
   Position Choose();
 
  private:
-  // The ticks wrap round after 497 days.
+  // The ticks wrap around after 497 days.
   static constexpr int64_t kTickUs = 10'000;
   static constexpr uint32_t kTicksPerSecond = 1'000'000 / kTickUs;
   // Above zero, so that a new key outlasts the keys whose frequency has fallen.

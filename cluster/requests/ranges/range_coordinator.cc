@@ -25,8 +25,8 @@ void RangeCoordinator::Start(const Turn& turn, uint64_t client, const ScanOperat
   while (scan.pages.size() >= scan.needed) {
     if (Advance(turn, &scan)) return;
   }
-  const uint64_t round = scan.round;
-  scans_.emplace(round, std::move(scan));
+  const uint64_t request = scan.request;
+  scans_.emplace(request, std::move(scan));
 }
 
 // Finds the longest run of slots from the cursor on that R live nodes share. Returns those nodes.
@@ -57,7 +57,7 @@ std::vector<NodeId> RangeCoordinator::ChooseRun(Scan* scan) const {
 }
 
 void RangeCoordinator::AskRun(const Turn& turn, Scan* scan) {
-  scan->round = next_id_++;
+  scan->request = next_id_++;
   scan->retry_us = turn.now.mono_us + context_->options.replica_timeout_ms * 1000;
   scan->pages.clear();
   const std::vector<NodeId> nodes = ChooseRun(scan);
@@ -70,7 +70,7 @@ void RangeCoordinator::AskRun(const Turn& turn, Scan* scan) {
                             wanted, context_->ViewOf(scan->db, turn.now)));
       continue;
     }
-    turn.Request(node, ScanRequest{.request = scan->round,
+    turn.Request(node, ScanRequest{.request = scan->request,
                                    .epoch = context_->epoch(),
                                    .db = scan->db,
                                    .cursor = scan->cursor,
@@ -158,8 +158,8 @@ void RangeCoordinator::OnScanResponse(const Turn& turn, NodeId from, const ScanR
   while (ready.pages.size() >= ready.needed) {
     if (Advance(turn, &ready)) return;
   }
-  const uint64_t round = ready.round;
-  scans_.emplace(round, std::move(ready));
+  const uint64_t request = ready.request;
+  scans_.emplace(request, std::move(ready));
 }
 
 void RangeCoordinator::Start(const Turn& turn, uint64_t client, const CountOperation& operation) {
@@ -245,7 +245,7 @@ void RangeCoordinator::OnPeerLost(const Turn& turn, NodeId peer) {
     it = counts_.erase(it);
   }
   for (Count& count : again) Begin(turn, std::move(count));
-  for (auto& [round, scan] : scans_) scan.retry_us = turn.now.mono_us;
+  for (auto& [request, scan] : scans_) scan.retry_us = turn.now.mono_us;
 }
 
 // Counts and scans ask again, because the replicas may have changed.
@@ -254,12 +254,12 @@ void RangeCoordinator::OnPlacementChanged(const Turn& turn) {
   for (auto& [id, count] : counts_) again.push_back(std::move(count));
   counts_.clear();
   for (Count& count : again) Begin(turn, std::move(count));
-  for (auto& [round, scan] : scans_) scan.retry_us = turn.now.mono_us;
+  for (auto& [request, scan] : scans_) scan.retry_us = turn.now.mono_us;
 }
 
 void RangeCoordinator::Forgive(int64_t us) {
   for (auto& [id, count] : counts_) count.final_us += us;
-  for (auto& [round, scan] : scans_) {
+  for (auto& [request, scan] : scans_) {
     scan.retry_us += us;
     scan.final_us += us;
   }
@@ -297,15 +297,15 @@ void RangeCoordinator::Tick(const Turn& turn) {
     AskRun(turn, &scan);
     bool answered = false;
     while (!answered && scan.pages.size() >= scan.needed) answered = Advance(turn, &scan);
-    const uint64_t round = scan.round;
-    if (!answered) scans_.emplace(round, std::move(scan));
+    const uint64_t request = scan.request;
+    if (!answered) scans_.emplace(request, std::move(scan));
   }
 }
 
 int64_t RangeCoordinator::NextDeadline() const {
   int64_t next = std::numeric_limits<int64_t>::max();
   for (const auto& [id, count] : counts_) next = std::min(next, count.final_us);
-  for (const auto& [round, scan] : scans_) {
+  for (const auto& [request, scan] : scans_) {
     next = std::min({next, scan.final_us, scan.retry_us});
   }
   return next;

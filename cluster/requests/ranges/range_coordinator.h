@@ -47,7 +47,7 @@ class RangeCoordinator {
     uint8_t r = 0;
     int64_t retry_us = 0;  // when to ask other replicas for the run
     int64_t final_us = 0;
-    uint64_t round = 0;  // the request id of the run under way
+    uint64_t request = 0;  // the id for the run under way
     uint16_t last_slot = 0;
     size_t needed = 1;  // how many pages this run needs
     size_t asked = 0;
@@ -87,7 +87,7 @@ class RangeCoordinator {
   NodeContext* context_;
   // Starts at random, so that answers to an earlier run of this node match no request.
   uint64_t next_id_;
-  std::map<uint64_t, Scan> scans_;    // by round
+  std::map<uint64_t, Scan> scans_;    // by request id
   std::map<uint64_t, Count> counts_;  // by request id
 };
 

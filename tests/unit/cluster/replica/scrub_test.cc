@@ -25,13 +25,13 @@ class ScrubTest : public testing::Test {
                        .bytes = std::move(bytes)};
     ASSERT_TRUE(replica_.Mint(Ref(key, hint_for), std::move(version), {kWall, 0}).has_value());
   }
-  // One slice; false when the round is over.
+  // One slice; false when the pass is over.
   bool Slice() {
     const int64_t now_us = scrub_.NextDeadline();
     scrub_.Tick({now_us, kWall}, &effects_);
     return scrub_.NextDeadline() == now_us + Scrub::kSlicePauseUs;
   }
-  int Round() {
+  int RunPass() {
     int slices = 1;
     while (Slice()) ++slices;
     return slices;
@@ -48,9 +48,9 @@ class ScrubTest : public testing::Test {
 
 TEST_F(ScrubTest, FindsNothingInWhatIsWhole) {
   for (int i = 0; i < 3000; ++i) Set("k" + std::to_string(i));
-  EXPECT_GE(Round(), static_cast<int>(kSlotCount / Scrub::kSliceSlots));
+  EXPECT_GE(RunPass(), static_cast<int>(kSlotCount / Scrub::kSliceSlots));
   EXPECT_EQ(counters_.scrub_records, 3000U);
-  Round();
+  RunPass();
   EXPECT_EQ(counters_.scrub_records, 6000U);
   EXPECT_EQ(counters_.scrub_rot_found, 0U);
   EXPECT_EQ(counters_.leaf_sums_mended, 0U);
@@ -61,7 +61,7 @@ TEST_F(ScrubTest, SetsDamagedRecordsAside) {
   for (int i = 0; i < 100; ++i) Set("k" + std::to_string(i));
   engine_.Rot(Ref("k17").position);
   engine_.Rot(Ref("k71").position);
-  Round();
+  RunPass();
   EXPECT_EQ(counters_.scrub_rot_found, 2U);
   EXPECT_EQ(counters_.records_set_aside, 2U);
   EXPECT_EQ(counters_.leaf_sums_mended, 0U);
@@ -75,7 +75,7 @@ TEST_F(ScrubTest, LooksAtHintsAsWellWhichHaveNoSums) {
   ASSERT_EQ(replica_.hints().records(), 2000U);
   engine_.Rot(Ref("k17", 9).place());
   engine_.Rot(Ref("k71", 9).place());
-  Round();
+  RunPass();
   EXPECT_EQ(counters_.scrub_records, 2001U);
   EXPECT_EQ(counters_.scrub_rot_found, 2U);
   EXPECT_EQ(counters_.leaf_sums_mended, 0U);
@@ -86,7 +86,7 @@ TEST_F(ScrubTest, LooksAtHintsAsWellWhichHaveNoSums) {
   StoredVersion version;
   EXPECT_TRUE(replica_.Load(Ref("k17", 9), &version).has_value());
   EXPECT_EQ(version.hash, 0U);
-  Round();
+  RunPass();
   EXPECT_EQ(counters_.scrub_records, 4000U);
   EXPECT_EQ(counters_.scrub_rot_found, 2U);
 }
@@ -96,7 +96,7 @@ TEST_F(ScrubTest, FindsARecordThatIsNotWhereItBelongs) {
   Set("a");
   const std::string image((*engine_.Get(Ref("a").position))->image);
   engine_.Put(Ref("b").position, image);
-  Round();
+  RunPass();
   EXPECT_EQ(counters_.scrub_rot_found, 1U);
   EXPECT_EQ(replica_.TakeSetAside(), std::vector<Position>{Ref("b").position});
 }
@@ -108,12 +108,12 @@ TEST_F(ScrubTest, MendsWrongSumsOfLeavesWithAndWithoutRecords) {
   engine_.SpoilSum(held);
   engine_.SpoilSum(0);
   engine_.SpoilSum(kLeafCount - 1);
-  Round();
+  RunPass();
   EXPECT_EQ(counters_.leaf_sums_mended, 3U);
   EXPECT_EQ(effects_.log.size(), 3U);
   EXPECT_EQ(engine_.LeafSum(held), sum);
   EXPECT_EQ(engine_.LeafSum(0), 0U);
-  Round();
+  RunPass();
   EXPECT_EQ(counters_.leaf_sums_mended, 3U);
 }
 
@@ -129,12 +129,12 @@ TEST_F(ScrubTest, TakesALargeSlotInSlicesAndDoesNotJudgeWhatChangedMeanwhile) {
   for (uint32_t bucket = 0; bucket < kBucketsPerSlot; ++bucket) {
     engine_.SpoilSum(slot * kBucketsPerSlot + bucket);
   }
-  Round();
+  RunPass();
   // The first slice found an error, and that caused a recount of the whole slot.
   EXPECT_GE(counters_.leaf_sums_mended, 1U);
   EXPECT_LT(counters_.leaf_sums_mended, kBucketsPerSlot);
   const uint64_t mended = counters_.leaf_sums_mended;
-  Round();
+  RunPass();
   EXPECT_EQ(counters_.leaf_sums_mended, mended);
 }
 
@@ -144,7 +144,7 @@ TEST_F(ScrubTest, DoesNotJudgeALeafThatGotItsFirstKeyBetweenTwoSlices) {
   while (counters_.scrub_records == 0) Slice();
   ASSERT_EQ(counters_.scrub_records, 1U);
   for (int i = 3; i < 200; ++i) Set("{tag}" + std::to_string(i));
-  Round();
+  RunPass();
   EXPECT_EQ(counters_.leaf_sums_mended, 0U);
 }
 
@@ -161,7 +161,7 @@ TEST_F(ScrubTest, BoundsASliceInBytes) {
 TEST_F(ScrubTest, GoesOnBehindASlotThatCannotBeRead) {
   for (int i = 0; i < 1000; ++i) Set("k" + std::to_string(i));
   engine_.unreadable_slot = Ref("k5").position.slot;
-  Round();
+  RunPass();
   EXPECT_EQ(effects_.log.size(), 1U);
   EXPECT_LT(counters_.scrub_records, 1000U);
   EXPECT_GT(counters_.scrub_records, 990U);
@@ -170,15 +170,15 @@ TEST_F(ScrubTest, GoesOnBehindASlotThatCannotBeRead) {
 }
 
 TEST_F(ScrubTest, ReadsALargeValueOnePieceAtATime) {
-  const int slices = Round();
+  const int slices = RunPass();
   Set("k", std::string(8 << 20, 'v'));
-  EXPECT_EQ(Round(), slices + 7);
+  EXPECT_EQ(RunPass(), slices + 7);
   EXPECT_EQ(counters_.scrub_rot_found, 0U);
 
   std::string image((*engine_.Get(Ref("k").position))->image);
   image[5 << 20] ^= 1;
   engine_.Put(Ref("k").position, image);
-  Round();
+  RunPass();
   EXPECT_EQ(counters_.scrub_rot_found, 1U);
 }
 
