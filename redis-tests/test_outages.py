@@ -12,7 +12,7 @@ import unittest
 from cluster import Cluster, ReplyError, pairs, wait_until
 
 # A program gets this reply if its home died or hung while running it.
-UNKNOWN = "NOQUORUM the key's first node did not answer"
+UNKNOWN = "NOQUORUM the key's home did not answer"
 
 
 class Load:

@@ -207,7 +207,7 @@ void Call::ReplyFailure(const Answer& answer) {
     return Error("LOADING Cartwheel is waiting for its ring");
   }
   if (std::holds_alternative<Unknown>(answer.result)) {
-    return Error("NOQUORUM the key's first node did not answer (the write may still take effect)");
+    return Error("NOQUORUM the key's home did not answer (the write may still take effect)");
   }
   if (std::holds_alternative<Scattered>(answer.result)) {
     return Error(

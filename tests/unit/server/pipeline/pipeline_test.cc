@@ -313,7 +313,7 @@ TEST_F(PipelineTest, FailuresOfTheCoreHaveOneForm) {
             "-NOQUORUM R=2 needed, 1 answered\r\n"
             "-TOOMANYSIBLINGS 100 siblings\r\n"
             "-BADCONTEXT of another key\r\n"
-            "-NOQUORUM the key's first node did not answer (the write may still take effect)\r\n");
+            "-NOQUORUM the key's home did not answer (the write may still take effect)\r\n");
 }
 
 TEST_F(PipelineTest, AnswersForAClientThatIsGoneAreLetGo) {
