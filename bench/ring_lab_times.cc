@@ -41,7 +41,7 @@ void PrintTimesOf(PlacementStrategy strategy, std::string_view name) {
   const Author author{settled.members[0].id, 0};
   const ClusterState fetching = *WithMember(settled, joiner, 0, author);
   const ClusterState switching = *WithNextPhase(fetching, fetching.placement_version, author);
-  CHECK(!settled.in_motion() && switching.phase == Phase::kSwitch);
+  CHECK(!settled.in_motion() && switching.phase == MotionPhase::kSwitch);
   const PlacementRule rule{strategy, settings.partitions, settings.tokens, settings.n};
 
   fmt::print("## times placement={} members={} partitions={}\n", name, kMembers,

@@ -185,7 +185,7 @@ void ChaosWorker::Plain(size_t key, Verb verb) {
   const Reply reply = Send(key, words, &write);
   // Nothing was there, or an earlier attempt had deleted it already.
   if (reply != nullptr && reply->type == REDIS_REPLY_INTEGER && reply->integer == 0) {
-    write.outcome = Outcome::kUnknown;
+    write.outcome = WriteOutcome::kUnknown;
   }
   histories_[key].writes.push_back(std::move(write));
 }
@@ -203,12 +203,12 @@ Reply ChaosWorker::Send(size_t key, const Words& words, Write* write) {
   }
   const std::string text = TextOf(*reply);
   if (!failed) {
-    write->outcome = Outcome::kAcknowledged;
+    write->outcome = WriteOutcome::kAcknowledged;
     ++counters_->acknowledged;
     return reply;
   }
   if (StartsWith(text, "LOADING")) {
-    write->outcome = Outcome::kNotDone;
+    write->outcome = WriteOutcome::kNotDone;
     ++counters_->unreachable;
   } else {
     if (!StartsWith(text, "NOQUORUM")) Unexpected(key, words, text);

@@ -41,7 +41,7 @@ std::string ToText(const Write& write) {
   std::string text = Times(write) + kVerbs[static_cast<int>(write.verb)] + " " + write.value;
   if (dynamo) text += " given " + ToText(write.given);
   text += std::string(" -> ") + kOutcomes[static_cast<int>(write.outcome)];
-  if (write.outcome != Outcome::kAcknowledged) return text;
+  if (write.outcome != WriteOutcome::kAcknowledged) return text;
   if (dynamo) text += " " + ToText(write.answer);
   if (write.visible_us > write.ended_us) {
     text += " (fallbacks, handed on " +

@@ -15,11 +15,11 @@ namespace cartwheel::chaos {
 enum class Verb : uint8_t { kPut, kDelete, kPlainSet, kPlainDelete };  // DYN.PUT, DYN.DEL, SET, DEL
 
 // kUnknown: no answer came, or -NOQUORUM. kNotDone: the write was refused before it had any effect.
-enum class Outcome : uint8_t { kAcknowledged, kUnknown, kNotDone };
+enum class WriteOutcome : uint8_t { kAcknowledged, kUnknown, kNotDone };
 
 struct Write {
   Verb verb = Verb::kPut;
-  Outcome outcome = Outcome::kUnknown;
+  WriteOutcome outcome = WriteOutcome::kUnknown;
   std::string value;     // unique in the run; empty for deletes
   CausalContext given;   // of kPut, kDelete
   CausalContext answer;  // of an acknowledged kPut, kDelete

@@ -21,7 +21,7 @@ bool IsPlain(const Write& write) {
 
 // An unacknowledged write has no bound: a node that stood still runs it when it goes on.
 int64_t LatestMint(const Write& write) {
-  return write.outcome == Outcome::kAcknowledged ? write.ended_us : INT64_MAX;
+  return write.outcome == WriteOutcome::kAcknowledged ? write.ended_us : INT64_MAX;
 }
 
 // Returns the dot that `answer` adds to `given`. Returns nothing unless it adds exactly one.
@@ -50,7 +50,7 @@ HistoryChecker::HistoryChecker(const KeyHistory& history, const FinalState& fina
 
 HistoryChecker::Past::Past(const KeyHistory& history, int64_t Write::*since_us) : since(since_us) {
   for (const Write& write : history.writes) {
-    if (write.outcome == Outcome::kAcknowledged && !IsPlain(write)) writes_.push_back(&write);
+    if (write.outcome == WriteOutcome::kAcknowledged && !IsPlain(write)) writes_.push_back(&write);
   }
   std::sort(writes_.begin(), writes_.end(),
             [this](const Write* a, const Write* b) { return a->*since < b->*since; });
@@ -94,13 +94,13 @@ bool HistoryChecker::WasContended(size_t index) const {
   const Write& write = history_.writes[index];
   return std::any_of(history_.writes.begin(), history_.writes.end(), [&](const Write& other) {
     return &other != &write && other.began_us <= write.ended_us &&
-           (other.outcome == Outcome::kUnknown || other.ended_us >= write.began_us);
+           (other.outcome == WriteOutcome::kUnknown || other.ended_us >= write.began_us);
   });
 }
 
 void HistoryChecker::LearnAnswer(size_t index) {
   const Write& write = history_.writes[index];
-  if (write.outcome != Outcome::kAcknowledged || IsPlain(write)) return;
+  if (write.outcome != WriteOutcome::kAcknowledged || IsPlain(write)) return;
   // If the write was minted twice, a concurrent write may have replaced it already.
   if (write.answer == write.given && WasContended(index)) return;
   const std::optional<Dot> dot = NewDot(write.given, write.answer);
@@ -123,7 +123,7 @@ void HistoryChecker::LearnValue(const std::string& value, const std::string& whe
   const auto known = by_value_.find(value);
   if (known == by_value_.end()) {
     Fail(Fault::kInvented, "nobody wrote \"" + value + "\", which " + where + " shows");
-  } else if (history_.writes[known->second].outcome == Outcome::kNotDone) {
+  } else if (history_.writes[known->second].outcome == WriteOutcome::kNotDone) {
     Fail(Fault::kInvented,
          where + " shows what was refused without being done: " + Describe(known->second));
   }
@@ -192,7 +192,8 @@ std::optional<std::string> HistoryChecker::StalePlain(const Read& read,
                                                       int64_t Write::*since) const {
   const Write* last = nullptr;
   for (const Write& write : history_.writes) {
-    const bool before = write.outcome == Outcome::kAcknowledged && write.*since < read.began_us;
+    const bool before =
+        write.outcome == WriteOutcome::kAcknowledged && write.*since < read.began_us;
     if (before && (last == nullptr || write.began_us > last->began_us)) last = &write;
   }
   // A delete may miss a twin of an older write, and then that twin stays.
@@ -202,7 +203,7 @@ std::optional<std::string> HistoryChecker::StalePlain(const Read& read,
       std::any_of(history_.writes.begin(), history_.writes.end(), [&](const Write& write) {
         const bool earlier = write.began_us < last->began_us;
         const bool as_new = write.ended_us + kClockUs >= last->began_us;
-        if (write.outcome != Outcome::kUnknown && earlier && !as_new) return false;
+        if (write.outcome != WriteOutcome::kUnknown && earlier && !as_new) return false;
         return read.values.empty() ? IsDelete(write) : write.value == shown;
       });
   if (may_be) return std::nullopt;
@@ -214,7 +215,7 @@ void HistoryChecker::CheckResurrected() {
     for (size_t i = 0; i < history_.writes.size(); ++i) {
       const Write& write = history_.writes[i];
       if (IsPlain(write) || !write.given.Contains(sibling.dot)) continue;
-      if (write.outcome != Outcome::kAcknowledged && !AnyDotIn(i, final_.context)) continue;
+      if (write.outcome != WriteOutcome::kAcknowledged && !AnyDotIn(i, final_.context)) continue;
       Fail(Fault::kResurrected, ToString(sibling.dot) + " \"" + sibling.value +
                                     "\" is back, which was covered by " + Describe(i));
     }
@@ -227,11 +228,11 @@ void HistoryChecker::CheckResurrected() {
 // certain to see when the DEL began.
 void HistoryChecker::CheckReturnAfterDelete(const SeenSibling& sibling, size_t index) {
   const Write& write = history_.writes[index];
-  if (write.outcome != Outcome::kAcknowledged || IsDelete(write)) return;
+  if (write.outcome != WriteOutcome::kAcknowledged || IsDelete(write)) return;
   bool missed = false;
   for (size_t i = 0; i < history_.writes.size(); ++i) {
     const Write& later = history_.writes[i];
-    if (later.verb != Verb::kPlainDelete || later.outcome != Outcome::kAcknowledged ||
+    if (later.verb != Verb::kPlainDelete || later.outcome != WriteOutcome::kAcknowledged ||
         later.began_us <= write.ended_us) {
       continue;
     }
@@ -297,7 +298,7 @@ void HistoryChecker::AddTo(Cover* cover, size_t index) const {
 void HistoryChecker::CheckLost() {
   Cover cover;
   for (size_t i = 0; i < history_.writes.size(); ++i) {
-    if (history_.writes[i].outcome == Outcome::kNotDone || !MayBeThere(i)) continue;
+    if (history_.writes[i].outcome == WriteOutcome::kNotDone || !MayBeThere(i)) continue;
     standings_[i].safe = true;
     standings_[i].latest_us = LatestMint(history_.writes[i]);
     AddTo(&cover, i);
@@ -309,7 +310,8 @@ void HistoryChecker::CheckLost() {
     for (size_t i = history_.writes.size(); i-- > 0;) {
       Standing& standing = standings_[i];
       int64_t latest_us = 0;
-      if (history_.writes[i].outcome == Outcome::kNotDone || !ExplainedBy(cover, i, &latest_us) ||
+      if (history_.writes[i].outcome == WriteOutcome::kNotDone ||
+          !ExplainedBy(cover, i, &latest_us) ||
           (standing.safe && latest_us <= standing.latest_us)) {
         continue;
       }
@@ -320,7 +322,7 @@ void HistoryChecker::CheckLost() {
     }
   }
   for (size_t i = 0; i < history_.writes.size(); ++i) {
-    if (history_.writes[i].outcome != Outcome::kAcknowledged || standings_[i].safe) continue;
+    if (history_.writes[i].outcome != WriteOutcome::kAcknowledged || standings_[i].safe) continue;
     const bool heard_of = AnyDotIn(i, final_.context);
     Fail(Fault::kLost,
          Describe(i) + " is lost" +

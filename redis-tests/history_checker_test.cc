@@ -17,7 +17,7 @@ class HistoryCheckerTest : public testing::Test {
     return context;
   }
 
-  Write& Add(Verb verb, Outcome outcome, std::string value) {
+  Write& Add(Verb verb, WriteOutcome outcome, std::string value) {
     Write write;
     write.verb = verb;
     write.outcome = outcome;
@@ -28,12 +28,12 @@ class HistoryCheckerTest : public testing::Test {
     return history_.writes.back();
   }
   void Put(std::string value, const CausalContext& given, Dot dot) {
-    Write& write = Add(Verb::kPut, Outcome::kAcknowledged, std::move(value));
+    Write& write = Add(Verb::kPut, WriteOutcome::kAcknowledged, std::move(value));
     write.given = write.answer = given;
     write.answer.Add(dot);
   }
   void UnknownPut(std::string value, const CausalContext& given) {
-    Add(Verb::kPut, Outcome::kUnknown, std::move(value)).given = given;
+    Add(Verb::kPut, WriteOutcome::kUnknown, std::move(value)).given = given;
   }
   void ReadContext(const CausalContext& context) {
     Read read;
@@ -139,7 +139,7 @@ TEST_F(HistoryCheckerTest, FindsAValueThatNobodyWrote) {
 }
 
 TEST_F(HistoryCheckerTest, FindsWhatWasRefusedAndDoneAllTheSame) {
-  Add(Verb::kPut, Outcome::kNotDone, "refused");
+  Add(Verb::kPut, WriteOutcome::kNotDone, "refused");
   End(Of({At(1, 1)}), {{At(1, 1), "refused", false}});
   ExpectOne(Fault::kInvented, "refused without being done");
 }
@@ -208,8 +208,8 @@ TEST_F(HistoryCheckerTest, AWriteThatFallbacksTookIsSeenOnceTheyHandedItOn) {
 }
 
 TEST_F(HistoryCheckerTest, AGetMayShowALaterSetThatFallbacksTook) {
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "first");
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "second").visible_us = INT64_MAX;
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "first");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "second").visible_us = INT64_MAX;
   ReadPlain({"second"});
   ReadPlain({"first"});
   End(Of({At(1, 1), At(1, 2)}), {{At(1, 2), "second", false}});
@@ -220,7 +220,7 @@ TEST_F(HistoryCheckerTest, AGetMayShowALaterSetThatFallbacksTook) {
 TEST_F(HistoryCheckerTest, ADeleteMayMissWhatFallbacksTook) {
   Put("one", {}, At(1, 1));
   history_.writes.front().visible_us = INT64_MAX;
-  Add(Verb::kPlainDelete, Outcome::kAcknowledged, "");
+  Add(Verb::kPlainDelete, WriteOutcome::kAcknowledged, "");
   End(Of({At(1, 1), At(2, 1)}), {{At(1, 1), "one", false}, {At(2, 1), "", true}});
   ExpectClean();
   EXPECT_EQ(Check().stale_reads, 1U);
@@ -239,10 +239,10 @@ TEST_F(HistoryCheckerTest, FindsAReadThatShowsWhatWasCovered) {
 }
 
 TEST_F(HistoryCheckerTest, AGetShowsTheLastSetOrOneOfUnknownOutcome) {
-  Add(Verb::kPlainSet, Outcome::kUnknown, "late");
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "first");
+  Add(Verb::kPlainSet, WriteOutcome::kUnknown, "late");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "first");
   ReadPlain({"first"});
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "second");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "second");
   ReadPlain({"second"});
   ReadPlain({"late"});
   End(Of({At(1, 1), At(1, 2)}), {{At(1, 2), "second", false}});
@@ -250,25 +250,25 @@ TEST_F(HistoryCheckerTest, AGetShowsTheLastSetOrOneOfUnknownOutcome) {
 }
 
 TEST_F(HistoryCheckerTest, FindsAGetThatShowsWhatWasOverwritten) {
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "first");
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "second");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "first");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "second");
   ReadPlain({"first"});
   End(Of({At(1, 1), At(1, 2)}), {{At(1, 2), "second", false}});
   ExpectOne(Fault::kStale, "after SET second");
 }
 
 TEST_F(HistoryCheckerTest, OfTwoSetsInAMillisecondEitherIsTheNewest) {
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "first");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "first");
   now_us_ -= 9'000;
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "second");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "second");
   ReadPlain({"first"});
   End(Of({At(1, 1), At(2, 1)}), {{At(1, 1), "first", false}, {At(2, 1), "second", false}});
   ExpectClean();
 }
 
 TEST_F(HistoryCheckerTest, FindsAGetThatShowsNothingThoughNobodyDeleted) {
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "first");
-  Add(Verb::kPlainSet, Outcome::kUnknown, "second");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "first");
+  Add(Verb::kPlainSet, WriteOutcome::kUnknown, "second");
   ReadPlain({});
   End(Of({At(1, 1), At(1, 2)}), {{At(1, 2), "second", false}});
   ExpectOne(Fault::kStale, "after SET first");
@@ -276,37 +276,37 @@ TEST_F(HistoryCheckerTest, FindsAGetThatShowsNothingThoughNobodyDeleted) {
 
 TEST_F(HistoryCheckerTest, APlainWriteMayCoverWhatWasMintedBeforeIt) {
   Put("one", {}, At(1, 1));
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "first");
-  Add(Verb::kPlainSet, Outcome::kUnknown, "second");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "first");
+  Add(Verb::kPlainSet, WriteOutcome::kUnknown, "second");
   End(Of({At(1, 1), At(1, 2), At(1, 3)}), {{At(1, 3), "second", false}});
   ExpectClean();
 }
 
 TEST_F(HistoryCheckerTest, APlainWriteCoversNothingThatBeganAfterIt) {
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "first");
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "second");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "first");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "second");
   End(Of({At(1, 1), At(1, 2)}), {{At(1, 1), "first", false}});
   ExpectOne(Fault::kLost, "second");
 }
 
 TEST_F(HistoryCheckerTest, AnUnknownWriteExplainsNoMoreThanWhatExplainsIt) {
-  Add(Verb::kPlainSet, Outcome::kUnknown, "unknown");
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "there");
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "later");
+  Add(Verb::kPlainSet, WriteOutcome::kUnknown, "unknown");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "there");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "later");
   End(Of({At(1, 1), At(1, 2)}), {{At(1, 1), "there", false}});
   ExpectOne(Fault::kLost, "later");
 }
 
 TEST_F(HistoryCheckerTest, APlainWriteDoesNotExcuseAContextThatMissesTheDot) {
   Put("one", {}, At(1, 1));
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "set");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "set");
   End(Of({At(2, 1)}), {{At(2, 1), "set", false}});
   ExpectOne(Fault::kLost, "one");
 }
 
 TEST_F(HistoryCheckerTest, FindsADeleteThatLeftNoTrace) {
   Put("one", {}, At(1, 1));
-  Add(Verb::kPlainDelete, Outcome::kAcknowledged, "");
+  Add(Verb::kPlainDelete, WriteOutcome::kAcknowledged, "");
   End(Of({At(1, 1)}), {{At(1, 1), "one", false}});
   const Verdict verdict = Check();
   ASSERT_EQ(verdict.violations.size(), 2U);
@@ -316,37 +316,37 @@ TEST_F(HistoryCheckerTest, FindsADeleteThatLeftNoTrace) {
 
 TEST_F(HistoryCheckerTest, ATwinOfAWriteKeepsItAndItsReturnIsOnlyCounted) {
   Put("one", {}, At(1, 1));
-  Add(Verb::kPlainDelete, Outcome::kAcknowledged, "");
+  Add(Verb::kPlainDelete, WriteOutcome::kAcknowledged, "");
   End(Of({At(1, 1), At(2, 1), At(3, 1)}), {{At(2, 1), "one", false}, {At(3, 1), "", true}});
   ExpectClean();
   EXPECT_EQ(Check().returned_twins, 1U);
 }
 
 TEST_F(HistoryCheckerTest, AnAnswerWithoutANewDotIsForAWriteThatAnotherReplaced) {
-  Add(Verb::kPut, Outcome::kAcknowledged, "one");
+  Add(Verb::kPut, WriteOutcome::kAcknowledged, "one");
   End(Of({At(1, 1)}), {{At(1, 1), "one", false}});
   EXPECT_EQ(Check().violations.size(), 1U);
-  Add(Verb::kPlainSet, Outcome::kUnknown, "two").began_us = history_.writes[0].began_us;
+  Add(Verb::kPlainSet, WriteOutcome::kUnknown, "two").began_us = history_.writes[0].began_us;
   End(Of({At(1, 1), At(2, 1), At(3, 1)}), {{At(2, 1), "two", false}});
   ExpectClean();
 }
 
 TEST_F(HistoryCheckerTest, AWriteMayFollowADelete) {
-  Add(Verb::kPlainDelete, Outcome::kAcknowledged, "");
+  Add(Verb::kPlainDelete, WriteOutcome::kAcknowledged, "");
   Put("one", {}, At(1, 1));
   End(Of({At(1, 1), At(2, 1)}), {{At(1, 1), "one", false}, {At(2, 1), "", true}});
   ExpectClean();
 }
 
 TEST_F(HistoryCheckerTest, AnotherTombstoneIsNoTwinOfADeleteThatNobodyHasSeen) {
-  Add(Verb::kDelete, Outcome::kAcknowledged, "").answer = Of({At(1, 1)});
-  Add(Verb::kPlainDelete, Outcome::kUnknown, "");
+  Add(Verb::kDelete, WriteOutcome::kAcknowledged, "").answer = Of({At(1, 1)});
+  Add(Verb::kPlainDelete, WriteOutcome::kUnknown, "");
   End(Of({At(2, 1)}), {{At(2, 1), "", true}});
   ExpectOne(Fault::kLost, "the delete");
 }
 
 TEST_F(HistoryCheckerTest, AContextMayCoverAPlainWriteWhoseDotNobodySaw) {
-  Add(Verb::kPlainSet, Outcome::kAcknowledged, "set");
+  Add(Verb::kPlainSet, WriteOutcome::kAcknowledged, "set");
   Put("put", Of({At(1, 1)}), At(2, 1));
   End(Of({At(1, 1), At(2, 1)}), {{At(2, 1), "put", false}});
   ExpectClean();

@@ -33,7 +33,7 @@ class Homes {
   // While reads switch: the slot's old home, if it lives and has not reported that it stopped.
   // Otherwise 0.
   NodeId OldHomeOf(uint16_t slot) const {
-    if (known_->ring->phase() != Phase::kSwitch) return 0;
+    if (known_->ring->phase() != MotionPhase::kSwitch) return 0;
     for (const NodeId node : known_->ring->OtherReplicas(slot)) {
       if (!liveness_->IsAlive(node) || IsOffDuty(node)) continue;
       return Contains(switched_, node) ? 0 : node;

@@ -17,23 +17,23 @@ void Motion::OnPlacementChanged(const Turn& turn) {
 bool Motion::HasReported(NodeId node) const { return Contains(reported_, node); }
 
 bool Motion::HasPart() const {
-  if (context_->state->phase == Phase::kSwitch) return true;
+  if (context_->state->phase == MotionPhase::kSwitch) return true;
   return std::binary_search(gainers_.begin(), gainers_.end(), context_->self());
 }
 
 bool Motion::HasDonePart() {
-  if (context_->state->phase == Phase::kSwitch) return hand_over_->HasHandedOver();
+  if (context_->state->phase == MotionPhase::kSwitch) return hand_over_->HasHandedOver();
   return transfer_->complete();
 }
 
 void Motion::Note(NodeId node) {
   if (HasReported(node)) return;
   reported_.push_back(node);
-  if (context_->state->phase == Phase::kSwitch) context_->homes.NoteSwitched(node);
+  if (context_->state->phase == MotionPhase::kSwitch) context_->homes.NoteSwitched(node);
 }
 
 bool Motion::IsOver() const {
-  if (context_->state->phase == Phase::kFetch) {
+  if (context_->state->phase == MotionPhase::kFetch) {
     return std::all_of(gainers_.begin(), gainers_.end(),
                        [this](NodeId node) { return HasReported(node); });
   }

@@ -186,12 +186,12 @@ void AntiEntropy::OnAlive(const Turn& turn, NodeId peer) {
 
 void AntiEntropy::OnPeerLost(const Turn& turn, NodeId peer) {
   sender_.OnPeerLost(peer);
-  if (comparison_ && comparison_->peer() == peer) comparison_->End(Comparison::State::kFailed);
+  if (comparison_ && comparison_->peer() == peer) comparison_->End(ComparisonState::kFailed);
   GoOn(turn);
 }
 
 void AntiEntropy::OnPlacementChanged(const Turn& turn) {
-  if (comparison_) comparison_->End(Comparison::State::kRefused);
+  if (comparison_) comparison_->End(ComparisonState::kRefused);
   for (const auto& [job, fetch] : fetches_) sender_.Cancel(job);
   fetches_.clear();
   // The peers learn of the placement at about this time. After a start, their hints come first.
@@ -206,7 +206,7 @@ void AntiEntropy::OnPlacementChanged(const Turn& turn) {
 }
 
 void AntiEntropy::CompareAll(const Turn& turn) {
-  if (comparison_) comparison_->End(Comparison::State::kRefused);  // it begins again
+  if (comparison_) comparison_->End(ComparisonState::kRefused);  // it begins again
   unsynced_.clear();
   for (const Member& member : context_->state->members) {
     if (member.id != context_->self()) CompareSoon(member.id, turn.now.mono_us);
@@ -238,7 +238,7 @@ void AntiEntropy::GoOn(const Turn& turn) {
   EndFetches(turn);
   NoteSynced(turn);
   while (comparison_ || ContinueRepair(turn)) {
-    if (comparison_->state() == Comparison::State::kRunning) return;
+    if (comparison_->state() == ComparisonState::kRunning) return;
     Conclude(turn);
   }
   BeginDue(turn);
@@ -283,15 +283,15 @@ void AntiEntropy::Conclude(const Turn& turn) {
   StatusCounters& counters = context_->counters;
   const NodeId peer = comparison_->peer();
   const uint64_t keys = comparison_->keys_repaired();
-  const Comparison::State state = comparison_->state();
-  if (state == Comparison::State::kDone && comparison_->complete()) NoteEqual(turn, peer);
+  const ComparisonState state = comparison_->state();
+  if (state == ComparisonState::kDone && comparison_->complete()) NoteEqual(turn, peer);
   comparison_.reset();
-  if (context_->replica.is_cache() && state == Comparison::State::kDone) {
+  if (context_->replica.is_cache() && state == ComparisonState::kDone) {
     const int64_t took_us = turn.now.mono_us - began_us_;
     regular_us_ = std::max(regular_us_, turn.now.mono_us + kCacheRestFactor * took_us);
   }
   counters.anti_entropy_keys_repaired += keys;
-  if (state == Comparison::State::kDone) {
+  if (state == ComparisonState::kDone) {
     missed_.OnCompared(peer);
     ++counters.anti_entropy_rounds;
     counters.anti_entropy_last = static_cast<uint64_t>(turn.now.wall_ms);
@@ -303,8 +303,8 @@ void AntiEntropy::Conclude(const Turn& turn) {
   }
   const int64_t again_us = turn.now.mono_us + GossipIntervalUs() +
                            static_cast<int64_t>(context_->random.Below(kJitterUs));
-  const bool refused = state == Comparison::State::kRefused;
-  const bool busy = state == Comparison::State::kBusy;
+  const bool refused = state == ComparisonState::kRefused;
+  const bool busy = state == ComparisonState::kBusy;
   if (for_repair_ && repair_) {
     repair_->keys += keys;
     if (busy || (refused && ++repair_->refusals <= kMaxRefusals)) {

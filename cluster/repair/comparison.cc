@@ -16,8 +16,8 @@ void Comparison::Begin(const Turn& turn) {
   GoOn(turn);
 }
 
-void Comparison::End(State state) {
-  if (state_ != State::kRunning) return;
+void Comparison::End(ComparisonState state) {
+  if (state_ != ComparisonState::kRunning) return;
   state_ = state;
   if (sending_) sender_->Cancel(*sending_);
   sending_.reset();
@@ -32,7 +32,7 @@ void Comparison::GoOn(const Turn& turn) {
   }
   if (phase_ == ComparePhase::kLooking) {
     if (suspects_.size() < kMaxSuspects && AskNext(turn)) return;
-    if (suspects_.empty()) return End(State::kDone);
+    if (suspects_.empty()) return End(ComparisonState::kDone);
     SortSuspects();
     phase_ = ComparePhase::kWaiting;
     due_us_ = turn.now.mono_us + std::max(kMinPauseUs, 2 * slowest_us_);
@@ -101,10 +101,12 @@ void Comparison::Ask(const Turn& turn, TreeLevel level, const std::deque<uint64_
 }
 
 void Comparison::OnTreeResponse(const Turn& turn, const TreeResponse& response) {
-  if (state_ != State::kRunning || !waits_for_answer_ || response.request != last_request_) return;
+  if (state_ != ComparisonState::kRunning || !waits_for_answer_ ||
+      response.request != last_request_)
+    return;
   waits_for_answer_ = false;
-  if (response.status == TreeStatus::kRefused) return End(State::kRefused);
-  if (response.status == TreeStatus::kBusy) return End(State::kBusy);
+  if (response.status == TreeStatus::kRefused) return End(ComparisonState::kRefused);
+  if (response.status == TreeStatus::kBusy) return End(ComparisonState::kBusy);
   if (phase_ == ComparePhase::kRepairing) {
     // The peer has nothing more to send.
     complete_ = complete_ && (fetching_.empty() || context_->replica.is_cache());
@@ -117,9 +119,9 @@ void Comparison::OnTreeResponse(const Turn& turn, const TreeResponse& response) 
                                                            : CompareInner(response);
   if (!understood) {
     ++context_->counters.messages_bad;
-    return End(State::kFailed);
+    return End(ComparisonState::kFailed);
   }
-  if (state_ == State::kRunning) GoOn(turn);
+  if (state_ == ComparisonState::kRunning) GoOn(turn);
 }
 
 bool Comparison::CompareInner(const TreeResponse& response) {
@@ -163,7 +165,7 @@ void Comparison::TakeMissed(const Turn& turn, const TreeResponse& response) {
   const MergedBatch merged = MergeBatch(context_, response.groups, turn.now);
   keys_repaired_ += merged.changed;
   // If an object could not be stored, the full comparison finds it again.
-  if (response.more && response.next <= look_.from) return End(State::kFailed);
+  if (response.more && response.next <= look_.from) return End(ComparisonState::kFailed);
   if (response.more) look_.from = response.next;
   for (const uint64_t leaf : asked_) {
     if (response.more && Bucket::FromNumber(leaf)->last() >= response.next) break;
@@ -196,7 +198,7 @@ bool Comparison::CompareLeaves(const TreeResponse& response, LeafQueue* queue) {
     std::vector<VersionAt> mine;
     const auto listed = tree.List(first, leaf.last(), room, &mine);
     if (!listed) {
-      End(State::kFailed);
+      End(ComparisonState::kFailed);
       return true;
     }
     room -= mine.size();
@@ -305,15 +307,15 @@ void Comparison::OnSent(const Turn& turn, const ObjectSender::Ended& sent) {
   if (!sending_ || sent.job != *sending_) return;
   sending_.reset();
   keys_repaired_ += sent.stored;
-  if (sent.failed) return End(State::kFailed);
+  if (sent.failed) return End(ComparisonState::kFailed);
   if (phase_ == ComparePhase::kRepairing && !waits_for_answer_) GoOn(turn);
 }
 
 void Comparison::Tick(const Turn& turn) {
-  if (state_ != State::kRunning || turn.now.mono_us < due_us_) return;
+  if (state_ != ComparisonState::kRunning || turn.now.mono_us < due_us_) return;
   const bool pauses =
       phase_ == ComparePhase::kWaiting || (phase_ == ComparePhase::kMissed && !waits_for_answer_);
-  if (!pauses) return End(State::kFailed);
+  if (!pauses) return End(ComparisonState::kFailed);
   if (phase_ == ComparePhase::kWaiting) phase_ = ComparePhase::kConfirming;
   GoOn(turn);
 }

@@ -26,16 +26,16 @@ namespace cartwheel {
 inline constexpr size_t kMaxLeafVersions = 512;
 inline constexpr size_t kMaxFetched = 256;
 
+enum class ComparisonState : uint8_t {
+  kRunning,
+  kDone,
+  kRefused,  // the peer knows another ring
+  kBusy,     // the peer compares with another node
+  kFailed,   // the peer does not answer, or this node cannot read
+};
+
 class Comparison {
  public:
-  enum class State : uint8_t {
-    kRunning,
-    kDone,
-    kRefused,  // the peer knows another ring
-    kBusy,     // the peer compares with another node
-    kFailed,   // the peer does not answer, or this node cannot read
-  };
-
   // `parted`: the nodes may have been cut off until recently. This node then first asks for the
   // writes that it missed.
   Comparison(NodeContext* context, ObjectSender* sender, NodeId peer, bool parted)
@@ -51,11 +51,11 @@ class Comparison {
   void OnMerged(const Turn& turn, const KeyRef& key, uint64_t bytes);
   void OnSent(const Turn& turn, const ObjectSender::Ended& sent);
   void Tick(const Turn& turn);
-  int64_t NextDeadline() const { return state_ == State::kRunning ? due_us_ : 0; }
+  int64_t NextDeadline() const { return state_ == ComparisonState::kRunning ? due_us_ : 0; }
   // Ends the comparison. It sends nothing more.
-  void End(State state);
+  void End(ComparisonState state);
 
-  State state() const { return state_; }
+  ComparisonState state() const { return state_; }
   NodeId peer() const { return peer_; }
   // Whether this node now has everything that the peer had.
   bool complete() const { return complete_; }
@@ -105,7 +105,7 @@ class Comparison {
   NodeContext* context_;
   ObjectSender* sender_;
   NodeId peer_;
-  State state_ = State::kRunning;
+  ComparisonState state_ = ComparisonState::kRunning;
   ComparePhase phase_;
 
   uint64_t last_request_;

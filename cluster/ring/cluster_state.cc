@@ -112,8 +112,8 @@ bool DecodePlacements(Reader* in, ClusterState* state) {
   const uint32_t partitions = state->settings.partitions;
   if (!DecodePlacement(in, partitions, &state->serving) || state->serving.empty()) return false;
   const uint64_t phase = in->Varint();
-  if (!in->ok() || phase > static_cast<uint64_t>(Phase::kSwitch)) return false;
-  state->phase = static_cast<Phase>(phase);
+  if (!in->ok() || phase > static_cast<uint64_t>(MotionPhase::kSwitch)) return false;
+  state->phase = static_cast<MotionPhase>(phase);
   if (!DecodePlacement(in, partitions, &state->target)) return false;
   state->placement_version = in->Varint();
   return state->target.empty() != state->in_motion();

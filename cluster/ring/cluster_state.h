@@ -55,7 +55,7 @@ struct Change {
 };
 
 // The phase of a ring in motion (docs/architecture.md, "A ring in motion").
-enum class Phase : uint8_t {
+enum class MotionPhase : uint8_t {
   kSettled = 0,
   kFetch = 1,   // writes go to both placements, reads to the serving one; gainers fetch
   kSwitch = 2,  // writes go to both placements, reads to the target
@@ -80,15 +80,15 @@ struct ClusterState {
   // May name nodes that were removed since it was decided.
   Placement serving;
   Placement target;  // in motion
-  Phase phase = Phase::kSettled;
+  MotionPhase phase = MotionPhase::kSettled;
   uint64_t placement_version = 0;               // goes up with each change of the three above
   std::vector<NodeId> removed;                  // may not come back; the latest last
   std::map<uint32_t, uint64_t> flushed_before;  // db to hybrid time; kAllDbs for all
   std::vector<Change> history;                  // newest first, at most kHistoryLength
 
-  bool in_motion() const { return phase != Phase::kSettled; }
+  bool in_motion() const { return phase != MotionPhase::kSettled; }
   // The placement that reads use.
-  const Placement& reading() const { return phase == Phase::kSwitch ? target : serving; }
+  const Placement& reading() const { return phase == MotionPhase::kSwitch ? target : serving; }
   const Member* Find(NodeId id) const;
   const Member* FindByBus(const Address& bus) const;
   std::vector<NodeId> MemberIds() const;

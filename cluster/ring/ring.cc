@@ -147,7 +147,7 @@ Ring::Ring(const ClusterState& state)
   w_ = std::min(state.settings.w, reading_.n);
   nominal_w_ = state.settings.w;
   if (!in_motion_) return;
-  const bool switching = phase_ == Phase::kSwitch;
+  const bool switching = phase_ == MotionPhase::kSwitch;
   other_ = Builder(state, switching ? state.serving : state.target).Build();
   for (uint32_t partition = 0; partition < partitions_; ++partition) {
     same_.push_back(AreSame(reading_.Replicas(partition), other_.Replicas(partition)));
@@ -155,7 +155,7 @@ Ring::Ring(const ClusterState& state)
 }
 
 Ring::Sources Ring::SourcesOf(uint32_t partition, NodeId gainer) const {
-  if (phase_ != Phase::kFetch) return {};
+  if (phase_ != MotionPhase::kFetch) return {};
   const auto was = serving().Replicas(partition);
   const auto will = target().Replicas(partition);
   if (!Contains(will, gainer)) return {};
@@ -169,7 +169,7 @@ Ring::Sources Ring::SourcesOf(uint32_t partition, NodeId gainer) const {
 
 std::vector<NodeId> Ring::Gainers() const {
   std::vector<NodeId> gainers;
-  if (phase_ != Phase::kFetch) return gainers;
+  if (phase_ != MotionPhase::kFetch) return gainers;
   for (uint32_t partition = 0; partition < partitions_; ++partition) {
     for (const NodeId node : target().Replicas(partition)) {
       if (SourcesOf(partition, node).needed > 0) gainers.push_back(node);
@@ -181,7 +181,7 @@ std::vector<NodeId> Ring::Gainers() const {
 }
 
 Ring::Sources Ring::SwitchersOf(uint32_t partition) const {
-  if (phase_ != Phase::kSwitch || same_[partition]) return {};
+  if (phase_ != MotionPhase::kSwitch || same_[partition]) return {};
   const auto were = serving().Replicas(partition);
   const size_t reads = std::min<size_t>(r_, serving().nominal[partition]);
   return {were, std::min<size_t>(serving().nominal[partition] + 1U - reads, were.size())};

@@ -58,7 +58,7 @@ class Ring {
     return other_.Replicas(PartitionOf(slot));
   }
   bool in_motion() const { return in_motion_; }
-  Phase phase() const { return phase_; }
+  MotionPhase phase() const { return phase_; }
   uint64_t placement_version() const { return placement_version_; }
   // Whether the node is a replica, by either placement.
   bool Holds(uint16_t slot, NodeId node) const {
@@ -67,7 +67,7 @@ class Ring {
 
   // Whether the node holds the slot and is not still fetching it.
   bool HasFetched(uint16_t slot, NodeId node) const {
-    if (phase_ != Phase::kFetch) return Holds(slot, node);
+    if (phase_ != MotionPhase::kFetch) return Holds(slot, node);
     const auto replicas = Replicas(slot);
     return std::find(replicas.begin(), replicas.end(), node) != replicas.end();
   }
@@ -106,10 +106,10 @@ class Ring {
   };
 
  private:
-  const Table& serving() const { return phase_ == Phase::kSwitch ? other_ : reading_; }
-  const Table& target() const { return phase_ == Phase::kSwitch ? reading_ : other_; }
+  const Table& serving() const { return phase_ == MotionPhase::kSwitch ? other_ : reading_; }
+  const Table& target() const { return phase_ == MotionPhase::kSwitch ? reading_ : other_; }
 
-  Phase phase_;
+  MotionPhase phase_;
   bool in_motion_;
   uint64_t placement_version_;
   uint32_t partitions_;

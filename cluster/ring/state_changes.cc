@@ -52,7 +52,7 @@ PlacementRule RuleOf(const ClusterSettings& settings) {
 void Settle(ClusterState* state, Placement placement) {
   state->serving = std::move(placement);
   state->target = {};
-  state->phase = Phase::kSettled;
+  state->phase = MotionPhase::kSettled;
   for (const Seat& seat : state->serving.seats) {
     Member* member = FindIn(state, seat.id);
     if (member != nullptr && member->status == MemberStatus::kJoining) {
@@ -64,13 +64,13 @@ void Settle(ClusterState* state, Placement placement) {
 // Plans the target after a change of members, zones, weights or N.
 void Replan(ClusterState* state) {
   state->placement_version += 1;
-  if (state->phase == Phase::kSwitch) return;  // afterwards
+  if (state->phase == MotionPhase::kSwitch) return;  // afterwards
   const Placement& present = state->in_motion() ? state->target : state->serving;
   Placement wanted = Place(RuleOf(state->settings), SeatsOf(*state), present, state->serving);
   wanted.n = state->settings.n;
   if (HaveSameReplicas(*state, state->serving, wanted)) return Settle(state, std::move(wanted));
   state->target = std::move(wanted);
-  state->phase = Phase::kFetch;
+  state->phase = MotionPhase::kFetch;
 }
 
 // Gives the seat of `old` to the joiner. Returns false if `old` has no seat.
@@ -223,9 +223,9 @@ Result<ClusterState> WithMember(const ClusterState& state, const Member& joiner,
   if (replaced != 0) {
     Erase(&next, replaced);
     // The joiner takes the seat in the target. The serving placement still names the old node.
-    if (next.phase == Phase::kSettled) next.target = next.serving;
-    if (next.phase != Phase::kSwitch) {
-      next.phase = Phase::kFetch;
+    if (next.phase == MotionPhase::kSettled) next.target = next.serving;
+    if (next.phase != MotionPhase::kSwitch) {
+      next.phase = MotionPhase::kFetch;
       reseated = Reseat(&next.target, replaced, joiner);
     }
   }
@@ -334,11 +334,11 @@ Result<ClusterState> WithNextPhase(const ClusterState& state, uint64_t placement
   if (!state.in_motion() || state.placement_version != placement_version) {
     return RefuseChange("the ring has moved on");
   }
-  const bool fetched = state.phase == Phase::kFetch;
+  const bool fetched = state.phase == MotionPhase::kFetch;
   ClusterState next = Next(state, author, fetched ? "MOVE: all is fetched" : "MOVE: done");
   next.placement_version += 1;
   if (fetched) {
-    next.phase = Phase::kSwitch;
+    next.phase = MotionPhase::kSwitch;
     return next;
   }
   Settle(&next, std::move(next.target));

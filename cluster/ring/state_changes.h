@@ -1,8 +1,9 @@
 // The changes of a ClusterState, as pure functions. Each returns the next state, with a higher
 // epoch and an entry in the history. Otherwise it returns a one-line error for the operator.
 //
-// During Phase::kFetch, a change of members moves the target at once. During Phase::kSwitch, the
-// target stays until the phase ends. So reads never return to an older placement.
+// During MotionPhase::kFetch, a change of members moves the target at once. During
+// MotionPhase::kSwitch, the target stays until the phase ends. So reads never return to an older
+// placement.
 #pragma once
 
 #include <cstdint>

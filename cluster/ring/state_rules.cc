@@ -72,7 +72,7 @@ Result<void> CheckPlacements(const ClusterState& state, const std::vector<NodeId
     }
   }
   // A change that comes while reads switch is planned afterwards.
-  if (state.phase != Phase::kSwitch) {
+  if (state.phase != MotionPhase::kSwitch) {
     const Placement& last = state.in_motion() ? state.target : state.serving;
     if (last.seats != SeatsOf(state)) return Wrong("its seats are not those of the members");
     if (last.n != state.settings.n) return Wrong("its placement is of another N");

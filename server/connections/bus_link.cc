@@ -110,7 +110,7 @@ void BusLink::Connect(const sockaddr* address) {
 
 // Connected: the handshake begins.
 void BusLink::Begin() {
-  state_ = State::kHandshake;
+  state_ = LinkState::kHandshake;
   uv_tcp_nodelay(&tcp_, 1);
   uv_tcp_keepalive(&tcp_, 1, kKeepaliveSeconds);
   StartReading();
@@ -195,13 +195,13 @@ void BusLink::OnHandshake(std::span<const std::string_view> fields) {
   if (!*sure) return;
   parser_.set_authenticated(true);
   parser_.set_max_bulk_bytes(max_bulk_bytes_);
-  state_ = State::kUp;
+  state_ = LinkState::kUp;
   if (role_ == HelloRole::kDialler) greeting_ += events_->opening();
   events_->up(this);
 }
 
 void BusLink::Knock() {
-  if (state_ != State::kHandshake || !handshake_.awaits_challenge() || knocked_) return;
+  if (state_ != LinkState::kHandshake || !handshake_.awaits_challenge() || knocked_) return;
   knocked_ = true;
   greeting_ += "PING\r\n";
   Flush();
@@ -225,7 +225,7 @@ void BusLink::Send(Rope frame) {
 }
 
 void BusLink::Flush() {
-  if (closed() || state_ == State::kConnecting || writer_.busy()) return;
+  if (closed() || state_ == LinkState::kConnecting || writer_.busy()) return;
   std::string* source = &output_;
   if (!greeting_.empty()) {
     if (up()) {
@@ -263,7 +263,7 @@ void BusLink::FlushShared() {
 
 void BusLink::Close(std::string_view reason) {
   if (closed()) return;
-  state_ = State::kClosed;
+  state_ = LinkState::kClosed;
   if (looking_up_) uv_cancel(reinterpret_cast<uv_req_t*>(&lookup_));
   uv_close(handle(), [](uv_handle_t* closing) {
     auto* self = static_cast<BusLink*>(closing->data);

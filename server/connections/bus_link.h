@@ -66,8 +66,8 @@ class BusLink {
   // mistake.
   void Knock();
 
-  bool up() const { return state_ == State::kUp; }
-  bool closed() const { return state_ == State::kClosed; }
+  bool up() const { return state_ == LinkState::kUp; }
+  bool closed() const { return state_ == LinkState::kClosed; }
   HelloRole role() const { return role_; }
   NodeId peer() const { return handshake_.peer().node; }
   const Hello& peer_hello() const { return handshake_.peer(); }
@@ -86,7 +86,7 @@ class BusLink {
   int64_t opening_due_us = 0;  // an accepted link's deadline for its first frame; then 0
 
  private:
-  enum class State : uint8_t { kConnecting, kHandshake, kUp, kClosed };
+  enum class LinkState : uint8_t { kConnecting, kHandshake, kUp, kClosed };
 
   void Resolve();
   void Connect(const sockaddr* address);
@@ -104,7 +104,7 @@ class BusLink {
   uv_loop_t* loop_;
   const BusLinkEvents* events_;
   const HelloRole role_;  // ours on this connection
-  State state_ = State::kConnecting;
+  LinkState state_ = LinkState::kConnecting;
   const int64_t started_at_us_;
   Address address_;
   Handshake handshake_;

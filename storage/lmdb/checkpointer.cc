@@ -205,9 +205,9 @@ Result<void> Checkpointer::WriteOne(const Tree::Batch& batch) {
     if (!outcome) return tl::unexpected(outcome.error());
     Result<void> done;
     switch (*outcome) {
-      case Tree::Outcome::kDone: return {};
-      case Tree::Outcome::kMapFull: done = WaitForGrowth(); break;
-      case Tree::Outcome::kDiskFull: done = WaitForRoom(); break;
+      case Tree::BatchOutcome::kDone: return {};
+      case Tree::BatchOutcome::kMapFull: done = WaitForGrowth(); break;
+      case Tree::BatchOutcome::kDiskFull: done = WaitForRoom(); break;
     }
     if (!done) return done;
   }

@@ -7,7 +7,7 @@ namespace cartwheel {
 HomeDuty::HomeDuty(NodeContext* context, Coordinator* coordinator, bool returns)
     : context_(context),
       coordinator_(coordinator),
-      state_(returns ? State::kOff : State::kOn),
+      state_(returns ? DutyState::kOff : DutyState::kOn),
       next_us_(returns ? 0 : kNever) {
   SetOffDuty(context_->self(), returns);
 }
@@ -28,18 +28,18 @@ void HomeDuty::Note(NodeId peer, bool off_duty, const Stamp& stamp) {
 
 void HomeDuty::OnPing(NodeId from, const Ping& ping) {
   Note(from, ping.off_duty, ping.stamp);
-  if (state_ == State::kOff && !Contains(askers_, from)) askers_.push_back(from);
+  if (state_ == DutyState::kOff && !Contains(askers_, from)) askers_.push_back(from);
 }
 
 void HomeDuty::Leave(const Turn& turn) {
-  if (state_ == State::kLeaves || state_ == State::kLeft) return;
-  state_ = State::kLeaves;
+  if (state_ == DutyState::kLeaves || state_ == DutyState::kLeft) return;
+  state_ = DutyState::kLeaves;
   coordinator_->Hold(turn);
   next_us_ = turn.now.mono_us;
 }
 
 bool HomeDuty::HasLeft() const {
-  return state_ == State::kLeft && deaf_.empty() && !coordinator_->HasRounds() &&
+  return state_ == DutyState::kLeft && deaf_.empty() && !coordinator_->HasRounds() &&
          !coordinator_->ServesPeers();
 }
 
@@ -78,12 +78,12 @@ void HomeDuty::Announce(const Turn& turn, bool off_duty) {
 void HomeDuty::Tick(const Turn& turn) {
   const int64_t now_us = turn.now.mono_us;
   if (now_us < next_us_) return;
-  if (state_ == State::kOff) {
+  if (state_ == DutyState::kOff) {
     // Until it is settled, the home of a cache could not bring an evicted key back.
     const bool is_settled = context_->cache_standing.IsSettled(now_us) ||
                             !context_->SharesCache() || context_->ring->n() == 1;
     if (is_settled && HasHeardAll()) {
-      state_ = State::kComes;
+      state_ = DutyState::kComes;
       deadline_us_ = now_us + context_->ReplicaTimeoutUs() / 2;
       coordinator_->Hold(turn);
       Announce(turn, false);
@@ -91,7 +91,7 @@ void HomeDuty::Tick(const Turn& turn) {
   } else {
     Tell(turn);
   }
-  next_us_ = state_ == State::kOn ? kNever : now_us + kAgainUs;
+  next_us_ = state_ == DutyState::kOn ? kNever : now_us + kAgainUs;
 }
 
 void HomeDuty::OnNotice(NodeId from, const DutyNotice& notice) {
@@ -119,12 +119,12 @@ void HomeDuty::GoOn(const Turn& turn) {
     turn.Request(owed.peer, DutyHeard{.epoch = context_->epoch(), .stamp = owed.stamp});
     return true;
   });
-  if (state_ == State::kLeaves && !coordinator_->HasRounds()) {
-    state_ = State::kLeft;
+  if (state_ == DutyState::kLeaves && !coordinator_->HasRounds()) {
+    state_ = DutyState::kLeft;
     Announce(turn, true);
     coordinator_->GoOn(turn);
-  } else if (state_ == State::kComes && (deaf_.empty() || turn.now.mono_us >= deadline_us_)) {
-    state_ = State::kOn;
+  } else if (state_ == DutyState::kComes && (deaf_.empty() || turn.now.mono_us >= deadline_us_)) {
+    state_ = DutyState::kOn;
     next_us_ = kNever;
     coordinator_->GoOn(turn);
   }

@@ -35,12 +35,12 @@ class HomeDuty {
   void Tick(const Turn& turn);
   // At the end of each step.
   void Finish(const Turn& turn) {
-    if (state_ != State::kOn || !owed_.empty()) GoOn(turn);
+    if (state_ != DutyState::kOn || !owed_.empty()) GoOn(turn);
   }
   int64_t NextDeadline() const { return next_us_; }
 
  private:
-  enum class State : uint8_t {
+  enum class DutyState : uint8_t {
     kOn,
     kOff,     // started, and waits for the peers' pings
     kComes,   // waits for the rounds of others
@@ -64,7 +64,7 @@ class HomeDuty {
 
   NodeContext* context_;
   Coordinator* coordinator_;
-  State state_;
+  DutyState state_;
   int64_t deadline_us_ = 0;  // of kComes
   int64_t next_us_ = 0;
   Stamp told_;                // of the latest notice

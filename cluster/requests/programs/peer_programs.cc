@@ -84,7 +84,7 @@ bool PeerPrograms::RememberProgram(NodeId from, uint64_t request) {
 // While reads switch, only the new home takes the programs of a slot that moves.
 bool PeerPrograms::BelongsElsewhere(uint16_t slot) const {
   const Ring& ring = *context_->ring;
-  const bool moves = ring.phase() == Phase::kSwitch && !ring.OtherReplicas(slot).empty();
+  const bool moves = ring.phase() == MotionPhase::kSwitch && !ring.OtherReplicas(slot).empty();
   return !Contains(ring.PreferenceList(slot), context_->self()) ||
          (moves && context_->homes.Of(slot) != context_->self());
 }

@@ -18,19 +18,21 @@
 
 namespace cartwheel {
 
+// The state of a Sleeper::Place.
+enum class PlaceState : uint8_t {
+  kUntried,
+  kRuns,    // its program is on its way
+  kWaits,   // with a ticket at `home`
+  kCalled,  // its program must run again
+};
+
 struct Sleeper {
-  enum class State : uint8_t {
-    kUntried,
-    kRuns,    // its program is on its way
-    kWaits,   // with a ticket at `home`
-    kCalled,  // its program must run again
-  };
   // The program on the keys of one slot. A command has one place for each slot of its keys. The
   // first program that finds something ends the wait.
   struct Place {
     Key key;
     Bytes call;
-    State state = State::kUntried;
+    PlaceState state = PlaceState::kUntried;
     bool called_early = false;  // the call came while the program was on its way
     NodeId home = 0;            // the node that keeps the ticket; 0: none
     uint64_t since = 0;

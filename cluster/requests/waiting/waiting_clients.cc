@@ -53,11 +53,11 @@ std::optional<WaitingClients::Try> WaitingClients::NextTry(const Turn& turn, uin
   const bool is_over =
       ends_ || sleeper->end == WaitEnd::kGone || sleeper->end == WaitEnd::kUnblocked;
   // The places are tried in order.
-  const auto is_tried = [](const auto& other) { return other.state != Sleeper::State::kUntried; };
+  const auto is_tried = [](const auto& other) { return other.state != PlaceState::kUntried; };
   auto place =
       is_over ? sleeper->places.end() : std::ranges::partition_point(sleeper->places, is_tried);
   if (place == sleeper->places.end() && !is_over && sleeper->end == WaitEnd::kNot) {
-    place = std::ranges::find(sleeper->places, Sleeper::State::kCalled, &Sleeper::Place::state);
+    place = std::ranges::find(sleeper->places, PlaceState::kCalled, &Sleeper::Place::state);
   }
   if (place == sleeper->places.end()) {
     if (is_over || sleeper->end != WaitEnd::kNot) {
@@ -69,7 +69,7 @@ std::optional<WaitingClients::Try> WaitingClients::NextTry(const Turn& turn, uin
     return std::nullopt;
   }
   sleeper->runs = true;
-  place->state = Sleeper::State::kRuns;
+  place->state = PlaceState::kRuns;
   place->called_early = false;
   const auto index = static_cast<size_t>(place - sleeper->places.begin());
   return Try{.client = sleeper->client,
@@ -95,7 +95,7 @@ bool WaitingClients::FallAsleep(const Operation& op, const ProgramResponse& resp
   Sleeper* const sleeper = sleepers_.FindTicket(op.ticket.number, &place);
   // A sound home never lets a program without a ticket wait.
   if (op.ticket.number == 0 || sleeper == nullptr) return false;
-  place->state = place->called_early ? Sleeper::State::kCalled : Sleeper::State::kWaits;
+  place->state = place->called_early ? PlaceState::kCalled : PlaceState::kWaits;
   place->home = response.home;
   place->since = response.since;
   if (response.outcome.reply.empty()) {
@@ -124,7 +124,7 @@ bool WaitingClients::GoesOnWaiting(const Operation& op, char which) {
 void WaitingClients::WaitAgain(const Operation& op) {
   Sleeper::Place* place = nullptr;
   Sleeper* const sleeper = sleepers_.FindTicket(op.ticket.number, &place);
-  place->state = Sleeper::State::kWaits;
+  place->state = PlaceState::kWaits;
   place->home = 0;
   sleeper->runs = false;
   tasks_->to_try.push_back(sleeper->number);
@@ -152,8 +152,7 @@ void WaitingClients::RemoveSleeper(const Turn& turn, Sleeper* sleeper) {
   if (sleeper == nullptr) return;
   for (size_t index = 0; index < sleeper->places.size(); ++index) {
     const Sleeper::Place& place = sleeper->places[index];
-    const bool has_ticket =
-        place.state == Sleeper::State::kWaits || place.state == Sleeper::State::kCalled;
+    const bool has_ticket = place.state == PlaceState::kWaits || place.state == PlaceState::kCalled;
     if (has_ticket) ReturnTicket(turn, place.home, Sleepers::TicketOf(*sleeper, index));
   }
   sleepers_.Remove(sleeper->number);
@@ -176,9 +175,9 @@ void WaitingClients::OnCalled(const Turn& turn, NodeId home, uint64_t ticket) {
   Sleeper* const sleeper = sleepers_.FindTicket(ticket, &place);
   if (sleeper == nullptr) return ReturnTicket(turn, home, ticket);
   // The call may arrive before the home's answer kWaits.
-  if (place->state == Sleeper::State::kRuns) place->called_early = true;
-  if (place->state != Sleeper::State::kWaits) return;
-  place->state = Sleeper::State::kCalled;
+  if (place->state == PlaceState::kRuns) place->called_early = true;
+  if (place->state != PlaceState::kWaits) return;
+  place->state = PlaceState::kCalled;
   tasks_->to_try.push_back(sleeper->number);
 }
 
@@ -202,7 +201,7 @@ void WaitingClients::RenewTickets(const Turn& turn) {
   sleepers_.ForEach([&](Sleeper& sleeper) {
     for (size_t index = 0; index < sleeper.places.size(); ++index) {
       Sleeper::Place& place = sleeper.places[index];
-      if (place.state != Sleeper::State::kWaits) continue;
+      if (place.state != PlaceState::kWaits) continue;
       const uint64_t ticket = Sleepers::TicketOf(sleeper, index);
       const NodeId home =
           context_->homes.Of(context_->Locate(place.key.db, place.key.bytes).position.slot);
@@ -212,7 +211,7 @@ void WaitingClients::RenewTickets(const Turn& turn) {
         continue;
       }
       ReturnTicket(turn, std::exchange(place.home, 0), ticket);
-      place.state = Sleeper::State::kCalled;
+      place.state = PlaceState::kCalled;
       tasks_->to_try.push_back(sleeper.number);
     }
   });
@@ -228,7 +227,7 @@ void WaitingClients::SendTickets(const Turn& turn, NodeId home) {
   sleepers_.ForEach([&](const Sleeper& sleeper) {
     for (size_t index = 0; index < sleeper.places.size(); ++index) {
       const Sleeper::Place& place = sleeper.places[index];
-      if (place.state == Sleeper::State::kRuns || place.home == home) {
+      if (place.state == PlaceState::kRuns || place.home == home) {
         PutVarint(&tickets, Sleepers::TicketOf(sleeper, index));
       }
     }
@@ -244,10 +243,10 @@ void WaitingClients::OnTicketsResponse(const Turn& turn, NodeId from,
   while (in.ok() && !in.done()) {
     Sleeper::Place* place = nullptr;
     Sleeper* const sleeper = sleepers_.FindTicket(in.Varint(), &place);
-    if (sleeper == nullptr || place->state != Sleeper::State::kWaits || place->home != from) {
+    if (sleeper == nullptr || place->state != PlaceState::kWaits || place->home != from) {
       continue;
     }
-    place->state = Sleeper::State::kCalled;
+    place->state = PlaceState::kCalled;
     tasks_->to_try.push_back(sleeper->number);
   }
 }

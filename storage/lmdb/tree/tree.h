@@ -82,7 +82,7 @@ class Tree {
   uint64_t FreeBytes() const;
 
   // The checkpoint thread.
-  enum class Outcome { kDone, kMapFull, kDiskFull };  // nothing was changed unless kDone
+  enum class BatchOutcome { kDone, kMapFull, kDiskFull };  // nothing was changed unless kDone
   struct Batch {
     std::span<const ObjectBuffer::Entry* const> entries;  // in order
     const LeafChanges* leaves;
@@ -90,7 +90,7 @@ class Tree {
   };
   // Writes the entries, their shares in leaf sums and counts, and the mark, if given, in one
   // transaction. It is on the disk when this returns. before_commit may be empty.
-  Result<Outcome> WriteBatch(const Batch& batch, const std::function<void()>& before_commit);
+  Result<BatchOutcome> WriteBatch(const Batch& batch, const std::function<void()>& before_commit);
 
  private:
   struct Handles;

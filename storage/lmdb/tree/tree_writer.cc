@@ -110,18 +110,18 @@ int BatchWriter::WriteMark(const LogMark& mark) {
 
 }  // namespace
 
-Result<Tree::Outcome> Tree::WriteBatch(const Batch& batch,
-                                       const std::function<void()>& before_commit) {
+Result<Tree::BatchOutcome> Tree::WriteBatch(const Batch& batch,
+                                            const std::function<void()>& before_commit) {
   int error = handles_->TryToWrite(batch, before_commit);
   for (int tries = 1; error == EIO && tries < kMostTries; ++tries) {
-    if (IsDiskFull(handles_->env)) return Outcome::kDiskFull;
+    if (IsDiskFull(handles_->env)) return BatchOutcome::kDiskFull;
     // There may have been no room a moment ago. All pages of the transaction are written again.
     error = handles_->TryToWrite(batch, before_commit);
   }
-  if (error == MDB_MAP_FULL) return Outcome::kMapFull;
-  if (error == ENOSPC || error == EDQUOT) return Outcome::kDiskFull;
+  if (error == MDB_MAP_FULL) return BatchOutcome::kMapFull;
+  if (error == ENOSPC || error == EDQUOT) return BatchOutcome::kDiskFull;
   if (error != 0) return handles_->Fail("cannot write a checkpoint", error);
-  return Outcome::kDone;
+  return BatchOutcome::kDone;
 }
 
 int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& before_commit) {

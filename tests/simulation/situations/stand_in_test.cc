@@ -33,7 +33,7 @@ TEST(StandIn, AWriteOutlivesOneDiskAfterTheOther) {
   ring.Begin(kLeaver, {0, LeaveOperation{}});
   ring.Run(5000);
   const Ring& known = world.node(kGainer).ring();
-  ASSERT_EQ(known.phase(), Phase::kFetch);
+  ASSERT_EQ(known.phase(), MotionPhase::kFetch);
   ASSERT_TRUE(known.Holds(position.slot, World::IdOf(kGainer)));
   ASSERT_FALSE(known.HasFetched(position.slot, World::IdOf(kGainer)));
 

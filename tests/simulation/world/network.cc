@@ -48,18 +48,18 @@ void Network::Send(int64_t now_us, int from, int to, bool response, std::string 
   CHECK(from != to && to >= 0 && to < nodes_);
   ++sent_;
   Connection& c = response ? connection(to, from) : connection(from, to);
-  if (c.state == State::kUp) {
+  if (c.state == ConnectionState::kUp) {
     Transmit(now_us, &c, response, std::move(frame));
     return;
   }
   if (response) return;  // the connection that the request came from is gone
-  if (c.state == State::kDown) Dial(now_us, &c);
+  if (c.state == ConnectionState::kDown) Dial(now_us, &c);
   if (c.waiting.size() < kMaxWaiting) c.waiting.push_back(std::move(frame));
 }
 
 void Network::Dial(int64_t now_us, Connection* c) {
   ++c->generation;
-  c->state = State::kDialling;
+  c->state = ConnectionState::kDialling;
   const Path& out = path(c->dialer, c->acceptor);
   const Path& in = path(c->acceptor, c->dialer);
   const bool silent = out.cut || (in.cut && !in.dials_pass);
@@ -79,7 +79,7 @@ void Network::AnswerLater(int64_t time_us, const Connection& c, bool silent) {
 
 std::optional<LinkEvent> Network::Dialled(int64_t now_us, const Event& event) {
   Connection& c = connections_[event.a];
-  if (c.generation != event.b || c.state != State::kDialling) return std::nullopt;
+  if (c.generation != event.b || c.state != ConnectionState::kDialling) return std::nullopt;
   if (event.flag || !alive_[static_cast<size_t>(c.acceptor)]) {
     Close(&c);
     return LinkEvent{c.dialer, c.acceptor, false};
@@ -89,7 +89,7 @@ std::optional<LinkEvent> Network::Dialled(int64_t now_us, const Event& event) {
     AnswerLater(now_us + kHandshakeStepUs, c, over);
     return std::nullopt;
   }
-  c.state = State::kUp;
+  c.state = ConnectionState::kUp;
   c.outward = c.back = Direction();
   c.reset_due = false;
   std::deque<std::string> waiting = std::move(c.waiting);
@@ -162,7 +162,7 @@ std::optional<Delivery> Network::Delivered(const Event& event) {
   std::string frame = std::move(frames_[event.c]);
   free_frames_.push_back(event.c);
   const Connection& c = connections_[event.a];
-  if (c.generation != event.b || c.state != State::kUp) return std::nullopt;
+  if (c.generation != event.b || c.state != ConnectionState::kUp) return std::nullopt;
   Delivery delivery{c.dialer, c.acceptor, event.flag, std::move(frame)};
   if (event.flag) std::swap(delivery.from, delivery.to);
   return delivery;
@@ -179,14 +179,14 @@ void Network::ResetLater(int64_t time_us, Connection* c) {
 
 std::optional<LinkEvent> Network::Reset(const Event& event) {
   Connection& c = connections_[event.a];
-  if (c.generation != event.b || c.state != State::kUp) return std::nullopt;
+  if (c.generation != event.b || c.state != ConnectionState::kUp) return std::nullopt;
   Close(&c);
   return LinkEvent{c.dialer, c.acceptor, false};
 }
 
 void Network::Close(Connection* c) {
   ++c->generation;
-  c->state = State::kDown;
+  c->state = ConnectionState::kDown;
   c->waiting.clear();
 }
 
@@ -196,7 +196,7 @@ void Network::NodeDown(int64_t now_us, int node) {
     if (peer == node) continue;
     Close(&connection(node, peer));
     Connection& inbound = connection(peer, node);
-    if (inbound.state != State::kUp) continue;
+    if (inbound.state != ConnectionState::kUp) continue;
     // The node's last frames may still arrive. The peer's frames reach nobody.
     inbound.outward.broken = inbound.back.broken = true;
     inbound.reset_due = false;
@@ -218,7 +218,7 @@ void Network::Clog(int from, int to, int64_t until_us) {
 
 void Network::HalfOpen(int64_t now_us, int dialer, int peer, int64_t noticed_us) {
   Connection& c = connection(dialer, peer);
-  if (c.state != State::kUp) return;
+  if (c.state != ConnectionState::kUp) return;
   c.outward.broken = c.back.broken = true;
   c.outward.why = c.back.why = FaultKind::kHalfOpen;
   ResetLater(now_us + noticed_us, &c);
@@ -226,7 +226,7 @@ void Network::HalfOpen(int64_t now_us, int dialer, int peer, int64_t noticed_us)
 
 void Network::Break(int64_t now_us, int node) {
   for (Connection& c : connections_) {
-    if (c.state != State::kUp || (c.dialer != node && c.acceptor != node)) continue;
+    if (c.state != ConnectionState::kUp || (c.dialer != node && c.acceptor != node)) continue;
     c.outward.broken = c.back.broken = true;
     ResetLater(now_us, &c);
   }

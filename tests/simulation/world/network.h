@@ -85,7 +85,7 @@ class Network {
   uint64_t sent() const { return sent_; }
 
  private:
-  enum class State : uint8_t { kDown, kDialling, kUp };
+  enum class ConnectionState : uint8_t { kDown, kDialling, kUp };
   struct Direction {
     int64_t last_arrival_us = 0;
     bool broken = false;
@@ -95,7 +95,7 @@ class Network {
     int dialer = 0;
     int acceptor = 0;
     uint64_t generation = 0;
-    State state = State::kDown;
+    ConnectionState state = ConnectionState::kDown;
     int64_t dialled_us = 0;
     bool reset_due = false;
     Direction outward;

@@ -17,7 +17,7 @@ namespace {
 // Whether the node is a replica of the slot once the ring is at rest.
 bool WillHold(const Ring& ring, uint16_t slot, NodeId node) {
   const auto target = ring.OtherReplicas(slot);
-  const bool moves = ring.phase() == Phase::kFetch && !target.empty();
+  const bool moves = ring.phase() == MotionPhase::kFetch && !target.empty();
   return Contains(moves ? target : ring.Replicas(slot), node);
 }
 

@@ -48,15 +48,15 @@ inline Sibling Incremented(const Object& object, const Dot& dot, Amount amount, 
 }
 
 // The result of some random schedules.
-struct Outcome {
+struct SeedFailures {
   int failed = 0;
   std::string example;
 };
 
 // `play` runs the schedule of a seed. It returns the failure, or nothing.
 template <typename Play>
-Outcome RunSeeds(uint64_t seeds, const Play& play) {
-  Outcome outcome;
+SeedFailures RunSeeds(uint64_t seeds, const Play& play) {
+  SeedFailures outcome;
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     const std::string failure = play(seed);
     if (failure.empty()) continue;

@@ -37,7 +37,7 @@ std::string MakeTree(const std::string& path) {
     const auto entries = buffer.InOrder();
     const LeafChanges leaves;
     const auto outcome = (*tree)->WriteBatch({entries, &leaves, LogMark{1, 1}}, {});
-    EXPECT_TRUE(outcome && *outcome == Tree::Outcome::kDone);
+    EXPECT_TRUE(outcome && *outcome == Tree::BatchOutcome::kDone);
   }
   std::ifstream file(path, std::ios::binary);
   return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};

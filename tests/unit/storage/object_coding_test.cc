@@ -61,19 +61,19 @@ TEST(ObjectCoding, ANumberIsSupersededAndACollectionIsNot) {
   EXPECT_FALSE(Supersedes(next, Encoded(old)));
 }
 
-struct Parts {
+struct ObjectBytes {
   std::string bytes;
-  Parts& Varint(uint64_t value) {
+  ObjectBytes& Varint(uint64_t value) {
     PutVarint(&bytes, value);
     return *this;
   }
-  Parts& Actor(uint64_t node, uint64_t counter) {
+  ObjectBytes& Actor(uint64_t node, uint64_t counter) {
     PutFixed64(&bytes, node);
     PutFixed64(&bytes, 1);
     return Varint(counter);
   }
-  Parts& Sibling(uint64_t actor, uint64_t counter, uint64_t time, uint64_t operation,
-                 char kind = 0) {
+  ObjectBytes& Sibling(uint64_t actor, uint64_t counter, uint64_t time, uint64_t operation,
+                       char kind = 0) {
     Varint(actor).Varint(counter);
     PutFixed64(&bytes, time);
     PutFixed64(&bytes, operation);
@@ -82,11 +82,11 @@ struct Parts {
     PutBytes(&bytes, "v");
     return *this;
   }
-  Parts& Attempt(char attempt) {
+  ObjectBytes& Attempt(char attempt) {
     bytes.push_back(attempt);
     return *this;
   }
-  Parts& Replaced(uint64_t operation, char attempt = 1) {
+  ObjectBytes& Replaced(uint64_t operation, char attempt = 1) {
     PutFixed64(&bytes, operation);
     return Attempt(attempt);
   }
@@ -185,38 +185,41 @@ TEST(ObjectCoding, SurvivesFlippedBits) {
 
 TEST(ObjectCoding, RefusesCountsThatTheBytesCannotHold) {
   for (const uint64_t count : {uint64_t{2}, uint64_t{1} << 32, UINT64_MAX}) {
-    EXPECT_FALSE(DecodeContext(Parts().Varint(count).Actor(1, 1).bytes).has_value());
+    EXPECT_FALSE(DecodeContext(ObjectBytes().Varint(count).Actor(1, 1).bytes).has_value());
     EXPECT_FALSE(
         DecodeContext(
-            Parts().Varint(1).Actor(1, 1).Varint(count).Varint(0).Varint(3).Varint(0).bytes)
+            ObjectBytes().Varint(1).Actor(1, 1).Varint(count).Varint(0).Varint(3).Varint(0).bytes)
             .has_value());
     EXPECT_FALSE(
         DecodeObject(
-            Parts().Varint(1).Actor(1, 1).Varint(0).Varint(count).Sibling(0, 1, 1, 1).bytes)
+            ObjectBytes().Varint(1).Actor(1, 1).Varint(0).Varint(count).Sibling(0, 1, 1, 1).bytes)
             .has_value());
   }
 }
 
 TEST(ObjectCoding, RefusesContextsThatNobodyWrites) {
-  const auto taken = [](const Parts& parts) { return DecodeContext(parts.bytes).has_value(); };
-  EXPECT_TRUE(
-      taken(Parts().Varint(2).Actor(1, 1).Actor(2, 0).Varint(1).Varint(1).Varint(2).Varint(5)));
-  EXPECT_FALSE(taken(Parts().Varint(2).Actor(2, 1).Actor(1, 1).Varint(0))) << "unsorted";
-  EXPECT_FALSE(taken(Parts().Varint(2).Actor(1, 1).Actor(1, 2).Varint(0))) << "an actor twice";
-  EXPECT_FALSE(taken(Parts().Varint(1).Actor(1, 0).Varint(0))) << "counter 0 without a dot";
-  EXPECT_FALSE(
-      taken(Parts().Varint(2).Actor(1, 1).Actor(2, 0).Varint(1).Varint(0).Varint(3).Varint(0)))
+  const auto taken = [](const ObjectBytes& parts) {
+    return DecodeContext(parts.bytes).has_value();
+  };
+  EXPECT_TRUE(taken(
+      ObjectBytes().Varint(2).Actor(1, 1).Actor(2, 0).Varint(1).Varint(1).Varint(2).Varint(5)));
+  EXPECT_FALSE(taken(ObjectBytes().Varint(2).Actor(2, 1).Actor(1, 1).Varint(0))) << "unsorted";
+  EXPECT_FALSE(taken(ObjectBytes().Varint(2).Actor(1, 1).Actor(1, 2).Varint(0)))
+      << "an actor twice";
+  EXPECT_FALSE(taken(ObjectBytes().Varint(1).Actor(1, 0).Varint(0))) << "counter 0 without a dot";
+  EXPECT_FALSE(taken(
+      ObjectBytes().Varint(2).Actor(1, 1).Actor(2, 0).Varint(1).Varint(0).Varint(3).Varint(0)))
       << "counter 0 and another's dot";
-  EXPECT_FALSE(taken(Parts().Varint(1).Actor(1, 1).Varint(1).Varint(1).Varint(3).Varint(0)))
+  EXPECT_FALSE(taken(ObjectBytes().Varint(1).Actor(1, 1).Varint(1).Varint(1).Varint(3).Varint(0)))
       << "an index past the list";
-  EXPECT_FALSE(taken(Parts().Varint(1).Actor(1, 1).Varint(1).Varint(0).Varint(2).Varint(0)))
+  EXPECT_FALSE(taken(ObjectBytes().Varint(1).Actor(1, 1).Varint(1).Varint(0).Varint(2).Varint(0)))
       << "a dot that belongs into the vector";
-  EXPECT_FALSE(taken(Parts().Varint(1).Actor(1, 1).Varint(1).Varint(0).Varint(0).Varint(0)))
+  EXPECT_FALSE(taken(ObjectBytes().Varint(1).Actor(1, 1).Varint(1).Varint(0).Varint(0).Varint(0)))
       << "dot 0";
   EXPECT_FALSE(
-      taken(Parts().Varint(1).Actor(1, 1).Varint(1).Varint(0).Varint(3).Varint(UINT64_MAX)))
+      taken(ObjectBytes().Varint(1).Actor(1, 1).Varint(1).Varint(0).Varint(3).Varint(UINT64_MAX)))
       << "a run that ends nowhere";
-  EXPECT_FALSE(taken(Parts()
+  EXPECT_FALSE(taken(ObjectBytes()
                          .Varint(1)
                          .Actor(1, 1)
                          .Varint(2)
@@ -231,7 +234,7 @@ TEST(ObjectCoding, RefusesContextsThatNobodyWrites) {
 
 TEST(ObjectCoding, ConflictingCopiesOfADotStillMergeToSomethingThatDecodes) {
   // A peer gone wrong: one dot, but other times, operations and bytes.
-  const auto mine = DecodeObject(Parts()
+  const auto mine = DecodeObject(ObjectBytes()
                                      .Varint(1)
                                      .Actor(1, 2)
                                      .Varint(0)
@@ -239,7 +242,7 @@ TEST(ObjectCoding, ConflictingCopiesOfADotStillMergeToSomethingThatDecodes) {
                                      .Sibling(0, 1, 9, 1)
                                      .Sibling(0, 2, 8, 2)
                                      .bytes);
-  const auto theirs = DecodeObject(Parts()
+  const auto theirs = DecodeObject(ObjectBytes()
                                        .Varint(1)
                                        .Actor(1, 2)
                                        .Varint(0)
@@ -254,31 +257,35 @@ TEST(ObjectCoding, ConflictingCopiesOfADotStillMergeToSomethingThatDecodes) {
 
 TEST(ObjectCoding, RefusesSiblingsThatNobodyWrites) {
   // One actor that has counted to 3.
-  const auto taken = [](uint64_t count, const Parts& siblings) {
-    return DecodeObject(Parts().Varint(1).Actor(1, 3).Varint(0).Varint(count).bytes +
+  const auto taken = [](uint64_t count, const ObjectBytes& siblings) {
+    return DecodeObject(ObjectBytes().Varint(1).Actor(1, 3).Varint(0).Varint(count).bytes +
                         siblings.bytes)
         .has_value();
   };
-  EXPECT_TRUE(taken(2, Parts().Sibling(0, 1, 9, 1).Sibling(0, 3, 8, 2)));
-  EXPECT_TRUE(taken(2, Parts().Sibling(0, 3, 8, 0).Sibling(0, 1, 8, 0))) << "never minted here";
-  EXPECT_FALSE(taken(1, Parts().Sibling(0, 4, 9, 1))) << "a dot outside the context";
-  EXPECT_FALSE(taken(1, Parts().Sibling(0, 0, 9, 1))) << "dot 0";
-  EXPECT_FALSE(taken(1, Parts().Sibling(1, 1, 9, 1))) << "an index past the list";
-  EXPECT_TRUE(taken(1, Parts().Sibling(0, 1, 9, 1, 3).Attempt(1))) << "a retried delete";
-  EXPECT_FALSE(taken(1, Parts().Sibling(0, 1, 9, 1, 3).Attempt(0))) << "not retried, and said so";
-  EXPECT_FALSE(taken(1, Parts().Sibling(0, 1, 9, 1, 3))) << "cut off";
-  EXPECT_FALSE(taken(1, Parts().Sibling(0, 1, 9, 1, 8))) << "an unknown kind";
-  EXPECT_FALSE(taken(2, Parts().Sibling(0, 1, 8, 1).Sibling(0, 3, 9, 2))) << "unsorted";
-  EXPECT_FALSE(taken(2, Parts().Sibling(0, 1, 8, 1).Sibling(0, 3, 8, 2))) << "unsorted dots";
-  EXPECT_FALSE(taken(2, Parts().Sibling(0, 1, 9, 1).Sibling(0, 1, 8, 2))) << "a dot twice";
-  EXPECT_TRUE(taken(2, Parts().Sibling(0, 1, 9, 1).Sibling(0, 3, 8, 1)))
+  EXPECT_TRUE(taken(2, ObjectBytes().Sibling(0, 1, 9, 1).Sibling(0, 3, 8, 2)));
+  EXPECT_TRUE(taken(2, ObjectBytes().Sibling(0, 3, 8, 0).Sibling(0, 1, 8, 0)))
+      << "never minted here";
+  EXPECT_FALSE(taken(1, ObjectBytes().Sibling(0, 4, 9, 1))) << "a dot outside the context";
+  EXPECT_FALSE(taken(1, ObjectBytes().Sibling(0, 0, 9, 1))) << "dot 0";
+  EXPECT_FALSE(taken(1, ObjectBytes().Sibling(1, 1, 9, 1))) << "an index past the list";
+  EXPECT_TRUE(taken(1, ObjectBytes().Sibling(0, 1, 9, 1, 3).Attempt(1))) << "a retried delete";
+  EXPECT_FALSE(taken(1, ObjectBytes().Sibling(0, 1, 9, 1, 3).Attempt(0)))
+      << "not retried, and said so";
+  EXPECT_FALSE(taken(1, ObjectBytes().Sibling(0, 1, 9, 1, 3))) << "cut off";
+  EXPECT_FALSE(taken(1, ObjectBytes().Sibling(0, 1, 9, 1, 8))) << "an unknown kind";
+  EXPECT_FALSE(taken(2, ObjectBytes().Sibling(0, 1, 8, 1).Sibling(0, 3, 9, 2))) << "unsorted";
+  EXPECT_FALSE(taken(2, ObjectBytes().Sibling(0, 1, 8, 1).Sibling(0, 3, 8, 2))) << "unsorted dots";
+  EXPECT_FALSE(taken(2, ObjectBytes().Sibling(0, 1, 9, 1).Sibling(0, 1, 8, 2))) << "a dot twice";
+  EXPECT_TRUE(taken(2, ObjectBytes().Sibling(0, 1, 9, 1).Sibling(0, 3, 8, 1)))
       << "twins of one operation";
-  const auto replaces = [](uint64_t count) { return Parts().Sibling(0, 1, 9, 1, 4).Varint(count); };
+  const auto replaces = [](uint64_t count) {
+    return ObjectBytes().Sibling(0, 1, 9, 1, 4).Varint(count);
+  };
   EXPECT_TRUE(taken(1, replaces(2).Replaced(3).Replaced(2)));
   EXPECT_FALSE(taken(1, replaces(0))) << "nothing replaced, and said so";
   EXPECT_FALSE(taken(1, replaces(2).Replaced(2))) << "cut off";
   EXPECT_FALSE(taken(1, replaces(1).Replaced(2, 0))) << "of one that was not retried";
-  Parts many = replaces(kMostReplaced + 1);
+  ObjectBytes many = replaces(kMostReplaced + 1);
   for (uint64_t i = 0; i <= kMostReplaced; ++i) many.Replaced(i);
   EXPECT_FALSE(taken(1, many)) << "too many";
 }

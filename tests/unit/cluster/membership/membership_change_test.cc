@@ -157,7 +157,7 @@ TEST(MembershipPhase, EndsOnceWhoeverSaysSo) {
     Cluster cluster(seed);
     MakeThree(cluster);
     const ClusterState before = cluster[1].state();
-    ASSERT_EQ(before.phase, Phase::kFetch);
+    ASSERT_EQ(before.phase, MotionPhase::kFetch);
     for (const NodeId id : {1, 2, 3}) {
       for (int twice = 0; twice < 2; ++twice) {
         cluster.Call(id, [&](Membership* m, Effects* effects) {
@@ -167,7 +167,7 @@ TEST(MembershipPhase, EndsOnceWhoeverSaysSo) {
     }
     cluster.Run(3'000);
     EXPECT_TRUE(cluster.OneRing({1, 2, 3}));
-    EXPECT_EQ(cluster[1].state().phase, Phase::kSwitch) << seed;
+    EXPECT_EQ(cluster[1].state().phase, MotionPhase::kSwitch) << seed;
     EXPECT_EQ(cluster[1].state().epoch, before.epoch + 1);
   }
 }
@@ -181,7 +181,7 @@ TEST(MembershipPhase, AnAnswerFromALaterPlacementIsAskedAbout) {
     m->EndPhase(cluster.now(), m->state().placement_version, effects);
   });
   cluster.Run(100);
-  ASSERT_EQ(cluster[2].state().phase, Phase::kSwitch);
+  ASSERT_EQ(cluster[2].state().phase, MotionPhase::kSwitch);
   cluster.Heal();
   const uint64_t later = cluster[2].state().placement_version;
   cluster.Call(1, [&](Membership* m, Effects* effects) {
@@ -190,7 +190,7 @@ TEST(MembershipPhase, AnAnswerFromALaterPlacementIsAskedAbout) {
     m->SawPlacement(cluster.now(), 2, later, effects);
   });
   cluster.Run(10);
-  EXPECT_EQ(cluster[1].state().phase, Phase::kSwitch);
+  EXPECT_EQ(cluster[1].state().phase, MotionPhase::kSwitch);
 }
 
 // --- FLUSH ---

@@ -20,7 +20,7 @@ void ExpectWellFormed(const ClusterState& state) {
     staying += member.status != MemberStatus::kLeaving ? 1 : 0;
   }
   ASSERT_GT(staying, 0U);
-  if (state.phase == Phase::kFetch) {
+  if (state.phase == MotionPhase::kFetch) {
     ASSERT_EQ(state.target.seats.size(), staying);
     for (const Seat& seat : state.target.seats) ASSERT_NE(state.Find(seat.id), nullptr);
   }

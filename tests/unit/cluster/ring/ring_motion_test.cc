@@ -33,7 +33,7 @@ class RingMotionTest : public testing::Test {
     state_.settings.partitions = static_cast<uint32_t>(serving.owners.size());
     state_.serving = serving;
     state_.target = target;
-    state_.phase = Phase::kFetch;
+    state_.phase = MotionPhase::kFetch;
   }
   // 5 takes the place of 4: partition 0 stays with (1, 2, 3), the others move.
   void MoveFourToFive() { Move(Owned(3, {1, 2, 3, 4}), Owned(3, {1, 2, 3, 5})); }
@@ -43,7 +43,7 @@ class RingMotionTest : public testing::Test {
       state_.removed.push_back(id);
     }
   }
-  Ring In(Phase phase) {
+  Ring In(MotionPhase phase) {
     state_.phase = phase;
     return Ring(state_);
   }
@@ -55,7 +55,7 @@ class RingMotionTest : public testing::Test {
 
 TEST_F(RingMotionTest, WhileFetchingReadsGoToWhatServes) {
   MoveFourToFive();
-  const Ring ring = In(Phase::kFetch);
+  const Ring ring = In(MotionPhase::kFetch);
   EXPECT_TRUE(ring.in_motion());
   EXPECT_EQ(ListOf(ring.Replicas(Slot(ring, 0))), (NodeIds{1, 2, 3}));
   EXPECT_EQ(ListOf(ring.OtherReplicas(Slot(ring, 0))), NodeIds());
@@ -69,7 +69,7 @@ TEST_F(RingMotionTest, WhileFetchingReadsGoToWhatServes) {
 
 TEST_F(RingMotionTest, WhileReadsSwitchTheyGoToTheTarget) {
   MoveFourToFive();
-  const Ring ring = In(Phase::kSwitch);
+  const Ring ring = In(MotionPhase::kSwitch);
   EXPECT_TRUE(ring.in_motion());
   EXPECT_EQ(ListOf(ring.Replicas(Slot(ring, 1))), (NodeIds{2, 3, 5}));
   EXPECT_EQ(ListOf(ring.OtherReplicas(Slot(ring, 1))), (NodeIds{2, 3, 4}));
@@ -81,7 +81,7 @@ TEST_F(RingMotionTest, WhileReadsSwitchTheyGoToTheTarget) {
 TEST_F(RingMotionTest, AtRestThereIsOnePlacement) {
   MoveFourToFive();
   state_.serving = std::exchange(state_.target, {});
-  const Ring ring = In(Phase::kSettled);
+  const Ring ring = In(MotionPhase::kSettled);
   EXPECT_FALSE(ring.in_motion());
   EXPECT_EQ(ListOf(ring.Replicas(Slot(ring, 1))), (NodeIds{2, 3, 5}));
   EXPECT_FALSE(ring.Holds(Slot(ring, 1), 4));
@@ -95,15 +95,15 @@ TEST_F(RingMotionTest, AtRestThereIsOnePlacement) {
 
 TEST_F(RingMotionTest, WhoGainsComparesWithSoManyThatEveryWriteQuorumMeetsOne) {
   MoveFourToFive();
-  const Ring ring = In(Phase::kFetch);
+  const Ring ring = In(MotionPhase::kFetch);
   EXPECT_EQ(ring.Gainers(), NodeIds{5});
   EXPECT_EQ(ListOf(ring.SourcesOf(1, 5).nodes), (NodeIds{2, 3, 4}));
   EXPECT_EQ(ring.SourcesOf(1, 5).needed, 2U);
   EXPECT_EQ(ring.SourcesOf(0, 5).needed, 0U) << "it gains nothing there";
   EXPECT_EQ(ring.SourcesOf(1, 2).needed, 0U) << "it has it already";
   EXPECT_EQ(ring.SourcesOf(1, 4).needed, 0U) << "it loses it";
-  EXPECT_EQ(In(Phase::kSwitch).SourcesOf(1, 5).needed, 0U);
-  EXPECT_EQ(In(Phase::kSwitch).Gainers(), NodeIds());
+  EXPECT_EQ(In(MotionPhase::kSwitch).SourcesOf(1, 5).needed, 0U);
+  EXPECT_EQ(In(MotionPhase::kSwitch).Gainers(), NodeIds());
 }
 
 TEST_F(RingMotionTest, TheLowestWThatWasEverInForceCounts) {
@@ -111,7 +111,7 @@ TEST_F(RingMotionTest, TheLowestWThatWasEverInForceCounts) {
   state_.settings.w = 3;
   for (const uint8_t lowest : {1, 2, 3}) {
     state_.lowest_w = lowest;
-    EXPECT_EQ(In(Phase::kFetch).SourcesOf(1, 5).needed, 4U - lowest);
+    EXPECT_EQ(In(MotionPhase::kFetch).SourcesOf(1, 5).needed, 4U - lowest);
   }
 }
 
@@ -119,17 +119,17 @@ TEST_F(RingMotionTest, SoManyMustKnowTheSwitchThatNoReadQuorumMissesThem) {
   MoveFourToFive();
   for (const uint8_t r : {1, 2, 3}) {
     state_.settings.r = r;
-    const Ring ring = In(Phase::kSwitch);
+    const Ring ring = In(MotionPhase::kSwitch);
     EXPECT_EQ(ListOf(ring.SwitchersOf(1).nodes), (NodeIds{2, 3, 4}));
     EXPECT_EQ(ring.SwitchersOf(1).needed, 4U - r);
     EXPECT_EQ(ring.SwitchersOf(0).needed, 0U) << "it does not move";
-    EXPECT_EQ(In(Phase::kFetch).SwitchersOf(1).needed, 0U);
+    EXPECT_EQ(In(MotionPhase::kFetch).SwitchersOf(1).needed, 0U);
   }
 }
 
 TEST_F(RingMotionTest, TheSameReplicasInAnotherOrderAreNoMove) {
   Move(Owned(3, {1, 2, 3, 2}), Owned(3, {3, 2, 1, 2}));
-  const Ring ring = In(Phase::kFetch);
+  const Ring ring = In(MotionPhase::kFetch);
   for (uint32_t partition = 0; partition < 4; ++partition) {
     EXPECT_EQ(ListOf(ring.OtherReplicas(Slot(ring, partition))), NodeIds());
   }
@@ -150,11 +150,11 @@ TEST_F(RingMotionTest, PlacementsDifferByReplicasOrByNOrByWhoWasRemoved) {
 TEST_F(RingMotionTest, AJoinerStandsInForOthersAndALeaverWithoutASeatDoesNot) {
   MoveFourToFive();
   {
-    const Ring ring = In(Phase::kFetch);
+    const Ring ring = In(MotionPhase::kFetch);
     EXPECT_EQ(ListOf(ring.PreferenceList(Slot(ring, 0))), (NodeIds{1, 2, 3, 4, 5}));
   }
   state_.members[4].status = MemberStatus::kLeaving;
-  const Ring ring = In(Phase::kFetch);
+  const Ring ring = In(MotionPhase::kFetch);
   EXPECT_EQ(ListOf(ring.PreferenceList(Slot(ring, 0))), (NodeIds{1, 2, 3, 4}));
   EXPECT_EQ(ring.Walk(Slot(ring, 0)), (NodeIds{1, 2, 3, 4, 5}));
 }
@@ -164,7 +164,7 @@ TEST_F(RingMotionTest, AJoinerStandsInForOthersAndALeaverWithoutASeatDoesNot) {
 TEST_F(RingMotionTest, WhoWasRemovedIsInNoListAndNobodyTakesItsPlaceInReads) {
   MoveFourToFive();
   Remove({2});
-  const Ring ring = In(Phase::kFetch);
+  const Ring ring = In(MotionPhase::kFetch);
   EXPECT_EQ(ListOf(ring.Replicas(Slot(ring, 0))), (NodeIds{1, 3}));
   EXPECT_EQ(ListOf(ring.Replicas(Slot(ring, 1))), (NodeIds{3, 4}));
   EXPECT_EQ(ListOf(ring.Replicas(Slot(ring, 2))), (NodeIds{3, 4, 1}));
@@ -176,12 +176,12 @@ TEST_F(RingMotionTest, SourcesAreAllWhoAreLeftWhenTheyAreTooFew) {
   Move(Owned(3, {1, 2, 3, 4}), Owned(3, {1, 3, 5, 4}));
   Remove({2});
   {
-    const Ring ring = In(Phase::kFetch);
+    const Ring ring = In(MotionPhase::kFetch);
     EXPECT_EQ(ListOf(ring.SourcesOf(1, 5).nodes), (NodeIds{3, 4}));
     EXPECT_EQ(ring.SourcesOf(1, 5).needed, 2U);
   }
   Remove({3});
-  const Ring ring = In(Phase::kFetch);
+  const Ring ring = In(MotionPhase::kFetch);
   EXPECT_EQ(ListOf(ring.SourcesOf(1, 5).nodes), NodeIds{4});
   EXPECT_EQ(ring.SourcesOf(1, 5).needed, 1U);
 }
@@ -189,7 +189,7 @@ TEST_F(RingMotionTest, SourcesAreAllWhoAreLeftWhenTheyAreTooFew) {
 TEST_F(RingMotionTest, WhenAllItsReplicasWereRemovedTheNextOnesAreInTheirPlace) {
   MoveFourToFive();
   Remove({2, 3, 4});
-  const Ring ring = In(Phase::kFetch);
+  const Ring ring = In(MotionPhase::kFetch);
   EXPECT_EQ(ListOf(ring.Replicas(Slot(ring, 1))), (NodeIds{1, 5}));
   EXPECT_EQ(ListOf(ring.PreferenceList(Slot(ring, 1))), (NodeIds{1, 5}));
 }
@@ -197,7 +197,7 @@ TEST_F(RingMotionTest, WhenAllItsReplicasWereRemovedTheNextOnesAreInTheirPlace) 
 TEST_F(RingMotionTest, WhoStaysOfTooFewFetchesFromTheOthersWhatTheOneWhoIsGoneMayHaveHad) {
   Move(Owned(3, {1, 2, 3, 1}), Owned(3, {1, 2, 1, 2}));
   Remove({3});
-  const Ring ring = In(Phase::kFetch);
+  const Ring ring = In(MotionPhase::kFetch);
   EXPECT_EQ(ring.SourcesOf(0, 1).needed, 1U);
   EXPECT_EQ(ring.SourcesOf(0, 2).needed, 1U);
   EXPECT_EQ(ring.Gainers(), (NodeIds{1, 2}));
@@ -207,7 +207,7 @@ TEST_F(RingMotionTest, WhileReadsSwitchThoseLeftOfWhoServedAreEnough) {
   Move(Owned(3, {1, 2, 3, 4}), Owned(3, {1, 3, 5, 4}));
   state_.settings.r = 1;
   Remove({2});
-  const Ring ring = In(Phase::kSwitch);
+  const Ring ring = In(MotionPhase::kSwitch);
   EXPECT_EQ(ListOf(ring.SwitchersOf(1).nodes), (NodeIds{3, 4}));
   EXPECT_EQ(ring.SwitchersOf(1).needed, 2U);
 }
@@ -216,19 +216,19 @@ TEST_F(RingMotionTest, WhileReadsSwitchThoseLeftOfWhoServedAreEnough) {
 
 TEST_F(RingMotionTest, AHigherNGivesEveryPartitionOneMore) {
   Move(Owned(2, {1, 2, 3, 4}), Owned(3, {1, 2, 3, 4}));
-  const Ring fetch = In(Phase::kFetch);
+  const Ring fetch = In(MotionPhase::kFetch);
   EXPECT_EQ(fetch.n(), 2);
   EXPECT_EQ(ListOf(fetch.Replicas(Slot(fetch, 0))), (NodeIds{1, 2}));
   EXPECT_EQ(ListOf(fetch.OtherReplicas(Slot(fetch, 0))), (NodeIds{1, 2, 3}));
   EXPECT_EQ(ListOf(fetch.SourcesOf(0, 3).nodes), (NodeIds{1, 2}));
   EXPECT_EQ(fetch.SourcesOf(0, 3).needed, 1U) << "W was both of them";
   EXPECT_EQ(fetch.Gainers(), (NodeIds{1, 2, 3, 4}));
-  EXPECT_EQ(In(Phase::kSwitch).n(), 3);
+  EXPECT_EQ(In(MotionPhase::kSwitch).n(), 3);
 }
 
 TEST_F(RingMotionTest, WithALowerNThoseWhoStayGetWhatTheOthersHad) {
   Move(Owned(3, {1, 2, 3, 4}), Owned(2, {1, 2, 3, 4}));
-  const Ring ring = In(Phase::kFetch);
+  const Ring ring = In(MotionPhase::kFetch);
   EXPECT_EQ(ListOf(ring.OtherReplicas(Slot(ring, 0))), (NodeIds{1, 2}));
   EXPECT_EQ(ListOf(ring.SourcesOf(0, 1).nodes), (NodeIds{1, 2, 3}));
   EXPECT_EQ(ring.SourcesOf(0, 1).needed, 2U);
@@ -238,10 +238,10 @@ TEST_F(RingMotionTest, WithALowerNThoseWhoStayGetWhatTheOthersHad) {
 
 TEST_F(RingMotionTest, QuorumsAreNoMoreThanTheReplicasThatServe) {
   Move(Owned(1, {1, 2, 3, 4}), Owned(3, {1, 2, 3, 4}));
-  EXPECT_EQ(In(Phase::kFetch).r(), 1);
-  EXPECT_EQ(In(Phase::kFetch).w(), 1);
-  EXPECT_EQ(In(Phase::kSwitch).r(), 2);
-  EXPECT_EQ(In(Phase::kSwitch).w(), 2);
+  EXPECT_EQ(In(MotionPhase::kFetch).r(), 1);
+  EXPECT_EQ(In(MotionPhase::kFetch).w(), 1);
+  EXPECT_EQ(In(MotionPhase::kSwitch).r(), 2);
+  EXPECT_EQ(In(MotionPhase::kSwitch).w(), 2);
 }
 
 // --- from one node on ---

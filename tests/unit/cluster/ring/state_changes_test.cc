@@ -26,12 +26,12 @@ ClusterState Switching() { return NextPhase(Joined(RingOf(5), 6)); }
 
 // In kSwitch only the version changes. The decided change gets a motion of its own later.
 void ExpectPutOff(const ClusterState& before, const ClusterState& after) {
-  EXPECT_EQ(after.phase, Phase::kSwitch);
+  EXPECT_EQ(after.phase, MotionPhase::kSwitch);
   EXPECT_EQ(after.serving, before.serving);
   EXPECT_EQ(after.target, before.target);
   EXPECT_GT(after.placement_version, before.placement_version);
   const ClusterState later = NextPhase(after);
-  EXPECT_EQ(later.phase, Phase::kFetch);
+  EXPECT_EQ(later.phase, MotionPhase::kFetch);
   EXPECT_EQ(later.serving, before.target);
   EXPECT_GT(later.placement_version, after.placement_version);
 }
@@ -39,7 +39,7 @@ void ExpectPutOff(const ClusterState& before, const ClusterState& after) {
 TEST(Join, MovesTheRingInTwoPhases) {
   const ClusterState state = RingOf(5);
   const ClusterState fetch = Joined(state, 6);
-  EXPECT_EQ(fetch.phase, Phase::kFetch);
+  EXPECT_EQ(fetch.phase, MotionPhase::kFetch);
   EXPECT_EQ(fetch.serving, state.serving);
   EXPECT_TRUE(HasSeat(fetch.target, 6));
   EXPECT_EQ(fetch.reading(), fetch.serving);
@@ -47,7 +47,7 @@ TEST(Join, MovesTheRingInTwoPhases) {
   EXPECT_GT(fetch.placement_version, state.placement_version);
 
   const ClusterState switching = NextPhase(fetch);
-  EXPECT_EQ(switching.phase, Phase::kSwitch);
+  EXPECT_EQ(switching.phase, MotionPhase::kSwitch);
   EXPECT_EQ(switching.serving, state.serving);
   EXPECT_EQ(switching.target, fetch.target);
   EXPECT_EQ(switching.reading(), switching.target);
@@ -55,7 +55,7 @@ TEST(Join, MovesTheRingInTwoPhases) {
   EXPECT_GT(switching.placement_version, fetch.placement_version);
 
   const ClusterState settled = NextPhase(switching);
-  EXPECT_EQ(settled.phase, Phase::kSettled);
+  EXPECT_EQ(settled.phase, MotionPhase::kSettled);
   EXPECT_EQ(settled.serving, fetch.target);
   EXPECT_TRUE(settled.target.empty());
   EXPECT_EQ(StatusOf(settled, 6), MemberStatus::kNormal);
@@ -65,7 +65,7 @@ TEST(Join, MovesTheRingInTwoPhases) {
 TEST(Join, OfAnotherWhileFetchingMovesTheTarget) {
   const ClusterState first = Joined(RingOf(5), 6);
   const ClusterState both = Joined(first, 7);
-  EXPECT_EQ(both.phase, Phase::kFetch);
+  EXPECT_EQ(both.phase, MotionPhase::kFetch);
   EXPECT_EQ(both.serving, first.serving);
   EXPECT_TRUE(HasSeat(both.target, 6));
   EXPECT_TRUE(HasSeat(both.target, 7));
@@ -108,7 +108,7 @@ TEST(Join, NoRingHasMoreMembersThanPartitions) {
 TEST(Leave, HandsOverFirstAndDepartsWhenTheRingRests) {
   const ClusterState state = RingOf(5);
   const ClusterState fetch = *WithLeaving(state, 2, kAuthor);
-  EXPECT_EQ(fetch.phase, Phase::kFetch);
+  EXPECT_EQ(fetch.phase, MotionPhase::kFetch);
   EXPECT_EQ(StatusOf(fetch, 2), MemberStatus::kLeaving);
   EXPECT_TRUE(HasSeat(fetch.serving, 2));
   EXPECT_FALSE(HasSeat(fetch.target, 2));
@@ -124,14 +124,14 @@ TEST(Leave, HandsOverFirstAndDepartsWhenTheRingRests) {
   const ClusterState departed = *WithDeparted(settled, 2, kAuthor);
   EXPECT_EQ(departed.Find(2), nullptr);
   EXPECT_TRUE(departed.WasRemoved(2));
-  EXPECT_EQ(departed.phase, Phase::kSettled);
+  EXPECT_EQ(departed.phase, MotionPhase::kSettled);
   EXPECT_EQ(departed.serving.owners, settled.serving.owners);
 }
 
 TEST(Leave, OfTheJoinerUndoesTheMotion) {
   const ClusterState state = RingOf(3);
   const ClusterState undone = *WithLeaving(Joined(state, 4), 4, kAuthor);
-  EXPECT_EQ(undone.phase, Phase::kSettled);
+  EXPECT_EQ(undone.phase, MotionPhase::kSettled);
   EXPECT_FALSE(HasSeat(undone.serving, 4));
   EXPECT_EQ(StatusOf(undone, 4), MemberStatus::kLeaving);
   EXPECT_TRUE(WithDeparted(undone, 4, kAuthor).has_value());
@@ -160,7 +160,7 @@ TEST(Remove, MovesWhatTheyHadToTheOthers) {
   EXPECT_EQ(next.members.size(), 4U);
   EXPECT_TRUE(next.WasRemoved(2));
   EXPECT_TRUE(next.WasRemoved(5));
-  EXPECT_EQ(next.phase, Phase::kFetch);
+  EXPECT_EQ(next.phase, MotionPhase::kFetch);
   EXPECT_EQ(next.serving, state.serving);
   EXPECT_FALSE(HasSeat(next.target, 2));
   EXPECT_FALSE(HasSeat(next.target, 5));
@@ -171,7 +171,7 @@ TEST(Remove, MovesWhatTheyHadToTheOthers) {
 TEST(Remove, OfAJoinerUndoesTheMotionAtOnce) {
   const ClusterState state = RingOf(3);
   const ClusterState undone = Removed(Joined(state, 4), {4});
-  EXPECT_EQ(undone.phase, Phase::kSettled);
+  EXPECT_EQ(undone.phase, MotionPhase::kSettled);
   EXPECT_TRUE(undone.target.empty());
   EXPECT_EQ(undone.serving.seats, state.serving.seats);
   EXPECT_TRUE(undone.WasRemoved(4));
@@ -180,7 +180,7 @@ TEST(Remove, OfAJoinerUndoesTheMotionAtOnce) {
 TEST(Remove, OfAnOldOneInAJoinGoesOnWithoutIt) {
   const ClusterState state = Joined(RingOf(5), 6);
   const ClusterState next = Removed(state, {1});
-  EXPECT_EQ(next.phase, Phase::kFetch);
+  EXPECT_EQ(next.phase, MotionPhase::kFetch);
   EXPECT_EQ(next.serving, state.serving);
   EXPECT_FALSE(HasSeat(next.target, 1));
   EXPECT_TRUE(HasSeat(next.target, 6));
@@ -238,7 +238,7 @@ TEST(Replace, ReseatsTheJoinerAndMovesNothingElse) {
     Member member = MemberOf(joiner);
     member.bus_port = MemberOf(2).bus_port;  // the same address is all right
     const ClusterState next = *WithMember(state, member, 2, kAuthor);
-    EXPECT_EQ(next.phase, Phase::kFetch);
+    EXPECT_EQ(next.phase, MotionPhase::kFetch);
     EXPECT_EQ(next.Find(2), nullptr);
     EXPECT_TRUE(next.WasRemoved(2));
     EXPECT_EQ(StatusOf(next, joiner), MemberStatus::kJoining);
@@ -269,7 +269,7 @@ TEST(Replace, InAMotionReseatsTheTarget) {
   const ClusterState state = Joined(RingOf(5), 6);
   for (const NodeId old : {2, 6}) {
     const ClusterState next = *WithMember(state, MemberOf(9), old, kAuthor);
-    EXPECT_EQ(next.phase, Phase::kFetch);
+    EXPECT_EQ(next.phase, MotionPhase::kFetch);
     EXPECT_EQ(next.serving, state.serving);
     ExpectReseated(state.target, next.target, old, 9);
   }
@@ -320,7 +320,7 @@ TEST(Update, OfAWeightIsPlannedWith) {
 TEST(Update, OfAZoneWhereAllHoldAllIsInForceAtOnce) {
   const ClusterState state = RingOf(3);
   const ClusterState next = *WithUpdatedMember(state, MemberOf(3, "cellar"), kAuthor);
-  EXPECT_EQ(next.phase, Phase::kSettled);
+  EXPECT_EQ(next.phase, MotionPhase::kSettled);
   EXPECT_EQ(next.serving.seats[2].zone, "cellar");
   EXPECT_GT(next.placement_version, state.placement_version);
 }
@@ -341,7 +341,7 @@ TEST(Settings, OfNMoveTheRing) {
   for (const uint8_t n : {2, 5}) {
     const ClusterState next = *WithSettings(state, {.n = n}, kAuthor);
     EXPECT_EQ(next.settings.n, n);
-    EXPECT_EQ(next.phase, Phase::kFetch);
+    EXPECT_EQ(next.phase, MotionPhase::kFetch);
     EXPECT_EQ(next.serving, state.serving);
     EXPECT_EQ(next.target.n, n);
     EXPECT_EQ(Settled(next).serving.n, n);

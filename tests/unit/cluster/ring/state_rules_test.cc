@@ -128,7 +128,7 @@ const std::vector<Forgery>& Forgeries() {
        }},
       {"a placement's last number", [](S s) { s->placement_version = UINT64_MAX; }},
       {"a placement's number of before", [](S s) { s->placement_version -= 1; }},
-      {"a phase without a target", [](S s) { s->phase = Phase::kSwitch; }},
+      {"a phase without a target", [](S s) { s->phase = MotionPhase::kSwitch; }},
       {"no flush any more", [](S s) { s->flushed_before.clear(); }},
       {"a flush of all that will be written", [](S s) { s->flushed_before[kAllDbs] = UINT64_MAX; }},
       {"a flush of next month",
@@ -181,7 +181,7 @@ void Change1(Random* random, ClusterState* state) {
       member.weight_thousandths = static_cast<uint32_t>(1 + any(kMaxWeightThousandths));
       break;
     case 4: member.status = static_cast<MemberStatus>(any(3)); break;
-    case 5: state->phase = static_cast<Phase>(any(3)); break;
+    case 5: state->phase = static_cast<MotionPhase>(any(3)); break;
     case 6: state->placement_version += any(5); break;
     case 7: state->settings.w = static_cast<uint8_t>(1 + any(state->settings.n)); break;
     case 8: state->lowest_w = static_cast<uint8_t>(1 + any(kMaxReplicas)); break;

@@ -313,7 +313,7 @@ class Sides {
   std::string failure_;
 };
 
-Outcome PlayOne(uint64_t seeds, std::string_view broken = {}) {
+SeedFailures PlayOne(uint64_t seeds, std::string_view broken = {}) {
   return RunSeeds(seeds, [=](uint64_t seed) { return Sides(seed, broken).Play(); });
 }
 

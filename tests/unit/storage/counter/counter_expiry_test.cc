@@ -133,7 +133,7 @@ class Limiter {
   std::string failure_;
 };
 
-Outcome TryLimiter(uint64_t seeds, std::string_view broken = "") {
+SeedFailures TryLimiter(uint64_t seeds, std::string_view broken = "") {
   return RunSeeds(seeds, [=](uint64_t seed) { return Limiter(seed, broken).Play(); });
 }
 

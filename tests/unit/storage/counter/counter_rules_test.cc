@@ -266,7 +266,7 @@ class Ring {
   std::string failure_;
 };
 
-Outcome Try(uint64_t seeds, const Schedule& schedule) {
+SeedFailures Try(uint64_t seeds, const Schedule& schedule) {
   return RunSeeds(seeds, [&](uint64_t seed) { return Ring(seed, schedule).Play(); });
 }
 
