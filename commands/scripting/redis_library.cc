@@ -41,7 +41,7 @@ ScriptEngine* RedisLibrary::EngineOf(lua_State* lua) {
 
 bool RedisLibrary::RunWithoutKeys(ScriptEngine* engine, std::string_view name,
                                   std::span<const std::string_view> words) {
-  ScriptEngine::Running& running = *engine->running_;
+  ScriptEngine::Running& running = engine->running();
   Execution& x = *running.x;
   ReplyWriter reply(&running.reply, running.resp);
   if (name == "ping" && words.size() == 1) {
@@ -61,8 +61,8 @@ bool RedisLibrary::RunWithoutKeys(ScriptEngine* engine, std::string_view name,
   } else if (name == "publish") {
     x.Publish(words[1], words[2]);
     // A killed script may outlive the server.
-    const bool counts = engine->count_receivers_ && !x.meter()->stopped();
-    reply.Integer(counts ? engine->count_receivers_(words[1], x.meter()) : 0);
+    const bool counts = engine->count_receivers() && !x.meter()->stopped();
+    reply.Integer(counts ? engine->count_receivers()(words[1], x.meter()) : 0);
   } else {
     return false;
   }
@@ -70,9 +70,9 @@ bool RedisLibrary::RunWithoutKeys(ScriptEngine* engine, std::string_view name,
 }
 
 void RedisLibrary::RunCommand(ScriptEngine* engine, std::span<const std::string_view> words) {
-  ScriptEngine::Running& running = *engine->running_;
+  ScriptEngine::Running& running = engine->running();
   ReplyWriter reply(&running.reply, running.resp);
-  const CommandRow* const row = engine->find_row_(words);
+  const CommandRow* const row = engine->RowOf(words);
   if (row == nullptr) return reply.Error("ERR Unknown Redis command called from script");
   const bool is_container = row->action.program == nullptr && row->action.handler == nullptr;
   if (is_container || !ArityFits(*row, words.size())) {
@@ -96,7 +96,7 @@ void RedisLibrary::RunCommand(ScriptEngine* engine, std::span<const std::string_
 }
 
 void RedisLibrary::RunWords(lua_State* lua, ScriptEngine* engine) {
-  std::string& reply = engine->running_->reply;
+  std::string& reply = engine->running().reply;
   reply.clear();
   ReplyWriter refusal(&reply, Resp::k2);
   if (lua_gettop(lua) == 0) {
@@ -109,17 +109,17 @@ void RedisLibrary::RunWords(lua_State* lua, ScriptEngine* engine) {
   for (int i = 1; i <= lua_gettop(lua); ++i) words.push_back(TextAt(lua, i));
   RunCommand(engine, words);
   engine->Spend(kCommandWork + reply.size());
-  if (!engine->running_->stopped) return;
+  if (!engine->running().stopped) return;
   // A command that has given up leaves no reply.
   reply.clear();
-  refusal.Error(engine->running_->error);
+  refusal.Error(engine->running().error);
 }
 
 int RedisLibrary::CallOrRaise(lua_State* lua) {
   ScriptEngine* const engine = EngineOf(lua);
   RunWords(lua, engine);
   lua_settop(lua, 0);
-  const std::string_view reply = engine->running_->reply;
+  const std::string_view reply = engine->running().reply;
   PushReply(lua, reply);
   return reply.starts_with('-') ? lua_error(lua) : 1;
 }
@@ -128,7 +128,7 @@ int RedisLibrary::CallOrReturn(lua_State* lua) {
   ScriptEngine* const engine = EngineOf(lua);
   RunWords(lua, engine);
   lua_settop(lua, 0);
-  PushReply(lua, engine->running_->reply);
+  PushReply(lua, engine->running().reply);
   return 1;
 }
 
@@ -179,7 +179,7 @@ int RedisLibrary::Log(lua_State* lua) {
   }
   lua_pop(lua, 1);
   lua_concat(lua, lua_gettop(lua) - count);
-  Execution* const x = EngineOf(lua)->running_->x;
+  Execution* const x = EngineOf(lua)->running().x;
   // While a library loads, nothing is logged. The client that loads it sees any error.
   if (x != nullptr) x->Log(static_cast<int>(level), TextAt(lua, -1));
   return 0;
@@ -189,7 +189,7 @@ int RedisLibrary::SetResp(lua_State* lua) {
   if (lua_gettop(lua) != 1) Raise(lua, "ERR redis.setresp() requires one argument.");
   const lua_Number version = lua_tonumber(lua, 1);
   if (version != 2 && version != 3) Raise(lua, "ERR RESP version must be 2 or 3.");
-  EngineOf(lua)->running_->resp = version == 3 ? Resp::k3 : Resp::k2;
+  EngineOf(lua)->running().resp = version == 3 ? Resp::k3 : Resp::k2;
   return 0;
 }
 
@@ -218,7 +218,7 @@ int RedisLibrary::CheckAcl(lua_State* lua) {
     Raise(lua, "ERR Lua redis lib command arguments must be strings or integers");
   }
   const std::string_view name = TextAt(lua, 1);
-  if (EngineOf(lua)->find_row_({&name, 1}) == nullptr) {
+  if (EngineOf(lua)->RowOf({&name, 1}) == nullptr) {
     Raise(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   }
   lua_pushboolean(lua, 1);

@@ -36,7 +36,7 @@ class RedisLibrary {
   using Functions = std::span<const luaL_Reg>;
   static void PushTable(lua_State* lua, ScriptEngine* engine, Functions functions);
 
-  // Runs the command whose words are on the stack. Leaves the reply in `running_->reply`.
+  // Runs the command whose words are on the stack. Leaves the reply in `running().reply`.
   static void RunWords(lua_State* lua, ScriptEngine* engine);
   static void RunCommand(ScriptEngine* engine, std::span<const std::string_view> words);
   // Runs a command without keys. Returns false if scripts may not run it.

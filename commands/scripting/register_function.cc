@@ -95,7 +95,7 @@ void ReadPlain(lua_State* lua, FunctionLibrary::Function* function) {
 }  // namespace
 
 int RedisLibrary::RegisterFunction(lua_State* lua) {
-  FunctionLibrary* const library = EngineOf(lua)->running_->library;
+  FunctionLibrary* const library = EngineOf(lua)->running().library;
   if (library == nullptr) {
     Raise(lua, "ERR redis.register_function can only be called on FUNCTION LOAD command");
   }

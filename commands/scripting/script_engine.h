@@ -101,10 +101,7 @@ class ScriptEngine {
   // Ends the script from a function in C. The client gets exactly this error.
   [[noreturn]] static void Fail(lua_State* lua, std::string_view error);
 
- private:
-  // The table `redis` of scripts, and the commands that have no keys (redis_library.cc).
-  friend class RedisLibrary;
-
+  // --- for the table `redis` of scripts (commands/scripting/redis_library.h)
   // A script or a function that runs, or a library that is loaded.
   struct Running {
     Execution* x = nullptr;      // none for a library
@@ -126,7 +123,18 @@ class ScriptEngine {
     std::string error = {};
     std::string reply = {};
   };
+  // Call it only while Lua code runs.
+  Running& running() { return *running_; }
+  const CommandRow* RowOf(std::span<const std::string_view> words) const {
+    return find_row_(words);
+  }
+  const CountReceivers& count_receivers() const { return count_receivers_; }
+  // Ends the script, even if it catches errors.
+  void Stop(std::string_view error);
+  // Counts the work of a script. The script may pause here, or be stopped.
+  void Spend(uint64_t work);
 
+ private:
   static int RunCode(lua_State* lua);
   static int NoteError(lua_State* lua);
   static void Supervise(lua_State* lua, lua_Debug* where);
@@ -138,10 +146,6 @@ class ScriptEngine {
   // Runs code whose arguments are on the stack.
   bool RunProtected(Running* running);
   void RunProgram(Running* running);
-  // Ends the script, even if it catches errors.
-  void Stop(std::string_view error);
-  // Counts the work of a script. The script may pause here, or be stopped.
-  void Spend(uint64_t work);
   const Script* Add(std::unique_ptr<Script> script);
   void Release(const FunctionLibrary& library);
 
