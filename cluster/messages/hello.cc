@@ -1,5 +1,7 @@
 #include "cluster/messages/hello.h"
 
+#include <cstdint>
+#include <optional>
 #include <utility>
 
 #include "base/coding.h"
@@ -50,31 +52,45 @@ std::string ProofOf(std::string_view secret, HelloRole role, const Hello& hello,
   return HmacSha256(secret, said);
 }
 
+// Reads the first number of a greeting's head. Returns nothing if that number is malformed.
+std::optional<uint64_t> BusVersionOf(std::string_view head) {
+  Reader numbers(head.substr(1));
+  const uint64_t version = numbers.Varint();
+  return numbers.ok() ? std::optional(version) : std::nullopt;
+}
+
 }  // namespace
 
-// The greetings have no layout. Their readers must also recognise those of older versions.
+namespace coding {
+
+bool Layout(auto& frame, Is<Challenge> auto& m) {
+  return frame.Number(m.bus_version).Number(m.node).End(m.nonce) && m.node != 0;
+}
+
+// The reader accepts any number as the port, and keeps its low 16 bits.
+bool Layout(auto& frame, Is<Hello> auto& m) {
+  frame.Number(m.bus_version).Number(m.node).Number(m.ring_id);
+  frame.Number(m.started_at_ms).Number(m.up_ms).Number(m.address.port, UINT64_MAX);
+  return frame.End(m.cluster_name, m.nonce, m.proof, m.address.host) && m.node != 0 &&
+         m.nonce.size() == kNonceBytes && m.cluster_name.size() <= kMaxNameBytes &&
+         m.address.host.size() <= kMaxNameBytes;
+}
+
+}  // namespace coding
+
 std::string Encode(const Challenge& challenge) {
   std::string frame;
-  coding::FrameWriter(Challenge::kType, &frame)
-      .Number(challenge.bus_version)
-      .Number(challenge.node)
-      .End(challenge.nonce);
+  Codec<Challenge>::Write(challenge, &frame);
   return frame;
 }
 
 std::string Encode(const Hello& hello) {
   std::string frame;
-  coding::FrameWriter(Hello::kType, &frame)
-      .Number(hello.bus_version)
-      .Number(hello.node)
-      .Number(hello.ring_id)
-      .Number(hello.started_at_ms)
-      .Number(hello.up_ms)
-      .Number(hello.address.port)
-      .End(hello.cluster_name, hello.nonce, hello.proof, hello.address.host);
+  Codec<Hello>::Write(hello, &frame);
   return frame;
 }
 
+// A greeting of an older bus version has another layout. So both readers check the version first.
 Result<Challenge> DecodeChallenge(std::span<const std::string_view> fields) {
   if (!fields.empty() && (fields[0].starts_with('+') || fields[0].starts_with('-'))) {
     return Refuse(std::string(kIsClientPort));
@@ -84,34 +100,21 @@ Result<Challenge> DecodeChallenge(std::span<const std::string_view> fields) {
     return Refuse("it does not begin with a challenge");
   }
   Challenge challenge{.nonce = std::string(fields[1])};
-  Reader head(fields[0].substr(1));
-  challenge.bus_version = head.done() ? 1 : head.Varint();  // version 1 did not say it
+  // Version 1 did not send its number.
+  challenge.bus_version = fields[0].size() == 1 ? 1 : BusVersionOf(fields[0]).value_or(0);
   if (challenge.bus_version < kOldestBusVersion) return challenge;
-  challenge.node = head.Varint();
-  if (!head.ok() || challenge.node == 0) return Refuse("its challenge is malformed");
+  if (!Codec<Challenge>::Read(fields, &challenge)) return Refuse("its challenge is malformed");
   return challenge;
 }
 
 Result<Hello> DecodeHello(std::span<const std::string_view> fields) {
-  if (fields.size() < 4) return Refuse("it does not say hello");
-  Reader head(fields[0]);
-  if (head.Byte() != Hello::kType) return Refuse("it does not say hello");
-  Hello hello;
-  hello.bus_version = head.Varint();
-  if (head.ok() && hello.bus_version < kOldestBusVersion) return hello;
-  hello.node = head.Varint();
-  hello.ring_id = head.Varint();
-  hello.started_at_ms = static_cast<int64_t>(head.Varint());
-  hello.up_ms = static_cast<int64_t>(head.Varint());
-  hello.address.port = static_cast<uint16_t>(head.Varint());
-  if (!head.ok() || hello.node == 0 || fields.size() < 5 || fields[1].size() > kMaxNameBytes ||
-      fields[2].size() != kNonceBytes || fields[4].size() > kMaxNameBytes) {
-    return Refuse("its hello is malformed");
+  if (fields.size() < 4 || fields[0].empty() || fields[0][0] != char{Hello::kType}) {
+    return Refuse("it does not say hello");
   }
-  hello.cluster_name = fields[1];
-  hello.nonce = fields[2];
-  hello.proof = fields[3];
-  hello.address.host = fields[4];
+  Hello hello;
+  hello.bus_version = BusVersionOf(fields[0]).value_or(kBusVersion);
+  if (hello.bus_version < kOldestBusVersion) return hello;
+  if (!Codec<Hello>::Read(fields, &hello)) return Refuse("its hello is malformed");
   return hello;
 }
 
