@@ -111,7 +111,7 @@ TEST_F(HistoryCheckerTest, AChainOfCoversMayPassUnknownWrites) {
   ExpectClean();
 }
 
-TEST_F(HistoryCheckerTest, WhatOnlyALostWriteCoveredIsLost) {
+TEST_F(HistoryCheckerTest, AValueThatOnlyALostWriteCoveredIsLost) {
   Put("one", {}, At(1, 1));
   UnknownPut("two", Of({At(1, 1)}));
   End(Of({At(1, 1)}), {});

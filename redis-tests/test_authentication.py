@@ -49,7 +49,7 @@ class Strangers(unittest.TestCase):
         return [int(line["qbuf"]) + int(line["qbuf-free"]) + int(line["obl"]) + int(line["omem"])
                 for line in lines if line["id"] != own]
 
-    def test_who_does_not_read_holds_little(self):
+    def test_a_stranger_that_does_not_read_holds_little_memory(self):
         strangers = self.connections(50)
         for stranger in strangers:
             stranger.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
@@ -70,7 +70,7 @@ class Strangers(unittest.TestCase):
         # The kernel accepts one window before it learns that the client is a stranger.
         self.assertLess(received + sent, 50 * (128 << 10))
 
-    def test_who_authenticates_gets_large_buffers_again(self):
+    def test_a_client_gets_large_buffers_after_auth(self):
         self.owner.call("SET", "large", b"x" * (8 << 20))
         client, = self.connections(1)
         client.call("AUTH", PASSWORD)
@@ -80,7 +80,7 @@ class Strangers(unittest.TestCase):
             self.assertLess(time.monotonic(), deadline)
             time.sleep(0.01)
 
-    def test_who_does_not_authenticate_is_closed(self):
+    def test_a_client_that_does_not_authenticate_is_closed(self):
         self.owner.call("CONFIG", "SET", "auth-timeout", "1")
         silent, talking, guest, leaver = self.connections(4)
         for connection in (guest, leaver):
@@ -94,7 +94,7 @@ class Strangers(unittest.TestCase):
         leaver.call("RESET")
         self.assertTrue(leaver.closed_by_server())
 
-    def test_who_has_the_password_finds_a_place_among_strangers(self):
+    def test_a_client_with_the_password_displaces_a_stranger(self):
         self.owner.call("CONFIG", "SET", "maxclients", "20")
         guests = self.connections(5)
         for guest in guests:

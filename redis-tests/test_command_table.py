@@ -135,7 +135,7 @@ class CommandTable(unittest.TestCase):
             cls.bytes = {protocol: (bytes_of_arguments(cluster.nodes[0], protocol),
                                     bytes_of_arguments(redis, protocol)) for protocol in (2, 3)}
 
-    def test_what_both_have_is_described_alike(self):
+    def test_shared_commands_are_described_alike(self):
         shared = sorted(self.ours.keys() & self.theirs.keys())
         self.assertGreater(len(shared), 100)
         differing = {}
@@ -147,7 +147,7 @@ class CommandTable(unittest.TestCase):
         self.maxDiff = None
         self.assertEqual(differing, expected)
 
-    def test_what_both_have_is_documented_alike(self):
+    def test_shared_commands_are_documented_alike(self):
         expected = {name: value for name, (value, _) in DIFFERENT_ARGUMENTS.items()}
         self.maxDiff = None
         for ours, theirs in self.documents.values():
@@ -164,7 +164,7 @@ class CommandTable(unittest.TestCase):
         for ours, theirs in self.bytes.values():
             self.assertEqual(ours, theirs)
 
-    def test_what_redis_has_not_is_known(self):
+    def test_commands_that_redis_lacks_are_listed(self):
         """A misspelt name, or a subcommand that only later versions have, would stand out."""
         extra = {name for name in self.ours.keys() - self.theirs.keys()
                  if not name.startswith("dyn.")}

@@ -416,7 +416,7 @@ class Passwords(OneNode):
 
 class UnixSocket(unittest.TestCase):
 
-    def test_who_serves_on_a_path_keeps_it(self):
+    def test_a_running_node_keeps_its_unix_socket(self):
         with Cluster(1, unixsocket="/tmp/cartwheel-%d.sock" % os.getpid()) as cluster:
             node = cluster.nodes[0]
             path = node.options["unixsocket"]

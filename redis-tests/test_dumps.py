@@ -175,7 +175,7 @@ class Dumps(unittest.TestCase):
             self.assertEqual(self.theirs.call("OBJECT", "ENCODING", "back"),
                              self.theirs.call("OBJECT", "ENCODING", "given"), said)
 
-    def test_what_is_sorted_and_said_of_values(self):
+    def test_sort_and_object_match_redis_on_restored_values(self):
         self.encode()
         theirs = self.theirs
         theirs.call("FLUSHALL")

@@ -272,7 +272,7 @@ class Crashes(unittest.TestCase):
                         self.assertEqual(connection.call("GET", "before:%d" % i), b"%d" % i)
                         self.assertEqual(connection.call("GET", "after:%d" % i), b"%d" % i)
 
-    def test_what_a_node_missed_comes_to_it_though_nobody_reads(self):
+    def test_a_node_gets_its_missed_writes_without_reads(self):
         def copies(node):
             with node.connect() as connection:
                 for line in connection.call("INFO", "keyspace").decode().splitlines():
@@ -368,7 +368,7 @@ class Crashes(unittest.TestCase):
                                   stdout=subprocess.PIPE, check=True).stdout
             self.assertTrue(read == value + b"end\n")
 
-    def test_what_a_stopped_node_missed_does_not_come_back(self):
+    def test_a_stopped_node_brings_no_old_write_back(self):
         with Cluster(3) as cluster:
             first, second, third = cluster.nodes
             with first.connect() as connection:

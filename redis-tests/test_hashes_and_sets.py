@@ -375,7 +375,7 @@ class SameAsRedis(unittest.TestCase):
             with self.subTest(hello=hello):
                 self.compare(commands_of(TABLE), hello)
 
-    def test_what_needs_one_slot(self):
+    def test_some_commands_need_one_slot(self):
         with self.cluster.nodes[0].connect() as ours:
             ours.call("SADD", "{one}from", 1)
             for words in ("SMOVE {one}from to 1", "SORT {one}from BY w*", "SORT_RO {one}from GET w*"):

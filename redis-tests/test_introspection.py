@@ -291,7 +291,7 @@ class Acl(unittest.TestCase):
             user = pairs(client.call("ACL", "GETUSER", "default"))
             self.assertEqual((user["flags"], user["passwords"]), ([b"on"], [digest]))
 
-    def test_what_would_make_users_is_an_error(self):
+    def test_acl_refuses_to_make_users(self):
         with Cluster(1) as cluster, cluster.nodes[0].connect() as client:
             for words in (("SETUSER", "x", "on"), ("LOAD",), ("SAVE",)):
                 reply = client.ask("ACL", *words)

@@ -318,7 +318,7 @@ class Saving(unittest.TestCase):
             self.assertLess(abs(connection.call("LASTSAVE") - time.time()), 60)
 
     @unittest.skipUnless(os.path.exists(SHIM), "the shim that loses power is not built")
-    def test_what_was_saved_survives_power_loss_without_fsync(self):
+    def test_saved_data_survives_power_loss_without_fsync(self):
         luck = random.Random(11)
         directory = tempfile.TemporaryDirectory(prefix="cartwheel-save-")
         self.addCleanup(directory.cleanup)

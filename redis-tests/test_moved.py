@@ -26,12 +26,12 @@ class Moved(unittest.TestCase):
     def key_where(self, fits):
         return next(key for key in ("moved:%d" % i for i in range(1000)) if fits(self.place(key)))
 
-    def test_who_did_not_ask_for_the_map_is_served_here(self):
+    def test_a_client_without_the_map_is_served_here(self):
         with self.node.connect() as connection:
             for i in range(50):
                 self.assertEqual(connection.call("SET", "plain:%d" % i, i), "OK")
 
-    def test_who_asked_is_sent_to_the_first_node(self):
+    def test_a_client_with_the_map_is_redirected(self):
         key = self.key_where(lambda place: place[0] != self.node.port)
         with self.node.connect() as connection:
             for word in ("SLOTS", "SHARDS", "NODES"):

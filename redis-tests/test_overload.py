@@ -181,7 +181,7 @@ class PeersThatStandStill(unittest.TestCase):
             for grown in (b - a for a, b in zip(before, after)):
                 self.assertLess(grown, self.MOST_QUEUED)
 
-    def test_who_would_wait_for_more_than_a_second_is_told_busy(self):
+    def test_a_client_gets_busy_after_waiting_a_second(self):
         # An operation that reaches no peer lasts three seconds.
         with Cluster(3, replica_timeout=1500) as cluster:
             node, *still = cluster.nodes

@@ -325,7 +325,7 @@ class DifferentOnPurpose(unittest.TestCase):
         self.assertEqual(exchange(self.node.port, [b"*16777217\r\n"]),
                          b"-ERR Protocol error: invalid multibulk length\r\n")
 
-    def test_what_was_answered_before_a_web_page_comes_is_sent(self):
+    def test_replies_before_an_http_request_are_sent(self):
         self.assertEqual(exchange(self.node.port, [PING + WEB_PAGES[0] + PING]), b"+PONG\r\n")
 
 

@@ -128,7 +128,7 @@ class AcrossNodes(unittest.TestCase):
             for _ in range(5000):
                 publisher.read()
 
-    def test_who_is_told_of_a_write_finds_it(self):
+    def test_a_subscriber_can_read_the_write_before_a_message(self):
         with self.ring.nodes[1].connect() as subscriber, self.ring.nodes[0].connect() as writer, \
                 self.ring.nodes[2].connect() as reader:
             subscriber.call("SUBSCRIBE", "written")

@@ -156,7 +156,7 @@ class InARing(WithThreeNodes):
         self.addCleanup(connection.close)
         return connection
 
-    def test_who_has_waited_longest_is_served_first(self):
+    def test_the_longest_wait_is_served_first(self):
         waiting = [self.wait(i % 3, "BLPOP", "q", "0") for i in range(9)]
         with self.cluster.nodes[1].connect() as pusher:
             for i in range(3):
@@ -210,7 +210,7 @@ class InARing(WithThreeNodes):
             connection.call("RPUSH", "q", "1")
             self.assertEqual(connection.call("LLEN", "q"), 1)
 
-    def test_what_follows_a_command_that_waits_waits_too(self):
+    def test_commands_behind_a_waiting_command_wait_too(self):
         with self.cluster.nodes[0].connect() as connection, \
                 self.cluster.nodes[1].connect() as pusher:
             connection.send("BLPOP", "q", "0")

@@ -41,7 +41,7 @@ def row(baseline, skips, text):
 
 class Counts(unittest.TestCase):
 
-    def test_what_a_harness_printed(self):
+    def test_the_output_of_a_harness_is_parsed(self):
         outcome = suite_harness.parse("unit/made-up", PRINTED % DONE)
         self.assertEqual(outcome.passed, {"adds": 2})
         self.assertEqual(outcome.failed, {"takes away": ["Expected '1' to be equal to '2'"]})
@@ -72,7 +72,7 @@ class Counts(unittest.TestCase):
         self.assertFalse(row({"adds": 2}, {}, PRINTED.replace("[\x1b[0;31;49merr", "[exception") %
                              DONE).good())
 
-    def test_what_redis_server_fails_does_not_count(self):
+    def test_a_test_that_redis_server_fails_does_not_count(self):
         made = row({"adds": 2, "takes away": 0}, {}, PRINTED % DONE)
         self.assertEqual((made.total, made.passed, made.failed), (2, 2, []))
 

@@ -307,7 +307,7 @@ class RingChangesTest(unittest.TestCase):
                 cluster.wait_ready()
             self.assert_nothing_lost(cluster, load)
 
-    def test_what_is_planned_is_what_happens(self):
+    def test_the_plan_matches_the_change(self):
         with Cluster(4) as cluster:
             asked = cluster.nodes[0]
             with asked.connect() as connection:
@@ -362,7 +362,7 @@ class RingChangesTest(unittest.TestCase):
             cluster.wait_ready()
             self.assert_nothing_lost(cluster, load)
 
-    def test_who_was_removed_is_in_nobodys_way(self):
+    def test_a_removed_node_blocks_no_later_change(self):
         with Cluster(3, node_timeout=1000, gossip_interval=300) as cluster:
             gone = self.kill(cluster, cluster.nodes[2])
             a, b = cluster.nodes

@@ -241,7 +241,7 @@ class ClusterCommands(OneNode):
                 (("FAILOVER",), "ERR unknown subcommand 'FAILOVER'. Try CLUSTER HELP.")):
             self.assert_error(line, "CLUSTER", *arguments)
 
-    def test_what_cluster_clients_send(self):
+    def test_the_commands_of_cluster_clients_are_accepted(self):
         for command in ("READONLY", "READWRITE", "ASKING"):
             self.assertEqual(self.c.call(command), "OK")
         self.assertEqual(self.c.call("CLUSTER", "LINKS"), [])

@@ -327,7 +327,7 @@ class BadJoins(RingErrors):
 
 class WhoIsOut(RingErrors):
 
-    def test_whoever_was_removed_or_left_does_not_come_back(self):
+    def test_a_former_member_does_not_come_back(self):
         with Cluster(4, gossip_interval=300, node_timeout=1000) as cluster:
             a, b, c, d = cluster.nodes
             gone = b.id()

@@ -63,7 +63,7 @@ class ANodeThatStandsStill(unittest.TestCase):
             # If peers suspected the node only after replica-timeout, nearly 100 would be late.
             self.assertLess(late, 10)
 
-    def test_what_was_in_flight_at_the_node_itself_is_answered(self):
+    def test_a_paused_node_answers_its_requests_in_flight(self):
         with Cluster(3) as cluster:
             node = cluster.nodes[0]
             errors = []

@@ -62,7 +62,7 @@ class StrangersTest(unittest.TestCase):
             self.assertLess(time.monotonic(), deadline, what)
             time.sleep(0.05)
 
-    def test_who_listens_at_a_dead_members_address_gets_nothing(self):
+    def test_a_stranger_at_a_dead_members_address_gets_nothing(self):
         with Cluster(3, gossip_interval=300, node_timeout=1500) as cluster:
             first, second, dead = cluster.nodes
             dead.kill()

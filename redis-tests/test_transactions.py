@@ -170,7 +170,7 @@ class InARing(unittest.TestCase):
                     self.assertLess(time.monotonic(), deadline)
                     time.sleep(0.05)
 
-    def test_who_leaves_while_it_is_held_up_is_gone(self):
+    def test_a_client_that_disconnects_while_held_up_is_gone(self):
         node = self.ring.nodes[1]
         with node.connect() as other:
             before = other.call("CLIENT", "LIST").count(b"\n")

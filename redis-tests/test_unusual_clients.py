@@ -174,7 +174,7 @@ class UnusualClients(unittest.TestCase):
             return len(connection.call("CLIENT", "LIST").splitlines())
 
     @unittest.skipIf(SANITIZED, "measures memory")
-    def test_what_is_announced_takes_no_memory_before_it_comes(self):
+    def test_an_announced_argument_takes_no_memory_before_it_comes(self):
         before = rss(self.node)
         greedy = [self.dial() for _ in range(100)]
         for connection in greedy:

@@ -103,7 +103,7 @@ TEST_F(CheckerTest, FindsALostWrite) {
   ExpectFailure("is lost");
 }
 
-TEST_F(CheckerTest, WhatPowerTookIsUnknownAndWhatItCoveredIsNot) {
+TEST_F(CheckerTest, APowerLossMayTakeAWriteButNotTheValueBeforeIt) {
   Object object;
   const CausalContext one = Put(&object, {}, At(kNode1, 1), "one");
   const Object before = object;
@@ -349,7 +349,7 @@ TEST_F(ForgettingCheckerTest, AnIncrGoesWithTheNumberThatExpires) {
   EXPECT_FALSE(checker_.failed()) << *checker_.failure();
 }
 
-TEST_F(ForgettingCheckerTest, WhatWasDroppedStaysSoWhenThePowerFails) {
+TEST_F(ForgettingCheckerTest, ADroppedObjectStaysDroppedWhenThePowerFails) {
   const Object object = CountedOnTwoSides();
   const uint64_t late = BeginPut(CausalContext(), "late");
   Drop(object);

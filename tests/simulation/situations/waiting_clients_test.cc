@@ -66,7 +66,7 @@ class WaitingClients : public testing::Test {
   SmallWorld ring_{kWaitNodes};
 };
 
-TEST_F(WaitingClients, WhoHasWaitedLongestIsServedFirst) {
+TEST_F(WaitingClients, TheLongestWaitIsServedFirst) {
   std::vector<uint64_t> ids;
   for (int i = 0; i < 2 * kWaitNodes; ++i) ids.push_back(Wait(i % kWaitNodes));
   for (int i = 0; i < 2 * kWaitNodes; ++i) {

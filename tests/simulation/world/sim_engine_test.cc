@@ -61,7 +61,7 @@ TEST(SimEngineTest, ALostTailGoesBackToTheLastSync) {
   EXPECT_EQ(engine.LeafSum(other.position.leaf()), 0U);
 }
 
-TEST(SimEngineTest, WhatIsOnDiskIsWhatALostTailLeaves) {
+TEST(SimEngineTest, OnDiskShowsTheRecordsThatSurviveALostTail) {
   SimEngine engine(SyncPolicy::kEverySecond);
   const Written one = RecordOf("k", 1);
   const Written two = RecordOf("k", 2);

@@ -184,7 +184,7 @@ TEST(GlobTest, LongLettersAfterAStarAreFoundInOnePass) {
   }
 }
 
-TEST(GlobTest, WhatTakesLongCanBeInterrupted) {
+TEST(GlobTest, ALongMatchCanBeInterrupted) {
   const std::string text(64 << 10, 'a');
   const std::string pattern = "*?" + std::string(32 << 10, 'a') + "b";
   int64_t steps = 1 << 20;

@@ -60,7 +60,7 @@ TEST(AddingUpTest, AnotherExpiryKeepsTheBaseAndACopyBeginsAnew) {
   EXPECT_FALSE(run.Left("other").counter);
 }
 
-TEST(AddingUpTest, WhatCannotBeAddedUpIsAPlainValue) {
+TEST(AddingUpTest, ASumThatCannotBeAddedUpIsAPlainValue) {
   NumberRunner large(Holding("5"));
   large.Run({"incrbyfloat", "k", "1e20"});
   EXPECT_FALSE(large.Left().counter);

@@ -155,7 +155,7 @@ TEST(ProgramCallTest, OneValueMayBeWrittenOverAndOver) {
   EXPECT_EQ(runner.outcome().ends.size(), 200u);
 }
 
-TEST(ProgramCallTest, WhatOneProgramReadsHasABound) {
+TEST(ProgramCallTest, TheReadsOfOneProgramHaveABound) {
   KeyRunner runner({{"a", Holding(std::string(64 * kMiB, 'x'))}});
   Words words(20, "a");
   words[0] = "mget";
@@ -223,7 +223,7 @@ TEST(ProgramCallTest, ACallReadsBackAsItWasWritten) {
   EXPECT_EQ(Encoded(call), bytes);
 }
 
-TEST(ProgramCallTest, WhatNoNodeWouldWriteIsRefused) {
+TEST(ProgramCallTest, AMalformedCallIsRefused) {
   const auto taken = [](std::string_view bytes) {
     ProgramCall call;
     const bool decoded = DecodeCall(bytes, &call);
@@ -278,7 +278,7 @@ TEST(ProgramCallTest, GrowthIsWhatACommandMakesOfNothing) {
   EXPECT_EQ(GrowthBy(many), 11U);
 }
 
-TEST(ProgramCallTest, WhatWillBeRefusedMakesNothingLarge) {
+TEST(ProgramCallTest, ACommandThatWillBeRefusedCountsNoGrowth) {
   EXPECT_EQ(GrowthBy({"setrange", "k", "61", "abc"}), kMaxValue);
   EXPECT_EQ(GrowthBy({"setrange", "k", "62", "abc"}), 0U);
   EXPECT_EQ(GrowthBy({"setrange", "k", "9223372036854775807", "abc"}), 0U);

@@ -77,7 +77,7 @@ TEST_F(LargeWritesTest, AStartFindsWhatWasStored) {
   EXPECT_EQ(ImageOf(again.get(), "other"), "");  // of which only a part was written
 }
 
-TEST_F(LargeWritesTest, WhatReplacesALargeImageStandsForIt) {
+TEST_F(LargeWritesTest, AReplacementStandsForALargeImage) {
   const auto engine = Open(SmallParts());
   const uint64_t large = Put(engine.get(), "key", 1, kLargeBytes);
   const uint64_t second = Put(engine.get(), "second", 1, kLargeBytes);

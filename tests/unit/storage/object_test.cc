@@ -188,7 +188,7 @@ struct Twins {
   Object later;
 };
 
-TEST(Object, WhatReplacesARetriedWriteTakesItsTwinToo) {
+TEST(Object, AWriteOverARetriedOneTakesItsTwinToo) {
   const Twins twins;
   EXPECT_EQ(twins.later.siblings[0].replaces, (std::vector<Replaced>{{Twins::kOperation, 1}}));
   const Object met = Merged(twins.later, twins.first);
@@ -223,7 +223,7 @@ TEST(Object, LaterAttemptsStayWhateverTheClocksSay) {
   EXPECT_EQ(ValuesOf(Merged(twins.first, twins.later)), (Values{"later", "v"}));
 }
 
-TEST(Object, WhatARetryReplacesItRemembers) {
+TEST(Object, ARetryRemembersTheWritesThatItReplaces) {
   const Twins twins;
   Sibling again = Value({kSz, 2}, 11, "again");
   again.attempt = 1;
@@ -231,7 +231,7 @@ TEST(Object, WhatARetryReplacesItRemembers) {
   EXPECT_EQ(ValuesOf(Merged(last, twins.first)), Values{"again"});
 }
 
-TEST(Object, WhatComesAfterItTakesTheTwinAsWell) {
+TEST(Object, ALaterWriteTakesTheTwinAsWell) {
   const Twins twins;
   const Object last = Put(twins.later, twins.later.context, Value({kSz, 2}, 11, "last"));
   EXPECT_EQ(ValuesOf(Merged(last, twins.first)), Values{"last"});
@@ -282,7 +282,7 @@ TEST(Object, ASiblingRemembersTheLatestOfManyReplacedOperations) {
   EXPECT_TRUE(object.Replaces(1001)) << "the oldest sibling is noted last";
 }
 
-TEST(Object, WhatWasNotRetriedLeavesNoTrace) {
+TEST(Object, AWriteThatWasNotRetriedLeavesNoTrace) {
   const Object one = DeltaOf({}, Value({kSx, 1}, 1, "one"));
   const Object two = Put(one, one.context, Value({kSy, 1}, 2, "two"));
   EXPECT_TRUE(two.siblings[0].replaces.empty());

@@ -39,7 +39,7 @@ TEST(SiblingCopyTest, TwinsAreCopiedAsOne) {
   EXPECT_EQ(CopiesOf(object, kView), (std::vector<SiblingCopy>{{0, "second"}}));
 }
 
-TEST(SiblingCopyTest, WhatIsEncodedReadsBack) {
+TEST(SiblingCopyTest, EncodedCopiesReadBack) {
   EXPECT_EQ(DecodeCopies(EncodeCopies(kTwo).Flatten()), kTwo);
   const std::vector<SiblingCopy> empty_value = {{INT64_MAX, ""}};
   EXPECT_EQ(DecodeCopies(EncodeCopies(empty_value).Flatten()), empty_value);

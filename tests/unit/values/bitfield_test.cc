@@ -58,7 +58,7 @@ TEST(BitfieldTest, AnUnsignedFieldTakesANegativeNumberForALargeOne) {
   EXPECT_EQ(ReadField(bytes, kU8, 0), 0);
 }
 
-TEST(BitfieldTest, WhatLiesPastTheEndIsZero) {
+TEST(BitfieldTest, BitsPastTheEndAreZero) {
   EXPECT_EQ(ReadField("\xff", {false, 16}, 0), 0xff00);
   EXPECT_EQ(ReadField("\xff", {true, 64}, 4), INT64_MIN >> 3);
   EXPECT_EQ(ReadField("", {true, 64}, 1ULL << 59), 0);

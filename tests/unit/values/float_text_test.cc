@@ -29,7 +29,7 @@ TEST(FloatTextTest, ADoubleIsRoundedOnce) {
   }
 }
 
-TEST(FloatTextTest, WhatIsNoNumberIsRefused) {
+TEST(FloatTextTest, ATextThatIsNoNumberIsRefused) {
   using namespace std::string_view_literals;
   for (const std::string_view bad : {""sv, " 1"sv, "\n1"sv, "1 "sv, "1\0"sv, "1\0002"sv, "x"sv,
                                      "1e"sv, "--1"sv, "nan"sv, "-nan"sv, "1e5000"sv, "1e-5000"sv}) {

@@ -105,7 +105,7 @@ TEST(HyperLogLogTest, RunsAreAsShortAsTheyCanBe) {
             "z:64 v:1,1 v:32,4 v:32,2 Z:16313");
 }
 
-TEST(HyperLogLogTest, WhatIsTooLargeForTheSparseFormBecomesDense) {
+TEST(HyperLogLogTest, AValueTooLargeForTheSparseFormBecomesDense) {
   HllRegisters registers{};
   registers[100] = 32;
   EXPECT_FALSE(IsDense(EncodeHyperLogLog(registers, false, 21, 0)));

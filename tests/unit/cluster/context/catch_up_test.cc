@@ -35,7 +35,7 @@ TEST(CatchUpTest, WithWOfNOneReplicaIsEnough) {
   EXPECT_FALSE(catch_up.IsBehind(kReplicas, 3));
 }
 
-TEST(CatchUpTest, WhoeverLosesMoreComparesAnew) {
+TEST(CatchUpTest, ANewLossNeedsNewComparisons) {
   CatchUp catch_up(1, false);
   catch_up.OnCompared(2);
   catch_up.OnCompared(3);
@@ -49,7 +49,7 @@ TEST(CatchUpTest, WhoeverLosesMoreComparesAnew) {
   EXPECT_FALSE(catch_up.IsBehind(kReplicas, kW));
 }
 
-TEST(CatchUpTest, WhoLostNothingIsNeverBehind) {
+TEST(CatchUpTest, ANodeThatLostNothingIsNeverBehind) {
   EXPECT_FALSE(CatchUp(1, false).IsBehind(kReplicas, kW));
 }
 

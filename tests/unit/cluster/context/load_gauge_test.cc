@@ -55,7 +55,7 @@ TEST(LoadGauge, SlowsDownWithinATenthOfASecond) {
   EXPECT_TRUE(gauge.Admits(now_us + 200'000));
 }
 
-TEST(LoadGauge, WhatIsUsualIsLearntWithoutBackgroundWorkOnly) {
+TEST(LoadGauge, LearnsTheUsualLatencyOnlyWithoutBackgroundWork) {
   LoadGauge gauge;
   int64_t now_us = 1;
   for (int i = 0; i < 3; ++i) Second(&gauge, &now_us, 100, 1000, false);
@@ -68,7 +68,7 @@ TEST(LoadGauge, WhatIsUsualIsLearntWithoutBackgroundWorkOnly) {
 }
 
 // The load has changed since the work began, so the work is not the reason that clients wait.
-TEST(LoadGauge, WhoIsSlowForOtherReasonsHoldsNothingUpForLong) {
+TEST(LoadGauge, LatencyWithOtherCausesDelaysTheWorkOnlyBriefly) {
   LoadGauge gauge;
   int64_t now_us = 1;
   for (int i = 0; i < 3; ++i) Second(&gauge, &now_us, 100, 500, false);

@@ -47,7 +47,7 @@ TEST_F(RingClockTest, AClockThatIsHoursWrongGoesByTheOthers) {
   }
 }
 
-TEST_F(RingClockTest, WhoIsRightStaysSoWhateverOneOtherSays) {
+TEST_F(RingClockTest, OneWrongPeerDoesNotMoveARightClock) {
   for (const int64_t lie_ms : {2 * kHourMs, -2 * kHourMs, INT64_MAX / 2, -kWallMs}) {
     HearAll(0, {lie_ms, 20});
     EXPECT_EQ(ErrorWith(0), 0) << lie_ms;

@@ -64,7 +64,7 @@ TEST(ControlMessages, SurviveTheWire) {
   }
 }
 
-TEST(ControlMessages, WhatALaterVersionAddsIsIgnored) {
+TEST(ControlMessages, FieldsOfALaterVersionAreIgnored) {
   for (const ControlMessage& message : OneOfEach()) {
     const std::string frame = EncodeControl(message);
     const FrameReader reader(frame);
@@ -78,7 +78,7 @@ TEST(ControlMessages, WhatALaterVersionAddsIsIgnored) {
   }
 }
 
-TEST(ControlMessages, WhatIsCutOrUnknownIsRefused) {
+TEST(ControlMessages, CutOrUnknownFramesAreRefused) {
   for (const ControlMessage& message : OneOfEach()) {
     const std::string frame = EncodeControl(message);
     const FrameReader reader(frame);

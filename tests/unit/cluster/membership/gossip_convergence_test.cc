@@ -46,7 +46,7 @@ TEST(GossipConvergence, AFifthOfAllMessagesMayBeLost) {
   for (size_t news = 0; news < 20; ++news) EXPECT_LE(RoundsToSpread(&ring, news), 2 * kMostRounds);
 }
 
-TEST(GossipConvergence, WhoHasNothingNewSendsNoStates) {
+TEST(GossipConvergence, ANodeWithoutNewsSendsNoStates) {
   GossipRing ring(RingWith(100, 256), 1);
   const GossipRing::Traffic before = ring.traffic();
   ring.Run(10 * kRoundMs);

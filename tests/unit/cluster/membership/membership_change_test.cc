@@ -152,7 +152,7 @@ TEST(MembershipSettings, OnBothSidesOfACutOneOperatorSucceeds) {
 
 // --- phases ---
 
-TEST(MembershipPhase, EndsOnceWhoeverSaysSo) {
+TEST(MembershipPhase, EndsOnceEvenIfAllMembersProposeIt) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     Cluster cluster(seed);
     MakeThree(cluster);
@@ -210,7 +210,7 @@ TEST(MembershipFlush, IsAnsweredWhenAllKnowIt) {
   }
 }
 
-TEST(MembershipFlush, WhoWasAwayLearnsOfItOnReturn) {
+TEST(MembershipFlush, AnAbsentNodeLearnsOfTheFlushOnItsReturn) {
   Cluster cluster;
   MakeThree(cluster);
   cluster.Crash(3);

@@ -177,7 +177,7 @@ TEST(MembershipRemove, OfWhoIsDownIsDecidedAfterAllWereAsked) {
   EXPECT_TRUE(cluster[1].state().in_motion());
 }
 
-TEST(MembershipRemove, WhoDoesNotAnswerHearsNobody) {
+TEST(MembershipRemove, ASilentMemberCountsAsHearingNobody) {
   Cluster cluster;
   MakeMany(cluster, 5);
   cluster.Lose(5);
@@ -211,7 +211,7 @@ TEST(MembershipRemove, OfAStrangerOrOneselfIsRefused) {
   EXPECT_NE(ErrorOf(cluster, 1, 3).find("DYN.LEAVE"), std::string::npos);
 }
 
-TEST(MembershipRemove, WhoComesBackIsToldAndStops) {
+TEST(MembershipRemove, ARemovedNodeThatReturnsIsToldAndStops) {
   Cluster cluster;
   MakeMany(cluster, 4);
   cluster.Lose(4);
@@ -321,7 +321,7 @@ TEST(MembershipForce, EverybodyWhoIsSilentMustBeNamed) {
   EXPECT_EQ(cluster[1].state().members.size(), 5U);
 }
 
-TEST(MembershipForce, WhoWasRemovedWhileDownIsNotMissed) {
+TEST(MembershipForce, ANodeRemovedWhileDownIsNotMissed) {
   Cluster cluster;
   MakeMany(cluster, 5);
   const uint64_t ring = cluster[1].state().ring_id;
@@ -339,7 +339,7 @@ TEST(MembershipForce, WhoWasRemovedWhileDownIsNotMissed) {
   EXPECT_EQ(cluster[1].state().ring_id, ring) << "two of three are a majority";
 }
 
-TEST(MembershipForce, WhoWasGivenUpAndComesBackIsToldAndStops) {
+TEST(MembershipForce, ANodeRemovedByForceIsToldAndStops) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     Cluster cluster(seed);
     MakeMany(cluster, 3);

@@ -73,7 +73,7 @@ TEST(MembershipStart, InAnyOrderTheyMakeOneRing) {
   } while (std::next_permutation(order.begin(), order.end()));
 }
 
-TEST(MembershipStart, WhileTheFirstSeedIsDownTheOthersWaitAndSayForWhom) {
+TEST(MembershipStart, WhileTheFirstSeedIsDownTheOthersWaitAndNameIt) {
   Cluster cluster;
   for (NodeId id = 1; id <= 3; ++id) cluster.Add(id, {1, 2, 3});
   cluster.Boot(2);

@@ -54,7 +54,7 @@ TEST(MembershipChaos, CrashesCutsLossAndChangesLeaveOneRing) {
 
 // --- spreading ---
 
-TEST(MembershipGossip, WhoIsBehindAsksWhenADataMessageSaysSo) {
+TEST(MembershipGossip, ANodeAsksWhenADataMessageHasALaterEpoch) {
   Cluster cluster;
   MakeThree(cluster);
   cluster.Cut(1, 3);
@@ -70,7 +70,7 @@ TEST(MembershipGossip, WhoIsBehindAsksWhenADataMessageSaysSo) {
   EXPECT_EQ(cluster[3].state().epoch, epoch);
 }
 
-TEST(MembershipGossip, WhoIsAheadPushesButNotForEveryMessage) {
+TEST(MembershipGossip, ANodeWithALaterEpochPushesButNotForEveryMessage) {
   Cluster cluster;
   MakeThree(cluster);
   int pushes = 0;

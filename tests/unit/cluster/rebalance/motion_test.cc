@@ -224,7 +224,7 @@ TEST(MotionTest, AtRestThereIsNothingToDo) {
 
 // --- departing ---
 
-TEST(MotionTest, WhoLeavesDepartsWhenItHoldsNothingAndTheRingRests) {
+TEST(MotionTest, ALeaverDepartsWhenItHoldsNothingAndTheRingRests) {
   const ClusterState leaving = *WithLeaving(RingOf(4), 4, kAuthor);
   MotionNode node(4, leaving);
   node.Run(3'000);
@@ -242,7 +242,7 @@ TEST(MotionTest, WhoLeavesDepartsWhenItHoldsNothingAndTheRingRests) {
   EXPECT_EQ(node.proposals, 1);
 }
 
-TEST(MotionTest, WhoStaysNeverDeparts) {
+TEST(MotionTest, AStayingMemberNeverDeparts) {
   MotionNode node(1, Settled(*WithLeaving(RingOf(4), 4, kAuthor)));
   node.Run(3'000);
   EXPECT_EQ(node.proposals, 0);

@@ -40,7 +40,7 @@ TEST(TransferTest, EverythingComesTombstonesIncluded) {
   EXPECT_TRUE(peers[1].transfer->complete()) << "it gains nothing";
 }
 
-TEST(TransferTest, WhatIsKeptForOthersStays) {
+TEST(TransferTest, HintsAreNotTransferred) {
   TransferPeers peers(OneSource());
   const std::string key = "k";
   KeyRef hint = TransferPeers::At(key);
@@ -58,7 +58,7 @@ TEST(TransferTest, AnEmptyRingCostsSumsOnly) {
   EXPECT_EQ(peers[2].counters().transfer_bytes_received, 0U);
 }
 
-TEST(TransferTest, WhatIsHereAlreadyIsNotSentAgain) {
+TEST(TransferTest, ObjectsThatTheGainerHasAreNotSentAgain) {
   TransferPeers peers(OneSource());
   Fill(&peers, {1, 2}, 50);
   peers.Set({1}, "missing", "v");
@@ -95,7 +95,7 @@ TEST(TransferTest, TheSecondSourceCostsSumsOnly) {
   }
 }
 
-TEST(TransferTest, WhatAnyWriteQuorumHasComes) {
+TEST(TransferTest, TheGainerGetsTheWritesOfEveryQuorum) {
   TransferPeers peers(ThreeSources());
   const std::vector<std::vector<NodeId>> quorums = {{1, 2}, {1, 3}, {2, 3}};
   for (int i = 0; i < 300; ++i) peers.Set(quorums[i % 3], KeyOf(i), "value");
@@ -262,7 +262,7 @@ TEST(TransferTest, IsCompleteOnlyOnceAllIsOnTheDisk) {
   EXPECT_TRUE(peers[2].transfer->complete());
 }
 
-TEST(TransferTest, WhatWasComparedCountsInTheNextVersionAndInNoLaterOne) {
+TEST(TransferTest, AComparisonCountsInTheNextVersionAndInNoLaterOne) {
   const ClusterState first = ThreeSources();
   TransferPeers peers(first);
   for (int i = 0; i < 50; ++i) peers.Set({1, 2, 3}, KeyOf(i), "value");

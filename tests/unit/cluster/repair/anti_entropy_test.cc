@@ -64,7 +64,7 @@ TEST(AntiEntropyTest, AWriteOnItsWayIsNoDifference) {
   EXPECT_TRUE(peers.Equal());
 }
 
-TEST(AntiEntropyTest, WhatIsWrittenMeanwhileWaitsForTheNextTime) {
+TEST(AntiEntropyTest, AWriteDuringAComparisonWaitsForTheNextOne) {
   ReplicaPeers peers;
   peers.Repair(1, 2);
   peers.Run(1000);
@@ -133,7 +133,7 @@ TEST(AntiEntropyTest, ALeafOfManyKeysIsComparedPieceByPiece) {
 }
 
 // Nodes 2 and 3 repair each other for long. A node that needs both waits between its attempts.
-TEST(AntiEntropyTest, WhoFindsTwoPeersBusyAsksEachNowAndThen) {
+TEST(AntiEntropyTest, ANodeAsksEachOfTwoBusyPeersNowAndThen) {
   ReplicaPeers peers(3, 256, [](NodeOptions* options) { options->repair_rate_bytes = 1 << 20; });
   for (const NodeId id : {1, 2, 3}) {
     for (const NodeId other : {1, 2, 3}) peers[id].context.catch_up.OnCompared(other);
@@ -152,7 +152,7 @@ TEST(AntiEntropyTest, WhoFindsTwoPeersBusyAsksEachNowAndThen) {
   EXPECT_TRUE(peers.Equal());
 }
 
-TEST(AntiEntropyTest, TheRateIsKeptByWhoeverSends) {
+TEST(AntiEntropyTest, EitherSenderKeepsTheRate) {
   const std::string value(10'000, 'v');
   for (const NodeId asker : {1, 2}) {
     ReplicaPeers peers(2, 256, [](NodeOptions* options) { options->repair_rate_bytes = 1 << 20; });
@@ -202,7 +202,7 @@ TEST(AntiEntropyTest, AnotherPlacementEndsAComparisonUntilItHasSpread) {
   EXPECT_EQ(peers.Get(2, "k"), "v");
 }
 
-TEST(AntiEntropyTest, WhoeverDoesNotAnswerIsGivenUp) {
+TEST(AntiEntropyTest, ASilentPeerIsGivenUp) {
   ReplicaPeers peers(3);
   peers.Set(1, "k", "v");
   peers[2].up = false;
@@ -270,7 +270,7 @@ TEST(AntiEntropyTest, APeerThatLivesAgainGetsItsHintsFirst) {
   EXPECT_TRUE(peers.Equal());
 }
 
-TEST(AntiEntropyTest, WhoIsHandedHintsComparesWhenTheyHaveCome) {
+TEST(AntiEntropyTest, ANodeComparesAfterItsHintsHaveCome) {
   ReplicaPeers peers;
   peers.Set(1, "missed", "v");
   peers.Call(2, [&](const Turn& turn) { peers[2].anti_entropy.OnPlacementChanged(turn); });
@@ -286,7 +286,7 @@ TEST(AntiEntropyTest, WhoIsHandedHintsComparesWhenTheyHaveCome) {
 }
 
 // Node 2 has just started: hints are on their way to it as soon as node 1 sees it alive.
-TEST(AntiEntropyTest, WhoIsNotYetSeenAliveWaitsForItsHints) {
+TEST(AntiEntropyTest, ANodeNotYetSeenAliveWaitsForItsHints) {
   ReplicaPeers peers;
   peers.Set(1, "missed", "v");
   peers[1].context.liveness.Suspect(2);
@@ -313,7 +313,7 @@ TEST(AntiEntropyTest, ClientsThatAskTogetherAreAnsweredTogether) {
   EXPECT_EQ(peers[1].counters().anti_entropy_rounds, 1U + 2U);
 }
 
-TEST(AntiEntropyTest, WhoMissedMuchGetsItOnceFromWhomeverIsFirst) {
+TEST(AntiEntropyTest, ANodeGetsManyMissedWritesOnceFromTheFirstPeer) {
   // All others come to repair node 1. With `compared`, node 1 has already compared with them.
   for (const bool compared : {true, false}) {
     ReplicaPeers peers(3, 16, [](NodeOptions* options) { options->repair_rate_bytes = 100'000; });
@@ -334,7 +334,7 @@ TEST(AntiEntropyTest, WhoMissedMuchGetsItOnceFromWhomeverIsFirst) {
   }
 }
 
-TEST(AntiEntropyTest, WhoHasToCatchUpIsLetInByAll) {
+TEST(AntiEntropyTest, AllPeersAdmitANodeThatCatchesUp) {
   ReplicaPeers peers(3, 16, [](NodeOptions* options) { options->repair_rate_bytes = 2'000; });
   for (const NodeId id : {1, 2, 3}) {
     for (const NodeId other : {1, 2, 3}) {
@@ -356,7 +356,7 @@ TEST(AntiEntropyTest, WhoHasToCatchUpIsLetInByAll) {
 }
 
 // Otherwise the node might lose its power the next moment, while its source loses its disk.
-TEST(AntiEntropyTest, WhoCaughtUpSaysSoWhenItIsOnTheDisk) {
+TEST(AntiEntropyTest, ANodeHasCaughtUpOnlyAfterASync) {
   ReplicaPeers peers;
   peers.Set(1, "k", "v");
   peers[2].engine.disk_is_late = true;
@@ -415,7 +415,7 @@ TEST(AntiEntropyTest, AnExpiryIsNoDifference) {
   EXPECT_LT(peers.wire_bytes, 200U);
 }
 
-TEST(AntiEntropyTest, WhatRottedDoesNotSpread) {
+TEST(AntiEntropyTest, ADamagedRecordDoesNotSpread) {
   ReplicaPeers peers;
   peers.Set(1, "rotten", "value");
   peers.Set(1, "sound", "v");

@@ -43,7 +43,7 @@ class LeftOversTest : public testing::Test {
   TransferPeers peers_{RingOf(4)};
 };
 
-TEST_F(LeftOversTest, WhatOthersHaveAlikeGoesLeafByLeaf) {
+TEST_F(LeftOversTest, EqualCopiesGoLeafByLeaf) {
   for (int i = 0; i < kKeys; ++i) peers_.Set(kAll, Key(i), "value");
   EXPECT_GT(peers_[1].handoff->LeftOverSlots(), 0U);
   peers_.Run(20'000);
@@ -57,7 +57,7 @@ TEST_F(LeftOversTest, WhatOthersHaveAlikeGoesLeafByLeaf) {
   }
 }
 
-TEST_F(LeftOversTest, WhatOthersHaveANewerVersionOfGoesKeyByKey) {
+TEST_F(LeftOversTest, OutdatedCopiesGoKeyByKey) {
   for (int i = 0; i < kKeys; ++i) peers_.Set(kAll, Key(i), "value");
   for (int i = 0; i < kKeys; i += 10) peers_.Set(HoldersOf(Key(i)), Key(i), "newer");
   peers_.Run(20'000);
@@ -66,7 +66,7 @@ TEST_F(LeftOversTest, WhatOthersHaveANewerVersionOfGoesKeyByKey) {
   EXPECT_LE(peers_.sent[HoldsRequest::kType], kKeys / 2U);
 }
 
-TEST_F(LeftOversTest, WhatTooFewHaveIsGivenToThemFirst) {
+TEST_F(LeftOversTest, ACopyThatTooFewReplicasHaveIsSentFirst) {
   for (int i = 0; i < kKeys; ++i) {
     const std::string key = Key(i);
     peers_.Set({StrangerTo(key), HoldersOf(key).front()}, key, "value");
@@ -75,7 +75,7 @@ TEST_F(LeftOversTest, WhatTooFewHaveIsGivenToThemFirst) {
   for (int i = 0; i < kKeys; ++i) EXPECT_TRUE(IsWhereItBelongs(Key(i))) << Key(i);
 }
 
-TEST_F(LeftOversTest, WhatComesBetweenTheAnswerAndTheDropIsNotLost) {
+TEST_F(LeftOversTest, AWriteBetweenTheAnswerAndTheDropIsNotLost) {
   const std::string key = Key(0);
   const NodeId stranger = StrangerTo(key);
   peers_.Set(kAll, key, "value");
@@ -94,7 +94,7 @@ TEST_F(LeftOversTest, WhatComesBetweenTheAnswerAndTheDropIsNotLost) {
   EXPECT_TRUE(IsWhereItBelongs(other));
 }
 
-TEST_F(LeftOversTest, WhoKnowsAnotherPlacementDoesNotCount) {
+TEST_F(LeftOversTest, AReplicaWithAnotherPlacementDoesNotCount) {
   const std::string key = Key(0);
   const NodeId stranger = StrangerTo(key);
   peers_.Set(kAll, key, "value");

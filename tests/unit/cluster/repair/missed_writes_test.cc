@@ -30,7 +30,7 @@ void Meet(ReplicaPeers* peers) {
   peers->Run(kUntilRepaired);
 }
 
-TEST(MissedWritesTest, WhoWasAwayGetsWhatItMissedAndLittleElse) {
+TEST(MissedWritesTest, AReturningNodeGetsItsMissedWritesAndLittleElse) {
   for (const int every : {10, 100}) {
     ReplicaPeers peers;
     Part(&peers);

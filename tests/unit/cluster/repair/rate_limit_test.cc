@@ -7,7 +7,7 @@
 namespace cartwheel {
 namespace {
 
-TEST(RateLimitTest, WhatIsTakenIsPaidForInTime) {
+TEST(RateLimitTest, TakenBytesArePaidForInTime) {
   RateLimit limit(1000);
   int64_t now_us = 10 * kSecond;
   EXPECT_TRUE(limit.Ready(now_us));

@@ -108,7 +108,7 @@ TEST_F(CoordinatorHandoverTest, OnceItRefusesThisNodeActsAndAsksNobodyElse) {
   EXPECT_EQ(asked_.size(), 1U);
 }
 
-TEST_F(CoordinatorHandoverTest, WhoHasSaidThatItHasStoppedIsNotAsked) {
+TEST_F(CoordinatorHandoverTest, AnOldHomeThatHasStoppedIsNotAsked) {
   context_.homes.NoteSwitched(before_);
   Increment();
   EXPECT_TRUE(asked_.empty());

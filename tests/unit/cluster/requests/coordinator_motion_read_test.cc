@@ -52,7 +52,7 @@ class CoordinatorMotionReadTest : public LoneCoordinator {
   std::optional<Answer> answer_;
 };
 
-TEST_F(CoordinatorMotionReadTest, WhatWasWrittenSinceIsReadWhereItIsToServe) {
+TEST_F(CoordinatorMotionReadTest, ALaterWriteIsReadFromTheTarget) {
   Get();
   EXPECT_FALSE(answer_) << "that is one copy";
   ASSERT_EQ(asked_.size(), 1U);
@@ -74,7 +74,7 @@ TEST_F(CoordinatorMotionReadTest, WhatWasWrittenSinceIsReadWhereItIsToServe) {
   EXPECT_EQ(std::get<ReadAnswer>(answer_->result).object.siblings.size(), 1U);
 }
 
-TEST_F(CoordinatorMotionReadTest, WhoHasFetchedNothingYetIsEnough) {
+TEST_F(CoordinatorMotionReadTest, AGainerThatHasFetchedNothingYetIsEnough) {
   Get();
   Respond({.request = asked_.front().second,
            .status = ReadStatus::kNothing,

@@ -265,7 +265,7 @@ TEST_F(CoordinatorTest, TheEndOfAnOperationIsNeverPutOff) {
   EXPECT_TRUE(std::holds_alternative<NoQuorum>(answers_[0].result));
 }
 
-TEST_F(CoordinatorTest, WhoseLinksWereLostIsAskedAgainAndNotBlamedTwice) {
+TEST_F(CoordinatorTest, APeerWithLostLinksIsAskedAgainAndNotBlamedTwice) {
   Get(1000);
   Tick(1020);
   ASSERT_EQ(asked_.size(), 2U);

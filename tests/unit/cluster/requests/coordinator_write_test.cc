@@ -91,7 +91,7 @@ TEST_F(CoordinatorWriteTest, InMotionTheGainerAloneIsNotEnough) {
   EXPECT_TRUE(done_);
 }
 
-TEST_F(CoordinatorWriteTest, WhoIsInBothCountsForBoth) {
+TEST_F(CoordinatorWriteTest, AReplicaOfBothPlacementsCountsForBoth) {
   Join();
   Put();
   Store(Keeper());

@@ -50,7 +50,7 @@ TEST(ReadOpTest, ANewerAnswerReplacesWhatItCovers) {
   EXPECT_EQ(op.merged_hash(), HashOf(fresh));
 }
 
-TEST(ReadOpTest, WhoIsBehindCountsOnlyForWantOfOthers) {
+TEST(ReadOpTest, AReplicaThatIsBehindCountsOnlyIfOthersAreMissing) {
   ReadOp op;
   op.Begin(kPosition, 2, 2);
   op.Add({1, 0, false, true}, Object());
@@ -113,7 +113,7 @@ TEST_F(LivenessTest, PeersAreProbedNowAndThen) {
   EXPECT_EQ(liveness_.ToProbe(1500), std::vector<NodeId>{2});
 }
 
-TEST_F(LivenessTest, WhoAnswersNoPingEitherStallsUntilItAnswers) {
+TEST_F(LivenessTest, APeerThatMissesAPingStallsUntilItAnswers) {
   using Doubted = Liveness::Doubted;
   EXPECT_EQ(liveness_.Doubt(2, 30'000, 1000), Doubted::kPing);
   EXPECT_EQ(liveness_.Doubt(2, 30'000, 15'999), Doubted::kWait);
@@ -127,7 +127,7 @@ TEST_F(LivenessTest, WhoAnswersNoPingEitherStallsUntilItAnswers) {
   EXPECT_TRUE(liveness_.IsPrompt(2));
 }
 
-TEST_F(LivenessTest, WhoAnswersAnythingDoesNotStall) {
+TEST_F(LivenessTest, APeerThatAnswersAnythingDoesNotStall) {
   liveness_.Doubt(2, 30'000, 1000);
   liveness_.Answered(2, 2000);
   EXPECT_EQ(liveness_.Doubt(2, 30'000, 20'000), Liveness::Doubted::kPing);

@@ -41,14 +41,14 @@ class LateMergeTest : public testing::Test {
   Stamp stamp_;
 };
 
-TEST_F(LateMergeTest, WhatWasOnItsWayForAWhileIsMerged) {
+TEST_F(LateMergeTest, ADelayedMessageIsMerged) {
   peers_[1].up = peers_[2].up = false;  // nothing else brings it
   peers_.Run(kOldestMs - 2000);
   EXPECT_TRUE(Deliver());
   EXPECT_EQ(peers_.Get(2, "k"), "v");
 }
 
-TEST_F(LateMergeTest, WhatIsOlderThanTombstonesMayBeIsRefused) {
+TEST_F(LateMergeTest, AMessageThatMayOutliveATombstoneIsRefused) {
   peers_[1].up = peers_[2].up = false;
   peers_.Run(kOldestMs + 2000);
   EXPECT_FALSE(Deliver());

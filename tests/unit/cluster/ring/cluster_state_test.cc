@@ -133,7 +133,7 @@ TEST(NodeIds, PrintAs40HexDigitsAndReadBack) {
   EXPECT_EQ(ParseNodeId("0000000000000ABC"), NodeId{0xabc});
 }
 
-TEST(NodeIds, WhatIsNoneIsNobody) {
+TEST(NodeIds, AMalformedIdNamesNoNode) {
   std::string other = FormatNodeId(5);
   other.back() = other.back() == '0' ? '1' : '0';
   for (const std::string& text : {std::string(), std::string("12"), std::string(16, 'g'),

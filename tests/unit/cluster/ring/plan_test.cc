@@ -126,7 +126,7 @@ TEST(PlanTest, ARingInMotionCountsAsItWillBe) {
   EXPECT_EQ(plan.partitions_moved, PlanLeave(AtRest(moving), 104)->partitions_moved);
 }
 
-TEST(PlanTest, WhatTheRingRefusesIsRefused) {
+TEST(PlanTest, RefusesTheChangesThatTheRingRefuses) {
   EXPECT_FALSE(PlanLeave(PlannedRing(3), 7));
   EXPECT_FALSE(PlanRemove(PlannedRing(3), 7));
   EXPECT_FALSE(PlanLeave(PlannedRing(1), 100));

@@ -93,7 +93,7 @@ TEST_F(RingMotionTest, AtRestThereIsOnePlacement) {
   EXPECT_EQ(ring.Gainers(), NodeIds());
 }
 
-TEST_F(RingMotionTest, WhoGainsComparesWithSoManyThatEveryWriteQuorumMeetsOne) {
+TEST_F(RingMotionTest, TheSourcesOfAGainerOverlapEveryWriteQuorum) {
   MoveFourToFive();
   const Ring ring = In(MotionPhase::kFetch);
   EXPECT_EQ(ring.Gainers(), NodeIds{5});
@@ -161,7 +161,7 @@ TEST_F(RingMotionTest, AJoinerStandsInForOthersAndALeaverWithoutASeatDoesNot) {
 
 // --- removed members ---
 
-TEST_F(RingMotionTest, WhoWasRemovedIsInNoListAndNobodyTakesItsPlaceInReads) {
+TEST_F(RingMotionTest, ARemovedNodeIsInNoListAndNobodyTakesItsPlaceInReads) {
   MoveFourToFive();
   Remove({2});
   const Ring ring = In(MotionPhase::kFetch);
@@ -194,7 +194,7 @@ TEST_F(RingMotionTest, WhenAllItsReplicasWereRemovedTheNextOnesAreInTheirPlace) 
   EXPECT_EQ(ListOf(ring.PreferenceList(Slot(ring, 1))), (NodeIds{1, 5}));
 }
 
-TEST_F(RingMotionTest, WhoStaysOfTooFewFetchesFromTheOthersWhatTheOneWhoIsGoneMayHaveHad) {
+TEST_F(RingMotionTest, InASmallRingTheRemainingNodesFetchFromEachOther) {
   Move(Owned(3, {1, 2, 3, 1}), Owned(3, {1, 2, 1, 2}));
   Remove({3});
   const Ring ring = In(MotionPhase::kFetch);

@@ -77,7 +77,7 @@ TEST(GeoCommandsTest, OptionsExcludeEachOther) {
                       "WITHCOORD options"));
 }
 
-TEST(GeoCommandsTest, WhatIsFoundIsStored) {
+TEST(GeoCommandsTest, TheFoundPlacesAreStored) {
   PlaceRunner run;
   EXPECT_EQ(run.Run({"georadius", "p", "15", "37", "200", "km", "store", "out"}), Number(2));
   EXPECT_EQ(run.Run({"zscore", "out", "Palermo"}), Bulk("3479099956230698"));

@@ -87,7 +87,7 @@ TEST(HashesTest, FractionsAreAdded) {
             ErrorLine("ERR hash value is not a float"));
 }
 
-TEST(HashesTest, WhatTwoSidesOfAPartitionAddIsAddedUp) {
+TEST(HashesTest, IncrementsOnTwoSidesOfACutAddUp) {
   KeyRunner before({{"h", {}}});
   before.Run({"hset", "h", "n", "5"});
   KeyRunner left({{"h", before.ObjectOf("h")}});

@@ -94,7 +94,7 @@ TEST(SortedSetsTest, OnlyChangesAreToldToSubscribers) {
   EXPECT_EQ(run.Events(), (EventNames{"zpopmin", "del"}));
 }
 
-TEST(SortedSetsTest, WhatTwoSidesOfAPartitionAddIsAddedUp) {
+TEST(SortedSetsTest, IncrementsOnTwoSidesOfACutAddUp) {
   SortedSetRunner one;
   one.Run({"zadd", "z", "5", "a"});
   Object& object = one.workspace().Find({0, "z"})->object;

@@ -69,7 +69,7 @@ TEST(DumpsTest, CollectionsComeBackAsTheyWere) {
   EXPECT_EQ(keys.Run({"type", "z"}), "+zset\r\n");
 }
 
-TEST(DumpsTest, WhatCannotBeRestoredChangesNothing) {
+TEST(DumpsTest, ARefusedDumpChangesNothing) {
   const std::string damaged = "garbage of more than ten bytes";
   Expect(Apply({"restore", "k", "0", damaged, "REPLACE"}, Holding("v")),
          ErrorLine("ERR DUMP payload version or checksum are wrong"), kLeft);

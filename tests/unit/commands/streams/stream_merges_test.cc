@@ -102,7 +102,7 @@ TEST(StreamMerges, AGroupSkipsNoEntryOfTheOtherSide) {
   }
 }
 
-TEST(StreamMerges, WhatWasAcknowledgedDoesNotComeBack) {
+TEST(StreamMerges, AnAcknowledgedEntryDoesNotComeBack) {
   Side a(1, Before());
   Side b(2, Before());
   a.Add({"7-0"});

@@ -98,7 +98,7 @@ TEST(HyperLogLogProgramsTest, ToDenseKeepsTheCount) {
          kLeft);
 }
 
-TEST(HyperLogLogProgramsTest, WhatIsNoneOrDamagedIsAnError) {
+TEST(HyperLogLogProgramsTest, AnotherValueOrADamagedOneIsAnError) {
   const std::string damaged = With({"a"}) + "more";
   const std::vector<Words> calls = {
       {"pfadd", "k", "a"}, {"pfmerge", "k"}, {"pfcount", "k"}, {"pfdebug", "todense", "k"}};

@@ -72,7 +72,7 @@ TEST(CommandSyntaxTest, GroupsHaveTheirOwnNameOrThoseOfTheirParts) {
   EXPECT_EQ(ReadAndTold("sorting:[ALPHA]"), "ALPHA sorting:pure-token?");
 }
 
-TEST(CommandSyntaxTest, WhatMayBeRepeated) {
+TEST(CommandSyntaxTest, ReadsRepeatedArguments) {
   EXPECT_EQ(ReadAndTold("a ..."), "a:string*");
   EXPECT_EQ(ReadAndTold("[a ...]"), "a:string?*");
   EXPECT_EQ(ReadAndTold("[ID a ...]"), "ID a:string?*");

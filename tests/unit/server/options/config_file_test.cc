@@ -19,7 +19,7 @@ Options OptionsOf(std::string_view text) {
   return options;
 }
 
-TEST(ConfigFileTest, WhatIsInForceAlreadyStaysAsItWasWritten) {
+TEST(ConfigFileTest, AnUnchangedOptionStaysAsItWasWritten) {
   const std::string_view text =
       "# a comment\n\n  PORT 7001  \nbind '127.0.0.1'   ::1\n# maxclients 5\nmaxmemory 1gb\n";
   EXPECT_EQ(RewriteConfig(text, OptionsOf(text)), text);

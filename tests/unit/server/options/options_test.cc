@@ -47,7 +47,7 @@ TEST(OptionsTest, EveryStatedDefaultIsTheDefault) {
   }
 }
 
-TEST(OptionsTest, WhatARowPrintsItReadsBack) {
+TEST(OptionsTest, ARowReadsBackItsOwnText) {
   const std::pair<const char*, const char*> values[] = {
       {"port", "7001"},
       {"bind", "127.0.0.1 ::1"},
@@ -261,7 +261,7 @@ TEST(OptionsTest, APasswordNeedsASecretForTheBusAndNeitherIsRepeated) {
             "a.conf:1: option 'cluster-secret': it has 5 bytes, and must have 16 or more");
 }
 
-TEST(OptionsTest, WhatFollowsOtherOptionsIsFilledIn) {
+TEST(OptionsTest, DerivedOptionsAreFilledIn) {
   const Result<CommandLine> parsed = Parse({"--port", "7001", "--n", "1"});
   ASSERT_TRUE(parsed) << parsed.error().message;
   EXPECT_EQ(parsed->options.bus_port, 17001);

@@ -124,7 +124,7 @@ TEST_F(PipelineTest, OneTimerIsEnoughForAnyNumberOfPauses) {
   EXPECT_LE(core_.server()->timers.size(), 1u);
 }
 
-TEST_F(PipelineTest, WhoIsToldOfAWriteFindsIt) {
+TEST_F(PipelineTest, APublishWaitsForEarlierWrites) {
   Send("SET a 1\r\nPUBLISH c a\r\n");
   EXPECT_EQ(core_.Waiting(), "a");
   EXPECT_FALSE(pipeline_->WantsInput());  // the message waits for the write

@@ -253,7 +253,7 @@ TEST_F(PipelineTest, ErrorsKeepTheirPlaceAndRedissWords) {
             "-ERR wrong number of arguments for 'get' command\r\n");
 }
 
-TEST_F(PipelineTest, WhatAnErrorShowsEndsAtANul) {
+TEST_F(PipelineTest, AWordInAnErrorEndsAtANul) {
   const std::string nul(1, '\0');
   Send("a" + nul + "b c" + nul + "d e\r\nclient x" + nul + "y\r\n");
   EXPECT_EQ(Output(),

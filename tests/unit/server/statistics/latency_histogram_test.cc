@@ -24,7 +24,7 @@ TEST(LatencyHistogramTest, AnyValueIsReadBackWithinOnePercent) {
   }
 }
 
-TEST(LatencyHistogramTest, WhatIsTooLongCountsAsTheLongest) {
+TEST(LatencyHistogramTest, ATimeAboveTheRangeCountsAsTheLongest) {
   LatencyHistogram histogram;
   histogram.Add(UINT64_MAX);
   histogram.Add(LatencyHistogram::kMostNs + 1);

@@ -106,7 +106,7 @@ TEST(Collection, TheKeyGoesWithItsLastElement) {
   EXPECT_EQ(Collection(ElementKind::kHash, a.view, &a.object).expires_at_ms(), 0);
 }
 
-TEST(Collection, WhatAReplicaLacksSurvivesTheRemovalOfItsLastElement) {
+TEST(Collection, AnUnseenElementSurvivesTheRemovalOfTheLastOne) {
   Node a(1);
   Node b(2);
   a.Put("book", "1");
@@ -239,7 +239,7 @@ TEST(CollectionExpiry, TheLaterOneWinsAndAnyBeatsNone) {
   EXPECT_EQ(KeyExpiryOf(*b.object.elements), 6000);
 }
 
-TEST(CollectionExpiry, WhatSurvivesADeleteDoesNotLiveForEver) {
+TEST(CollectionExpiry, AnElementThatSurvivesADeleteStillExpires) {
   Node a(1);
   a.Put("session", "1");
   a.Expire(5000);

@@ -228,7 +228,7 @@ TEST(DumpedValueTest, LaterVersionsAreRefused) {
   EXPECT_EQ(of_version(11), "corrupt");
 }
 
-TEST(DumpedValueTest, WhatMakesNoSenseIsRefused) {
+TEST(DumpedValueTest, MalformedPayloadsAreRefused) {
   const std::string payloads[] = {
       ""s,
       "\x14\x01"s,                // a type of Redis 7.2
@@ -287,7 +287,7 @@ TEST(DumpedValueTest, WhatMakesNoSenseIsRefused) {
             "string: " + std::string(21, 'a'));
 }
 
-TEST(DumpedValueTest, WhatIsTooLargeIsNotUnpacked) {
+TEST(DumpedValueTest, AValueThatIsTooLargeIsNotUnpacked) {
   const std::string dump = FromHex("00c30c412d017878e0ff00e018000178790a00ecf5927442100b48");
   EXPECT_EQ(Show(dump, 300), "too large");
   EXPECT_EQ(Show(dump, 301), "string: " + std::string(300, 'x') + "y");

@@ -75,7 +75,7 @@ class HomeDutyTest : public LoneCoordinator {
   size_t answers_ = 0;
 };
 
-TEST_F(HomeDutyTest, WhoReturnsBeginsWhenTheOthersHaveFinished) {
+TEST_F(HomeDutyTest, AReturningHomeBeginsWhenTheOthersHaveFinished) {
   duty_.emplace(&context_, &coordinator_, true);
   EXPECT_NE(context_.homes.Of(SlotOf(key_)), kSelf);
   Tick(kMs);
@@ -93,7 +93,7 @@ TEST_F(HomeDutyTest, WhoReturnsBeginsWhenTheOthersHaveFinished) {
   EXPECT_GT(sent_[ConfirmRequest::kType], 0);
 }
 
-TEST_F(HomeDutyTest, WhoReturnsFirstLearnsTheTime) {
+TEST_F(HomeDutyTest, AReturningHomeFirstLearnsTheTime) {
   duty_.emplace(&context_, &coordinator_, true);
   context_.replica.set_knows_time(false);
   HearAll();
@@ -104,7 +104,7 @@ TEST_F(HomeDutyTest, WhoReturnsFirstLearnsTheTime) {
   EXPECT_EQ(context_.homes.Of(SlotOf(key_)), kSelf);
 }
 
-TEST_F(HomeDutyTest, WhoReturnsWaitsForNobodyForEver) {
+TEST_F(HomeDutyTest, AReturningHomeWaitsForNobodyForEver) {
   duty_.emplace(&context_, &coordinator_, true);
   Tick(kMs);
   HearAll();
@@ -117,7 +117,7 @@ TEST_F(HomeDutyTest, WhoReturnsWaitsForNobodyForEver) {
   EXPECT_GT(sent_[ConfirmRequest::kType], 0);
 }
 
-TEST_F(HomeDutyTest, WhoLeavesFinishesItsRoundsAndPassesOnWhatComes) {
+TEST_F(HomeDutyTest, AStoppingHomeFinishesItsRoundsAndPassesOnNewPrograms) {
   duty_.emplace(&context_, &coordinator_, false);
   Increment(kMs);
   EXPECT_EQ(sent_[ConfirmRequest::kType], 1);

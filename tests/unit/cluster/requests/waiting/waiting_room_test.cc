@@ -26,7 +26,7 @@ class WaitingRoomTest : public ::testing::Test {
   WaitingRoom room_;
 };
 
-TEST_F(WaitingRoomTest, WhoHasWaitedLongestIsCalledFirst) {
+TEST_F(WaitingRoomTest, TheLongestWaitIsCalledFirst) {
   room_.Enter(TicketOf({2, 7}, 30, {"a"}));
   room_.Enter(TicketOf({1, 8}, 20, {"a"}));
   room_.Enter(TicketOf({3, 9}, 10, {"a"}));

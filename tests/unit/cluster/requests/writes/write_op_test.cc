@@ -35,7 +35,7 @@ TEST(WriteOpTest, CountsOfEachSetOfReplicasWhoIsInIt) {
   EXPECT_EQ(op.ReplicasOf(target), 2);
 }
 
-TEST(WriteOpTest, AFallbackCountsForTheSetOfWhomItStandsInFor) {
+TEST(WriteOpTest, AFallbackCountsInThePlacementOfItsReplica) {
   WriteOp op;
   op.Begin(2);
   const NodeId serving[] = {1, 2, 3};
