@@ -203,7 +203,8 @@ class BadJoins(RingErrors):
         for name in ("node.0", "node.1"):
             if os.path.exists(os.path.join(node.directory, name)):
                 os.remove(os.path.join(node.directory, name))
-        line = (r"cartwheel: option 'dir': bad value '%s': it has a store, but whose it is is gone "
+        line = (r"cartwheel: option 'dir': bad value '%s': it has a store, "
+                r"but the node's identity is gone "
                 r"\(the files node\.0 and node\.1\)\n$" % node.directory)
         for node.seeds in ("", self.peer):
             self.assertRegex(self.ends(node), "^" + line)

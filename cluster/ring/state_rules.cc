@@ -65,7 +65,7 @@ Result<void> CheckPlacements(const ClusterState& state, const std::vector<NodeId
   const bool forgets = removed.size() == kMaxRemoved;
   for (const Placement* placement : {&state.serving, &state.target}) {
     for (const Seat& seat : placement->seats) {
-      if (!IsName(seat.zone)) return Wrong("the zone of a seat is no name");
+      if (!IsName(seat.zone)) return Wrong("the zone of a seat is not a valid name");
       if (!forgets && state.Find(seat.id) == nullptr && !Has(removed, seat.id)) {
         return Wrong("a stranger has a seat");
       }
@@ -91,7 +91,7 @@ Result<void> CheckHistory(const ClusterState& state) {
     const Change& change = state.history[i];
     if (change.epoch != state.epoch - i) return Wrong("its history has other epochs");
     if (change.what.size() > kMostChangeBytes || !IsPrintable(change.what)) {
-      return Wrong("a change in its history is no text");
+      return Wrong("a change in its history is not printable");
     }
   }
   return {};
@@ -111,7 +111,7 @@ Result<void> CheckFlushTimes(const ClusterState& known, const ClusterState& next
     const auto before = known.flushed_before.find(db);
     if (before != known.flushed_before.end() && time <= before->second) continue;
     if (HybridClock::ToWall(time) > latest_ms) {
-      return Wrong(fmt::format("its flush lies {} s ahead of what this node's clock allows",
+      return Wrong(fmt::format("its flush lies {} s beyond this node's limit",
                                (HybridClock::ToWall(time) - latest_ms) / 1000));
     }
   }
@@ -123,7 +123,7 @@ Result<void> CheckFixed(const ClusterState& known, const ClusterState& next) {
   const ClusterSettings& is = next.settings;
   if (is.partitions != was.partitions || is.placement != was.placement || is.keys != was.keys ||
       is.tokens != was.tokens) {
-    return Wrong("settings differ that a ring keeps");
+    return Wrong("it changes a fixed setting of the ring");
   }
   if (next.context_key != known.context_key) return Wrong("it does not have the ring's key");
   return {};
@@ -133,7 +133,7 @@ Result<void> CheckPeople(const ClusterState& known, const ClusterState& next, ui
   const std::vector<NodeId> removed = Sorted(next.removed);
   const bool forgets = removed.size() == kMaxRemoved;
   for (const NodeId gone : known.removed) {
-    if (!forgets && !Has(removed, gone)) return Wrong("it forgets who was removed");
+    if (!forgets && !Has(removed, gone)) return Wrong("it forgets a removed node");
   }
   for (const Member& was : known.members) {
     const Member* is = next.Find(was.id);
@@ -172,7 +172,7 @@ Result<void> CheckCommonHistory(const ClusterState& known, const ClusterState& n
     const uint64_t age = known.epoch - change.epoch;
     if (age >= known.history.size()) break;
     if (known.history[age] != change) {
-      return Wrong(fmt::format("its change of epoch {} is another one", change.epoch));
+      return Wrong(fmt::format("it has a different change for epoch {}", change.epoch));
     }
   }
   return {};
@@ -187,11 +187,11 @@ bool ShareAChange(const ClusterState& known, const ClusterState& other) {
 }  // namespace
 
 Result<void> CheckSound(const ClusterState& state) {
-  if (state.epoch > kLastEpoch) return Wrong("its epoch is no number of changes");
+  if (state.epoch > kLastEpoch) return Wrong("its epoch is too large");
   if (state.lowest_w > state.settings.w) return Wrong("its lowest W is not the lowest");
-  if (state.parent_ring_id == state.ring_id) return Wrong("it is made of itself");
+  if (state.parent_ring_id == state.ring_id) return Wrong("it names itself as its parent");
   for (const auto& [db, time] : state.flushed_before) {
-    if (time > kLastHybridTime) return Wrong("its flush is at no time");
+    if (time > kLastHybridTime) return Wrong("the time of its flush is too large");
   }
   const std::vector<NodeId> removed = Sorted(state.removed);
   Result<void> sound = CheckMembers(state);

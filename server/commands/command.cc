@@ -412,7 +412,7 @@ void CommandGetKeysAndFlags(Call& call) {
 constexpr CommandRow kCommandTable[] = {
     {"command|count", 2, kAnytime, kNoKeys, CommandCount, "2.8.13", "How many commands there are."},
     {"command|docs", -2, kAnytime, kNoKeys, CommandDocs, "7.0.0", "What commands do, in words.",
-     "[command-name ...]", "no complexity, no history, and not what replaces a command"},
+     "[command-name ...]", "no complexity, no history, and no replacements for old commands"},
     {"command|getkeys", -4, kAnytime, kNoKeys, CommandGetKeys, "2.8.13",
      "The keys of a whole command.", "command arg ..."},
     {"command|getkeysandflags", -4, kAnytime, kNoKeys, CommandGetKeysAndFlags, "7.0.0",

@@ -117,7 +117,7 @@ void MonitorCommand(Call& call) {
 constexpr CommandRow kServerCommands[] = {
     {"dbsize", 1, kFastRead | kAllKeys, kNoKeys, DbSizeCommand, "1.0.0",
      "Counts the keys of the whole ring.", "",
-     "of the whole ring, from any node; what has expired counts until it is swept, a second or "
+     "of the whole ring, from any node; an expired key counts until it is swept, a second or "
      "two"},
     {"flushall", -1, kWrite | kAllKeys | kDangerous, kNoKeys, FlushAllCommand, "1.0.0",
      "Empties all databases, also on nodes that are away.", "async:[ASYNC | SYNC]", kMajority},
@@ -125,15 +125,14 @@ constexpr CommandRow kServerCommands[] = {
      "Empties one database, also on nodes that are away.", "async:[ASYNC | SYNC]", kMajority},
     {"info", -1, kAnytime | kDangerous, kNoKeys, InfoCommand, "1.0.0",
      "Facts and counters of this node.", "[section ...]",
-     "of this node; fields of what does not exist here have the values of a server that uses none "
-     "of it"},
+     "of this node; fields of features that Cartwheel lacks have neutral values"},
     {"lolwut", -1, kReadonly | kFast, kNoKeys, LolwutCommand, "5.0.0", "Draws something.",
      "[VERSION version]", "draws a wheel"},
     {"module", -2, 0, kNoKeys, nullptr, "4.0.0", "Knows that there are no modules.", "",
      "there are no modules: LOAD, LOADEX and UNLOAD are unknown subcommands", kModuleTable},
     {"monitor", 1, kAdmin | kNoScript | kAnytime | kBarrier, kNoKeys, MonitorCommand, "1.0.0",
      "Shows the commands of all clients of this node.", "",
-     "shows what the clients of this node send; what other nodes do for them is not shown"},
+     "shows the commands of this node's clients, but not the work of other nodes"},
     {"role", 1, kFast | kNoScript | kAnytime | kDangerous, kNoKeys, RoleCommand, "2.8.12",
      "What a tool takes this node for: a master without replicas.", "",
      "every node is a master without replicas"},

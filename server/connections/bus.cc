@@ -176,7 +176,7 @@ bool Bus::Drained() const {
 bool Bus::OpensInTime(BusLink* link) {
   const int64_t due_us = std::exchange(link->opening_due_us, 0);
   if (due_us == 0 || server_->now.mono_us <= due_us) return true;
-  link->Close("its first frame came too late to tell how fast the way is");
+  link->Close("its first frame came too late to measure the link's delay");
   return false;
 }
 

@@ -30,8 +30,8 @@ void Chores::LogFullness() {
   const bool full = server_->engine->Full();
   if (full == full_) return;
   full_ = full;
-  LogText(LogLevel::kWarning, full ? "no room: new values are refused, deletions still go"
-                                   : "there is room again: new values are taken");
+  LogText(LogLevel::kWarning, full ? "no room: new values are refused, deletions still work"
+                                   : "there is room again: new values are accepted");
 }
 
 void Chores::LogFaults() {

@@ -54,7 +54,7 @@ Result<OpenedEngine> OpenDurable(const Options& options, bool is_known,
   if (!is_known && (*engine)->stats().records > 0) {
     return Error(
         ErrorCode::kCorrupt,
-        fmt::format("option 'dir': bad value '{}': it has a store, but whose it is is gone "
+        fmt::format("option 'dir': bad value '{}': it has a store, but the node's identity is gone "
                     "(the files node.0 and node.1)",
                     options.dir));
   }

@@ -15,9 +15,9 @@ constexpr Fault kFaults[] = {
     {"passwords-not-read",
      "passwords refused unread: their addresses had sent too many wrong ones"},
     {"timeouts-widened", "deadlines put off, because this node was late itself"},
-    {"links-lost", "links to and from other nodes ended that had been up"},
+    {"links-lost", "established links to other nodes ended"},
     {"clock-skew-refused", "versions of a peer whose clock is past max-clock-skew: not followed"},
-    {"clock-amnesia", "copies of which others knew more of this node's writes than its own disk"},
+    {"clock-amnesia", "copies lacked writes of this node that its peers knew"},
     {"hints-refused", "writes for other nodes refused: hints-max-bytes is reached"},
     {"hints-given-up", "hints given up, too old or too many: W replicas hold them"},
     {"mints-too-late", "writes refused that had waited too long on their way here"},
@@ -26,9 +26,10 @@ constexpr Fault kFaults[] = {
     {"programs-refused", "programs of peers refused: too many are in flight here"},
     {"frames-late", "messages to peers dropped: the disk of this node is late"},
     {"publications-dropped", "published messages dropped: matching patterns takes too long"},
-    {"messages-bad", "messages of peers that make no sense, or that only members may send"},
+    {"messages-bad", "messages of peers refused: malformed, or from a node that is no member"},
     {"no-quorum", "operations that too few nodes answered"},
-    {"reads-behind", "reads answered by nodes that may have lost something, for want of others"},
+    {"reads-behind",
+     "reads answered by nodes that may have lost writes, because no others answered"},
 };
 
 }  // namespace

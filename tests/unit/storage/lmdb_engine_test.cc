@@ -158,8 +158,7 @@ TEST_F(LmdbEngineTest, NoticesThatItsTreeIsGoneOrItsDirectoryACopy) {
     {
       const auto restored = Open(copied);
       EXPECT_EQ(restored->may_have_lost(),
-                whole ? "the directory is a copy: what came after it was made is not in it"
-                      : "tree.mdb is gone");
+                whole ? "the directory is a copy: it lacks all later writes" : "tree.mdb is gone");
       ASSERT_TRUE(restored->Flush());
     }
     EXPECT_EQ(Open(copied)->may_have_lost(), "") << "from then on it is this one";

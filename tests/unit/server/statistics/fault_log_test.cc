@@ -23,10 +23,9 @@ TEST(FaultLogTest, TellsOfAKindAtOnceAndThenNowAndThen) {
 TEST(FaultLogTest, KindsDoNotHoldEachOtherUp) {
   FaultLog log;
   ASSERT_EQ(log.Note(1, {{"busy-refusals", 1}, {"messages-bad", 0}}).size(), 1U);
-  EXPECT_EQ(
-      log.Note(2, {{"busy-refusals", 9}, {"messages-bad", 3}}),
-      Lines{
-          "3 messages of peers that make no sense, or that only members may send (messages-bad)"});
+  EXPECT_EQ(log.Note(2, {{"busy-refusals", 9}, {"messages-bad", 3}}),
+            Lines{"3 messages of peers refused: malformed, or from a node that is no member "
+                  "(messages-bad)"});
 }
 
 }  // namespace
