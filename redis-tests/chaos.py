@@ -131,7 +131,7 @@ class Faults:
         self.nodes = nodes
         self.proxy = proxy
         self.longest = longest
-        self.busy = set()  # nodes whose processes a fault has in hand
+        self.busy = set()  # nodes whose processes a fault is using
         self.lock = threading.Lock()
 
     @contextlib.contextmanager

@@ -58,7 +58,7 @@ class ChaosWorker {
  private:
   struct Node {
     RedisClient client;
-    int64_t avoided_until_us = 0;  // the node failed to answer well lately
+    int64_t avoided_until_us = 0;  // the node has failed recently
   };
 
   void Run();

@@ -112,7 +112,7 @@ class Counted(unittest.TestCase):
         self.assertEqual(len(info(self.client, "errorstats")), 128)
 
     def test_times_include_those_of_the_replicas(self):
-        """A key whose other nodes stand still is answered when a fallback has been asked."""
+        """If a key's other replicas stand still, the node answers after it has asked a fallback."""
         self.client.call("SET", "k", "v")
         self.client.call("GET", "k")
         fields = info(self.client, "latencystats")

@@ -52,7 +52,7 @@ class Shell:
 
 
 def processes_in(directory):
-    """Yields the ids of all processes that work in the directory, whoever started them."""
+    """Yields the ids of all processes that work in the directory, also those of other parents."""
     for name in filter(str.isdigit, os.listdir("/proc")):
         try:
             if os.readlink("/proc/%s/cwd" % name) == directory:

@@ -68,7 +68,7 @@ class StrangersTest(unittest.TestCase):
             dead.kill()
             relay = Relay(dead.bus_port, second.bus_port)
             self.addCleanup(relay.close)
-            # The first node dials the dead one, as its ring knows where that is.
+            # The first node dials the dead one at its address in the ring.
             self.wait_for(lambda: "bus link to 127.0.0.1:%d ended: it announces another address, "
                           "127.0.0.1:%d" % (dead.bus_port, second.bus_port) in first.log(), first.log)
             self.assertIn("it dialled 127.0.0.1:%d, and this node announces 127.0.0.1:%d" % (

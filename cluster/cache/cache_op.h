@@ -1,6 +1,6 @@
-// CacheOp: what a cache adds to the quorums of one operation. A replica without the key may have
-// evicted a later version than the others show. So it vouches only for versions above its floor. A
-// version counts if R replicas vouch for it; otherwise the key is a miss. See
+// CacheOp: a cache's extra rules for the quorums of one operation. A replica without the key may
+// have evicted a later version than the others show. So it vouches only for versions above its
+// floor. A version counts if R replicas vouch for it; otherwise the key is a miss. See
 // docs/decisions/0023-a-cache.md. It sends nothing.
 #pragma once
 

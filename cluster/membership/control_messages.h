@@ -101,7 +101,7 @@ struct SeedAnswer {
   bool candidate = false;  // fresh, and first in its own list of seeds
   ClusterSettings settings;
   std::string_view refusal;       // why this ring would not take the asker; empty: it would
-  bool refused_for_good = false;  // what the asker wants will never be possible
+  bool refused_for_good = false;  // the ring will never take the asker
 };
 
 struct JoinRequest {

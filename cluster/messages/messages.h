@@ -1,4 +1,4 @@
-// Messages: what nodes say to each other about data. Each travels as one frame
+// Messages: the requests and responses about data. Each travels as one frame
 // (cluster/messages/frame.h). A node counts and ignores an unknown type. Type numbers are never
 // reused.
 //

@@ -331,7 +331,7 @@ void Transfer::OnResponse(const Turn& turn, NodeId from, const TransferResponse&
       }
       break;
   }
-  next_us_ = turn.now.mono_us;  // other sources may take over what this one did not give
+  next_us_ = turn.now.mono_us;  // other sources may take over the rest
   Tick(turn);
 }
 

@@ -138,7 +138,7 @@ bool AntiEntropy::OnMergeResponse(const Turn& turn, const MergeResponse& respons
   return true;
 }
 
-// --- when, and with whom ---
+// --- choosing the time and the peer ---
 
 // Whether the peer's comparison may continue here. A comparison repairs both sides, so two at once
 // would carry the same objects twice. So a node takes part in one at a time. But a node that is

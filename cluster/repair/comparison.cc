@@ -129,7 +129,7 @@ bool Comparison::CompareInner(const TreeResponse& response) {
   if (!groups) return false;
   const MerkleTree tree = Tree();
   const bool above_buckets = asked_level_ < TreeLevel::kSlot;
-  const bool brief = phase_ == ComparePhase::kMissed;  // the full comparison finds what this hides
+  const bool brief = phase_ == ComparePhase::kMissed;  // the full comparison finds the rest
   std::vector<uint64_t> found;
   for (const TreeGroup& group : *groups) {
     if (!std::binary_search(asked_.begin(), asked_.end(), group.index)) return false;

@@ -105,7 +105,7 @@ class Handoff {
   static constexpr size_t kMaxCopies = 2048;
   static constexpr uint64_t kMaxBytes = 4 << 20;
   static constexpr size_t kSliceRecords = 256;
-  static constexpr uint64_t kDropBytes = 256;  // what a dropped record costs of the rate
+  static constexpr uint64_t kDropBytes = 256;  // a dropped record's cost in the rate
   static constexpr int64_t kSliceUs = 10'000;
   static constexpr int64_t kLongestRestUs = 100'000;
   static constexpr int64_t kMinPauseUs = 500'000;

@@ -1,4 +1,4 @@
-// Floors: what a cache remembers of the versions that it does not hold. Keys share a cell by their
+// Floors: a cache's record of the versions that it does not hold. Keys share a cell by their
 // hash. A cell's floor is a hybrid time. No version that this node has evicted or missed in the
 // cell is later. See docs/decisions/0023-a-cache.md. Plain data of the Replica.
 #pragma once

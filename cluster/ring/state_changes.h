@@ -17,7 +17,7 @@
 
 namespace cartwheel {
 
-// Who proposes a change, and when.
+// The node that proposes a change, and the time.
 struct Author {
   NodeId proposer = 0;
   int64_t wall_ms = 0;

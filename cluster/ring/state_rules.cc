@@ -97,7 +97,7 @@ Result<void> CheckHistory(const ClusterState& state) {
   return {};
 }
 
-// --- what follows ---
+// --- whether a state follows from the known one ---
 
 bool AreRelated(const ClusterState& known, const ClusterState& next) {
   return next.ring_id == known.ring_id || next.parent_ring_id == known.ring_id ||

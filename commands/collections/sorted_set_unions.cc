@@ -35,7 +35,7 @@ struct JoinOptions {
   bool counts = false;  // ZINTERCARD
   bool with_scores = false;
   Aggregate aggregate = Aggregate::kSum;
-  uint64_t limit = 0;  // of what is counted; 0: none
+  uint64_t limit = 0;  // of the count; 0: none
 };
 
 // Here infinity minus infinity is 0, and so is 0 times infinity.

@@ -49,7 +49,7 @@ StreamGroup::StreamGroup(const Stream& stream, std::string_view name)
   }
 }
 
-// --- how far it is
+// --- the group's position
 
 // Writes the head, too: a node that knows how far the group is must give greater ids.
 void StreamGroup::Save() {

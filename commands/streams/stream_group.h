@@ -34,7 +34,7 @@ class StreamGroup {
   const GroupNames& names() const { return names_; }
   Stream& stream() { return stream_; }
 
-  // --- how far it is
+  // --- the group's position
   // The greatest id that was delivered, or that the group was told to begin behind.
   StreamId last() const { return progress_.last(); }
   // How many of all entries ever added the group has delivered, if that is known.

@@ -1,4 +1,4 @@
-// COMMAND: what the rows of the command table say, in the shapes of Redis 7.
+// COMMAND: shows the rows of the command table, in the shapes of Redis 7.
 #include "server/execution/command.h"
 
 #include <algorithm>

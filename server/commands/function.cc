@@ -34,7 +34,7 @@ struct FunctionState : CallState {
   void (*then)(Call& call, Texts& libraries);
   uint64_t version = 0;  // of the hash when it was read
   int tries = 0;
-  // The reply and the libraries, for when the change has succeeded.
+  // The reply and the libraries after a successful change.
   std::string reply;
   Texts after;
 };

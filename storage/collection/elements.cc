@@ -84,7 +84,7 @@ void Elements::Forget(Group* group, const ElementKey& key, const Element& elemen
 }
 
 const ElementTable& Elements::KeepScores(ElementTable&& scores) const {
-  // While a sliced program built this order, another one may have done so, and may be reading it.
+  // Another program may have built this order during our pauses, and may be reading it.
   if (!*scores_) *scores_ = std::move(scores);
   return **scores_;
 }

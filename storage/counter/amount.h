@@ -1,4 +1,4 @@
-// Amount: an exact decimal number. Sums of amounts do not depend on their order, so replicas that
+// Amount: an exact decimal number. Sums of amounts do not depend on their order. So replicas that
 // add up the same parts of a counter show the same number.
 #pragma once
 

@@ -189,7 +189,7 @@ Result<void> Layers::ScanImages(const Position& first, const Position& last,
   std::optional<ObjectBuffer::Cursor> old;
   if (frozen_ != nullptr) old = frozen_->Seek(first, last.slot);
   for (;;) {
-    // Take the least of the three heads. If they are equal, the newer image counts.
+    // Take the least of the three positions. If they are equal, the newer image counts.
     std::optional<Position> least;
     if (stored.valid()) least = stored.position();
     const auto consider = [&least](const ObjectBuffer::Cursor& cursor) {

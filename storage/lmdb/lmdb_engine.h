@@ -166,7 +166,7 @@ class LmdbEngine final : public StorageEngine {
   uint64_t parts_wait_for_ = 0;  // the log's sequence of that sync
   Layers layers_;
   bool cleaning_ = false;          // old segments are being removed
-  std::set<Position> recounted_;   // where the next checkpoint recounts the tree's sums as well
+  std::set<Position> recounted_;   // the next checkpoint recounts these leaves
   uint64_t base_ = 0;              // the log's last sequence at the start
   uint64_t written_ = 0;           // in the log file
   uint64_t checkpointed_ = 0;      // in the tree

@@ -8,12 +8,12 @@
 //          | count { member:string }                                            2: a set
 //          | count { field:string value:string }                                4: a hash
 //          | count { member:string score }                                      5: a sorted set
-//          | count { member:string text-score }                                 3: of old
+//          | count { member:string text-score }                                 3: older
 //          | packed:string            9 a zipmap, 11 an intset, 10, 12 and 13 ziplists, 16 and 17
 //                                     listpacks: see values/rdb/packed_readers.h
 //          | count { packed:string }                                14: a list in ziplists
 //          | count { kind:count string }     18: a list in single elements and listpacks
-//          | stream                                19: see values/rdb/dumped_stream.h; 15: of old
+//          | stream                                19: see values/rdb/dumped_stream.h; 15: older
 #pragma once
 
 #include <cstdint>

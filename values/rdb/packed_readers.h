@@ -21,7 +21,7 @@
 //   before   := length of the entry before: a byte below 0xfe, or 0xfe and fixed32
 //   entry    := 00xxxxxx text | 01xxxxxx byte text | 0x80 length text     high bytes first
 //             | 0xc0, 0xd0, 0xe0, 0xf0, 0xfe integer                      of 2, 4, 8, 3 or 1 bytes
-//             | 1111xxxx                                                  0 to 12, and one
+//             | 1111xxxx                                                  the integer xxxx - 1
 //
 //   zipmap   := count:byte { length field length unused:byte value unused bytes } 0xff
 //   length   := a byte below 0xfe, or 0xfe and fixed32

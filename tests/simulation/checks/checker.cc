@@ -217,7 +217,7 @@ void Checker::EndPut(const Operation& op, const PutAnswer& answer, int64_t now_u
        Describe(state, state.versions[found.front()]));
 }
 
-// A put that was minted twice, and replaced before its second minter heard of it.
+// The put was minted twice. Another write replaced it before its second minter heard of it.
 void Checker::EndReplacedPut(const Operation& op, KeyState* state, int64_t now_us) {
   const auto found = MintedSince(*state, op.began_us, [&](const Version& version) {
     const bool fits =

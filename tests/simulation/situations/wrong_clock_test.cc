@@ -1,4 +1,4 @@
-// A node whose clock is hours wrong, and what its clients and those of others see of expiries.
+// One node's clock is hours wrong. The tests check the expiries that clients see at all nodes.
 #include <gtest/gtest.h>
 
 #include "tests/simulation/programs.h"
@@ -49,7 +49,7 @@ TEST_P(AWrongClock, IsSeenFromEveryNode) {
   }
 }
 
-// Versions of a time to come would outlive a flush.
+// Versions with a future time would outlive a flush.
 TEST_P(AWrongClock, HidesNothingFromAFlush) {
   ASSERT_TRUE(ring_.Set(0, "before", "v"));
   ring_.Ask(1, {0, FlushOperation{}});

@@ -50,7 +50,7 @@ inline Object Holding(std::string bytes, int64_t expires_at_ms = 0) {
   PutInto(&object, {}, MakeSibling(1, 10, std::move(bytes), expires_at_ms));
   return object;
 }
-// Two sides of a partition have written, the second later.
+// Two sides of a network partition have written. The second wrote later.
 inline Object Siblings(std::string older, std::string newer) {
   Object object = Holding(std::move(older));
   PutInto(&object, {}, MakeSibling(2, 20, std::move(newer)));

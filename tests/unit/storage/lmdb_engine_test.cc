@@ -163,7 +163,7 @@ TEST_F(LmdbEngineTest, NoticesThatItsTreeIsGoneOrItsDirectoryACopy) {
     }
     EXPECT_EQ(Open(copied)->may_have_lost(), "") << "from then on it is this one";
   }
-  // Back to where it was, with its old time, as cp -a does it.
+  // Restores the file with its old time, as cp -a does.
   engine.reset();
   const fs::path run = fs::path(options.dir) / "run";
   const auto written = fs::last_write_time(run);

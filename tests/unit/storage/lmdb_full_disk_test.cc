@@ -56,7 +56,7 @@ TEST_F(LmdbFullDisk, StartsWithoutAnyRoomAndReads) {
   EXPECT_TRUE(engine->Full());
   EXPECT_TRUE(engine->TakesNothing());
   EXPECT_EQ(AllRecords(*engine).size(), 20U);
-  // Nothing that needs the disk is told to anybody.
+  // The engine reports no write as stored before the disk has it.
   engine->Drop(TestPosition("key1"));
   ASSERT_TRUE(engine->Flush());
   EXPECT_EQ(engine->sequences().stored, 0U);

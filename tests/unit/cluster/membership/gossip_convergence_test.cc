@@ -1,5 +1,5 @@
 // How soon gossip brings a new state to everybody (Dynamo, section 4.8.1). bench/ring_lab prints
-// the course of it.
+// each step.
 #include <gtest/gtest.h>
 
 #include "tests/unit/cluster/membership/gossip_ring.h"

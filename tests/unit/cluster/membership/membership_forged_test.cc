@@ -1,4 +1,4 @@
-// Membership: what a peer that lies can do to a ring.
+// Membership: the harm that a lying peer can do to a ring.
 #include <gtest/gtest.h>
 
 #include "cluster/membership/membership.h"

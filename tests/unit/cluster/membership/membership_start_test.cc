@@ -1,4 +1,4 @@
-// Membership: how a ring is made, found again, and told from another.
+// Membership: nodes make a ring, find it again, and tell it from another.
 #include <gtest/gtest.h>
 
 #include "cluster/membership/membership.h"

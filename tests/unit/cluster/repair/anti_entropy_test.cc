@@ -431,7 +431,7 @@ TEST(AntiEntropyTest, ADamagedRecordDoesNotSpread) {
     EXPECT_EQ(peers.Get(2, "rotten"), "");
     EXPECT_EQ(peers.Get(2, "sound"), "v");
   }
-  // A peer that saw the record listed before it rotted does not get it either.
+  // A peer that saw the record listed before the damage does not get it either.
   std::string positions;
   PutPosition(position, &positions);
   peers.Call(2, [&](const Turn& turn) {

@@ -7,7 +7,7 @@
 namespace cartwheel {
 namespace {
 
-// Four nodes at rest: three of them hold a key, and the fourth has no business with it.
+// Four nodes at rest: three of them hold a key, and the fourth is no replica of it.
 class LeftOversTest : public testing::Test {
  protected:
   static constexpr int kKeys = 2000;

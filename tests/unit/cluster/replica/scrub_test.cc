@@ -82,7 +82,7 @@ TEST_F(ScrubTest, LooksAtHintsAsWellWhichHaveNoSums) {
   EXPECT_EQ(replica_.TakeSetAside().size(), 2U);
   EXPECT_EQ(replica_.hints().records(), 1998U);
   EXPECT_EQ(counters_.hints_pending, 1998U);
-  // Nobody repairs it: it is not missed either.
+  // Nothing repairs a hint, so the node does not count it as lost.
   StoredVersion version;
   EXPECT_TRUE(replica_.Load(Ref("k17", 9), &version).has_value());
   EXPECT_EQ(version.hash, 0U);

@@ -67,7 +67,7 @@ TEST_F(ReplicaTest, SweepingGoesInSlices) {
   EXPECT_EQ(engine_.stats().records, 0U);
 }
 
-// Two sides of a partition have given a counter an expiry: the later one holds.
+// Two sides of a network partition have given a counter an expiry. The later one holds.
 TEST_F(ReplicaTest, ASweepLeavesANumberAloneUntilAllOfItIsOver) {
   Object object;
   for (uint64_t node = 8; node <= 9; ++node) {

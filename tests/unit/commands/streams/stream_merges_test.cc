@@ -1,4 +1,4 @@
-// Streams that two sides of a partition have used.
+// Streams that two sides of a network partition have used.
 #include <gtest/gtest.h>
 
 #include <set>

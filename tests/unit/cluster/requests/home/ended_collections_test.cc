@@ -29,7 +29,7 @@ class EndedCollectionsTest : public LoneCoordinator {
 
 TEST_F(EndedCollectionsTest, GoAtOnceWhileAllReplicasLive) { EXPECT_TRUE(AsksFor(kOver, kOver)); }
 
-// A PERSIST may have reached the other side of a partition.
+// A PERSIST may have reached the other side of a network partition.
 TEST_F(EndedCollectionsTest, WaitForAReplicaThatIsAwayButNotForEver) {
   context_.liveness.Suspect(3);
   EXPECT_FALSE(AsksFor(kOver, kOver + 1000));
