@@ -12,10 +12,10 @@ OWN_VOTE = ("story", ROOT / "tests/scripts/stories/a_tombstone_waits_for_its_pro
 LATE_MINT = ("story", ROOT / "tests/scripts/stories/a_minter_that_stood_still_mints_no_more.txt")
 RESTORED = ("story", ROOT / "tests/scripts/stories/a_disk_restored_from_a_copy_begins_new_births.txt")
 TWIN = ("story", ROOT / "tests/scripts/stories/a_delete_takes_the_twin_of_what_it_deletes.txt")
-LATE_UPDATE = ("story", ROOT / "tests/scripts/stories/an_update_that_waited_too_long_is_refused.txt")
+LATE_PROGRAM = ("story", ROOT / "tests/scripts/stories/a_program_that_waited_too_long_is_refused.txt")
 
 PATIENCE = ("story",
-            ROOT / "tests/scripts/stories/a_mint_is_late_by_the_patience_of_who_asked.txt")
+            ROOT / "tests/scripts/stories/a_mint_is_late_by_the_coordinators_patience.txt")
 STOOD_STILL = ("story", ROOT / "tests/scripts/stories"
                / "a_node_that_stood_still_goes_on_with_what_was_in_flight.txt")
 STRANGER = ("story",
@@ -401,7 +401,7 @@ MUTANTS = [
      "(moves && context_->homes.Of(slot) != context_->self())", "false", CLUSTER),
     ("late programs run", "cluster/requests/programs/peer_programs.cc",
      "if (waited_us > ProgramLifeUs(*context_, GrowthOf(request.call, context_->options.programs))) {",
-     "if (false) {", LATE_UPDATE),
+     "if (false) {", LATE_PROGRAM),
     ("simulated: dead versions go by one clock", "cluster/repair/reaper.cc",
      "  return MayGo(turn.now, *record, object) ? Vote::kFor : Vote::kAgainst;",
      "  return Vote::kFor;", SIMULATION),

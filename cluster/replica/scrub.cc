@@ -41,7 +41,7 @@ bool Scrub::Slice(Effects* effects) {
         ++records;
         bytes += image.size();
         if (is_intact && Sound(position, image)) return true;
-        rot_.push_back(position);
+        damaged_.push_back(position);
         judged_ = false;
         return true;
       });
@@ -124,7 +124,7 @@ void Scrub::BeginLeaf(const Position& first) {
 
 // Runs after the scan, because the engine must not change during a scan.
 void Scrub::Mend(Effects* effects) {
-  for (const Position& position : rot_) {
+  for (const Position& position : damaged_) {
     ++counters_->scrub_rot_found;
     replica_->SetAside(position);
   }
@@ -136,7 +136,7 @@ void Scrub::Mend(Effects* effects) {
          fmt::format("scrub: slot {}, leaf {}: its sum was wrong: {}", leaf.slot, leaf.high >> 60,
                      mended ? "mended" : mended.error().message)});
   }
-  rot_.clear();
+  damaged_.clear();
   wrong_.clear();
 }
 

@@ -56,7 +56,7 @@ class Scrub {
   uint64_t expected_ = 0;    // the engine's sum when the scrub entered the leaf
   Object object_;            // of the current record
   bool unreadable_ = false;  // this pass has logged a read error
-  std::vector<Position> rot_;
+  std::vector<Position> damaged_;
   std::vector<Position> wrong_;  // the first positions of the leaves with wrong sums
 };
 

@@ -13,7 +13,7 @@ namespace cartwheel::sim {
 
 enum class EventKind : uint8_t {
   kDial,     // a: connection, b: its generation
-  kDeliver,  // a: connection, b: its generation, c: frame, flag: towards the dialer
+  kDeliver,  // a: connection, b: its generation, c: frame, flag: towards the dialler
   kReset,    // a: connection, b: its generation
   kTick,     // a: node, b: its tick generation
   kSynced,   // a: node, b: its incarnation, c: the sequence that is on the disk then

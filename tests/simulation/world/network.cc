@@ -26,16 +26,16 @@ Network::Network(int nodes, uint64_t seed, EventQueue* events, FaultHits* hits, 
   connections_.resize(pairs);
   paths_.resize(pairs);
   alive_.resize(static_cast<size_t>(nodes), false);
-  for (int dialer = 0; dialer < nodes; ++dialer) {
+  for (int dialler = 0; dialler < nodes; ++dialler) {
     for (int acceptor = 0; acceptor < nodes; ++acceptor) {
-      connection(dialer, acceptor).dialer = dialer;
-      connection(dialer, acceptor).acceptor = acceptor;
+      connection(dialler, acceptor).dialler = dialler;
+      connection(dialler, acceptor).acceptor = acceptor;
     }
   }
 }
 
-Network::Connection& Network::connection(int dialer, int acceptor) {
-  return connections_[static_cast<size_t>(dialer * nodes_ + acceptor)];
+Network::Connection& Network::connection(int dialler, int acceptor) {
+  return connections_[static_cast<size_t>(dialler * nodes_ + acceptor)];
 }
 
 int64_t Network::Between(int64_t low, int64_t high) {
@@ -60,8 +60,8 @@ void Network::Send(int64_t now_us, int from, int to, bool response, std::string 
 void Network::Dial(int64_t now_us, Connection* c) {
   ++c->generation;
   c->state = ConnectionState::kDialling;
-  const Path& out = path(c->dialer, c->acceptor);
-  const Path& in = path(c->acceptor, c->dialer);
+  const Path& out = path(c->dialler, c->acceptor);
+  const Path& in = path(c->acceptor, c->dialler);
   const bool silent = out.cut || (in.cut && !in.dials_pass);
   const int64_t takes_us = silent ? kDialTimeoutUs : 2 * Latency();
   c->dialled_us = now_us;
@@ -82,9 +82,9 @@ std::optional<LinkEvent> Network::Dialled(int64_t now_us, const Event& event) {
   if (c.generation != event.b || c.state != ConnectionState::kDialling) return std::nullopt;
   if (event.flag || !alive_[static_cast<size_t>(c.acceptor)]) {
     Close(&c);
-    return LinkEvent{c.dialer, c.acceptor, false};
+    return LinkEvent{c.dialler, c.acceptor, false};
   }
-  if (processes_.stands_still(c.dialer) || processes_.stands_still(c.acceptor)) {
+  if (processes_.stands_still(c.dialler) || processes_.stands_still(c.acceptor)) {
     const bool over = now_us - c.dialled_us >= kHandshakeTimeoutUs;
     AnswerLater(now_us + kHandshakeStepUs, c, over);
     return std::nullopt;
@@ -94,14 +94,14 @@ std::optional<LinkEvent> Network::Dialled(int64_t now_us, const Event& event) {
   c.reset_due = false;
   std::deque<std::string> waiting = std::move(c.waiting);
   c.waiting.clear();
-  std::string opening = processes_.opening(c.dialer);
+  std::string opening = processes_.opening(c.dialler);
   if (!opening.empty()) Transmit(now_us, &c, false, std::move(opening));
   for (std::string& frame : waiting) Transmit(now_us, &c, false, std::move(frame));
-  return LinkEvent{c.dialer, c.acceptor, true};
+  return LinkEvent{c.dialler, c.acceptor, true};
 }
 
 void Network::Transmit(int64_t now_us, Connection* c, bool back, std::string frame) {
-  const Path& way = back ? path(c->acceptor, c->dialer) : path(c->dialer, c->acceptor);
+  const Path& way = back ? path(c->acceptor, c->dialler) : path(c->dialler, c->acceptor);
   Direction& direction = back ? c->back : c->outward;
   if (way.cut && !direction.broken) {
     direction.broken = true;
@@ -163,7 +163,7 @@ std::optional<Delivery> Network::Delivered(const Event& event) {
   free_frames_.push_back(event.c);
   const Connection& c = connections_[event.a];
   if (c.generation != event.b || c.state != ConnectionState::kUp) return std::nullopt;
-  Delivery delivery{c.dialer, c.acceptor, event.flag, std::move(frame)};
+  Delivery delivery{c.dialler, c.acceptor, event.flag, std::move(frame)};
   if (event.flag) std::swap(delivery.from, delivery.to);
   return delivery;
 }
@@ -181,7 +181,7 @@ std::optional<LinkEvent> Network::Reset(const Event& event) {
   Connection& c = connections_[event.a];
   if (c.generation != event.b || c.state != ConnectionState::kUp) return std::nullopt;
   Close(&c);
-  return LinkEvent{c.dialer, c.acceptor, false};
+  return LinkEvent{c.dialler, c.acceptor, false};
 }
 
 void Network::Close(Connection* c) {
@@ -216,8 +216,8 @@ void Network::Clog(int from, int to, int64_t until_us) {
   path(from, to).clogged_until_us = std::max(path(from, to).clogged_until_us, until_us);
 }
 
-void Network::HalfOpen(int64_t now_us, int dialer, int peer, int64_t noticed_us) {
-  Connection& c = connection(dialer, peer);
+void Network::HalfOpen(int64_t now_us, int dialler, int peer, int64_t noticed_us) {
+  Connection& c = connection(dialler, peer);
   if (c.state != ConnectionState::kUp) return;
   c.outward.broken = c.back.broken = true;
   c.outward.why = c.back.why = FaultKind::kHalfOpen;
@@ -226,7 +226,7 @@ void Network::HalfOpen(int64_t now_us, int dialer, int peer, int64_t noticed_us)
 
 void Network::Break(int64_t now_us, int node) {
   for (Connection& c : connections_) {
-    if (c.state != ConnectionState::kUp || (c.dialer != node && c.acceptor != node)) continue;
+    if (c.state != ConnectionState::kUp || (c.dialler != node && c.acceptor != node)) continue;
     c.outward.broken = c.back.broken = true;
     ResetLater(now_us, &c);
   }

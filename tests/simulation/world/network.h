@@ -37,9 +37,9 @@ struct Delivery {
   std::string frame;
 };
 
-// Something that happened to the connection that `dialer` made to `peer`.
+// Something that happened to the connection that `dialler` made to `peer`.
 struct LinkEvent {
-  int dialer = 0;
+  int dialler = 0;
   int peer = 0;
   bool up = false;
 };
@@ -75,7 +75,7 @@ class Network {
   // Holds frames back until `until_us`. They then arrive in any order.
   void Clog(int from, int to, int64_t until_us);
   // Both ends keep the connection, but nothing passes. They notice after `noticed_us`.
-  void HalfOpen(int64_t now_us, int dialer, int peer, int64_t noticed_us);
+  void HalfOpen(int64_t now_us, int dialler, int peer, int64_t noticed_us);
   // Resets all the node's connections and drops their frames in flight. They may open again.
   void Break(int64_t now_us, int node);
   // Forgets every cut and clog. Broken connections stay broken until they are noticed.
@@ -92,7 +92,7 @@ class Network {
     FaultKind why = FaultKind::kCrash;  // why it broke
   };
   struct Connection {
-    int dialer = 0;
+    int dialler = 0;
     int acceptor = 0;
     uint64_t generation = 0;
     ConnectionState state = ConnectionState::kDown;
@@ -110,7 +110,7 @@ class Network {
     int64_t clogged_until_us = 0;
   };
 
-  Connection& connection(int dialer, int acceptor);
+  Connection& connection(int dialler, int acceptor);
   Path& path(int from, int to) { return paths_[static_cast<size_t>(from * nodes_ + to)]; }
   const Path& path(int from, int to) const {
     return paths_[static_cast<size_t>(from * nodes_ + to)];

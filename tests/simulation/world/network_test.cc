@@ -36,8 +36,8 @@ class NetworkTest : public testing::Test {
       if (event.kind == EventKind::kDial) link = network_.Dialled(now_us_, event);
       if (event.kind == EventKind::kReset) link = network_.Reset(event);
       if (link) {
-        seen += std::to_string(link->dialer) + (link->up ? "+" : "-") + std::to_string(link->peer) +
-                " ";
+        seen += std::to_string(link->dialler) + (link->up ? "+" : "-") +
+                std::to_string(link->peer) + " ";
       }
       if (event.kind != EventKind::kDeliver) continue;
       const auto delivery = network_.Delivered(event);

@@ -223,14 +223,14 @@ void World::Happen(const Event& event) {
       return;
     }
   }
-  if (!link || at(link->dialer).node == nullptr) return;
-  Note(3, static_cast<uint64_t>(link->dialer), static_cast<uint64_t>(link->peer), link->up);
-  if (StandsStill(at(link->dialer))) {
-    Defer(link->dialer, *link);
+  if (!link || at(link->dialler).node == nullptr) return;
+  Note(3, static_cast<uint64_t>(link->dialler), static_cast<uint64_t>(link->peer), link->up);
+  if (StandsStill(at(link->dialler))) {
+    Defer(link->dialler, *link);
   } else {
     effects_.Clear();
-    Apply(link->dialer, *link);
-    EndTurn(link->dialer);
+    Apply(link->dialler, *link);
+    EndTurn(link->dialler);
   }
 }
 
