@@ -6,7 +6,7 @@ namespace cartwheel {
 namespace {
 
 // Two of these can be added. Only a hundred parts at the ends of their range reach it.
-constexpr Amount kLimit = Amount{1} << 126;
+constexpr Amount kLimit = (Amount{1} << 126) - 1;
 
 Amount Sum(Amount a, Amount b) { return std::clamp(a + b, -kLimit, kLimit); }
 
