@@ -26,7 +26,7 @@ void AppendLength(char type, size_t length, std::string* out) {
   AppendNumberLine(type, static_cast<int64_t>(length), out);
 }
 
-void AppendBulk(std::string_view bytes, std::string* out) {
+[[gnu::flatten]] void AppendBulk(std::string_view bytes, std::string* out) {
   if (bytes.size() >= kLargeBulk) out->reserve(out->size() + bytes.size() + kLargeBulk);
   AppendLength('$', bytes.size(), out);
   out->append(bytes);

@@ -126,24 +126,21 @@ bool ReadActors(Reader* reader, ActorList* actors) {
   return reader->ok();
 }
 
-bool ReadContext(Reader* reader, ActorList* actors, CausalContext* context) {
-  if (!ReadActors(reader, actors)) return false;
-  const auto count = ReadCount(reader, kLeastRunBytes);
-  if (!count) return false;
-  if (*count == 0) return context->AssignVector(*actors);
+[[gnu::noinline]] bool ReadCloud(Reader* reader, Actors actors, size_t runs,
+                                 CausalContext* context) {
   std::vector<DotRun> cloud;
-  cloud.reserve(*count);
-  for (size_t i = 0; i < *count; ++i) {
-    const auto first = ReadDot(reader, *actors);
+  cloud.reserve(runs);
+  for (size_t i = 0; i < runs; ++i) {
+    const auto first = ReadDot(reader, actors);
     const uint64_t more = reader->Varint();
     if (!first || more > CausalContext::kMaxCounter) return false;
     cloud.push_back({first->actor, first->counter, first->counter + more});
   }
   absl::InlinedVector<CausalContext::Entry, 1> vector;
-  vector.reserve(actors->size());
+  vector.reserve(actors.size());
   // An actor with counter 0 must have a run in the cloud. Runs sort as the actors do.
   auto run = cloud.begin();
-  for (const auto& entry : *actors) {
+  for (const auto& entry : actors) {
     while (run != cloud.end() && run->actor < entry.actor) ++run;
     if (entry.counter > 0) {
       vector.push_back(entry);
@@ -157,7 +154,14 @@ bool ReadContext(Reader* reader, ActorList* actors, CausalContext* context) {
   return true;
 }
 
-bool ReadReplaces(Reader* reader, std::vector<Replaced>* replaces) {
+bool ReadContext(Reader* reader, ActorList* actors, CausalContext* context) {
+  if (!ReadActors(reader, actors)) return false;
+  const auto runs = ReadCount(reader, kLeastRunBytes);
+  if (!runs) return false;
+  return *runs == 0 ? context->AssignVector(*actors) : ReadCloud(reader, *actors, *runs, context);
+}
+
+[[gnu::noinline]] bool ReadReplaces(Reader* reader, std::vector<Replaced>* replaces) {
   const uint64_t count = reader->Varint();
   if (count == 0 || count > kMostReplaced) return false;
   for (uint64_t i = 0; i < count; ++i) {
@@ -192,9 +196,8 @@ bool ReadSibling(Reader* reader, Actors actors, const Bytes* source, Sibling* si
 }
 
 // Whether the siblings are in order and inside the context, with no dot twice.
-bool AreSiblings(const Object& object) {
+[[gnu::noinline]] bool AreSiblings(const Object& object) {
   const auto& siblings = object.siblings;
-  if (siblings.size() == 1) return object.context.Contains(siblings[0].dot);
   std::vector<Dot> dots;
   for (size_t i = 0; i < siblings.size(); ++i) {
     if (!object.context.Contains(siblings[i].dot)) return false;
@@ -244,26 +247,34 @@ bool DecodeReplaces(std::string_view bytes, std::vector<Replaced>* replaces) {
 
 namespace {
 
-bool Decode(std::string_view bytes, const Bytes* source, bool intact, Object* object) {
+// Empties the object, except for its context.
+[[gnu::noinline]] void MakeRoom(size_t siblings, Object* object) {
+  object->siblings.clear();
+  object->siblings.reserve(siblings);
+  object->elements = {};
+}
+
+[[gnu::noinline]] bool ReadElements(Reader* reader, bool intact, Object* object) {
+  object->elements = Elements();
+  Elements* const elements = &*object->elements;
+  return intact ? elements->DecodeIntact(reader) : elements->Decode(reader, object->context);
+}
+
+// Every read and write decodes an object, so all but the rare forms are inlined.
+[[gnu::flatten]] bool Decode(std::string_view bytes, const Bytes* source, bool intact,
+                             Object* object) {
   Reader reader(bytes);
   ActorList actors;
   if (!ReadContext(&reader, &actors, &object->context)) return false;
   const auto count = ReadCount(&reader, kLeastSiblingBytes);
   if (!count) return false;
-  if (!object->siblings.empty()) object->siblings.clear();
-  if (*count > 1) object->siblings.reserve(*count);
+  if (!object->siblings.empty() || object->elements || *count > 1) MakeRoom(*count, object);
   for (size_t i = 0; i < *count; ++i) {
     if (!ReadSibling(&reader, actors, source, &object->siblings.emplace_back())) return false;
   }
-  object->elements = {};
-  if (!reader.done()) {
-    object->elements = Elements();
-    Elements* elements = &*object->elements;
-    const bool sound =
-        intact ? elements->DecodeIntact(&reader) : elements->Decode(&reader, object->context);
-    if (!sound) return false;
-  }
-  return reader.done() && AreSiblings(*object);
+  if (!reader.done() && !ReadElements(&reader, intact, object)) return false;
+  if (!reader.done()) return false;
+  return *count == 1 ? object->context.Contains(object->siblings[0].dot) : AreSiblings(*object);
 }
 
 }  // namespace

@@ -28,7 +28,9 @@ void ReplyValue(Call& call, Answer& answer) {
   ReplyString(call, NewestOf(call, *read));
 }
 
-void Get(Call& call) { call.Start(ReadOperation{call.KeyAt(1), call.r(), false}, ReplyValue); }
+[[gnu::flatten]] void Get(Call& call) {
+  call.Start(ReadOperation{call.KeyAt(1), call.r(), false}, ReplyValue);
+}
 
 void StartSet(Call& call, size_t value, int64_t expires_at_ms) {
   call.Start(PutOperation{call.KeyAt(1), std::nullopt, Kind::kValue, call.ValueAt(value),

@@ -36,7 +36,7 @@ inline uint64_t FindActor(Actors actors, const Actor& actor) {
 
 void WriteCounter(const Counter& counter, Actors actors, Writer* out);
 // Returns false for bytes that WriteCounter would not have written.
-bool ReadCounter(Reader* reader, Actors actors, Boxed<Counter>* counter);
+[[gnu::noinline]] bool ReadCounter(Reader* reader, Actors actors, Boxed<Counter>* counter);
 // Skips bytes that WriteCounter has written with this number of actors.
 void SkipCounter(Reader* reader, size_t actors);
 

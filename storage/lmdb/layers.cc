@@ -34,7 +34,9 @@ const ObjectBuffer::Entry* Layers::FindBuffered(const Position& position,
   return entry == nullptr && settled != nullptr ? settled->Find(position) : entry;
 }
 
-Result<std::optional<Found>> Layers::Locate(const Position& position, Source source, bool peek) {
+// Every read and write passes here, so all but its rare ways are inlined.
+[[gnu::flatten]] Result<std::optional<Found>> Layers::Locate(const Position& position,
+                                                             Source source, bool peek) {
   const bool takes_copies = source == Source::kCopies;
   const ObjectBuffer* const settled = takes_copies ? settled_.get() : nullptr;
   leaves_.Prefetch(position);
@@ -52,6 +54,10 @@ Result<std::optional<Found>> Layers::Locate(const Position& position, Source sou
     memo_ = Memo{position, HeadOf(copy)};
     return Found{copy, 0};
   }
+  return LocateStored(position, peek);
+}
+
+Result<std::optional<Found>> Layers::LocateStored(const Position& position, bool peek) {
   if (const Bytes* const copy = reads_.Find(position)) {
     memo_ = Memo{position, HeadOf(*copy)};
     return Found{*copy, 0};
@@ -77,7 +83,7 @@ Result<std::optional<Found>> Layers::Locate(const Position& position, Source sou
 }
 
 // One pass for each place in memory that a look-up visits, so that the cache misses overlap.
-void Layers::LookAhead(std::span<const Position> positions) const {
+[[gnu::flatten]] void Layers::LookAhead(std::span<const Position> positions) const {
   const ObjectBuffer* const buffers[] = {active_.get(), frozen_.get(), settled_.get()};
   std::array<const ObjectBuffer::Entry*, kMostLookedAhead> entries;
   while (!positions.empty()) {

@@ -98,6 +98,7 @@ class Layers {
   // Finds the newest image. Fills memo_, so that a following write does not search again. After a
   // peek at a large image in the tree, memo_ stays empty unless the image has an outline.
   Result<std::optional<Found>> Locate(const Position& position, Source source, bool peek = false);
+  [[gnu::noinline]] Result<std::optional<Found>> LocateStored(const Position& position, bool peek);
 
   Tree* tree_ = nullptr;
   OpenRecords open_;

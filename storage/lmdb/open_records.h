@@ -33,7 +33,7 @@ class OpenRecords {
   const OpenRecord* Peek(const Position& position) const;
   const OpenRecord* FindAhead(const Position& position) const;
   // The image of a record that is ahead. It lasts until the record changes or the turn ends.
-  std::string_view ImageOf(const Position& position);
+  [[gnu::noinline]] std::string_view ImageOf(const Position& position);
 
   void Set(const Position& position, OpenRecord&& record, bool is_ahead);
   // Another record has replaced it.
