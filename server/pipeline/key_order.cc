@@ -1,5 +1,7 @@
 #include "server/pipeline/key_order.h"
 
+#include <algorithm>
+
 #include "base/hash.h"
 #include "server/execution/programs.h"
 #include "server/process/server.h"
@@ -7,11 +9,22 @@
 namespace cartwheel {
 namespace {
 
+constexpr size_t kFewReads = 32;
+
 uint64_t HashKey(uint32_t db, std::string_view key) { return Hash64(key, db); }
 
 bool RunsScript(const Command& command) { return (command.flags & kRunsScript) != 0; }
 bool MayUseAllKeys(const Command& command) {
   return (command.flags & (kAllKeys | kRunsScript)) != 0;
+}
+bool IsPlainRead(const Command& command) { return !MayWrite(command) && !RunsScript(command); }
+
+// Calls mostly finish in their order, so the hash is near the front.
+bool EraseOne(uint64_t hash, std::vector<uint64_t>* hashes) {
+  const auto found = std::ranges::find(*hashes, hash);
+  if (found == hashes->end()) return false;
+  hashes->erase(found);
+  return true;
 }
 
 }  // namespace
@@ -29,6 +42,7 @@ std::optional<uint64_t> KeyOrder::SlotHashOf(const Command& script, uint32_t db,
 
 bool KeyOrder::ConflictsWithClaims(const Command& command, uint32_t db, Words words) const {
   const bool writes = MayWrite(command);
+  if (all_.Against(writes) == 0) return false;
   if (const auto slot = RunsScript(command) ? SlotHashOf(command, db, words) : std::nullopt) {
     const auto found = keys_.find(*slot);
     return all_.Against(writes) > of_slots_.Against(writes) ||
@@ -43,7 +57,9 @@ bool KeyOrder::ConflictsWithClaims(const Command& command, uint32_t db, Words wo
   bool conflict = false;
   ForEachKey(command, words, [&](size_t index) {
     if (of_all_keys_.Against(writes) > 0) conflict = true;
-    const auto found = keys_.find(HashKey(db, words[index]));
+    const uint64_t hash = HashKey(db, words[index]);
+    if (writes && std::ranges::count(few_reads_, hash) > 0) conflict = true;
+    const auto found = keys_.find(hash);
     if (found == keys_.end()) return;
     const Claims& claims = found->second;
     // Programs of one key run in their order, and need not wait for each other here.
@@ -61,6 +77,7 @@ void KeyOrder::Claim(const Command& command, uint32_t db, Words words,
   const bool at_home = RunsAtHome(command);
   const auto claim = [&](uint64_t hash) {
     hashes->push_back(hash);
+    if (IsPlainRead(command) && few_reads_.size() < kFewReads) return few_reads_.push_back(hash);
     Claims& claims = keys_[hash];
     ++claims.Of(writes);
     claims.at_home += at_home ? 1 : 0;
@@ -80,6 +97,7 @@ void KeyOrder::Release(const Command& command, std::span<const uint64_t> hashes)
   if (RunsScript(command) && !hashes.empty()) --of_slots_.Of(writes);
   const bool at_home = RunsAtHome(command);
   for (const uint64_t hash : hashes) {
+    if (IsPlainRead(command) && EraseOne(hash, &few_reads_)) continue;
     const auto found = keys_.find(hash);
     Claims& claims = found->second;
     --claims.Of(writes);

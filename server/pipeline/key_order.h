@@ -48,6 +48,9 @@ class KeyOrder {
 
   const Server* const server_;
   absl::flat_hash_map<uint64_t, Claims> keys_;  // by the hash of a key, or of a script's slot
+  // The hashes of some readers' keys, which are not in keys_. Most reads meet no write, and a short
+  // list costs less than the table.
+  std::vector<uint64_t> few_reads_;
   Claims all_;
   Claims of_all_keys_;  // includes all scripts
   Claims of_slots_;     // the scripts whose slot is known

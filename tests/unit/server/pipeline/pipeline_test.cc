@@ -47,6 +47,24 @@ TEST_F(PipelineTest, AReadWaitsForAWriteButNotForARead) {
   EXPECT_FALSE(pipeline_->WantsInput());
 }
 
+TEST(KeyOrder, AWriteWaitsForEachOfManyReads) {
+  using Line = std::vector<std::string_view>;
+  const Command& get = *FindCommand("get");
+  KeyOrder order(nullptr);
+  const auto holds_up_set = [&](std::string_view key) {
+    return order.Conflicts(*FindCommand("set"), 0, Line{"set", key, "v"});
+  };
+  constexpr size_t kKeys = 25;  // each is read four times
+  std::vector<std::vector<uint64_t>> hashes(4 * kKeys);
+  for (size_t i = 0; i < hashes.size(); ++i) {
+    order.Claim(get, 0, Line{"get", std::to_string(i % kKeys)}, &hashes[i]);
+  }
+  for (size_t i = 0; i < hashes.size(); ++i) {
+    order.Release(get, hashes[i]);
+    EXPECT_EQ(holds_up_set(std::to_string(i % kKeys)), i + kKeys < hashes.size()) << i;
+  }
+}
+
 TEST(KeyOrder, AScriptWaitsForAllButScriptsOfOtherSlots) {
   FakeCore core;
   const auto waits = [&](std::vector<std::string_view> first, std::vector<std::string_view> next) {
