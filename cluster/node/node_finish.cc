@@ -62,8 +62,8 @@ void Node::Parts::NoticeComplete(const Turn& turn) {
   context.replica.ForgetSetAside();
   control_dirty = true;
   turn.effects->log.push_back({LogLevel::kNotice,
-                               "compared with the other replicas: what may have been lost is here "
-                               "again, and answers of this node count"});
+                               "compared with the other replicas: this node has its lost writes "
+                               "again, and its answers count"});
 }
 
 void Node::Parts::NoteLost(const Turn& turn) {

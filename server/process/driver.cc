@@ -130,7 +130,7 @@ void Driver::CarryOut() {
     BeginStop(1, why);
   }
   if (std::exchange(effects_.departed, false)) {
-    BeginStop(0, "this node has left its ring: all that it held is with the others");
+    BeginStop(0, "this node has left its ring: the other members have its data");
   }
 }
 
