@@ -1,4 +1,4 @@
-// Asked: a node that an operation has asked in its current step.
+// Asked: a node that an operation has asked in its current stage.
 #pragma once
 
 #include <cstdint>

@@ -7,7 +7,7 @@
 
 namespace cartwheel {
 
-// Returns the next node to ask in this step, or 0 if none is left. It never returns `except`. With
+// Returns the next node to ask in this stage, or 0 if none is left. It never returns `except`. With
 // `self_first`, this node comes first if it is a replica. Then come the live replicas, the live
 // fallbacks, and last the replicas that seem down.
 NodeId NextCandidate(const NodeContext& context, const Operation& op, bool self_first,

@@ -62,12 +62,11 @@ struct Operation {
   NodeId hint_for = 0;     // for a round on a fallback: the replica that it stands in for
   int64_t started_us = 0;
   int64_t forgiven_us = 0;  // how long this node was paused since then
-  // Deadlines in mono_us: when to ask the next replica, when to give up on the nodes of this step,
-  // and when to give up the operation.
-  int64_t hedge_us = kNoDeadline;
-  int64_t timeout_us = kNoDeadline;
-  int64_t final_us = kNoDeadline;
-  // When to ask the silent nodes of this step once more. kNoDeadline: that has happened.
+  // Deadlines, in mono_us.
+  int64_t hedge_us = kNoDeadline;    // ask the next replica
+  int64_t timeout_us = kNoDeadline;  // give up on the nodes of this stage
+  int64_t final_us = kNoDeadline;    // give up the operation
+  // When to ask the silent nodes of this stage once more. kNoDeadline: that has happened.
   int64_t again_us = kNoDeadline;
   // From this time on the minter refuses the write, so the coordinator may ask another node.
   int64_t refused_us = kNoDeadline;
@@ -80,7 +79,7 @@ struct Operation {
   std::unique_ptr<CacheOp> cache;  // if NodeContext::SharesCache
   Key key;
   Position position;
-  absl::InlinedVector<Asked, 4> asked;  // in this step
+  absl::InlinedVector<Asked, 4> asked;  // in this stage
   absl::InlinedVector<NodeId, 4> failed;
   TicketId ticket;  // of a program whose client may wait
   uint64_t since = 0;
@@ -97,14 +96,14 @@ struct Operation {
   bool is_round() const { return type == OperationType::kRound; }
   KeyRef Ref() const { return {position, key.db, key.bytes, hint_for}; }
 
-  // Returns nullptr if this step has not asked the node.
+  // Returns nullptr if this stage has not asked the node.
   const Asked* FindAsked(NodeId node) const {
     for (const Asked& one : asked) {
       if (one.node == node) return &one;
     }
     return nullptr;
   }
-  // Whether the current try of this step has asked the node.
+  // Whether the current try of this stage has asked the node.
   bool WasAsked(NodeId node) const {
     return std::any_of(asked.begin() + static_cast<ptrdiff_t>(asked_before), asked.end(),
                        [node](const Asked& one) { return one.node == node; });

@@ -45,7 +45,7 @@ Operation* OperationTable::AllocateAt(const Turn& turn, OperationType type,
   op->position = position;
   if (context_->SharesCache() && type != OperationType::kProgram)
     op->cache = std::make_unique<CacheOp>(context_);
-  op->final_us = turn.now.mono_us + 2 * StepUs(*op);
+  op->final_us = turn.now.mono_us + 2 * StageUs(*op);
   Schedule(*op);
   context_->counters.operations_in_flight = ++in_flight_;
   return op;
@@ -73,14 +73,14 @@ void OperationTable::SortOldestFirst(std::vector<uint64_t>* ids) const {
   std::ranges::sort(*ids, {}, [this](uint64_t id) { return operations_[IndexOf(id)]->serial; });
 }
 
-void OperationTable::EnterStep(const Turn& turn, Operation* op, Stage stage) {
+void OperationTable::EnterStage(const Turn& turn, Operation* op, Stage stage) {
   op->stage = stage;
   op->asked.clear();
   op->failed.clear();
   op->hedge_us = kNoDeadline;
   const int64_t now_us = turn.now.mono_us;
-  op->timeout_us = now_us + StepUs(*op);
-  // A step that begins late leaves time to ask others, or to ask again.
+  op->timeout_us = now_us + StageUs(*op);
+  // A stage that begins late leaves time to ask others, or to ask again.
   if (op->timeout_us >= op->final_us) op->timeout_us = now_us + (op->final_us - now_us) / 2;
   op->again_us = op->timeout_us;
   op->asked_before = 0;
@@ -99,8 +99,8 @@ void OperationTable::AddTransferTime(Operation* op, int64_t more_us) {
 
 void OperationTable::Prolong(const Turn& turn, Operation* op) {
   const int64_t now_us = turn.now.mono_us;
-  op->timeout_us = std::max(op->timeout_us, now_us + StepUs(*op));
-  op->final_us = std::max(op->final_us, now_us + 2 * StepUs(*op));
+  op->timeout_us = std::max(op->timeout_us, now_us + StageUs(*op));
+  op->final_us = std::max(op->final_us, now_us + 2 * StageUs(*op));
   Schedule(*op);
 }
 
@@ -122,7 +122,7 @@ void OperationTable::WarmUp(const Turn& turn, Operation* op, size_t bytes,
   turn.effects->memory_wanted.push_back(std::move(wanted));
 }
 
-// Widens a timeout once in each step, and a hedge as often as needed. Never moves final_us.
+// Widens a timeout once in each stage, and a hedge as often as needed. Never moves final_us.
 bool OperationTable::Widen(const Turn& turn, Operation* op, int64_t late_us) {
   const int64_t now_us = turn.now.mono_us;
   if (late_us < kLateUs || op->final_us <= now_us) return false;

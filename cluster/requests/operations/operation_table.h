@@ -60,16 +60,16 @@ class OperationTable {
                        [&](const auto& op) { return op->stage != Stage::kFree && is(*op); });
   }
 
-  // How long the operation waits for the nodes of one step.
-  int64_t StepUs(const Operation& op) const {
+  // How long the operation waits for the nodes of one stage.
+  int64_t StageUs(const Operation& op) const {
     return context_->ReplicaTimeoutUs() + op.transfer_us;
   }
   // Whether the operation is so old that its client has heard of a timeout.
   bool IsOverdue(const Operation& op, const Now& now) const {
-    return now.mono_us - op.started_us > 2 * StepUs(op);
+    return now.mono_us - op.started_us > 2 * StageUs(op);
   }
-  // Begins a step that has asked no node yet.
-  void EnterStep(const Turn& turn, Operation* op, Stage stage);
+  // Begins a stage that has asked no node yet.
+  void EnterStage(const Turn& turn, Operation* op, Stage stage);
   // Call this after the operation's deadlines have changed.
   void Schedule(const Operation& op) {
     const int64_t due_us = std::min({op.hedge_us, op.timeout_us, op.final_us});

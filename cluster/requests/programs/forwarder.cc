@@ -140,7 +140,7 @@ void Forwarder::SendProgram(const Turn& turn, Operation* op, NodeId node) {
         {node, op->id, op->call, op->when_full, op->ticket, op->since, op->name, turn.now.mono_us});
   }
   if (op->peer == 0) op->placement = context_->ring->in_motion() ? 0 : context_->placement();
-  op->timeout_us = turn.now.mono_us + operations_->StepUs(*op);
+  op->timeout_us = turn.now.mono_us + operations_->StageUs(*op);
   operations_->Schedule(*op);
   turn.RequestWith(node,
                    ProgramRequest{.request = op->id,

@@ -87,7 +87,7 @@ void Inquiries::Conclude(const Turn& turn, const Inquiry& inquiry) {
         // A waiting client has time. Its next try gets a full deadline, so that it does not end as
         // unknown.
         if (clients_->GoesOnWaiting(*op, 'R') && clients_->EndOf(*op) == WaitEnd::kNot) {
-          op->final_us = turn.now.mono_us + 2 * operations_->StepUs(*op);
+          op->final_us = turn.now.mono_us + 2 * operations_->StageUs(*op);
         }
         context_->counters.programs_recovered += overtaken ? 0 : 1;
         break;

@@ -125,7 +125,7 @@ void PeerPrograms::ProbeHome(const Turn& turn, Operation* op) {
 
 bool PeerPrograms::HasSilentHome(const Operation& op, int64_t at_us) const {
   if (op.timeout_us == kNoDeadline) return false;  // the witnesses are asked already
-  return at_us - context_->liveness.HeardUs(op.asked.back().node) >= operations_->StepUs(op);
+  return at_us - context_->liveness.HeardUs(op.asked.back().node) >= operations_->StageUs(op);
 }
 
 void PeerPrograms::PassOnHeld(const Turn& turn) {

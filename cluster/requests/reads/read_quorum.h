@@ -1,6 +1,6 @@
 // ReadQuorum collects R answers for an operation in Stage::kReading (Dynamo, section 5). It chooses
-// the nodes, hedges, and asks again. A GET, a DEL and a round all begin with this step. Each
-// function returns how far the step is, and the caller decides what follows. ReadOp counts.
+// the nodes, hedges, and asks again. A GET, a DEL and a round all begin with this stage. Each
+// function returns how far the stage is, and the caller decides what follows. ReadOp counts.
 #pragma once
 
 #include <cstdint>
@@ -21,12 +21,12 @@ class ReadQuorum {
   ReadQuorum(NodeContext* context, OperationTable* operations)
       : context_(context), operations_(operations) {}
 
-  // Enters the step, and asks the first nodes.
+  // Enters the stage, and asks the first nodes.
   [[nodiscard]] ReadProgress Begin(const Turn& turn, Operation* op) {
-    operations_->EnterStep(turn, op, Stage::kReading);
+    operations_->EnterStage(turn, op, Stage::kReading);
     return AskFirst(turn, op);
   }
-  // The same for a round, which has entered the step and listed its keys.
+  // The same for a round, which has entered the stage and listed its keys.
   [[nodiscard]] ReadProgress AskFirst(const Turn& turn, Operation* op);
 
   [[nodiscard]] ReadProgress OnResponse(const Turn& turn, Operation* op, NodeId from,

@@ -8,7 +8,7 @@
 namespace cartwheel {
 
 void Confirmation::NoteKeys(const Turn& turn, Operation* op) {
-  operations_->EnterStep(turn, op, Stage::kReading);
+  operations_->EnterStage(turn, op, Stage::kReading);
   Round& round = *op->round;
   round.workspace.Clear();
   round.places.clear();

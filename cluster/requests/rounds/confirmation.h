@@ -21,7 +21,7 @@ class Confirmation {
         repair_(repair),
         answers_(answers) {}
 
-  // Enters the step. Lists all keys of the round, and the version of each that this node has.
+  // Enters the stage. Lists all keys of the round, and the version of each that this node has.
   void NoteKeys(const Turn& turn, Operation* op);
   [[nodiscard]] ReadProgress Ask(const Turn& turn, Operation* op) {
     return quorum_->AskFirst(turn, op);

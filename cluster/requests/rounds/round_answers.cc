@@ -107,8 +107,8 @@ void RoundAnswers::RefuseAll(const Turn& turn, Operation* op, const ProgramRespo
   Release(turn, std::move(next));
 }
 
-RoundStep RoundAnswers::RefuseSome(const Turn& turn, Operation* op, RoundStep refusal,
-                                   const std::function<bool(const Round::Entry&)>& is) {
+RoundVerdict RoundAnswers::RefuseSome(const Turn& turn, Operation* op, RoundVerdict refusal,
+                                      const std::function<bool(const Round::Entry&)>& is) {
   std::deque<Round::Entry>& entries = op->round->entries;
   if (std::all_of(entries.begin(), entries.end(), is)) return refusal;
   std::deque<Round::Entry> all = std::move(entries);
@@ -127,7 +127,7 @@ RoundStep RoundAnswers::RefuseSome(const Turn& turn, Operation* op, RoundStep re
     response.request = request;
     Respond(turn, from, std::move(response));
   }
-  return RoundStep::GoOn();
+  return RoundVerdict::GoOn();
 }
 
 void RoundAnswers::Dismiss(const Round::Entry& entry) {

@@ -12,7 +12,7 @@
 #include "cluster/context/node_context.h"
 #include "cluster/requests/operations/operation_table.h"
 #include "cluster/requests/rounds/round_lines.h"
-#include "cluster/requests/rounds/round_step.h"
+#include "cluster/requests/rounds/round_verdict.h"
 #include "cluster/requests/waiting/pop_keeper.h"
 #include "cluster/requests/waiting/wait_tasks.h"
 
@@ -50,8 +50,8 @@ class RoundAnswers {
   void RefuseAll(const Turn& turn, Operation* op, const ProgramResponse& refusal);
   // Refuses the programs for which `is` holds, before they run. If that is all of them, it leaves
   // this to the driver, and returns `refusal`.
-  RoundStep RefuseSome(const Turn& turn, Operation* op, RoundStep refusal,
-                       const std::function<bool(const Round::Entry&)>& is);
+  RoundVerdict RefuseSome(const Turn& turn, Operation* op, RoundVerdict refusal,
+                          const std::function<bool(const Round::Entry&)>& is);
   // The home has refused the program. If it had called that client, it now calls others.
   void Dismiss(const Round::Entry& entry);
 

@@ -7,7 +7,7 @@
 #include "cluster/requests/operations/operation_table.h"
 #include "cluster/requests/rounds/round_answers.h"
 #include "cluster/requests/rounds/round_lines.h"
-#include "cluster/requests/rounds/round_step.h"
+#include "cluster/requests/rounds/round_verdict.h"
 
 namespace cartwheel {
 
@@ -18,13 +18,13 @@ class RoundChecks {
       : context_(context), operations_(operations), lines_(lines), answers_(answers) {}
 
   // Returns GoOn if the round's remaining programs may run.
-  RoundStep Admit(const Turn& turn, Operation* op);
+  RoundVerdict Admit(const Turn& turn, Operation* op);
 
  private:
-  RoundStep AfterPause(const Turn& turn, Operation* op);
-  RoundStep RefuseDenied(const Turn& turn, Operation* op);
-  RoundStep CheckRoom(const Turn& turn, Operation* op);
-  RoundStep AwaitMemory(const Turn& turn, Operation* op);
+  RoundVerdict AfterPause(const Turn& turn, Operation* op);
+  RoundVerdict RefuseDenied(const Turn& turn, Operation* op);
+  RoundVerdict CheckRoom(const Turn& turn, Operation* op);
+  RoundVerdict AwaitMemory(const Turn& turn, Operation* op);
 
   NodeContext* context_;
   OperationTable* operations_;

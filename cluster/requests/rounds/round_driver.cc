@@ -69,25 +69,25 @@ void RoundDriver::AfterRead(const Turn& turn, Operation* op, ReadProgress progre
 }
 
 void RoundDriver::Run(const Turn& turn, Operation* op) {
-  const RoundStep step = runner_->Run(turn, op);
-  if (!step.goes_on()) return Follow(turn, op, step);
+  const RoundVerdict verdict = runner_->Run(turn, op);
+  if (!verdict.goes_on()) return Follow(turn, op, verdict);
   const auto slots = op->round->slots;  // a copy: the answer may free the round
   op->stage == Stage::kAnswering ? answers_->Settle(turn, op) : CheckWrite(turn, op);
   for (const uint16_t slot : slots) AskNext(turn, slot);
 }
 
-void RoundDriver::Follow(const Turn& turn, Operation* op, const RoundStep& step) {
-  switch (step.next) {
-    case RoundStep::Next::kGoOn:
-    case RoundStep::Next::kWait: break;
-    case RoundStep::Next::kConfirmAgain: ConfirmAgain(turn, op); break;
-    case RoundStep::Next::kRefuse: Refuse(turn, op, step.Refusal()); break;
+void RoundDriver::Follow(const Turn& turn, Operation* op, const RoundVerdict& verdict) {
+  switch (verdict.next) {
+    case RoundVerdict::Next::kGoOn:
+    case RoundVerdict::Next::kWait: break;
+    case RoundVerdict::Next::kConfirmAgain: ConfirmAgain(turn, op); break;
+    case RoundVerdict::Next::kRefuse: Refuse(turn, op, verdict.Refusal()); break;
   }
 }
 
 void RoundDriver::OnSlicesDue(const Turn& turn, Operation* op) {
-  const RoundStep step = slices_->CheckRun(turn, *op);
-  if (!step.goes_on()) return Follow(turn, op, step);
+  const RoundVerdict verdict = slices_->CheckRun(turn, *op);
+  if (!verdict.goes_on()) return Follow(turn, op, verdict);
   const ScriptKind busy = context_->slicer.HoldOf(op->slot(), turn.now.mono_us).busy;
   if (busy != ScriptKind::kNone) RefuseLaterRounds(turn, op->slot(), busy);
   Follow(turn, op, slices_->Continue(turn, op));
@@ -103,7 +103,7 @@ void RoundDriver::RefuseLaterRounds(const Turn& turn, uint16_t slot, ScriptKind 
   for (const uint64_t id : later) {
     Operation* const other = operations_->Find(id);
     if (other != nullptr)
-      Follow(turn, other, RoundStep::Refuse(ProgramStatus::kBusy, BusyText(busy)));
+      Follow(turn, other, RoundVerdict::Refuse(ProgramStatus::kBusy, BusyText(busy)));
   }
 }
 

@@ -3,7 +3,7 @@
 //   collect -> confirm (Confirmation) -> run (RoundRunner) -> store (Storing) -> answer
 //   (RoundAnswers)
 //
-// It decides when a round begins, and what follows each step. The named classes do the work.
+// It decides when a round begins, and what follows each stage. The named classes do the work.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 #include "cluster/requests/rounds/round_answers.h"
 #include "cluster/requests/rounds/round_lines.h"
 #include "cluster/requests/rounds/round_runner.h"
-#include "cluster/requests/rounds/round_step.h"
+#include "cluster/requests/rounds/round_verdict.h"
 #include "cluster/requests/rounds/slices.h"
 #include "cluster/requests/waiting/gates.h"
 #include "cluster/requests/writes/storing.h"
@@ -60,7 +60,7 @@ class RoundDriver {
   void Ask(const Turn& turn, Operation* op);
   void Confirm(const Turn& turn, Operation* op);
   void SplitAndAsk(const Turn& turn, Operation* op);
-  void Follow(const Turn& turn, Operation* op, const RoundStep& step);
+  void Follow(const Turn& turn, Operation* op, const RoundVerdict& verdict);
   void RefuseLaterRounds(const Turn& turn, uint16_t slot, ScriptKind busy);
 
   NodeContext* context_;

@@ -24,26 +24,27 @@ void LogScripts(const Turn& turn, ProgramOutcome* outcome) {
 
 }  // namespace
 
-RoundStep RoundRunner::Run(const Turn& turn, Operation* op) {
+RoundVerdict RoundRunner::Run(const Turn& turn, Operation* op) {
   Round& round = *op->round;
   op->sloppy = op->sloppy || !op->read.AllReplicas();
-  if (RoundStep step = checks_.Admit(turn, op); !step.goes_on()) return step;
+  if (RoundVerdict verdict = checks_.Admit(turn, op); !verdict.goes_on()) return verdict;
   std::vector<StoredVersion> versions;
-  if (RoundStep step = LoadKeys(turn, op, &versions); !step.goes_on()) return step;
+  if (RoundVerdict verdict = LoadKeys(turn, op, &versions); !verdict.goes_on()) return verdict;
   if (round.IsLong()) {
-    if (RoundStep step = slices_->TakeResults(turn, op, versions); !step.goes_on()) return step;
+    if (RoundVerdict verdict = slices_->TakeResults(turn, op, versions); !verdict.goes_on())
+      return verdict;
   }
   const size_t ran = RunPrograms(turn, op, &versions);
   if (ran < round.entries.size()) RunLater(turn, op, ran);
   round.ran = true;
   lines_->EndAsking(*op);
   writer_->Write(turn, op, &versions);
-  return RoundStep::GoOn();
+  return RoundVerdict::GoOn();
 }
 
 // Loads the keys into the workspace.
-RoundStep RoundRunner::LoadKeys(const Turn& turn, Operation* op,
-                                std::vector<StoredVersion>* versions) {
+RoundVerdict RoundRunner::LoadKeys(const Turn& turn, Operation* op,
+                                   std::vector<StoredVersion>* versions) {
   Round& round = *op->round;
   const auto replicas = context_->ring->Replicas(op->slot());
   context_->replica.engine()->LookAhead(round.places);
@@ -58,7 +59,7 @@ RoundStep RoundRunner::LoadKeys(const Turn& turn, Operation* op,
                                           : context_->replica.LoadKept(key, replicas, &version);
     if (!loaded) return OnUnreadable(turn, op, entry.key, loaded.error());
     // The copy that the other replicas compared with may have been dropped.
-    if (version.hash == 0 && round.have[index] != 0) return RoundStep::ConfirmAgain();
+    if (version.hash == 0 && round.have[index] != 0) return RoundVerdict::ConfirmAgain();
     ++index;
     op->after = std::max(op->after, version.sequence);
     entry.object = std::move(version.object);
@@ -66,23 +67,23 @@ RoundStep RoundRunner::LoadKeys(const Turn& turn, Operation* op,
     entry.view = context_->ViewOf(entry.key.db, turn.now);  // FLUSHDB may have come since
     UniteCounters(&entry.object, entry.view);
   }
-  return RoundStep::GoOn();
+  return RoundVerdict::GoOn();
 }
 
 // Refuses the programs that name the key, unless another replica can repair it.
-RoundStep RoundRunner::OnUnreadable(const Turn& turn, Operation* op, const KeyName& key,
-                                    const Status& error) {
+RoundVerdict RoundRunner::OnUnreadable(const Turn& turn, Operation* op, const KeyName& key,
+                                       const Status& error) {
   const Round& round = *op->round;
   // Damage in a large record shows only now. The other replicas have the value.
-  if (error.code == ErrorCode::kDamaged && round.has_copies) return RoundStep::ConfirmAgain();
+  if (error.code == ErrorCode::kDamaged && round.has_copies) return RoundVerdict::ConfirmAgain();
   const auto names_it = [&](const Round::Entry& program) {
     bool names = false;
     program.call.ForEachKey([&](const KeyName& name) { names = names || name == key; });
     return names || !round.late.empty();
   };
-  RoundStep step = answers_->RefuseSome(
-      turn, op, RoundStep::Refuse(ProgramStatus::kFailed, error.message), names_it);
-  return step.goes_on() ? RoundStep::ConfirmAgain() : step;
+  RoundVerdict verdict = answers_->RefuseSome(
+      turn, op, RoundVerdict::Refuse(ProgramStatus::kFailed, error.message), names_it);
+  return verdict.goes_on() ? RoundVerdict::ConfirmAgain() : verdict;
 }
 
 // Adds a key that a running program names. Returns false if the key needs a question of its own.

@@ -10,7 +10,7 @@
 #include "cluster/requests/rounds/round_answers.h"
 #include "cluster/requests/rounds/round_checks.h"
 #include "cluster/requests/rounds/round_lines.h"
-#include "cluster/requests/rounds/round_step.h"
+#include "cluster/requests/rounds/round_verdict.h"
 #include "cluster/requests/rounds/round_writer.h"
 #include "cluster/requests/rounds/slices.h"
 #include "cluster/requests/waiting/summoner.h"
@@ -30,14 +30,15 @@ class RoundRunner {
         checks_(context, operations, lines, answers) {}
 
   // Returns GoOn if the round has run, and its writes are on their way.
-  RoundStep Run(const Turn& turn, Operation* op);
+  RoundVerdict Run(const Turn& turn, Operation* op);
   // Moves the programs from `first` on to a new round, which runs next. Either that program is long
   // or has named an unconfirmed key, or the earlier programs have written much.
   void RunLater(const Turn& turn, Operation* op, size_t first);
 
  private:
-  RoundStep LoadKeys(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
-  RoundStep OnUnreadable(const Turn& turn, Operation* op, const KeyName& key, const Status& error);
+  RoundVerdict LoadKeys(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
+  RoundVerdict OnUnreadable(const Turn& turn, Operation* op, const KeyName& key,
+                            const Status& error);
   bool LoadLate(const Turn& turn, Operation* op, const KeyName& name,
                 std::vector<StoredVersion>* versions);
   size_t RunPrograms(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);

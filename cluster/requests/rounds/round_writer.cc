@@ -8,8 +8,8 @@ namespace cartwheel {
 void RoundWriter::Write(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions) {
   Round& round = *op->round;
   MintChanged(turn, op, versions);
-  if (round.writes.empty()) return operations_->EnterStep(turn, op, Stage::kAnswering);
-  operations_->EnterStep(turn, op, Stage::kStoring);
+  if (round.writes.empty()) return operations_->EnterStage(turn, op, Stage::kAnswering);
+  operations_->EnterStage(turn, op, Stage::kStoring);
   operations_->AllowTransfer(op, round.writes.size());
   round.WriteReceipts(round.waits > 0 && lines_->FollowsUnstored(*op, &Round::ran));
   context_->witness.Keep(round.receipts, turn.now.mono_us);

@@ -42,19 +42,20 @@ void GuessLateKeys(NodeContext* context, uint16_t slot, uint64_t time, const Now
   });
 }
 
-RoundStep RefuseIfKilled(const SlicedCall& call) {
+RoundVerdict RefuseIfKilled(const SlicedCall& call) {
   const std::string_view reason = call.kill_reason();
-  return reason.empty() ? RoundStep::GoOn() : RoundStep::Refuse(ProgramStatus::kFailed, reason);
+  return reason.empty() ? RoundVerdict::GoOn()
+                        : RoundVerdict::Refuse(ProgramStatus::kFailed, reason);
 }
 
 }  // namespace
 
-RoundStep Slices::TakeResults(const Turn& turn, Operation* op,
-                              const std::vector<StoredVersion>& versions) {
+RoundVerdict Slices::TakeResults(const Turn& turn, Operation* op,
+                                 const std::vector<StoredVersion>& versions) {
   Round& round = *op->round;
   Round::Sliced& sliced = round.sliced;
   if (sliced.call) {
-    if (RoundStep step = RefuseIfKilled(*sliced.call); !step.goes_on()) return step;
+    if (RoundVerdict verdict = RefuseIfKilled(*sliced.call); !verdict.goes_on()) return verdict;
   }
   Inputs inputs;
   for (const Workspace::Entry& entry : round.workspace.entries()) {
@@ -70,15 +71,15 @@ RoundStep Slices::TakeResults(const Turn& turn, Operation* op,
       if (!only_read) std::swap(round.workspace, *sliced.call->workspace());
       round.entries.front().outcome = std::move(*outcome);
       sliced = {};
-      return RoundStep::GoOn();
+      return RoundVerdict::GoOn();
     }
     if (++sliced.conflicts == kMostConflicts) {
-      return RoundStep::Refuse(ProgramStatus::kBusy,
-                               "other clients keep changing the keys: nothing is written");
+      return RoundVerdict::Refuse(ProgramStatus::kBusy,
+                                  "other clients keep changing the keys: nothing is written");
     }
   }
   BeginRun(turn, op, std::move(inputs));
-  return RoundStep::Wait();
+  return RoundVerdict::Wait();
 }
 
 void Slices::BeginRun(const Turn& turn, Operation* op, Inputs inputs) {
@@ -112,11 +113,12 @@ void Slices::BeginRun(const Turn& turn, Operation* op, Inputs inputs) {
   operations_->AwaitSlices(turn, op, Slicer::kPauseUs);
 }
 
-RoundStep Slices::CheckRun(const Turn& turn, const Operation& op) const {
-  if (RoundStep step = RefuseIfKilled(*op.round->sliced.call); !step.goes_on()) return step;
+RoundVerdict Slices::CheckRun(const Turn& turn, const Operation& op) const {
+  if (RoundVerdict verdict = RefuseIfKilled(*op.round->sliced.call); !verdict.goes_on())
+    return verdict;
   // The coordinator sends the program again, if it still waits.
   const bool ends = operations_->IsOverdue(op, turn.now) || MustMove(op);
-  return ends ? RoundStep::Refuse(ProgramStatus::kLate) : RoundStep::GoOn();
+  return ends ? RoundVerdict::Refuse(ProgramStatus::kLate) : RoundVerdict::GoOn();
 }
 
 // A script may never end, so no hand-over waits for it. It also ends when its coordinator is gone.
@@ -129,7 +131,7 @@ bool Slices::MustMove(const Operation& op) const {
   return home != context_->self() && (home != round.sliced.home || context_->ring->in_motion());
 }
 
-RoundStep Slices::Continue(const Turn& turn, Operation* op) {
+RoundVerdict Slices::Continue(const Turn& turn, Operation* op) {
   SlicedCall& call = *op->round->sliced.call;
   // The rounds behind also wait while the writes travel.
   const size_t written = call.done() ? call.workspace()->WrittenBytes() : 0;
@@ -138,7 +140,7 @@ RoundStep Slices::Continue(const Turn& turn, Operation* op) {
   }
   if (call.done()) return EndRun(op);
   operations_->AwaitSlices(turn, op, Slicer::kPauseUs);
-  return RoundStep::Wait();
+  return RoundVerdict::Wait();
 }
 
 // Four times in a replica-timeout, tells the round's coordinators that their programs still count.
@@ -154,23 +156,23 @@ void Slices::KeepAlive(const Turn& turn, Operation* op, size_t bytes) {
 }
 
 // The round confirms its keys again, with those that the run has named late.
-RoundStep Slices::EndRun(Operation* op) {
+RoundVerdict Slices::EndRun(Operation* op) {
   Round& round = *op->round;
   Workspace* const workspace = round.sliced.call->workspace();
   for (const Workspace::Entry& entry : workspace->entries()) {
     if (entry.number >= round.sliced.confirmed) round.late.push_back(entry.key);
   }
   if (workspace->misses() && round.late.size() >= kMostLateKeys)
-    return RoundStep::Refuse(ProgramStatus::kFailed,
-                             "the program names too many keys: nothing is written");
+    return RoundVerdict::Refuse(ProgramStatus::kFailed,
+                                "the program names too many keys: nothing is written");
   for (Key& key : workspace->TakeMissing()) {
     if (context_->SlotOf(key) != op->slot()) {
-      return RoundStep::Refuse(ProgramStatus::kScattered);
+      return RoundVerdict::Refuse(ProgramStatus::kScattered);
     }
     round.late.push_back(std::move(key));
   }
   op->warm = false;  // a checkpoint may have moved its values to the disk
-  return RoundStep::ConfirmAgain();
+  return RoundVerdict::ConfirmAgain();
 }
 
 }  // namespace cartwheel

@@ -11,7 +11,7 @@
 #include "cluster/requests/operations/operation_table.h"
 #include "cluster/requests/rounds/round_answers.h"
 #include "cluster/requests/rounds/round_lines.h"
-#include "cluster/requests/rounds/round_step.h"
+#include "cluster/requests/rounds/round_verdict.h"
 
 namespace cartwheel {
 
@@ -27,19 +27,19 @@ class Slices {
 
   // The round has loaded these versions. Returns GoOn if the round now holds the results of a run
   // on them. Otherwise a run begins, or the round is refused.
-  RoundStep TakeResults(const Turn& turn, Operation* op,
-                        const std::vector<StoredVersion>& versions);
+  RoundVerdict TakeResults(const Turn& turn, Operation* op,
+                           const std::vector<StoredVersion>& versions);
 
   // The round is in Stage::kSliced, and its time has come. Returns GoOn unless the run must end.
-  RoundStep CheckRun(const Turn& turn, const Operation& op) const;
+  RoundVerdict CheckRun(const Turn& turn, const Operation& op) const;
   // Follows CheckRun. Keeps the slot's rounds alive, and looks whether the run is done.
-  RoundStep Continue(const Turn& turn, Operation* op);
+  RoundVerdict Continue(const Turn& turn, Operation* op);
 
  private:
   void BeginRun(const Turn& turn, Operation* op, std::vector<Round::Sliced::Input> inputs);
   bool MustMove(const Operation& op) const;
   void KeepAlive(const Turn& turn, Operation* op, size_t bytes);
-  RoundStep EndRun(Operation* op);
+  RoundVerdict EndRun(Operation* op);
 
   NodeContext* context_;
   OperationTable* operations_;

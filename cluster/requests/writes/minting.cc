@@ -25,7 +25,7 @@ void Minting::Begin(const Turn& turn, Operation* op) {
 }
 
 void Minting::TryFirstMinter(const Turn& turn, Operation* op) {
-  operations_->EnterStep(turn, op, Stage::kMinting);
+  operations_->EnterStage(turn, op, Stage::kMinting);
   TryNextMinter(turn, op);
 }
 
@@ -35,7 +35,7 @@ void Minting::TryNextMinter(const Turn& turn, Operation* op) {
   if (!op->asked.empty()) {
     ++context_->counters.mint_retries;
     if (op->asked.size() > op->asked_before) op->MarkFailed(op->asked.back().node);
-    op->timeout_us = turn.now.mono_us + operations_->StepUs(*op);
+    op->timeout_us = turn.now.mono_us + operations_->StageUs(*op);
     op->hedge_us = kNoDeadline;
     operations_->Schedule(*op);
   }
@@ -256,8 +256,8 @@ void Minting::TakeDelta(const Turn& turn, Operation* op, NodeId from,
 }
 
 void Minting::OnMinted(const Turn& turn, Operation* op, Minted&& minted, const Asked& asked) {
-  const Asked minter = asked;  // a copy: EnterStep clears op->asked
-  operations_->EnterStep(turn, op, Stage::kStoring);
+  const Asked minter = asked;  // a copy: EnterStage clears op->asked
+  operations_->EnterStage(turn, op, Stage::kStoring);
   op->after = minted.sequence;
   op->fresh = minted.fresh;
   op->write.Stored(minter.node, minter.hint_for);

@@ -1,4 +1,4 @@
-// Minting is the first step of a write: one replica mints the version (Dynamo, section 4.4). It
+// Minting is the first stage of a write: one replica mints the version (Dynamo, section 4.4). It
 // chooses the minter, and asks the next node if the minter is silent or refuses
 // (docs/decisions/0009-retried-writes.md). It hands the delta to Storing, or refuses the write.
 #pragma once
@@ -18,7 +18,7 @@ class Minting {
 
   // op->version says what to write.
   void Begin(const Turn& turn, Operation* op);
-  // Begins the step anew. Call it after the write has waited for memory or for a long program.
+  // Begins the stage anew. Call it after the write has waited for memory or for a long program.
   void TryFirstMinter(const Turn& turn, Operation* op);
 
   void OnResponse(const Turn& turn, NodeId from, const MintResponse& response);

@@ -1,4 +1,4 @@
-// Storing is the second step of a write or a round: W nodes store the delta. It sends the delta to
+// Storing is the second stage of a write or a round: W nodes store the delta. It sends the delta to
 // the replicas, and to fallbacks for those that fail (Dynamo, section 4.6). WriteOp has the rules
 // of the quorum. After each event the caller checks: a write with CheckWrite, and a round with
 // ReachesQuorum.

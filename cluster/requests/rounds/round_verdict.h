@@ -1,4 +1,4 @@
-// RoundStep says what a round does next. The classes that work on a round return it, and
+// RoundVerdict says what a round does next. The classes that work on a round return it, and
 // RoundDriver carries it out. So none of them calls back into the driver.
 #pragma once
 
@@ -10,7 +10,7 @@
 
 namespace cartwheel {
 
-struct [[nodiscard]] RoundStep {
+struct [[nodiscard]] RoundVerdict {
   enum class Next : uint8_t {
     kGoOn,
     kWait,  // a later event continues the round
@@ -18,10 +18,10 @@ struct [[nodiscard]] RoundStep {
     kRefuse,  // all its programs get `status` and `text`
   };
 
-  static RoundStep GoOn() { return {Next::kGoOn}; }
-  static RoundStep Wait() { return {Next::kWait}; }
-  static RoundStep ConfirmAgain() { return {Next::kConfirmAgain}; }
-  static RoundStep Refuse(ProgramStatus why, std::string_view message = {}) {
+  static RoundVerdict GoOn() { return {Next::kGoOn}; }
+  static RoundVerdict Wait() { return {Next::kWait}; }
+  static RoundVerdict ConfirmAgain() { return {Next::kConfirmAgain}; }
+  static RoundVerdict Refuse(ProgramStatus why, std::string_view message = {}) {
     return {Next::kRefuse, why, std::string(message)};
   }
 
