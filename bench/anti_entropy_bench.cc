@@ -85,7 +85,7 @@ class Pair {
   // The first replica compares with the second. Returns how many keys it repaired.
   uint64_t Compare() {
     repaired_.reset();
-    Call(0, [](Side* side, const Turn& turn) { side->anti_entropy.StartRepair(turn, 1); });
+    Call(0, [](Side* side, const NodeStep& step) { side->anti_entropy.StartRepair(step, 1); });
     while (!repaired_) GoOn();
     return *repaired_;
   }
@@ -93,13 +93,13 @@ class Pair {
   // The first replica goes away.
   void Part() {
     wall_ms_ += 60'000;
-    Call(1, [](Side* side, const Turn& turn) { side->anti_entropy.OnDown(turn, 1); });
+    Call(1, [](Side* side, const NodeStep& step) { side->anti_entropy.OnDown(step, 1); });
     wall_ms_ += 60'000;
   }
   // The first replica returns, and compares with the second.
   void Meet() {
     const uint64_t rounds = sides_[0]->context.counters.anti_entropy_rounds;
-    Call(0, [](Side* side, const Turn& turn) { side->anti_entropy.OnAlive(turn, 2); });
+    Call(0, [](Side* side, const NodeStep& step) { side->anti_entropy.OnAlive(step, 2); });
     while (sides_[0]->context.counters.anti_entropy_rounds == rounds) GoOn();
   }
   bool AreEqual() const {
@@ -122,7 +122,7 @@ class Pair {
   void GoOn() {
     if (frames_.empty()) {
       now_us_ = std::max(now_us_, sides_[0]->anti_entropy.NextDeadline());
-      return Call(0, [](Side* side, const Turn& turn) { side->anti_entropy.Tick(turn); });
+      return Call(0, [](Side* side, const NodeStep& step) { side->anti_entropy.Tick(step); });
     }
     const auto [to, frame] = std::move(frames_.front());
     frames_.pop_front();
@@ -132,7 +132,7 @@ class Pair {
   template <typename Work>
   void Call(size_t side, Work work) {
     Effects effects;
-    work(sides_[side].get(), Turn{{now_us_, wall_ms_}, &effects});
+    work(sides_[side].get(), NodeStep{{now_us_, wall_ms_}, &effects});
     for (const Answer& answer : effects.answers) {
       repaired_ = std::get<RepairAnswer>(answer.result).keys;
     }
@@ -152,19 +152,19 @@ class Pair {
       if (parser_.Next() != RequestParser::Outcome::kCommand && frame.empty()) std::abort();
     }
     const NodeId from = 2 - to;
-    Call(to, [&](Side* side, const Turn& turn) {
+    Call(to, [&](Side* side, const NodeStep& step) {
       AntiEntropy& anti_entropy = side->anti_entropy;
       const auto on = [&]<typename Message>(const Message& m) {
         if constexpr (std::is_same_v<Message, TreeRequest>) {
-          anti_entropy.OnTreeRequest(turn, from, m);
+          anti_entropy.OnTreeRequest(step, from, m);
         } else if constexpr (std::is_same_v<Message, TreeResponse>) {
-          anti_entropy.OnTreeResponse(turn, from, m);
+          anti_entropy.OnTreeResponse(step, from, m);
         } else if constexpr (std::is_same_v<Message, MergeRequest>) {
-          if (side->service.OnMerge(turn, from, m)) anti_entropy.OnMerged(turn, from, m);
+          if (side->service.OnMerge(step, from, m)) anti_entropy.OnMerged(step, from, m);
         } else if constexpr (std::is_same_v<Message, FetchRequest>) {
-          anti_entropy.OnFetchRequest(turn, from, m);
+          anti_entropy.OnFetchRequest(step, from, m);
         } else if constexpr (std::is_same_v<Message, MergeResponse>) {
-          anti_entropy.OnMergeResponse(turn, m);
+          anti_entropy.OnMergeResponse(step, m);
         }
       };
       if (DecodeData(parser_.arguments(), on) != Decoding::kDone) std::abort();

@@ -43,21 +43,21 @@ void CacheWatch::OnPlacementChanged(const Now& now, bool distrusts) {
   ask_us_ = 0;
 }
 
-void CacheWatch::OnRequest(const Turn& turn, NodeId from, const MissesRequest& request) {
+void CacheWatch::OnRequest(const NodeStep& step, NodeId from, const MissesRequest& request) {
   if (!context_->replica.is_cache() && !std::exchange(warned_, true)) {
-    turn.effects->log.push_back(
+    step.effects->log.push_back(
         {LogLevel::kWarning,
          "node " + FormatNodeId(from) +
              " evicts keys, and this node does not: give all nodes the same maxmemory-policy"});
   }
-  if (context_->replica.is_cache() && !TakeNotes(request.notes, turn.now)) {
+  if (context_->replica.is_cache() && !TakeNotes(request.notes, step.now)) {
     ++context_->counters.messages_bad;
   }
   MissNotes* const kept = context_->replica.miss_notes();
   const uint64_t taken = request.taken <= kept->last_number() ? request.taken : 0;
   kept->After(from, taken);
   const std::string notes = NotesFor(from, taken);
-  const int64_t now_us = turn.now.mono_us;
+  const int64_t now_us = step.now.mono_us;
   held_.OnGranted(from, now_us);
   if (const auto peer = peers_.find(from); peer != peers_.end()) {
     peer->second.has_taken = taken;
@@ -65,7 +65,7 @@ void CacheWatch::OnRequest(const Turn& turn, NodeId from, const MissesRequest& r
   }
   const std::string lapses = held_.Lapses(now_us);
   const std::string key_notes = KeyNotesFor(from, taken);
-  turn.Respond(
+  step.Respond(
       from, MissesResponse{request.stamp, kept->last_number(), notes, now_us - informed_us_, lapses,
                            key_notes, context_->replica.key_notes()->GivenUpAfter(taken)});
 }
@@ -126,35 +126,35 @@ bool CacheWatch::TakeKeyNotes(std::string_view notes) {
 }
 
 // Only a node that was away empties itself. Otherwise both sides of a cut would lose their keys.
-bool CacheWatch::EmptyIfAway(const Turn& turn, const Peer& peer, uint64_t given_up) {
+bool CacheWatch::EmptyIfAway(const NodeStep& step, const Peer& peer, uint64_t given_up) {
   const bool was_away =
-      !context_->cache_standing.IsInformed(turn.now.mono_us) || back_us_ > peer.heard_us;
+      !context_->cache_standing.IsInformed(step.now.mono_us) || back_us_ > peer.heard_us;
   if (given_up <= emptied_time_ || !was_away) return false;
   emptied_time_ = given_up;
   const size_t dropped = context_->replica.DropStaying(given_up);
   if (dropped == 0) return false;
-  turn.effects->log.push_back(
+  step.effects->log.push_back(
       {LogLevel::kWarning,
        "this node has missed too many writes: it drops " + std::to_string(dropped) +
            " keys without an expiry, and fetches those that other replicas hold"});
   return true;
 }
 
-bool CacheWatch::OnResponse(const Turn& turn, NodeId from, const MissesResponse& response) {
+bool CacheWatch::OnResponse(const NodeStep& step, NodeId from, const MissesResponse& response) {
   const auto found = peers_.find(from);
-  const Stamp now = context_->StampOf(turn.now);
+  const Stamp now = context_->StampOf(step.now);
   if (found == peers_.end() || response.asked.run != now.run || response.asked > now) return false;
-  if (!TakeNotes(response.notes, turn.now) || !TakeKeyNotes(response.key_notes)) {
+  if (!TakeNotes(response.notes, step.now) || !TakeKeyNotes(response.key_notes)) {
     ++context_->counters.messages_bad;
     return false;
   }
   Peer& peer = found->second;
-  const bool emptied = EmptyIfAway(turn, peer, response.given_up);
+  const bool emptied = EmptyIfAway(step, peer, response.given_up);
   peer.taken = response.number;
   peer.until_us = std::max(peer.until_us, response.asked.sent_us + LeaseUs());
-  peer.heard_us = turn.now.mono_us;
-  Renew(turn.now.mono_us);
-  held_.OnResponse(turn, from, response);
+  peer.heard_us = step.now.mono_us;
+  Renew(step.now.mono_us);
+  held_.OnResponse(step, from, response);
   return emptied;
 }
 
@@ -174,7 +174,7 @@ void CacheWatch::Renew(int64_t now_us) {
   context_->cache_standing.ExtendLease(half_until_us_);
 }
 
-void CacheWatch::Ask(const Turn& turn) {
+void CacheWatch::Ask(const NodeStep& step) {
   std::erase_if(peers_, [this](const auto& entry) {
     if (context_->state->Find(entry.first) != nullptr) return false;
     context_->replica.miss_notes()->Forget(entry.first);
@@ -184,22 +184,22 @@ void CacheWatch::Ask(const Turn& turn) {
   // A coordinator may miss its own write.
   MissNotes* const notes = context_->replica.miss_notes();
   for (const auto& [cell, note] : notes->After(context_->self(), 0)) {
-    context_->replica.floors()->NoteMissed(cell, note.time, turn.now.wall_ms);
+    context_->replica.floors()->NoteMissed(cell, note.time, step.now.wall_ms);
   }
   notes->Forget(context_->self());
   for (const Member& member : context_->state->members) {
     if (member.id == context_->self()) continue;
-    held_.OnAsked(member.id, turn.now.mono_us);
+    held_.OnAsked(member.id, step.now.mono_us);
     const Peer& peer = peers_[member.id];
     const bool is_mute =
-        turn.now.mono_us - peer.asked_us > LeaseUs() / 2 && context_->liveness.IsAlive(member.id);
+        step.now.mono_us - peer.asked_us > LeaseUs() / 2 && context_->liveness.IsAlive(member.id);
     const std::string untaken = is_mute ? NotesFor(member.id, peer.has_taken) : "";
-    turn.Request(member.id, MissesRequest{context_->epoch(), context_->StampOf(turn.now),
+    step.Request(member.id, MissesRequest{context_->epoch(), context_->StampOf(step.now),
                                           peer.taken, untaken});
   }
-  Renew(turn.now.mono_us);
-  held_.Release(turn);
-  ForgetKeyNotes(turn.now);
+  Renew(step.now.mono_us);
+  held_.Release(step);
+  ForgetKeyNotes(step.now);
 }
 
 // A key note stays a little longer: it also refuses an old version that is still on its way.
@@ -227,12 +227,12 @@ bool CacheWatch::TakeTurnover() {
   return true;
 }
 
-void CacheWatch::Tick(const Turn& turn) {
-  const int64_t now_us = turn.now.mono_us;
+void CacheWatch::Tick(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
   if (now_us < NextDeadline()) return;
   if (now_us >= ask_us_) {
     ask_us_ = now_us + LeaseUs() / NodeContext::kQuestionsPerLease;
-    Ask(turn);
+    Ask(step);
   }
   if (context_->replica.floors()->has_stale() && now_us >= sweep_us_) {
     sweep_us_ = now_us + kSweepPauseUs;

@@ -24,18 +24,18 @@ class CacheWatch {
   // `distrusts`: this node may hold copies of slots whose writes did not come here.
   void OnPlacementChanged(const Now& now, bool distrusts);
 
-  void OnRequest(const Turn& turn, NodeId from, const MissesRequest& request);
+  void OnRequest(const NodeStep& step, NodeId from, const MissesRequest& request);
   // Returns true if the node has dropped keys that must stay. Repair must bring them back.
-  bool OnResponse(const Turn& turn, NodeId from, const MissesResponse& response);
+  bool OnResponse(const NodeStep& step, NodeId from, const MissesResponse& response);
 
   // Ends each step.
-  void Finish(const Turn& turn) {
-    if (!context_->sloppy_answers.empty() || !held_.empty()) held_.Finish(turn);
+  void Finish(const NodeStep& step) {
+    if (!context_->sloppy_answers.empty() || !held_.empty()) held_.Finish(step);
   }
   // Returns true each time that writes and evictions have changed a good part of this node's keys.
   // Reads must then tell the other replicas again which keys are hot.
   bool TakeTurnover();
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const;  // in mono_us
 
  private:
@@ -54,8 +54,8 @@ class CacheWatch {
   bool TakeNotes(std::string_view notes, const Now& now);
   bool TakeKeyNotes(std::string_view notes);
   // The peer has given up key notes up to that time. Returns true if this node has dropped keys.
-  bool EmptyIfAway(const Turn& turn, const Peer& peer, uint64_t given_up);
-  void Ask(const Turn& turn);
+  bool EmptyIfAway(const NodeStep& step, const Peer& peer, uint64_t given_up);
+  void Ask(const NodeStep& step);
   void ForgetKeyNotes(const Now& now);
   void Renew(int64_t now_us);
   void Sweep();

@@ -39,11 +39,11 @@ std::string HeldAnswers::Lapses(int64_t now_us) const {
   return lapses;
 }
 
-void HeldAnswers::OnResponse(const Turn& turn, NodeId from, const MissesResponse& response) {
+void HeldAnswers::OnResponse(const NodeStep& step, NodeId from, const MissesResponse& response) {
   const auto found = peers_.find(from);
   if (found == peers_.end() || response.asked.sent_us < found->second.asked_us) return;
   Peer& peer = found->second;
-  const int64_t now_us = turn.now.mono_us;
+  const int64_t now_us = step.now.mono_us;
   peer.unanswered = 0;
   peer.asked_us = response.asked.sent_us;
   peer.informed_us = peer.asked_us - response.informed_ago_us;
@@ -53,7 +53,7 @@ void HeldAnswers::OnResponse(const Turn& turn, NodeId from, const MissesResponse
     const auto ago_us = static_cast<int64_t>(std::min<uint64_t>(in.Varint(), INT32_MAX));
     if (in.ok() && peers_.contains(node)) peer.lapsed_us[node] = now_us - ago_us;
   }
-  Release(turn);
+  Release(step);
 }
 
 // Whether the node had no lease at all a short while ago. Before it vouches again, it must then
@@ -103,24 +103,24 @@ bool HeldAnswers::MayLeave(const SloppyAnswer& held, int64_t now_us) const {
          are_safe(context_->ring->OtherReplicas(held.slot));
 }
 
-void HeldAnswers::Finish(const Turn& turn) {
+void HeldAnswers::Finish(const NodeStep& step) {
   for (SloppyAnswer& sloppy : context_->sloppy_answers.Take()) {
-    if (!Acknowledges(sloppy.answer) || MayLeave(sloppy, turn.now.mono_us)) {
-      turn.effects->answers.push_back(std::move(sloppy.answer));
+    if (!Acknowledges(sloppy.answer) || MayLeave(sloppy, step.now.mono_us)) {
+      step.effects->answers.push_back(std::move(sloppy.answer));
     } else {
       held_.push_back(std::move(sloppy));
     }
   }
-  for (; NextDeadline() <= turn.now.mono_us; held_.pop_front()) {
-    turn.effects->answers.push_back(std::move(held_.front().answer));
+  for (; NextDeadline() <= step.now.mono_us; held_.pop_front()) {
+    step.effects->answers.push_back(std::move(held_.front().answer));
   }
 }
 
-void HeldAnswers::Release(const Turn& turn) {
+void HeldAnswers::Release(const NodeStep& step) {
   if (held_.empty()) return;
   for (SloppyAnswer& held : std::exchange(held_, {})) {
-    if (MayLeave(held, turn.now.mono_us)) {
-      turn.effects->answers.push_back(std::move(held.answer));
+    if (MayLeave(held, step.now.mono_us)) {
+      step.effects->answers.push_back(std::move(held.answer));
     } else {
       held_.push_back(std::move(held));
     }

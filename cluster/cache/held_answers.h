@@ -23,14 +23,14 @@ class HeldAnswers {
   void Forget(NodeId peer) { peers_.erase(peer); }
   // MissesResponse::lapses.
   std::string Lapses(int64_t now_us) const;
-  void OnResponse(const Turn& turn, NodeId from, const MissesResponse& response);
+  void OnResponse(const NodeStep& step, NodeId from, const MissesResponse& response);
   // This node has taken all notes that its peers had at that time.
   void set_informed_us(int64_t us) { informed_us_ = us; }
 
   // Takes NodeContext::sloppy_answers, and lets the overdue answers go.
-  void Finish(const Turn& turn);
+  void Finish(const NodeStep& step);
   // Releases all answers that need not wait any longer.
-  void Release(const Turn& turn);
+  void Release(const NodeStep& step);
   bool empty() const { return held_.empty(); }
   int64_t NextDeadline() const;  // in mono_us
 

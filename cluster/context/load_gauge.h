@@ -17,7 +17,7 @@ class LoadGauge {
  public:
   // An operation of a client was answered.
   void Note(int64_t latency_us, int64_t mono_us) {
-    Turn(mono_us);
+    Advance(mono_us);
     ++tenths_[tenth_][BucketOf(latency_us)];
   }
   // Records that background work runs now.
@@ -26,19 +26,19 @@ class LoadGauge {
     if (IsCalm(mono_us)) worked_us_ = mono_us;
   }
   bool IsCalm(int64_t mono_us) {
-    Turn(mono_us);
+    Advance(mono_us);
     return last_p99_us_ <= BoundUs();
   }
   // Admits work while the latency is normal. It always admits a trickle, so that the work ends.
   bool Admits(int64_t mono_us) { return IsCalm(mono_us) || mono_us >= last_work_us_ + kTrickleUs; }
   // Whether clients were served in the last second.
   bool IsBusy(int64_t mono_us) {
-    Turn(mono_us);
+    Advance(mono_us);
     return last_count_ >= kFewOperations;
   }
   // Returns how many bytes to charge to the rate limit for this work.
   uint64_t CostOf(uint64_t bytes, int64_t mono_us) {
-    Turn(mono_us);
+    Advance(mono_us);
     const uint64_t doubled = bytes << (slowness_ / 2);
     return slowness_ % 2 == 0 ? doubled : doubled + doubled / 2;
   }
@@ -72,7 +72,7 @@ class LoadGauge {
     return static_cast<int64_t>((((5 + bucket % 4) << (bucket / 4)) - 1) / 4);
   }
 
-  void Turn(int64_t mono_us) {
+  void Advance(int64_t mono_us) {
     if (mono_us < ends_us_) return;
     if (mono_us >= ends_us_ + kSecondUs) {  // a whole second has passed without a call
       for (Counts& tenth : tenths_) tenth.fill(0);

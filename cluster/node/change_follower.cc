@@ -26,7 +26,7 @@ bool ChangeFollower::FollowsAll() const {
   });
 }
 
-void ChangeFollower::OnReport(const Turn& turn, NodeId from, const ChangeReport& report) {
+void ChangeFollower::OnReport(const NodeStep& step, NodeId from, const ChangeReport& report) {
   if (!active_) return;
   auto changes = DecodeKeyChanges(report.changes);
   if (!changes) {
@@ -34,23 +34,23 @@ void ChangeFollower::OnReport(const Turn& turn, NodeId from, const ChangeReport&
     return;
   }
   const auto [place, is_new] = reporters_.try_emplace(from);
-  if (is_new || place->second.number + 1 != report.number) AnnounceAll(turn);
-  place->second = {report.number, report.known_epoch, turn.now.mono_us};
-  for (KeyChange& change : *changes) Note(turn, from, std::move(change));
+  if (is_new || place->second.number + 1 != report.number) AnnounceAll(step);
+  place->second = {report.number, report.known_epoch, step.now.mono_us};
+  for (KeyChange& change : *changes) Note(step, from, std::move(change));
 }
 
-void ChangeFollower::Note(const Turn& turn, NodeId from, KeyChange change) {
+void ChangeFollower::Note(const NodeStep& step, NodeId from, KeyChange change) {
   if (!active_) return;
   const uint16_t slot = context_->Locate(change.key.db, change.key.bytes).position.slot;
   const auto replicas = context_->ring->Replicas(slot);
   if (!Contains(replicas, from)) return;
-  while (gathered_bytes_ > kMostGatheredBytes) ForgetOldest(turn);
+  while (gathered_bytes_ > kMostGatheredBytes) ForgetOldest(step);
   const auto [place, is_new] = gathered_.try_emplace(change.version);
   Version& version = place->second;
   if (is_new) {
     version.key = std::move(change.key);
     gathered_bytes_ += sizeof(Version) + version.key.bytes.size();
-    due_.push_back({turn.now.mono_us + kGatherUs, change.version});
+    due_.push_back({step.now.mono_us + kGatherUs, change.version});
   }
   const auto all_reads_find_it = [&] {
     return version.replicas.size() + context_->ring->r() > replicas.size();
@@ -61,32 +61,32 @@ void ChangeFollower::Note(const Turn& turn, NodeId from, KeyChange change) {
     return context_->liveness.IsAlive(node) && !Contains(version.replicas, node);
   };
   version.announced = all_reads_find_it() || std::ranges::none_of(replicas, is_awaited);
-  if (version.announced) turn.effects->changed.keys.push_back(version.key.bytes);
+  if (version.announced) step.effects->changed.keys.push_back(version.key.bytes);
 }
 
-void ChangeFollower::AnnounceAll(const Turn& turn) {
+void ChangeFollower::AnnounceAll(const NodeStep& step) {
   if (!active_) return;
-  turn.effects->changed.all = true;
-  complete_us_ = turn.now.mono_us;
+  step.effects->changed.all = true;
+  complete_us_ = step.now.mono_us;
   // The counted replicas may have lost their copies, or their slots.
   ForgetVersions();
 }
 
-void ChangeFollower::Tick(const Turn& turn) {
+void ChangeFollower::Tick(const NodeStep& step) {
   if (!active_) return;
-  const int64_t now_us = turn.now.mono_us;
-  while (!due_.empty() && due_.front().at_us <= now_us) ForgetOldest(turn);
+  const int64_t now_us = step.now.mono_us;
+  while (!due_.empty() && due_.front().at_us <= now_us) ForgetOldest(step);
   if (now_us < ask_us_) return;
   if (ask_us_ == 0 || FollowsAll()) complete_us_ = now_us;
   ask_us_ = now_us + kAskForReportsUs;
   const auto is_silent = [&](const auto& entry) {
     return now_us - entry.second.heard_us >= kSilenceUs;
   };
-  if (std::erase_if(reporters_, is_silent) > 0) AnnounceAll(turn);
+  if (std::erase_if(reporters_, is_silent) > 0) AnnounceAll(step);
   // A peer may serve reads and never report, as an older version does.
-  if (now_us - complete_us_ >= kSilenceUs) AnnounceAll(turn);
+  if (now_us - complete_us_ >= kSilenceUs) AnnounceAll(step);
   for (const Member& member : context_->state->members) {
-    if (member.id != context_->self()) turn.Request(member.id, FollowRequest{context_->epoch()});
+    if (member.id != context_->self()) step.Request(member.id, FollowRequest{context_->epoch()});
   }
 }
 
@@ -95,11 +95,11 @@ int64_t ChangeFollower::NextDeadline() const {
   return due_.empty() ? ask_us_ : std::min(ask_us_, due_.front().at_us);
 }
 
-void ChangeFollower::ForgetOldest(const Turn& turn) {
+void ChangeFollower::ForgetOldest(const NodeStep& step) {
   Version oldest = std::move(gathered_.extract(due_.front().version).mapped());
   due_.pop_front();
   gathered_bytes_ -= sizeof(Version) + oldest.key.bytes.size();
-  if (!oldest.announced) turn.effects->changed.keys.push_back(std::move(oldest.key.bytes));
+  if (!oldest.announced) step.effects->changed.keys.push_back(std::move(oldest.key.bytes));
 }
 
 void ChangeFollower::ForgetVersions() {

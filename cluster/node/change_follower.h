@@ -29,11 +29,11 @@ class ChangeFollower {
   // Whether all live peers report, and know the flushes that this node knows.
   bool FollowsAll() const;
 
-  void OnReport(const Turn& turn, NodeId from, const ChangeReport& report);
+  void OnReport(const NodeStep& step, NodeId from, const ChangeReport& report);
   // The node `from`, which may be this one, has stored the version.
-  void Note(const Turn& turn, NodeId from, KeyChange change);
-  void AnnounceAll(const Turn& turn);
-  void Tick(const Turn& turn);
+  void Note(const NodeStep& step, NodeId from, KeyChange change);
+  void AnnounceAll(const NodeStep& step);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const;
 
  private:
@@ -52,7 +52,7 @@ class ChangeFollower {
     uint64_t version;
   };
 
-  void ForgetOldest(const Turn& turn);
+  void ForgetOldest(const NodeStep& step);
   void ForgetVersions();
 
   NodeContext* context_;

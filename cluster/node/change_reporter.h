@@ -19,11 +19,11 @@ class ChangeReporter {
   explicit ChangeReporter(NodeContext* context) : context_(context) {}
 
   bool has_followers() const { return !followers_.empty(); }
-  void OnRequest(const Turn& turn, NodeId from);
+  void OnRequest(const NodeStep& step, NodeId from);
   // Keeps the change for the next report.
-  void Note(const Turn& turn, const KeyChange& change);
+  void Note(const NodeStep& step, const KeyChange& change);
   // Sends a report if there are changes, or if the epoch has changed.
-  void Flush(const Turn& turn);
+  void Flush(const NodeStep& step);
 
  private:
   struct Follower {

@@ -68,7 +68,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   if (auto found = parts->context.replica.FindHints(); !found) {
     return tl::unexpected(found.error());
   }
-  const Turn turn{now, effects};
+  const NodeStep step{now, effects};
   parts->last_step_us = now.mono_us;
   parts->prober.Start(now);
   parts->context.witness = Witness(now.mono_us);
@@ -76,7 +76,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   parts->cache.SetEvicts(parts->context.options.evicts, now, !control.empty());
   parts->NoteData();
   parts->membership.Start(now, effects);
-  parts->Finish(turn);
+  parts->Finish(step);
   return std::unique_ptr<Node>(new Node(std::move(scripts), std::move(parts)));
 }
 
@@ -86,11 +86,11 @@ Node::~Node() = default;
 
 template <typename Input>
 void Node::StepInput(const Now& now, Input&& input, Effects* effects) {
-  Turn turn{now, effects};
-  if constexpr (std::is_same_v<Input, const FrameReceived&>) turn.source = input.source;
-  parts_->NoticePause(turn);
-  parts_->Dispatch(turn, std::forward<Input>(input));
-  parts_->Finish(turn);
+  NodeStep step{now, effects};
+  if constexpr (std::is_same_v<Input, const FrameReceived&>) step.source = input.source;
+  parts_->NoticePause(step);
+  parts_->Dispatch(step, std::forward<Input>(input));
+  parts_->Finish(step);
 }
 
 void Node::Step(const Now& now, ClientOp&& op, Effects* effects) {
@@ -152,14 +152,14 @@ bool Node::ReadsBetterAtHome(const KeyName& key, bool wants_collection) const {
 }
 
 void Node::EndTurn(const Now& now, Effects* effects) {
-  const Turn turn{now, effects};
+  const NodeStep step{now, effects};
   // A client that was called may send its program to this node itself.
   while (parts_->coordinator.HasCollected()) {
-    parts_->coordinator.EndTurn(turn);
-    parts_->Finish(turn);
+    parts_->coordinator.EndTurn(step);
+    parts_->Finish(step);
   }
-  parts_->reporter.Flush(turn);
-  parts_->coordinator.keeper().EndTurn(turn);
+  parts_->reporter.Flush(step);
+  parts_->coordinator.keeper().EndTurn(step);
 }
 
 void Node::MakeRoom(const Now& now, Effects* effects) { parts_->Finish({now, effects}); }

@@ -33,76 +33,76 @@ constexpr int64_t kPauseUs = 100'000;
 constexpr int64_t kReadingUs = 50'000;
 
 // Sends a published message to all live members.
-void SpreadPublish(const Turn& turn, const NodeContext& context, uint64_t client,
+void SpreadPublish(const NodeStep& step, const NodeContext& context, uint64_t client,
                    const PublishOperation& operation) {
   for (const Member& member : context.state->members) {
     if (member.id == context.self() || !context.liveness.IsAlive(member.id)) continue;
-    turn.Request(member.id, Publish{.epoch = context.epoch(),
+    step.Request(member.id, Publish{.epoch = context.epoch(),
                                     .sharded = operation.sharded,
                                     .channel = operation.channel,
                                     .message = operation.message});
   }
-  turn.effects->answers.emplace_back().id = client;
-  turn.effects->answers.back().result = Done{};
+  step.effects->answers.emplace_back().id = client;
+  step.effects->answers.back().result = Done{};
 }
 
 }  // namespace
 
-void Node::Parts::Dispatch(const Turn& turn, ClientOp&& op) {
+void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
   if (auto* join = std::get_if<JoinOperation>(&op.operation)) {
     NoteData();
-    membership.Join(turn.now, op.id, *join, turn.effects);
+    membership.Join(step.now, op.id, *join, step.effects);
     return;
   }
   if (auto* end = std::get_if<EndWaitOperation>(&op.operation)) {
-    return coordinator.Start(turn, op.id, EndWaitOperation(*end));
+    return coordinator.Start(step, op.id, EndWaitOperation(*end));
   }
   const bool is_of_keys =
       std::visit([](const auto& operation) { return kIsOfKeys<std::decay_t<decltype(operation)>>; },
                  op.operation);
   if (!membership.ready() && !(is_of_keys && OnlyCoordinates())) {
-    turn.effects->answers.push_back({op.id, 0, Loading{}});
+    step.effects->answers.push_back({op.id, 0, Loading{}});
     return;
   }
   std::visit(
       [&](auto& operation) {
         using Type = std::decay_t<decltype(operation)>;
         if constexpr (std::is_same_v<Type, FlushOperation>) {
-          membership.Flush(turn.now, op.id, operation.db, turn.effects);
+          membership.Flush(step.now, op.id, operation.db, step.effects);
         } else if constexpr (std::is_same_v<Type, LeaveOperation>) {
-          membership.Leave(turn.now, op.id, turn.effects);
+          membership.Leave(step.now, op.id, step.effects);
         } else if constexpr (std::is_same_v<Type, RemoveOperation>) {
-          membership.Remove(turn.now, op.id, operation, turn.effects);
+          membership.Remove(step.now, op.id, operation, step.effects);
         } else if constexpr (std::is_same_v<Type, SettingsOperation>) {
-          membership.Set(turn.now, op.id, operation.settings, turn.effects);
+          membership.Set(step.now, op.id, operation.settings, step.effects);
         } else if constexpr (std::is_same_v<Type, CountOperation> ||
                              std::is_same_v<Type, ScanOperation>) {
-          ranges.Start(turn, op.id, operation);
+          ranges.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, ScriptsOperation>) {
-          survey.Start(turn, op.id, operation);
+          survey.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, RepairOperation>) {
-          anti_entropy.StartRepair(turn, op.id);
+          anti_entropy.StartRepair(step, op.id);
         } else if constexpr (std::is_same_v<Type, PublishOperation>) {
-          SpreadPublish(turn, context, op.id, operation);
+          SpreadPublish(step, context, op.id, operation);
         } else if constexpr (!std::is_same_v<Type, JoinOperation>) {
-          coordinator.Start(turn, op.id, std::move(operation));
+          coordinator.Start(step, op.id, std::move(operation));
         }
       },
       op.operation);
 }
 
-void Node::Parts::Dispatch(const Turn& turn, const FrameReceived& frame) {
+void Node::Parts::Dispatch(const NodeStep& step, const FrameReceived& frame) {
   ++context.counters.messages_received;
-  context.liveness.Heard(frame.from, turn.now.mono_us);
+  context.liveness.Heard(frame.from, step.now.mono_us);
   const uint8_t type = FrameType(frame.fields);
-  const bool may = MaySay(membership.StandingOf(frame.from, turn.now.mono_us), type);
+  const bool may = MaySay(membership.StandingOf(frame.from, step.now.mono_us), type);
   if (IsControlType(type)) {
     if (!may) {
       ++context.counters.messages_bad;
       return;
     }
     NoteData();
-    if (!membership.Receive(turn.now, frame.from, frame.fields, turn.effects)) {
+    if (!membership.Receive(step.now, frame.from, frame.fields, step.effects)) {
       ++context.counters.messages_bad;
     }
     return;
@@ -110,12 +110,12 @@ void Node::Parts::Dispatch(const Turn& turn, const FrameReceived& frame) {
   const Decoding decoding = DecodeData(frame.fields, [&](auto& message) {
     using Message = std::decay_t<decltype(message)>;
     if constexpr (std::is_same_v<Message, Ping>) {
-      context.transit.Waited(frame.from, message.stamp, turn.now.mono_us);
+      context.transit.Waited(frame.from, message.stamp, step.now.mono_us);
     }
     if (!membership.ready() && (kIsRequest<Message> || !OnlyCoordinates())) return;
     if constexpr (kIsRequest<Message>) {
       if (message.epoch != context.epoch()) {
-        membership.SawEpoch(turn.now, frame.from, message.epoch, turn.effects);
+        membership.SawEpoch(step.now, frame.from, message.epoch, step.effects);
       }
     }
     if (!may) {
@@ -123,74 +123,74 @@ void Node::Parts::Dispatch(const Turn& turn, const FrameReceived& frame) {
       return;
     }
     if constexpr (!kIsRequest<Message>) {
-      context.liveness.Answered(frame.from, turn.now.mono_us);
+      context.liveness.Answered(frame.from, step.now.mono_us);
     }
     if constexpr (kTellsPlacement<Message>) {
-      membership.SawPlacement(turn.now, frame.from, message.placement, turn.effects);
+      membership.SawPlacement(step.now, frame.from, message.placement, step.effects);
     }
-    On(turn, frame.from, message);
+    On(step, frame.from, message);
   });
   if (decoding == Decoding::kMalformed) ++context.counters.messages_bad;
   if (decoding == Decoding::kUnknownType) ++context.counters.messages_unknown;
 }
 
-void Node::Parts::Dispatch(const Turn& turn, const Tick&) {
+void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   NoteData();
-  membership.Tick(turn.now, turn.effects);
-  context.slicer.Tick(turn.now.mono_us);
-  survey.Tick(turn);
+  membership.Tick(step.now, step.effects);
+  context.slicer.Tick(step.now.mono_us);
+  survey.Tick(step);
   if (!membership.ready() && !OnlyCoordinates()) return;
-  coordinator.Tick(turn);
-  ranges.Tick(turn);
+  coordinator.Tick(step);
+  ranges.Tick(step);
   if (!membership.ready()) return;
-  duty.Tick(turn);
-  handoff.Tick(turn);
-  reaper.Tick(turn);
-  anti_entropy.Tick(turn);
-  transfer.Tick(turn);
-  motion.Tick(turn);
-  follower.Tick(turn);
-  cache.Tick(turn);
+  duty.Tick(step);
+  handoff.Tick(step);
+  reaper.Tick(step);
+  anti_entropy.Tick(step);
+  transfer.Tick(step);
+  motion.Tick(step);
+  follower.Tick(step);
+  cache.Tick(step);
   std::vector<EndedKey> ended;
-  expiry.Tick(turn.now, &turn.effects->expired, &ended);
-  for (const EndedKey& key : ended) coordinator.DeleteEnded(turn, key);
-  flushes.Tick(turn.now);
-  scrub.Tick(turn.now, turn.effects);
-  if (turn.now.mono_us >= prober.NextDeadline()) Probe(turn);
+  expiry.Tick(step.now, &step.effects->expired, &ended);
+  for (const EndedKey& key : ended) coordinator.DeleteEnded(step, key);
+  flushes.Tick(step.now);
+  scrub.Tick(step.now, step.effects);
+  if (step.now.mono_us >= prober.NextDeadline()) Probe(step);
 }
 
-void Node::Parts::Dispatch(const Turn& turn, const Ending&) {
+void Node::Parts::Dispatch(const NodeStep& step, const Ending&) {
   coordinator.waiting_clients().EndAll();
   context.slicer.End();
-  duty.Leave(turn);
+  duty.Leave(step);
 }
 
-void Node::Parts::Dispatch(const Turn& turn, const MemoryReady& ready) {
+void Node::Parts::Dispatch(const NodeStep& step, const MemoryReady& ready) {
   if (!membership.ready()) return;
-  service.OnMemoryReady(turn, ready.id);
-  coordinator.OnMemoryReady(turn, ready.id);
+  service.OnMemoryReady(step, ready.id);
+  coordinator.OnMemoryReady(step, ready.id);
 }
 
-void Node::Parts::Dispatch(const Turn& turn, const LinkUp& link) {
+void Node::Parts::Dispatch(const NodeStep& step, const LinkUp& link) {
   coordinator.ForgetCompared();
   if (membership.ready() && context.ring_clock.may_be_ahead()) {
-    turn.Request(link.peer, prober.MakePing(turn.now));
+    step.Request(link.peer, prober.MakePing(step.now));
   }
 }
 
-void Node::Parts::Dispatch(const Turn& turn, const LinkLost& link) {
+void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
   context.liveness.Suspect(link.peer);
-  coordinator.OnPeerLost(turn, link.peer);
-  ranges.OnPeerLost(turn, link.peer);
-  anti_entropy.OnPeerLost(turn, link.peer);
-  transfer.OnPeerLost(turn, link.peer);
+  coordinator.OnPeerLost(step, link.peer);
+  ranges.OnPeerLost(step, link.peer);
+  anti_entropy.OnPeerLost(step, link.peer);
+  transfer.OnPeerLost(step, link.peer);
 }
 
 // If a tick is over kPauseUs late, the node did not run. Its process was stopped, its machine
 // moved, or a step was very long. The node forgives its peers' silence, and operations in flight
 // keep their remaining time.
-void Node::Parts::NoticePause(const Turn& turn) {
-  const int64_t now_us = turn.now.mono_us;
+void Node::Parts::NoticePause(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
   const int64_t gap = now_us - std::exchange(last_step_us, now_us);
   if (gap <= kPauseUs || !Serves()) return;
   int64_t due_us = std::min(coordinator.NextDeadline(), ranges.NextDeadline());
@@ -204,24 +204,24 @@ void Node::Parts::NoticePause(const Turn& turn) {
   ranges.Forgive(paused_us);
   if (gap <= context.options.node_timeout_ms * 1000 / 3) return;
   ++context.counters.pauses;
-  turn.effects->log.push_back(
+  step.effects->log.push_back(
       {LogLevel::kWarning, fmt::format("this node stood still for {} ms", gap / 1000)});
 }
 
-void Node::Parts::Probe(const Turn& turn) {
-  prober.Probe(turn);
+void Node::Parts::Probe(const NodeStep& step) {
+  prober.Probe(step);
   for (const auto& [node, alive] : context.liveness.TakeTransitions()) {
     membership.SetAlive(node, alive);
     coordinator.waiting_clients().RenewSoon();
     context.counters.nodes_lost += alive ? 0 : 1;
     if (alive) {
       coordinator.ForgetCompared();
-      handoff.OnAlive(node, turn.now);
-      anti_entropy.OnAlive(turn, node);
+      handoff.OnAlive(node, step.now);
+      anti_entropy.OnAlive(step, node);
     } else {
-      anti_entropy.OnDown(turn, node);
+      anti_entropy.OnDown(step, node);
     }
-    turn.effects->log.push_back({alive ? LogLevel::kNotice : LogLevel::kWarning,
+    step.effects->log.push_back({alive ? LogLevel::kNotice : LogLevel::kWarning,
                                  "node " + FormatNodeId(node) +
                                      (alive ? " is alive" : " does not answer: taken for down")});
   }

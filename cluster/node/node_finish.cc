@@ -18,7 +18,7 @@ bool HasComparedAll(const NodeContext& context) {
 
 }  // namespace
 
-void Node::Parts::AdoptState(const Turn& turn) {
+void Node::Parts::AdoptState(const NodeStep& step) {
   const ClusterState& state = membership.state();
   if (!membership.ready() && !OnlyCoordinates()) return;
   if (state.ring_id == adopted_ring && state.epoch == adopted_epoch) return;
@@ -28,87 +28,87 @@ void Node::Parts::AdoptState(const Turn& turn) {
     // motion has three placements. If the ring was at rest, a return needs more than those.
     const uint64_t harmless = context.ring && context.ring->in_motion() ? 1 : 3;
     const bool skips = state.placement_version > adopted_placement + harmless;
-    cache.OnPlacementChanged(turn.now, context.ring && (skips || handoff.LeftOverSlots() > 0));
+    cache.OnPlacementChanged(step.now, context.ring && (skips || handoff.LeftOverSlots() > 0));
   }
   adopted_ring = state.ring_id;
   adopted_epoch = state.epoch;
   context.state = &state;
   context.ring.emplace(state);
-  context.liveness.SetMembers(state.members, turn.now.mono_us);
-  if (moved) MovePlacement(turn, std::exchange(adopted_placement, state.placement_version));
+  context.liveness.SetMembers(state.members, step.now.mono_us);
+  if (moved) MovePlacement(step, std::exchange(adopted_placement, state.placement_version));
   flushes.SetFlushes(state.flushed_before, state.settings.keys);
   coordinator.NoteFlushes();
-  follower.AnnounceAll(turn);  // a flush, other replicas, or another R
+  follower.AnnounceAll(step);  // a flush, other replicas, or another R
 }
 
-void Node::Parts::MovePlacement(const Turn& turn, uint64_t before) {
+void Node::Parts::MovePlacement(const NodeStep& step, uint64_t before) {
   // Earlier comparisons covered the old placement, so they no longer count.
   if (context.catch_up.may_have_lost()) context.catch_up.Lose();
   coordinator.ForgetCompared();
-  handoff.OnPlacementChanged(turn.now);
-  anti_entropy.OnPlacementChanged(turn);
-  transfer.OnPlacementChanged(turn, before);
-  motion.OnPlacementChanged(turn);
-  coordinator.OnPlacementChanged(turn);
-  ranges.OnPlacementChanged(turn);
+  handoff.OnPlacementChanged(step.now);
+  anti_entropy.OnPlacementChanged(step);
+  transfer.OnPlacementChanged(step, before);
+  motion.OnPlacementChanged(step);
+  coordinator.OnPlacementChanged(step);
+  ranges.OnPlacementChanged(step);
 }
 
 // Clears may_have_lost once the node has compared all its slots. The flag must survive further
 // restarts until then, so it is in the control image.
-void Node::Parts::NoticeComplete(const Turn& turn) {
+void Node::Parts::NoticeComplete(const NodeStep& step) {
   if (!context.catch_up.TakeNews() || !context.catch_up.may_have_lost()) return;
   if (!HasComparedAll(context)) return;
   context.catch_up.SetComplete();
   context.replica.ForgetSetAside();
   control_dirty = true;
-  turn.effects->log.push_back({LogLevel::kNotice,
+  step.effects->log.push_back({LogLevel::kNotice,
                                "compared with the other replicas: this node has its lost writes "
                                "again, and its answers count"});
 }
 
-void Node::Parts::NoteLost(const Turn& turn) {
+void Node::Parts::NoteLost(const NodeStep& step) {
   context.catch_up.Lose();
   control_dirty = true;
-  anti_entropy.CompareAll(turn);
+  anti_entropy.CompareAll(step);
 }
 
-void Node::Parts::PassOnChanges(const Turn& turn) {
+void Node::Parts::PassOnChanges(const NodeStep& step) {
   for (KeyChange& change : context.replica.TakeChanges()) {
-    reporter.Note(turn, change);
-    follower.Note(turn, context.self(), std::move(change));
+    reporter.Note(step, change);
+    follower.Note(step, context.self(), std::move(change));
   }
-  if (!context.options.has_turns) reporter.Flush(turn);
+  if (!context.options.has_turns) reporter.Flush(step);
   context.replica.set_notes_changes(reporter.has_followers() || follower.active());
 }
 
-void Node::Parts::Finish(const Turn& turn) {
+void Node::Parts::Finish(const NodeStep& step) {
   if (context.replica.HasNews()) {
-    if (replica_log.LogSetAside(turn) && membership.ready()) NoteLost(turn);
-    replica_log.LogManySiblings(turn);
+    if (replica_log.LogSetAside(step) && membership.ready()) NoteLost(step);
+    replica_log.LogManySiblings(step);
   }
-  AdoptState(turn);
-  if (context.local_writes.TakeWroteLeftOver()) handoff.NoteLeftOver(turn.now);
-  NoticeComplete(turn);
+  AdoptState(step);
+  if (context.local_writes.TakeWroteLeftOver()) handoff.NoteLeftOver(step.now);
+  NoticeComplete(step);
   if (membership.ready()) {
-    duty.Finish(turn);
-    if (context.ring_clock.Jumped(turn.now)) prober.AskClocks(turn);
+    duty.Finish(step);
+    if (context.ring_clock.Jumped(step.now)) prober.AskClocks(step);
   }
-  if (Serves()) coordinator.FinishWaits(turn);
+  if (Serves()) coordinator.FinishWaits(step);
   if (context.replica.is_cache()) {
-    cache.Finish(turn);
+    cache.Finish(step);
     if (cache.TakeTurnover()) coordinator.ForgetCompared();
-    context.replica.MakeRoom(&turn.effects->evicted);
+    context.replica.MakeRoom(&step.effects->evicted);
   }
-  if (context.replica.notes_changes()) PassOnChanges(turn);
+  if (context.replica.notes_changes()) PassOnChanges(step);
   Births* births = context.replica.births();
-  if (births->NeedsMore(turn.now.wall_ms)) {
-    births->Extend(turn.now.wall_ms);
+  if (births->NeedsMore(step.now.wall_ms)) {
+    births->Extend(step.now.wall_ms);
     control_dirty = true;
   }
   if (membership.TakeDirty()) control_dirty = true;
   context.counters.states_refused = membership.refused_states();
   context.counters.may_have_lost = context.catch_up.may_have_lost() ? 1 : 0;
-  if (control_dirty) turn.effects->control = ControlImage();
+  if (control_dirty) step.effects->control = ControlImage();
   control_dirty = false;
 }
 

@@ -56,146 +56,166 @@ struct Node::Parts {
         flushes(&context.replica),
         scrub(&context.replica, &context.counters) {}
 
-  void Dispatch(const Turn& turn, ClientOp&& op);
-  void Dispatch(const Turn& turn, const FrameReceived& frame);
-  void Dispatch(const Turn& turn, const Tick&);
-  void Dispatch(const Turn& turn, const Ending&);
-  void Dispatch(const Turn& turn, const MemoryReady& ready);
-  void Dispatch(const Turn& turn, const LinkUp& link);
-  void Dispatch(const Turn& turn, const LinkLost& link);
+  void Dispatch(const NodeStep& step, ClientOp&& op);
+  void Dispatch(const NodeStep& step, const FrameReceived& frame);
+  void Dispatch(const NodeStep& step, const Tick&);
+  void Dispatch(const NodeStep& step, const Ending&);
+  void Dispatch(const NodeStep& step, const MemoryReady& ready);
+  void Dispatch(const NodeStep& step, const LinkUp& link);
+  void Dispatch(const NodeStep& step, const LinkLost& link);
 
   // The data messages, one overload each.
-  void On(const Turn& turn, NodeId, const Publish& m) {
-    turn.effects->published.push_back({m.sharded, std::string(m.channel), std::string(m.message)});
+  void On(const NodeStep& step, NodeId, const Publish& m) {
+    step.effects->published.push_back({m.sharded, std::string(m.channel), std::string(m.message)});
   }
-  void On(const Turn& turn, NodeId from, const FollowRequest&) {
-    reporter.OnRequest(turn, from);
+  void On(const NodeStep& step, NodeId from, const FollowRequest&) {
+    reporter.OnRequest(step, from);
     context.replica.set_notes_changes(true);
   }
-  void On(const Turn& turn, NodeId from, const ChangeReport& m) {
-    follower.OnReport(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const ChangeReport& m) {
+    follower.OnReport(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const MissesRequest& m) { cache.OnRequest(turn, from, m); }
-  void On(const Turn& turn, NodeId from, const MissesResponse& m) {
-    if (cache.OnResponse(turn, from, m)) NoteLost(turn);
+  void On(const NodeStep& step, NodeId from, const MissesRequest& m) {
+    cache.OnRequest(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const ReadRequest& m) { service.OnRead(turn, from, m); }
-  void On(const Turn& turn, NodeId from, const LargeAnswer& m) {
-    coordinator.OnLargeAnswer(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const MissesResponse& m) {
+    if (cache.OnResponse(step, from, m)) NoteLost(step);
   }
-  void On(const Turn& turn, NodeId, const CompareRequest& m) { service.OnCompare(turn, m); }
-  void On(const Turn& turn, NodeId from, const MintRequest& m) { service.OnMint(turn, from, m); }
-  void On(const Turn& turn, NodeId from, const MergeRequest& m) {
-    if (service.OnMerge(turn, from, m)) anti_entropy.OnMerged(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const ReadRequest& m) {
+    service.OnRead(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const ScanRequest& m) { service.OnScan(turn, from, m); }
-  void On(const Turn& turn, NodeId from, const CountRequest& m) { service.OnCount(turn, from, m); }
-  void On(const Turn& turn, NodeId from, const ProgramRequest& m) {
-    coordinator.OnProgramRequest(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const LargeAnswer& m) {
+    coordinator.OnLargeAnswer(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const ConfirmRequest& m) {
-    service.OnConfirm(turn, from, m);
+  void On(const NodeStep& step, NodeId, const CompareRequest& m) { service.OnCompare(step, m); }
+  void On(const NodeStep& step, NodeId from, const MintRequest& m) {
+    service.OnMint(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const WritesRequest& m) {
-    if (service.OnWrites(turn, from, m)) coordinator.keeper().KeepAll(from, m.pops, turn.now);
+  void On(const NodeStep& step, NodeId from, const MergeRequest& m) {
+    if (service.OnMerge(step, from, m)) anti_entropy.OnMerged(step, from, m);
   }
-  void On(const Turn&, NodeId, const PopsSettled& m) { coordinator.keeper().OnPopsSettled(m); }
-  void On(const Turn& turn, NodeId from, const SilenceRequest& m) {
-    coordinator.keeper().OnSilenceRequest(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const ScanRequest& m) {
+    service.OnScan(step, from, m);
   }
-  void On(const Turn& turn, NodeId, const SilenceResponse& m) {
-    coordinator.keeper().OnSilenceResponse(m, turn.now);
+  void On(const NodeStep& step, NodeId from, const CountRequest& m) {
+    service.OnCount(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const InquiryRequest& m) {
-    service.OnInquiry(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const ProgramRequest& m) {
+    coordinator.OnProgramRequest(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const InquiryResponse& m) {
-    coordinator.OnInquiryResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const ConfirmRequest& m) {
+    service.OnConfirm(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const TicketCall& m) {
-    coordinator.waiting_clients().OnTicketCall(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const WritesRequest& m) {
+    if (service.OnWrites(step, from, m)) coordinator.keeper().KeepAll(from, m.pops, step.now);
   }
-  void On(const Turn& turn, NodeId from, const TicketReturn& m) {
-    coordinator.tickets().GiveUp(turn, {from, m.ticket});
+  void On(const NodeStep&, NodeId, const PopsSettled& m) { coordinator.keeper().OnPopsSettled(m); }
+  void On(const NodeStep& step, NodeId from, const SilenceRequest& m) {
+    coordinator.keeper().OnSilenceRequest(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const TicketsRequest& m) {
-    coordinator.tickets().OnRequest(turn, from, m);
+  void On(const NodeStep& step, NodeId, const SilenceResponse& m) {
+    coordinator.keeper().OnSilenceResponse(m, step.now);
   }
-  void On(const Turn& turn, NodeId from, const TicketsResponse& m) {
-    coordinator.waiting_clients().OnTicketsResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const InquiryRequest& m) {
+    service.OnInquiry(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const ScriptsRequest& m) {
-    survey.OnRequest(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const InquiryResponse& m) {
+    coordinator.OnInquiryResponse(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const ScriptsResponse& m) {
-    survey.OnResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const TicketCall& m) {
+    coordinator.waiting_clients().OnTicketCall(step, from, m);
   }
-  void On(const Turn&, NodeId from, const DutyNotice& m) { duty.OnNotice(from, m); }
-  void On(const Turn&, NodeId from, const DutyHeard& m) { duty.OnHeard(from, m); }
-  void On(const Turn& turn, NodeId from, const ReadResponse& m) {
-    coordinator.OnReadResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const TicketReturn& m) {
+    coordinator.tickets().GiveUp(step, {from, m.ticket});
   }
-  void On(const Turn& turn, NodeId from, const MintResponse& m) {
-    coordinator.OnMintResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const TicketsRequest& m) {
+    coordinator.tickets().OnRequest(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const MergeResponse& m) {
-    if (handoff.OnMergeResponse(from, m) || anti_entropy.OnMergeResponse(turn, m)) return;
-    coordinator.OnMergeResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const TicketsResponse& m) {
+    coordinator.waiting_clients().OnTicketsResponse(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const ConfirmResponse& m) {
-    coordinator.OnConfirmResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const ScriptsRequest& m) {
+    survey.OnRequest(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, ProgramResponse& m) {
-    coordinator.OnProgramResponse(turn, from, std::move(m));
+  void On(const NodeStep& step, NodeId from, const ScriptsResponse& m) {
+    survey.OnResponse(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const ScanResponse& m) {
-    ranges.OnScanResponse(turn, from, m);
+  void On(const NodeStep&, NodeId from, const DutyNotice& m) { duty.OnNotice(from, m); }
+  void On(const NodeStep&, NodeId from, const DutyHeard& m) { duty.OnHeard(from, m); }
+  void On(const NodeStep& step, NodeId from, const ReadResponse& m) {
+    coordinator.OnReadResponse(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const CountResponse& m) {
-    ranges.OnCountResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const MintResponse& m) {
+    coordinator.OnMintResponse(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const Ping& m) {
+  void On(const NodeStep& step, NodeId from, const MergeResponse& m) {
+    if (handoff.OnMergeResponse(from, m) || anti_entropy.OnMergeResponse(step, m)) return;
+    coordinator.OnMergeResponse(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const ConfirmResponse& m) {
+    coordinator.OnConfirmResponse(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, ProgramResponse& m) {
+    coordinator.OnProgramResponse(step, from, std::move(m));
+  }
+  void On(const NodeStep& step, NodeId from, const ScanResponse& m) {
+    ranges.OnScanResponse(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const CountResponse& m) {
+    ranges.OnCountResponse(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const Ping& m) {
     duty.OnPing(from, m);
     context.full_disks.Note(from, m.full);
-    const auto wall_ms = static_cast<uint64_t>(turn.now.own_wall_ms());
-    turn.Respond(from, Pong{.request = m.request,
+    const auto wall_ms = static_cast<uint64_t>(step.now.own_wall_ms());
+    step.Respond(from, Pong{.request = m.request,
                             .wall_ms = wall_ms,
-                            .stamp = context.StampOf(turn.now),
+                            .stamp = context.StampOf(step.now),
                             .off_duty = context.homes.IsOffDuty(context.self())});
   }
-  void On(const Turn& turn, NodeId from, const Pong& m) {
+  void On(const NodeStep& step, NodeId from, const Pong& m) {
     duty.Note(from, m.off_duty, m.stamp);
-    prober.OnPong(turn, from, m);
+    prober.OnPong(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const HoldsRequest& m) { service.OnHolds(turn, from, m); }
-  void On(const Turn& turn, NodeId from, const LeavesRequest& m) {
-    service.OnLeaves(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const HoldsRequest& m) {
+    service.OnHolds(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const ReapRequest& m) { reaper.OnRequest(turn, from, m); }
-  void On(const Turn& turn, NodeId from, const ReapResponse& m) {
-    reaper.OnResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const LeavesRequest& m) {
+    service.OnLeaves(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const ReapCommit& m) { reaper.OnCommit(turn, from, m); }
-  void On(const Turn& turn, NodeId from, const HoldsResponse& m) {
-    handoff.OnHoldsResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const ReapRequest& m) {
+    reaper.OnRequest(step, from, m);
   }
-  void On(const Turn&, NodeId from, const LeavesResponse& m) { handoff.OnLeavesResponse(from, m); }
-  void On(const Turn& turn, NodeId from, const TreeRequest& m) {
-    anti_entropy.OnTreeRequest(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const ReapResponse& m) {
+    reaper.OnResponse(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const TreeResponse& m) {
-    anti_entropy.OnTreeResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const ReapCommit& m) {
+    reaper.OnCommit(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const FetchRequest& m) {
-    anti_entropy.OnFetchRequest(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const HoldsResponse& m) {
+    handoff.OnHoldsResponse(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const TransferRequest& m) {
-    transfer.OnRequest(turn, from, m);
+  void On(const NodeStep&, NodeId from, const LeavesResponse& m) {
+    handoff.OnLeavesResponse(from, m);
   }
-  void On(const Turn& turn, NodeId from, const TransferResponse& m) {
-    transfer.OnResponse(turn, from, m);
+  void On(const NodeStep& step, NodeId from, const TreeRequest& m) {
+    anti_entropy.OnTreeRequest(step, from, m);
   }
-  void On(const Turn& turn, NodeId from, const MotionReport& m) { motion.OnReport(turn, from, m); }
+  void On(const NodeStep& step, NodeId from, const TreeResponse& m) {
+    anti_entropy.OnTreeResponse(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const FetchRequest& m) {
+    anti_entropy.OnFetchRequest(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const TransferRequest& m) {
+    transfer.OnRequest(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const TransferResponse& m) {
+    transfer.OnResponse(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const MotionReport& m) {
+    motion.OnReport(step, from, m);
+  }
 
   // Tells membership whether this node has data: it never gives up a ring of one that holds data.
   void NoteData() {
@@ -206,16 +226,16 @@ struct Node::Parts {
   // coordinates its clients' operations.
   bool OnlyCoordinates() const { return membership.removed() && context.ring.has_value(); }
   bool Serves() const { return membership.ready() || OnlyCoordinates(); }
-  void NoticePause(const Turn& turn);
-  void Probe(const Turn& turn);
-  void AdoptState(const Turn& turn);
-  void MovePlacement(const Turn& turn, uint64_t before);
+  void NoticePause(const NodeStep& step);
+  void Probe(const NodeStep& step);
+  void AdoptState(const NodeStep& step);
+  void MovePlacement(const NodeStep& step, uint64_t before);
   std::string ControlImage();
-  void NoticeComplete(const Turn& turn);
+  void NoticeComplete(const NodeStep& step);
   // This node has lost keys. It fetches them from the other replicas.
-  void NoteLost(const Turn& turn);
-  void PassOnChanges(const Turn& turn);
-  void Finish(const Turn& turn);
+  void NoteLost(const NodeStep& step);
+  void PassOnChanges(const NodeStep& step);
+  void Finish(const NodeStep& step);
 
   NodeContext context;
   Membership membership;

@@ -14,40 +14,40 @@ Ping Prober::MakePing(const Now& now) {
   return ping;
 }
 
-void Prober::Probe(const Turn& turn) {
-  next_us_ = turn.now.mono_us + context_.options.node_timeout_ms * 1000 / 6;
-  context_.liveness.Expire(turn.now.mono_us);
-  for (const NodeId node : context_.liveness.ToProbe(turn.now.mono_us)) {
-    turn.Request(node, MakePing(turn.now));
+void Prober::Probe(const NodeStep& step) {
+  next_us_ = step.now.mono_us + context_.options.node_timeout_ms * 1000 / 6;
+  context_.liveness.Expire(step.now.mono_us);
+  for (const NodeId node : context_.liveness.ToProbe(step.now.mono_us)) {
+    step.Request(node, MakePing(step.now));
   }
-  AskClocks(turn);
+  AskClocks(step);
 }
 
-void Prober::OnPong(const Turn& turn, NodeId from, const Pong& pong) {
+void Prober::OnPong(const NodeStep& step, NodeId from, const Pong& pong) {
   context_.ring_clock.Heard(from, static_cast<int64_t>(pong.wall_ms),
-                            static_cast<int64_t>(pong.request), turn.now);
-  JudgeClock(turn);
-  const auto now_us = static_cast<uint64_t>(turn.now.mono_us);
+                            static_cast<int64_t>(pong.request), step.now);
+  JudgeClock(step);
+  const auto now_us = static_cast<uint64_t>(step.now.mono_us);
   if (pong.request == 0 || pong.request > now_us) return;  // the ping was not of this run
   const auto took_us = static_cast<int64_t>(now_us - pong.request);
-  context_.liveness.Measure(from, took_us, turn.now.mono_us);
-  context_.transit.Correct(from, pong.stamp, took_us, turn.now.mono_us);
+  context_.liveness.Measure(from, took_us, step.now.mono_us);
+  context_.transit.Correct(from, pong.stamp, took_us, step.now.mono_us);
 }
 
-void Prober::AskClocks(const Turn& turn) {
+void Prober::AskClocks(const NodeStep& step) {
   const std::vector<Member>& members = membership_.state().members;
-  const bool anew = context_.ring_clock.NoticeJump(turn.now);
+  const bool anew = context_.ring_clock.NoticeJump(step.now);
   const size_t count = std::min(members.size(), anew ? RingClock::kEnoughClocks + 1 : 2);
   for (size_t i = 0; i < count; ++i) {
     const NodeId member = members[next_clock_++ % members.size()].id;
     if (member == context_.self() || !context_.liveness.IsAlive(member)) continue;
-    turn.Request(member, MakePing(turn.now));
+    step.Request(member, MakePing(step.now));
   }
-  JudgeClock(turn);
-  FollowClock(turn);
+  JudgeClock(step);
+  FollowClock(step);
 }
 
-void Prober::JudgeClock(const Turn& turn) {
+void Prober::JudgeClock(const NodeStep& step) {
   const std::vector<NodeId> members = membership_.state().MemberIds();
   const auto live = std::count_if(members.begin(), members.end(), [this](NodeId member) {
     return member != context_.self() && context_.liveness.IsAlive(member);
@@ -60,28 +60,28 @@ void Prober::JudgeClock(const Turn& turn) {
       fmt::format("node {} ({}:{})", FormatNodeId(context_.self()), self.host, self.bus_port);
   if (context_.ring_clock.corrects()) {
     const int64_t skew_ms = context_.ring_clock.OwnSkew();
-    turn.effects->log.push_back(
+    step.effects->log.push_back(
         {LogLevel::kWarning,
          fmt::format("the clock of {} is {:.1f} s {} the ring's median: it goes by the median",
                      name, static_cast<double>(std::abs(skew_ms)) / 1000,
                      skew_ms < 0 ? "behind" : "ahead of")});
   } else {
-    turn.effects->log.push_back(
+    step.effects->log.push_back(
         {LogLevel::kNotice, fmt::format("the clock of {} agrees with the ring again", name)});
   }
 }
 
 // A wrong clock mints versions ahead of all other nodes' writes and flushes. Once the wall clock is
 // right again, this function sets the hybrid clock back.
-void Prober::FollowClock(const Turn& turn) {
+void Prober::FollowClock(const NodeStep& step) {
   uint64_t flushed = 0;
   for (const auto& [db, time] : membership_.state().flushed_before) {
     flushed = std::max(flushed, time);
   }
-  const int64_t latest_ms = std::max(turn.now.wall_ms, HybridClock::ToWall(flushed));
+  const int64_t latest_ms = std::max(step.now.wall_ms, HybridClock::ToWall(flushed));
   const int64_t now_ms = HybridClock::ToWall(context_.clock.last());
   if (now_ms <= latest_ms + context_.options.max_clock_skew_ms) return;
-  context_.clock.Return(flushed, turn.now.wall_ms);
+  context_.clock.Return(flushed, step.now.wall_ms);
 }
 
 }  // namespace cartwheel

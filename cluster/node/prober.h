@@ -8,7 +8,7 @@
 #include <cstdint>
 
 #include "cluster/context/node_context.h"
-#include "cluster/context/turn.h"
+#include "cluster/context/node_step.h"
 #include "cluster/membership/membership.h"
 #include "cluster/messages/messages.h"
 
@@ -23,16 +23,16 @@ class Prober {
   void Start(const Now& now) { next_us_ = now.mono_us; }
   int64_t NextDeadline() const { return next_us_; }
   // Call this at the deadline. Takes silent members for down, and pings those in doubt.
-  void Probe(const Turn& turn);
+  void Probe(const NodeStep& step);
   // Pings the next two members for their time. After a start or a clock jump, pings enough to
   // judge.
-  void AskClocks(const Turn& turn);
-  void OnPong(const Turn& turn, NodeId from, const Pong& pong);
+  void AskClocks(const NodeStep& step);
+  void OnPong(const NodeStep& step, NodeId from, const Pong& pong);
   Ping MakePing(const Now& now);
 
  private:
-  void JudgeClock(const Turn& turn);
-  void FollowClock(const Turn& turn);
+  void JudgeClock(const NodeStep& step);
+  void FollowClock(const NodeStep& step);
 
   NodeContext& context_;
   const Membership& membership_;

@@ -13,10 +13,10 @@ constexpr size_t kKeyBytesInLog = 100;
 
 }  // namespace
 
-bool ReplicaLog::LogSetAside(const Turn& turn) {
+bool ReplicaLog::LogSetAside(const NodeStep& step) {
   bool lost = false;
   for (const Position& place : replica_.TakeSetAside()) {
-    turn.effects->log.push_back(
+    step.effects->log.push_back(
         {LogLevel::kWarning,
          IsHint(place)
              ? fmt::format("slot {}: the hint {:016x} for node {} is damaged and set aside",
@@ -29,14 +29,14 @@ bool ReplicaLog::LogSetAside(const Turn& turn) {
   return lost;
 }
 
-void ReplicaLog::LogManySiblings(const Turn& turn) {
+void ReplicaLog::LogManySiblings(const NodeStep& step) {
   const auto many = replica_.TakeManySiblings();
-  if (!many || turn.now.mono_us < many_siblings_us_) return;
-  many_siblings_us_ = turn.now.mono_us + kManySiblingsPauseUs;
+  if (!many || step.now.mono_us < many_siblings_us_) return;
+  many_siblings_us_ = step.now.mono_us + kManySiblingsPauseUs;
   std::string key = many->key.substr(0, kKeyBytesInLog);
   std::replace_if(
       key.begin(), key.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
-  turn.effects->log.push_back(
+  step.effects->log.push_back(
       {LogLevel::kWarning,
        fmt::format("key '{}' has {} versions, past siblings-warn: its clients do not merge them",
                    key, many->siblings)});

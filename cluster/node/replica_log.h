@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "cluster/context/turn.h"
+#include "cluster/context/node_step.h"
 #include "cluster/replica/replica.h"
 
 namespace cartwheel {
@@ -14,8 +14,8 @@ class ReplicaLog {
   explicit ReplicaLog(Replica* replica) : replica_(*replica) {}
 
   // Returns true if the replica has lost a key. A lost hint does not count.
-  bool LogSetAside(const Turn& turn);
-  void LogManySiblings(const Turn& turn);
+  bool LogSetAside(const NodeStep& step);
+  void LogManySiblings(const NodeStep& step);
 
  private:
   Replica& replica_;

@@ -5,13 +5,13 @@
 
 namespace cartwheel {
 
-void Motion::OnPlacementChanged(const Turn& turn) {
+void Motion::OnPlacementChanged(const NodeStep& step) {
   reported_.clear();
   context_->homes.ForgetSwitched();
   gainers_ = context_->ring->Gainers();
   report_us_ = 0;
   over_us_ = 0;
-  next_us_ = turn.now.mono_us;
+  next_us_ = step.now.mono_us;
 }
 
 bool Motion::HasReported(NodeId node) const { return Contains(reported_, node); }
@@ -48,41 +48,41 @@ bool Motion::IsOver() const {
   return true;
 }
 
-void Motion::OnReport(const Turn& turn, NodeId from, const MotionReport& report) {
+void Motion::OnReport(const NodeStep& step, NodeId from, const MotionReport& report) {
   if (!context_->state->in_motion() || report.placement != context_->placement()) return;
   Note(from);
-  next_us_ = std::min(next_us_, turn.now.mono_us);
+  next_us_ = std::min(next_us_, step.now.mono_us);
 }
 
-void Motion::Report(const Turn& turn) {
-  report_us_ = turn.now.mono_us + context_->options.gossip_interval_ms * 1000;
+void Motion::Report(const NodeStep& step) {
+  report_us_ = step.now.mono_us + context_->options.gossip_interval_ms * 1000;
   Note(context_->self());
   size_t told = 0;
   for (const Member& member : context_->state->members) {
     if (member.id == context_->self() || !context_->liveness.IsAlive(member.id)) continue;
     if (told++ == kMostListeners) return;
-    turn.Request(member.id,
+    step.Request(member.id,
                  MotionReport{.epoch = context_->epoch(), .placement = context_->placement()});
   }
 }
 
 // If a leaving member holds nothing, it has handed everything over.
-void Motion::Depart(const Turn& turn) {
+void Motion::Depart(const NodeStep& step) {
   const Member* self = context_->state->Find(context_->self());
   if (self == nullptr || self->status != MemberStatus::kLeaving) return;
-  next_us_ = turn.now.mono_us + kPollUs;
+  next_us_ = step.now.mono_us + kPollUs;
   const StorageEngine& engine = *context_->replica.engine();
   if (engine.stats().records > 0 || context_->replica.hints().records() > 0) return;
-  membership_->Depart(turn.now, turn.effects);
+  membership_->Depart(step.now, step.effects);
 }
 
-void Motion::Tick(const Turn& turn) {
-  const int64_t now_us = turn.now.mono_us;
+void Motion::Tick(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
   if (now_us < next_us_) return;
   next_us_ = std::numeric_limits<int64_t>::max();
-  if (!context_->state->in_motion()) return Depart(turn);
+  if (!context_->state->in_motion()) return Depart(step);
   next_us_ = now_us + kPollUs;
-  if (HasPart() && HasDonePart() && now_us >= report_us_) Report(turn);
+  if (HasPart() && HasDonePart() && now_us >= report_us_) Report(step);
   if (!IsOver()) {
     over_us_ = 0;
     return;
@@ -94,7 +94,7 @@ void Motion::Tick(const Turn& turn) {
     rank += context_->liveness.IsAlive(member.id) ? 1 : 0;
   }
   if (now_us >= over_us_ + rank * kRankUs) {
-    membership_->EndPhase(turn.now, context_->placement(), turn.effects);
+    membership_->EndPhase(step.now, context_->placement(), step.effects);
   }
 }
 

@@ -25,9 +25,9 @@ class Motion {
          const HandOver* hand_over)
       : context_(context), membership_(membership), transfer_(transfer), hand_over_(hand_over) {}
 
-  void OnPlacementChanged(const Turn& turn);
-  void OnReport(const Turn& turn, NodeId from, const MotionReport& report);
-  void Tick(const Turn& turn);
+  void OnPlacementChanged(const NodeStep& step);
+  void OnReport(const NodeStep& step, NodeId from, const MotionReport& report);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const;  // in mono_us
 
   // The nodes that the phase waits for, as far as this node has heard. In a ring at rest, the nodes
@@ -45,8 +45,8 @@ class Motion {
   bool HasDonePart();
   void Note(NodeId node);
   bool IsOver() const;
-  void Report(const Turn& turn);
-  void Depart(const Turn& turn);
+  void Report(const NodeStep& step);
+  void Depart(const NodeStep& step);
 
   NodeContext* context_;
   Membership* membership_;

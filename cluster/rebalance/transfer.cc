@@ -75,7 +75,7 @@ Transfer::SlotSums Transfer::SumsFrom(const Position& from) const {
 
 // --- giving ---
 
-void Transfer::OnRequest(const Turn& turn, NodeId from, const TransferRequest& request) {
+void Transfer::OnRequest(const NodeStep& step, NodeId from, const TransferRequest& request) {
   TransferResponse response;
   response.request = request.request;
   std::vector<SlotSums> slots;
@@ -86,21 +86,21 @@ void Transfer::OnRequest(const Turn& turn, NodeId from, const TransferRequest& r
   std::string objects;
   if (request.placement != context_->placement()) {
     response.status = TransferStatus::kRefused;
-  } else if (!giving_.Ready(turn.now.mono_us) || !context_->load.Admits(turn.now.mono_us)) {
+  } else if (!giving_.Ready(step.now.mono_us) || !context_->load.Admits(step.now.mono_us)) {
     response.status = TransferStatus::kLater;
   } else {
     response.status = TransferStatus::kGiven;
-    context_->load.Work(turn.now.mono_us);
-    Give(slots, request, MostBytes(turn), &response, &objects);
+    context_->load.Work(step.now.mono_us);
+    Give(slots, request, MostBytes(step), &response, &objects);
     for (const SlotSums& slot : slots) {
       response.behind = response.behind || context_->IsBehind(slot.slot);
     }
     response.objects = objects;
-    giving_.TakeAs(objects.size(), context_->load.CostOf(objects.size(), turn.now.mono_us),
-                   turn.now.mono_us);
+    giving_.TakeAs(objects.size(), context_->load.CostOf(objects.size(), step.now.mono_us),
+                   step.now.mono_us);
     context_->counters.transfer_bytes_sent += objects.size();
   }
-  turn.Respond(from, response, context_->replica.engine()->sequences().applied);
+  step.Respond(from, response, context_->replica.engine()->sequences().applied);
 }
 
 void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& request,
@@ -150,7 +150,7 @@ void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& r
 
 // --- asking ---
 
-void Transfer::OnPlacementChanged(const Turn& turn, uint64_t before) {
+void Transfer::OnPlacementChanged(const NodeStep& step, uint64_t before) {
   auto gained = std::exchange(gains_, {});
   flows_.clear();
   synced_after_.reset();
@@ -166,7 +166,7 @@ void Transfer::OnPlacementChanged(const Turn& turn, uint64_t before) {
     const auto known = gained.find(partition);
     if (known != gained.end() && missed_none) gain.compared = known->second.compared;
   }
-  next_us_ = turn.now.mono_us;
+  next_us_ = step.now.mono_us;
   NoteFetched();
 }
 
@@ -183,12 +183,12 @@ bool Transfer::IsFetched(Partition partition, const Gain& gain) const {
   return Needed(partition, gain) == 0;
 }
 
-void Transfer::Tick(const Turn& turn) {
-  const int64_t now_us = turn.now.mono_us;
+void Transfer::Tick(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
   if (gains_.empty() || complete() || now_us < next_us_) return;
   next_us_ = kNever;
   for (auto& [source, flow] : flows_) {
-    if (flow.due_us <= now_us) Advance(turn, source, &flow);
+    if (flow.due_us <= now_us) Advance(step, source, &flow);
     if (flow.waits || !flow.batch.empty()) next_us_ = std::min(next_us_, flow.due_us);
   }
   NoteFetched();
@@ -197,13 +197,13 @@ void Transfer::Tick(const Turn& turn) {
 
 int64_t Transfer::NextDeadline() const { return gains_.empty() || complete() ? kNever : next_us_; }
 
-void Transfer::Advance(const Turn& turn, NodeId source, Flow* flow) {
+void Transfer::Advance(const NodeStep& step, NodeId source, Flow* flow) {
   if (std::exchange(flow->waits, false)) {
     // The source did not answer in time. Perhaps its answer is one large object.
     flow->patience = std::min(flow->patience + 1, kMostPatience);
     EndBatch(source, flow, false);
-    flow->due_us = turn.now.mono_us + kRetryUs;
-    next_us_ = turn.now.mono_us;
+    flow->due_us = step.now.mono_us + kRetryUs;
+    next_us_ = step.now.mono_us;
     return;
   }
   if (flow->batch.empty()) {
@@ -212,15 +212,15 @@ void Transfer::Advance(const Turn& turn, NodeId source, Flow* flow) {
   }
   if (flow->batch.empty()) return;
   const int64_t ready_us = asking_.ready_us();
-  if (ready_us > turn.now.mono_us) {
+  if (ready_us > step.now.mono_us) {
     flow->due_us = ready_us;
     return;
   }
-  if (!context_->load.Admits(turn.now.mono_us)) {
-    flow->due_us = turn.now.mono_us + kYieldUs;
+  if (!context_->load.Admits(step.now.mono_us)) {
+    flow->due_us = step.now.mono_us + kYieldUs;
     return;
   }
-  Ask(turn, source, flow);
+  Ask(step, source, flow);
 }
 
 // Chooses partitions that the source has, and that no other source is asked for now. Partitions
@@ -255,11 +255,11 @@ void Transfer::ChooseBatch(NodeId source, Flow* flow) {
 
 // The source builds an answer in one turn, and the gainer stores it in one. On a busy node the
 // answer is small, so that clients wait only a fraction of a millisecond.
-size_t Transfer::MostBytes(const Turn& turn) {
-  return context_->load.IsBusy(turn.now.mono_us) ? kBusyBytes : kBatchBytes;
+size_t Transfer::MostBytes(const NodeStep& step) {
+  return context_->load.IsBusy(step.now.mono_us) ? kBusyBytes : kBatchBytes;
 }
 
-void Transfer::Ask(const Turn& turn, NodeId source, Flow* flow) {
+void Transfer::Ask(const NodeStep& step, NodeId source, Flow* flow) {
   const Ring& ring = *context_->ring;
   std::string slots;
   flow->until.reset();
@@ -289,23 +289,23 @@ void Transfer::Ask(const Turn& turn, NodeId source, Flow* flow) {
   flow->waits = true;
   const int64_t patience_us =
       2 * context_->ReplicaTimeoutUs() + NodeContext::TransferUs(2 * kBatchBytes);
-  flow->due_us = turn.now.mono_us + (patience_us << flow->patience);
-  turn.Request(source, TransferRequest{.request = flow->request,
+  flow->due_us = step.now.mono_us + (patience_us << flow->patience);
+  step.Request(source, TransferRequest{.request = flow->request,
                                        .epoch = context_->epoch(),
                                        .placement = context_->placement(),
                                        .from = flow->from,
-                                       .most_bytes = MostBytes(turn),
+                                       .most_bytes = MostBytes(step),
                                        .slots = slots});
   next_us_ = std::min(next_us_, flow->due_us);
 }
 
-void Transfer::OnResponse(const Turn& turn, NodeId from, const TransferResponse& response) {
+void Transfer::OnResponse(const NodeStep& step, NodeId from, const TransferResponse& response) {
   const auto it = flows_.find(from);
   if (it == flows_.end()) return;
   Flow& flow = it->second;
   if (!flow.waits || flow.request != response.request) return;
   flow.waits = false;
-  flow.due_us = turn.now.mono_us;
+  flow.due_us = step.now.mono_us;
   flow.counts = flow.counts && !response.behind;
   switch (response.status) {
     case TransferStatus::kRefused:
@@ -315,9 +315,9 @@ void Transfer::OnResponse(const Turn& turn, NodeId from, const TransferResponse&
     case TransferStatus::kLater: flow.due_us += kYieldUs; break;
     case TransferStatus::kGiven:
       asking_.TakeAs(response.objects.size(),
-                     context_->load.CostOf(response.objects.size(), turn.now.mono_us),
-                     turn.now.mono_us);
-      if (!Store(turn, response.objects)) {
+                     context_->load.CostOf(response.objects.size(), step.now.mono_us),
+                     step.now.mono_us);
+      if (!Store(step, response.objects)) {
         EndBatch(from, &flow, false);
         flow.due_us += kRetryUs;
       } else if (response.more && response.next > flow.from) {
@@ -331,8 +331,8 @@ void Transfer::OnResponse(const Turn& turn, NodeId from, const TransferResponse&
       }
       break;
   }
-  next_us_ = turn.now.mono_us;  // other sources may take over the rest
-  Tick(turn);
+  next_us_ = step.now.mono_us;  // other sources may take over the rest
+  Tick(step);
 }
 
 void Transfer::EndBatch(NodeId source, Flow* flow, bool compared) {
@@ -349,10 +349,10 @@ void Transfer::EndBatch(NodeId source, Flow* flow, bool compared) {
 }
 
 // Returns false if some object could not be stored.
-bool Transfer::Store(const Turn& turn, std::string_view objects) {
-  context_->load.Work(turn.now.mono_us);
+bool Transfer::Store(const NodeStep& step, std::string_view objects) {
+  context_->load.Work(step.now.mono_us);
   context_->counters.transfer_bytes_received += objects.size();
-  const MergedBatch merged = MergeBatch(context_, objects, turn.now);
+  const MergedBatch merged = MergeBatch(context_, objects, step.now);
   context_->counters.transfer_keys += merged.objects;
   return merged.all;
 }
@@ -398,12 +398,12 @@ std::vector<NodeId> Transfer::WaitsFor() const {
   return nodes;
 }
 
-void Transfer::OnPeerLost(const Turn& turn, NodeId peer) {
+void Transfer::OnPeerLost(const NodeStep& step, NodeId peer) {
   const auto it = flows_.find(peer);
   if (it == flows_.end() || !std::exchange(it->second.waits, false)) return;
   EndBatch(peer, &it->second, false);
-  it->second.due_us = turn.now.mono_us + kRetryUs;
-  next_us_ = turn.now.mono_us;
+  it->second.due_us = step.now.mono_us + kRetryUs;
+  next_us_ = step.now.mono_us;
 }
 
 }  // namespace cartwheel

@@ -36,11 +36,11 @@ class Transfer {
 
   // `before`: the placement version that this node knew until now. Earlier comparisons still count
   // only if no version was skipped. In a skipped one, this node may have held nothing.
-  void OnPlacementChanged(const Turn& turn, uint64_t before);
-  void OnRequest(const Turn& turn, NodeId from, const TransferRequest& request);
-  void OnResponse(const Turn& turn, NodeId from, const TransferResponse& response);
-  void OnPeerLost(const Turn& turn, NodeId peer);
-  void Tick(const Turn& turn);
+  void OnPlacementChanged(const NodeStep& step, uint64_t before);
+  void OnRequest(const NodeStep& step, NodeId from, const TransferRequest& request);
+  void OnResponse(const NodeStep& step, NodeId from, const TransferResponse& response);
+  void OnPeerLost(const NodeStep& step, NodeId peer);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const;  // in mono_us
 
   // Whether all partitions that this node gains are on its disk.
@@ -80,11 +80,11 @@ class Transfer {
 
   size_t Needed(Partition partition, const Gain& gain) const;
   bool IsFetched(Partition partition, const Gain& gain) const;
-  void Advance(const Turn& turn, NodeId source, Flow* flow);
+  void Advance(const NodeStep& step, NodeId source, Flow* flow);
   void ChooseBatch(NodeId source, Flow* flow);
-  void Ask(const Turn& turn, NodeId source, Flow* flow);
+  void Ask(const NodeStep& step, NodeId source, Flow* flow);
   void EndBatch(NodeId source, Flow* flow, bool compared);
-  bool Store(const Turn& turn, std::string_view objects);
+  bool Store(const NodeStep& step, std::string_view objects);
   void NoteFetched();
   // The asker's sums of a slot's buckets at one depth, from bucket `first` on.
   struct SlotSums {
@@ -100,7 +100,7 @@ class Transfer {
   SlotSums SumsFrom(const Position& from) const;
   void Give(const std::vector<SlotSums>& slots, const TransferRequest& request, size_t most_here,
             TransferResponse* response, std::string* objects) const;
-  size_t MostBytes(const Turn& turn);
+  size_t MostBytes(const NodeStep& step);
 
   NodeContext* context_;
   RateLimit asking_;

@@ -10,12 +10,12 @@ namespace cartwheel {
 
 // --- answering others ---
 
-void AntiEntropy::OnTreeRequest(const Turn& turn, NodeId from, const TreeRequest& request) {
+void AntiEntropy::OnTreeRequest(const NodeStep& step, NodeId from, const TreeRequest& request) {
   TreeResponse response;
   response.request = request.request;
   if (request.placement != context_->placement()) {
     response.status = TreeStatus::kRefused;
-  } else if (!LetsIn(turn, from, request.catching_up)) {
+  } else if (!LetsIn(step, from, request.catching_up)) {
     response.status = TreeStatus::kBusy;
   }
   std::string groups;
@@ -23,7 +23,7 @@ void AntiEntropy::OnTreeRequest(const Turn& turn, NodeId from, const TreeRequest
     if (request.level == TreeLevel::kRoot) {
       missed_.OnBegin(from);
     } else {
-      NoteGuest(turn, from);
+      NoteGuest(step, from);
     }
     bool understood = true;
     groups = GroupsBelow(from, request, &understood, &response);
@@ -33,12 +33,12 @@ void AntiEntropy::OnTreeRequest(const Turn& turn, NodeId from, const TreeRequest
     }
     response.groups = groups;
   }
-  const size_t frames_before = turn.effects->outbox.frames.size();
+  const size_t frames_before = step.effects->outbox.frames.size();
   const bool has_objects = request.level == TreeLevel::kMissed;
-  turn.Respond(from, response, has_objects ? context_->replica.engine()->sequences().applied : 0);
-  const uint64_t bytes = turn.effects->outbox.frames.size() - frames_before;
+  step.Respond(from, response, has_objects ? context_->replica.engine()->sequences().applied : 0);
+  const uint64_t bytes = step.effects->outbox.frames.size() - frames_before;
   context_->counters.anti_entropy_bytes_sent += bytes;
-  if (has_objects) sender_.Charge(bytes, turn.now.mono_us);
+  if (has_objects) sender_.Charge(bytes, step.now.mono_us);
 }
 
 // Returns the level below each tree node whose sum differs. Refuses if this node cannot read.
@@ -85,7 +85,7 @@ std::string AntiEntropy::GroupsBelow(NodeId from, const TreeRequest& request, bo
   return groups;
 }
 
-void AntiEntropy::OnFetchRequest(const Turn& turn, NodeId from, const FetchRequest& request) {
+void AntiEntropy::OnFetchRequest(const NodeStep& step, NodeId from, const FetchRequest& request) {
   auto positions = ReadPositions(request.positions);
   if (!positions || positions->size() > kMaxFetched) {
     ++context_->counters.messages_bad;
@@ -95,10 +95,10 @@ void AntiEntropy::OnFetchRequest(const Turn& turn, NodeId from, const FetchReque
     TreeResponse refusal;
     refusal.request = request.request;
     refusal.status = TreeStatus::kRefused;
-    turn.Respond(from, refusal);
+    step.Respond(from, refusal);
     return;
   }
-  NoteGuest(turn, from);
+  NoteGuest(step, from);
   std::erase_if(*positions, [&](const Position& position) {
     return !context_->Holds(position.slot, from) || context_->replica.HoldsEvictable(position);
   });
@@ -111,30 +111,30 @@ void AntiEntropy::OnFetchRequest(const Turn& turn, NodeId from, const FetchReque
     sender_.Cancel(it->first);
     it = fetches_.erase(it);
   }
-  const uint64_t job = sender_.Begin(turn, from, *std::move(positions));
+  const uint64_t job = sender_.Begin(step, from, *std::move(positions));
   fetches_[job] = {from, request.request};
-  GoOn(turn);
+  GoOn(step);
 }
 
 // --- comparing ---
 
-void AntiEntropy::OnTreeResponse(const Turn& turn, NodeId from, const TreeResponse& response) {
+void AntiEntropy::OnTreeResponse(const NodeStep& step, NodeId from, const TreeResponse& response) {
   if (!comparison_ || comparison_->peer() != from) return;
-  comparison_->OnTreeResponse(turn, response);
-  GoOn(turn);
+  comparison_->OnTreeResponse(step, response);
+  GoOn(step);
 }
 
-void AntiEntropy::OnMerged(const Turn& turn, NodeId from, const MergeRequest& request) {
-  if (request.synced) hinted_us_ = turn.now.mono_us;
+void AntiEntropy::OnMerged(const NodeStep& step, NodeId from, const MergeRequest& request) {
+  if (request.synced) hinted_us_ = step.now.mono_us;
   // Ignore the clients' writes that arrive through the same peer meanwhile.
   if (!request.compared) return;
   if (!comparison_ || comparison_->peer() != from || !comparison_->fetches()) return;
-  comparison_->OnMerged(turn, context_->Locate(request.db, request.key), request.object.size());
+  comparison_->OnMerged(step, context_->Locate(request.db, request.key), request.object.size());
 }
 
-bool AntiEntropy::OnMergeResponse(const Turn& turn, const MergeResponse& response) {
-  if (!sender_.OnMergeResponse(turn, response)) return false;
-  GoOn(turn);
+bool AntiEntropy::OnMergeResponse(const NodeStep& step, const MergeResponse& response) {
+  if (!sender_.OnMergeResponse(step, response)) return false;
+  GoOn(step);
   return true;
 }
 
@@ -144,7 +144,7 @@ bool AntiEntropy::OnMergeResponse(const Turn& turn, const MergeResponse& respons
 // would carry the same objects twice. So a node takes part in one at a time. But a node that is
 // catching up cannot use another node's result. All peers admit it, and it begins its own
 // comparisons.
-bool AntiEntropy::LetsIn(const Turn& turn, NodeId peer, bool catching_up) {
+bool AntiEntropy::LetsIn(const NodeStep& step, NodeId peer, bool catching_up) {
   // A peer that has just started may ask before this node sees it alive. Its hints leave as soon as
   // it is seen alive, and their writes need not travel twice.
   if (!context_->liveness.IsAlive(peer)) return false;
@@ -153,16 +153,16 @@ bool AntiEntropy::LetsIn(const Turn& turn, NodeId peer, bool catching_up) {
   if (!catching_up) {
     const bool goes_first = comparison_ && comparison_->at_work() &&
                             (comparison_->peer() != peer || context_->self() < peer);
-    const bool has_guest = guest_ != peer && turn.now.mono_us < guest_us_ + kGuestStaysUs;
+    const bool has_guest = guest_ != peer && step.now.mono_us < guest_us_ + kGuestStaysUs;
     if (goes_first || has_guest || (soon != soon_.end() && catch_up_here)) return false;
   }
   if (soon != soon_.end() && !catch_up_here) soon_.erase(soon);
   return true;
 }
 
-void AntiEntropy::NoteGuest(const Turn& turn, NodeId peer) {
+void AntiEntropy::NoteGuest(const NodeStep& step, NodeId peer) {
   guest_ = peer;
-  guest_us_ = turn.now.mono_us;
+  guest_us_ = step.now.mono_us;
 }
 
 void AntiEntropy::CompareSoon(NodeId peer, int64_t when_us) {
@@ -179,50 +179,50 @@ std::vector<AntiEntropy::Soon>::iterator AntiEntropy::FindSoon(NodeId peer) {
                       [peer](const Soon& soon) { return soon.peer == peer; });
 }
 
-void AntiEntropy::OnAlive(const Turn& turn, NodeId peer) {
+void AntiEntropy::OnAlive(const NodeStep& step, NodeId peer) {
   // After a network partition, each node sees the other return. The jitter lets one begin first.
-  CompareSoon(peer, turn.now.mono_us + static_cast<int64_t>(context_->random.Below(kJitterUs)));
+  CompareSoon(peer, step.now.mono_us + static_cast<int64_t>(context_->random.Below(kJitterUs)));
 }
 
-void AntiEntropy::OnPeerLost(const Turn& turn, NodeId peer) {
+void AntiEntropy::OnPeerLost(const NodeStep& step, NodeId peer) {
   sender_.OnPeerLost(peer);
   if (comparison_ && comparison_->peer() == peer) comparison_->End(ComparisonState::kFailed);
-  GoOn(turn);
+  GoOn(step);
 }
 
-void AntiEntropy::OnPlacementChanged(const Turn& turn) {
+void AntiEntropy::OnPlacementChanged(const NodeStep& step) {
   if (comparison_) comparison_->End(ComparisonState::kRefused);
   for (const auto& [job, fetch] : fetches_) sender_.Cancel(job);
   fetches_.clear();
   // The peers learn of the placement at about this time. After a start, their hints come first.
   const auto jitter_us = static_cast<int64_t>(context_->random.Below(kJitterUs));
   const int64_t soon_us =
-      turn.now.mono_us + jitter_us + (regular_us_ == kNever ? GossipIntervalUs() : 0);
+      step.now.mono_us + jitter_us + (regular_us_ == kNever ? GossipIntervalUs() : 0);
   for (const Member& member : context_->state->members) {
     if (member.id != context_->self()) CompareSoon(member.id, soon_us);
   }
-  regular_us_ = turn.now.mono_us + kGossipIntervalsBetween * GossipIntervalUs() + jitter_us;
-  GoOn(turn);
+  regular_us_ = step.now.mono_us + kGossipIntervalsBetween * GossipIntervalUs() + jitter_us;
+  GoOn(step);
 }
 
-void AntiEntropy::CompareAll(const Turn& turn) {
+void AntiEntropy::CompareAll(const NodeStep& step) {
   if (comparison_) comparison_->End(ComparisonState::kRefused);  // it begins again
   unsynced_.clear();
   for (const Member& member : context_->state->members) {
-    if (member.id != context_->self()) CompareSoon(member.id, turn.now.mono_us);
+    if (member.id != context_->self()) CompareSoon(member.id, step.now.mono_us);
   }
-  GoOn(turn);
+  GoOn(step);
 }
 
-void AntiEntropy::StartRepair(const Turn& turn, uint64_t client) {
+void AntiEntropy::StartRepair(const NodeStep& step, uint64_t client) {
   repair_clients_.push_back(client);
-  GoOn(turn);
+  GoOn(step);
 }
 
-void AntiEntropy::Tick(const Turn& turn) {
-  sender_.Tick(turn);
-  if (comparison_) comparison_->Tick(turn);
-  GoOn(turn);
+void AntiEntropy::Tick(const NodeStep& step) {
+  sender_.Tick(step);
+  if (comparison_) comparison_->Tick(step);
+  GoOn(step);
 }
 
 int64_t AntiEntropy::NextDeadline() const {
@@ -234,25 +234,25 @@ int64_t AntiEntropy::NextDeadline() const {
   return std::min(next, begin_us);
 }
 
-void AntiEntropy::GoOn(const Turn& turn) {
-  EndFetches(turn);
-  NoteSynced(turn);
-  while (comparison_ || ContinueRepair(turn)) {
+void AntiEntropy::GoOn(const NodeStep& step) {
+  EndFetches(step);
+  NoteSynced(step);
+  while (comparison_ || ContinueRepair(step)) {
     if (comparison_->state() == ComparisonState::kRunning) return;
-    Conclude(turn);
+    Conclude(step);
   }
-  BeginDue(turn);
+  BeginDue(step);
 }
 
-void AntiEntropy::EndFetches(const Turn& turn) {
+void AntiEntropy::EndFetches(const NodeStep& step) {
   for (const ObjectSender::Ended& sent : sender_.TakeEnded()) {
-    if (comparison_) comparison_->OnSent(turn, sent);
+    if (comparison_) comparison_->OnSent(step, sent);
     const auto fetch = fetches_.find(sent.job);
     if (fetch == fetches_.end()) continue;
     if (!sent.failed) {
       TreeResponse done;
       done.request = fetch->second.request;
-      turn.Respond(fetch->second.from, done);
+      step.Respond(fetch->second.from, done);
     }
     fetches_.erase(fetch);
   }
@@ -260,15 +260,15 @@ void AntiEntropy::EndFetches(const Turn& turn) {
 
 // The peer counts as compared only once its objects are on this node's disk. In the next moment
 // this node may lose its power, and the peer may lose its disk.
-void AntiEntropy::NoteEqual(const Turn& turn, NodeId peer) {
+void AntiEntropy::NoteEqual(const NodeStep& step, NodeId peer) {
   if (context_->catch_up.HasCompared(peer)) return;
   StorageEngine* engine = context_->replica.engine();
   unsynced_.push_back({peer, engine->sequences().applied});
   engine->SyncSoon(unsynced_.back().sequence);
-  NoteSynced(turn);
+  NoteSynced(step);
 }
 
-void AntiEntropy::NoteSynced(const Turn& turn) {
+void AntiEntropy::NoteSynced(const NodeStep& step) {
   if (unsynced_.empty()) return;
   const uint64_t synced = context_->replica.engine()->sequences().synced;
   std::erase_if(unsynced_, [&](const Equal& equal) {
@@ -276,32 +276,32 @@ void AntiEntropy::NoteSynced(const Turn& turn) {
     context_->catch_up.OnCompared(equal.peer);
     return true;
   });
-  unsynced_us_ = unsynced_.empty() ? kNever : turn.now.mono_us + kSyncPollUs;
+  unsynced_us_ = unsynced_.empty() ? kNever : step.now.mono_us + kSyncPollUs;
 }
 
-void AntiEntropy::Conclude(const Turn& turn) {
+void AntiEntropy::Conclude(const NodeStep& step) {
   StatusCounters& counters = context_->counters;
   const NodeId peer = comparison_->peer();
   const uint64_t keys = comparison_->keys_repaired();
   const ComparisonState state = comparison_->state();
-  if (state == ComparisonState::kDone && comparison_->complete()) NoteEqual(turn, peer);
+  if (state == ComparisonState::kDone && comparison_->complete()) NoteEqual(step, peer);
   comparison_.reset();
   if (context_->replica.is_cache() && state == ComparisonState::kDone) {
-    const int64_t took_us = turn.now.mono_us - began_us_;
-    regular_us_ = std::max(regular_us_, turn.now.mono_us + kCacheRestFactor * took_us);
+    const int64_t took_us = step.now.mono_us - began_us_;
+    regular_us_ = std::max(regular_us_, step.now.mono_us + kCacheRestFactor * took_us);
   }
   counters.anti_entropy_keys_repaired += keys;
   if (state == ComparisonState::kDone) {
     missed_.OnCompared(peer);
     ++counters.anti_entropy_rounds;
-    counters.anti_entropy_last = static_cast<uint64_t>(turn.now.wall_ms);
+    counters.anti_entropy_last = static_cast<uint64_t>(step.now.wall_ms);
   }
   if (keys > 0) {
-    turn.effects->log.push_back(
+    step.effects->log.push_back(
         {LogLevel::kVerbose,
          "compared with node " + FormatNodeId(peer) + ": " + std::to_string(keys) + " repaired"});
   }
-  const int64_t again_us = turn.now.mono_us + GossipIntervalUs() +
+  const int64_t again_us = step.now.mono_us + GossipIntervalUs() +
                            static_cast<int64_t>(context_->random.Below(kJitterUs));
   const bool refused = state == ComparisonState::kRefused;
   const bool busy = state == ComparisonState::kBusy;
@@ -318,7 +318,7 @@ void AntiEntropy::Conclude(const Turn& turn) {
 }
 
 // Returns true if it has begun a comparison.
-bool AntiEntropy::ContinueRepair(const Turn& turn) {
+bool AntiEntropy::ContinueRepair(const NodeStep& step) {
   if (!repair_) {
     if (repair_clients_.empty()) return false;
     repair_.emplace(RepairRun());
@@ -331,22 +331,22 @@ bool AntiEntropy::ContinueRepair(const Turn& turn) {
   if (repair_->peers.empty()) {
     const uint64_t applied = context_->replica.engine()->sequences().applied;
     for (const uint64_t client : repair_->clients) {
-      turn.effects->answers.push_back({client, applied, RepairAnswer{repair_->keys}});
+      step.effects->answers.push_back({client, applied, RepairAnswer{repair_->keys}});
     }
     repair_.reset();
-    return ContinueRepair(turn);
+    return ContinueRepair(step);
   }
-  if (repair_->next_us > turn.now.mono_us) return false;
+  if (repair_->next_us > step.now.mono_us) return false;
   const NodeId peer = repair_->peers.front();
   repair_->peers.erase(repair_->peers.begin());
   for_repair_ = true;
-  Begin(turn, peer);
+  Begin(step, peer);
   return true;
 }
 
-void AntiEntropy::BeginDue(const Turn& turn) {
+void AntiEntropy::BeginDue(const NodeStep& step) {
   if (repair_) return;
-  const int64_t now_us = turn.now.mono_us;
+  const int64_t now_us = step.now.mono_us;
   std::erase_if(soon_, [this](const Soon& soon) { return !context_->liveness.IsAlive(soon.peer); });
   // Hints bring the missed writes. An earlier comparison would fetch those from all replicas, too.
   // So a node waits while hints arrive, and while it keeps hints for the peer. Some hints may have
@@ -365,20 +365,20 @@ void AntiEntropy::BeginDue(const Turn& turn) {
     }
     const NodeId peer = soon->peer;
     soon_.erase(soon);
-    return Begin(turn, peer, true);
+    return Begin(step, peer, true);
   }
   if (regular_us_ > now_us) return;
   regular_us_ = now_us + kGossipIntervalsBetween * GossipIntervalUs();
   const NodeId peer = NextInTurn();
   if (peer == 0) return;
   last_in_turn_ = peer;
-  Begin(turn, peer);
+  Begin(step, peer);
 }
 
-void AntiEntropy::Begin(const Turn& turn, NodeId peer, bool parted) {
+void AntiEntropy::Begin(const NodeStep& step, NodeId peer, bool parted) {
   comparison_.emplace(context_, &sender_, peer, parted && !context_->replica.is_cache());
-  began_us_ = turn.now.mono_us;
-  comparison_->Begin(turn);
+  began_us_ = step.now.mono_us;
+  comparison_->Begin(step);
 }
 
 // Returns the next live peer by id, wrapping around, or 0 if there is none.

@@ -27,24 +27,24 @@ class AntiEntropy {
   void SetRate(uint64_t bytes_per_second) { sender_.SetRate(bytes_per_second); }
 
   // DYN.REPAIR: answers the client once this node has compared with all live peers.
-  void StartRepair(const Turn& turn, uint64_t client);
+  void StartRepair(const NodeStep& step, uint64_t client);
 
-  void OnTreeRequest(const Turn& turn, NodeId from, const TreeRequest& request);
-  void OnTreeResponse(const Turn& turn, NodeId from, const TreeResponse& response);
-  void OnFetchRequest(const Turn& turn, NodeId from, const FetchRequest& request);
+  void OnTreeRequest(const NodeStep& step, NodeId from, const TreeRequest& request);
+  void OnTreeResponse(const NodeStep& step, NodeId from, const TreeResponse& response);
+  void OnFetchRequest(const NodeStep& step, NodeId from, const FetchRequest& request);
   // An object of the peer's was merged into this node's copy.
-  void OnMerged(const Turn& turn, NodeId from, const MergeRequest& request);
+  void OnMerged(const NodeStep& step, NodeId from, const MergeRequest& request);
   // Returns false if the response belongs to no request of anti-entropy.
-  bool OnMergeResponse(const Turn& turn, const MergeResponse& response);
+  bool OnMergeResponse(const NodeStep& step, const MergeResponse& response);
 
-  void OnAlive(const Turn& turn, NodeId peer);
-  void OnDown(const Turn& turn, NodeId peer) { missed_.OnLost(turn, peer); }
-  void OnPeerLost(const Turn& turn, NodeId peer);
-  void OnPlacementChanged(const Turn& turn);
+  void OnAlive(const NodeStep& step, NodeId peer);
+  void OnDown(const NodeStep& step, NodeId peer) { missed_.OnLost(step, peer); }
+  void OnPeerLost(const NodeStep& step, NodeId peer);
+  void OnPlacementChanged(const NodeStep& step);
   // This node has lost data, so it compares with all live peers again.
-  void CompareAll(const Turn& turn);
+  void CompareAll(const NodeStep& step);
 
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const;  // in mono_us
 
  private:
@@ -89,17 +89,17 @@ class AntiEntropy {
   // If the peer is already due, keeps the earlier time.
   void CompareSoon(NodeId peer, int64_t when_us);
   std::vector<Soon>::iterator FindSoon(NodeId peer);
-  bool LetsIn(const Turn& turn, NodeId peer, bool catching_up);
-  void NoteGuest(const Turn& turn, NodeId peer);
+  bool LetsIn(const NodeStep& step, NodeId peer, bool catching_up);
+  void NoteGuest(const NodeStep& step, NodeId peer);
   // Concludes the work that has ended, and begins the work that is due.
-  void GoOn(const Turn& turn);
-  void EndFetches(const Turn& turn);
-  void NoteEqual(const Turn& turn, NodeId peer);
-  void NoteSynced(const Turn& turn);
-  void Conclude(const Turn& turn);
-  bool ContinueRepair(const Turn& turn);
-  void BeginDue(const Turn& turn);
-  void Begin(const Turn& turn, NodeId peer, bool parted = false);
+  void GoOn(const NodeStep& step);
+  void EndFetches(const NodeStep& step);
+  void NoteEqual(const NodeStep& step, NodeId peer);
+  void NoteSynced(const NodeStep& step);
+  void Conclude(const NodeStep& step);
+  bool ContinueRepair(const NodeStep& step);
+  void BeginDue(const NodeStep& step);
+  void Begin(const NodeStep& step, NodeId peer, bool parted = false);
   NodeId NextInTurn() const;
 
   NodeContext* context_;

@@ -11,9 +11,9 @@ MerkleTree Comparison::Tree() const {
   return {context_->replica.engine(), &*context_->ring, context_->self(), peer_};
 }
 
-void Comparison::Begin(const Turn& turn) {
+void Comparison::Begin(const NodeStep& step) {
   pending_[0].push_back(0);
-  GoOn(turn);
+  GoOn(step);
 }
 
 void Comparison::End(ComparisonState state) {
@@ -24,40 +24,40 @@ void Comparison::End(ComparisonState state) {
   fetching_.clear();
 }
 
-void Comparison::GoOn(const Turn& turn) {
+void Comparison::GoOn(const NodeStep& step) {
   if (phase_ == ComparePhase::kMissed) {
-    if (AskNext(turn)) return;
+    if (AskNext(step)) return;
     phase_ = ComparePhase::kLooking;
     pending_[0].push_back(0);
   }
   if (phase_ == ComparePhase::kLooking) {
-    if (suspects_.size() < kMaxSuspects && AskNext(turn)) return;
+    if (suspects_.size() < kMaxSuspects && AskNext(step)) return;
     if (suspects_.empty()) return End(ComparisonState::kDone);
     SortSuspects();
     phase_ = ComparePhase::kWaiting;
-    due_us_ = turn.now.mono_us + std::max(kMinPauseUs, 2 * slowest_us_);
+    due_us_ = step.now.mono_us + std::max(kMinPauseUs, 2 * slowest_us_);
     return;
   }
   if (phase_ == ComparePhase::kConfirming) {
-    if (AskNext(turn)) return;
-    return Repair(turn);
+    if (AskNext(step)) return;
+    return Repair(step);
   }
-  if (FetchNext(turn)) return;
-  if (!to_send_.empty()) sending_ = sender_->Begin(turn, peer_, std::exchange(to_send_, {}));
+  if (FetchNext(step)) return;
+  if (!to_send_.empty()) sending_ = sender_->Begin(step, peer_, std::exchange(to_send_, {}));
   due_us_ = kNever;  // the sender knows when to give up
   if (sending_) return;
   suspects_.clear();
   phase_ = ComparePhase::kLooking;
-  GoOn(turn);
+  GoOn(step);
 }
 
 // Asks the deepest level first. So the walk handles the known differences before it looks for more,
 // and positions come in order.
-bool Comparison::AskNext(const Turn& turn) {
+bool Comparison::AskNext(const NodeStep& step) {
   const LeafQueue& leaves = *LeavesInHand();
   if (!leaves.leaves.empty()) {
     const TreeLevel level = phase_ == ComparePhase::kMissed ? TreeLevel::kMissed : TreeLevel::kLeaf;
-    Ask(turn, level, leaves.leaves, kMaxLeaves, leaves.from);
+    Ask(step, level, leaves.leaves, kMaxLeaves, leaves.from);
     return true;
   }
   if (phase_ == ComparePhase::kConfirming) return false;
@@ -68,13 +68,13 @@ bool Comparison::AskNext(const Turn& turn) {
        {TreeLevel::kBucket, TreeLevel::kSlot, TreeLevel::kPartition, TreeLevel::kRoot}) {
     const auto& pending = pending_[static_cast<size_t>(level)];
     if (pending.empty()) continue;
-    Ask(turn, level, pending, at_most[static_cast<size_t>(level)], {});
+    Ask(step, level, pending, at_most[static_cast<size_t>(level)], {});
     return true;
   }
   return false;
 }
 
-void Comparison::Ask(const Turn& turn, TreeLevel level, const std::deque<uint64_t>& indexes,
+void Comparison::Ask(const NodeStep& step, TreeLevel level, const std::deque<uint64_t>& indexes,
                      size_t at_most, const Position& from) {
   const size_t count = std::min(at_most, indexes.size());
   asked_.assign(indexes.begin(), indexes.begin() + static_cast<ptrdiff_t>(count));
@@ -86,10 +86,10 @@ void Comparison::Ask(const Turn& turn, TreeLevel level, const std::deque<uint64_
     PutTreeEntry({index, tree.Sum(level, index)}, &next, &entries);
   }
   waits_for_answer_ = true;
-  asked_us_ = turn.now.mono_us;
+  asked_us_ = step.now.mono_us;
   due_us_ = asked_us_ + PatienceUs();
-  const size_t frames_before = turn.effects->outbox.frames.size();
-  turn.Request(peer_, TreeRequest{.request = ++last_request_,
+  const size_t frames_before = step.effects->outbox.frames.size();
+  step.Request(peer_, TreeRequest{.request = ++last_request_,
                                   .epoch = context_->epoch(),
                                   .level = level,
                                   .catching_up = !context_->catch_up.HasCompared(peer_),
@@ -97,10 +97,10 @@ void Comparison::Ask(const Turn& turn, TreeLevel level, const std::deque<uint64_
                                   .brief = phase_ == ComparePhase::kMissed,
                                   .from = from,
                                   .entries = entries});
-  context_->counters.anti_entropy_bytes_sent += turn.effects->outbox.frames.size() - frames_before;
+  context_->counters.anti_entropy_bytes_sent += step.effects->outbox.frames.size() - frames_before;
 }
 
-void Comparison::OnTreeResponse(const Turn& turn, const TreeResponse& response) {
+void Comparison::OnTreeResponse(const NodeStep& step, const TreeResponse& response) {
   if (state_ != ComparisonState::kRunning || !waits_for_answer_ ||
       response.request != last_request_)
     return;
@@ -111,17 +111,17 @@ void Comparison::OnTreeResponse(const Turn& turn, const TreeResponse& response) 
     // The peer has nothing more to send.
     complete_ = complete_ && (fetching_.empty() || context_->replica.is_cache());
     fetching_.clear();
-    return GoOn(turn);
+    return GoOn(step);
   }
-  slowest_us_ = std::max(slowest_us_, turn.now.mono_us - asked_us_);
-  if (asked_level_ == TreeLevel::kMissed) return TakeMissed(turn, response);
+  slowest_us_ = std::max(slowest_us_, step.now.mono_us - asked_us_);
+  if (asked_level_ == TreeLevel::kMissed) return TakeMissed(step, response);
   const bool understood = asked_level_ == TreeLevel::kLeaf ? CompareLeaves(response, LeavesInHand())
                                                            : CompareInner(response);
   if (!understood) {
     ++context_->counters.messages_bad;
     return End(ComparisonState::kFailed);
   }
-  if (state_ == ComparisonState::kRunning) GoOn(turn);
+  if (state_ == ComparisonState::kRunning) GoOn(step);
 }
 
 bool Comparison::CompareInner(const TreeResponse& response) {
@@ -161,8 +161,8 @@ bool Comparison::IsLeaf(const MerkleTree& tree, const Bucket& bucket, uint64_t t
   return bucket.depth() == Bucket::kMostDepth || theirs == 0 || tree.HoldsFew(bucket);
 }
 
-void Comparison::TakeMissed(const Turn& turn, const TreeResponse& response) {
-  const MergedBatch merged = MergeBatch(context_, response.groups, turn.now);
+void Comparison::TakeMissed(const NodeStep& step, const TreeResponse& response) {
+  const MergedBatch merged = MergeBatch(context_, response.groups, step.now);
   keys_repaired_ += merged.changed;
   // If an object could not be stored, the full comparison finds it again.
   if (response.more && response.next <= look_.from) return End(ComparisonState::kFailed);
@@ -172,7 +172,7 @@ void Comparison::TakeMissed(const Turn& turn, const TreeResponse& response) {
     look_.leaves.pop_front();
   }
   // The peer's objects obey the rate, as this node's own do.
-  due_us_ = turn.now.mono_us + sender_->limit().CostUs(response.groups.size());
+  due_us_ = step.now.mono_us + sender_->limit().CostUs(response.groups.size());
 }
 
 // Compares the leaves as far as both nodes' lists reach.
@@ -263,13 +263,13 @@ void Comparison::SortSuspects() {
   std::sort(confirm_.leaves.begin(), confirm_.leaves.end());
 }
 
-void Comparison::Repair(const Turn& turn) {
+void Comparison::Repair(const NodeStep& step) {
   phase_ = ComparePhase::kRepairing;
   confirm_.from = {};
-  GoOn(turn);
+  GoOn(step);
 }
 
-bool Comparison::FetchNext(const Turn& turn) {
+bool Comparison::FetchNext(const NodeStep& step) {
   if (to_fetch_.empty()) return false;
   std::string positions;
   while (!to_fetch_.empty() && fetching_.size() < kMaxFetched) {
@@ -279,17 +279,17 @@ bool Comparison::FetchNext(const Turn& turn) {
     to_fetch_.pop_front();
   }
   waits_for_answer_ = true;
-  due_us_ = turn.now.mono_us + PatienceUs();
-  const size_t frames_before = turn.effects->outbox.frames.size();
-  turn.Request(peer_, FetchRequest{.request = ++last_request_,
+  due_us_ = step.now.mono_us + PatienceUs();
+  const size_t frames_before = step.effects->outbox.frames.size();
+  step.Request(peer_, FetchRequest{.request = ++last_request_,
                                    .epoch = context_->epoch(),
                                    .placement = context_->placement(),
                                    .positions = positions});
-  context_->counters.anti_entropy_bytes_sent += turn.effects->outbox.frames.size() - frames_before;
+  context_->counters.anti_entropy_bytes_sent += step.effects->outbox.frames.size() - frames_before;
   return true;
 }
 
-void Comparison::OnMerged(const Turn& turn, const KeyRef& key, uint64_t bytes) {
+void Comparison::OnMerged(const NodeStep& step, const KeyRef& key, uint64_t bytes) {
   const auto fetched = fetching_.find(key.position);
   if (fetched == fetching_.end()) return;
   const auto head = context_->replica.Head(key);
@@ -300,24 +300,24 @@ void Comparison::OnMerged(const Turn& turn, const KeyRef& key, uint64_t bytes) {
   }
   fetching_.erase(fetched);
   // The peer obeys a rate, too.
-  due_us_ = turn.now.mono_us + PatienceUs() + sender_->limit().CostUs(bytes);
+  due_us_ = step.now.mono_us + PatienceUs() + sender_->limit().CostUs(bytes);
 }
 
-void Comparison::OnSent(const Turn& turn, const ObjectSender::Ended& sent) {
+void Comparison::OnSent(const NodeStep& step, const ObjectSender::Ended& sent) {
   if (!sending_ || sent.job != *sending_) return;
   sending_.reset();
   keys_repaired_ += sent.stored;
   if (sent.failed) return End(ComparisonState::kFailed);
-  if (phase_ == ComparePhase::kRepairing && !waits_for_answer_) GoOn(turn);
+  if (phase_ == ComparePhase::kRepairing && !waits_for_answer_) GoOn(step);
 }
 
-void Comparison::Tick(const Turn& turn) {
-  if (state_ != ComparisonState::kRunning || turn.now.mono_us < due_us_) return;
+void Comparison::Tick(const NodeStep& step) {
+  if (state_ != ComparisonState::kRunning || step.now.mono_us < due_us_) return;
   const bool pauses =
       phase_ == ComparePhase::kWaiting || (phase_ == ComparePhase::kMissed && !waits_for_answer_);
   if (!pauses) return End(ComparisonState::kFailed);
   if (phase_ == ComparePhase::kWaiting) phase_ = ComparePhase::kConfirming;
-  GoOn(turn);
+  GoOn(step);
 }
 
 }  // namespace cartwheel

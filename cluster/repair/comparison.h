@@ -45,12 +45,12 @@ class Comparison {
         phase_(parted ? ComparePhase::kMissed : ComparePhase::kLooking),
         last_request_(context->random.Below(uint64_t{1} << 62)) {}
 
-  void Begin(const Turn& turn);
-  void OnTreeResponse(const Turn& turn, const TreeResponse& response);
+  void Begin(const NodeStep& step);
+  void OnTreeResponse(const NodeStep& step, const TreeResponse& response);
   // The peer sent its object of this position, which was merged here.
-  void OnMerged(const Turn& turn, const KeyRef& key, uint64_t bytes);
-  void OnSent(const Turn& turn, const ObjectSender::Ended& sent);
-  void Tick(const Turn& turn);
+  void OnMerged(const NodeStep& step, const KeyRef& key, uint64_t bytes);
+  void OnSent(const NodeStep& step, const ObjectSender::Ended& sent);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const { return state_ == ComparisonState::kRunning ? due_us_ : 0; }
   // Ends the comparison. It sends nothing more.
   void End(ComparisonState state);
@@ -85,22 +85,22 @@ class Comparison {
   int64_t PatienceUs() const { return 2 * context_->options.replica_timeout_ms * 1000; }
   LeafQueue* LeavesInHand() { return phase_ == ComparePhase::kConfirming ? &confirm_ : &look_; }
 
-  void GoOn(const Turn& turn);
-  bool AskNext(const Turn& turn);
-  void Ask(const Turn& turn, TreeLevel level, const std::deque<uint64_t>& indexes, size_t at_most,
-           const Position& from);
+  void GoOn(const NodeStep& step);
+  bool AskNext(const NodeStep& step);
+  void Ask(const NodeStep& step, TreeLevel level, const std::deque<uint64_t>& indexes,
+           size_t at_most, const Position& from);
   bool CompareInner(const TreeResponse& response);
   bool CompareLeaves(const TreeResponse& response, LeafQueue* queue);
   // Whether the walk stops dividing a bucket that differs. `theirs` is the peer's sum of it.
   bool IsLeaf(const MerkleTree& tree, const Bucket& bucket, uint64_t theirs) const;
   // Merges the missed writes that the peer has sent for the asked leaves.
-  void TakeMissed(const Turn& turn, const TreeResponse& response);
+  void TakeMissed(const NodeStep& step, const TreeResponse& response);
   // A position of the leaf differs. `theirs` is the hash of the peer's version, if it has one.
   void Meet(const Bucket& leaf, const Position& position, std::optional<uint64_t> theirs);
   bool MattersToCache(const Position& position, bool peer_has) const;
   void SortSuspects();
-  void Repair(const Turn& turn);
-  bool FetchNext(const Turn& turn);
+  void Repair(const NodeStep& step);
+  bool FetchNext(const NodeStep& step);
 
   NodeContext* context_;
   ObjectSender* sender_;

@@ -49,8 +49,8 @@ int64_t Handoff::NextDeadline() const {
   return IsIdle() ? std::numeric_limits<int64_t>::max() : next_us_;
 }
 
-void Handoff::Tick(const Turn& turn) {
-  const int64_t now_us = turn.now.mono_us;
+void Handoff::Tick(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
   if (IsIdle() || now_us < next_us_) return;
   while (!copies_.empty() && copies_.begin()->second.deadline_us <= now_us) {
     Forget(copies_.begin()->first);
@@ -62,26 +62,26 @@ void Handoff::Tick(const Turn& turn) {
   next_us_ = now_us + kLongestRestUs;
   for (auto& [target, walk] : walks_) {
     const bool needed = target == kLeftOvers ? has_left_overs_ : targets.contains(target);
-    if (needed && walk.due_us <= now_us) Go(turn, target, &walk);
+    if (needed && walk.due_us <= now_us) Go(step, target, &walk);
     next_us_ = std::min(next_us_, std::max(walk.due_us, now_us + kSliceUs));
   }
 }
 
 // Runs one slice of a walk. A finished walk rests. If it has dropped nothing, its pause doubles.
-void Handoff::Go(const Turn& turn, NodeId target, Walk* walk) {
+void Handoff::Go(const NodeStep& step, NodeId target, Walk* walk) {
   if (copies_.size() >= kMaxCopies || bytes_ >= kMaxBytes) return;
-  if (!limit_.Ready(turn.now.mono_us)) return;
+  if (!limit_.Ready(step.now.mono_us)) return;
   std::vector<Found> found;
   const bool ended =
-      target == kLeftOvers ? NextLeftOvers(turn, walk, &found) : NextHints(target, walk, &found);
-  for (const Found& copy : found) Offer(turn, target, copy);
+      target == kLeftOvers ? NextLeftOvers(step, walk, &found) : NextHints(target, walk, &found);
+  for (const Found& copy : found) Offer(step, target, copy);
   if (!ended || walk->in_flight > 0) return;
   if (target == kLeftOvers) {
     if (!left_overs_.met_any()) has_left_overs_ = false;
     left_overs_.Restart();
   }
   walk->pause_us = walk->released ? kMinPauseUs : std::min(2 * walk->pause_us, kMaxPauseUs);
-  walk->due_us = turn.now.mono_us + walk->pause_us;
+  walk->due_us = step.now.mono_us + walk->pause_us;
   walk->released = false;
   walk->from = Position();
 }
@@ -113,13 +113,13 @@ bool Handoff::NextHints(NodeId target, Walk* walk, std::vector<Found>* found) co
 }
 
 // While the node is busy with clients, a slice is short, so that they do not notice it.
-bool Handoff::NextLeftOvers(const Turn& turn, Walk* walk, std::vector<Found>* found) {
+bool Handoff::NextLeftOvers(const NodeStep& step, Walk* walk, std::vector<Found>* found) {
   LoadGauge& load = context_->load;
-  const int64_t now_us = turn.now.mono_us;
+  const int64_t now_us = step.now.mono_us;
   if (!load.Admits(now_us)) return false;
   load.Work(now_us);
   LeftOvers::Slice slice =
-      left_overs_.Next(turn, load.IsBusy(now_us) ? kSliceRecords / 8 : kSliceRecords);
+      left_overs_.Next(step, load.IsBusy(now_us) ? kSliceRecords / 8 : kSliceRecords);
   limit_.Take(load.CostOf(slice.dropped * kDropBytes, now_us), now_us);
   context_->counters.left_overs_moved += slice.dropped;
   walk->released = walk->released || slice.dropped > 0;
@@ -128,7 +128,7 @@ bool Handoff::NextLeftOvers(const Turn& turn, Walk* walk, std::vector<Found>* fo
 }
 
 // Offers a copy to the live replicas, unless too few are alive to drop the copy afterwards.
-void Handoff::Offer(const Turn& turn, NodeId target, const Found& found) {
+void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
   const auto record = ReadIntact(found.image);
   Object object;
   if (!record || !DecodeObject(record->object, &object)) {
@@ -141,12 +141,12 @@ void Handoff::Offer(const Turn& turn, NodeId target, const Found& found) {
   copy.position = context_->Locate(record->db, record->key).position;
   copy.hash = record->version_hash;
   copy.bytes = found.image.size();
-  copy.deadline_us = turn.now.mono_us + 2 * context_->ReplicaTimeoutUs() + NodeContext::kSyncUs +
+  copy.deadline_us = step.now.mono_us + 2 * context_->ReplicaTimeoutUs() + NodeContext::kSyncUs +
                      2 * NodeContext::TransferUs(copy.bytes);
   const NodeList replicas = context_->HoldersOf(copy.position.slot);
   const auto alive = [&](NodeId node) { return context_->liveness.IsAlive(node); };
   copy.needs_target = std::find(replicas.begin(), replicas.end(), target) != replicas.end();
-  if (copy.needs_target && IsOverCap(object, turn.now)) {
+  if (copy.needs_target && IsOverCap(object, step.now)) {
     copy.needs_target = false;
     copy.gives_up = true;
   }
@@ -154,18 +154,18 @@ void Handoff::Offer(const Turn& turn, NodeId target, const Found& found) {
   if (!context_->HasQuorum(copy.position.slot, alive)) return;
 
   const uint64_t id = ++last_id_;
-  const size_t frames_before = turn.effects->outbox.frames.size();
+  const size_t frames_before = step.effects->outbox.frames.size();
   std::string context;
   EncodeContext(object.context, &context);
   for (const NodeId node : replicas) {
     if (node == context_->self()) {
       const auto merged = context_->local_writes.Merge({copy.position, copy.key.db, copy.key.bytes},
-                                                       Object(object), turn.now);
+                                                       Object(object), step.now);
       if (merged) copy.own_after = std::max<uint64_t>(merged->sequence, 1);
     } else if (node == target) {
-      if (alive(node)) SendCopy(turn, id, copy, record->object, node);
+      if (alive(node)) SendCopy(step, id, copy, record->object, node);
     } else if (alive(node)) {
-      turn.Request(node, HoldsRequest{.request = id,
+      step.Request(node, HoldsRequest{.request = id,
                                       .epoch = context_->epoch(),
                                       .db = copy.key.db,
                                       .key = copy.key.bytes,
@@ -173,10 +173,10 @@ void Handoff::Offer(const Turn& turn, NodeId target, const Found& found) {
                                       .slot = context_->SlotOf(copy.key)});
     }
   }
-  const uint64_t sent = turn.effects->outbox.frames.size() - frames_before;
+  const uint64_t sent = step.effects->outbox.frames.size() - frames_before;
   context_->counters.hints_bytes_sent += sent;
   if (target == kLeftOvers) {
-    limit_.TakeAs(sent, context_->load.CostOf(sent, turn.now.mono_us), turn.now.mono_us);
+    limit_.TakeAs(sent, context_->load.CostOf(sent, step.now.mono_us), step.now.mono_us);
   }
   if (copy.own_after != 0) context_->replica.engine()->SyncSoon(copy.own_after);
   bytes_ += copy.bytes;
@@ -184,17 +184,17 @@ void Handoff::Offer(const Turn& turn, NodeId target, const Found& found) {
   copies_.emplace(id, std::move(copy));
 }
 
-void Handoff::SendCopy(const Turn& turn, uint64_t id, const Copy& copy, std::string_view object,
+void Handoff::SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, std::string_view object,
                        NodeId to) {
-  turn.Request(to, MergeRequest{.request = id,
+  step.Request(to, MergeRequest{.request = id,
                                 .epoch = context_->epoch(),
                                 .synced = true,
-                                .stamp = context_->StampOf(turn.now),
+                                .stamp = context_->StampOf(step.now),
                                 .db = copy.key.db,
                                 .key = copy.key.bytes,
                                 .object = object,
                                 .slot = context_->SlotOf(copy.key)});
-  limit_.Take(object.size(), turn.now.mono_us);
+  limit_.Take(object.size(), step.now.mono_us);
 }
 
 bool Handoff::OnMergeResponse(NodeId from, const MergeResponse& response) {
@@ -205,16 +205,16 @@ bool Handoff::OnMergeResponse(NodeId from, const MergeResponse& response) {
   return true;
 }
 
-void Handoff::OnHoldsResponse(const Turn& turn, NodeId from, const HoldsResponse& response) {
+void Handoff::OnHoldsResponse(const NodeStep& step, NodeId from, const HoldsResponse& response) {
   const auto it = copies_.find(response.request);
   if (it == copies_.end() || response.placement != context_->placement()) return;
   if (response.holds) return Confirm(response.request, from);
   std::string_view object;
   const auto head = context_->replica.Head(Ref(it->second), &object);
   if (!head || head->hash != it->second.hash) return;
-  const size_t frames_before = turn.effects->outbox.frames.size();
-  SendCopy(turn, it->first, it->second, object, from);
-  context_->counters.hints_bytes_sent += turn.effects->outbox.frames.size() - frames_before;
+  const size_t frames_before = step.effects->outbox.frames.size();
+  SendCopy(step, it->first, it->second, object, from);
+  context_->counters.hints_bytes_sent += step.effects->outbox.frames.size() - frames_before;
 }
 
 // Where this node is itself a replica, it confirms the copy once its own merge is synced.

@@ -38,7 +38,7 @@ class Handoff {
 
   // Returns false if the response belongs to no request of Handoff.
   bool OnMergeResponse(NodeId from, const MergeResponse& response);
-  void OnHoldsResponse(const Turn& turn, NodeId from, const HoldsResponse& response);
+  void OnHoldsResponse(const NodeStep& step, NodeId from, const HoldsResponse& response);
   void OnLeavesResponse(NodeId from, const LeavesResponse& response) {
     left_overs_.OnResponse(from, response);
   }
@@ -51,7 +51,7 @@ class Handoff {
   // This node has written a copy in a slot that it does not hold.
   void NoteLeftOver(const Now& now);
 
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const;  // mono_us
   // Whether this node may still have copies in slots that it does not hold.
   bool HasLeftOvers() const { return has_left_overs_; }
@@ -85,14 +85,14 @@ class Handoff {
 
   bool IsIdle() const;
   void ConfirmOwn();
-  void Go(const Turn& turn, NodeId target, Walk* walk);
+  void Go(const NodeStep& step, NodeId target, Walk* walk);
   // These find the next copies of a walk, and return true at its end.
   bool NextHints(NodeId target, Walk* walk, std::vector<Found>* found) const;
-  bool NextLeftOvers(const Turn& turn, Walk* walk, std::vector<Found>* found);
+  bool NextLeftOvers(const NodeStep& step, Walk* walk, std::vector<Found>* found);
   // Reads on from `first` to `last`. Returns true if the slice is full.
   bool Collect(const Position& first, const Position& last, std::vector<Found>* found) const;
-  void Offer(const Turn& turn, NodeId target, const Found& found);
-  void SendCopy(const Turn& turn, uint64_t id, const Copy& copy, std::string_view object,
+  void Offer(const NodeStep& step, NodeId target, const Found& found);
+  void SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, std::string_view object,
                 NodeId to);
   void Confirm(uint64_t id, NodeId node);
   void Forget(uint64_t id);

@@ -6,11 +6,11 @@
 
 namespace cartwheel {
 
-LeftOvers::Slice LeftOvers::Next(const Turn& turn, size_t most) {
+LeftOvers::Slice LeftOvers::Next(const NodeStep& step, size_t most) {
   Slice slice;
-  if (next_leaf_ == leaves_.size()) Ask(turn);
+  if (next_leaf_ == leaves_.size()) Ask(step);
   slice.ended = leaves_.empty();
-  if (!asked_.empty() && turn.now.mono_us < due_us_) return slice;
+  if (!asked_.empty() && step.now.mono_us < due_us_) return slice;
   asked_.clear();
   while (next_leaf_ < leaves_.size() && slice.dropped + slice.differing.size() < most) {
     const size_t left = most - slice.dropped - slice.differing.size();
@@ -69,7 +69,7 @@ void LeftOvers::AddLeaves(uint16_t slot) {
 }
 
 // Asks about the next slots' leaves. Skips a slot if too few replicas are alive to drop its copies.
-void LeftOvers::Ask(const Turn& turn) {
+void LeftOvers::Ask(const NodeStep& step) {
   leaves_.clear();
   next_leaf_ = 0;
   const auto alive = [&](NodeId node) { return context_->liveness.IsAlive(node); };
@@ -104,11 +104,11 @@ void LeftOvers::Ask(const Turn& turn) {
     }
   }
   ++last_request_;
-  due_us_ = turn.now.mono_us + 2 * context_->ReplicaTimeoutUs() + NodeContext::kSyncUs;
+  due_us_ = step.now.mono_us + 2 * context_->ReplicaTimeoutUs() + NodeContext::kSyncUs;
   for (const auto& [node, leaves] : questions) {
     const LeavesRequest request{
         .request = last_request_, .epoch = context_->epoch(), .leaves = leaves};
-    turn.Request(node, request);
+    step.Request(node, request);
     context_->counters.hints_bytes_sent += leaves.size();
   }
 }

@@ -31,7 +31,7 @@ class LeftOvers {
       : context_(context), last_request_(context->random.Below(uint64_t{1} << 62)) {}
 
   // Handles about `most` records, or none while it waits for an answer.
-  Slice Next(const Turn& turn, size_t most);
+  Slice Next(const NodeStep& step, size_t most);
   void Restart();
   size_t CountSlots() const;
   // Whether the walk has met any copy.
@@ -48,7 +48,7 @@ class LeftOvers {
 
   static constexpr size_t kMostLeaves = 1024;  // in one question
 
-  void Ask(const Turn& turn);
+  void Ask(const NodeStep& step);
   void AddLeaves(uint16_t slot);
   bool IsHeldAlike(const Leaf& leaf) const;
   // These return true if they have finished the leaf.

@@ -17,11 +17,11 @@ bool IsWrittenSince(const RecordView& record, int64_t since_ms) {
 
 }  // namespace
 
-void MissedWrites::OnLost(const Turn& turn, NodeId peer) {
+void MissedWrites::OnLost(const NodeStep& step, NodeId peer) {
   // A write that was on its way when the peer fell silent may not have arrived.
-  const int64_t silent_us = turn.now.mono_us - context_->liveness.HeardUs(peer);
+  const int64_t silent_us = step.now.mono_us - context_->liveness.HeardUs(peer);
   const int64_t since_ms =
-      turn.now.wall_ms - silent_us / 1000 - context_->options.replica_timeout_ms;
+      step.now.wall_ms - silent_us / 1000 - context_->options.replica_timeout_ms;
   const auto [known, fresh] = absences_.try_emplace(peer, Absence{since_ms});
   if (!fresh && known->second.given) known->second = {since_ms};
 }

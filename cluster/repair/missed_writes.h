@@ -20,7 +20,7 @@ class MissedWrites {
   explicit MissedWrites(const NodeContext* context) : context_(context) {}
 
   // The peer does not answer any more.
-  void OnLost(const Turn& turn, NodeId peer);
+  void OnLost(const NodeStep& step, NodeId peer);
   // The peer begins a comparison. If an earlier one gave it the missed writes, forgets its absence.
   void OnBegin(NodeId peer);
   // This node has compared with the peer, so the peer now has everything.

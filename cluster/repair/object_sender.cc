@@ -28,13 +28,13 @@ Need NeedOf(std::string_view image, int64_t wall_ms) {
 
 }  // namespace
 
-uint64_t ObjectSender::Begin(const Turn& turn, NodeId to, std::vector<Position> positions) {
+uint64_t ObjectSender::Begin(const NodeStep& step, NodeId to, std::vector<Position> positions) {
   Job& job = jobs_[++last_job_];
   job.to = to;
   job.positions = std::move(positions);
-  job.answered_us = turn.now.mono_us;
+  job.answered_us = step.now.mono_us;
   const uint64_t number = last_job_;
-  Pump(turn);
+  Pump(step);
   return number;
 }
 
@@ -51,17 +51,17 @@ void ObjectSender::End(uint64_t number, bool failed) {
 
 std::vector<ObjectSender::Ended> ObjectSender::TakeEnded() { return std::exchange(ended_, {}); }
 
-bool ObjectSender::OnMergeResponse(const Turn& turn, const MergeResponse& response) {
+bool ObjectSender::OnMergeResponse(const NodeStep& step, const MergeResponse& response) {
   if (response.request < kFirstRequest || response.request > last_request_) return false;
   const auto it = flights_.find(response.request);
   if (it == flights_.end()) return true;  // the answer came late
   const Flight flight = it->second;
   flights_.erase(it);
   Job& job = jobs_.at(flight.job);
-  job.answered_us = turn.now.mono_us;
+  job.answered_us = step.now.mono_us;
   job.stored += response.stored ? 1 : 0;
   Land(flight);
-  Pump(turn);
+  Pump(step);
   return true;
 }
 
@@ -80,9 +80,9 @@ void ObjectSender::OnPeerLost(NodeId peer) {
 }
 
 // The jobs take turns, one object each.
-void ObjectSender::Pump(const Turn& turn) {
-  while (turn.now.mono_us >= slice_us_) {
-    if (!limit_.Ready(turn.now.mono_us)) {
+void ObjectSender::Pump(const NodeStep& step) {
+  while (step.now.mono_us >= slice_us_) {
+    if (!limit_.Ready(step.now.mono_us)) {
       slice_us_ = limit_.ready_us() + kSliceUs;
       break;
     }
@@ -94,7 +94,7 @@ void ObjectSender::Pump(const Turn& turn) {
     }
     if (it == jobs_.end()) break;
     last_served_ = it->first;
-    SendNext(turn, it->first, &it->second);
+    SendNext(step, it->first, &it->second);
   }
   std::vector<uint64_t> done;
   for (const auto& [number, job] : jobs_) {
@@ -103,47 +103,47 @@ void ObjectSender::Pump(const Turn& turn) {
   for (const uint64_t number : done) End(number, false);
 }
 
-void ObjectSender::SendNext(const Turn& turn, uint64_t number, Job* job) {
+void ObjectSender::SendNext(const NodeStep& step, uint64_t number, Job* job) {
   const Position position = job->positions[job->next++];
   StorageEngine* const engine = context_->replica.engine();
   const auto found = engine->Peek(position);
   if (!found || !found->has_value()) return;
   const std::string_view image = (*found)->image;
   if (!HasOutline(image) && !engine->Fetch(image)) return;
-  const Need need = NeedOf(image, turn.now.wall_ms);
+  const Need need = NeedOf(image, step.now.wall_ms);
   if (need == Need::kWait) {
     // Treat the object as lost. The next comparison finds it again.
     ++job->in_flight;
-    const int64_t now_us = turn.now.mono_us;
+    const int64_t now_us = step.now.mono_us;
     flights_[++last_request_] = {number, 0, now_us, now_us + context_->ReplicaTimeoutUs()};
     return;
   }
   // A damaged record must not spread.
   const auto record = engine->Fetch(image) ? ReadIntact(image) : std::nullopt;
   if (!record) return;
-  const size_t frames_before = turn.effects->outbox.frames.size();
-  turn.Request(job->to,
+  const size_t frames_before = step.effects->outbox.frames.size();
+  step.Request(job->to,
                MergeRequest{.request = ++last_request_,
                             .epoch = context_->epoch(),
                             .exchange = need == Need::kExchange || context_->replica.is_cache(),
                             .compared = true,
-                            .stamp = context_->StampOf(turn.now),
+                            .stamp = context_->StampOf(step.now),
                             .db = record->db,
                             .key = record->key,
                             .object = record->object,
                             .slot = position.slot},
                (*found)->sequence);
-  const uint64_t bytes = turn.effects->outbox.frames.size() - frames_before;
+  const uint64_t bytes = step.effects->outbox.frames.size() - frames_before;
   context_->counters.anti_entropy_bytes_sent += bytes;
-  limit_.Take(bytes, turn.now.mono_us);
+  limit_.Take(bytes, step.now.mono_us);
   ++job->in_flight;
   job->bytes_in_flight += bytes;
   const int64_t patience_us = 2 * (context_->ReplicaTimeoutUs() + NodeContext::TransferUs(bytes));
-  flights_[last_request_] = {number, bytes, turn.now.mono_us, turn.now.mono_us + patience_us};
+  flights_[last_request_] = {number, bytes, step.now.mono_us, step.now.mono_us + patience_us};
 }
 
-void ObjectSender::Tick(const Turn& turn) {
-  while (!flights_.empty() && flights_.begin()->second.deadline_us <= turn.now.mono_us) {
+void ObjectSender::Tick(const NodeStep& step) {
+  while (!flights_.empty() && flights_.begin()->second.deadline_us <= step.now.mono_us) {
     const Flight flight = flights_.begin()->second;
     flights_.erase(flights_.begin());
     Land(flight);
@@ -151,7 +151,7 @@ void ObjectSender::Tick(const Turn& turn) {
     // ends.
     if (jobs_.at(flight.job).answered_us <= flight.sent_us) End(flight.job, true);
   }
-  Pump(turn);
+  Pump(step);
 }
 
 int64_t ObjectSender::NextDeadline() const {

@@ -22,7 +22,7 @@ class ObjectSender {
         last_request_(kFirstRequest + context->random.Below(uint64_t{1} << 48)) {}
 
   // Begins to send the objects at these positions. Returns the job's number.
-  uint64_t Begin(const Turn& turn, NodeId to, std::vector<Position> positions);
+  uint64_t Begin(const NodeStep& step, NodeId to, std::vector<Position> positions);
   void Cancel(uint64_t job);
 
   // A finished job. The peer has answered for every object, or has stopped answering.
@@ -35,9 +35,9 @@ class ObjectSender {
   std::vector<Ended> TakeEnded();
 
   // Returns false if the response belongs to no request of this sender.
-  bool OnMergeResponse(const Turn& turn, const MergeResponse& response);
+  bool OnMergeResponse(const NodeStep& step, const MergeResponse& response);
   void OnPeerLost(NodeId peer);
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const;  // in mono_us
 
   // In bytes a second; 0: no limit.
@@ -76,8 +76,8 @@ class ObjectSender {
     return job.next < job.positions.size() && job.in_flight < kMaxInFlight &&
            job.bytes_in_flight < kMaxBytesInFlight;
   }
-  void Pump(const Turn& turn);
-  void SendNext(const Turn& turn, uint64_t number, Job* job);
+  void Pump(const NodeStep& step);
+  void SendNext(const NodeStep& step, uint64_t number, Job* job);
   void Land(const Flight& flight);
   void End(uint64_t number, bool failed);
 

@@ -87,7 +87,7 @@ std::optional<int64_t> Reaper::Patience(uint16_t slot) const {
   return at - replicas.begin() + 1;
 }
 
-Reaper::Vote Reaper::VoteOn(const Turn& turn, const Entry& entry) const {
+Reaper::Vote Reaper::VoteOn(const NodeStep& step, const Entry& entry) const {
   const uint16_t slot = entry.position.slot;
   if (context_->state->in_motion() || handoff_->HasLeftOvers() ||
       context_->replica.hints().AnyIn(slot)) {
@@ -105,7 +105,7 @@ Reaper::Vote Reaper::VoteOn(const Turn& turn, const Entry& entry) const {
   if (!record || record->version_hash != entry.hash || !DecodeObject(record->object, &object)) {
     return Vote::kAgainst;
   }
-  return MayGo(turn.now, *record, object) ? Vote::kFor : Vote::kAgainst;
+  return MayGo(step.now, *record, object) ? Vote::kFor : Vote::kAgainst;
 }
 
 // A replica without the key agrees to drop a dead version, but cannot agree to prune a live one.
@@ -113,23 +113,23 @@ bool Reaper::Allows(Vote vote, const Entry& entry) {
   return vote == Vote::kFor || (vote == Vote::kHasNothing && !entry.prunes);
 }
 
-void Reaper::OnRequest(const Turn& turn, NodeId from, const ReapRequest& request) {
+void Reaper::OnRequest(const NodeStep& step, NodeId from, const ReapRequest& request) {
   const auto entries = Decode(request.entries);
   if (!entries || request.epoch != context_->epoch()) return;
   std::string votes;
-  for (const Entry& entry : *entries) votes.push_back(static_cast<char>(VoteOn(turn, entry)));
+  for (const Entry& entry : *entries) votes.push_back(static_cast<char>(VoteOn(step, entry)));
   // The votes leave only when the data behind them is on the disk.
-  turn.RespondSynced(from, ReapResponse{.request = request.request, .votes = votes},
+  step.RespondSynced(from, ReapResponse{.request = request.request, .votes = votes},
                      context_->replica.engine()->sequences().applied);
 }
 
-void Reaper::Tick(const Turn& turn) {
-  const int64_t now_us = turn.now.mono_us;
+void Reaper::Tick(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
   if (now_us < next_us_) return;
   next_us_ = now_us + kSliceUs;
   context_->replica.reaped()->Forget(now_us);
   if (asked_) {
-    FinishWhenAllSaidSo(turn);
+    FinishWhenAllSaidSo(step);
     // A member is away. A later walk finds the proposed entries again.
     if (asked_ && now_us >= deadline_us_) asked_.reset();
     return;
@@ -137,14 +137,14 @@ void Reaper::Tick(const Turn& turn) {
   if (!waiting_.empty() && waiting_.front().due_us <= now_us) {
     Batch batch = std::move(waiting_.front());
     waiting_.pop_front();
-    Ask(turn, std::move(batch));
+    Ask(step, std::move(batch));
     return;
   }
-  if (waiting_.size() < kMaxWaiting) Find(turn);
+  if (waiting_.size() < kMaxWaiting) Find(step);
 }
 
 // Runs one slice of the walk. Proposes when a batch is full, or at the walk's end.
-void Reaper::Find(const Turn& turn) {
+void Reaper::Find(const NodeStep& step) {
   uint32_t looked = 0;
   bool at_end = true;
   (void)context_->replica.engine()->ScanOutlines(
@@ -160,8 +160,8 @@ void Reaper::Find(const Turn& turn) {
         const Object* const outline = record ? met.Outline() : nullptr;
         if (outline == nullptr) return true;
         const Object& object = *outline;
-        if (!MayGo(turn.now, *record, object, *patience)) return true;
-        const bool lives = !AllDead(object, context_->ViewOf(record->db, turn.now));
+        if (!MayGo(step.now, *record, object, *patience)) return true;
+        const bool lives = !AllDead(object, context_->ViewOf(record->db, step.now));
         found_.push_back({position, record->version_hash, lives});
         ++met_;
         return true;
@@ -170,16 +170,16 @@ void Reaper::Find(const Turn& turn) {
     context_->counters.tombstones_pending = std::exchange(met_, 0);
     from_ = Position();
     const int64_t pause_us = context_->options.tombstone_min_age_ms * 1000 / 10;
-    next_us_ = turn.now.mono_us + std::clamp(pause_us, kSliceUs, kMaxPauseUs);
+    next_us_ = step.now.mono_us + std::clamp(pause_us, kSliceUs, kMaxPauseUs);
   }
   if (found_.empty() || (!at_end && found_.size() < kBatchEntries)) return;
-  Ask(turn, {.epoch = context_->epoch(), .entries = std::exchange(found_, {})});
+  Ask(step, {.epoch = context_->epoch(), .entries = std::exchange(found_, {})});
 }
 
-void Reaper::Ask(const Turn& turn, Batch batch) {
+void Reaper::Ask(const NodeStep& step, Batch batch) {
   if (batch.epoch != context_->epoch()) return;
   std::erase_if(batch.entries,
-                [&](const Entry& entry) { return !Allows(VoteOn(turn, entry), entry); });
+                [&](const Entry& entry) { return !Allows(VoteOn(step, entry), entry); });
   if (batch.entries.empty()) return;
   silent_.clear();
   for (const Member& member : context_->state->members) {
@@ -191,17 +191,17 @@ void Reaper::Ask(const Turn& turn, Batch batch) {
   Encode(batch.entries, &entries);
   ++request_;
   for (const NodeId node : silent_) {
-    turn.Request(node, ReapRequest{.request = request_, .epoch = batch.epoch, .entries = entries});
+    step.Request(node, ReapRequest{.request = request_, .epoch = batch.epoch, .entries = entries});
   }
   asked_ = std::move(batch);
   // The data behind this node's own vote must be on its disk, too.
   own_after_ = context_->replica.engine()->sequences().applied;
   context_->replica.engine()->SyncSoon(own_after_);
-  deadline_us_ = turn.now.mono_us + 4 * context_->options.replica_timeout_ms * 1000;
-  FinishWhenAllSaidSo(turn);
+  deadline_us_ = step.now.mono_us + 4 * context_->options.replica_timeout_ms * 1000;
+  FinishWhenAllSaidSo(step);
 }
 
-void Reaper::OnResponse(const Turn& turn, NodeId from, const ReapResponse& response) {
+void Reaper::OnResponse(const NodeStep& step, NodeId from, const ReapResponse& response) {
   if (!asked_ || response.request != request_ || silent_.count(from) == 0) return;
   if (response.votes.size() != asked_->entries.size()) {
     asked_.reset();
@@ -214,54 +214,54 @@ void Reaper::OnResponse(const Turn& turn, NodeId from, const ReapResponse& respo
     if (!Allows(static_cast<Vote>(response.votes[i]), entry)) entry.hash = 0;
   }
   silent_.erase(from);
-  FinishWhenAllSaidSo(turn);
+  FinishWhenAllSaidSo(step);
 }
 
-void Reaper::FinishWhenAllSaidSo(const Turn& turn) {
+void Reaper::FinishWhenAllSaidSo(const NodeStep& step) {
   const bool own_vote_counts = context_->replica.engine()->sequences().synced >= own_after_;
-  if (silent_.empty() && own_vote_counts) Finish(turn);
+  if (silent_.empty() && own_vote_counts) Finish(step);
 }
 
 // A poll is over. Keeps the entries that no member has voted against.
-void Reaper::Finish(const Turn& turn) {
+void Reaper::Finish(const NodeStep& step) {
   Batch batch = *std::exchange(asked_, std::nullopt);
   std::erase_if(batch.entries, [](const Entry& entry) { return entry.hash == 0; });
   if (batch.entries.empty() || batch.epoch != context_->epoch()) return;
   if (batch.poll == 1) {
     batch.poll = 2;
-    batch.due_us = turn.now.mono_us + context_->OldestDataUs() + kSliceUs;
+    batch.due_us = step.now.mono_us + context_->OldestDataUs() + kSliceUs;
     waiting_.push_back(std::move(batch));
     return;
   }
-  Commit(turn, batch);
+  Commit(step, batch);
 }
 
-void Reaper::Commit(const Turn& turn, const Batch& batch) {
+void Reaper::Commit(const NodeStep& step, const Batch& batch) {
   std::string entries;
   Encode(batch.entries, &entries);
   for (const Member& member : context_->state->members) {
     if (member.id == context_->self()) continue;
-    turn.Request(
+    step.Request(
         member.id,
-        ReapCommit{.epoch = batch.epoch, .stamp = context_->StampOf(turn.now), .entries = entries});
+        ReapCommit{.epoch = batch.epoch, .stamp = context_->StampOf(step.now), .entries = entries});
   }
-  Apply(turn, batch.entries);
+  Apply(step, batch.entries);
 }
 
-void Reaper::OnCommit(const Turn& turn, NodeId from, const ReapCommit& commit) {
+void Reaper::OnCommit(const NodeStep& step, NodeId from, const ReapCommit& commit) {
   const auto entries = Decode(commit.entries);
-  const int64_t waited_us = context_->transit.Waited(from, commit.stamp, turn.now.mono_us);
+  const int64_t waited_us = context_->transit.Waited(from, commit.stamp, step.now.mono_us);
   if (!entries || commit.epoch != context_->epoch() || waited_us > context_->OldestDataUs() / 4) {
     return;
   }
-  Apply(turn, *entries);
+  Apply(step, *entries);
 }
 
-void Reaper::Apply(const Turn& turn, const std::vector<Entry>& entries) {
+void Reaper::Apply(const NodeStep& step, const std::vector<Entry>& entries) {
   for (const Entry& entry : entries) {
     if (!Patience(entry.position.slot)) continue;
     context_->replica.reaped()->Note(entry.position, entry.hash,
-                                     turn.now.mono_us + context_->OldestDataUs() / 2);
+                                     step.now.mono_us + context_->OldestDataUs() / 2);
     const auto found = context_->replica.engine()->Get(entry.position);
     if (!found || !found->has_value()) continue;
     const std::string image((*found)->image);
@@ -271,7 +271,7 @@ void Reaper::Apply(const Turn& turn, const std::vector<Entry>& entries) {
       continue;
     }
     const KeyRef key{entry.position, record->db, record->key};
-    if (AllDead(object, context_->ViewOf(record->db, turn.now))) {
+    if (AllDead(object, context_->ViewOf(record->db, step.now))) {
       context_->replica.Drop(key, entry.hash);
       ++context_->counters.tombstones_dropped;
     } else if (CanBePruned(object)) {

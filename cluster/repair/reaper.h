@@ -38,11 +38,11 @@ class Reaper {
   Reaper(NodeContext* context, const Handoff* handoff)
       : context_(context), handoff_(handoff), request_(context->random.Below(uint64_t{1} << 62)) {}
 
-  void OnRequest(const Turn& turn, NodeId from, const ReapRequest& request);
-  void OnResponse(const Turn& turn, NodeId from, const ReapResponse& response);
-  void OnCommit(const Turn& turn, NodeId from, const ReapCommit& commit);
+  void OnRequest(const NodeStep& step, NodeId from, const ReapRequest& request);
+  void OnResponse(const NodeStep& step, NodeId from, const ReapResponse& response);
+  void OnCommit(const NodeStep& step, NodeId from, const ReapCommit& commit);
 
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const { return next_us_; }  // mono_us
 
  private:
@@ -61,17 +61,17 @@ class Reaper {
     int64_t due_us = 0;  // of the second poll
   };
 
-  void Find(const Turn& turn);
-  void Ask(const Turn& turn, Batch batch);
-  void Finish(const Turn& turn);
-  void Commit(const Turn& turn, const Batch& batch);
-  void FinishWhenAllSaidSo(const Turn& turn);
-  void Apply(const Turn& turn, const std::vector<Entry>& entries);
+  void Find(const NodeStep& step);
+  void Ask(const NodeStep& step, Batch batch);
+  void Finish(const NodeStep& step);
+  void Commit(const NodeStep& step, const Batch& batch);
+  void FinishWhenAllSaidSo(const NodeStep& step);
+  void Apply(const NodeStep& step, const std::vector<Entry>& entries);
   // How long this node waits before it proposes, in multiples of tombstone-min-age.
   std::optional<int64_t> Patience(uint16_t slot) const;
   bool MayGo(const Now& now, const RecordView& record, const Object& object,
              int64_t patience = 1) const;
-  Vote VoteOn(const Turn& turn, const Entry& entry) const;
+  Vote VoteOn(const NodeStep& step, const Entry& entry) const;
   static bool Allows(Vote vote, const Entry& entry);
   static void Encode(const std::vector<Entry>& entries, std::string* out);
   static std::optional<std::vector<Entry>> Decode(std::string_view bytes);

@@ -16,44 +16,45 @@ constexpr int64_t kLateForDoubtUs = 5'000;
 
 }  // namespace
 
-void Coordinator::DeleteEnded(const Turn& turn, const EndedKey& ended) {
-  auto deletion = DeletionOf(*context_, ended, turn.now);
-  if (deletion) forwarder_.Start(turn, kNobody, *std::move(deletion));
+void Coordinator::DeleteEnded(const NodeStep& step, const EndedKey& ended) {
+  auto deletion = DeletionOf(*context_, ended, step.now);
+  if (deletion) forwarder_.Start(step, kNobody, *std::move(deletion));
 }
 
-void Coordinator::AfterRead(const Turn& turn, Operation* op, ReadProgress progress) {
+void Coordinator::AfterRead(const NodeStep& step, Operation* op, ReadProgress progress) {
   if (progress == ReadProgress::kWaits) return;
   switch (op->type) {
-    case OperationType::kRead: return reads_.AfterRead(turn, op, progress);
-    case OperationType::kDelete: return writes_.AfterRead(turn, op, progress);
-    case OperationType::kRound: return driver_.AfterRead(turn, op, progress);
+    case OperationType::kRead: return reads_.AfterRead(step, op, progress);
+    case OperationType::kDelete: return writes_.AfterRead(step, op, progress);
+    case OperationType::kRound: return driver_.AfterRead(step, op, progress);
     case OperationType::kProgram:
     case OperationType::kPut: CHECK(false);
   }
 }
 
-void Coordinator::CheckWrite(const Turn& turn, Operation* op) {
-  op->is_round() ? driver_.CheckWrite(turn, op) : storing_.CheckWrite(turn, op);
+void Coordinator::CheckWrite(const NodeStep& step, Operation* op) {
+  op->is_round() ? driver_.CheckWrite(step, op) : storing_.CheckWrite(step, op);
 }
 
-void Coordinator::OnReadResponse(const Turn& turn, NodeId from, const ReadResponse& response) {
+void Coordinator::OnReadResponse(const NodeStep& step, NodeId from, const ReadResponse& response) {
   Operation* op = operations_.Find(response.request);
-  if (op != nullptr) AfterRead(turn, op, quorum_.OnResponse(turn, op, from, response));
+  if (op != nullptr) AfterRead(step, op, quorum_.OnResponse(step, op, from, response));
 }
 
-void Coordinator::OnConfirmResponse(const Turn& turn, NodeId from,
+void Coordinator::OnConfirmResponse(const NodeStep& step, NodeId from,
                                     const ConfirmResponse& response) {
   Operation* op = operations_.Find(response.request);
-  if (op != nullptr) AfterRead(turn, op, confirmation_.OnResponse(turn, op, from, response));
+  if (op != nullptr) AfterRead(step, op, confirmation_.OnResponse(step, op, from, response));
 }
 
-void Coordinator::OnMergeResponse(const Turn& turn, NodeId from, const MergeResponse& response) {
+void Coordinator::OnMergeResponse(const NodeStep& step, NodeId from,
+                                  const MergeResponse& response) {
   Operation* op = operations_.Find(response.request);
-  if (op != nullptr && storing_.OnResponse(turn, op, from, response)) CheckWrite(turn, op);
+  if (op != nullptr && storing_.OnResponse(step, op, from, response)) CheckWrite(step, op);
 }
 
 // Other replicas would need as long, so the operation stops hedging.
-void Coordinator::OnLargeAnswer(const Turn& turn, NodeId from, const LargeAnswer& answer) {
+void Coordinator::OnLargeAnswer(const NodeStep& step, NodeId from, const LargeAnswer& answer) {
   Operation* op = operations_.Find(answer.request);
   if (op == nullptr || !op->WasAsked(from)) return;
   const bool writes = op->stage == Stage::kMinting || op->stage == Stage::kStoring;
@@ -61,37 +62,37 @@ void Coordinator::OnLargeAnswer(const Turn& turn, NodeId from, const LargeAnswer
   if (NodeContext::TransferUs(answer.bytes) <= op->transfer_us) return;
   op->hedge_us = kNoDeadline;
   operations_.AllowTransfer(op, answer.bytes);
-  if (op->is_round()) answers_.SayUnderWay(turn, *op->round, answer.bytes);
+  if (op->is_round()) answers_.SayUnderWay(step, *op->round, answer.bytes);
 }
 
-void Coordinator::OnMemoryReady(const Turn& turn, uint64_t id) {
+void Coordinator::OnMemoryReady(const NodeStep& step, uint64_t id) {
   Operation* op = operations_.Find(id);
   if (op == nullptr || op->stage != Stage::kWarming) return;
   op->warm = true;
-  if (op->type == OperationType::kPut) return minting_.TryFirstMinter(turn, op);
-  op->is_round() ? driver_.Run(turn, op) : AfterRead(turn, op, quorum_.Begin(turn, op));
+  if (op->type == OperationType::kPut) return minting_.TryFirstMinter(step, op);
+  op->is_round() ? driver_.Run(step, op) : AfterRead(step, op, quorum_.Begin(step, op));
 }
 
-void Coordinator::OnPeerLost(const Turn& turn, NodeId peer) {
+void Coordinator::OnPeerLost(const NodeStep& step, NodeId peer) {
   clients_.RenewSoon();
-  inquiries_.Inquire(turn, peer, true);
-  tickets_.LoseTickets(turn, peer);
+  inquiries_.Inquire(step, peer, true);
+  tickets_.LoseTickets(step, peer);
   operations_.ForEach([&](Operation* op) {
     if (op->FindAsked(peer) == nullptr) return;
     if (op->stage == Stage::kReading) {
-      AfterRead(turn, op, quorum_.OnPeerLost(turn, op, peer));
+      AfterRead(step, op, quorum_.OnPeerLost(step, op, peer));
     } else if (op->stage == Stage::kMinting) {
-      minting_.OnPeerLost(turn, op, peer);
+      minting_.OnPeerLost(step, op, peer);
     } else if (op->stage == Stage::kStoring) {
-      storing_.OnPeerLost(turn, op, peer);
-      CheckWrite(turn, op);
+      storing_.OnPeerLost(step, op, peer);
+      CheckWrite(step, op);
     }
   });
 }
 
-void Coordinator::OnPlacementChanged(const Turn& turn) {
+void Coordinator::OnPlacementChanged(const NodeStep& step) {
   clients_.RenewSoon();
-  tickets_.OpenAllGates(turn);
+  tickets_.OpenAllGates(step);
   hand_over_.OnPlacementChanged();
   operations_.ForEach([&](Operation* op) {
     // The program's home may now refuse it.
@@ -99,85 +100,85 @@ void Coordinator::OnPlacementChanged(const Turn& turn) {
       forwarder_.CloseLane(op->slot());
     if (!op->is_round()) return;
     op->round->settled = false;
-    if (op->round->slots.size() > 1 && op->HasNotRun()) lines_.Split(turn, op);
+    if (op->round->slots.size() > 1 && op->HasNotRun()) lines_.Split(step, op);
   });
-  operations_.ForEach([&](Operation* op) { FollowPlacement(turn, op); });
+  operations_.ForEach([&](Operation* op) { FollowPlacement(step, op); });
 }
 
 // Reads start again with the new replicas. Writes also send their deltas to the new replicas.
 // Programs go to the new home once the ring rests.
-void Coordinator::FollowPlacement(const Turn& turn, Operation* op) {
+void Coordinator::FollowPlacement(const NodeStep& step, Operation* op) {
   if (hand_over_.IsForAnother(*op)) {
-    driver_.Refuse(turn, op, {.status = ProgramStatus::kElsewhere, .outcome = {}});
+    driver_.Refuse(step, op, {.status = ProgramStatus::kElsewhere, .outcome = {}});
   } else if (op->stage == Stage::kReading ||
              (op->stage == Stage::kWarming && op->type != OperationType::kPut)) {
-    if (op->is_round()) return driver_.ConfirmAgain(turn, op);
+    if (op->is_round()) return driver_.ConfirmAgain(step, op);
     operations_.Renumber(op);
-    AfterRead(turn, op, quorum_.Begin(turn, op));
+    AfterRead(step, op, quorum_.Begin(step, op));
   } else if (op->stage == Stage::kCollecting) {
-    driver_.AskNext(turn, op->slot());
+    driver_.AskNext(step, op->slot());
   } else if (op->stage == Stage::kStoring) {
-    storing_.StoreOnOthers(turn, op);
-    CheckWrite(turn, op);
+    storing_.StoreOnOthers(step, op);
+    CheckWrite(step, op);
   } else if (op->stage == Stage::kForwarded && op->parked) {
-    op->hedge_us = turn.now.mono_us;
+    op->hedge_us = step.now.mono_us;
     operations_.Schedule(*op);
   }
 }
 
-void Coordinator::Hold(const Turn& turn) {
+void Coordinator::Hold(const NodeStep& step) {
   hand_over_.set_holds(true);
-  tickets_.OpenAllGates(turn);
+  tickets_.OpenAllGates(step);
 }
 
-void Coordinator::GoOn(const Turn& turn) {
+void Coordinator::GoOn(const NodeStep& step) {
   hand_over_.set_holds(false);
-  peer_programs_.PassOnHeld(turn);
-  forwarder_.ResumeAll(turn);
+  peer_programs_.PassOnHeld(step);
+  forwarder_.ResumeAll(step);
 }
 
 // One task may add others. The loop runs them in turn, so that none runs inside another.
-void Coordinator::FinishWaits(const Turn& turn) {
+void Coordinator::FinishWaits(const NodeStep& step) {
   LocalWrites& local = context_->local_writes;
   while (true) {
     if (local.has_changed()) {
-      for (const Key& key : local.TakeChanged()) summoner_.Look(turn, key, true, 0);
+      for (const Key& key : local.TakeChanged()) summoner_.Look(step, key, true, 0);
     } else if (!tasks_.served.empty()) {
-      for (const uint64_t round : std::exchange(tasks_.served, {})) answers_.EndCall(turn, round);
+      for (const uint64_t round : std::exchange(tasks_.served, {})) answers_.EndCall(step, round);
     } else if (!tasks_.dismissed.empty()) {
       for (const TicketId& id : std::exchange(tasks_.dismissed, {}))
-        summoner_.TakeBack(turn, id, 0);
+        summoner_.TakeBack(step, id, 0);
     } else if (!tasks_.returned.empty()) {
       for (const uint64_t ticket : std::exchange(tasks_.returned, {})) {
-        tickets_.GiveUp(turn, {context_->self(), ticket});
+        tickets_.GiveUp(step, {context_->self(), ticket});
       }
     } else if (!tasks_.waits.empty()) {
       for (auto& [to, response] : std::exchange(tasks_.waits, {})) {
-        answers_.Respond(turn, to, std::move(response));
+        answers_.Respond(step, to, std::move(response));
       }
     } else if (!tasks_.to_call.empty()) {
-      for (const TicketId& id : std::exchange(tasks_.to_call, {})) SendCall(turn, id);
+      for (const TicketId& id : std::exchange(tasks_.to_call, {})) SendCall(step, id);
     } else if (!tasks_.to_try.empty()) {
       for (const uint64_t number : std::exchange(tasks_.to_try, {}))
-        forwarder_.TryNext(turn, number);
-    } else if (!clients_.RenewIfAsked(turn)) {
+        forwarder_.TryNext(step, number);
+    } else if (!clients_.RenewIfAsked(step)) {
       break;
     }
   }
   local.set_notes_changed(!room_.empty());
 }
 
-void Coordinator::SendCall(const Turn& turn, const TicketId& ticket) {
-  if (ticket.node == context_->self()) return clients_.OnCalled(turn, ticket.node, ticket.number);
-  turn.Request(ticket.node, TicketCall{context_->epoch(), ticket.number});
+void Coordinator::SendCall(const NodeStep& step, const TicketId& ticket) {
+  if (ticket.node == context_->self()) return clients_.OnCalled(step, ticket.node, ticket.number);
+  step.Request(ticket.node, TicketCall{context_->epoch(), ticket.number});
 }
 
-void Coordinator::Tick(const Turn& turn) {
-  tickets_.Tick(turn);
-  keeper_.Tick(turn);
-  inquiries_.Tick(turn);
-  clients_.Tick(turn);
-  operations_.Tick(turn, [&](Operation* op) { OnDue(turn, op); });
+void Coordinator::Tick(const NodeStep& step) {
+  tickets_.Tick(step);
+  keeper_.Tick(step);
+  inquiries_.Tick(step);
+  clients_.Tick(step);
+  operations_.Tick(step, [&](Operation* op) { OnDue(step, op); });
 }
 
 int64_t Coordinator::NextDeadline() const {
@@ -191,56 +192,56 @@ void Coordinator::Forgive(int64_t us) {
 }
 
 // One of the operation's deadlines has passed.
-void Coordinator::OnDue(const Turn& turn, Operation* op) {
-  if (op->final_us <= turn.now.mono_us) return OnFinal(turn, op);
+void Coordinator::OnDue(const NodeStep& step, Operation* op) {
+  if (op->final_us <= step.now.mono_us) return OnFinal(step, op);
   if (op->stage == Stage::kSliced) {
-    return op->is_round() ? driver_.OnSlicesDue(turn, op) : minting_.TryFirstMinter(turn, op);
+    return op->is_round() ? driver_.OnSlicesDue(step, op) : minting_.TryFirstMinter(step, op);
   }
-  if (op->timeout_us > turn.now.mono_us) return OnHedge(turn, op);
+  if (op->timeout_us > step.now.mono_us) return OnHedge(step, op);
   op->timeout_us = kNoDeadline;
   operations_.Schedule(*op);
-  OnTimeout(turn, op);
+  OnTimeout(step, op);
 }
 
-void Coordinator::OnHedge(const Turn& turn, Operation* op) {
-  const int64_t late_us = turn.now.mono_us - std::exchange(op->hedge_us, kNoDeadline);
+void Coordinator::OnHedge(const NodeStep& step, Operation* op) {
+  const int64_t late_us = step.now.mono_us - std::exchange(op->hedge_us, kNoDeadline);
   if (op->stage == Stage::kForwarded) {
     operations_.Schedule(*op);
-    if (op->peer == 0 || op->parked) return forwarder_.OnPauseOver(turn, op->slot());
-    if (peer_programs_.HasSilentHome(*op, turn.now.mono_us)) OnTimeout(turn, op);
+    if (op->peer == 0 || op->parked) return forwarder_.OnPauseOver(step, op->slot());
+    if (peer_programs_.HasSilentHome(*op, step.now.mono_us)) OnTimeout(step, op);
   } else if (op->is_round() && op->round->stored) {
     // The clients that the round has called take too long.
     operations_.Schedule(*op);
-    answers_.GiveUpCalls(turn, op);
+    answers_.GiveUpCalls(step, op);
   } else {
-    if (late_us <= kLateForDoubtUs) DoubtSilent(context_, turn, *op);
-    if (op->stage == Stage::kMinting) return minting_.Hedge(turn, op);
-    AfterRead(turn, op, quorum_.Hedge(turn, op));
+    if (late_us <= kLateForDoubtUs) DoubtSilent(context_, step, *op);
+    if (op->stage == Stage::kMinting) return minting_.Hedge(step, op);
+    AfterRead(step, op, quorum_.Hedge(step, op));
   }
 }
 
-void Coordinator::OnTimeout(const Turn& turn, Operation* op) {
+void Coordinator::OnTimeout(const NodeStep& step, Operation* op) {
   if (op->stage == Stage::kReading) {
-    AfterRead(turn, op, quorum_.OnTimeout(turn, op));
+    AfterRead(step, op, quorum_.OnTimeout(step, op));
   } else if (op->stage == Stage::kMinting) {
-    minting_.OnTimeout(turn, op);
+    minting_.OnTimeout(step, op);
   } else if (op->stage == Stage::kStoring) {
-    storing_.OnTimeout(turn, op);
-    CheckWrite(turn, op);
+    storing_.OnTimeout(step, op);
+    CheckWrite(step, op);
   } else if (op->stage == Stage::kForwarded) {
     context_->liveness.Suspect(op->asked.back().node);
     clients_.RenewSoon();
-    inquiries_.Inquire(turn, op->asked.back().node, false);
+    inquiries_.Inquire(step, op->asked.back().node, false);
   }
 }
 
-void Coordinator::OnFinal(const Turn& turn, Operation* op) {
+void Coordinator::OnFinal(const NodeStep& step, Operation* op) {
   if (op->stage == Stage::kFree) return;
-  if (op->stage == Stage::kForwarded) return forwarder_.OnFinal(turn, op);
-  if (op->is_round() && op->round->stored && answers_.GiveUpCalls(turn, op)) return;
+  if (op->stage == Stage::kForwarded) return forwarder_.OnFinal(step, op);
+  if (op->is_round() && op->round->stored && answers_.GiveUpCalls(step, op)) return;
   const char which = op->HasNotRun() && op->type != OperationType::kPut ? 'R' : 'W';
-  if (op->is_round()) return driver_.EndWithoutQuorum(turn, op, which);
-  AnswerNoQuorum(context_, turn, op, which);
+  if (op->is_round()) return driver_.EndWithoutQuorum(step, op, which);
+  AnswerNoQuorum(context_, step, op, which);
   operations_.Free(op);
 }
 

@@ -38,46 +38,48 @@ class Coordinator {
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;
 
-  void Start(const Turn& turn, uint64_t client, ReadOperation&& operation) {
-    reads_.Start(turn, client, std::move(operation));
+  void Start(const NodeStep& step, uint64_t client, ReadOperation&& operation) {
+    reads_.Start(step, client, std::move(operation));
   }
-  void Start(const Turn& turn, uint64_t client, PutOperation&& operation) {
-    writes_.Start(turn, client, std::move(operation));
+  void Start(const NodeStep& step, uint64_t client, PutOperation&& operation) {
+    writes_.Start(step, client, std::move(operation));
   }
-  void Start(const Turn& turn, uint64_t client, DeleteOperation&& operation) {
-    writes_.Start(turn, client, std::move(operation));
+  void Start(const NodeStep& step, uint64_t client, DeleteOperation&& operation) {
+    writes_.Start(step, client, std::move(operation));
   }
-  void Start(const Turn& turn, uint64_t client, ProgramOperation&& operation) {
-    forwarder_.Start(turn, client, std::move(operation));
+  void Start(const NodeStep& step, uint64_t client, ProgramOperation&& operation) {
+    forwarder_.Start(step, client, std::move(operation));
   }
-  void Start(const Turn&, uint64_t, EndWaitOperation&& operation) { clients_.EndWait(operation); }
+  void Start(const NodeStep&, uint64_t, EndWaitOperation&& operation) {
+    clients_.EndWait(operation);
+  }
   // If this node is the home of the ended collection, deletes it. No client waits for the answer.
-  void DeleteEnded(const Turn& turn, const EndedKey& ended);
+  void DeleteEnded(const NodeStep& step, const EndedKey& ended);
 
   // Prefetches the operation, because an answer to this request comes next.
   void LookAhead(uint64_t request) const { operations_.LookAhead(request); }
-  void OnReadResponse(const Turn& turn, NodeId from, const ReadResponse& response);
-  void OnLargeAnswer(const Turn& turn, NodeId from, const LargeAnswer& answer);
-  void OnMintResponse(const Turn& turn, NodeId from, const MintResponse& response) {
-    minting_.OnResponse(turn, from, response);
+  void OnReadResponse(const NodeStep& step, NodeId from, const ReadResponse& response);
+  void OnLargeAnswer(const NodeStep& step, NodeId from, const LargeAnswer& answer);
+  void OnMintResponse(const NodeStep& step, NodeId from, const MintResponse& response) {
+    minting_.OnResponse(step, from, response);
   }
-  void OnMergeResponse(const Turn& turn, NodeId from, const MergeResponse& response);
-  void OnConfirmResponse(const Turn& turn, NodeId from, const ConfirmResponse& response);
-  void OnProgramRequest(const Turn& turn, NodeId from, const ProgramRequest& request) {
-    peer_programs_.OnRequest(turn, from, request);
+  void OnMergeResponse(const NodeStep& step, NodeId from, const MergeResponse& response);
+  void OnConfirmResponse(const NodeStep& step, NodeId from, const ConfirmResponse& response);
+  void OnProgramRequest(const NodeStep& step, NodeId from, const ProgramRequest& request) {
+    peer_programs_.OnRequest(step, from, request);
   }
-  void OnProgramResponse(const Turn& turn, NodeId from, ProgramResponse&& response) {
-    forwarder_.OnResponse(turn, from, std::move(response));
+  void OnProgramResponse(const NodeStep& step, NodeId from, ProgramResponse&& response) {
+    forwarder_.OnResponse(step, from, std::move(response));
   }
-  void OnInquiryResponse(const Turn& turn, NodeId from, const InquiryResponse& response) {
-    inquiries_.OnResponse(turn, from, response);
+  void OnInquiryResponse(const NodeStep& step, NodeId from, const InquiryResponse& response) {
+    inquiries_.OnResponse(step, from, response);
   }
-  void OnMemoryReady(const Turn& turn, uint64_t id);
+  void OnMemoryReady(const NodeStep& step, uint64_t id);
 
   // The peer will not answer its open requests.
-  void OnPeerLost(const Turn& turn, NodeId peer);
+  void OnPeerLost(const NodeStep& step, NodeId peer);
   // Operations in flight continue under the new placement.
-  void OnPlacementChanged(const Turn& turn);
+  void OnPlacementChanged(const NodeStep& step);
   // A peer has returned, or the ring has changed: earlier comparisons no longer count.
   void ForgetCompared() { repair_.ForgetCompared(); }
 
@@ -88,35 +90,35 @@ class Coordinator {
   // Keys may have been flushed, so clients that wait for any change of a key must look again.
   void NoteFlushes() { summoner_.NoteFlushes(); }
   // Ends each step: called clients, and clients with something new to try, send their programs.
-  void FinishWaits(const Turn& turn);
+  void FinishWaits(const NodeStep& step);
 
   // With NodeOptions::has_turns: begins the rounds that this turn has collected.
-  void EndTurn(const Turn& turn) { home_.EndTurn(turn); }
+  void EndTurn(const NodeStep& step) { home_.EndTurn(step); }
   bool HasCollected() const { return home_.HasCollected(); }
 
   // For HomeDuty. Between Hold and GoOn, this node's rounds take no programs. New programs wait.
-  void Hold(const Turn& turn);
-  void GoOn(const Turn& turn);
+  void Hold(const NodeStep& step);
+  void GoOn(const NodeStep& step);
   bool HasRounds() const { return !lines_.empty() || !gates_.empty(); }
   // Whether a peer's program that this node has passed on still lacks its answer.
   bool ServesPeers() const { return peer_programs_.ServesPeers(); }
   const HandOver& hand_over() const { return hand_over_; }
 
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
   // This node was paused for `us`. Every operation keeps the time that it had left.
   void Forgive(int64_t us);
   // When the next Tick is due, in mono_us; INT64_MAX when nothing is in flight.
   int64_t NextDeadline() const;
 
  private:
-  void AfterRead(const Turn& turn, Operation* op, ReadProgress progress);
-  void CheckWrite(const Turn& turn, Operation* op);
-  void FollowPlacement(const Turn& turn, Operation* op);
-  void OnDue(const Turn& turn, Operation* op);
-  void OnHedge(const Turn& turn, Operation* op);
-  void OnTimeout(const Turn& turn, Operation* op);
-  void OnFinal(const Turn& turn, Operation* op);
-  void SendCall(const Turn& turn, const TicketId& ticket);
+  void AfterRead(const NodeStep& step, Operation* op, ReadProgress progress);
+  void CheckWrite(const NodeStep& step, Operation* op);
+  void FollowPlacement(const NodeStep& step, Operation* op);
+  void OnDue(const NodeStep& step, Operation* op);
+  void OnHedge(const NodeStep& step, Operation* op);
+  void OnTimeout(const NodeStep& step, Operation* op);
+  void OnFinal(const NodeStep& step, Operation* op);
+  void SendCall(const NodeStep& step, const TicketId& ticket);
 
   // Each of these calls only those before it. The one exception is the Forwarder of RoundAnswers.
   NodeContext* context_;

@@ -42,15 +42,15 @@ Result<VersionHead> HeadFor(Replica* replica, const KeyRef& key, uint64_t have, 
 }
 
 // If the asker waits for an answer, tells it to wait longer.
-void SayLarge(const Turn& turn, NodeId asker, uint64_t request, size_t bytes) {
+void SayLarge(const NodeStep& step, NodeId asker, uint64_t request, size_t bytes) {
   if (request == 0 || bytes == 0) return;
-  turn.Respond(asker,
+  step.Respond(asker,
                LargeAnswer{request, static_cast<uint32_t>(std::min<size_t>(bytes, UINT32_MAX))});
 }
 
 }  // namespace
 
-void ReplicaService::Postpone(const Turn& turn, std::span<const Position> places, NodeId asker,
+void ReplicaService::Postpone(const NodeStep& step, std::span<const Position> places, NodeId asker,
                               uint64_t request, Job&& job) {
   constexpr size_t kMostPostponed = 1024;  // more requests are dropped, as a link may do
   if (postponed_.size() >= kMostPostponed) return;
@@ -58,17 +58,18 @@ void ReplicaService::Postpone(const Turn& turn, std::span<const Position> places
   for (const Position& place : places) wanted.Add(context_->replica.engine(), place);
   size_t bytes = 0;
   for (const std::string_view image : wanted.stored) bytes += image.size();
-  SayLarge(turn, asker, request, bytes);
+  SayLarge(step, asker, request, bytes);
   postponed_.emplace(wanted.id, std::move(job));
-  turn.effects->memory_wanted.push_back(std::move(wanted));
+  step.effects->memory_wanted.push_back(std::move(wanted));
 }
 
-void ReplicaService::OnMemoryReady(const Turn& turn, uint64_t id) {
-  if (auto job = postponed_.extract(id)) job.mapped()(turn);
+void ReplicaService::OnMemoryReady(const NodeStep& step, uint64_t id) {
+  if (auto job = postponed_.extract(id)) job.mapped()(step);
 }
 
-void ReplicaService::Read(const Turn& turn, NodeId from, const ReadRequest& request, size_t most) {
-  if (request.fallback) return OnReadKept(turn, from, request);
+void ReplicaService::Read(const NodeStep& step, NodeId from, const ReadRequest& request,
+                          size_t most) {
+  if (request.fallback) return OnReadKept(step, from, request);
   const KeyRef key = context_->Locate(request.db, request.key);
   std::string_view object;
   const auto head = HeadFor(&context_->replica, key, request.have, most, &object);
@@ -83,25 +84,26 @@ void ReplicaService::Read(const Turn& turn, NodeId from, const ReadRequest& requ
   } else if (head->hash == request.have && head->hash != 0) {
     response.status = ReadStatus::kSame;
   } else if (head->record_bytes > most) {
-    auto job = [this, from, again = request, name = Bytes(request.key)](const Turn& later) mutable {
+    auto job = [this, from, again = request,
+                name = Bytes(request.key)](const NodeStep& later) mutable {
       again.key = name;
       Read(later, from, again, kAnySize);
     };
-    return Postpone(turn, {&key.position, 1}, from, request.request, std::move(job));
+    return Postpone(step, {&key.position, 1}, from, request.request, std::move(job));
   } else if (head->hash != 0) {
     response.status = ReadStatus::kObject;
     context_->replica.AppendStored(key, object, &body);
   }
-  if (head) response.floor = context_->FloorOf(key.position, head->hash, turn.now);
+  if (head) response.floor = context_->FloorOf(key.position, head->hash, step.now);
   if (request.peeks) {
     response.use = context_->replica.engine()->UseOf(key.position);
   } else {
     context_->replica.Touch(key);
   }
-  turn.RespondWith(from, response, body, head ? head->sequence : 0);
+  step.RespondWith(from, response, body, head ? head->sequence : 0);
 }
 
-void ReplicaService::OnReadKept(const Turn& turn, NodeId from, const ReadRequest& request) {
+void ReplicaService::OnReadKept(const NodeStep& step, NodeId from, const ReadRequest& request) {
   const KeyRef key = context_->Locate(request.db, request.key);
   StoredVersion kept;
   const auto loaded =
@@ -120,10 +122,10 @@ void ReplicaService::OnReadKept(const Turn& turn, NodeId from, const ReadRequest
     response.status = ReadStatus::kObject;
     EncodeObject(kept.object, &object);
   }
-  turn.RespondWith(from, response, object, kept.sequence);
+  step.RespondWith(from, response, object, kept.sequence);
 }
 
-void ReplicaService::OnCompare(const Turn& turn, const CompareRequest& request) {
+void ReplicaService::OnCompare(const NodeStep& step, const CompareRequest& request) {
   const KeyRef key = context_->Locate(request.db, request.key);
   const auto head = context_->replica.Head(key);
   if (request.holder == context_->self()) return;
@@ -136,19 +138,19 @@ void ReplicaService::OnCompare(const Turn& turn, const CompareRequest& request) 
     context_->replica.Touch(key);  // a hot key stays on the replicas that nobody reads
   }
   if (mine.hash == request.have) return;
-  SendCopy(turn, request.holder, {request.db, request.key}, true, most_at_once());
+  SendCopy(step, request.holder, {request.db, request.key}, true, most_at_once());
 }
 
 // Read repair. In an exchange, a node without a copy sends an empty object.
-void ReplicaService::SendCopy(const Turn& turn, NodeId to, const KeyName& name, bool exchange,
+void ReplicaService::SendCopy(const NodeStep& step, NodeId to, const KeyName& name, bool exchange,
                               size_t most) {
   const KeyRef key = context_->Locate(name.db, name.bytes);
   std::string_view object;
   const VersionHead head = context_->replica.Head(key, &object, most).value_or(VersionHead{});
   if (head.hash == 0 && !exchange) return;
   if (head.record_bytes > most) {
-    return Postpone(turn, {&key.position, 1}, to, 0,
-                    [this, to, own = name.Copy(), exchange](const Turn& later) {
+    return Postpone(step, {&key.position, 1}, to, 0,
+                    [this, to, own = name.Copy(), exchange](const NodeStep& later) {
                       SendCopy(later, to, own, exchange, kAnySize);
                     });
   }
@@ -158,14 +160,14 @@ void ReplicaService::SendCopy(const Turn& turn, NodeId to, const KeyName& name, 
   ++context_->counters.read_repairs;
   const MergeRequest request{.epoch = context_->epoch(),
                              .exchange = exchange,
-                             .stamp = context_->StampOf(turn.now),
+                             .stamp = context_->StampOf(step.now),
                              .db = key.db,
                              .key = key.bytes,
                              .slot = key.position.slot};
-  turn.RequestWith(to, request, body, head.sequence);
+  step.RequestWith(to, request, body, head.sequence);
 }
 
-void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& request) {
+void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest& request) {
   MintResponse response{
       .request = request.request, .status = MintStatus::kFailed, .object = {}, .error = {}};
   response.placement = context_->placement();
@@ -173,7 +175,7 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
   // If the coordinator loses patience, another node mints the write. A pause or a cut link may have
   // delayed this request until then. Minting it now would put an old value over newer, acknowledged
   // ones.
-  const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
+  const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   const int64_t margin_us = std::min(request.patience_us, context_->ReplicaTimeoutUs()) / 2;
   const bool late = waited_us > request.patience_us - margin_us;
   if (late) ++context_->counters.mints_too_late;
@@ -182,20 +184,20 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
                           (request.replaces.empty() || DecodeReplaces(request.replaces, &replaces));
   if (!understood) ++context_->counters.messages_bad;
   if (late || !understood) {
-    turn.Respond(from, response);
+    step.Respond(from, response);
     return;
   }
   KeyRef key = context_->Locate(request.db, request.key);
-  if (const auto hold = context_->HoldOf(key.position.slot, request.attempt, turn.now);
+  if (const auto hold = context_->HoldOf(key.position.slot, request.attempt, step.now);
       hold.waits) {
     response.status = hold.busy == ScriptKind::kNone ? MintStatus::kHeld : MintStatus::kBusy;
     if (hold.busy != ScriptKind::kNone) response.error = BusyText(hold.busy);
-    return turn.Respond(from, response);
+    return step.Respond(from, response);
   }
   if (request.plain && request.may_pass && !context_->MintsPlain(key.position.slot)) {
     ++context_->counters.mints_passed_on;
     response.status = MintStatus::kPassed;
-    turn.Respond(from, response);
+    step.Respond(from, response);
     return;
   }
   key.hint_for = request.hint_for;
@@ -204,10 +206,10 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
     // The coordinator may give up on this node meanwhile, so it must ask again.
     const Position place = key.place();
     response.status = MintStatus::kPrepared;
-    return Postpone(turn, {&place, 1}, from, request.request,
-                    [from, response](const Turn& later) { later.Respond(from, response); });
+    return Postpone(step, {&place, 1}, from, request.request,
+                    [from, response](const NodeStep& later) { later.Respond(from, response); });
   }
-  SayLarge(turn, from, request.request, beside);
+  SayLarge(step, from, request.request, beside);
   NewVersion version{.operation = request.operation,
                      .attempt = request.attempt,
                      .context = *std::move(given),
@@ -215,27 +217,27 @@ void ReplicaService::OnMint(const Turn& turn, NodeId from, const MintRequest& re
                      .plain = request.plain,
                      .kind = request.kind,
                      .expires_at_ms = request.expires_at_ms,
-                     .bytes = turn.source.Keep(request.bytes)};
-  auto minted = context_->local_writes.Mint(key, std::move(version), turn.now);
+                     .bytes = step.source.Keep(request.bytes)};
+  auto minted = context_->local_writes.Mint(key, std::move(version), step.now);
   if (!minted) {
     response.status = MintStatusOf(minted.error());
     response.error = minted.error().message;
-    turn.Respond(from, response);
+    step.Respond(from, response);
     return;
   }
   response.status = MintStatus::kMinted;
   response.fresh = minted->fresh;
   const std::string object = WithoutValueOf(std::move(minted->delta), request.operation);
   response.object = object;
-  turn.Respond(from, response, minted->sequence);
+  step.Respond(from, response, minted->sequence);
 }
 
-bool ReplicaService::Merge(const Turn& turn, NodeId from, const MergeRequest& request,
+bool ReplicaService::Merge(const NodeStep& step, NodeId from, const MergeRequest& request,
                            size_t most) {
   KeyRef key = context_->Locate(request.db, request.key);
   key.hint_for = request.hint_for;
   Object object;
-  if (!DecodeObject(request.object, &object, turn.source)) {
+  if (!DecodeObject(request.object, &object, step.source)) {
     ++context_->counters.messages_bad;
     return false;
   }
@@ -243,44 +245,44 @@ bool ReplicaService::Merge(const Turn& turn, NodeId from, const MergeRequest& re
   // A comparison must see the result in this step.
   if (beside > most && !request.compared) {
     auto job = [this, from, again = request, name = Bytes(request.key),
-                bytes = turn.source.Keep(request.object)](Turn later) mutable {
+                bytes = step.source.Keep(request.object)](NodeStep later) mutable {
       again.key = name;
       again.object = bytes;
       later.source = bytes;
       Merge(later, from, again, kAnySize);
     };
     const Position place = key.place();
-    Postpone(turn, {&place, 1}, from, request.request, std::move(job));
+    Postpone(step, {&place, 1}, from, request.request, std::move(job));
     return false;
   }
-  SayLarge(turn, from, request.request, beside);
+  SayLarge(step, from, request.request, beside);
   // A very late object may hold versions whose tombstones are already gone.
-  const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
+  const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   const bool late = waited_us > context_->OldestDataUs();
   if (late) ++context_->counters.merges_too_late;
   const bool compares = request.exchange && !object.context.empty();
   const uint64_t incoming_hash = compares ? VersionHash(key.position, object) : 0;
   const Result<VersionHead> merged =
       late ? Error(ErrorCode::kInvalid, "the message is too old")
-           : context_->local_writes.Merge(key, std::move(object), turn.now, request.object);
+           : context_->local_writes.Merge(key, std::move(object), step.now, request.object);
   if (request.request != 0) {
     const MergeResponse response{.request = request.request,
                                  .stored = merged.has_value(),
                                  .placement = context_->placement()};
     const uint64_t after = merged ? merged->sequence : 0;
     if (request.synced) {
-      turn.RespondSynced(from, response, after);
+      step.RespondSynced(from, response, after);
     } else {
-      turn.Respond(from, response, after);
+      step.Respond(from, response, after);
     }
   }
   if (!merged) return false;
   if (!request.exchange || merged->hash == incoming_hash || merged->hash == 0) return true;
-  SendCopy(turn, from, {request.db, request.key}, false, most_at_once());
+  SendCopy(step, from, {request.db, request.key}, false, most_at_once());
   return true;
 }
 
-void ReplicaService::Confirm(const Turn& turn, NodeId from, const ConfirmRequest& request,
+void ReplicaService::Confirm(const NodeStep& step, NodeId from, const ConfirmRequest& request,
                              size_t most) {
   ConfirmResponse response{.request = request.request, .objects = {}};
   response.placement = context_->placement();
@@ -334,7 +336,7 @@ void ReplicaService::Confirm(const Turn& turn, NodeId from, const ConfirmRequest
     }
     if (response.failed) break;
     if (context_->replica.is_cache())
-      PutVarint(&floors, context_->FloorOf(key.position, head->hash, turn.now));
+      PutVarint(&floors, context_->FloorOf(key.position, head->hash, step.now));
     context_->replica.Touch(key);
     response.knows_all = response.knows_all && head->hash != 0;
     if (head->hash == 0 || head->hash == have) continue;
@@ -346,22 +348,22 @@ void ReplicaService::Confirm(const Turn& turn, NodeId from, const ConfirmRequest
   }
   if (!large.empty()) {
     auto job = [this, from, again = request, asked = Bytes(request.keys),
-                names = Bytes(request.names)](const Turn& later) mutable {
+                names = Bytes(request.names)](const NodeStep& later) mutable {
       again.keys = asked;
       again.names = names;
       Confirm(later, from, again, kAnySize);
     };
-    return Postpone(turn, large, from, request.request, std::move(job));
+    return Postpone(step, large, from, request.request, std::move(job));
   }
   response.floors = floors;
-  const std::string denied = context_->witness.Note(request.names, turn.now.mono_us);
+  const std::string denied = context_->witness.Note(request.names, step.now.mono_us);
   response.denied = denied;
-  response.denied_for_us = context_->witness.DeniedForUs(turn.now.mono_us);
-  turn.RespondWith(from, response, objects, after);
+  response.denied_for_us = context_->witness.DeniedForUs(step.now.mono_us);
+  step.RespondWith(from, response, objects, after);
 }
 
-bool ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest& request) {
-  const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
+bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesRequest& request) {
+  const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   const bool late = waited_us > context_->OldestDataUs();
   if (late) ++context_->counters.merges_too_late;
   // Store all writes or none, so that programs see another program's writes as a whole.
@@ -387,7 +389,7 @@ bool ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
     key.hint_for = request.hint_for;
     encoded = in.Raw(in.Fixed32());
     stored =
-        NodeContext::MayName(db, name) && DecodeObject(encoded, &object, turn.source) && in.ok();
+        NodeContext::MayName(db, name) && DecodeObject(encoded, &object, step.source) && in.ok();
     if (!stored) ++context_->counters.messages_bad;
     has_value = has_value || HoldsValue(object);
     places.push_back(key.position);
@@ -397,12 +399,12 @@ bool ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
   uint64_t after = 0;
   for (auto& [key, encoded, object] : writes) {
     if (!stored) break;
-    const auto merged = context_->local_writes.Merge(key, std::move(object), turn.now, encoded);
+    const auto merged = context_->local_writes.Merge(key, std::move(object), step.now, encoded);
     stored = merged.has_value();
     if (stored) after = std::max(after, merged->sequence);
   }
-  if (stored) context_->witness.Keep(request.receipts, turn.now.mono_us);
-  turn.Respond(
+  if (stored) context_->witness.Keep(request.receipts, step.now.mono_us);
+  step.Respond(
       from,
       MergeResponse{
           .request = request.request, .stored = stored, .placement = context_->placement()},
@@ -410,26 +412,26 @@ bool ReplicaService::OnWrites(const Turn& turn, NodeId from, const WritesRequest
   return stored;
 }
 
-void ReplicaService::OnInquiry(const Turn& turn, NodeId from, const InquiryRequest& request) {
-  Testify(context_, request.names, turn.now, [&](const InquiryResponse& response) {
-    turn.Respond(from, response, context_->replica.engine()->sequences().applied);
+void ReplicaService::OnInquiry(const NodeStep& step, NodeId from, const InquiryRequest& request) {
+  Testify(context_, request.names, step.now, [&](const InquiryResponse& response) {
+    step.Respond(from, response, context_->replica.engine()->sequences().applied);
   });
 }
 
-void ReplicaService::OnHolds(const Turn& turn, NodeId from, const HoldsRequest& request) {
+void ReplicaService::OnHolds(const NodeStep& step, NodeId from, const HoldsRequest& request) {
   const KeyRef key = context_->Locate(request.db, request.key);
   StoredVersion mine;
   const auto context = DecodeContext(request.context);
   if (!context) ++context_->counters.messages_bad;
   const bool loaded = context_->replica.Load(key, &mine).has_value();
   const bool holds = loaded && context && mine.object.context.Covers(*context);
-  turn.RespondSynced(
+  step.RespondSynced(
       from,
       HoldsResponse{.request = request.request, .holds = holds, .placement = context_->placement()},
       holds ? mine.sequence : 0);
 }
 
-void ReplicaService::OnLeaves(const Turn& turn, NodeId from, const LeavesRequest& request) {
+void ReplicaService::OnLeaves(const NodeStep& step, NodeId from, const LeavesRequest& request) {
   const StorageEngine& engine = *context_->replica.engine();
   std::string same;
   Reader in(request.leaves);
@@ -443,16 +445,16 @@ void ReplicaService::OnLeaves(const Turn& turn, NodeId from, const LeavesRequest
     ++context_->counters.messages_bad;
     return;
   }
-  turn.RespondSynced(
+  step.RespondSynced(
       from,
       LeavesResponse{.request = request.request, .placement = context_->placement(), .same = same},
       engine.sequences().applied);
 }
 
-void ReplicaService::OnScan(const Turn& turn, NodeId from, const ScanRequest& request) {
+void ReplicaService::OnScan(const NodeStep& step, NodeId from, const ScanRequest& request) {
   const LocalPage page =
       ScanLocally(*context_->replica.engine(), request.db, request.cursor, request.last_slot,
-                  request.count, context_->ViewOf(request.db, turn.now));
+                  request.count, context_->ViewOf(request.db, step.now));
   ScanResponse response{.request = request.request,
                         .failed = page.failed,
                         .next = page.next,
@@ -463,10 +465,10 @@ void ReplicaService::OnScan(const Turn& turn, NodeId from, const ScanRequest& re
     EncodeObject(page.entries[i].object, &objects[i]);
     response.entries.push_back({page.entries[i].key, page.entries[i].type, objects[i]});
   }
-  turn.Respond(from, response, context_->replica.engine()->sequences().applied);
+  step.Respond(from, response, context_->replica.engine()->sequences().applied);
 }
 
-void ReplicaService::OnCount(const Turn& turn, NodeId from, const CountRequest& request) {
+void ReplicaService::OnCount(const NodeStep& step, NodeId from, const CountRequest& request) {
   std::vector<uint32_t> partitions;
   Reader reader(request.partitions);
   while (reader.ok() && !reader.done()) {
@@ -485,7 +487,7 @@ void ReplicaService::OnCount(const Turn& turn, NodeId from, const CountRequest& 
   for (const uint32_t partition : partitions) {
     PutVarint(&counts, CountLocally(context_->replica, *context_->ring, request.db, partition));
   }
-  turn.Respond(
+  step.Respond(
       from, CountResponse{
                 .request = request.request, .placement = context_->placement(), .counts = counts});
 }

@@ -17,40 +17,40 @@ class ReplicaService {
  public:
   explicit ReplicaService(NodeContext* context) : context_(context) {}
 
-  void OnRead(const Turn& turn, NodeId from, const ReadRequest& request) {
-    Read(turn, from, request, most_at_once());
+  void OnRead(const NodeStep& step, NodeId from, const ReadRequest& request) {
+    Read(step, from, request, most_at_once());
   }
-  void OnCompare(const Turn& turn, const CompareRequest& request);
-  void OnMint(const Turn& turn, NodeId from, const MintRequest& request);
+  void OnCompare(const NodeStep& step, const CompareRequest& request);
+  void OnMint(const NodeStep& step, NodeId from, const MintRequest& request);
   // Returns false if the object is not merged in this step.
-  bool OnMerge(const Turn& turn, NodeId from, const MergeRequest& request) {
-    return Merge(turn, from, request, most_at_once());
+  bool OnMerge(const NodeStep& step, NodeId from, const MergeRequest& request) {
+    return Merge(step, from, request, most_at_once());
   }
-  void OnConfirm(const Turn& turn, NodeId from, const ConfirmRequest& request) {
-    Confirm(turn, from, request, most_at_once());
+  void OnConfirm(const NodeStep& step, NodeId from, const ConfirmRequest& request) {
+    Confirm(step, from, request, most_at_once());
   }
   // Returns whether it has stored the writes.
-  bool OnWrites(const Turn& turn, NodeId from, const WritesRequest& request);
-  void OnInquiry(const Turn& turn, NodeId from, const InquiryRequest& request);
-  void OnHolds(const Turn& turn, NodeId from, const HoldsRequest& request);
-  void OnLeaves(const Turn& turn, NodeId from, const LeavesRequest& request);
-  void OnScan(const Turn& turn, NodeId from, const ScanRequest& request);
-  void OnCount(const Turn& turn, NodeId from, const CountRequest& request);
-  void OnMemoryReady(const Turn& turn, uint64_t id);
+  bool OnWrites(const NodeStep& step, NodeId from, const WritesRequest& request);
+  void OnInquiry(const NodeStep& step, NodeId from, const InquiryRequest& request);
+  void OnHolds(const NodeStep& step, NodeId from, const HoldsRequest& request);
+  void OnLeaves(const NodeStep& step, NodeId from, const LeavesRequest& request);
+  void OnScan(const NodeStep& step, NodeId from, const ScanRequest& request);
+  void OnCount(const NodeStep& step, NodeId from, const CountRequest& request);
+  void OnMemoryReady(const NodeStep& step, uint64_t id);
 
  private:
-  using Job = std::function<void(const Turn&)>;
+  using Job = std::function<void(const NodeStep&)>;
 
   // These postpone themselves if they must load a record over `most` bytes.
   size_t most_at_once() const { return context_->options.large_value_bytes; }
-  void Read(const Turn& turn, NodeId from, const ReadRequest& request, size_t most);
-  void Confirm(const Turn& turn, NodeId from, const ConfirmRequest& request, size_t most);
-  bool Merge(const Turn& turn, NodeId from, const MergeRequest& request, size_t most);
-  void SendCopy(const Turn& turn, NodeId to, const KeyName& name, bool exchange, size_t most);
+  void Read(const NodeStep& step, NodeId from, const ReadRequest& request, size_t most);
+  void Confirm(const NodeStep& step, NodeId from, const ConfirmRequest& request, size_t most);
+  bool Merge(const NodeStep& step, NodeId from, const MergeRequest& request, size_t most);
+  void SendCopy(const NodeStep& step, NodeId to, const KeyName& name, bool exchange, size_t most);
   // Runs the job when the records are prepared. If there is a request, tells `asker` to wait.
-  void Postpone(const Turn& turn, std::span<const Position> places, NodeId asker, uint64_t request,
-                Job&& job);
-  void OnReadKept(const Turn& turn, NodeId from, const ReadRequest& request);
+  void Postpone(const NodeStep& step, std::span<const Position> places, NodeId asker,
+                uint64_t request, Job&& job);
+  void OnReadKept(const NodeStep& step, NodeId from, const ReadRequest& request);
 
   NodeContext* context_;
   absl::flat_hash_map<uint64_t, Job> postponed_;

@@ -15,11 +15,11 @@ class ScriptSurvey {
  public:
   explicit ScriptSurvey(NodeContext* context) : context_(context) {}
 
-  void Start(const Turn& turn, uint64_t client, const ScriptsOperation& operation);
-  void OnRequest(const Turn& turn, NodeId from, const ScriptsRequest& request);
-  void OnResponse(const Turn& turn, NodeId from, const ScriptsResponse& response);
+  void Start(const NodeStep& step, uint64_t client, const ScriptsOperation& operation);
+  void OnRequest(const NodeStep& step, NodeId from, const ScriptsRequest& request);
+  void OnResponse(const NodeStep& step, NodeId from, const ScriptsResponse& response);
   // Answers the surveys that are complete, or whose time is over.
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const;
 
  private:
@@ -30,7 +30,7 @@ class ScriptSurvey {
     std::vector<NodeId> awaited = {};
   };
 
-  ScriptsAnswer AskHere(const Turn& turn, ScriptKind kill);
+  ScriptsAnswer AskHere(const NodeStep& step, ScriptKind kill);
 
   NodeContext* context_;
   std::map<uint64_t, Survey> surveys_;  // by request

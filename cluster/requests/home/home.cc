@@ -16,43 +16,43 @@ bool TakesProgram(const Operation* op, uint8_t r, uint8_t w) {
 
 }  // namespace
 
-void Home::Run(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w, Round::Entry&& entry) {
+void Home::Run(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w, Round::Entry&& entry) {
   if (entry.ticket.number != 0 && gates_->Receive(slot, r, w, &entry))
-    return OpenIfAllCame(turn, slot);
+    return OpenIfAllCame(step, slot);
   Operation* op = lines_->Open(slot);
   if (!TakesProgram(op, r, w)) {
     // An earlier round may still be gathering, although it is no longer open.
     const bool idle = !gates_->IsClosed(slot) && op == nullptr && lines_->Current(slot) == nullptr;
-    op = idle && context_->options.has_turns ? GatheringFor(turn, slot, r, w)
-                                             : lines_->AddRound(turn, slot, r, w);
+    op = idle && context_->options.has_turns ? GatheringFor(step, slot, r, w)
+                                             : lines_->AddRound(step, slot, r, w);
     lines_->Append(slot, op);
   }
-  if (Join(turn, op, slot, std::move(entry))) driver_->AskNext(turn, slot);
+  if (Join(step, op, slot, std::move(entry))) driver_->AskNext(step, slot);
 }
 
-void Home::OpenIfAllCame(const Turn& turn, uint16_t slot) {
-  if (gates_->HaveAllCome(slot)) RunCalled(turn, slot, gates_->Open(slot));
+void Home::OpenIfAllCame(const NodeStep& step, uint16_t slot) {
+  if (gates_->HaveAllCome(slot)) RunCalled(step, slot, gates_->Open(slot));
 }
 
-void Home::RunCalled(const Turn& turn, uint16_t slot, Gate gate) {
+void Home::RunCalled(const NodeStep& step, uint16_t slot, Gate gate) {
   uint64_t last = 0;
   for (Called& called : gate) {
     if (!called.came) continue;
     Operation* op = operations_->Find(last);
     if (!TakesProgram(op, called.r, called.w)) {
-      op = lines_->AddFirstRound(turn, slot, called.r, called.w);
+      op = lines_->AddFirstRound(step, slot, called.r, called.w);
       last = op->id;
     }
-    Join(turn, op, slot, std::move(called.entry));
+    Join(step, op, slot, std::move(called.entry));
   }
-  driver_->AskNext(turn, slot);
+  driver_->AskNext(step, slot);
 }
 
 // Adds the program to the round, or refuses it and returns false. Frees a round that stays empty.
-bool Home::Join(const Turn& turn, Operation* op, uint16_t slot, Round::Entry&& entry) {
+bool Home::Join(const NodeStep& step, Operation* op, uint16_t slot, Round::Entry&& entry) {
   Round::Entry& added = op->round->entries.emplace_back(std::move(entry));
   added.slot = slot;
-  added.joined_us = turn.now.mono_us;
+  added.joined_us = step.now.mono_us;
   bool in_slot = true;
   bool understood = added.Decode();
   added.call.ForEachKey([&](const KeyName& key) {
@@ -70,7 +70,7 @@ bool Home::Join(const Turn& turn, Operation* op, uint16_t slot, Round::Entry&& e
       lines_->Leave(op);
       operations_->Free(op);
     }
-    answers_->Respond(turn, from, std::move(refusal));
+    answers_->Respond(step, from, std::move(refusal));
     return false;
   }
   op->round->largest = std::max<size_t>(
@@ -81,7 +81,7 @@ bool Home::Join(const Turn& turn, Operation* op, uint16_t slot, Round::Entry&& e
 
 // Returns this turn's round for the slot. Slots share a round if they have the same nodes in the
 // same order. While the ring is in motion, each slot gets its own round.
-Operation* Home::GatheringFor(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w) {
+Operation* Home::GatheringFor(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w) {
   const Ring& ring = *context_->ring;
   const auto list = ring.PreferenceList(slot);
   for (const uint64_t id : gathering_) {
@@ -93,17 +93,17 @@ Operation* Home::GatheringFor(const Turn& turn, uint16_t slot, uint8_t r, uint8_
     const auto other = ring.PreferenceList(op->slot());
     if (std::equal(list.begin(), list.end(), other.begin(), other.end())) return op;
   }
-  Operation* op = lines_->AddRound(turn, slot, r, w);
+  Operation* op = lines_->AddRound(step, slot, r, w);
   op->round->gathers = true;
   gathering_.push_back(op->id);
   return op;
 }
 
 // Programs that arrive in the same turn run in one round.
-void Home::EndTurn(const Turn& turn) {
+void Home::EndTurn(const NodeStep& step) {
   for (size_t i = 0; i < gathering_.size(); ++i) {
     Operation* op = operations_->Find(gathering_[i]);
-    if (op != nullptr) driver_->Begin(turn, op);
+    if (op != nullptr) driver_->Begin(step, op);
   }
   gathering_.clear();
 }

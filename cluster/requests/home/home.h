@@ -27,20 +27,20 @@ class Home {
         driver_(driver) {}
 
   // Joins the program to the slot's open round, or to one that begins at the end of this turn.
-  void Run(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w, Round::Entry&& entry);
+  void Run(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w, Round::Entry&& entry);
   // If all called clients of the slot have come, opens its gate.
-  void OpenIfAllCame(const Turn& turn, uint16_t slot);
+  void OpenIfAllCame(const NodeStep& step, uint16_t slot);
   // The gate is open. The programs of its clients run in the order of the calls, and then all
   // others.
-  void RunCalled(const Turn& turn, uint16_t slot, Gate gate);
+  void RunCalled(const NodeStep& step, uint16_t slot, Gate gate);
 
   // With NodeOptions::has_turns: begins the rounds that this turn has collected.
-  void EndTurn(const Turn& turn);
+  void EndTurn(const NodeStep& step);
   bool HasCollected() const { return !gathering_.empty(); }
 
  private:
-  Operation* GatheringFor(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w);
-  bool Join(const Turn& turn, Operation* op, uint16_t slot, Round::Entry&& entry);
+  Operation* GatheringFor(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w);
+  bool Join(const NodeStep& step, Operation* op, uint16_t slot, Round::Entry&& entry);
 
   NodeContext* context_;
   OperationTable* operations_;

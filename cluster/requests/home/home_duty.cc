@@ -31,11 +31,11 @@ void HomeDuty::OnPing(NodeId from, const Ping& ping) {
   if (state_ == DutyState::kOff && !Contains(askers_, from)) askers_.push_back(from);
 }
 
-void HomeDuty::Leave(const Turn& turn) {
+void HomeDuty::Leave(const NodeStep& step) {
   if (state_ == DutyState::kLeaves || state_ == DutyState::kLeft) return;
   state_ = DutyState::kLeaves;
-  coordinator_->Hold(turn);
-  next_us_ = turn.now.mono_us;
+  coordinator_->Hold(step);
+  next_us_ = step.now.mono_us;
 }
 
 bool HomeDuty::HasLeft() const {
@@ -44,10 +44,10 @@ bool HomeDuty::HasLeft() const {
 }
 
 // Repeats the notice to the peers that have not confirmed it. A peer that is down need not confirm.
-void HomeDuty::Tell(const Turn& turn) {
+void HomeDuty::Tell(const NodeStep& step) {
   std::erase_if(deaf_, [&](NodeId peer) { return !context_->liveness.IsAlive(peer); });
   for (const NodeId peer : deaf_) {
-    turn.Request(peer, DutyNotice{.epoch = context_->epoch(),
+    step.Request(peer, DutyNotice{.epoch = context_->epoch(),
                                   .off_duty = context_->homes.IsOffDuty(context_->self()),
                                   .stamp = told_});
   }
@@ -65,18 +65,18 @@ bool HomeDuty::HasHeardAll() const {
 }
 
 // Tells all members whether this node is off duty. Tell repeats that until each has confirmed it.
-void HomeDuty::Announce(const Turn& turn, bool off_duty) {
+void HomeDuty::Announce(const NodeStep& step, bool off_duty) {
   SetOffDuty(context_->self(), off_duty);
-  told_ = context_->StampOf(turn.now);
+  told_ = context_->StampOf(step.now);
   deaf_.clear();
   for (const Member& member : context_->state->members) {
     if (member.id != context_->self()) deaf_.push_back(member.id);
   }
-  Tell(turn);
+  Tell(step);
 }
 
-void HomeDuty::Tick(const Turn& turn) {
-  const int64_t now_us = turn.now.mono_us;
+void HomeDuty::Tick(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
   if (now_us < next_us_) return;
   if (state_ == DutyState::kOff) {
     // Until it is settled, the home of a cache could not bring an evicted key back.
@@ -85,11 +85,11 @@ void HomeDuty::Tick(const Turn& turn) {
     if (is_settled && HasHeardAll()) {
       state_ = DutyState::kComes;
       deadline_us_ = now_us + context_->ReplicaTimeoutUs() / 2;
-      coordinator_->Hold(turn);
-      Announce(turn, false);
+      coordinator_->Hold(step);
+      Announce(step, false);
     }
   } else {
-    Tell(turn);
+    Tell(step);
   }
   next_us_ = state_ == DutyState::kOn ? kNever : now_us + kAgainUs;
 }
@@ -108,7 +108,7 @@ void HomeDuty::OnHeard(NodeId from, const DutyHeard& heard) {
   if (heard.stamp == told_) std::erase(deaf_, from);
 }
 
-void HomeDuty::GoOn(const Turn& turn) {
+void HomeDuty::GoOn(const NodeStep& step) {
   std::erase_if(owed_, [&](Owed& owed) {
     if (!context_->homes.IsOffDuty(owed.peer) && !context_->liveness.IsAlive(owed.peer)) {
       owed.last_round =
@@ -116,17 +116,17 @@ void HomeDuty::GoOn(const Turn& turn) {
       return false;
     }
     if (coordinator_->hand_over().HasRoundFor(owed.peer, owed.last_round)) return false;
-    turn.Request(owed.peer, DutyHeard{.epoch = context_->epoch(), .stamp = owed.stamp});
+    step.Request(owed.peer, DutyHeard{.epoch = context_->epoch(), .stamp = owed.stamp});
     return true;
   });
   if (state_ == DutyState::kLeaves && !coordinator_->HasRounds()) {
     state_ = DutyState::kLeft;
-    Announce(turn, true);
-    coordinator_->GoOn(turn);
-  } else if (state_ == DutyState::kComes && (deaf_.empty() || turn.now.mono_us >= deadline_us_)) {
+    Announce(step, true);
+    coordinator_->GoOn(step);
+  } else if (state_ == DutyState::kComes && (deaf_.empty() || step.now.mono_us >= deadline_us_)) {
     state_ = DutyState::kOn;
     next_us_ = kNever;
-    coordinator_->GoOn(turn);
+    coordinator_->GoOn(step);
   }
 }
 

@@ -22,7 +22,7 @@ class HomeDuty {
   HomeDuty(NodeContext* context, Coordinator* coordinator, bool returns);
 
   // The node stops: hands its slots over.
-  void Leave(const Turn& turn);
+  void Leave(const NodeStep& step);
   // After Leave: no peer needs this node any more.
   bool HasLeft() const;
 
@@ -32,10 +32,10 @@ class HomeDuty {
   // A peer's message says whether the peer is off duty.
   void Note(NodeId peer, bool off_duty, const Stamp& stamp);
 
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
   // At the end of each step.
-  void Finish(const Turn& turn) {
-    if (state_ != DutyState::kOn || !owed_.empty()) GoOn(turn);
+  void Finish(const NodeStep& step) {
+    if (state_ != DutyState::kOn || !owed_.empty()) GoOn(step);
   }
   int64_t NextDeadline() const { return next_us_; }
 
@@ -56,10 +56,10 @@ class HomeDuty {
   static constexpr int64_t kNever = INT64_MAX;
   static constexpr int64_t kAgainUs = 50'000;
 
-  void GoOn(const Turn& turn);
+  void GoOn(const NodeStep& step);
   bool HasHeardAll() const;
-  void Announce(const Turn& turn, bool off_duty);
-  void Tell(const Turn& turn);
+  void Announce(const NodeStep& step, bool off_duty);
+  void Tell(const NodeStep& step);
   void SetOffDuty(NodeId node, bool off_duty);
 
   NodeContext* context_;

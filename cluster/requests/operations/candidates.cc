@@ -26,20 +26,20 @@ NodeId NextCandidate(const NodeContext& context, const Operation& op, bool self_
   return live != 0 ? live : down;
 }
 
-void Doubt(NodeContext* context, const Turn& turn, NodeId node) {
+void Doubt(NodeContext* context, const NodeStep& step, NodeId node) {
   const int64_t patience_us = context->PatienceUs(node);
-  switch (context->liveness.Doubt(node, patience_us, turn.now.mono_us)) {
-    case Liveness::Doubted::kPing: turn.Request(node, context->MakePing(turn.now)); break;
+  switch (context->liveness.Doubt(node, patience_us, step.now.mono_us)) {
+    case Liveness::Doubted::kPing: step.Request(node, context->MakePing(step.now)); break;
     case Liveness::Doubted::kStalls: ++context->counters.stalls; break;
     case Liveness::Doubted::kWait: break;
   }
 }
 
-void DoubtSilent(NodeContext* context, const Turn& turn, const Operation& op) {
+void DoubtSilent(NodeContext* context, const NodeStep& step, const Operation& op) {
   const bool reads = op.stage == Stage::kReading;
   for (const Asked& asked : op.asked) {
     const bool owes = !op.HasFailed(asked.node) && !(reads && op.read.HasReplied(asked.node));
-    if (owes && asked.node != context->self()) Doubt(context, turn, asked.node);
+    if (owes && asked.node != context->self()) Doubt(context, step, asked.node);
   }
 }
 

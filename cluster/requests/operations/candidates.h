@@ -14,8 +14,8 @@ NodeId NextCandidate(const NodeContext& context, const Operation& op, bool self_
                      NodeId except = 0);
 
 // The node is slow to answer. Pings it, or notes that it stalls.
-void Doubt(NodeContext* context, const Turn& turn, NodeId node);
+void Doubt(NodeContext* context, const NodeStep& step, NodeId node);
 // Doubts each peer that owes an answer to this read or mint.
-void DoubtSilent(NodeContext* context, const Turn& turn, const Operation& op);
+void DoubtSilent(NodeContext* context, const NodeStep& step, const Operation& op);
 
 }  // namespace cartwheel

@@ -17,15 +17,15 @@ namespace cartwheel {
 // A cache holds a sloppy answer while `leased` replicas have leases. A peer's program gets no
 // answer: the peer finds out by itself.
 template <typename T>
-void AnswerClient(NodeContext* context, const Turn& turn, Operation* op, uint64_t after, T&& result,
-                  uint8_t leased) {
+void AnswerClient(NodeContext* context, const NodeStep& step, Operation* op, uint64_t after,
+                  T&& result, uint8_t leased) {
   CHECK(!op->answered);
   op->answered = true;
-  context->load.Note(turn.now.mono_us - op->started_us, turn.now.mono_us);
+  context->load.Note(step.now.mono_us - op->started_us, step.now.mono_us);
   if (op->peer != 0 || op->client == kNobody) return;
   Answer& answer = op->sloppy && leased != 0 && context->SharesCache()
-                       ? context->sloppy_answers.Add(op->slot(), leased, turn.now.mono_us)
-                       : turn.effects->answers.emplace_back();
+                       ? context->sloppy_answers.Add(op->slot(), leased, step.now.mono_us)
+                       : step.effects->answers.emplace_back();
   answer.id = op->client;
   answer.after = after;
   answer.sloppy = op->sloppy;
@@ -34,9 +34,9 @@ void AnswerClient(NodeContext* context, const Turn& turn, Operation* op, uint64_
 
 // The same with the operation's W, which is 0 for a read.
 template <typename T>
-void AnswerClient(NodeContext* context, const Turn& turn, Operation* op, uint64_t after,
+void AnswerClient(NodeContext* context, const NodeStep& step, Operation* op, uint64_t after,
                   T&& result) {
-  AnswerClient(context, turn, op, after, std::forward<T>(result), op->w);
+  AnswerClient(context, step, op, after, std::forward<T>(result), op->w);
 }
 
 // `which` is the quorum that failed: 'R' or 'W'.
@@ -46,10 +46,10 @@ inline NoQuorum NoQuorumOf(const Ring& ring, const Operation& op, char which) {
 }
 
 // Does nothing if the client has its answer already.
-inline void AnswerNoQuorum(NodeContext* context, const Turn& turn, Operation* op, char which) {
+inline void AnswerNoQuorum(NodeContext* context, const NodeStep& step, Operation* op, char which) {
   if (op->answered) return;
   ++context->counters.no_quorum;
-  AnswerClient(context, turn, op, 0, NoQuorumOf(*context->ring, *op, which));
+  AnswerClient(context, step, op, 0, NoQuorumOf(*context->ring, *op, which));
 }
 
 }  // namespace cartwheel

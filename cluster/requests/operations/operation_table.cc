@@ -14,13 +14,13 @@ constexpr int64_t kLateUs = 20'000;
 
 }  // namespace
 
-Operation* OperationTable::Allocate(const Turn& turn, OperationType type, Key&& key) {
-  Operation* op = AllocateAt(turn, type, context_->Locate(key.db, key.bytes).position);
+Operation* OperationTable::Allocate(const NodeStep& step, OperationType type, Key&& key) {
+  Operation* op = AllocateAt(step, type, context_->Locate(key.db, key.bytes).position);
   op->key = std::move(key);
   return op;
 }
 
-Operation* OperationTable::AllocateAt(const Turn& turn, OperationType type,
+Operation* OperationTable::AllocateAt(const NodeStep& step, OperationType type,
                                       const Position& position) {
   if (free_.empty()) {
     CHECK(operations_.size() < (size_t{1} << kIndexBits));
@@ -41,11 +41,11 @@ Operation* OperationTable::AllocateAt(const Turn& turn, OperationType type,
   op->id += uint64_t{1} << kIndexBits;
   op->type = type;
   op->serial = ++last_serial_;
-  op->started_us = turn.now.mono_us;
+  op->started_us = step.now.mono_us;
   op->position = position;
   if (context_->SharesCache() && type != OperationType::kProgram)
     op->cache = std::make_unique<CacheOp>(context_);
-  op->final_us = turn.now.mono_us + 2 * StageUs(*op);
+  op->final_us = step.now.mono_us + 2 * StageUs(*op);
   Schedule(*op);
   context_->counters.operations_in_flight = ++in_flight_;
   return op;
@@ -73,12 +73,12 @@ void OperationTable::SortOldestFirst(std::vector<uint64_t>* ids) const {
   std::ranges::sort(*ids, {}, [this](uint64_t id) { return operations_[IndexOf(id)]->serial; });
 }
 
-void OperationTable::EnterStage(const Turn& turn, Operation* op, Stage stage) {
+void OperationTable::EnterStage(const NodeStep& step, Operation* op, Stage stage) {
   op->stage = stage;
   op->asked.clear();
   op->failed.clear();
   op->hedge_us = kNoDeadline;
-  const int64_t now_us = turn.now.mono_us;
+  const int64_t now_us = step.now.mono_us;
   op->timeout_us = now_us + StageUs(*op);
   // A stage that begins late leaves time to ask others, or to ask again.
   if (op->timeout_us >= op->final_us) op->timeout_us = now_us + (op->final_us - now_us) / 2;
@@ -97,34 +97,34 @@ void OperationTable::AddTransferTime(Operation* op, int64_t more_us) {
   Schedule(*op);
 }
 
-void OperationTable::Prolong(const Turn& turn, Operation* op) {
-  const int64_t now_us = turn.now.mono_us;
+void OperationTable::Prolong(const NodeStep& step, Operation* op) {
+  const int64_t now_us = step.now.mono_us;
   op->timeout_us = std::max(op->timeout_us, now_us + StageUs(*op));
   op->final_us = std::max(op->final_us, now_us + 2 * StageUs(*op));
   Schedule(*op);
 }
 
-void OperationTable::AwaitSlices(const Turn& turn, Operation* op, int64_t us) {
+void OperationTable::AwaitSlices(const NodeStep& step, Operation* op, int64_t us) {
   op->stage = Stage::kSliced;
   op->timeout_us = kNoDeadline;
-  op->hedge_us = turn.now.mono_us + us;
+  op->hedge_us = step.now.mono_us + us;
   Schedule(*op);
 }
 
 // Without this, the node would stand still while the system finds the memory and reads the disk.
-void OperationTable::WarmUp(const Turn& turn, Operation* op, size_t bytes,
+void OperationTable::WarmUp(const NodeStep& step, Operation* op, size_t bytes,
                             std::span<const KeyRef> keys) {
   op->stage = Stage::kWarming;
   op->hedge_us = op->timeout_us = kNoDeadline;
   Schedule(*op);
   MemoryWanted wanted{.id = op->id, .bytes = bytes};
   for (const KeyRef& key : keys) wanted.Add(context_->replica.engine(), key.place());
-  turn.effects->memory_wanted.push_back(std::move(wanted));
+  step.effects->memory_wanted.push_back(std::move(wanted));
 }
 
 // Widens a timeout once in each stage, and a hedge as often as needed. Never moves final_us.
-bool OperationTable::Widen(const Turn& turn, Operation* op, int64_t late_us) {
-  const int64_t now_us = turn.now.mono_us;
+bool OperationTable::Widen(const NodeStep& step, Operation* op, int64_t late_us) {
+  const int64_t now_us = step.now.mono_us;
   if (late_us < kLateUs || op->final_us <= now_us) return false;
   const int64_t until_us = now_us + std::min(late_us, context_->options.replica_timeout_ms * 1000);
   if (op->timeout_us <= now_us) {

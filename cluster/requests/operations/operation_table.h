@@ -21,8 +21,8 @@ class OperationTable {
   explicit OperationTable(NodeContext* context) : context_(context) {}
 
   // Find knows a new operation only once the caller has set its stage.
-  Operation* Allocate(const Turn& turn, OperationType type, Key&& key);
-  Operation* AllocateAt(const Turn& turn, OperationType type, const Position& position);
+  Operation* Allocate(const NodeStep& step, OperationType type, Key&& key);
+  Operation* AllocateAt(const NodeStep& step, OperationType type, const Position& position);
   void Free(Operation* op);
   // Frees a write or a round that is answered, and awaits no further copy.
   void FreeIfDone(Operation* op) {
@@ -69,7 +69,7 @@ class OperationTable {
     return now.mono_us - op.started_us > 2 * StageUs(op);
   }
   // Begins a stage that has asked no node yet.
-  void EnterStage(const Turn& turn, Operation* op, Stage stage);
+  void EnterStage(const NodeStep& step, Operation* op, Stage stage);
   // Call this after the operation's deadlines have changed.
   void Schedule(const Operation& op) {
     const int64_t due_us = std::min({op.hedge_us, op.timeout_us, op.final_us});
@@ -82,12 +82,12 @@ class OperationTable {
     if (more_us > 0) AddTransferTime(op, more_us);
   }
   // The operation's home or minter is at work: the deadlines count from now.
-  void Prolong(const Turn& turn, Operation* op);
+  void Prolong(const NodeStep& step, Operation* op);
   // The operation waits for a long program in Stage::kSliced. It is due again after `us`.
-  void AwaitSlices(const Turn& turn, Operation* op, int64_t us);
+  void AwaitSlices(const NodeStep& step, Operation* op, int64_t us);
   // The operation waits in Stage::kWarming, until the driver has prepared `bytes` of memory and the
   // stored values of the keys.
-  void WarmUp(const Turn& turn, Operation* op, size_t bytes, std::span<const KeyRef> keys);
+  void WarmUp(const NodeStep& step, Operation* op, size_t bytes, std::span<const KeyRef> keys);
 
   // This node was paused for `us`. Every operation keeps the time that it had left.
   void Forgive(int64_t us);
@@ -96,15 +96,15 @@ class OperationTable {
   // Calls on_due(op) for each operation with a deadline that has passed. If the tick is late,
   // answers may lie unread in the sockets. The table then first widens the deadlines that are due.
   template <typename OnDue>
-  void Tick(const Turn& turn, OnDue on_due) {
-    const int64_t now_us = turn.now.mono_us;
+  void Tick(const NodeStep& step, OnDue on_due) {
+    const int64_t now_us = step.now.mono_us;
     if (now_us < next_due_us_) return;
     const int64_t late_us = now_us - next_due_us_;
     next_due_us_ = kNoDeadline;
     for (size_t i = 0; i < due_us_.size(); ++i) {
       if (due_us_[i] <= now_us) {
         Operation* op = operations_[i].get();
-        if (!Widen(turn, op, late_us)) on_due(op);
+        if (!Widen(step, op, late_us)) on_due(op);
       }
       next_due_us_ = std::min(next_due_us_, due_us_[i]);
     }
@@ -115,7 +115,7 @@ class OperationTable {
 
   static size_t IndexOf(uint64_t id) { return id & ((uint64_t{1} << kIndexBits) - 1); }
   void AddTransferTime(Operation* op, int64_t more_us);
-  bool Widen(const Turn& turn, Operation* op, int64_t late_us);
+  bool Widen(const NodeStep& step, Operation* op, int64_t late_us);
 
   NodeContext* context_;
   std::vector<std::unique_ptr<Operation>> operations_;

@@ -12,46 +12,46 @@ namespace cartwheel {
 
 // Answers the client with one of the types of Answer::result.
 template <typename T>
-void Forwarder::Finish(const Turn& turn, Operation* op, uint64_t after, T&& result) {
-  if (op->ticket.number != 0 && op->peer == 0) clients_->OnAnswered(turn, *op);
+void Forwarder::Finish(const NodeStep& step, Operation* op, uint64_t after, T&& result) {
+  if (op->ticket.number != 0 && op->peer == 0) clients_->OnAnswered(step, *op);
   if (op->puts_back != 0) lost_pops_->OnPutBack(op->puts_back, result);
-  AnswerClient(context_, turn, op, after, std::forward<T>(result));
-  Drop(turn, op);
+  AnswerClient(context_, step, op, after, std::forward<T>(result));
+  Drop(step, op);
 }
 
 // Frees the program. If it was in flight, the next ones of its lane may follow.
-void Forwarder::Drop(const Turn& turn, Operation* op) {
+void Forwarder::Drop(const NodeStep& step, Operation* op) {
   const bool in_lane = op->peer == 0 && !op->parked;
   const uint16_t slot = op->slot();
   operations_->Free(op);
-  if (in_lane) LeaveLane(turn, slot);
+  if (in_lane) LeaveLane(step, slot);
 }
 
-void Forwarder::Start(const Turn& turn, uint64_t client, ProgramOperation&& operation) {
+void Forwarder::Start(const NodeStep& step, uint64_t client, ProgramOperation&& operation) {
   ++context_->counters.programs;
   if (MayWait(operation.call))
-    return TryNext(turn, clients_->Add(turn, client, std::move(operation)));
-  PassOn(turn, AllocateProgram(turn, client, std::move(operation)));
+    return TryNext(step, clients_->Add(step, client, std::move(operation)));
+  PassOn(step, AllocateProgram(step, client, std::move(operation)));
 }
 
-void Forwarder::TryNext(const Turn& turn, uint64_t sleeper) {
-  std::optional<WaitingClients::Try> next = clients_->NextTry(turn, sleeper);
+void Forwarder::TryNext(const NodeStep& step, uint64_t sleeper) {
+  std::optional<WaitingClients::Try> next = clients_->NextTry(step, sleeper);
   if (!next) return;
-  Operation* const op = AllocateProgram(turn, next->client, std::move(next->program));
+  Operation* const op = AllocateProgram(step, next->client, std::move(next->program));
   op->ticket = next->ticket;
   op->since = next->since;
-  PassOn(turn, op);
+  PassOn(step, op);
 }
 
-void Forwarder::PutBack(const Turn& turn, uint64_t name, ProgramOperation&& operation) {
-  Operation* const op = AllocateProgram(turn, kNobody, std::move(operation));
+void Forwarder::PutBack(const NodeStep& step, uint64_t name, ProgramOperation&& operation) {
+  Operation* const op = AllocateProgram(step, kNobody, std::move(operation));
   op->puts_back = name;
-  PassOn(turn, op);
+  PassOn(step, op);
 }
 
-Operation* Forwarder::AllocateProgram(const Turn& turn, uint64_t client,
+Operation* Forwarder::AllocateProgram(const NodeStep& step, uint64_t client,
                                       ProgramOperation&& operation) {
-  Operation* op = operations_->AllocateAt(turn, OperationType::kProgram,
+  Operation* op = operations_->AllocateAt(step, OperationType::kProgram,
                                           {context_->SlotOf(operation.key), 0, 0});
   op->key = std::move(operation.key);
   op->client = client;
@@ -67,7 +67,7 @@ Operation* Forwarder::AllocateProgram(const Turn& turn, uint64_t client,
 
 // Sends the program to the first live node that has room. The nodes in `asked` have refused it, and
 // have written nothing.
-void Forwarder::PassOn(const Turn& turn, Operation* op) {
+void Forwarder::PassOn(const NodeStep& step, Operation* op) {
   const uint16_t slot = op->slot();
   const auto may_act = [&](NodeId node) {
     if (op->FindAsked(node) != nullptr) return false;
@@ -83,11 +83,11 @@ void Forwarder::PassOn(const Turn& turn, Operation* op) {
   if (able == list.end() && !op->asked.empty() && !op->when_full && !NeedsRoom(op->call)) {
     op->when_full = true;
     op->asked.clear();
-    return PassOn(turn, op);
+    return PassOn(step, op);
   }
   if (able == list.end() && !op->asked.empty()) {
     op->parked = true;
-    return Finish(turn, op, 0,
+    return Finish(step, op, 0,
                   Status{ErrorCode::kFull, "no room on the nodes that store this key"});
   }
   const NodeId first = context_->homes.Of(slot);
@@ -100,30 +100,30 @@ void Forwarder::PassOn(const Turn& turn, Operation* op) {
     const NodeId before = context_->homes.OldHomeOf(slot);
     if (before != 0) home = before;
   }
-  if (home == context_->self() && hand_over_->holds()) return Park(turn, op, false);
+  if (home == context_->self() && hand_over_->holds()) return Park(step, op, false);
   Lane& lane = lanes_[slot];
   if (!lane.waiting.empty() || (lane.in_flight > 0 && lane.home != home)) {
     // If nothing is in flight, only a deadline resumes the lane.
-    return Park(turn, op, lane.in_flight == 0 || lane.refused);
+    return Park(step, op, lane.in_flight == 0 || lane.refused);
   }
   lane.home = home;
   ++lane.in_flight;
   op->parked = false;
-  SendProgram(turn, op, home);
+  SendProgram(step, op, home);
 }
 
 // The program waits until its lane is empty. After a refusal it waits a moment longer.
-void Forwarder::Park(const Turn& turn, Operation* op, bool refused) {
+void Forwarder::Park(const NodeStep& step, Operation* op, bool refused) {
   Lane& lane = lanes_[op->slot()];
   lane.waiting.push_back(op->id);
   lane.refused = lane.refused || refused;
   op->parked = true;
   op->timeout_us = kNoDeadline;
-  op->hedge_us = refused ? turn.now.mono_us + context_->options.hedge_delay_ms * 1000 : kNoDeadline;
+  op->hedge_us = refused ? step.now.mono_us + context_->options.hedge_delay_ms * 1000 : kNoDeadline;
   operations_->Schedule(*op);
 }
 
-void Forwarder::SendProgram(const Turn& turn, Operation* op, NodeId node) {
+void Forwarder::SendProgram(const NodeStep& step, Operation* op, NodeId node) {
   const uint16_t slot = op->slot();
   op->asked.push_back({.node = node});
   op->hedge_us = kNoDeadline;  // the program may run from now on, so no other node is asked
@@ -136,13 +136,13 @@ void Forwarder::SendProgram(const Turn& turn, Operation* op, NodeId node) {
     op->final_us += context_->options.hedge_delay_ms * 1000;
     operations_->Schedule(*op);
     return home_->Run(
-        turn, slot, op->r, op->w,
-        {node, op->id, op->call, op->when_full, op->ticket, op->since, op->name, turn.now.mono_us});
+        step, slot, op->r, op->w,
+        {node, op->id, op->call, op->when_full, op->ticket, op->since, op->name, step.now.mono_us});
   }
   if (op->peer == 0) op->placement = context_->ring->in_motion() ? 0 : context_->placement();
-  op->timeout_us = turn.now.mono_us + operations_->StageUs(*op);
+  op->timeout_us = step.now.mono_us + operations_->StageUs(*op);
   operations_->Schedule(*op);
-  turn.RequestWith(node,
+  step.RequestWith(node,
                    ProgramRequest{.request = op->id,
                                   .epoch = context_->epoch(),
                                   .slot = slot,
@@ -150,36 +150,36 @@ void Forwarder::SendProgram(const Turn& turn, Operation* op, NodeId node) {
                                   .w = op->w,
                                   .passed = op->passed,
                                   .when_full = op->when_full,
-                                  .stamp = context_->StampOf(turn.now),
+                                  .stamp = context_->StampOf(step.now),
                                   .ticket = op->ticket,
                                   .since = op->since,
                                   .name = op->name,
-                                  .age_us = op->peer == 0 ? 0 : turn.now.mono_us - op->started_us,
+                                  .age_us = op->peer == 0 ? 0 : step.now.mono_us - op->started_us,
                                   .placement = op->placement},
                    op->call);
 }
 
-void Forwarder::RunForPeer(const Turn& turn, Operation* op) {
+void Forwarder::RunForPeer(const NodeStep& step, Operation* op) {
   Round::Entry entry{op->peer,  op->client, std::move(op->call), op->when_full, op->ticket,
                      op->since, op->name,   op->started_us,      op->placement};
   const uint16_t slot = op->slot();
   const uint8_t r = op->r;
   const uint8_t w = op->w;
   operations_->Free(op);
-  home_->Run(turn, slot, r, w, std::move(entry));
+  home_->Run(step, slot, r, w, std::move(entry));
 }
 
-void Forwarder::LeaveLane(const Turn& turn, uint16_t slot) {
+void Forwarder::LeaveLane(const NodeStep& step, uint16_t slot) {
   const auto found = lanes_.find(slot);
   if (--found->second.in_flight > 0) return;
   if (found->second.waiting.empty()) {
     lanes_.erase(found);
   } else if (!found->second.refused) {
-    ResumeLane(turn, slot);
+    ResumeLane(step, slot);
   }
 }
 
-void Forwarder::ResumeLane(const Turn& turn, uint16_t slot) {
+void Forwarder::ResumeLane(const NodeStep& step, uint16_t slot) {
   const auto found = lanes_.find(slot);
   if (found == lanes_.end() || found->second.in_flight > 0) return;
   std::vector<uint64_t> waiting = std::move(found->second.waiting);
@@ -188,30 +188,30 @@ void Forwarder::ResumeLane(const Turn& turn, uint16_t slot) {
   operations_->SortOldestFirst(&waiting);
   for (const uint64_t id : waiting) {
     Operation* op = operations_->Find(id);
-    if (op != nullptr) PassOn(turn, op);
+    if (op != nullptr) PassOn(step, op);
   }
 }
 
-void Forwarder::OnPauseOver(const Turn& turn, uint16_t slot) {
+void Forwarder::OnPauseOver(const NodeStep& step, uint16_t slot) {
   const auto lane = lanes_.find(slot);
   if (lane != lanes_.end()) lane->second.refused = false;
-  ResumeLane(turn, slot);
+  ResumeLane(step, slot);
 }
 
-void Forwarder::ResumeAll(const Turn& turn) {
+void Forwarder::ResumeAll(const NodeStep& step) {
   operations_->ForEach([&](const Operation* op) {
-    if (op->stage == Stage::kForwarded && op->parked) ResumeLane(turn, op->slot());
+    if (op->stage == Stage::kForwarded && op->parked) ResumeLane(step, op->slot());
   });
 }
 
-void Forwarder::OnResponse(const Turn& turn, NodeId from, ProgramResponse&& response,
+void Forwarder::OnResponse(const NodeStep& step, NodeId from, ProgramResponse&& response,
                            uint64_t after) {
   Operation* op = operations_->Find(response.request);
   if (op == nullptr || op->stage != Stage::kForwarded || op->parked) return;
   if (op->asked.empty() || op->asked.back().node != from) return;
   if (response.status == ProgramStatus::kUnderWay) {
     operations_->AllowTransfer(op, response.bytes);
-    operations_->Prolong(turn, op);
+    operations_->Prolong(step, op);
   }
   const uint16_t slot = op->slot();
   const bool moved_on =
@@ -219,45 +219,45 @@ void Forwarder::OnResponse(const Turn& turn, NodeId from, ProgramResponse&& resp
   const bool has_popped = op->ticket.number != 0 && response.outcome.changed &&
                           from != context_->self() && TakesElementsAway(op->call);
   if (op->peer != 0) {
-    if (moved_on) return RunForPeer(turn, op);
+    if (moved_on) return RunForPeer(step, op);
     if (has_popped && op->peer == op->ticket.node)
-      keeper_->Keep(op->peer, op->name, op->call, response.outcome.reply, op->started_us, turn.now);
+      keeper_->Keep(op->peer, op->name, op->call, response.outcome.reply, op->started_us, step.now);
     response.request = op->client;
     response.placement = context_->placement();
-    turn.Respond(op->peer, response, after);
+    step.Respond(op->peer, response, after);
     if (response.status != ProgramStatus::kUnderWay) operations_->Free(op);
     return;
   }
-  if (has_popped) keeper_->NoteAnswered(from, op->name, after, turn.now);
-  ActOn(turn, op, std::move(response), after, moved_on);
+  if (has_popped) keeper_->NoteAnswered(from, op->name, after, step.now);
+  ActOn(step, op, std::move(response), after, moved_on);
 }
 
 // Acts on the home's answer to a program of this node. `moved_on`: the slot's old home has stopped.
-void Forwarder::ActOn(const Turn& turn, Operation* op, ProgramResponse&& response, uint64_t after,
-                      bool moved_on) {
+void Forwarder::ActOn(const NodeStep& step, Operation* op, ProgramResponse&& response,
+                      uint64_t after, bool moved_on) {
   op->sloppy = response.sloppy;
   std::string& text = response.outcome.reply;
   switch (response.status) {
     case ProgramStatus::kDone:
-      if (PutsBackIfGone(turn, *op, text)) return Finish(turn, op, after, Unknown{});
-      return Finish(turn, op, after, ProgramAnswer{std::move(response.outcome)});
+      if (PutsBackIfGone(step, *op, text)) return Finish(step, op, after, Unknown{});
+      return Finish(step, op, after, ProgramAnswer{std::move(response.outcome)});
     case ProgramStatus::kWaits:
-      return clients_->FallAsleep(*op, response) ? Drop(turn, op) : FinishUnknown(turn, op);
+      return clients_->FallAsleep(*op, response) ? Drop(step, op) : FinishUnknown(step, op);
     case ProgramStatus::kNoQuorum:
       if (clients_->GoesOnWaiting(*op, response.which)) {
         clients_->WaitAgain(*op);
-        return Drop(turn, op);
+        return Drop(step, op);
       }
-      if (response.which == 'W') NoteLost(turn, *op);
+      if (response.which == 'W') NoteLost(step, *op);
       ++context_->counters.no_quorum;
-      return Finish(turn, op, after, NoQuorum{response.which, response.needed, response.answered});
+      return Finish(step, op, after, NoQuorum{response.which, response.needed, response.answered});
     case ProgramStatus::kFailed:
-      return Finish(turn, op, after, Status{ErrorCode::kIo, std::move(text)});
+      return Finish(step, op, after, Status{ErrorCode::kIo, std::move(text)});
     case ProgramStatus::kTooMany:
-      return Finish(turn, op, after, Status{ErrorCode::kTooMany, std::move(text)});
+      return Finish(step, op, after, Status{ErrorCode::kTooMany, std::move(text)});
     case ProgramStatus::kBusy:
-      return Finish(turn, op, after, Status{ErrorCode::kBusy, std::move(text)});
-    case ProgramStatus::kScattered: return Finish(turn, op, after, Scattered{});
+      return Finish(step, op, after, Status{ErrorCode::kBusy, std::move(text)});
+    case ProgramStatus::kScattered: return Finish(step, op, after, Scattered{});
     case ProgramStatus::kUnderWay: return;
     case ProgramStatus::kFull: break;  // the node stays in `asked`
     case ProgramStatus::kElsewhere:
@@ -267,38 +267,40 @@ void Forwarder::ActOn(const Turn& turn, Operation* op, ProgramResponse&& respons
     case ProgramStatus::kLate: op->asked.clear(); break;  // it never ran
   }
   operations_->Renumber(op);  // the node that refused it ignores the old id
-  Park(turn, op, !moved_on && response.status != ProgramStatus::kFull);
-  LeaveLane(turn, op->slot());
+  Park(step, op, !moved_on && response.status != ProgramStatus::kFull);
+  LeaveLane(step, op->slot());
 }
 
-void Forwarder::OnFinal(const Turn& turn, Operation* op) {
+void Forwarder::OnFinal(const NodeStep& step, Operation* op) {
   if (!op->parked) {
-    NoteLost(turn, *op);
-    return FinishUnknown(turn, op);
+    NoteLost(step, *op);
+    return FinishUnknown(step, op);
   }
   // All nodes have refused the program.
   if (clients_->GoesOnWaiting(*op, 'R')) {
     clients_->WaitAgain(*op);
-    return Drop(turn, op);
+    return Drop(step, op);
   }
   ++context_->counters.no_quorum;
-  Finish(turn, op, 0, NoQuorumOf(*context_->ring, *op, 'R'));
+  Finish(step, op, 0, NoQuorumOf(*context_->ring, *op, 'R'));
 }
 
-void Forwarder::FinishUnknown(const Turn& turn, Operation* op) { Finish(turn, op, 0, Unknown{}); }
+void Forwarder::FinishUnknown(const NodeStep& step, Operation* op) {
+  Finish(step, op, 0, Unknown{});
+}
 
-void Forwarder::NoteLost(const Turn& turn, const Operation& op) {
+void Forwarder::NoteLost(const NodeStep& step, const Operation& op) {
   if (op.ticket.number != 0 && op.peer == 0 && op.name != 0)
-    lost_pops_->Add(op.name, op.key, op.call, turn.now);
+    lost_pops_->Add(op.name, op.key, op.call, step.now);
 }
 
 // A client may go away while its pop is under way.
-bool Forwarder::PutsBackIfGone(const Turn& turn, const Operation& op, std::string_view reply) {
+bool Forwarder::PutsBackIfGone(const NodeStep& step, const Operation& op, std::string_view reply) {
   if (op.ticket.number == 0 || clients_->EndOf(op) != WaitEnd::kGone || !TakesElementsAway(op.call))
     return false;
   const uint64_t name = context_->NewOperation();
-  lost_pops_->Add(name, op.key, op.call, turn.now);
-  lost_pops_->Found(name, reply, turn.now);
+  lost_pops_->Add(name, op.key, op.call, step.now);
+  lost_pops_->Found(name, reply, step.now);
   return true;
 }
 

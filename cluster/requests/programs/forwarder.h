@@ -32,33 +32,34 @@ class Forwarder {
         lost_pops_(lost_pops),
         keeper_(keeper) {}
 
-  void Start(const Turn& turn, uint64_t client, ProgramOperation&& operation);
+  void Start(const NodeStep& step, uint64_t client, ProgramOperation&& operation);
   // Sends the next program of a waiting client, if it has one.
-  void TryNext(const Turn& turn, uint64_t sleeper);
+  void TryNext(const NodeStep& step, uint64_t sleeper);
   // Sends the program that puts back the elements of the lost pop with this name.
-  void PutBack(const Turn& turn, uint64_t name, ProgramOperation&& operation);
+  void PutBack(const NodeStep& step, uint64_t name, ProgramOperation&& operation);
   // `after`: the storage sequence that the client's answer must wait for.
-  void OnResponse(const Turn& turn, NodeId from, ProgramResponse&& response, uint64_t after = 0);
+  void OnResponse(const NodeStep& step, NodeId from, ProgramResponse&& response,
+                  uint64_t after = 0);
 
   // Sends the program to this node, whatever its lane says. Peers' programs have no lane.
-  void SendProgram(const Turn& turn, Operation* op, NodeId node);
+  void SendProgram(const NodeStep& step, Operation* op, NodeId node);
   // Runs a peer's program here: this node has turned out to be its home.
-  void RunForPeer(const Turn& turn, Operation* op);
+  void RunForPeer(const NodeStep& step, Operation* op);
 
   // Later programs of the slot wait until the programs in flight have ended. So they keep their
   // order.
   void CloseLane(uint16_t slot) { lanes_.at(slot).home = 0; }
   // The pause after a refusal is over.
-  void OnPauseOver(const Turn& turn, uint16_t slot);
+  void OnPauseOver(const NodeStep& step, uint16_t slot);
   // Sends the parked programs of all slots that have nothing in flight.
-  void ResumeAll(const Turn& turn);
+  void ResumeAll(const NodeStep& step);
 
   // The program's final deadline has passed.
-  void OnFinal(const Turn& turn, Operation* op);
+  void OnFinal(const NodeStep& step, Operation* op);
   // The program may have run, and its client will not get that answer.
-  void NoteLost(const Turn& turn, const Operation& op);
+  void NoteLost(const NodeStep& step, const Operation& op);
   // Tells the client that the outcome is unknown.
-  void FinishUnknown(const Turn& turn, Operation* op);
+  void FinishUnknown(const NodeStep& step, Operation* op);
 
  private:
   // The programs of this node's clients for one slot. They go to one home at a time, so that they
@@ -70,17 +71,17 @@ class Forwarder {
     std::vector<uint64_t> waiting;  // until nothing is in flight
   };
 
-  Operation* AllocateProgram(const Turn& turn, uint64_t client, ProgramOperation&& operation);
-  void PassOn(const Turn& turn, Operation* op);
-  void Park(const Turn& turn, Operation* op, bool refused);
-  void LeaveLane(const Turn& turn, uint16_t slot);
-  void ResumeLane(const Turn& turn, uint16_t slot);
-  void ActOn(const Turn& turn, Operation* op, ProgramResponse&& response, uint64_t after,
+  Operation* AllocateProgram(const NodeStep& step, uint64_t client, ProgramOperation&& operation);
+  void PassOn(const NodeStep& step, Operation* op);
+  void Park(const NodeStep& step, Operation* op, bool refused);
+  void LeaveLane(const NodeStep& step, uint16_t slot);
+  void ResumeLane(const NodeStep& step, uint16_t slot);
+  void ActOn(const NodeStep& step, Operation* op, ProgramResponse&& response, uint64_t after,
              bool moved_on);
-  bool PutsBackIfGone(const Turn& turn, const Operation& op, std::string_view reply);
+  bool PutsBackIfGone(const NodeStep& step, const Operation& op, std::string_view reply);
   template <typename T>
-  void Finish(const Turn& turn, Operation* op, uint64_t after, T&& result);
-  void Drop(const Turn& turn, Operation* op);
+  void Finish(const NodeStep& step, Operation* op, uint64_t after, T&& result);
+  void Drop(const NodeStep& step, Operation* op);
 
   NodeContext* context_;
   OperationTable* operations_;

@@ -7,7 +7,7 @@
 
 namespace cartwheel {
 
-void Inquiries::Inquire(const Turn& turn, NodeId home, bool is_lost) {
+void Inquiries::Inquire(const NodeStep& step, NodeId home, bool is_lost) {
   std::vector<Operation*> sent;
   operations_->ForEach([&](Operation* op) {
     if (op->stage != Stage::kForwarded || op->parked || op->asked.empty()) return;
@@ -30,26 +30,26 @@ void Inquiries::Inquire(const Turn& turn, NodeId home, bool is_lost) {
                         .w = op->w,
                         .may_wait = op->ticket.number != 0});
   }
-  inquiries_.emplace_back(context_, home, std::move(programs)).Tick(turn);
+  inquiries_.emplace_back(context_, home, std::move(programs)).Tick(step);
 }
 
-void Inquiries::OnResponse(const Turn& turn, NodeId from, const InquiryResponse& response) {
-  for (Inquiry& inquiry : inquiries_) inquiry.Hear(from, response, turn.now);
-  lost_pops_->Hear(from, response, turn.now);
-  Tick(turn);
+void Inquiries::OnResponse(const NodeStep& step, NodeId from, const InquiryResponse& response) {
+  for (Inquiry& inquiry : inquiries_) inquiry.Hear(from, response, step.now);
+  lost_pops_->Hear(from, response, step.now);
+  Tick(step);
 }
 
-void Inquiries::Tick(const Turn& turn) {
+void Inquiries::Tick(const NodeStep& step) {
   for (Inquiry& inquiry : std::exchange(inquiries_, {})) {
-    inquiry.Tick(turn);
+    inquiry.Tick(step);
     if (inquiry.IsOver()) {
-      Conclude(turn, inquiry);
+      Conclude(step, inquiry);
     } else {
       inquiries_.push_back(std::move(inquiry));
     }
   }
-  for (auto& [name, program] : lost_pops_->Tick(turn)) {
-    forwarder_->PutBack(turn, name, std::move(program));
+  for (auto& [name, program] : lost_pops_->Tick(step)) {
+    forwarder_->PutBack(step, name, std::move(program));
   }
 }
 
@@ -60,7 +60,7 @@ int64_t Inquiries::NextDeadline() const {
 }
 
 // Gives each program the answer that its home would have given.
-void Inquiries::Conclude(const Turn& turn, const Inquiry& inquiry) {
+void Inquiries::Conclude(const NodeStep& step, const Inquiry& inquiry) {
   using Verdict = Inquiry::Verdict;
   // A program must not run after a later one of its client. A client that may wait has only one.
   absl::flat_hash_map<uint16_t, const Inquiry::Program*> last_run;
@@ -87,17 +87,17 @@ void Inquiries::Conclude(const Turn& turn, const Inquiry& inquiry) {
         // A waiting client has time. Its next try gets a full deadline, so that it does not end as
         // unknown.
         if (clients_->GoesOnWaiting(*op, 'R') && clients_->EndOf(*op) == WaitEnd::kNot) {
-          op->final_us = turn.now.mono_us + 2 * operations_->StageUs(*op);
+          op->final_us = step.now.mono_us + 2 * operations_->StageUs(*op);
         }
         context_->counters.programs_recovered += overtaken ? 0 : 1;
         break;
       }
       case Verdict::kOpen:
         if (!op->asked.back().lost) continue;  // the home may still answer
-        forwarder_->NoteLost(turn, *op);
+        forwarder_->NoteLost(step, *op);
         // If this node has only passed the program on, its coordinator decides.
         if (!program.may_wait || !inquiry.was_answered() || op->peer != 0) {
-          forwarder_->FinishUnknown(turn, op);
+          forwarder_->FinishUnknown(step, op);
           continue;
         }
         // The other nodes still have the element. It is safest if a client takes it before the home
@@ -105,7 +105,7 @@ void Inquiries::Conclude(const Turn& turn, const Inquiry& inquiry) {
         ++context_->counters.pops_repeated;
         break;
     }
-    forwarder_->OnResponse(turn, inquiry.home(), std::move(response),
+    forwarder_->OnResponse(step, inquiry.home(), std::move(response),
                            context_->replica.engine()->sequences().applied);
   }
 }

@@ -27,13 +27,13 @@ class Inquiries {
 
   // Asks the witnesses about all programs that this node has sent to the home. `is_lost`: the link
   // is gone, so the home's own answers will not come.
-  void Inquire(const Turn& turn, NodeId home, bool is_lost);
-  void OnResponse(const Turn& turn, NodeId from, const InquiryResponse& response);
-  void Tick(const Turn& turn);
+  void Inquire(const NodeStep& step, NodeId home, bool is_lost);
+  void OnResponse(const NodeStep& step, NodeId from, const InquiryResponse& response);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const;  // in mono_us
 
  private:
-  void Conclude(const Turn& turn, const Inquiry& inquiry);
+  void Conclude(const NodeStep& step, const Inquiry& inquiry);
 
   NodeContext* context_;
   OperationTable* operations_;

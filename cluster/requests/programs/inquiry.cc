@@ -28,9 +28,9 @@ bool Inquiry::IsOver() const {
          });
 }
 
-void Inquiry::Tick(const Turn& turn) {
-  if (turn.now.mono_us < due_us_ || ++asked_ > kMostAsked) return;
-  due_us_ = turn.now.mono_us + context_->ReplicaTimeoutUs() / 8;
+void Inquiry::Tick(const NodeStep& step) {
+  if (step.now.mono_us < due_us_ || ++asked_ > kMostAsked) return;
+  due_us_ = step.now.mono_us + context_->ReplicaTimeoutUs() / 8;
   NamesByNode questions;
   for (const Program& program : programs_) {
     if (VerdictOn(program) != Verdict::kOpen) continue;
@@ -38,7 +38,7 @@ void Inquiry::Tick(const Turn& turn) {
       if (node != home_) PutFixed64(&questions[node], program.name);
     }
   }
-  AskWitnesses(context_, turn, questions, this);
+  AskWitnesses(context_, step, questions, this);
 }
 
 // Returns nullptr if the node is no witness of such a program.

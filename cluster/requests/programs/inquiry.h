@@ -26,15 +26,15 @@ void Testify(NodeContext* context, std::string_view names, const Now& now, Tell 
 // Sends the questions. `asker` hears this node's own answer at once.
 using NamesByNode = std::map<NodeId, std::string>;
 template <typename Asker>
-void AskWitnesses(NodeContext* context, const Turn& turn, const NamesByNode& questions,
+void AskWitnesses(NodeContext* context, const NodeStep& step, const NamesByNode& questions,
                   Asker* asker) {
   for (const auto& [node, names] : questions) {
     if (node != context->self()) {
-      turn.Request(node, InquiryRequest{context->epoch(), names});
+      step.Request(node, InquiryRequest{context->epoch(), names});
       continue;
     }
-    Testify(context, names, turn.now, [&](const InquiryResponse& response) {
-      asker->Hear(context->self(), response, turn.now);
+    Testify(context, names, step.now, [&](const InquiryResponse& response) {
+      asker->Hear(context->self(), response, step.now);
     });
   }
 }
@@ -72,7 +72,7 @@ class Inquiry {
   bool was_answered() const { return was_answered_; }
 
   int64_t NextDeadline() const { return due_us_; }
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
   void Hear(NodeId from, const InquiryResponse& response, const Now& now);
 
  private:

@@ -19,18 +19,18 @@ int64_t ProgramLifeUs(const NodeContext& context, size_t bytes) {
 
 }  // namespace
 
-void PeerPrograms::OnRequest(const Turn& turn, NodeId from, const ProgramRequest& request) {
+void PeerPrograms::OnRequest(const NodeStep& step, NodeId from, const ProgramRequest& request) {
   const uint16_t slot = request.slot;
   const auto refuse = [&](ProgramStatus status) {
     answers_->Respond(
-        turn, from,
+        step, from,
         {.request = request.request, .status = status, .needed = request.r, .outcome = {}});
   };
   // The link may deliver a request twice: the first answer counts.
   if (!RememberProgram(from, request.request)) return;
   const bool hands_over = hand_over_->IsHandingOver(slot);
   if (!hands_over && BelongsElsewhere(slot)) return refuse(ProgramStatus::kElsewhere);
-  const int64_t waited_us = context_->transit.Waited(from, request.stamp, turn.now.mono_us);
+  const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   if (const auto refusal = RefusalOf(request, waited_us)) return refuse(*refusal);
   const uint8_t r = std::clamp<uint8_t>(request.r, 1, context_->ring->n());
   const uint8_t w = std::clamp<uint8_t>(request.w, 1, kMaxReplicas);
@@ -40,9 +40,9 @@ void PeerPrograms::OnRequest(const Turn& turn, NodeId from, const ProgramRequest
   const NodeId home = before != 0 ? before : context_->homes.Of(slot);
   const int most_passed = context_->homes.IsOffDuty(context_->self()) ? kMostPassed : 1;
   const bool is_home = home == context_->self() || (before == 0 && request.passed >= most_passed);
-  const int64_t sent_us = turn.now.mono_us - waited_us - request.age_us;
+  const int64_t sent_us = step.now.mono_us - waited_us - request.age_us;
   if (!hands_over && (!is_home || hand_over_->holds())) {
-    Operation* op = operations_->AllocateAt(turn, OperationType::kProgram, {slot, 0, 0});
+    Operation* op = operations_->AllocateAt(step, OperationType::kProgram, {slot, 0, 0});
     op->stage = Stage::kForwarded;
     op->peer = from;
     op->client = request.request;
@@ -50,7 +50,7 @@ void PeerPrograms::OnRequest(const Turn& turn, NodeId from, const ProgramRequest
     op->w = w;
     op->passed = static_cast<uint8_t>(std::min(request.passed + 1, kMostPassed));
     op->when_full = request.when_full;
-    op->call = turn.source.Keep(request.call);
+    op->call = step.source.Keep(request.call);
     op->ticket = request.ticket;
     op->since = request.since;
     op->name = request.name;
@@ -58,15 +58,15 @@ void PeerPrograms::OnRequest(const Turn& turn, NodeId from, const ProgramRequest
     op->started_us = sent_us;
     operations_->AllowTransfer(op, op->call.size());
     if (!is_home) {
-      forwarder_->SendProgram(turn, op, home);
-      return ProbeHome(turn, op);
+      forwarder_->SendProgram(step, op, home);
+      return ProbeHome(step, op);
     }
     op->parked = true;
     held_.push_back(op->id);
     return;
   }
-  home_->Run(turn, slot, r, w,
-             {from, request.request, turn.source.Keep(request.call), request.when_full,
+  home_->Run(step, slot, r, w,
+             {from, request.request, step.source.Keep(request.call), request.when_full,
               request.ticket, request.since, request.name, sent_us, request.placement});
 }
 
@@ -111,14 +111,14 @@ std::optional<ProgramStatus> PeerPrograms::RefusalOf(const ProgramRequest& reque
 
 // This node has passed a program on to a home that the coordinator avoids. The coordinator may have
 // used half of its time there. So a home that is silent here, too, gets only the time for a ping.
-void PeerPrograms::ProbeHome(const Turn& turn, Operation* op) {
+void PeerPrograms::ProbeHome(const NodeStep& step, Operation* op) {
   // In these cases the coordinator has other reasons to come here.
   if (context_->ring->in_motion() || context_->homes.IsOffDuty(context_->self())) return;
   const NodeId home = op->asked.back().node;
   const int64_t until_us =
-      turn.now.mono_us + std::max(context_->PatienceUs(home), context_->ReplicaTimeoutUs() / 2);
+      step.now.mono_us + std::max(context_->PatienceUs(home), context_->ReplicaTimeoutUs() / 2);
   if (!HasSilentHome(*op, until_us)) return;
-  Doubt(context_, turn, home);
+  Doubt(context_, step, home);
   op->hedge_us = until_us;
   operations_->Schedule(*op);
 }
@@ -128,14 +128,14 @@ bool PeerPrograms::HasSilentHome(const Operation& op, int64_t at_us) const {
   return at_us - context_->liveness.HeardUs(op.asked.back().node) >= operations_->StageUs(op);
 }
 
-void PeerPrograms::PassOnHeld(const Turn& turn) {
+void PeerPrograms::PassOnHeld(const NodeStep& step) {
   for (const uint64_t id : std::exchange(held_, {})) {
     Operation* const op = operations_->Find(id);
     if (op == nullptr) continue;
     op->parked = false;
     const NodeId home = context_->homes.Of(op->slot());
-    home == context_->self() ? forwarder_->RunForPeer(turn, op)
-                             : forwarder_->SendProgram(turn, op, home);
+    home == context_->self() ? forwarder_->RunForPeer(step, op)
+                             : forwarder_->SendProgram(step, op, home);
   }
 }
 

@@ -30,9 +30,9 @@ class PeerPrograms {
         home_(home),
         forwarder_(forwarder) {}
 
-  void OnRequest(const Turn& turn, NodeId from, const ProgramRequest& request);
+  void OnRequest(const NodeStep& step, NodeId from, const ProgramRequest& request);
   // The hand-over has ended. Sends the held programs to the homes that their slots have now.
-  void PassOnHeld(const Turn& turn);
+  void PassOnHeld(const NodeStep& step);
   // Whether a peer's program that this node has passed on still lacks its answer.
   bool ServesPeers() const;
   // Whether the home of such a program has been silent for a whole timeout at `at_us`.
@@ -42,7 +42,7 @@ class PeerPrograms {
   bool RememberProgram(NodeId from, uint64_t request);
   bool BelongsElsewhere(uint16_t slot) const;
   std::optional<ProgramStatus> RefusalOf(const ProgramRequest& request, int64_t waited_us);
-  void ProbeHome(const Turn& turn, Operation* op);
+  void ProbeHome(const NodeStep& step, Operation* op);
 
   NodeContext* context_;
   OperationTable* operations_;

@@ -9,7 +9,8 @@
 
 namespace cartwheel {
 
-void RangeCoordinator::Start(const Turn& turn, uint64_t client, const ScanOperation& operation) {
+void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
+                             const ScanOperation& operation) {
   const int64_t timeout_us = context_->options.replica_timeout_ms * 1000;
   Scan scan;
   scan.client = client;
@@ -20,10 +21,10 @@ void RangeCoordinator::Start(const Turn& turn, uint64_t client, const ScanOperat
                            CursorAfterSlot(scan.end_slot) - 1);
   scan.count = std::max<uint32_t>(operation.count, 1);
   scan.r = context_->ROf(operation.r);
-  scan.final_us = turn.now.mono_us + 2 * timeout_us;
-  AskRun(turn, &scan);
+  scan.final_us = step.now.mono_us + 2 * timeout_us;
+  AskRun(step, &scan);
   while (scan.pages.size() >= scan.needed) {
-    if (Advance(turn, &scan)) return;
+    if (Advance(step, &scan)) return;
   }
   const uint64_t request = scan.request;
   scans_.emplace(request, std::move(scan));
@@ -56,9 +57,9 @@ std::vector<NodeId> RangeCoordinator::ChooseRun(Scan* scan) const {
   return shared;
 }
 
-void RangeCoordinator::AskRun(const Turn& turn, Scan* scan) {
+void RangeCoordinator::AskRun(const NodeStep& step, Scan* scan) {
   scan->request = next_id_++;
-  scan->retry_us = turn.now.mono_us + context_->options.replica_timeout_ms * 1000;
+  scan->retry_us = step.now.mono_us + context_->options.replica_timeout_ms * 1000;
   scan->pages.clear();
   const std::vector<NodeId> nodes = ChooseRun(scan);
   scan->asked = nodes.size();
@@ -67,10 +68,10 @@ void RangeCoordinator::AskRun(const Turn& turn, Scan* scan) {
     if (node == context_->self()) {
       scan->pages.emplace_back(
           node, ScanLocally(*context_->replica.engine(), scan->db, scan->cursor, scan->last_slot,
-                            wanted, context_->ViewOf(scan->db, turn.now)));
+                            wanted, context_->ViewOf(scan->db, step.now)));
       continue;
     }
-    turn.Request(node, ScanRequest{.request = scan->request,
+    step.Request(node, ScanRequest{.request = scan->request,
                                    .epoch = context_->epoch(),
                                    .db = scan->db,
                                    .cursor = scan->cursor,
@@ -80,7 +81,7 @@ void RangeCoordinator::AskRun(const Turn& turn, Scan* scan) {
 }
 
 // Merges the R pages of a run, up to the end of the shortest one.
-void RangeCoordinator::MergePages(const Turn& turn, Scan* scan) {
+void RangeCoordinator::MergePages(const NodeStep& step, Scan* scan) {
   uint64_t next = kCursorEnd;
   for (const auto& [node, page] : scan->pages) next = std::min(next, page.next);
   std::map<std::pair<uint64_t, std::string>, Replicas> found;
@@ -96,7 +97,7 @@ void RangeCoordinator::MergePages(const Turn& turn, Scan* scan) {
       }
     }
   }
-  const View view = context_->ViewOf(scan->db, turn.now);
+  const View view = context_->ViewOf(scan->db, step.now);
   for (auto& [place, replicas] : found) {
     const KeyType type = replicas.Type(view);
     if (type != KeyType::kNone) scan->keys.push_back({place.second, type});
@@ -113,21 +114,22 @@ KeyType RangeCoordinator::Replicas::Type(const View& view) const {
   return others.Newest(view) != nullptr ? KeyType::kString : KeyType::kNone;
 }
 
-bool RangeCoordinator::Advance(const Turn& turn, Scan* scan) {
-  MergePages(turn, scan);
+bool RangeCoordinator::Advance(const NodeStep& step, Scan* scan) {
+  MergePages(step, scan);
   const bool over = scan->cursor >= CursorAfterSlot(scan->end_slot);
-  const bool late = turn.now.mono_us > scan->final_us - context_->options.replica_timeout_ms * 1000;
+  const bool late = step.now.mono_us > scan->final_us - context_->options.replica_timeout_ms * 1000;
   const bool enough = scan->keys.size() >= scan->count || scan->full_pages >= kMostFullPages;
   if (over || late || enough) {
-    turn.effects->answers.push_back({scan->client, context_->replica.engine()->sequences().applied,
+    step.effects->answers.push_back({scan->client, context_->replica.engine()->sequences().applied,
                                      ScanAnswer{over ? 0 : scan->cursor, std::move(scan->keys)}});
     return true;
   }
-  AskRun(turn, scan);
+  AskRun(step, scan);
   return false;
 }
 
-void RangeCoordinator::OnScanResponse(const Turn& turn, NodeId from, const ScanResponse& response) {
+void RangeCoordinator::OnScanResponse(const NodeStep& step, NodeId from,
+                                      const ScanResponse& response) {
   const auto it = scans_.find(response.request);
   if (it == scans_.end() || response.failed) return;
   // The keys may have moved. The scan asks for the run again once this node knows the placement.
@@ -156,23 +158,24 @@ void RangeCoordinator::OnScanResponse(const Turn& turn, NodeId from, const ScanR
   Scan ready = std::move(scan);
   scans_.erase(it);
   while (ready.pages.size() >= ready.needed) {
-    if (Advance(turn, &ready)) return;
+    if (Advance(step, &ready)) return;
   }
   const uint64_t request = ready.request;
   scans_.emplace(request, std::move(ready));
 }
 
-void RangeCoordinator::Start(const Turn& turn, uint64_t client, const CountOperation& operation) {
+void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
+                             const CountOperation& operation) {
   Count count;
   count.client = client;
   count.db = operation.db;
-  count.final_us = turn.now.mono_us + context_->options.replica_timeout_ms * 1000;
-  Begin(turn, std::move(count));
+  count.final_us = step.now.mono_us + context_->options.replica_timeout_ms * 1000;
+  Begin(step, std::move(count));
 }
 
 // Every live replica of a partition counts its keys, and the median wins. A replica that missed
 // writes has too few keys, and one that missed deletions has too many.
-void RangeCoordinator::Begin(const Turn& turn, Count count) {
+void RangeCoordinator::Begin(const NodeStep& step, Count count) {
   const Ring& ring = *context_->ring;
   count.said.clear();
   count.waits_for.clear();
@@ -196,25 +199,25 @@ void RangeCoordinator::Begin(const Turn& turn, Count count) {
   for (const auto& [node, partitions] : count.waits_for) {
     std::string list;
     for (const uint32_t partition : partitions) PutVarint(&list, partition);
-    turn.Request(
+    step.Request(
         node, CountRequest{
                   .request = id, .epoch = context_->epoch(), .db = count.db, .partitions = list});
   }
-  if (!count.waits_for.empty() || !Conclude(turn, &count)) counts_.emplace(id, std::move(count));
+  if (!count.waits_for.empty() || !Conclude(step, &count)) counts_.emplace(id, std::move(count));
 }
 
-bool RangeCoordinator::Conclude(const Turn& turn, Count* count) {
+bool RangeCoordinator::Conclude(const NodeStep& step, Count* count) {
   uint64_t keys = 0;
   for (auto& said : count->said) {
     if (said.empty()) return false;
     std::sort(said.begin(), said.end());
     keys += said[said.size() / 2];
   }
-  turn.effects->answers.push_back({count->client, 0, CountAnswer{keys}});
+  step.effects->answers.push_back({count->client, 0, CountAnswer{keys}});
   return true;
 }
 
-void RangeCoordinator::OnCountResponse(const Turn& turn, NodeId from,
+void RangeCoordinator::OnCountResponse(const NodeStep& step, NodeId from,
                                        const CountResponse& response) {
   const auto it = counts_.find(response.request);
   if (it == counts_.end()) return;
@@ -229,12 +232,12 @@ void RangeCoordinator::OnCountResponse(const Turn& turn, NodeId from,
     if (partition < count.said.size()) count.said[partition].push_back(keys);
   }
   count.waits_for.erase(waiting);
-  if (count.waits_for.empty() && Conclude(turn, &count)) counts_.erase(it);
+  if (count.waits_for.empty() && Conclude(step, &count)) counts_.erase(it);
 }
 
 // A count that waits for the lost node starts again without it, in the time that it has left. Each
 // scan asks for its run again at once.
-void RangeCoordinator::OnPeerLost(const Turn& turn, NodeId peer) {
+void RangeCoordinator::OnPeerLost(const NodeStep& step, NodeId peer) {
   std::vector<Count> again;
   for (auto it = counts_.begin(); it != counts_.end();) {
     if (!it->second.waits_for.contains(peer)) {
@@ -244,17 +247,17 @@ void RangeCoordinator::OnPeerLost(const Turn& turn, NodeId peer) {
     again.push_back(std::move(it->second));
     it = counts_.erase(it);
   }
-  for (Count& count : again) Begin(turn, std::move(count));
-  for (auto& [request, scan] : scans_) scan.retry_us = turn.now.mono_us;
+  for (Count& count : again) Begin(step, std::move(count));
+  for (auto& [request, scan] : scans_) scan.retry_us = step.now.mono_us;
 }
 
 // Counts and scans ask again, because the replicas may have changed.
-void RangeCoordinator::OnPlacementChanged(const Turn& turn) {
+void RangeCoordinator::OnPlacementChanged(const NodeStep& step) {
   std::vector<Count> again;
   for (auto& [id, count] : counts_) again.push_back(std::move(count));
   counts_.clear();
-  for (Count& count : again) Begin(turn, std::move(count));
-  for (auto& [request, scan] : scans_) scan.retry_us = turn.now.mono_us;
+  for (Count& count : again) Begin(step, std::move(count));
+  for (auto& [request, scan] : scans_) scan.retry_us = step.now.mono_us;
 }
 
 void RangeCoordinator::Forgive(int64_t us) {
@@ -265,28 +268,28 @@ void RangeCoordinator::Forgive(int64_t us) {
   }
 }
 
-void RangeCoordinator::Tick(const Turn& turn) {
+void RangeCoordinator::Tick(const NodeStep& step) {
   for (auto it = counts_.begin(); it != counts_.end();) {
-    if (it->second.final_us > turn.now.mono_us) {
+    if (it->second.final_us > step.now.mono_us) {
       ++it;
       continue;
     }
     for (const auto& [node, partitions] : it->second.waits_for) context_->liveness.Suspect(node);
-    if (!Conclude(turn, &it->second)) {
+    if (!Conclude(step, &it->second)) {
       ++context_->counters.no_quorum;
-      turn.effects->answers.push_back({it->second.client, 0, NoQuorum{'R', 1, 0}});
+      step.effects->answers.push_back({it->second.client, 0, NoQuorum{'R', 1, 0}});
     }
     it = counts_.erase(it);
   }
   std::vector<Scan> again;
   for (auto it = scans_.begin(); it != scans_.end();) {
     Scan& scan = it->second;
-    if (scan.final_us <= turn.now.mono_us) {
+    if (scan.final_us <= step.now.mono_us) {
       ++context_->counters.no_quorum;
-      turn.effects->answers.push_back(
+      step.effects->answers.push_back(
           {scan.client, 0, NoQuorum{'R', scan.r, static_cast<uint8_t>(scan.pages.size())}});
       it = scans_.erase(it);
-    } else if (scan.retry_us <= turn.now.mono_us) {
+    } else if (scan.retry_us <= step.now.mono_us) {
       again.push_back(std::move(scan));
       it = scans_.erase(it);
     } else {
@@ -294,9 +297,9 @@ void RangeCoordinator::Tick(const Turn& turn) {
     }
   }
   for (Scan& scan : again) {
-    AskRun(turn, &scan);
+    AskRun(step, &scan);
     bool answered = false;
-    while (!answered && scan.pages.size() >= scan.needed) answered = Advance(turn, &scan);
+    while (!answered && scan.pages.size() >= scan.needed) answered = Advance(step, &scan);
     const uint64_t request = scan.request;
     if (!answered) scans_.emplace(request, std::move(scan));
   }

@@ -22,14 +22,14 @@ class RangeCoordinator {
   explicit RangeCoordinator(NodeContext* context)
       : context_(context), next_id_(1 + context->random.Below(uint64_t{1} << 48)) {}
 
-  void Start(const Turn& turn, uint64_t client, const ScanOperation& operation);
-  void Start(const Turn& turn, uint64_t client, const CountOperation& operation);
+  void Start(const NodeStep& step, uint64_t client, const ScanOperation& operation);
+  void Start(const NodeStep& step, uint64_t client, const CountOperation& operation);
 
-  void OnScanResponse(const Turn& turn, NodeId from, const ScanResponse& response);
-  void OnCountResponse(const Turn& turn, NodeId from, const CountResponse& response);
-  void OnPeerLost(const Turn& turn, NodeId peer);
-  void OnPlacementChanged(const Turn& turn);
-  void Tick(const Turn& turn);
+  void OnScanResponse(const NodeStep& step, NodeId from, const ScanResponse& response);
+  void OnCountResponse(const NodeStep& step, NodeId from, const CountResponse& response);
+  void OnPeerLost(const NodeStep& step, NodeId peer);
+  void OnPlacementChanged(const NodeStep& step);
+  void Tick(const NodeStep& step);
   // This node was paused for `us`.
   void Forgive(int64_t us);
   int64_t NextDeadline() const;
@@ -75,14 +75,14 @@ class RangeCoordinator {
   // If this node's own copy is enough, it reads all of these pages in one step.
   static constexpr int kMostFullPages = 8;
 
-  void AskRun(const Turn& turn, Scan* scan);
+  void AskRun(const NodeStep& step, Scan* scan);
   std::vector<NodeId> ChooseRun(Scan* scan) const;
-  void Begin(const Turn& turn, Count count);
+  void Begin(const NodeStep& step, Count count);
   // If every partition has a count, answers the client and returns true.
-  bool Conclude(const Turn& turn, Count* count);
+  bool Conclude(const NodeStep& step, Count* count);
   // Returns true if it has answered the scan. The caller may then erase the scan.
-  bool Advance(const Turn& turn, Scan* scan);
-  void MergePages(const Turn& turn, Scan* scan);
+  bool Advance(const NodeStep& step, Scan* scan);
+  void MergePages(const NodeStep& step, Scan* scan);
 
   NodeContext* context_;
   // Starts at random, so that answers to an earlier run of this node match no request.

@@ -8,7 +8,7 @@
 
 namespace cartwheel {
 
-ReadProgress ReadQuorum::AskFirst(const Turn& turn, Operation* op) {
+ReadProgress ReadQuorum::AskFirst(const NodeStep& step, Operation* op) {
   // After members were removed, fewer than R replicas may serve a key until the target serves. The
   // read then also asks the target's replicas, as fallbacks. They may lack the earlier writes, but
   // they have all writes since the removal.
@@ -25,16 +25,16 @@ ReadProgress ReadQuorum::AskFirst(const Turn& turn, Operation* op) {
                  is_cached ? context_->replica.evicts() : Evicts::kNothing);
   if (op->cache) {
     const size_t keys = op->is_round() ? op->round->places.size() : 1;
-    op->cache->BeginReading(keys, std::max<size_t>(1, of_these(replicas.size())), turn.now);
+    op->cache->BeginReading(keys, std::max<size_t>(1, of_these(replicas.size())), step.now);
   }
-  op->hedge_us = turn.now.mono_us + context_->options.hedge_delay_ms * 1000;
+  op->hedge_us = step.now.mono_us + context_->options.hedge_delay_ms * 1000;
   operations_->Schedule(*op);
   const size_t want =
       op->explain ? context_->ring->PreferenceList(op->slot()).size() : op->read.needed();
-  while (op->asked.size() - op->failed.size() < want && AskNextReplica(turn, op)) {
+  while (op->asked.size() - op->failed.size() < want && AskNextReplica(step, op)) {
     if (op->stage == Stage::kWarming) return ReadProgress::kWaits;  // the read starts again later
   }
-  return Check(turn, op);
+  return Check(step, op);
 }
 
 // If fewer than R replicas serve the key, the other placement's replicas are the first fallbacks.
@@ -50,34 +50,34 @@ NodeId ReadQuorum::NextReader(const Operation& op) const {
 }
 
 // A hedge asks no fallback: those seldom hold anything.
-ReadProgress ReadQuorum::Hedge(const Turn& turn, Operation* op) {
+ReadProgress ReadQuorum::Hedge(const NodeStep& step, Operation* op) {
   const NodeId next = NextCandidate(*context_, *op, true);
-  if (next != 0 && context_->Replicates(op->slot(), next) && AskNextReplica(turn, op)) {
+  if (next != 0 && context_->Replicates(op->slot(), next) && AskNextReplica(step, op)) {
     ++context_->counters.hedges;
-    op->hedge_us = turn.now.mono_us + context_->options.hedge_delay_ms * 1000;
+    op->hedge_us = step.now.mono_us + context_->options.hedge_delay_ms * 1000;
   }
   operations_->Schedule(*op);
-  return Check(turn, op);
+  return Check(step, op);
 }
 
 // Returns false if no node is left to ask.
-bool ReadQuorum::AskNextReplica(const Turn& turn, Operation* op) {
+bool ReadQuorum::AskNextReplica(const NodeStep& step, Operation* op) {
   const NodeId node = NextReader(*op);
   if (node == 0) return false;
   const uint64_t have = op->explain ? 0 : op->read.merged_hash();
   op->asked.push_back({.node = node, .have = have});
   const bool fallback = !context_->Replicates(op->slot(), node);
   if (node == context_->self()) {
-    fallback ? ReadKept(turn, op) : ReadLocally(turn, op);
+    fallback ? ReadKept(step, op) : ReadLocally(step, op);
     return true;
   }
-  SendRead(turn, *op, op->asked.back());
+  SendRead(step, *op, op->asked.back());
   return true;
 }
 
-void ReadQuorum::SendRead(const Turn& turn, const Operation& op, const Asked& asked) const {
-  if (op.is_round()) return SendQuestion(turn, op, asked.node);
-  turn.Request(asked.node, ReadRequest{.request = op.id,
+void ReadQuorum::SendRead(const NodeStep& step, const Operation& op, const Asked& asked) const {
+  if (op.is_round()) return SendQuestion(step, op, asked.node);
+  step.Request(asked.node, ReadRequest{.request = op.id,
                                        .epoch = context_->epoch(),
                                        .have = asked.have,
                                        .fallback = !context_->Replicates(op.slot(), asked.node),
@@ -87,7 +87,7 @@ void ReadQuorum::SendRead(const Turn& turn, const Operation& op, const Asked& as
                                        .slot = op.slot()});
 }
 
-void ReadQuorum::SendQuestion(const Turn& turn, const Operation& op, NodeId node) const {
+void ReadQuorum::SendQuestion(const NodeStep& step, const Operation& op, NodeId node) const {
   std::string keys;
   Writer out(&keys);
   for (const Workspace::Entry& entry : op.round->workspace.entries()) {
@@ -96,7 +96,7 @@ void ReadQuorum::SendQuestion(const Turn& turn, const Operation& op, NodeId node
     out.Fixed64(op.round->have[entry.number]);
   }
   out.Flush();
-  turn.Request(node, ConfirmRequest{.request = op.id,
+  step.Request(node, ConfirmRequest{.request = op.id,
                                     .epoch = context_->epoch(),
                                     .fallback = !context_->Replicates(op.slot(), node),
                                     .keys = keys,
@@ -106,23 +106,23 @@ void ReadQuorum::SendQuestion(const Turn& turn, const Operation& op, NodeId node
 
 // If no node is left to ask, asks the silent nodes once more after replica-timeout. A lost link may
 // be back by then. Returns true while that second try is pending, or if it begins now.
-bool ReadQuorum::ReadsAgain(const Turn& turn, Operation* op) {
+bool ReadQuorum::ReadsAgain(const NodeStep& step, Operation* op) {
   const bool lost = std::any_of(op->asked.begin(), op->asked.end(),
                                 [](const Asked& asked) { return asked.lost; });
   if (!lost || op->again_us == kNoDeadline) return false;
-  if (turn.now.mono_us < op->again_us) return true;
+  if (step.now.mono_us < op->again_us) return true;
   op->again_us = kNoDeadline;
   ++context_->counters.asked_again;
   for (Asked& asked : op->asked) {
     if (!std::exchange(asked.lost, false)) continue;
     op->failed.erase(std::remove(op->failed.begin(), op->failed.end(), asked.node),
                      op->failed.end());
-    SendRead(turn, *op, asked);
+    SendRead(step, *op, asked);
   }
   return true;
 }
 
-void ReadQuorum::ReadLocally(const Turn& turn, Operation* op) {
+void ReadQuorum::ReadLocally(const NodeStep& step, Operation* op) {
   const bool behind = context_->IsBehind(op->slot());
   if (op->is_round()) {
     // The round's programs run on this node's copies. If a copy is lost and no other replica
@@ -131,9 +131,9 @@ void ReadQuorum::ReadLocally(const Turn& turn, Operation* op) {
     if (!op->round->has_copies && !is_alone) return op->MarkFailed(context_->self());
     for (size_t key = 0; op->cache && key < op->round->have.size(); ++key) {
       op->cache->AddFloor(
-          key, context_->FloorOf(op->round->places[key], op->round->have[key], turn.now));
+          key, context_->FloorOf(op->round->places[key], op->round->have[key], step.now));
     }
-    return AddReply(turn, op, context_->self(), behind, 1, Object());
+    return AddReply(step, op, context_->self(), behind, 1, Object());
   }
   StoredVersion version;
   // A DEL needs no bytes.
@@ -147,21 +147,21 @@ void ReadQuorum::ReadLocally(const Turn& turn, Operation* op) {
   if (version.record_bytes > most && version.object.context.empty()) {
     operations_->AllowTransfer(op, version.record_bytes);
     const KeyRef key = op->Ref();
-    return operations_->WarmUp(turn, op, by.all ? 0 : version.record_bytes, {&key, 1});
+    return operations_->WarmUp(step, op, by.all ? 0 : version.record_bytes, {&key, 1});
   }
   op->after = std::max(op->after, version.sequence);
   operations_->AllowTransfer(op, version.record_bytes);
-  if (op->cache) op->cache->AddFloor(0, context_->FloorOf(op->position, version.hash, turn.now));
+  if (op->cache) op->cache->AddFloor(0, context_->FloorOf(op->position, version.hash, step.now));
   if (version.hash != 0)
     op->read.AddUse(context_->replica.Use(op->Ref(), op->read.use.has_value()));
-  AddReply(turn, op, context_->self(), behind, version.hash, std::move(version.object));
+  AddReply(step, op, context_->self(), behind, version.hash, std::move(version.object));
 }
 
 // Answers as a fallback, from the copies that this node keeps for others.
-void ReadQuorum::ReadKept(const Turn& turn, Operation* op) {
+void ReadQuorum::ReadKept(const NodeStep& step, Operation* op) {
   if (op->is_round()) {
     if (!op->round->has_copies) return op->MarkFailed(context_->self());
-    return AddReply(turn, op, context_->self(), false, op->round->knows_all ? 1 : 0, Object());
+    return AddReply(step, op, context_->self(), false, op->round->knows_all ? 1 : 0, Object());
   }
   StoredVersion kept;
   const auto replicas = context_->ring->Replicas(op->slot());
@@ -170,11 +170,11 @@ void ReadQuorum::ReadKept(const Turn& turn, Operation* op) {
     return;
   }
   op->after = std::max(op->after, kept.sequence);
-  AddReply(turn, op, context_->self(), false, kept.hash, std::move(kept.object));
+  AddReply(step, op, context_->self(), false, kept.hash, std::move(kept.object));
 }
 
-void ReadQuorum::AddReply(const Turn& turn, Operation* op, NodeId node, bool behind, uint64_t hash,
-                          Object&& object) {
+void ReadQuorum::AddReply(const NodeStep& step, Operation* op, NodeId node, bool behind,
+                          uint64_t hash, Object&& object) {
   // The other replicas' copies, and any repair, are just as large.
   if (!object.siblings.empty())
     operations_->AllowTransfer(op, object.siblings.front().bytes.size());
@@ -183,7 +183,7 @@ void ReadQuorum::AddReply(const Turn& turn, Operation* op, NodeId node, bool beh
   if (op->explain && (hash != 0 || !fallback)) {
     op->replicas.push_back({.node = node,
                             .primary = !fallback,
-                            .answered_in_us = turn.now.mono_us - op->started_us,
+                            .answered_in_us = step.now.mono_us - op->started_us,
                             .object = WithoutBytes(object),
                             .different_elements = 0,
                             .same = false});
@@ -192,7 +192,7 @@ void ReadQuorum::AddReply(const Turn& turn, Operation* op, NodeId node, bool beh
   op->read.Add({node, hash, fallback, behind}, std::move(object));
 }
 
-ReadProgress ReadQuorum::OnResponse(const Turn& turn, Operation* op, NodeId from,
+ReadProgress ReadQuorum::OnResponse(const NodeStep& step, Operation* op, NodeId from,
                                     const ReadResponse& response) {
   if (op->stage != Stage::kReading || op->read.HasReplied(from)) return ReadProgress::kWaits;
   const Asked* const asked = op->FindAsked(from);
@@ -203,17 +203,17 @@ ReadProgress ReadQuorum::OnResponse(const Turn& turn, Operation* op, NodeId from
       op->read.AddSame(
           {from, asked->have, !context_->Replicates(op->slot(), from), response.behind});
       break;
-    case ReadStatus::kNothing: AddReply(turn, op, from, response.behind, 0, Object()); break;
+    case ReadStatus::kNothing: AddReply(step, op, from, response.behind, 0, Object()); break;
     case ReadStatus::kFailed: op->MarkFailed(from); break;
     case ReadStatus::kObject: {
       Object object;
-      if (!DecodeObject(response.object, &object, turn.source)) {
+      if (!DecodeObject(response.object, &object, step.source)) {
         ++context_->counters.messages_bad;
         op->MarkFailed(from);
         break;
       }
       const uint64_t hash = VersionHash(op->position, object);
-      AddReply(turn, op, from, response.behind, hash, std::move(object));
+      AddReply(step, op, from, response.behind, hash, std::move(object));
       break;
     }
   }
@@ -221,17 +221,17 @@ ReadProgress ReadQuorum::OnResponse(const Turn& turn, Operation* op, NodeId from
     if (op->cache && context_->Replicates(op->slot(), from)) op->cache->AddFloor(0, response.floor);
     if (response.status != ReadStatus::kNothing) op->read.AddUse(response.use);
   }
-  return Check(turn, op);
+  return Check(step, op);
 }
 
-ReadProgress ReadQuorum::OnPeerLost(const Turn& turn, Operation* op, NodeId peer) {
+ReadProgress ReadQuorum::OnPeerLost(const NodeStep& step, Operation* op, NodeId peer) {
   if (op->read.HasReplied(peer)) return ReadProgress::kWaits;
   for (Asked& asked : op->asked) asked.lost = asked.lost || asked.node == peer;
   op->MarkFailed(peer);
-  return Check(turn, op);
+  return Check(step, op);
 }
 
-ReadProgress ReadQuorum::OnTimeout(const Turn& turn, Operation* op) {
+ReadProgress ReadQuorum::OnTimeout(const NodeStep& step, Operation* op) {
   for (Asked& asked : op->asked) {
     if (op->read.HasReplied(asked.node) || op->HasFailed(asked.node)) continue;
     context_->liveness.Suspect(asked.node);
@@ -239,11 +239,11 @@ ReadProgress ReadQuorum::OnTimeout(const Turn& turn, Operation* op) {
     op->MarkFailed(asked.node);
   }
   if (!op->read.Enough()) CountBehind(op);
-  return Check(turn, op);
+  return Check(step, op);
 }
 
 // Before a cache answers with a miss, it hears all prompt replicas. Returns true while it waits.
-bool ReadQuorum::SeeksVouchers(const Turn& turn, Operation* op) {
+bool ReadQuorum::SeeksVouchers(const NodeStep& step, Operation* op) {
   if (op->cache->IsDecided() || op->timeout_us == kNoDeadline) return false;
   if (!op->is_round() && op->read.merged_hash() != 0 &&
       op->cache->HasVouchers(0, op->read.merged().LatestTime())) {
@@ -256,17 +256,17 @@ bool ReadQuorum::SeeksVouchers(const Turn& turn, Operation* op) {
     waits = true;
     if (op->WasAsked(node)) continue;
     op->asked.push_back({.node = node, .have = op->read.merged_hash()});
-    SendRead(turn, *op, op->asked.back());
+    SendRead(step, *op, op->asked.back());
   }
   if (waits && op->hedge_us == kNoDeadline) {
     // At this time the coordinator notices a replica that stalls.
-    op->hedge_us = turn.now.mono_us + (context_->options.hedge_delay_ms + 1) * 1000;
+    op->hedge_us = step.now.mono_us + (context_->options.hedge_delay_ms + 1) * 1000;
     operations_->Schedule(*op);
   }
   return waits;
 }
 
-ReadProgress ReadQuorum::Check(const Turn& turn, Operation* op) {
+ReadProgress ReadQuorum::Check(const NodeStep& step, Operation* op) {
   if (operations_->IsHeld(*op)) return ReadProgress::kWaits;
   const auto settled = [&] {
     size_t count = op->read.replied().size();
@@ -276,13 +276,13 @@ ReadProgress ReadQuorum::Check(const Turn& turn, Operation* op) {
   // Ask another node at once for each node that failed.
   while (!op->explain && !op->read.Enough() &&
          op->asked.size() - settled() + op->read.answered() < op->read.needed() &&
-         AskNextReplica(turn, op)) {
+         AskNextReplica(step, op)) {
   }
-  if (op->cache && op->read.Enough() && SeeksVouchers(turn, op)) return ReadProgress::kWaits;
+  if (op->cache && op->read.Enough() && SeeksVouchers(step, op)) return ReadProgress::kWaits;
   const bool all_settled = settled() >= op->asked.size();
   if (op->read.Enough() && (all_settled || !op->explain)) return Finish(op);
   if (!all_settled) return ReadProgress::kWaits;
-  if (!op->explain && (NextReader(*op) != 0 || ReadsAgain(turn, op))) return ReadProgress::kWaits;
+  if (!op->explain && (NextReader(*op) != 0 || ReadsAgain(step, op))) return ReadProgress::kWaits;
   CountBehind(op);
   return op->read.Enough() ? Finish(op) : ReadProgress::kTooFew;
 }

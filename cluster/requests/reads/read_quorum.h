@@ -22,35 +22,35 @@ class ReadQuorum {
       : context_(context), operations_(operations) {}
 
   // Enters the stage, and asks the first nodes.
-  [[nodiscard]] ReadProgress Begin(const Turn& turn, Operation* op) {
-    operations_->EnterStage(turn, op, Stage::kReading);
-    return AskFirst(turn, op);
+  [[nodiscard]] ReadProgress Begin(const NodeStep& step, Operation* op) {
+    operations_->EnterStage(step, op, Stage::kReading);
+    return AskFirst(step, op);
   }
   // The same for a round, which has entered the stage and listed its keys.
-  [[nodiscard]] ReadProgress AskFirst(const Turn& turn, Operation* op);
+  [[nodiscard]] ReadProgress AskFirst(const NodeStep& step, Operation* op);
 
-  [[nodiscard]] ReadProgress OnResponse(const Turn& turn, Operation* op, NodeId from,
+  [[nodiscard]] ReadProgress OnResponse(const NodeStep& step, Operation* op, NodeId from,
                                         const ReadResponse& response);
-  [[nodiscard]] ReadProgress OnPeerLost(const Turn& turn, Operation* op, NodeId peer);
-  [[nodiscard]] ReadProgress OnTimeout(const Turn& turn, Operation* op);
+  [[nodiscard]] ReadProgress OnPeerLost(const NodeStep& step, Operation* op, NodeId peer);
+  [[nodiscard]] ReadProgress OnTimeout(const NodeStep& step, Operation* op);
   // Asks another replica early.
-  [[nodiscard]] ReadProgress Hedge(const Turn& turn, Operation* op);
+  [[nodiscard]] ReadProgress Hedge(const NodeStep& step, Operation* op);
 
   // Counts a node's answer. `hash` is 0 if the node has nothing. Call Check afterwards.
-  void AddReply(const Turn& turn, Operation* op, NodeId node, bool behind, uint64_t hash,
+  void AddReply(const NodeStep& step, Operation* op, NodeId node, bool behind, uint64_t hash,
                 Object&& object);
   // Asks another node for each one that has failed.
-  [[nodiscard]] ReadProgress Check(const Turn& turn, Operation* op);
+  [[nodiscard]] ReadProgress Check(const NodeStep& step, Operation* op);
 
  private:
   NodeId NextReader(const Operation& op) const;
-  bool AskNextReplica(const Turn& turn, Operation* op);
-  void SendRead(const Turn& turn, const Operation& op, const Asked& asked) const;
-  void SendQuestion(const Turn& turn, const Operation& op, NodeId node) const;
-  bool ReadsAgain(const Turn& turn, Operation* op);
-  void ReadLocally(const Turn& turn, Operation* op);
-  void ReadKept(const Turn& turn, Operation* op);
-  bool SeeksVouchers(const Turn& turn, Operation* op);
+  bool AskNextReplica(const NodeStep& step, Operation* op);
+  void SendRead(const NodeStep& step, const Operation& op, const Asked& asked) const;
+  void SendQuestion(const NodeStep& step, const Operation& op, NodeId node) const;
+  bool ReadsAgain(const NodeStep& step, Operation* op);
+  void ReadLocally(const NodeStep& step, Operation* op);
+  void ReadKept(const NodeStep& step, Operation* op);
+  bool SeeksVouchers(const NodeStep& step, Operation* op);
   void CountBehind(Operation* op);
   ReadProgress Finish(Operation* op);
 

@@ -8,7 +8,7 @@ constexpr uint64_t kAbsentCompares = 8;
 
 }  // namespace
 
-void ReadRepair::Repair(const Turn& turn, Operation* op) {
+void ReadRepair::Repair(const NodeStep& step, Operation* op) {
   const uint64_t hash = op->read.merged_hash();
   if (op->cache && (hash == 0 || op->read.use)) return;
   const bool evictable = op->cache && context_->replica.MayEvict(op->key.db, op->read.merged());
@@ -20,47 +20,47 @@ void ReadRepair::Repair(const Turn& turn, Operation* op) {
     if (replied.hash == hash) continue;
     if (evictable && replied.hash == 0) {
       if (replied.node == context_->self())
-        op->cache->BringBack(op->Ref(), op->read.merged(), turn.now);
+        op->cache->BringBack(op->Ref(), op->read.merged(), step.now);
       continue;
     }
     ++context_->counters.read_repairs;
     if (replied.node == context_->self()) {
       // The answer rests on the other replicas' copies, so it does not wait for this write.
-      (void)context_->local_writes.Merge(op->Ref(), Object(op->read.merged()), turn.now);
+      (void)context_->local_writes.Merge(op->Ref(), Object(op->read.merged()), step.now);
       continue;
     }
     if (object.empty()) EncodeObject(op->read.merged(), &object);
-    turn.RequestWith(replied.node,
+    step.RequestWith(replied.node,
                      MergeRequest{.request = 0,
                                   .epoch = context_->epoch(),
-                                  .stamp = context_->StampOf(turn.now),
+                                  .stamp = context_->StampOf(step.now),
                                   .db = op->key.db,
                                   .key = op->key.bytes,
                                   .slot = op->slot()},
                      object);
   }
-  if (holder != 0) CompareUnasked(turn, op->Ref(), hash, holder, op);
+  if (holder != 0) CompareUnasked(step, op->Ref(), hash, holder, op);
 }
 
-void ReadRepair::CompareUnasked(const Turn& turn, const KeyRef& key, uint64_t hash, NodeId holder,
-                                const Operation* op) {
+void ReadRepair::CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_t hash,
+                                NodeId holder, const Operation* op) {
   if (hash == 0) {
     // A read quorum that overlaps every write quorum misses no acknowledged write.
     const bool saw_all = op != nullptr && op->r + context_->ring->w() > context_->ring->n();
     if (saw_all && !context_->random.Chance(1, kAbsentCompares)) return;
-  } else if (compared_.Noted(hash, turn.now.mono_us)) {
+  } else if (compared_.Noted(hash, step.now.mono_us)) {
     return;
   }
   const auto failed = [&](NodeId node) { return op != nullptr && op->HasFailed(node); };
   for (const NodeId node : context_->ring->Replicas(key.position.slot)) {
     if (node == context_->self() && failed(node) && hash != 0) {
       // This node's copy was damaged. If the write fails too, a later read or repair tries again.
-      (void)context_->local_writes.Merge(key, Object(op->read.merged()), turn.now);
+      (void)context_->local_writes.Merge(key, Object(op->read.merged()), step.now);
     }
     if (node == holder || node == context_->self() || !context_->liveness.IsAlive(node)) continue;
     const bool was_asked = op != nullptr && !failed(node) && op->FindAsked(node) != nullptr;
     if (was_asked) continue;
-    turn.Request(node, CompareRequest{.epoch = context_->epoch(),
+    step.Request(node, CompareRequest{.epoch = context_->epoch(),
                                       .have = hash,
                                       .holder = holder,
                                       .db = key.db,
@@ -69,14 +69,14 @@ void ReadRepair::CompareUnasked(const Turn& turn, const KeyRef& key, uint64_t ha
   }
 }
 
-void ReadRepair::ShareUses(const Turn& turn, const Operation& op) {
+void ReadRepair::ShareUses(const NodeStep& step, const Operation& op) {
   Round& round = *op.round;
   if (op.hint_for != 0 || !round.AllHave(kReadonly) || round.AllHave(kPeeks)) return;
   for (const Workspace::Entry& entry : round.workspace.entries()) {
     const uint64_t hash = round.have[entry.number];
     if (hash == 0 || op.HasFailed(context_->self())) continue;
     const KeyRef key{round.places[entry.number], entry.key.db, entry.key.bytes};
-    CompareUnasked(turn, key, hash, context_->self(), &op);
+    CompareUnasked(step, key, hash, context_->self(), &op);
   }
 }
 

@@ -18,13 +18,13 @@ class ReadRepair {
   // The read will probably end with this version.
   void LookAhead(uint64_t hash) const { compared_.Prefetch(hash); }
   // The read has its R answers.
-  void Repair(const Turn& turn, Operation* op);
+  void Repair(const NodeStep& step, Operation* op);
   // `holder` has the version with this hash. `op` is nullptr if this node has read alone.
-  void CompareUnasked(const Turn& turn, const KeyRef& key, uint64_t hash, NodeId holder,
+  void CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_t hash, NodeId holder,
                       const Operation* op);
   // A round of a cache has confirmed its keys. The unasked replicas must learn that programs read
   // these keys, or they evict them.
-  void ShareUses(const Turn& turn, const Operation& op);
+  void ShareUses(const NodeStep& step, const Operation& op);
   // A peer has returned, or the ring has changed: earlier comparisons no longer count.
   void ForgetCompared() { compared_.Forget(); }
 

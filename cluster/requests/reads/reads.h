@@ -17,13 +17,13 @@ class Reads {
   Reads(NodeContext* context, OperationTable* operations, ReadQuorum* quorum, ReadRepair* repair)
       : context_(context), operations_(operations), quorum_(quorum), repair_(repair) {}
 
-  void Start(const Turn& turn, uint64_t client, ReadOperation&& operation);
+  void Start(const NodeStep& step, uint64_t client, ReadOperation&& operation);
   // Unless the quorum still waits, answers the client and frees the operation.
-  void AfterRead(const Turn& turn, Operation* op, ReadProgress progress);
+  void AfterRead(const NodeStep& step, Operation* op, ReadProgress progress);
 
  private:
-  bool TryReadAlone(const Turn& turn, uint64_t client, const ReadOperation& operation);
-  void AnswerRead(const Turn& turn, Operation* op);
+  bool TryReadAlone(const NodeStep& step, uint64_t client, const ReadOperation& operation);
+  void AnswerRead(const NodeStep& step, Operation* op);
 
   NodeContext* context_;
   OperationTable* operations_;

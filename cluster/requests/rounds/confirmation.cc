@@ -7,8 +7,8 @@
 
 namespace cartwheel {
 
-void Confirmation::NoteKeys(const Turn& turn, Operation* op) {
-  operations_->EnterStage(turn, op, Stage::kReading);
+void Confirmation::NoteKeys(const NodeStep& step, Operation* op) {
+  operations_->EnterStage(step, op, Stage::kReading);
   Round& round = *op->round;
   round.workspace.Clear();
   round.places.clear();
@@ -21,7 +21,7 @@ void Confirmation::NoteKeys(const Turn& turn, Operation* op) {
     round.slot_sum = context_->SumOfSlot(round.slots[0]);
   const auto note = [&](const KeyName& key) {
     if (round.workspace.Find(key) != nullptr) return;
-    round.workspace.Add(key, context_->ViewOf(key.db, turn.now));
+    round.workspace.Add(key, context_->ViewOf(key.db, step.now));
     round.places.push_back(context_->Locate(key.db, key.bytes).position);
   };
   for (const Round::Entry& entry : round.entries) entry.call.ForEachKey(note);
@@ -38,7 +38,7 @@ void Confirmation::NoteKeys(const Turn& turn, Operation* op) {
     operations_->AllowTransfer(op, head->record_bytes);
   }
   round.lacked.assign(round.places.size(), false);
-  if (op->transfer_us > 0) answers_->SayUnderWay(turn, round, round.largest);
+  if (op->transfer_us > 0) answers_->SayUnderWay(step, round, round.largest);
 }
 
 // Returns this node's own copy. A fallback returns the merge of all hints that it keeps of the key.
@@ -50,7 +50,7 @@ Result<VersionHead> Confirmation::HeadHere(const KeyRef& key, const Operation& o
   return kept;
 }
 
-ReadProgress Confirmation::OnResponse(const Turn& turn, Operation* op, NodeId from,
+ReadProgress Confirmation::OnResponse(const NodeStep& step, Operation* op, NodeId from,
                                       const ConfirmResponse& response) {
   if (op->stage != Stage::kReading || !op->is_round()) return ReadProgress::kWaits;
   if (op->read.HasReplied(from) || op->FindAsked(from) == nullptr) return ReadProgress::kWaits;
@@ -59,28 +59,28 @@ ReadProgress Confirmation::OnResponse(const Turn& turn, Operation* op, NodeId fr
   op->placement = std::max(op->placement, response.placement);
   if (round.slot_sum != response.slot_sum || !is_replica) round.slot_sum.reset();
   round.Deny(response.denied);
-  if (response.failed || round.HasNamesBefore(turn.now.mono_us - response.denied_for_us) ||
-      !MergeObjects(turn, op, response.objects)) {
+  if (response.failed || round.HasNamesBefore(step.now.mono_us - response.denied_for_us) ||
+      !MergeObjects(step, op, response.objects)) {
     op->MarkFailed(from);
-    return Check(turn, op);
+    return Check(step, op);
   }
   if (round.knows_all && !response.knows_all)
     round.lacked.assign(round.workspace.entries().size(), true);
   if (op->cache && is_replica) op->cache->AddFloors(response.floors);
-  quorum_->AddReply(turn, op, from, response.behind, response.knows_all ? 1 : 0, Object());
-  return Check(turn, op);
+  quorum_->AddReply(step, op, from, response.behind, response.knows_all ? 1 : 0, Object());
+  return Check(step, op);
 }
 
 // Merges the newer versions of another replica into this node's copy. The programs run on the
 // result. Returns false if one of them is malformed, or cannot be stored.
-bool Confirmation::MergeObjects(const Turn& turn, Operation* op, std::string_view objects) {
+bool Confirmation::MergeObjects(const NodeStep& step, Operation* op, std::string_view objects) {
   auto& entries = op->round->workspace.entries();
   Reader in(objects);
   while (in.ok() && !in.done()) {
     const uint64_t index = in.Varint();
     const std::string_view bytes = in.Bytes();
     Object object;
-    if (!in.ok() || index >= entries.size() || !DecodeObject(bytes, &object, turn.source)) {
+    if (!in.ok() || index >= entries.size() || !DecodeObject(bytes, &object, step.source)) {
       ++context_->counters.messages_bad;
       return false;
     }
@@ -94,7 +94,7 @@ bool Confirmation::MergeObjects(const Turn& turn, Operation* op, std::string_vie
       continue;
     }
     const uint64_t theirs = VersionHash(key.position, object);
-    const auto mine = context_->local_writes.Merge(key, std::move(object), turn.now);
+    const auto mine = context_->local_writes.Merge(key, std::move(object), step.now);
     if (!mine) return false;
     if (mine->hash != theirs) op->round->lacked[index] = true;
   }

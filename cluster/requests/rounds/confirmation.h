@@ -22,23 +22,23 @@ class Confirmation {
         answers_(answers) {}
 
   // Enters the stage. Lists all keys of the round, and the version of each that this node has.
-  void NoteKeys(const Turn& turn, Operation* op);
-  [[nodiscard]] ReadProgress Ask(const Turn& turn, Operation* op) {
-    return quorum_->AskFirst(turn, op);
+  void NoteKeys(const NodeStep& step, Operation* op);
+  [[nodiscard]] ReadProgress Ask(const NodeStep& step, Operation* op) {
+    return quorum_->AskFirst(step, op);
   }
-  [[nodiscard]] ReadProgress OnResponse(const Turn& turn, Operation* op, NodeId from,
+  [[nodiscard]] ReadProgress OnResponse(const NodeStep& step, Operation* op, NodeId from,
                                         const ConfirmResponse& response);
-  [[nodiscard]] ReadProgress Check(const Turn& turn, Operation* op) {
-    return quorum_->Check(turn, op);
+  [[nodiscard]] ReadProgress Check(const NodeStep& step, Operation* op) {
+    return quorum_->Check(step, op);
   }
   // The round has its R answers.
-  void Finish(const Turn& turn, const Operation& op) {
-    if (op.cache) repair_->ShareUses(turn, op);
+  void Finish(const NodeStep& step, const Operation& op) {
+    if (op.cache) repair_->ShareUses(step, op);
   }
 
  private:
   Result<VersionHead> HeadHere(const KeyRef& key, const Operation& op);
-  bool MergeObjects(const Turn& turn, Operation* op, std::string_view objects);
+  bool MergeObjects(const NodeStep& step, Operation* op, std::string_view objects);
 
   NodeContext* context_;
   OperationTable* operations_;

@@ -13,18 +13,18 @@ constexpr int64_t kMostHeldUs = 250'000;  // an answer's longest wait for called
 
 }  // namespace
 
-void RoundAnswers::Respond(const Turn& turn, NodeId to, ProgramResponse&& response,
+void RoundAnswers::Respond(const NodeStep& step, NodeId to, ProgramResponse&& response,
                            uint64_t after) {
-  if (to == context_->self()) return forwarder_->OnResponse(turn, to, std::move(response), after);
+  if (to == context_->self()) return forwarder_->OnResponse(step, to, std::move(response), after);
   response.placement = context_->placement();
-  if (response.body().size() < Bytes::kLarge) return turn.Respond(to, response, after);
+  if (response.body().size() < Bytes::kLarge) return step.Respond(to, response, after);
   const Bytes reply = std::exchange(response.body(), {});
-  turn.RespondWith(to, std::move(response), reply, after);
+  step.RespondWith(to, std::move(response), reply, after);
 }
 
-void RoundAnswers::SayUnderWay(const Turn& turn, const Round& round, size_t bytes) {
+void RoundAnswers::SayUnderWay(const NodeStep& step, const Round& round, size_t bytes) {
   for (const Round::Entry& entry : round.entries) {
-    Respond(turn, entry.from,
+    Respond(step, entry.from,
             {.request = entry.request,
              .status = ProgramStatus::kUnderWay,
              .bytes = bytes,
@@ -33,51 +33,51 @@ void RoundAnswers::SayUnderWay(const Turn& turn, const Round& round, size_t byte
 }
 
 // A client may push an element and then look. It must find that the called client has taken it.
-void RoundAnswers::Settle(const Turn& turn, Operation* op) {
+void RoundAnswers::Settle(const NodeStep& step, Operation* op) {
   op->round->stored = true;
   if (op->round->calls > 0) {
-    op->hedge_us = turn.now.mono_us + kMostHeldUs;
+    op->hedge_us = step.now.mono_us + kMostHeldUs;
     return operations_->Schedule(*op);
   }
   for (Round::Entry& entry : op->round->entries) {
     if (entry.caller != 0) tasks_->served.push_back(std::exchange(entry.caller, 0));
   }
-  Release(turn, {op->id});
+  Release(step, {op->id});
 }
 
-void RoundAnswers::EndCall(const Turn& turn, uint64_t caller) {
+void RoundAnswers::EndCall(const NodeStep& step, uint64_t caller) {
   Operation* const op = operations_->Find(caller);
   if (op == nullptr || !op->is_round() || op->round->calls == 0) return;
   if (--op->round->calls > 0 || !op->round->stored) return;
   op->hedge_us = kNoDeadline;
   operations_->Schedule(*op);
-  Settle(turn, op);
+  Settle(step, op);
 }
 
-bool RoundAnswers::GiveUpCalls(const Turn& turn, Operation* op) {
+bool RoundAnswers::GiveUpCalls(const NodeStep& step, Operation* op) {
   if (std::exchange(op->round->calls, 0) == 0) return false;
-  Settle(turn, op);
+  Settle(step, op);
   return true;
 }
 
 // Answers each of these rounds that is stored and first in all its lines. Then does the same for
 // the rounds behind it. So each answer waits for all earlier writes of its slot.
-void RoundAnswers::Release(const Turn& turn, std::vector<uint64_t> rounds) {
+void RoundAnswers::Release(const NodeStep& step, std::vector<uint64_t> rounds) {
   for (size_t i = 0; i < rounds.size(); ++i) {
     Operation* op = operations_->Find(rounds[i]);
     if (op == nullptr || op->answered || !op->round->stored) continue;
     if (op->round->waits > 0 || op->round->calls > 0) continue;
     const std::vector<uint64_t> next = lines_->Leave(op);
     rounds.insert(rounds.end(), next.begin(), next.end());
-    AnswerRound(turn, op);
+    AnswerRound(step, op);
     op->answered = true;
     operations_->FreeIfDone(op);
   }
 }
 
-void RoundAnswers::AnswerRound(const Turn& turn, Operation* op) {
-  context_->load.Note(turn.now.mono_us - op->started_us, turn.now.mono_us);
-  keeper_->NoteAnswered(op->round.get(), op->asked, op->after, turn.now);
+void RoundAnswers::AnswerRound(const NodeStep& step, Operation* op) {
+  context_->load.Note(step.now.mono_us - op->started_us, step.now.mono_us);
+  keeper_->NoteAnswered(op->round.get(), op->asked, op->after, step.now);
   const bool doomed = op->round->doomed;
   for (Round::Entry& entry : op->round->entries) {
     if (entry.answered) continue;
@@ -88,11 +88,11 @@ void RoundAnswers::AnswerRound(const Turn& turn, Operation* op) {
                              .answered = op->write.answered(),
                              .sloppy = op->sloppy,
                              .outcome = std::move(entry.outcome)};
-    Respond(turn, entry.from, std::move(response), op->after);
+    Respond(step, entry.from, std::move(response), op->after);
   }
 }
 
-void RoundAnswers::RefuseAll(const Turn& turn, Operation* op, const ProgramResponse& refusal) {
+void RoundAnswers::RefuseAll(const NodeStep& step, Operation* op, const ProgramResponse& refusal) {
   std::vector<uint64_t> next = lines_->Leave(op);
   const std::deque<Round::Entry> entries = std::move(op->round->entries);
   op->answered = true;
@@ -102,12 +102,12 @@ void RoundAnswers::RefuseAll(const Turn& turn, Operation* op, const ProgramRespo
     if (entry.answered) continue;
     ProgramResponse response = refusal;
     response.request = entry.request;
-    Respond(turn, entry.from, std::move(response));
+    Respond(step, entry.from, std::move(response));
   }
-  Release(turn, std::move(next));
+  Release(step, std::move(next));
 }
 
-RoundVerdict RoundAnswers::RefuseSome(const Turn& turn, Operation* op, RoundVerdict refusal,
+RoundVerdict RoundAnswers::RefuseSome(const NodeStep& step, Operation* op, RoundVerdict refusal,
                                       const std::function<bool(const Round::Entry&)>& is) {
   std::deque<Round::Entry>& entries = op->round->entries;
   if (std::all_of(entries.begin(), entries.end(), is)) return refusal;
@@ -125,7 +125,7 @@ RoundVerdict RoundAnswers::RefuseSome(const Turn& turn, Operation* op, RoundVerd
   for (const auto& [from, request] : refused) {
     ProgramResponse response = refusal.Refusal();
     response.request = request;
-    Respond(turn, from, std::move(response));
+    Respond(step, from, std::move(response));
   }
   return RoundVerdict::GoOn();
 }

@@ -32,32 +32,32 @@ class RoundAnswers {
         forwarder_(forwarder) {}
 
   // Sends one answer to a peer, or to this node itself.
-  void Respond(const Turn& turn, NodeId to, ProgramResponse&& response, uint64_t after = 0);
+  void Respond(const NodeStep& step, NodeId to, ProgramResponse&& response, uint64_t after = 0);
   // A large value or a long program takes its time: the asking nodes must wait longer.
-  void SayUnderWay(const Turn& turn, const Round& round, size_t bytes);
+  void SayUnderWay(const NodeStep& step, const Round& round, size_t bytes);
 
   // The round is stored. Its answer waits for earlier rounds, and for the clients that it has
   // called.
-  void Settle(const Turn& turn, Operation* op);
+  void Settle(const NodeStep& step, Operation* op);
   // One client that the round `caller` has called is served, or no longer waits.
-  void EndCall(const Turn& turn, uint64_t caller);
+  void EndCall(const NodeStep& step, uint64_t caller);
   // The answer of a stored round stops waiting for called clients. Returns false if it did not
   // wait.
-  bool GiveUpCalls(const Turn& turn, Operation* op);
+  bool GiveUpCalls(const NodeStep& step, Operation* op);
 
   // All programs of the round get this answer, and the round is freed. It has written nothing, or
   // its outcome is unknown.
-  void RefuseAll(const Turn& turn, Operation* op, const ProgramResponse& refusal);
+  void RefuseAll(const NodeStep& step, Operation* op, const ProgramResponse& refusal);
   // Refuses the programs for which `is` holds, before they run. If that is all of them, it leaves
   // this to the driver, and returns `refusal`.
-  RoundVerdict RefuseSome(const Turn& turn, Operation* op, RoundVerdict refusal,
+  RoundVerdict RefuseSome(const NodeStep& step, Operation* op, RoundVerdict refusal,
                           const std::function<bool(const Round::Entry&)>& is);
   // The home has refused the program. If it had called that client, it now calls others.
   void Dismiss(const Round::Entry& entry);
 
  private:
-  void Release(const Turn& turn, std::vector<uint64_t> rounds);
-  void AnswerRound(const Turn& turn, Operation* op);
+  void Release(const NodeStep& step, std::vector<uint64_t> rounds);
+  void AnswerRound(const NodeStep& step, Operation* op);
 
   NodeContext* context_;
   OperationTable* operations_;

@@ -15,36 +15,36 @@ Workspace::Room RoomIn(const NodeContext& context, uint16_t slot, uint8_t w) {
 
 }  // namespace
 
-RoundVerdict RoundChecks::Admit(const Turn& turn, Operation* op) {
+RoundVerdict RoundChecks::Admit(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
   const uint16_t slot = op->slot();  // the round's other slots have the same nodes
   round.is_bound = round.waits > 0 && lines_->FollowsUnstored(*op, &Round::binds);
   if (round.is_bound) return RoundVerdict::Wait();
-  if (op->forgiven_us > 0) return AfterPause(turn, op);
+  if (op->forgiven_us > 0) return AfterPause(step, op);
   if (op->hint_for != 0 && !context_->Replicates(slot, op->hint_for)) {
     // The ring has changed: LoadKept no longer reads the hints for that node.
     op->hint_for = context_->Holds(slot, context_->self()) ? 0 : context_->FirstDown(slot);
     return RoundVerdict::ConfirmAgain();
   }
-  if (operations_->IsOverdue(*op, turn.now)) {
+  if (operations_->IsOverdue(*op, step.now)) {
     ++context_->counters.programs_too_late;
     return RoundVerdict::Refuse(ProgramStatus::kFailed,
                                 "the program waited too long: nothing is written");
   }
-  if (RoundVerdict verdict = RefuseDenied(turn, op); !verdict.goes_on()) return verdict;
-  if (RoundVerdict verdict = CheckRoom(turn, op); !verdict.goes_on()) return verdict;
-  return AwaitMemory(turn, op);
+  if (RoundVerdict verdict = RefuseDenied(step, op); !verdict.goes_on()) return verdict;
+  if (RoundVerdict verdict = CheckRoom(step, op); !verdict.goes_on()) return verdict;
+  return AwaitMemory(step, op);
 }
 
 // This node stood still while the round was under way. Another home may have run programs since, so
 // the round confirms its keys again. Peers no longer wait for programs that they sent before.
-RoundVerdict RoundChecks::AfterPause(const Turn& turn, Operation* op) {
-  if (operations_->IsOverdue(*op, turn.now)) {
+RoundVerdict RoundChecks::AfterPause(const NodeStep& step, Operation* op) {
+  if (operations_->IsOverdue(*op, step.now)) {
     const auto of_peer = [this](const Round::Entry& entry) {
       return entry.from != context_->self();
     };
     RoundVerdict verdict =
-        answers_->RefuseSome(turn, op, RoundVerdict::Refuse(ProgramStatus::kLate), of_peer);
+        answers_->RefuseSome(step, op, RoundVerdict::Refuse(ProgramStatus::kLate), of_peer);
     if (!verdict.goes_on()) return verdict;
   }
   op->started_us += std::exchange(op->forgiven_us, 0);
@@ -53,7 +53,7 @@ RoundVerdict RoundChecks::AfterPause(const Turn& turn, Operation* op) {
 
 // Refuses the programs that a witness has denied. The home is a witness, too. The round waits if a
 // program names a later placement.
-RoundVerdict RoundChecks::RefuseDenied(const Turn& turn, Operation* op) {
+RoundVerdict RoundChecks::RefuseDenied(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
   for (Round::Entry& entry : round.entries) {
     op->placement = std::max(op->placement, entry.placement);
@@ -61,35 +61,35 @@ RoundVerdict RoundChecks::RefuseDenied(const Turn& turn, Operation* op) {
         entry.denied || (entry.placement != 0 && entry.placement < context_->placement());
   }
   if (operations_->IsHeld(*op)) return RoundVerdict::Wait();
-  const int64_t now_us = turn.now.mono_us;
+  const int64_t now_us = step.now.mono_us;
   round.Deny(context_->witness.Note(round.Names(), now_us));
   const int64_t since_us = now_us - context_->witness.DeniedForUs(now_us);
   const auto is_denied = [since_us](const Round::Entry& entry) {
     return entry.name != 0 && (entry.denied || entry.sent_us < since_us);
   };
   if (std::ranges::none_of(round.entries, is_denied)) return RoundVerdict::GoOn();
-  return answers_->RefuseSome(turn, op, RoundVerdict::Refuse(ProgramStatus::kLate), is_denied);
+  return answers_->RefuseSome(step, op, RoundVerdict::Refuse(ProgramStatus::kLate), is_denied);
 }
 
 // If the disk is full, the home runs only programs that need no room.
-RoundVerdict RoundChecks::CheckRoom(const Turn& turn, Operation* op) {
+RoundVerdict RoundChecks::CheckRoom(const NodeStep& step, Operation* op) {
   const bool has_room = context_->local_writes.HasRoomFor(op->hint_for);
   const Workspace::Room room = RoomIn(*context_, op->slot(), op->w);
   op->round->workspace.set_room(room);
   if (room == Workspace::Room::kEnough && has_room) return RoundVerdict::GoOn();
   ++context_->counters.disk_full_refusals;
   const auto needs_room = [&](const Round::Entry& entry) { return !has_room || !entry.when_full; };
-  return answers_->RefuseSome(turn, op, RoundVerdict::Refuse(ProgramStatus::kFull), needs_room);
+  return answers_->RefuseSome(step, op, RoundVerdict::Refuse(ProgramStatus::kFull), needs_room);
 }
 
-RoundVerdict RoundChecks::AwaitMemory(const Turn& turn, Operation* op) {
+RoundVerdict RoundChecks::AwaitMemory(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
   if (round.largest < context_->options.large_value_bytes || op->warm) return RoundVerdict::GoOn();
   std::vector<KeyRef> keys;
   for (const Workspace::Entry& entry : round.workspace.entries()) {
     keys.push_back({round.places[keys.size()], entry.key.db, entry.key.bytes});
   }
-  operations_->WarmUp(turn, op, round.OnlyRemoves() ? 0 : round.largest, keys);
+  operations_->WarmUp(step, op, round.OnlyRemoves() ? 0 : round.largest, keys);
   return RoundVerdict::Wait();
 }
 

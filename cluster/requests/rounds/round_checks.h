@@ -18,13 +18,13 @@ class RoundChecks {
       : context_(context), operations_(operations), lines_(lines), answers_(answers) {}
 
   // Returns GoOn if the round's remaining programs may run.
-  RoundVerdict Admit(const Turn& turn, Operation* op);
+  RoundVerdict Admit(const NodeStep& step, Operation* op);
 
  private:
-  RoundVerdict AfterPause(const Turn& turn, Operation* op);
-  RoundVerdict RefuseDenied(const Turn& turn, Operation* op);
-  RoundVerdict CheckRoom(const Turn& turn, Operation* op);
-  RoundVerdict AwaitMemory(const Turn& turn, Operation* op);
+  RoundVerdict AfterPause(const NodeStep& step, Operation* op);
+  RoundVerdict RefuseDenied(const NodeStep& step, Operation* op);
+  RoundVerdict CheckRoom(const NodeStep& step, Operation* op);
+  RoundVerdict AwaitMemory(const NodeStep& step, Operation* op);
 
   NodeContext* context_;
   OperationTable* operations_;

@@ -7,21 +7,21 @@
 
 namespace cartwheel {
 
-void RoundDriver::Begin(const Turn& turn, Operation* op) {
-  if (MayAsk(*op)) return Ask(turn, op);
+void RoundDriver::Begin(const NodeStep& step, Operation* op) {
+  if (MayAsk(*op)) return Ask(step, op);
   // One of its slots waits for clients that were called.
   op->round->gathers = false;
-  SplitAndAsk(turn, op);
+  SplitAndAsk(step, op);
 }
 
-void RoundDriver::AskNext(const Turn& turn, uint16_t slot) {
+void RoundDriver::AskNext(const NodeStep& step, uint16_t slot) {
   Operation* const op = lines_->Current(slot);
   if (op == nullptr) return;
   if (op->stage == Stage::kCollecting) {
-    if (!op->round->gathers && MayAsk(*op)) Ask(turn, op);
+    if (!op->round->gathers && MayAsk(*op)) Ask(step, op);
   } else if (op->round->is_bound && !lines_->FollowsUnstored(*op, &Round::binds)) {
     op->round->is_bound = false;
-    if (op->stage == Stage::kReading) AfterRead(turn, op, confirmation_->Check(turn, op));
+    if (op->stage == Stage::kReading) AfterRead(step, op, confirmation_->Check(step, op));
   }
 }
 
@@ -34,66 +34,66 @@ bool RoundDriver::MayAsk(const Operation& op) const {
 
 // The round asks the other replicas. Programs that arrive meanwhile join the round behind it. So
 // one question serves many programs of a hot key.
-void RoundDriver::Ask(const Turn& turn, Operation* op) {
+void RoundDriver::Ask(const NodeStep& step, Operation* op) {
   lines_->BeginAsking(op);
   Round& round = *op->round;
   if (!round.IsLong()) round.PutPushesFirst();
   if (round.IsLong() && round.slots.size() == 1 && round.entries.size() > 1)
-    runner_->RunLater(turn, op, 1);
-  Confirm(turn, op);
+    runner_->RunLater(step, op, 1);
+  Confirm(step, op);
 }
 
-void RoundDriver::Confirm(const Turn& turn, Operation* op) {
-  confirmation_->NoteKeys(turn, op);
-  if (op->round->IsUneven()) return SplitAndAsk(turn, op);
-  AfterRead(turn, op, confirmation_->Ask(turn, op));
+void RoundDriver::Confirm(const NodeStep& step, Operation* op) {
+  confirmation_->NoteKeys(step, op);
+  if (op->round->IsUneven()) return SplitAndAsk(step, op);
+  AfterRead(step, op, confirmation_->Ask(step, op));
 }
 
-void RoundDriver::ConfirmAgain(const Turn& turn, Operation* op) {
+void RoundDriver::ConfirmAgain(const NodeStep& step, Operation* op) {
   operations_->Renumber(op);
-  Confirm(turn, op);
+  Confirm(step, op);
 }
 
 // Each slot of the round goes on by itself.
-void RoundDriver::SplitAndAsk(const Turn& turn, Operation* op) {
+void RoundDriver::SplitAndAsk(const NodeStep& step, Operation* op) {
   const auto slots = op->round->slots;
-  if (slots.size() > 1) lines_->Split(turn, op);
-  for (const uint16_t slot : slots) AskNext(turn, slot);
+  if (slots.size() > 1) lines_->Split(step, op);
+  for (const uint16_t slot : slots) AskNext(step, slot);
 }
 
-void RoundDriver::AfterRead(const Turn& turn, Operation* op, ReadProgress progress) {
+void RoundDriver::AfterRead(const NodeStep& step, Operation* op, ReadProgress progress) {
   if (progress == ReadProgress::kWaits) return;
-  if (progress == ReadProgress::kTooFew) return EndWithoutQuorum(turn, op, 'R');
-  confirmation_->Finish(turn, *op);
-  Run(turn, op);
+  if (progress == ReadProgress::kTooFew) return EndWithoutQuorum(step, op, 'R');
+  confirmation_->Finish(step, *op);
+  Run(step, op);
 }
 
-void RoundDriver::Run(const Turn& turn, Operation* op) {
-  const RoundVerdict verdict = runner_->Run(turn, op);
-  if (!verdict.goes_on()) return Follow(turn, op, verdict);
+void RoundDriver::Run(const NodeStep& step, Operation* op) {
+  const RoundVerdict verdict = runner_->Run(step, op);
+  if (!verdict.goes_on()) return Follow(step, op, verdict);
   const auto slots = op->round->slots;  // a copy: the answer may free the round
-  op->stage == Stage::kAnswering ? answers_->Settle(turn, op) : CheckWrite(turn, op);
-  for (const uint16_t slot : slots) AskNext(turn, slot);
+  op->stage == Stage::kAnswering ? answers_->Settle(step, op) : CheckWrite(step, op);
+  for (const uint16_t slot : slots) AskNext(step, slot);
 }
 
-void RoundDriver::Follow(const Turn& turn, Operation* op, const RoundVerdict& verdict) {
+void RoundDriver::Follow(const NodeStep& step, Operation* op, const RoundVerdict& verdict) {
   switch (verdict.next) {
     case RoundVerdict::Next::kGoOn:
     case RoundVerdict::Next::kWait: break;
-    case RoundVerdict::Next::kConfirmAgain: ConfirmAgain(turn, op); break;
-    case RoundVerdict::Next::kRefuse: Refuse(turn, op, verdict.Refusal()); break;
+    case RoundVerdict::Next::kConfirmAgain: ConfirmAgain(step, op); break;
+    case RoundVerdict::Next::kRefuse: Refuse(step, op, verdict.Refusal()); break;
   }
 }
 
-void RoundDriver::OnSlicesDue(const Turn& turn, Operation* op) {
-  const RoundVerdict verdict = slices_->CheckRun(turn, *op);
-  if (!verdict.goes_on()) return Follow(turn, op, verdict);
-  const ScriptKind busy = context_->slicer.HoldOf(op->slot(), turn.now.mono_us).busy;
-  if (busy != ScriptKind::kNone) RefuseLaterRounds(turn, op->slot(), busy);
-  Follow(turn, op, slices_->Continue(turn, op));
+void RoundDriver::OnSlicesDue(const NodeStep& step, Operation* op) {
+  const RoundVerdict verdict = slices_->CheckRun(step, *op);
+  if (!verdict.goes_on()) return Follow(step, op, verdict);
+  const ScriptKind busy = context_->slicer.HoldOf(op->slot(), step.now.mono_us).busy;
+  if (busy != ScriptKind::kNone) RefuseLaterRounds(step, op->slot(), busy);
+  Follow(step, op, slices_->Continue(step, op));
 }
 
-void RoundDriver::RefuseLaterRounds(const Turn& turn, uint16_t slot, ScriptKind busy) {
+void RoundDriver::RefuseLaterRounds(const NodeStep& step, uint16_t slot, ScriptKind busy) {
   std::vector<uint64_t> later;
   for (const Operation* const other : lines_->RoundsOf(slot)) {
     if (other->stage == Stage::kCollecting && other->round->slots.size() == 1) {
@@ -103,30 +103,30 @@ void RoundDriver::RefuseLaterRounds(const Turn& turn, uint16_t slot, ScriptKind 
   for (const uint64_t id : later) {
     Operation* const other = operations_->Find(id);
     if (other != nullptr)
-      Follow(turn, other, RoundVerdict::Refuse(ProgramStatus::kBusy, BusyText(busy)));
+      Follow(step, other, RoundVerdict::Refuse(ProgramStatus::kBusy, BusyText(busy)));
   }
 }
 
-void RoundDriver::CheckWrite(const Turn& turn, Operation* op) {
+void RoundDriver::CheckWrite(const NodeStep& step, Operation* op) {
   if (operations_->IsHeld(*op)) return;
-  if (!storing_->ReachesQuorum(turn, op)) return operations_->FreeIfDone(op);
+  if (!storing_->ReachesQuorum(step, op)) return operations_->FreeIfDone(op);
   if (storing_->HasQuorum(*op, context_->self())) op->after = 0;  // the quorum needs no local disk
-  if (!op->round->binds) return answers_->Settle(turn, op);
+  if (!op->round->binds) return answers_->Settle(step, op);
   const auto slots = op->round->slots;
-  answers_->Settle(turn, op);
-  for (const uint16_t slot : slots) AskNext(turn, slot);
+  answers_->Settle(step, op);
+  for (const uint16_t slot : slots) AskNext(step, slot);
 }
 
-void RoundDriver::Refuse(const Turn& turn, Operation* op, const ProgramResponse& refusal) {
+void RoundDriver::Refuse(const NodeStep& step, Operation* op, const ProgramResponse& refusal) {
   const auto slots = op->round->slots;
-  answers_->RefuseAll(turn, op, refusal);
-  for (const uint16_t slot : slots) AskNext(turn, slot);
+  answers_->RefuseAll(step, op, refusal);
+  for (const uint16_t slot : slots) AskNext(step, slot);
 }
 
-void RoundDriver::EndWithoutQuorum(const Turn& turn, Operation* op, char which) {
+void RoundDriver::EndWithoutQuorum(const NodeStep& step, Operation* op, char which) {
   if (op->answered) return operations_->Free(op);
   const NoQuorum counts = NoQuorumOf(*context_->ring, *op, which);
-  Refuse(turn, op,
+  Refuse(step, op,
          {.status = ProgramStatus::kNoQuorum,
           .which = which,
           .needed = counts.needed,

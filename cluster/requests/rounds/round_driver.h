@@ -37,31 +37,31 @@ class RoundDriver {
         answers_(answers) {}
 
   // The round has gathered the programs of a turn. It begins as soon as its slots allow it.
-  void Begin(const Turn& turn, Operation* op);
+  void Begin(const NodeStep& step, Operation* op);
   // If no round of the slot is asking, begins the next one.
-  void AskNext(const Turn& turn, uint16_t slot);
+  void AskNext(const NodeStep& step, uint16_t slot);
   // The round confirms its keys anew, and ignores answers to its earlier questions.
-  void ConfirmAgain(const Turn& turn, Operation* op);
+  void ConfirmAgain(const NodeStep& step, Operation* op);
   // Runs or refuses the round, unless its confirmation still waits.
-  void AfterRead(const Turn& turn, Operation* op, ReadProgress progress);
+  void AfterRead(const NodeStep& step, Operation* op, ReadProgress progress);
   // The round's keys are confirmed.
-  void Run(const Turn& turn, Operation* op);
+  void Run(const NodeStep& step, Operation* op);
   // The round is in Stage::kSliced, and its time has come.
-  void OnSlicesDue(const Turn& turn, Operation* op);
+  void OnSlicesDue(const NodeStep& step, Operation* op);
   // A replica has stored the round's writes, or has failed to.
-  void CheckWrite(const Turn& turn, Operation* op);
+  void CheckWrite(const NodeStep& step, Operation* op);
 
   // These end the round. `which` is the quorum that failed: 'R' or 'W'.
-  void Refuse(const Turn& turn, Operation* op, const ProgramResponse& refusal);
-  void EndWithoutQuorum(const Turn& turn, Operation* op, char which);
+  void Refuse(const NodeStep& step, Operation* op, const ProgramResponse& refusal);
+  void EndWithoutQuorum(const NodeStep& step, Operation* op, char which);
 
  private:
   bool MayAsk(const Operation& op) const;
-  void Ask(const Turn& turn, Operation* op);
-  void Confirm(const Turn& turn, Operation* op);
-  void SplitAndAsk(const Turn& turn, Operation* op);
-  void Follow(const Turn& turn, Operation* op, const RoundVerdict& verdict);
-  void RefuseLaterRounds(const Turn& turn, uint16_t slot, ScriptKind busy);
+  void Ask(const NodeStep& step, Operation* op);
+  void Confirm(const NodeStep& step, Operation* op);
+  void SplitAndAsk(const NodeStep& step, Operation* op);
+  void Follow(const NodeStep& step, Operation* op, const RoundVerdict& verdict);
+  void RefuseLaterRounds(const NodeStep& step, uint16_t slot, ScriptKind busy);
 
   NodeContext* context_;
   OperationTable* operations_;

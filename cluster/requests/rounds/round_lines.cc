@@ -36,8 +36,8 @@ bool RoundLines::FollowsUnstored(const Operation& op, bool Round::*flag) const {
   return false;
 }
 
-Operation* RoundLines::AddRound(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w) {
-  Operation* op = operations_->AllocateAt(turn, OperationType::kRound, {slot, 0, 0});
+Operation* RoundLines::AddRound(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w) {
+  Operation* op = operations_->AllocateAt(step, OperationType::kRound, {slot, 0, 0});
   op->stage = Stage::kCollecting;
   op->r = r;
   op->w = w;
@@ -71,12 +71,12 @@ void RoundLines::Append(uint16_t slot, Operation* op) {
   line.open = op;
 }
 
-Operation* RoundLines::AddFirstRound(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w) {
+Operation* RoundLines::AddFirstRound(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w) {
   Line& line = lines_[slot];
   const auto next = std::ranges::find_if(line.rounds, [](const Operation* other) {
     return other->stage == Stage::kCollecting && !other->round->goes_first;
   });
-  Operation* op = AddRound(turn, slot, r, w);
+  Operation* op = AddRound(step, slot, r, w);
   op->round->goes_first = true;
   EnterLine(&line, static_cast<size_t>(next - line.rounds.begin()), slot, op);
   return op;
@@ -145,11 +145,11 @@ void RoundLines::Absorb(Operation* op) {
   }
 }
 
-void RoundLines::Split(const Turn& turn, Operation* op) {
+void RoundLines::Split(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
   const auto slots = round.slots;
   for (const uint16_t slot : slots) {
-    Operation* own = AddRound(turn, slot, op->r, op->w);
+    Operation* own = AddRound(step, slot, op->r, op->w);
     own->started_us = op->started_us;
     own->round->number = round.number;
     for (Round::Entry& entry : round.entries) {
@@ -170,9 +170,10 @@ void RoundLines::Split(const Turn& turn, Operation* op) {
   operations_->Free(op);
 }
 
-void RoundLines::SplitOff(const Turn& turn, Operation* op, size_t first, std::vector<Key> late) {
+void RoundLines::SplitOff(const NodeStep& step, Operation* op, size_t first,
+                          std::vector<Key> late) {
   Round& round = *op->round;
-  Operation* next = AddRound(turn, round.entries[first].slot, op->r, op->w);
+  Operation* next = AddRound(step, round.entries[first].slot, op->r, op->w);
   // The programs get the remaining time of the oldest one.
   const auto oldest =
       std::ranges::min_element(round.entries.begin() + static_cast<ptrdiff_t>(first),

@@ -36,11 +36,11 @@ class RoundLines {
   bool FollowsUnstored(const Operation& op, bool Round::*flag) const;
 
   // Returns an empty round that stands in no line yet.
-  Operation* AddRound(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w);
+  Operation* AddRound(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w);
   // Puts the round at the end of the slot's line. It becomes the open one.
   void Append(uint16_t slot, Operation* op);
   // Returns a new round for called clients. It overtakes the other rounds that still collect.
-  Operation* AddFirstRound(const Turn& turn, uint16_t slot, uint8_t r, uint8_t w);
+  Operation* AddFirstRound(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w);
   // Returns the rounds that are now first in all their lines. If this round ran and could not store
   // its writes, later rounds that ran may have read them. Marks those as doomed.
   std::vector<uint64_t> Leave(Operation* op);
@@ -50,9 +50,9 @@ class RoundLines {
   void EndAsking(const Operation& op);
 
   // Gives each slot of the round a round of its own, and frees it. None of them asks yet.
-  void Split(const Turn& turn, Operation* op);
+  void Split(const NodeStep& step, Operation* op);
   // Moves the programs from `first` on to a new round, which runs next. It confirms `late`, too.
-  void SplitOff(const Turn& turn, Operation* op, size_t first, std::vector<Key> late);
+  void SplitOff(const NodeStep& step, Operation* op, size_t first, std::vector<Key> late);
 
  private:
   struct Line {

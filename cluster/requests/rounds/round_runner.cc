@@ -16,34 +16,34 @@ bool WroteSeveralKeys(Workspace* workspace) {
 }
 
 // A script's log lines go to the log of the node that runs it.
-void LogScripts(const Turn& turn, ProgramOutcome* outcome) {
+void LogScripts(const NodeStep& step, ProgramOutcome* outcome) {
   for (auto& [level, text] : std::exchange(outcome->logged, {})) {
-    turn.effects->log.push_back({static_cast<LogLevel>(level), "script: " + std::move(text)});
+    step.effects->log.push_back({static_cast<LogLevel>(level), "script: " + std::move(text)});
   }
 }
 
 }  // namespace
 
-RoundVerdict RoundRunner::Run(const Turn& turn, Operation* op) {
+RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
   op->sloppy = op->sloppy || !op->read.AllReplicas();
-  if (RoundVerdict verdict = checks_.Admit(turn, op); !verdict.goes_on()) return verdict;
+  if (RoundVerdict verdict = checks_.Admit(step, op); !verdict.goes_on()) return verdict;
   std::vector<StoredVersion> versions;
-  if (RoundVerdict verdict = LoadKeys(turn, op, &versions); !verdict.goes_on()) return verdict;
+  if (RoundVerdict verdict = LoadKeys(step, op, &versions); !verdict.goes_on()) return verdict;
   if (round.IsLong()) {
-    if (RoundVerdict verdict = slices_->TakeResults(turn, op, versions); !verdict.goes_on())
+    if (RoundVerdict verdict = slices_->TakeResults(step, op, versions); !verdict.goes_on())
       return verdict;
   }
-  const size_t ran = RunPrograms(turn, op, &versions);
-  if (ran < round.entries.size()) RunLater(turn, op, ran);
+  const size_t ran = RunPrograms(step, op, &versions);
+  if (ran < round.entries.size()) RunLater(step, op, ran);
   round.ran = true;
   lines_->EndAsking(*op);
-  writer_->Write(turn, op, &versions);
+  writer_->Write(step, op, &versions);
   return RoundVerdict::GoOn();
 }
 
 // Loads the keys into the workspace.
-RoundVerdict RoundRunner::LoadKeys(const Turn& turn, Operation* op,
+RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op,
                                    std::vector<StoredVersion>* versions) {
   Round& round = *op->round;
   const auto replicas = context_->ring->Replicas(op->slot());
@@ -54,24 +54,24 @@ RoundVerdict RoundRunner::LoadKeys(const Turn& turn, Operation* op,
   for (Workspace::Entry& entry : round.workspace.entries()) {
     StoredVersion& version = versions->emplace_back();
     const KeyRef key{round.places[index], entry.key.db, entry.key.bytes};
-    if (op->cache && op->cache->Decide(index, key, turn.now)) round.have[index] = 0;
+    if (op->cache && op->cache->Decide(index, key, step.now)) round.have[index] = 0;
     const auto loaded = op->hint_for == 0 ? context_->replica.Load(key, &version)
                                           : context_->replica.LoadKept(key, replicas, &version);
-    if (!loaded) return OnUnreadable(turn, op, entry.key, loaded.error());
+    if (!loaded) return OnUnreadable(step, op, entry.key, loaded.error());
     // The copy that the other replicas compared with may have been dropped.
     if (version.hash == 0 && round.have[index] != 0) return RoundVerdict::ConfirmAgain();
     ++index;
     op->after = std::max(op->after, version.sequence);
     entry.object = std::move(version.object);
     entry.use = context_->replica.Use(key, peeks);
-    entry.view = context_->ViewOf(entry.key.db, turn.now);  // FLUSHDB may have come since
+    entry.view = context_->ViewOf(entry.key.db, step.now);  // FLUSHDB may have come since
     UniteCounters(&entry.object, entry.view);
   }
   return RoundVerdict::GoOn();
 }
 
 // Refuses the programs that name the key, unless another replica can repair it.
-RoundVerdict RoundRunner::OnUnreadable(const Turn& turn, Operation* op, const KeyName& key,
+RoundVerdict RoundRunner::OnUnreadable(const NodeStep& step, Operation* op, const KeyName& key,
                                        const Status& error) {
   const Round& round = *op->round;
   // Damage in a large record shows only now. The other replicas have the value.
@@ -82,12 +82,12 @@ RoundVerdict RoundRunner::OnUnreadable(const Turn& turn, Operation* op, const Ke
     return names || !round.late.empty();
   };
   RoundVerdict verdict = answers_->RefuseSome(
-      turn, op, RoundVerdict::Refuse(ProgramStatus::kFailed, error.message), names_it);
+      step, op, RoundVerdict::Refuse(ProgramStatus::kFailed, error.message), names_it);
   return verdict.goes_on() ? RoundVerdict::ConfirmAgain() : verdict;
 }
 
 // Adds a key that a running program names. Returns false if the key needs a question of its own.
-bool RoundRunner::LoadLate(const Turn& turn, Operation* op, const KeyName& name,
+bool RoundRunner::LoadLate(const NodeStep& step, Operation* op, const KeyName& name,
                            std::vector<StoredVersion>* versions) {
   constexpr size_t kMostKeys = 4096;
   constexpr size_t kMostBytes = 1 << 20;
@@ -103,7 +103,7 @@ bool RoundRunner::LoadLate(const Turn& turn, Operation* op, const KeyName& name,
   // All writes of the round have one time. It must be later than the versions that they replace.
   if (round.time != 0 && round.time <= version.object.LatestTime()) return false;
   context_->replica.Touch(key);
-  const View view = context_->ViewOf(name.db, turn.now);
+  const View view = context_->ViewOf(name.db, step.now);
   UniteCounters(&version.object, view);
   round.workspace.Add(name, view, std::exchange(version.object, {}));
   round.places.push_back(key.position);
@@ -113,27 +113,27 @@ bool RoundRunner::LoadLate(const Turn& turn, Operation* op, const KeyName& name,
 }
 
 // Returns how many programs have run.
-size_t RoundRunner::RunPrograms(const Turn& turn, Operation* op,
+size_t RoundRunner::RunPrograms(const NodeStep& step, Operation* op,
                                 std::vector<StoredVersion>* versions) {
   Round& round = *op->round;
   round.workspace.set_minter([&](const Workspace::Entry& entry) {
     const uint64_t mark = (*versions)[entry.number].mark;
-    return Events{.next = context_->replica.FirstDot(entry.object, mark, turn.now.wall_ms),
-                  .time = round.Time(&context_->replica, turn.now),
+    return Events{.next = context_->replica.FirstDot(entry.object, mark, step.now.wall_ms),
+                  .time = round.Time(&context_->replica, step.now),
                   .operation = context_->NewOperation()};
   });
   round.workspace.set_loader(
-      [&](const KeyName& name) { return LoadLate(turn, op, name, versions); });
+      [&](const KeyName& name) { return LoadLate(step, op, name, versions); });
   size_t ran = 0;
   size_t written = 0;
   while (ran < round.entries.size() && written < kMostWrittenBytes) {
     Round::Entry& entry = round.entries[ran];
-    if (!entry.is_long && !RunInline(turn, &round, &entry)) break;
+    if (!entry.is_long && !RunInline(step, &round, &entry)) break;
     written += round.workspace.WrittenBytes();
     round.binds = round.binds || WroteSeveralKeys(&round.workspace);
-    if (!entry.outcome.logged.empty()) LogScripts(turn, &entry.outcome);
+    if (!entry.outcome.logged.empty()) LogScripts(step, &entry.outcome);
     ++ran;
-    summoner_->NoteRun(turn, op, &entry);
+    summoner_->NoteRun(step, op, &entry);
   }
   round.workspace.set_minter(nullptr);
   round.workspace.set_loader(nullptr);
@@ -141,18 +141,18 @@ size_t RoundRunner::RunPrograms(const Turn& turn, Operation* op,
 }
 
 // Runs a program in one piece. Returns false if it must run in a later round.
-bool RoundRunner::RunInline(const Turn& turn, Round* round, Round::Entry* entry) {
+bool RoundRunner::RunInline(const NodeStep& step, Round* round, Round::Entry* entry) {
   if (summoner_->Overtakes(*entry)) return false;
   const ProgramSettings& settings = context_->options.programs;
   Workspace* const workspace = &round->workspace;
   entry->call.may_wait = entry->call.may_wait && entry->ticket.number != 0;
   *workspace->meter() = WorkMeter(settings.inline_work);
-  if (RunCall(entry->call, settings, turn.now.wall_ms, workspace, &entry->outcome)) return true;
+  if (RunCall(entry->call, settings, step.now.wall_ms, workspace, &entry->outcome)) return true;
   entry->is_long = workspace->needs_slices();
   return false;
 }
 
-void RoundRunner::RunLater(const Turn& turn, Operation* op, size_t first) {
+void RoundRunner::RunLater(const NodeStep& step, Operation* op, size_t first) {
   Round& round = *op->round;
   const uint16_t slot = round.entries[first].slot;
   std::vector<Key> late = round.workspace.TakeMissing();
@@ -167,10 +167,10 @@ void RoundRunner::RunLater(const Turn& turn, Operation* op, size_t first) {
     round.entries[first].called = false;
     round.entries[first].caller = 0;
     late.clear();
-    answers_->Respond(turn, from, std::move(refusal));
+    answers_->Respond(step, from, std::move(refusal));
     if (++first == round.entries.size()) return;
   }
-  lines_->SplitOff(turn, op, first, std::move(late));
+  lines_->SplitOff(step, op, first, std::move(late));
 }
 
 }  // namespace cartwheel

@@ -30,19 +30,19 @@ class RoundRunner {
         checks_(context, operations, lines, answers) {}
 
   // Returns GoOn if the round has run, and its writes are on their way.
-  RoundVerdict Run(const Turn& turn, Operation* op);
+  RoundVerdict Run(const NodeStep& step, Operation* op);
   // Moves the programs from `first` on to a new round, which runs next. Either that program is long
   // or has named an unconfirmed key, or the earlier programs have written much.
-  void RunLater(const Turn& turn, Operation* op, size_t first);
+  void RunLater(const NodeStep& step, Operation* op, size_t first);
 
  private:
-  RoundVerdict LoadKeys(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
-  RoundVerdict OnUnreadable(const Turn& turn, Operation* op, const KeyName& key,
+  RoundVerdict LoadKeys(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions);
+  RoundVerdict OnUnreadable(const NodeStep& step, Operation* op, const KeyName& key,
                             const Status& error);
-  bool LoadLate(const Turn& turn, Operation* op, const KeyName& name,
+  bool LoadLate(const NodeStep& step, Operation* op, const KeyName& name,
                 std::vector<StoredVersion>* versions);
-  size_t RunPrograms(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
-  bool RunInline(const Turn& turn, Round* round, Round::Entry* entry);
+  size_t RunPrograms(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions);
+  bool RunInline(const NodeStep& step, Round* round, Round::Entry* entry);
 
   NodeContext* context_;
   RoundLines* lines_;

@@ -5,22 +5,22 @@
 
 namespace cartwheel {
 
-void RoundWriter::Write(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions) {
+void RoundWriter::Write(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions) {
   Round& round = *op->round;
-  MintChanged(turn, op, versions);
-  if (round.writes.empty()) return operations_->EnterStage(turn, op, Stage::kAnswering);
-  operations_->EnterStage(turn, op, Stage::kStoring);
+  MintChanged(step, op, versions);
+  if (round.writes.empty()) return operations_->EnterStage(step, op, Stage::kAnswering);
+  operations_->EnterStage(step, op, Stage::kStoring);
   operations_->AllowTransfer(op, round.writes.size());
   round.WriteReceipts(round.waits > 0 && lines_->FollowsUnstored(*op, &Round::ran));
-  context_->witness.Keep(round.receipts, turn.now.mono_us);
-  keeper_->KeepRound(&round, turn.now);
+  context_->witness.Keep(round.receipts, step.now.mono_us);
+  keeper_->KeepRound(&round, step.now);
   op->write.Begin(op->w);
   op->write.Stored(context_->self(), op->hint_for);
-  storing_->Spread(turn, op, {.node = context_->self(), .hint_for = op->hint_for}, Object());
+  storing_->Spread(step, op, {.node = context_->self(), .hint_for = op->hint_for}, Object());
 }
 
 // Writes this node's copies, and collects the deltas in Round::writes.
-void RoundWriter::MintChanged(const Turn& turn, Operation* op,
+void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
                               std::vector<StoredVersion>* versions) {
   Round& round = *op->round;
   const uint64_t operation = context_->NewOperation();
@@ -53,10 +53,10 @@ void RoundWriter::MintChanged(const Turn& turn, Operation* op,
         entry.changed
             ? context_->local_writes.Overwrite(
                   key, std::move(version),
-                  {operation, round.Time(&context_->replica, turn.now), std::move(entry.versions)},
-                  turn.now)
+                  {operation, round.Time(&context_->replica, step.now), std::move(entry.versions)},
+                  step.now)
             : Minted{.delta = std::move(entry.events->delta),
-                     .sequence = context_->local_writes.Rewrite(key, std::move(version), turn.now)};
+                     .sequence = context_->local_writes.Rewrite(key, std::move(version), step.now)};
     op->after = std::max(op->after, minted.sequence);
     if (op->cache) op->cache->NoteWritten(key.position, round.time);
     round.AddWrite(entry.key, minted);

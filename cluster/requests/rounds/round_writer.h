@@ -24,10 +24,10 @@ class RoundWriter {
 
   // `versions` has the stored version of each key of the workspace. Leaves the round in
   // Stage::kStoring, or in Stage::kAnswering if it has changed nothing.
-  void Write(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
+  void Write(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions);
 
  private:
-  void MintChanged(const Turn& turn, Operation* op, std::vector<StoredVersion>* versions);
+  void MintChanged(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions);
 
   NodeContext* context_;
   OperationTable* operations_;

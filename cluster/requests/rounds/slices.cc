@@ -50,7 +50,7 @@ RoundVerdict RefuseIfKilled(const SlicedCall& call) {
 
 }  // namespace
 
-RoundVerdict Slices::TakeResults(const Turn& turn, Operation* op,
+RoundVerdict Slices::TakeResults(const NodeStep& step, Operation* op,
                                  const std::vector<StoredVersion>& versions) {
   Round& round = *op->round;
   Round::Sliced& sliced = round.sliced;
@@ -78,15 +78,15 @@ RoundVerdict Slices::TakeResults(const Turn& turn, Operation* op,
                                   "other clients keep changing the keys: nothing is written");
     }
   }
-  BeginRun(turn, op, std::move(inputs));
+  BeginRun(step, op, std::move(inputs));
   return RoundVerdict::Wait();
 }
 
-void Slices::BeginRun(const Turn& turn, Operation* op, Inputs inputs) {
+void Slices::BeginRun(const NodeStep& step, Operation* op, Inputs inputs) {
   Round& round = *op->round;
   Round::Sliced& sliced = round.sliced;
   const uint16_t slot = op->slot();
-  const Now now = turn.now;
+  const Now now = step.now;
   if (!sliced.call) {
     sliced.since_us = now.mono_us;
     sliced.home = context_->homes.Of(slot);
@@ -110,14 +110,14 @@ void Slices::BeginRun(const Turn& turn, Operation* op, Inputs inputs) {
     GuessLateKeys(context_, slot, time, now, sliced.inputs, sliced.call->workspace());
   const int64_t holds_from_us = sliced.since_us + (sliced.conflicts == 0 ? kOpenUs : 0);
   context_->slicer.Add({sliced.call, sliced.since_us, slot, holds_from_us});
-  operations_->AwaitSlices(turn, op, Slicer::kPauseUs);
+  operations_->AwaitSlices(step, op, Slicer::kPauseUs);
 }
 
-RoundVerdict Slices::CheckRun(const Turn& turn, const Operation& op) const {
+RoundVerdict Slices::CheckRun(const NodeStep& step, const Operation& op) const {
   if (RoundVerdict verdict = RefuseIfKilled(*op.round->sliced.call); !verdict.goes_on())
     return verdict;
   // The coordinator sends the program again, if it still waits.
-  const bool ends = operations_->IsOverdue(op, turn.now) || MustMove(op);
+  const bool ends = operations_->IsOverdue(op, step.now) || MustMove(op);
   return ends ? RoundVerdict::Refuse(ProgramStatus::kLate) : RoundVerdict::GoOn();
 }
 
@@ -131,28 +131,28 @@ bool Slices::MustMove(const Operation& op) const {
   return home != context_->self() && (home != round.sliced.home || context_->ring->in_motion());
 }
 
-RoundVerdict Slices::Continue(const Turn& turn, Operation* op) {
+RoundVerdict Slices::Continue(const NodeStep& step, Operation* op) {
   SlicedCall& call = *op->round->sliced.call;
   // The rounds behind also wait while the writes travel.
   const size_t written = call.done() ? call.workspace()->WrittenBytes() : 0;
   for (Operation* const other : lines_->RoundsOf(op->slot())) {
-    if (other->HasNotRun()) KeepAlive(turn, other, std::max(written, op->round->largest));
+    if (other->HasNotRun()) KeepAlive(step, other, std::max(written, op->round->largest));
   }
   if (call.done()) return EndRun(op);
-  operations_->AwaitSlices(turn, op, Slicer::kPauseUs);
+  operations_->AwaitSlices(step, op, Slicer::kPauseUs);
   return RoundVerdict::Wait();
 }
 
 // Four times in a replica-timeout, tells the round's coordinators that their programs still count.
-void Slices::KeepAlive(const Turn& turn, Operation* op, size_t bytes) {
-  const bool is_due = turn.now.mono_us - op->started_us >= context_->ReplicaTimeoutUs() / 4;
-  if (operations_->IsOverdue(*op, turn.now)) return;
+void Slices::KeepAlive(const NodeStep& step, Operation* op, size_t bytes) {
+  const bool is_due = step.now.mono_us - op->started_us >= context_->ReplicaTimeoutUs() / 4;
+  if (operations_->IsOverdue(*op, step.now)) return;
   if (!is_due && NodeContext::TransferUs(bytes) <= op->transfer_us) return;
-  op->started_us = turn.now.mono_us;
+  op->started_us = step.now.mono_us;
   op->forgiven_us = 0;  // the round has yet to confirm its keys
   operations_->AllowTransfer(op, bytes);
-  operations_->Prolong(turn, op);
-  answers_->SayUnderWay(turn, *op->round, bytes);
+  operations_->Prolong(step, op);
+  answers_->SayUnderWay(step, *op->round, bytes);
 }
 
 // The round confirms its keys again, with those that the run has named late.

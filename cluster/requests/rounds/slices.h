@@ -27,18 +27,18 @@ class Slices {
 
   // The round has loaded these versions. Returns GoOn if the round now holds the results of a run
   // on them. Otherwise a run begins, or the round is refused.
-  RoundVerdict TakeResults(const Turn& turn, Operation* op,
+  RoundVerdict TakeResults(const NodeStep& step, Operation* op,
                            const std::vector<StoredVersion>& versions);
 
   // The round is in Stage::kSliced, and its time has come. Returns GoOn unless the run must end.
-  RoundVerdict CheckRun(const Turn& turn, const Operation& op) const;
+  RoundVerdict CheckRun(const NodeStep& step, const Operation& op) const;
   // Follows CheckRun. Keeps the slot's rounds alive, and looks whether the run is done.
-  RoundVerdict Continue(const Turn& turn, Operation* op);
+  RoundVerdict Continue(const NodeStep& step, Operation* op);
 
  private:
-  void BeginRun(const Turn& turn, Operation* op, std::vector<Round::Sliced::Input> inputs);
+  void BeginRun(const NodeStep& step, Operation* op, std::vector<Round::Sliced::Input> inputs);
   bool MustMove(const Operation& op) const;
-  void KeepAlive(const Turn& turn, Operation* op, size_t bytes);
+  void KeepAlive(const NodeStep& step, Operation* op, size_t bytes);
   RoundVerdict EndRun(Operation* op);
 
   NodeContext* context_;

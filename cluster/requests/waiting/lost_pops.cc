@@ -30,9 +30,9 @@ void LostPops::Hear(NodeId from, const InquiryResponse& response, const Now& now
   });
 }
 
-std::vector<std::pair<uint64_t, ProgramOperation>> LostPops::Tick(const Turn& turn) {
+std::vector<std::pair<uint64_t, ProgramOperation>> LostPops::Tick(const NodeStep& step) {
   std::vector<std::pair<uint64_t, ProgramOperation>> programs;
-  const int64_t now_us = turn.now.mono_us;
+  const int64_t now_us = step.now.mono_us;
   if (now_us < due_us_) return programs;
   std::erase_if(pops_, [now_us](const auto& entry) {
     const Pop& pop = entry.second;
@@ -56,7 +56,7 @@ std::vector<std::pair<uint64_t, ProgramOperation>> LostPops::Tick(const Turn& tu
     pop.in_vain += all_answered ? 1 : 0;
   }
   heard_.clear();
-  AskWitnesses(context_, turn, questions, this);
+  AskWitnesses(context_, step, questions, this);
   return programs;
 }
 

@@ -26,7 +26,7 @@ class LostPops {
 
   int64_t NextDeadline() const { return due_us_; }
   // Returns the programs that put elements back, by the names of their pops.
-  std::vector<std::pair<uint64_t, ProgramOperation>> Tick(const Turn& turn);
+  std::vector<std::pair<uint64_t, ProgramOperation>> Tick(const NodeStep& step);
   // A program that puts elements back has ended. Unless it has run, Tick returns it again.
   void OnPutBack(uint64_t name, const decltype(Answer::result)& result);
 

@@ -99,9 +99,9 @@ void PopKeeper::NoteAnswered(Round* round, std::span<const Asked> asked, uint64_
 
 // The driver writes to peers before it writes to clients. So a name must not leave in the same turn
 // as its answer. If two turns have the same time, the name just waits longer.
-void PopKeeper::EndTurn(const Turn& turn) {
+void PopKeeper::EndTurn(const NodeStep& step) {
   if (HasToldAll()) return;
-  const int64_t now_us = turn.now.mono_us;
+  const int64_t now_us = step.now.mono_us;
   const uint64_t stored = context_->replica.engine()->sequences().stored;
   std::erase_if(answered_, [&](Answered& answered) {
     if (answered.after <= stored) answered.leaves_us = std::min(answered.leaves_us, now_us);
@@ -114,8 +114,8 @@ void PopKeeper::EndTurn(const Turn& turn) {
     const auto goes_there = [&](const Send& send) {
       return send.to == entry.first && !send.response;
     };
-    if (!is_due && std::ranges::none_of(turn.effects->outbox.sends, goes_there)) return false;
-    turn.Request(entry.first, PopsSettled{context_->epoch(), entry.second});
+    if (!is_due && std::ranges::none_of(step.effects->outbox.sends, goes_there)) return false;
+    step.Request(entry.first, PopsSettled{context_->epoch(), entry.second});
     return true;
   });
   if (HasToldAll()) {
@@ -140,20 +140,20 @@ PopKeeper::Fate PopKeeper::FateOfCoordinator(const Pop& pop, int64_t now_us) con
   return is_agreed ? Fate::kGone : Fate::kSilent;
 }
 
-void PopKeeper::AskOthers(const Turn& turn, NodeId coordinator) {
+void PopKeeper::AskOthers(const NodeStep& step, NodeId coordinator) {
   hearsay_.try_emplace(coordinator);
   for (const Member& member : context_->state->members) {
     if (member.id != context_->self() && context_->liveness.IsAlive(member.id))
-      turn.Request(member.id, SilenceRequest{context_->epoch(), coordinator});
+      step.Request(member.id, SilenceRequest{context_->epoch(), coordinator});
   }
 }
 
-void PopKeeper::OnSilenceRequest(const Turn& turn, NodeId from,
+void PopKeeper::OnSilenceRequest(const NodeStep& step, NodeId from,
                                  const SilenceRequest& request) const {
   const int64_t heard_us = context_->transit.LatestOf(request.node).heard_us;
   const uint64_t silent_us = heard_us == 0 ? SilenceResponse::kNeverHeard
-                                           : static_cast<uint64_t>(turn.now.mono_us - heard_us);
-  turn.Respond(from, SilenceResponse{request.node, silent_us});
+                                           : static_cast<uint64_t>(step.now.mono_us - heard_us);
+  step.Respond(from, SilenceResponse{request.node, silent_us});
 }
 
 void PopKeeper::OnSilenceResponse(const SilenceResponse& response, const Now& now) {
@@ -174,9 +174,9 @@ NodeList PopKeeper::KeepersOf(const Pop& pop) const {
   return keepers;
 }
 
-void PopKeeper::Tick(const Turn& turn) {
-  EndTurn(turn);
-  const int64_t now_us = turn.now.mono_us;
+void PopKeeper::Tick(const NodeStep& step) {
+  EndTurn(step);
+  const int64_t now_us = step.now.mono_us;
   if (now_us < look_us_) return;
   std::vector<uint64_t> settled;
   std::vector<uint64_t> lost;
@@ -192,27 +192,27 @@ void PopKeeper::Tick(const Turn& turn) {
     if (pop.back_us <= now_us) lost.push_back(name);
   }
   for (const uint64_t name : settled) Forget(name);
-  for (const NodeId coordinator : silent) AskOthers(turn, coordinator);
-  if (!lost.empty()) PutBack(turn, std::move(lost));
+  for (const NodeId coordinator : silent) AskOthers(step, coordinator);
+  if (!lost.empty()) PutBack(step, std::move(lost));
   if (kept_.empty()) hearsay_.clear();
   look_us_ = kept_.empty() ? INT64_MAX : now_us + kLookUs;
 }
 
-void PopKeeper::PutBack(const Turn& turn, std::vector<uint64_t> names) {
+void PopKeeper::PutBack(const NodeStep& step, std::vector<uint64_t> names) {
   // The last pop goes back first, so the list gets its old order. LostPops goes by its own names.
   std::ranges::sort(names, std::greater(), [this](uint64_t name) { return kept_.at(name).serial; });
   uint64_t lost_name = context_->NewOperation();
   std::map<NodeId, std::string> news;
   for (const uint64_t name : names) {
     const Pop& pop = kept_.at(name);
-    lost_->Add(++lost_name, AnyKeyOf(pop.call()), pop.call(), turn.now);
-    lost_->Found(lost_name, pop.reply(), turn.now);
+    lost_->Add(++lost_name, AnyKeyOf(pop.call()), pop.call(), step.now);
+    lost_->Found(lost_name, pop.reply(), step.now);
     ++context_->counters.pops_put_back;
     for (const NodeId node : KeepersOf(pop)) PutFixed64(&news[node], name);
     Forget(name);
   }
   news.erase(context_->self());
-  for (const auto& [node, told] : news) turn.Request(node, PopsSettled{context_->epoch(), told});
+  for (const auto& [node, told] : news) step.Request(node, PopsSettled{context_->epoch(), told});
 }
 
 }  // namespace cartwheel

@@ -32,7 +32,7 @@ class PopKeeper {
             int64_t asked_us, const Now& now);
   void KeepAll(NodeId coordinator, std::string_view pops, const Now& now);
   void OnPopsSettled(const PopsSettled& message);
-  void OnSilenceRequest(const Turn& turn, NodeId from, const SilenceRequest& request) const;
+  void OnSilenceRequest(const NodeStep& step, NodeId from, const SilenceRequest& request) const;
   void OnSilenceResponse(const SilenceResponse& response, const Now& now);
 
   // The pop's answer leaves this node once the engine has stored `after`.
@@ -40,11 +40,11 @@ class PopKeeper {
   // The same for Round::pops, which the asked nodes keep.
   void NoteAnswered(Round* round, std::span<const Asked> asked, uint64_t after, const Now& now);
   // Tells the keepers of the answers that have left in earlier turns.
-  void EndTurn(const Turn& turn);
+  void EndTurn(const NodeStep& step);
   bool HasToldAll() const { return answered_.empty() && untold_.empty(); }
 
   int64_t NextDeadline() const { return std::min(look_us_, tell_us_); }
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
 
  private:
   // Names wait this long for another frame to the same keeper, which saves a system call.
@@ -83,8 +83,8 @@ class PopKeeper {
 
   Fate FateOfCoordinator(const Pop& pop, int64_t now_us) const;
   NodeList KeepersOf(const Pop& pop) const;
-  void AskOthers(const Turn& turn, NodeId coordinator);
-  void PutBack(const Turn& turn, std::vector<uint64_t> names);
+  void AskOthers(const NodeStep& step, NodeId coordinator);
+  void PutBack(const NodeStep& step, std::vector<uint64_t> names);
   void Forget(uint64_t name);
 
   NodeContext* context_;

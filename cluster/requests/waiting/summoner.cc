@@ -14,9 +14,9 @@ bool Summoner::Overtakes(const Round::Entry& entry) const {
   return !entry.OnlyInserts() && !std::ranges::all_of(entry.call.commands, is_xadd);
 }
 
-void Summoner::CallAfterRun(const Turn& turn, Operation* op, Round::Entry* entry) {
+void Summoner::CallAfterRun(const NodeStep& step, Operation* op, Round::Entry* entry) {
   if (entry->ticket.number != 0) room_->Leave(entry->ticket);
-  if (entry->outcome.waiting) LetWait(turn, entry);
+  if (entry->outcome.waiting) LetWait(step, entry);
   if (room_->empty()) return;
   Workspace& workspace = op->round->workspace;
   const auto look = [&](Workspace::Entry* key) {
@@ -26,14 +26,14 @@ void Summoner::CallAfterRun(const Turn& turn, Operation* op, Round::Entry* entry
     const bool others_follow = is_stream && entry->called && room_->HasCalled(key->key, type);
     if (room_->Awaits(key->key, KeyType::kStream) && !others_follow) {
       *workspace.meter() = WorkMeter();  // this is not the program's work
-      CallGroups(turn, key->key, is_stream ? &workspace.Read(key, ElementKind::kStream) : nullptr);
+      CallGroups(step, key->key, is_stream ? &workspace.Read(key, ElementKind::kStream) : nullptr);
     }
     if (is_stream || type == KeyType::kNone || !room_->Awaits(key->key, type)) return;
     const size_t count = workspace.Read(key, static_cast<ElementKind>(type)).Count();
-    CallFor(turn, key->key, type, count, op->id);
+    CallFor(step, key->key, type, count, op->id);
   };
   workspace.ForEachWritten([&](Workspace::Entry* key) {
-    CallFor(turn, key->key, KeyType::kNone, SIZE_MAX, op->id);
+    CallFor(step, key->key, KeyType::kNone, SIZE_MAX, op->id);
     look(key);
   });
   if (entry->ticket.number == 0) return;
@@ -44,14 +44,14 @@ void Summoner::CallAfterRun(const Turn& turn, Operation* op, Round::Entry* entry
   });
 }
 
-void Summoner::LetWait(const Turn& turn, Round::Entry* entry) {
+void Summoner::LetWait(const NodeStep& step, Round::Entry* entry) {
   const Waiting waiting = std::move(*entry->outcome.waiting);
   entry->outcome.waiting = {};
   if (!room_->HasRoomFor(waiting.keys.size())) {
     entry->outcome.reply = "-ERR too many clients wait for keys\r\n";
     return;
   }
-  if (entry->since == 0) entry->since = context_->replica.TimeAbove(0, turn.now.wall_ms);
+  if (entry->since == 0) entry->since = context_->replica.TimeAbove(0, step.now.wall_ms);
   const bool moves = entry->call.commands[0].row->keys[1].first != 0;
   Ticket ticket{entry->ticket, entry->since, waiting.type, waiting.keys, moves};
   if (waiting.type == KeyType::kStream) ticket.group = GroupNamedIn(entry->call.commands[0].words);
@@ -70,27 +70,27 @@ void Summoner::LetWait(const Turn& turn, Round::Entry* entry) {
 // Calls one client for each of the key's `count` elements of that type. Other programs of the slot
 // wait until these clients have come. Clients that wait for any change (kNone) take nothing from
 // others, so no program waits for them.
-void Summoner::CallFor(const Turn& turn, const KeyName& key, KeyType type, size_t count,
+void Summoner::CallFor(const NodeStep& step, const KeyName& key, KeyType type, size_t count,
                        uint64_t caller) {
-  Summon(turn, room_->Call(key, type, count), type != KeyType::kNone, caller);
+  Summon(step, room_->Call(key, type, count), type != KeyType::kNone, caller);
 }
 
 // Calls one more consumer of each group that has new entries, and all consumers of a group that is
 // gone. `stream` is nullptr if the key holds no stream.
-void Summoner::CallGroups(const Turn& turn, const KeyName& key, Collection* stream) {
+void Summoner::CallGroups(const NodeStep& step, const KeyName& key, Collection* stream) {
   for (const std::string& name : room_->WaitingGroups(key)) {
     std::optional<StreamGroup> group;
     if (stream != nullptr) group.emplace(Stream(stream), name);
     if (!group || !group->exists()) {
-      Summon(turn, room_->CallGroup(key, name, SIZE_MAX), false, 0);
+      Summon(step, room_->CallGroup(key, name, SIZE_MAX), false, 0);
     } else if (group->HasNew()) {
-      Summon(turn, room_->CallGroup(key, name, 1), true, 0);
+      Summon(step, room_->CallGroup(key, name, 1), true, 0);
     }
   }
 }
 
 // Sends the calls for tickets of one slot. `gated`: other programs wait for these clients.
-void Summoner::Summon(const Turn& turn, const std::vector<TicketId>& tickets, bool gated,
+void Summoner::Summon(const NodeStep& step, const std::vector<TicketId>& tickets, bool gated,
                       uint64_t caller) {
   if (tickets.empty()) return;
   tasks_->to_call.insert(tasks_->to_call.end(), tickets.begin(), tickets.end());
@@ -105,13 +105,13 @@ void Summoner::Summon(const Turn& turn, const std::vector<TicketId>& tickets, bo
     const bool holds_answer = round != nullptr && room_->Find(ticket)->moves;
     const int64_t patience_us = ticket.node == context_->self() ? context_->ReplicaTimeoutUs() / 2
                                                                 : context_->PatienceUs(ticket.node);
-    gates_->Await(slot, ticket, holds_answer ? caller : 0, turn.now.mono_us + patience_us);
+    gates_->Await(slot, ticket, holds_answer ? caller : 0, step.now.mono_us + patience_us);
     if (holds_answer) ++round->round->calls;
   }
 }
 
-void Summoner::Look(const Turn& turn, const Key& key, bool changed, uint64_t caller) {
-  if (changed) CallFor(turn, key, KeyType::kNone, SIZE_MAX, caller);
+void Summoner::Look(const NodeStep& step, const Key& key, bool changed, uint64_t caller) {
+  if (changed) CallFor(step, key, KeyType::kNone, SIZE_MAX, caller);
   if (!room_->Awaits(key, KeyType::kList) && !room_->Awaits(key, KeyType::kSortedSet) &&
       !room_->Awaits(key, KeyType::kStream)) {
     return;
@@ -124,20 +124,20 @@ void Summoner::Look(const Turn& turn, const Key& key, bool changed, uint64_t cal
           ? context_->replica.Load(ref, &version)
           : context_->replica.LoadKept(ref, context_->ring->Replicas(slot), &version);
   if (!loaded) return;
-  const View view = context_->ViewOf(key.db, turn.now);
+  const View view = context_->ViewOf(key.db, step.now);
   const KeyType type = TypeOf(version.object, view);
-  if (type != KeyType::kStream) CallGroups(turn, key, nullptr);
+  if (type != KeyType::kStream) CallGroups(step, key, nullptr);
   if (type == KeyType::kNone || !room_->Awaits(key, type)) return;
   Collection elements(static_cast<ElementKind>(type), view, &version.object);
-  if (type == KeyType::kStream) return CallGroups(turn, key, &elements);
-  CallFor(turn, key, type, elements.Count(), caller);
+  if (type == KeyType::kStream) return CallGroups(step, key, &elements);
+  CallFor(step, key, type, elements.Count(), caller);
 }
 
-void Summoner::TakeBack(const Turn& turn, const TicketId& id, uint64_t caller) {
+void Summoner::TakeBack(const NodeStep& step, const TicketId& id, uint64_t caller) {
   if (!room_->IsCalled(id)) return;
   const std::vector<Key> keys = room_->Find(id)->keys;
   room_->Leave(id);
-  for (const Key& key : keys) Look(turn, key, false, caller);
+  for (const Key& key : keys) Look(step, key, false, caller);
 }
 
 void Summoner::NoteFlushes() {

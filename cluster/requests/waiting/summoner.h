@@ -30,23 +30,25 @@ class Summoner {
   // Whether the program could take elements for which the home has just called other clients.
   bool Overtakes(const Round::Entry& entry) const;
   // The program has run. Its client may wait from now on, and others may have something to take.
-  void NoteRun(const Turn& turn, Operation* op, Round::Entry* entry) {
-    if (entry->ticket.number != 0 || !room_->empty()) CallAfterRun(turn, op, entry);
+  void NoteRun(const NodeStep& step, Operation* op, Round::Entry* entry) {
+    if (entry->ticket.number != 0 || !room_->empty()) CallAfterRun(step, op, entry);
   }
   // Calls the clients that the stored key can serve. `changed`: the key may have changed since the
   // last look. `caller` is the round whose answer waits for them, or 0.
-  void Look(const Turn& turn, const Key& key, bool changed, uint64_t caller);
+  void Look(const NodeStep& step, const Key& key, bool changed, uint64_t caller);
   // The called client has taken nothing, so the home offers its keys to other clients.
-  void TakeBack(const Turn& turn, const TicketId& id, uint64_t caller);
+  void TakeBack(const NodeStep& step, const TicketId& id, uint64_t caller);
   // Keys may have been flushed, so clients that wait for any change of a key must look again.
   void NoteFlushes();
 
  private:
-  void CallAfterRun(const Turn& turn, Operation* op, Round::Entry* entry);
-  void LetWait(const Turn& turn, Round::Entry* entry);
-  void CallFor(const Turn& turn, const KeyName& key, KeyType type, size_t count, uint64_t caller);
-  void CallGroups(const Turn& turn, const KeyName& key, Collection* stream);
-  void Summon(const Turn& turn, const std::vector<TicketId>& tickets, bool gated, uint64_t caller);
+  void CallAfterRun(const NodeStep& step, Operation* op, Round::Entry* entry);
+  void LetWait(const NodeStep& step, Round::Entry* entry);
+  void CallFor(const NodeStep& step, const KeyName& key, KeyType type, size_t count,
+               uint64_t caller);
+  void CallGroups(const NodeStep& step, const KeyName& key, Collection* stream);
+  void Summon(const NodeStep& step, const std::vector<TicketId>& tickets, bool gated,
+              uint64_t caller);
 
   NodeContext* context_;
   OperationTable* operations_;

@@ -10,33 +10,33 @@
 
 namespace cartwheel {
 
-void TicketService::GiveUp(const Turn& turn, const TicketId& id) {
+void TicketService::GiveUp(const NodeStep& step, const TicketId& id) {
   const Ticket* const ticket = room_->Find(id);
   if (ticket == nullptr) return;
   if (!room_->IsCalled(id)) return room_->Leave(id);
   const uint16_t slot = context_->SlotOf(ticket->keys[0]);
   const std::optional<uint64_t> caller = gates_->Strike(slot, id);
   if (!caller) return;
-  summoner_->TakeBack(turn, id, *caller);
+  summoner_->TakeBack(step, id, *caller);
   tasks_->served.push_back(*caller);
-  home_->OpenIfAllCame(turn, slot);
+  home_->OpenIfAllCame(step, slot);
 }
 
-void TicketService::LoseTickets(const Turn& turn, NodeId node) {
+void TicketService::LoseTickets(const NodeStep& step, NodeId node) {
   const std::vector<TicketId> tickets = room_->TicketsOf(node);
   for (const TicketId& id : tickets) {
     if (!room_->IsCalled(id)) room_->Leave(id);
   }
-  for (const TicketId& id : tickets) GiveUp(turn, id);
+  for (const TicketId& id : tickets) GiveUp(step, id);
   if (!tickets.empty() && context_->liveness.IsAlive(node)) {
-    turn.Request(node, TicketCall{.epoch = context_->epoch()});
+    step.Request(node, TicketCall{.epoch = context_->epoch()});
   }
 }
 
-void TicketService::OnRequest(const Turn& turn, NodeId from, const TicketsRequest& request) {
+void TicketService::OnRequest(const NodeStep& step, NodeId from, const TicketsRequest& request) {
   if (!request.listed) {
     const bool same = room_->SumOf(from) == request.sum;
-    return turn.Respond(from, TicketsResponse{.same = same, .missing = {}});
+    return step.Respond(from, TicketsResponse{.same = same, .missing = {}});
   }
   std::vector<uint64_t> listed;
   Reader in(request.tickets);
@@ -47,16 +47,16 @@ void TicketService::OnRequest(const Turn& turn, NodeId from, const TicketsReques
   }
   std::sort(listed.begin(), listed.end());
   for (const TicketId& id : room_->TicketsOf(from)) {
-    if (!std::binary_search(listed.begin(), listed.end(), id.number)) GiveUp(turn, id);
+    if (!std::binary_search(listed.begin(), listed.end(), id.number)) GiveUp(step, id);
   }
   std::string missing;
   for (const uint64_t number : listed) {
     if (room_->Find({from, number}) == nullptr) PutVarint(&missing, number);
   }
-  turn.Respond(from, TicketsResponse{.same = true, .missing = missing});
+  step.Respond(from, TicketsResponse{.same = true, .missing = missing});
 }
 
-void TicketService::OpenAllGates(const Turn& turn) {
+void TicketService::OpenAllGates(const NodeStep& step) {
   while (!gates_->empty()) {
     const uint16_t slot = gates_->FirstClosed();
     Gate gate = gates_->Open(slot);
@@ -65,13 +65,13 @@ void TicketService::OpenAllGates(const Turn& turn) {
       room_->Leave(called.ticket);
       tasks_->served.push_back(called.caller);
     }
-    home_->RunCalled(turn, slot, std::move(gate));
+    home_->RunCalled(step, slot, std::move(gate));
   }
 }
 
-void TicketService::Tick(const Turn& turn) {
-  for (const TicketId& id : gates_->Late(turn.now.mono_us)) {
-    id.node == context_->self() ? GiveUp(turn, id) : LoseTickets(turn, id.node);
+void TicketService::Tick(const NodeStep& step) {
+  for (const TicketId& id : gates_->Late(step.now.mono_us)) {
+    id.node == context_->self() ? GiveUp(step, id) : LoseTickets(step, id.node);
   }
 }
 

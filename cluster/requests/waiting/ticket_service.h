@@ -24,15 +24,15 @@ class TicketService {
         home_(home) {}
 
   // The client no longer waits. If it was called, the home calls the next client instead.
-  void GiveUp(const Turn& turn, const TicketId& id);
+  void GiveUp(const NodeStep& step, const TicketId& id);
   // The node ignored a call, or is unreachable. If it is alive, it renews its tickets.
-  void LoseTickets(const Turn& turn, NodeId node);
+  void LoseTickets(const NodeStep& step, NodeId node);
   // Compares the node's tickets with those in the room.
-  void OnRequest(const Turn& turn, NodeId from, const TicketsRequest& request);
+  void OnRequest(const NodeStep& step, NodeId from, const TicketsRequest& request);
   // The slots may have other homes now, where the clients will ask for new tickets.
-  void OpenAllGates(const Turn& turn);
+  void OpenAllGates(const NodeStep& step);
   // Gives up the called clients that have not come in time.
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
 
  private:
   NodeContext* context_;

@@ -31,9 +31,9 @@ std::string_view ErrorOf(WaitEnd how) {
 
 }  // namespace
 
-uint64_t WaitingClients::Add(const Turn& turn, uint64_t client, ProgramOperation&& operation) {
+uint64_t WaitingClients::Add(const NodeStep& step, uint64_t client, ProgramOperation&& operation) {
   if (!sleepers_.IsSeeded()) sleepers_.Seed(context_->random.Next());
-  Sleeper* const sleeper = sleepers_.Add(client, turn.now.mono_us);
+  Sleeper* const sleeper = sleepers_.Add(client, step.now.mono_us);
   sleeper->r = operation.r;
   sleeper->w = operation.w;
   sleeper->places.push_back({.key = std::move(operation.key), .call = std::move(operation.call)});
@@ -43,11 +43,11 @@ uint64_t WaitingClients::Add(const Turn& turn, uint64_t client, ProgramOperation
   return sleeper->number;
 }
 
-std::optional<WaitingClients::Try> WaitingClients::NextTry(const Turn& turn, uint64_t number) {
+std::optional<WaitingClients::Try> WaitingClients::NextTry(const NodeStep& step, uint64_t number) {
   Sleeper* const sleeper = sleepers_.Find(number);
   if (sleeper == nullptr || sleeper->runs) return std::nullopt;
   // Its first try may have taken longer than the client wants to wait.
-  if (sleeper->end == WaitEnd::kNot && sleeper->until_us <= turn.now.mono_us) {
+  if (sleeper->end == WaitEnd::kNot && sleeper->until_us <= step.now.mono_us) {
     sleeper->end = WaitEnd::kTimeout;
   }
   const bool is_over =
@@ -61,11 +61,11 @@ std::optional<WaitingClients::Try> WaitingClients::NextTry(const Turn& turn, uin
   }
   if (place == sleeper->places.end()) {
     if (is_over || sleeper->end != WaitEnd::kNot) {
-      FinishSleeper(turn, sleeper);
+      FinishSleeper(step, sleeper);
       return std::nullopt;
     }
-    if (renew_us_ == kNoDeadline) renew_us_ = turn.now.mono_us + kRenewUs;
-    if (!std::exchange(sleeper->sleeps, true)) turn.effects->asleep.push_back(sleeper->client);
+    if (renew_us_ == kNoDeadline) renew_us_ = step.now.mono_us + kRenewUs;
+    if (!std::exchange(sleeper->sleeps, true)) step.effects->asleep.push_back(sleeper->client);
     return std::nullopt;
   }
   sleeper->runs = true;
@@ -135,45 +135,45 @@ WaitEnd WaitingClients::EndOf(const Operation& op) {
   return sleeper == nullptr ? WaitEnd::kNot : sleeper->end;
 }
 
-void WaitingClients::FinishSleeper(const Turn& turn, Sleeper* sleeper) {
+void WaitingClients::FinishSleeper(const NodeStep& step, Sleeper* sleeper) {
   ProgramOutcome outcome;
   if (sleeper->end == WaitEnd::kTimeout) {
     outcome.reply = ReplyOfTimeout(sleeper->places[0].call);
   } else {
     outcome.reply = ErrorOf(sleeper->end);
   }
-  Answer& answer = turn.effects->answers.emplace_back();
+  Answer& answer = step.effects->answers.emplace_back();
   answer.id = sleeper->client;
   answer.result = ProgramAnswer{std::move(outcome)};
-  RemoveSleeper(turn, sleeper);
+  RemoveSleeper(step, sleeper);
 }
 
-void WaitingClients::RemoveSleeper(const Turn& turn, Sleeper* sleeper) {
+void WaitingClients::RemoveSleeper(const NodeStep& step, Sleeper* sleeper) {
   if (sleeper == nullptr) return;
   for (size_t index = 0; index < sleeper->places.size(); ++index) {
     const Sleeper::Place& place = sleeper->places[index];
     const bool has_ticket = place.state == PlaceState::kWaits || place.state == PlaceState::kCalled;
-    if (has_ticket) ReturnTicket(turn, place.home, Sleepers::TicketOf(*sleeper, index));
+    if (has_ticket) ReturnTicket(step, place.home, Sleepers::TicketOf(*sleeper, index));
   }
   sleepers_.Remove(sleeper->number);
 }
 
-void WaitingClients::ReturnTicket(const Turn& turn, NodeId home, uint64_t ticket) {
+void WaitingClients::ReturnTicket(const NodeStep& step, NodeId home, uint64_t ticket) {
   if (home == context_->self()) {
     tasks_->returned.push_back(ticket);
   } else if (home != 0) {
-    turn.Request(home, TicketReturn{.epoch = context_->epoch(), .ticket = ticket});
+    step.Request(home, TicketReturn{.epoch = context_->epoch(), .ticket = ticket});
   }
 }
 
-void WaitingClients::OnTicketCall(const Turn& turn, NodeId from, const TicketCall& call) {
-  call.ticket == 0 ? SendTickets(turn, from) : OnCalled(turn, from, call.ticket);
+void WaitingClients::OnTicketCall(const NodeStep& step, NodeId from, const TicketCall& call) {
+  call.ticket == 0 ? SendTickets(step, from) : OnCalled(step, from, call.ticket);
 }
 
-void WaitingClients::OnCalled(const Turn& turn, NodeId home, uint64_t ticket) {
+void WaitingClients::OnCalled(const NodeStep& step, NodeId home, uint64_t ticket) {
   Sleeper::Place* place = nullptr;
   Sleeper* const sleeper = sleepers_.FindTicket(ticket, &place);
-  if (sleeper == nullptr) return ReturnTicket(turn, home, ticket);
+  if (sleeper == nullptr) return ReturnTicket(step, home, ticket);
   // The call may arrive before the home's answer kWaits.
   if (place->state == PlaceState::kRuns) place->called_early = true;
   if (place->state != PlaceState::kWaits) return;
@@ -181,22 +181,22 @@ void WaitingClients::OnCalled(const Turn& turn, NodeId home, uint64_t ticket) {
   tasks_->to_try.push_back(sleeper->number);
 }
 
-void WaitingClients::Tick(const Turn& turn) {
-  while (Sleeper* const due = sleepers_.TakeDue(turn.now.mono_us)) {
+void WaitingClients::Tick(const NodeStep& step) {
+  while (Sleeper* const due = sleepers_.TakeDue(step.now.mono_us)) {
     if (due->end == WaitEnd::kNot) due->end = WaitEnd::kTimeout;
     tasks_->to_try.push_back(due->number);
   }
-  if (turn.now.mono_us >= renew_us_) RenewTickets(turn);
+  if (step.now.mono_us >= renew_us_) RenewTickets(step);
 }
 
-void WaitingClients::RenewAfterChange(const Turn& turn) {
-  if (HasEnoughWitnesses(*context_)) RenewTickets(turn);
-  renew_us_ = std::min(renew_us_, turn.now.mono_us + kRenewSoonUs);
+void WaitingClients::RenewAfterChange(const NodeStep& step) {
+  if (HasEnoughWitnesses(*context_)) RenewTickets(step);
+  renew_us_ = std::min(renew_us_, step.now.mono_us + kRenewSoonUs);
 }
 
 // Sends a program again if its slot has a new home. Asks the other homes whether they still have
 // their tickets. So no client waits long with a lost ticket.
-void WaitingClients::RenewTickets(const Turn& turn) {
+void WaitingClients::RenewTickets(const NodeStep& step) {
   std::map<NodeId, uint64_t> sums;
   sleepers_.ForEach([&](Sleeper& sleeper) {
     for (size_t index = 0; index < sleeper.places.size(); ++index) {
@@ -210,19 +210,19 @@ void WaitingClients::RenewTickets(const Turn& turn) {
         if (home != context_->self()) sums[home] += TicketSum(ticket);
         continue;
       }
-      ReturnTicket(turn, std::exchange(place.home, 0), ticket);
+      ReturnTicket(step, std::exchange(place.home, 0), ticket);
       place.state = PlaceState::kCalled;
       tasks_->to_try.push_back(sleeper.number);
     }
   });
   for (const auto& [home, sum] : sums) {
-    turn.Request(home, TicketsRequest{.epoch = context_->epoch(), .sum = sum, .tickets = {}});
+    step.Request(home, TicketsRequest{.epoch = context_->epoch(), .sum = sum, .tickets = {}});
   }
-  renew_us_ = sleepers_.empty() ? kNoDeadline : turn.now.mono_us + kRenewUs;
+  renew_us_ = sleepers_.empty() ? kNoDeadline : step.now.mono_us + kRenewUs;
 }
 
 // Sends the list of all tickets that the home may have.
-void WaitingClients::SendTickets(const Turn& turn, NodeId home) {
+void WaitingClients::SendTickets(const NodeStep& step, NodeId home) {
   std::string tickets;
   sleepers_.ForEach([&](const Sleeper& sleeper) {
     for (size_t index = 0; index < sleeper.places.size(); ++index) {
@@ -232,13 +232,13 @@ void WaitingClients::SendTickets(const Turn& turn, NodeId home) {
       }
     }
   });
-  turn.Request(home,
+  step.Request(home,
                TicketsRequest{.epoch = context_->epoch(), .listed = true, .tickets = tickets});
 }
 
-void WaitingClients::OnTicketsResponse(const Turn& turn, NodeId from,
+void WaitingClients::OnTicketsResponse(const NodeStep& step, NodeId from,
                                        const TicketsResponse& response) {
-  if (!response.same) return SendTickets(turn, from);
+  if (!response.same) return SendTickets(step, from);
   Reader in(response.missing);
   while (in.ok() && !in.done()) {
     Sleeper::Place* place = nullptr;

@@ -33,10 +33,10 @@ class WaitingClients {
       : context_(context), room_(room), tasks_(tasks) {}
 
   // Returns the number of the new sleeper.
-  uint64_t Add(const Turn& turn, uint64_t client, ProgramOperation&& operation);
+  uint64_t Add(const NodeStep& step, uint64_t client, ProgramOperation&& operation);
   // Returns the sleeper's next program: one that has not run yet, or one whose key may have
   // something. If there is none, the client sleeps, or its wait is over.
-  std::optional<Try> NextTry(const Turn& turn, uint64_t number);
+  std::optional<Try> NextTry(const NodeStep& step, uint64_t number);
   void EndWait(const EndWaitOperation& operation);
   // The process ends, and so do all waits.
   void EndAll();
@@ -49,35 +49,35 @@ class WaitingClients {
   // The program goes to its home again when tickets are renewed.
   void WaitAgain(const Operation& op);
   // The program's client gets its answer, so its other tickets go back.
-  void OnAnswered(const Turn& turn, const Operation& op) { RemoveSleeper(turn, SleeperOf(op)); }
+  void OnAnswered(const NodeStep& step, const Operation& op) { RemoveSleeper(step, SleeperOf(op)); }
   // Says how the wait of the program's client ends. Returns kNot if it has no sleeper.
   WaitEnd EndOf(const Operation& op);
 
-  void OnTicketCall(const Turn& turn, NodeId from, const TicketCall& call);
-  void OnCalled(const Turn& turn, NodeId home, uint64_t ticket);
-  void OnTicketsResponse(const Turn& turn, NodeId from, const TicketsResponse& response);
+  void OnTicketCall(const NodeStep& step, NodeId from, const TicketCall& call);
+  void OnCalled(const NodeStep& step, NodeId home, uint64_t ticket);
+  void OnTicketsResponse(const NodeStep& step, NodeId from, const TicketsResponse& response);
   // Some slots may have other homes now.
   void RenewSoon() { renews_soon_ = true; }
   // Acts on RenewSoon. Returns false if there is nothing to do.
-  bool RenewIfAsked(const Turn& turn) {
+  bool RenewIfAsked(const NodeStep& step) {
     if (!std::exchange(renews_soon_, false) || sleepers_.empty()) return false;
-    RenewAfterChange(turn);
+    RenewAfterChange(step);
     return true;
   }
 
-  void Tick(const Turn& turn);
+  void Tick(const NodeStep& step);
   int64_t NextDeadline() const { return std::min(renew_us_, sleepers_.NextDeadline()); }
 
  private:
   Sleeper* SleeperOf(const Operation& op) {
     return sleepers_.Find(op.ticket.number >> Sleepers::kPlaceBits);
   }
-  void FinishSleeper(const Turn& turn, Sleeper* sleeper);
-  void RemoveSleeper(const Turn& turn, Sleeper* sleeper);
-  void ReturnTicket(const Turn& turn, NodeId home, uint64_t ticket);
-  void RenewAfterChange(const Turn& turn);
-  void RenewTickets(const Turn& turn);
-  void SendTickets(const Turn& turn, NodeId home);
+  void FinishSleeper(const NodeStep& step, Sleeper* sleeper);
+  void RemoveSleeper(const NodeStep& step, Sleeper* sleeper);
+  void ReturnTicket(const NodeStep& step, NodeId home, uint64_t ticket);
+  void RenewAfterChange(const NodeStep& step);
+  void RenewTickets(const NodeStep& step);
+  void SendTickets(const NodeStep& step, NodeId home);
 
   NodeContext* context_;
   const WaitingRoom* room_;

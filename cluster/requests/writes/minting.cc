@@ -14,28 +14,28 @@ Status NoRoomForKey() { return {ErrorCode::kFull, "no room on the nodes that sto
 
 }  // namespace
 
-void Minting::Begin(const Turn& turn, Operation* op) {
+void Minting::Begin(const NodeStep& step, Operation* op) {
   if (op->version.kind == Kind::kValue && context_->full_disks.LeaveTooFew(op->slot(), op->w)) {
     ++context_->counters.disk_full_refusals;
-    return RefuseWrite(turn, op, NoRoomForKey());
+    return RefuseWrite(step, op, NoRoomForKey());
   }
   op->write.Begin(op->w);
   op->version.operation = context_->NewOperation();
-  TryFirstMinter(turn, op);
+  TryFirstMinter(step, op);
 }
 
-void Minting::TryFirstMinter(const Turn& turn, Operation* op) {
-  operations_->EnterStage(turn, op, Stage::kMinting);
-  TryNextMinter(turn, op);
+void Minting::TryFirstMinter(const NodeStep& step, Operation* op) {
+  operations_->EnterStage(step, op, Stage::kMinting);
+  TryNextMinter(step, op);
 }
 
 // The first live replica mints plain writes. So two consecutive writes leave one version, as long
 // as the nodes agree on liveness. This node mints other writes itself if it is a replica.
-void Minting::TryNextMinter(const Turn& turn, Operation* op) {
+void Minting::TryNextMinter(const NodeStep& step, Operation* op) {
   if (!op->asked.empty()) {
     ++context_->counters.mint_retries;
     if (op->asked.size() > op->asked_before) op->MarkFailed(op->asked.back().node);
-    op->timeout_us = turn.now.mono_us + operations_->StageUs(*op);
+    op->timeout_us = step.now.mono_us + operations_->StageUs(*op);
     op->hedge_us = kNoDeadline;
     operations_->Schedule(*op);
   }
@@ -46,41 +46,41 @@ void Minting::TryNextMinter(const Turn& turn, Operation* op) {
       other != 0 && context_->Replicates(op->slot(), other) && context_->liveness.IsAlive(other);
   // But the other replica knows nothing of a script that holds the slot here.
   if (may_pass && node == context_->self() && !context_->MintsPlain(op->slot()) &&
-      !context_->HoldOf(op->slot(), op->version.attempt, turn.now).waits) {
+      !context_->HoldOf(op->slot(), op->version.attempt, step.now).waits) {
     ++context_->counters.mints_passed_on;
     node = other;
   }
   if (node == 0) {
     const bool all_full = std::all_of(op->asked.begin(), op->asked.end(),
                                       [](const Asked& asked) { return asked.full; });
-    if (!all_full) return MintAgain(turn, op);
-    return RefuseWrite(turn, op, NoRoomForKey());
+    if (!all_full) return MintAgain(step, op);
+    return RefuseWrite(step, op, NoRoomForKey());
   }
   const bool fallback = !context_->Replicates(op->slot(), node);
   const NodeId hint_for = fallback ? context_->FirstDown(op->slot()) : 0;
   op->asked.push_back({.node = node, .have = 0, .hint_for = hint_for});
   if (node != context_->self()) {
     const bool hedged = may_pass && context_->liveness.IsPrompt(other);
-    return RequestMint(turn, *op, may_pass, GrantTime(turn, op, node, hedged));
+    return RequestMint(step, *op, may_pass, GrantTime(step, op, node, hedged));
   }
-  const Slicer::Hold hold = context_->HoldOf(op->slot(), op->version.attempt, turn.now);
+  const Slicer::Hold hold = context_->HoldOf(op->slot(), op->version.attempt, step.now);
   if (hold.busy != ScriptKind::kNone) {
-    return RefuseWrite(turn, op, {ErrorCode::kBusy, std::string(BusyText(hold.busy))});
+    return RefuseWrite(step, op, {ErrorCode::kBusy, std::string(BusyText(hold.busy))});
   }
-  if (hold.waits) return HoldWrite(turn, op);
+  if (hold.waits) return HoldWrite(step, op);
   KeyRef key = op->Ref();
   key.hint_for = hint_for;
-  MintHere(turn, op, key);
+  MintHere(step, op, key);
 }
 
 // Sends the write to the node that was asked last.
-void Minting::RequestMint(const Turn& turn, const Operation& op, bool may_pass,
+void Minting::RequestMint(const NodeStep& step, const Operation& op, bool may_pass,
                           int64_t patience_us) const {
   std::string given;
   EncodeContext(op.version.context, &given);
   std::string replaces;
   if (!op.version.replaces.empty()) EncodeReplaces(op.version.replaces, &replaces);
-  turn.RequestWith(op.asked.back().node,
+  step.RequestWith(op.asked.back().node,
                    MintRequest{.request = op.id,
                                .epoch = context_->epoch(),
                                .operation = op.version.operation,
@@ -93,7 +93,7 @@ void Minting::RequestMint(const Turn& turn, const Operation& op, bool may_pass,
                                .patience_us = patience_us,
                                .hint_for = op.asked.back().hint_for,
                                .db = op.key.db,
-                               .stamp = context_->StampOf(turn.now),
+                               .stamp = context_->StampOf(step.now),
                                .key = op.key.bytes,
                                .context = given,
                                .replaces = replaces,
@@ -101,7 +101,7 @@ void Minting::RequestMint(const Turn& turn, const Operation& op, bool may_pass,
                    op.version.bytes);
 }
 
-void Minting::MintHere(const Turn& turn, Operation* op, const KeyRef& key) {
+void Minting::MintHere(const NodeStep& step, Operation* op, const KeyRef& key) {
   const bool plain = op->version.plain;
   CausalContext given;
   if (!plain) {
@@ -111,83 +111,83 @@ void Minting::MintHere(const Turn& turn, Operation* op, const KeyRef& key) {
     // If another node may have minted the write, it must not wait (NodeContext::HoldOf).
     if (beside > context_->options.large_value_bytes && !op->warm && op->version.attempt == 0) {
       operations_->Renumber(op);
-      return operations_->WarmUp(turn, op, beside, {&key, 1});
+      return operations_->WarmUp(step, op, beside, {&key, 1});
     }
   }
-  auto minted = context_->local_writes.Mint(key, std::move(op->version), turn.now);
+  auto minted = context_->local_writes.Mint(key, std::move(op->version), step.now);
   op->version.plain = plain;
   if (minted) op->version.context = std::move(given);
   if (minted) {
-    OnMinted(turn, op, *std::move(minted), op->asked.back());
+    OnMinted(step, op, *std::move(minted), op->asked.back());
   } else if (minted.error().code == ErrorCode::kFull) {
     op->asked.back().full = true;
-    TryNextMinter(turn, op);  // op->version is still intact
+    TryNextMinter(step, op);  // op->version is still intact
   } else {
-    RefuseWrite(turn, op, minted.error());
+    RefuseWrite(step, op, minted.error());
   }
 }
 
 // Returns how long the minter may take before another node is asked. A large value is not hedged.
-int64_t Minting::GrantTime(const Turn& turn, Operation* op, NodeId minter, bool hedged) {
-  const int64_t most_us = op->timeout_us - turn.now.mono_us;
+int64_t Minting::GrantTime(const NodeStep& step, Operation* op, NodeId minter, bool hedged) {
+  const int64_t most_us = op->timeout_us - step.now.mono_us;
   const int64_t patience_us = context_->PatienceUs(minter);
   if (!hedged || op->transfer_us > 0 || patience_us >= most_us) return most_us;
-  op->refused_us = turn.now.mono_us + patience_us;
-  op->hedge_us = turn.now.mono_us + patience_us / 2;
+  op->refused_us = step.now.mono_us + patience_us;
+  op->hedge_us = step.now.mono_us + patience_us / 2;
   operations_->Schedule(*op);
   return patience_us;
 }
 
 // Replaces a stalled minter, but only once that minter would refuse the write. The earlier attempt
 // must be minted before the later one (docs/decisions/0009-retried-writes.md).
-void Minting::Hedge(const Turn& turn, Operation* op) {
+void Minting::Hedge(const NodeStep& step, Operation* op) {
   const NodeId minter = op->asked.back().node;
-  if (turn.now.mono_us >= op->refused_us && !context_->liveness.IsPrompt(minter)) {
+  if (step.now.mono_us >= op->refused_us && !context_->liveness.IsPrompt(minter)) {
     ++context_->counters.hedged_writes;
     op->version.NoteUnanswered();
-    return TryNextMinter(turn, op);
+    return TryNextMinter(step, op);
   }
-  op->hedge_us = turn.now.mono_us + context_->PatienceUs(minter) / 2;
+  op->hedge_us = step.now.mono_us + context_->PatienceUs(minter) / 2;
   operations_->Schedule(*op);
 }
 
-void Minting::OnPeerLost(const Turn& turn, Operation* op, NodeId peer) {
+void Minting::OnPeerLost(const NodeStep& step, Operation* op, NodeId peer) {
   if (op->asked.back().node != peer || op->HasFailed(peer)) return;
   op->version.NoteUnanswered();
-  TryNextMinter(turn, op);
+  TryNextMinter(step, op);
 }
 
-void Minting::OnTimeout(const Turn& turn, Operation* op) {
+void Minting::OnTimeout(const NodeStep& step, Operation* op) {
   // Do not suspect a minter that refused or lost its link: it may be well by now.
   if (!op->HasFailed(op->asked.back().node)) {
     op->version.NoteUnanswered();
     context_->liveness.Suspect(op->asked.back().node);
   }
-  TryNextMinter(turn, op);
+  TryNextMinter(step, op);
 }
 
 // The minter runs a long program in the write's slot, so the write tries again later.
-void Minting::HoldWrite(const Turn& turn, Operation* op) {
+void Minting::HoldWrite(const NodeStep& step, Operation* op) {
   operations_->Renumber(op);
-  operations_->Prolong(turn, op);
-  operations_->AwaitSlices(turn, op, Slicer::kRetryUs);
+  operations_->Prolong(step, op);
+  operations_->AwaitSlices(step, op, Slicer::kRetryUs);
 }
 
 // If an earlier minter may have stored the write, the answer cannot say that nothing is written.
-void Minting::RefuseWrite(const Turn& turn, Operation* op, const Status& refusal) {
+void Minting::RefuseWrite(const NodeStep& step, Operation* op, const Status& refusal) {
   if (op->version.attempt != 0) {
-    AnswerNoQuorum(context_, turn, op, 'W');
+    AnswerNoQuorum(context_, step, op, 'W');
   } else {
-    AnswerClient(context_, turn, op, 0, refusal);
+    AnswerClient(context_, step, op, 0, refusal);
   }
   operations_->Free(op);
 }
 
 // All nodes were asked. After replica-timeout, asks them once more under the same operation id:
 // lost links may be back. An asked node may still answer until the final deadline.
-void Minting::MintAgain(const Turn& turn, Operation* op) {
+void Minting::MintAgain(const NodeStep& step, Operation* op) {
   if (op->again_us == kNoDeadline) return;
-  if (turn.now.mono_us < op->again_us) {
+  if (step.now.mono_us < op->again_us) {
     op->timeout_us = op->again_us;
     operations_->Schedule(*op);
     return;
@@ -196,41 +196,41 @@ void Minting::MintAgain(const Turn& turn, Operation* op) {
   op->asked_before = op->asked.size();
   op->failed.clear();
   ++context_->counters.asked_again;
-  TryNextMinter(turn, op);
+  TryNextMinter(step, op);
 }
 
-void Minting::OnResponse(const Turn& turn, NodeId from, const MintResponse& response) {
+void Minting::OnResponse(const NodeStep& step, NodeId from, const MintResponse& response) {
   Operation* op = operations_->Find(response.request);
   if (op == nullptr || op->stage != Stage::kMinting) return;
   op->placement = std::max(op->placement, response.placement);
   switch (response.status) {
-    case MintStatus::kMinted: return TakeDelta(turn, op, from, response);
+    case MintStatus::kMinted: return TakeDelta(step, op, from, response);
     case MintStatus::kTooMany:
-      return RefuseWrite(turn, op, {ErrorCode::kTooMany, std::string(response.error)});
+      return RefuseWrite(step, op, {ErrorCode::kTooMany, std::string(response.error)});
     case MintStatus::kCollection:
-      return RefuseWrite(turn, op, {ErrorCode::kCollection, std::string(response.error)});
+      return RefuseWrite(step, op, {ErrorCode::kCollection, std::string(response.error)});
     case MintStatus::kBusy:
-      return RefuseWrite(turn, op, {ErrorCode::kBusy, std::string(response.error)});
+      return RefuseWrite(step, op, {ErrorCode::kBusy, std::string(response.error)});
     case MintStatus::kPrepared:
       // After a timeout the write has gone to another minter.
       if (op->asked.back().node != from || op->version.attempt != 0) return;
       op->warm = true;
       operations_->Renumber(op);
-      return TryFirstMinter(turn, op);
+      return TryFirstMinter(step, op);
     case MintStatus::kHeld:
-      if (op->asked.back().node == from && op->version.attempt == 0) return HoldWrite(turn, op);
+      if (op->asked.back().node == from && op->version.attempt == 0) return HoldWrite(step, op);
       [[fallthrough]];
     case MintStatus::kFull:
     case MintStatus::kFailed:
     case MintStatus::kPassed:
       if (op->asked.back().node != from) return;
       op->asked.back().full = response.status == MintStatus::kFull;
-      return TryNextMinter(turn, op);
+      return TryNextMinter(step, op);
   }
 }
 
 // The minter's delta lacks the value, which this node still has.
-void Minting::TakeDelta(const Turn& turn, Operation* op, NodeId from,
+void Minting::TakeDelta(const NodeStep& step, Operation* op, NodeId from,
                         const MintResponse& response) {
   const Asked* const minter = op->FindAsked(from);
   Minted minted;
@@ -252,12 +252,12 @@ void Minting::TakeDelta(const Turn& turn, Operation* op, NodeId from,
     sibling.attempt = std::max(sibling.attempt, op->version.attempt);
   }
   if (put != nullptr) put->bytes = std::move(op->version.bytes);
-  OnMinted(turn, op, std::move(minted), *minter);
+  OnMinted(step, op, std::move(minted), *minter);
 }
 
-void Minting::OnMinted(const Turn& turn, Operation* op, Minted&& minted, const Asked& asked) {
+void Minting::OnMinted(const NodeStep& step, Operation* op, Minted&& minted, const Asked& asked) {
   const Asked minter = asked;  // a copy: EnterStage clears op->asked
-  operations_->EnterStage(turn, op, Stage::kStoring);
+  operations_->EnterStage(step, op, Stage::kStoring);
   op->after = minted.sequence;
   op->fresh = minted.fresh;
   op->write.Stored(minter.node, minter.hint_for);
@@ -270,8 +270,8 @@ void Minting::OnMinted(const Turn& turn, Operation* op, Minted&& minted, const A
   if (op->cache) op->cache->NoteWritten(op->position, minted.delta.LatestTime());
   op->delta.Clear();
   EncodeObject(minted.delta, &op->delta);
-  storing_->Spread(turn, op, minter, std::move(minted.delta));
-  storing_->CheckWrite(turn, op);
+  storing_->Spread(step, op, minter, std::move(minted.delta));
+  storing_->CheckWrite(step, op);
 }
 
 }  // namespace cartwheel

@@ -17,26 +17,27 @@ class Minting {
       : context_(context), operations_(operations), storing_(storing) {}
 
   // op->version says what to write.
-  void Begin(const Turn& turn, Operation* op);
+  void Begin(const NodeStep& step, Operation* op);
   // Begins the stage anew. Call it after the write has waited for memory or for a long program.
-  void TryFirstMinter(const Turn& turn, Operation* op);
+  void TryFirstMinter(const NodeStep& step, Operation* op);
 
-  void OnResponse(const Turn& turn, NodeId from, const MintResponse& response);
-  void OnPeerLost(const Turn& turn, Operation* op, NodeId peer);
-  void OnTimeout(const Turn& turn, Operation* op);
+  void OnResponse(const NodeStep& step, NodeId from, const MintResponse& response);
+  void OnPeerLost(const NodeStep& step, Operation* op, NodeId peer);
+  void OnTimeout(const NodeStep& step, Operation* op);
   // Asks the next replica if the minter stalls.
-  void Hedge(const Turn& turn, Operation* op);
+  void Hedge(const NodeStep& step, Operation* op);
 
  private:
-  void TryNextMinter(const Turn& turn, Operation* op);
-  void RequestMint(const Turn& turn, const Operation& op, bool may_pass, int64_t patience_us) const;
-  void MintHere(const Turn& turn, Operation* op, const KeyRef& key);
-  int64_t GrantTime(const Turn& turn, Operation* op, NodeId minter, bool hedged);
-  void HoldWrite(const Turn& turn, Operation* op);
-  void RefuseWrite(const Turn& turn, Operation* op, const Status& refusal);
-  void MintAgain(const Turn& turn, Operation* op);
-  void TakeDelta(const Turn& turn, Operation* op, NodeId from, const MintResponse& response);
-  void OnMinted(const Turn& turn, Operation* op, Minted&& minted, const Asked& asked);
+  void TryNextMinter(const NodeStep& step, Operation* op);
+  void RequestMint(const NodeStep& step, const Operation& op, bool may_pass,
+                   int64_t patience_us) const;
+  void MintHere(const NodeStep& step, Operation* op, const KeyRef& key);
+  int64_t GrantTime(const NodeStep& step, Operation* op, NodeId minter, bool hedged);
+  void HoldWrite(const NodeStep& step, Operation* op);
+  void RefuseWrite(const NodeStep& step, Operation* op, const Status& refusal);
+  void MintAgain(const NodeStep& step, Operation* op);
+  void TakeDelta(const NodeStep& step, Operation* op, NodeId from, const MintResponse& response);
+  void OnMinted(const NodeStep& step, Operation* op, Minted&& minted, const Asked& asked);
 
   NodeContext* context_;
   OperationTable* operations_;

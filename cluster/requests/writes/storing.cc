@@ -20,19 +20,19 @@ void ForEachSlot(const Operation& op, Visit visit) {
 
 }  // namespace
 
-void Storing::Spread(const Turn& turn, Operation* op, const Asked& minter, Object&& here) {
-  Outbox& outbox = turn.effects->outbox;
+void Storing::Spread(const NodeStep& step, Operation* op, const Asked& minter, Object&& here) {
+  Outbox& outbox = step.effects->outbox;
   std::optional<Send> sent;
   NodeList down;
   for (const NodeId node : context_->HoldersOf(op->slot())) {
     if (node == minter.node || node == minter.hint_for) continue;
     if (node == context_->self()) {
       // NOLINTNEXTLINE(bugprone-use-after-move): the list names this node only once
-      if (!StoreHere(turn, op, 0, std::move(here))) down.push_back(node);
+      if (!StoreHere(step, op, 0, std::move(here))) down.push_back(node);
     } else if (!context_->liveness.IsAlive(node)) {
       down.push_back(node);
     } else if (!sent) {
-      SendDelta(turn, op, node, 0);
+      SendDelta(step, op, node, 0);
       sent = outbox.sends.back();
     } else {  // all get the same frame
       op->asked.push_back({.node = node});
@@ -41,34 +41,34 @@ void Storing::Spread(const Turn& turn, Operation* op, const Asked& minter, Objec
     }
   }
   for (const NodeId node : down) {
-    if (GiveToFallback(turn, op, node) || node == context_->self()) continue;
+    if (GiveToFallback(step, op, node) || node == context_->self()) continue;
     // A replica that seems down gets the delta only if the other nodes are too few for W.
-    if (!HopesForQuorum(*op)) SendDelta(turn, op, node, 0);
+    if (!HopesForQuorum(*op)) SendDelta(step, op, node, 0);
   }
 }
 
-void Storing::SendDelta(const Turn& turn, Operation* op, NodeId to, NodeId hint_for) {
+void Storing::SendDelta(const NodeStep& step, Operation* op, NodeId to, NodeId hint_for) {
   op->asked.push_back({.node = to, .have = 0, .hint_for = hint_for});
-  RequestMerge(turn, *op, op->asked.back());
+  RequestMerge(step, *op, op->asked.back());
 }
 
-void Storing::RequestMerge(const Turn& turn, const Operation& op, const Asked& asked) const {
+void Storing::RequestMerge(const NodeStep& step, const Operation& op, const Asked& asked) const {
   if (op.is_round()) {
-    return turn.RequestWith(asked.node,
+    return step.RequestWith(asked.node,
                             WritesRequest{.request = op.id,
                                           .epoch = context_->epoch(),
                                           .hint_for = asked.hint_for,
-                                          .stamp = context_->StampOf(turn.now),
+                                          .stamp = context_->StampOf(step.now),
                                           .receipts = op.round->receipts,
                                           .pops = op.round->pops,
                                           .slot = op.slot()},
                             op.round->writes);
   }
-  turn.RequestWith(asked.node,
+  step.RequestWith(asked.node,
                    MergeRequest{.request = op.id,
                                 .epoch = context_->epoch(),
                                 .hint_for = asked.hint_for,
-                                .stamp = context_->StampOf(turn.now),
+                                .stamp = context_->StampOf(step.now),
                                 .db = op.key.db,
                                 .key = op.key.bytes,
                                 .slot = op.slot()},
@@ -77,16 +77,16 @@ void Storing::RequestMerge(const Turn& turn, const Operation& op, const Asked& a
 
 // Runs after replica-timeout. If too few nodes may still answer for W, sends the delta again to
 // each node that has not stored it. A second merge changes nothing.
-void Storing::StoreAgain(const Turn& turn, Operation* op) {
+void Storing::StoreAgain(const NodeStep& step, Operation* op) {
   if (op->answered || HopesForQuorum(*op)) return;
   ++context_->counters.asked_again;
   for (const Asked& asked : op->asked) {
-    if (!op->write.HasStored(asked.node)) RequestMerge(turn, *op, asked);
+    if (!op->write.HasStored(asked.node)) RequestMerge(step, *op, asked);
   }
-  StoreOnOthers(turn, op);
+  StoreOnOthers(step, op);
 }
 
-void Storing::StoreOnOthers(const Turn& turn, Operation* op) {
+void Storing::StoreOnOthers(const NodeStep& step, Operation* op) {
   NodeList holders;
   ForEachSlot(*op, [&](uint16_t slot) {
     for (const NodeId node : context_->HoldersOf(slot)) {
@@ -96,21 +96,21 @@ void Storing::StoreOnOthers(const Turn& turn, Operation* op) {
   for (const NodeId node : holders) {
     if (op->FindAsked(node) != nullptr || op->write.HasStored(node)) continue;
     if (node != context_->self()) {
-      SendDelta(turn, op, node, 0);
+      SendDelta(step, op, node, 0);
     } else if (!op->HasFailed(node)) {
       Object delta;
       CHECK(DecodeObject(op->delta.Flatten(), &delta));
-      StoreHere(turn, op, 0, std::move(delta));
+      StoreHere(step, op, 0, std::move(delta));
     }
   }
 }
 
 // Merges the delta into this node's own copy, or into a hint. Returns false if there is no room.
-bool Storing::StoreHere(const Turn& turn, Operation* op, NodeId hint_for, Object&& delta) {
+bool Storing::StoreHere(const NodeStep& step, Operation* op, NodeId hint_for, Object&& delta) {
   KeyRef key = op->Ref();
   key.hint_for = hint_for;
   const std::string_view encoded = op->delta.is_flat() ? op->delta.tail_view() : "";
-  const auto merged = context_->local_writes.Merge(key, std::move(delta), turn.now, encoded);
+  const auto merged = context_->local_writes.Merge(key, std::move(delta), step.now, encoded);
   if (!merged) {
     op->MarkFailed(context_->self());
     return false;
@@ -122,7 +122,7 @@ bool Storing::StoreHere(const Turn& turn, Operation* op, NodeId hint_for, Object
 
 // Hinted handoff (Dynamo, section 4.6): the next live fallback without a part in this write keeps
 // the delta for the replica. Returns false if there is no such fallback.
-bool Storing::GiveToFallback(const Turn& turn, Operation* op, NodeId hint_for) {
+bool Storing::GiveToFallback(const NodeStep& step, Operation* op, NodeId hint_for) {
   const auto list = context_->ring->PreferenceList(op->slot());
   for (const NodeId node : list.subspan(context_->ring->Replicas(op->slot()).size())) {
     const bool taken = context_->Holds(op->slot(), node) || op->write.HasStored(node) ||
@@ -131,24 +131,24 @@ bool Storing::GiveToFallback(const Turn& turn, Operation* op, NodeId hint_for) {
     if (node == context_->self()) {
       Object delta;
       CHECK(DecodeObject(op->delta.Flatten(), &delta));
-      if (StoreHere(turn, op, hint_for, std::move(delta))) return true;
+      if (StoreHere(step, op, hint_for, std::move(delta))) return true;
       continue;
     }
-    SendDelta(turn, op, node, hint_for);
+    SendDelta(step, op, node, hint_for);
     return true;
   }
   return false;
 }
 
 // If this asked node has not stored the delta, a fallback takes its place, once.
-void Storing::ReplaceLate(const Turn& turn, Operation* op, size_t asked) {
+void Storing::ReplaceLate(const NodeStep& step, Operation* op, size_t asked) {
   const Asked late = op->asked[asked];
   if (!op->AwaitsCopyOf(late.node)) return;
   op->MarkFailed(late.node);
-  GiveToFallback(turn, op, late.hint_for != 0 ? late.hint_for : late.node);
+  GiveToFallback(step, op, late.hint_for != 0 ? late.hint_for : late.node);
 }
 
-bool Storing::OnResponse(const Turn& turn, Operation* op, NodeId from,
+bool Storing::OnResponse(const NodeStep& step, Operation* op, NodeId from,
                          const MergeResponse& response) {
   const Asked* const asked = op->FindAsked(from);
   if (op->stage != Stage::kStoring || asked == nullptr) return false;
@@ -156,23 +156,23 @@ bool Storing::OnResponse(const Turn& turn, Operation* op, NodeId from,
   if (response.stored) {
     op->write.Stored(from, asked->hint_for);
   } else {
-    ReplaceLate(turn, op, static_cast<size_t>(asked - op->asked.data()));
+    ReplaceLate(step, op, static_cast<size_t>(asked - op->asked.data()));
   }
   return true;
 }
 
-void Storing::OnPeerLost(const Turn& turn, Operation* op, NodeId peer) {
+void Storing::OnPeerLost(const NodeStep& step, Operation* op, NodeId peer) {
   for (size_t at = 0; at < op->asked.size(); ++at) {
-    if (op->asked[at].node == peer) ReplaceLate(turn, op, at);
+    if (op->asked[at].node == peer) ReplaceLate(step, op, at);
   }
 }
 
-void Storing::OnTimeout(const Turn& turn, Operation* op) {
+void Storing::OnTimeout(const NodeStep& step, Operation* op) {
   for (const Asked& asked : op->asked) {
     if (op->AwaitsCopyOf(asked.node)) context_->liveness.Suspect(asked.node);
   }
-  for (size_t at = 0, count = op->asked.size(); at < count; ++at) ReplaceLate(turn, op, at);
-  StoreAgain(turn, op);
+  for (size_t at = 0, count = op->asked.size(); at < count; ++at) ReplaceLate(step, op, at);
+  StoreAgain(step, op);
 }
 
 bool Storing::IsQuorum(const Operation& op, std::span<const NodeId> replicas,
@@ -202,8 +202,8 @@ bool Storing::HopesForQuorum(const Operation& op) const {
          op.write.MayBeEnough(context_->ring->OtherReplicas(slot), op.asked, op.failed);
 }
 
-bool Storing::ReachesQuorum(const Turn& turn, Operation* op) {
-  if (op->cache && op->cache->IsOverdue(turn.now)) op->sloppy = true;
+bool Storing::ReachesQuorum(const NodeStep& step, Operation* op) {
+  if (op->cache && op->cache->IsOverdue(step.now)) op->sloppy = true;
   const bool has_reached = op->is_round() ? op->round->stored : op->answered;
   if (has_reached || !HasQuorum(*op)) return false;
   op->sloppy = op->sloppy || !op->write.AllReplicas(context_->ring->Replicas(op->slot())) ||
@@ -212,13 +212,13 @@ bool Storing::ReachesQuorum(const Turn& turn, Operation* op) {
   return true;
 }
 
-void Storing::CheckWrite(const Turn& turn, Operation* op) {
+void Storing::CheckWrite(const NodeStep& step, Operation* op) {
   if (operations_->IsHeld(*op)) return;
-  if (ReachesQuorum(turn, op)) AnswerWrite(turn, op);
+  if (ReachesQuorum(step, op)) AnswerWrite(step, op);
   operations_->FreeIfDone(op);
 }
 
-void Storing::AnswerWrite(const Turn& turn, Operation* op) {
+void Storing::AnswerWrite(const NodeStep& step, Operation* op) {
   const NodeId self = context_->self();
   const bool own_counts = op->write.HasStored(self) && !HasQuorum(*op, self);
   const uint64_t after = own_counts ? op->after : 0;
@@ -226,11 +226,11 @@ void Storing::AnswerWrite(const Turn& turn, Operation* op) {
   const auto leased = static_cast<uint8_t>(
       op->sloppy ? op->write.ReplicasOf(context_->ring->Replicas(op->slot())) + 1 : 0);
   if (op->type == OperationType::kPut) {
-    AnswerClient(context_, turn, op, after, PutAnswer{std::move(op->put_context), op->fresh},
+    AnswerClient(context_, step, op, after, PutAnswer{std::move(op->put_context), op->fresh},
                  leased);
   } else {
     CHECK(op->type == OperationType::kDelete);
-    AnswerClient(context_, turn, op, after, DeleteAnswer{op->read.found}, leased);
+    AnswerClient(context_, step, op, after, DeleteAnswer{op->read.found}, leased);
   }
 }
 

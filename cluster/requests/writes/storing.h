@@ -18,33 +18,33 @@ class Storing {
       : context_(context), operations_(operations) {}
 
   // Sends the delta to all nodes that hold the slot. `here` is the delta for this node's own copy.
-  void Spread(const Turn& turn, Operation* op, const Asked& minter, Object&& here);
+  void Spread(const NodeStep& step, Operation* op, const Asked& minter, Object&& here);
   // Stores the delta on the replicas that have no part in this write yet.
-  void StoreOnOthers(const Turn& turn, Operation* op);
+  void StoreOnOthers(const NodeStep& step, Operation* op);
 
   // Returns false if the operation does not expect this answer.
-  bool OnResponse(const Turn& turn, Operation* op, NodeId from, const MergeResponse& response);
-  void OnPeerLost(const Turn& turn, Operation* op, NodeId peer);
-  void OnTimeout(const Turn& turn, Operation* op);
+  bool OnResponse(const NodeStep& step, Operation* op, NodeId from, const MergeResponse& response);
+  void OnPeerLost(const NodeStep& step, Operation* op, NodeId peer);
+  void OnTimeout(const NodeStep& step, Operation* op);
 
   // With W copies, answers the client of a put or a delete. Frees the operation after the last
   // copy.
-  void CheckWrite(const Turn& turn, Operation* op);
+  void CheckWrite(const NodeStep& step, Operation* op);
   // Whether the operation has W copies, and is not yet answered or stored. Notes if it is sloppy.
-  bool ReachesQuorum(const Turn& turn, Operation* op);
+  bool ReachesQuorum(const NodeStep& step, Operation* op);
   // Whether W nodes hold the delta in each placement. The node `besides` does not count.
   bool HasQuorum(const Operation& op, NodeId besides = 0) const;
 
  private:
-  void SendDelta(const Turn& turn, Operation* op, NodeId to, NodeId hint_for);
-  void RequestMerge(const Turn& turn, const Operation& op, const Asked& asked) const;
-  void StoreAgain(const Turn& turn, Operation* op);
-  bool StoreHere(const Turn& turn, Operation* op, NodeId hint_for, Object&& delta);
-  bool GiveToFallback(const Turn& turn, Operation* op, NodeId hint_for);
-  void ReplaceLate(const Turn& turn, Operation* op, size_t asked);
+  void SendDelta(const NodeStep& step, Operation* op, NodeId to, NodeId hint_for);
+  void RequestMerge(const NodeStep& step, const Operation& op, const Asked& asked) const;
+  void StoreAgain(const NodeStep& step, Operation* op);
+  bool StoreHere(const NodeStep& step, Operation* op, NodeId hint_for, Object&& delta);
+  bool GiveToFallback(const NodeStep& step, Operation* op, NodeId hint_for);
+  void ReplaceLate(const NodeStep& step, Operation* op, size_t asked);
   bool IsQuorum(const Operation& op, std::span<const NodeId> replicas, NodeId besides) const;
   bool HopesForQuorum(const Operation& op) const;
-  void AnswerWrite(const Turn& turn, Operation* op);
+  void AnswerWrite(const NodeStep& step, Operation* op);
 
   NodeContext* context_;
   OperationTable* operations_;

@@ -6,10 +6,10 @@
 
 namespace cartwheel {
 
-void Writes::Start(const Turn& turn, uint64_t client, PutOperation&& operation) {
+void Writes::Start(const NodeStep& step, uint64_t client, PutOperation&& operation) {
   ++context_->counters.writes;
-  if (TryPutAlone(turn, client, &operation)) return;
-  Operation* op = operations_->Allocate(turn, OperationType::kPut, std::move(operation.key));
+  if (TryPutAlone(step, client, &operation)) return;
+  Operation* op = operations_->Allocate(step, OperationType::kPut, std::move(operation.key));
   op->client = client;
   op->w = context_->WOf(operation.w);
   op->version.plain = !operation.context.has_value();
@@ -19,15 +19,15 @@ void Writes::Start(const Turn& turn, uint64_t client, PutOperation&& operation) 
   op->version.expires_at_ms = operation.expires_at_ms;
   op->version.replaces = std::move(operation.replaces);
   operations_->AllowTransfer(op, op->version.bytes.size());
-  minting_->Begin(turn, op);
+  minting_->Begin(step, op);
 }
 
 // In a ring with N = 1, the replica answers at once and needs no Operation.
-bool Writes::TryPutAlone(const Turn& turn, uint64_t client, PutOperation* operation) {
+bool Writes::TryPutAlone(const NodeStep& step, uint64_t client, PutOperation* operation) {
   if (context_->ring->n() != 1 || context_->ring->in_motion()) return false;
   const KeyRef key = context_->Locate(operation->key.db, operation->key.bytes);
   if (!context_->Replicates(key.position.slot, context_->self())) return false;
-  if (context_->HoldOf(key.position.slot, 0, turn.now).waits) return false;
+  if (context_->HoldOf(key.position.slot, 0, step.now).waits) return false;
   if (operation->context && context_->LargeBytesBeside(key, *operation->context) > 0) return false;
   NewVersion version{.operation = context_->NewOperation(),
                      .attempt = 0,
@@ -38,42 +38,42 @@ bool Writes::TryPutAlone(const Turn& turn, uint64_t client, PutOperation* operat
                      .expires_at_ms = operation->expires_at_ms,
                      .bytes = std::move(operation->bytes)};
   if (operation->context) version.context = *std::move(operation->context);
-  auto minted = context_->local_writes.Mint(key, std::move(version), turn.now);
+  auto minted = context_->local_writes.Mint(key, std::move(version), step.now);
   if (minted) {
-    turn.effects->answers.push_back(
+    step.effects->answers.push_back(
         {client, minted->sequence, PutAnswer{std::move(minted->delta.context), minted->fresh}});
   } else {
-    turn.effects->answers.push_back({client, 0, std::move(minted.error())});
+    step.effects->answers.push_back({client, 0, std::move(minted.error())});
   }
   return true;
 }
 
-void Writes::Start(const Turn& turn, uint64_t client, DeleteOperation&& operation) {
+void Writes::Start(const NodeStep& step, uint64_t client, DeleteOperation&& operation) {
   ++context_->counters.writes;
-  Operation* op = operations_->Allocate(turn, OperationType::kDelete, std::move(operation.key));
+  Operation* op = operations_->Allocate(step, OperationType::kDelete, std::move(operation.key));
   op->client = client;
   op->r = context_->ROf(operation.r);
   op->w = context_->WOf(operation.w);
-  AfterRead(turn, op, quorum_->Begin(turn, op));
+  AfterRead(step, op, quorum_->Begin(step, op));
 }
 
-void Writes::AfterRead(const Turn& turn, Operation* op, ReadProgress progress) {
+void Writes::AfterRead(const NodeStep& step, Operation* op, ReadProgress progress) {
   if (progress == ReadProgress::kWaits) return;
   if (progress == ReadProgress::kTooFew) {
-    AnswerNoQuorum(context_, turn, op, 'R');
+    AnswerNoQuorum(context_, step, op, 'R');
     return operations_->Free(op);
   }
-  op->read.found = IsAlive(op->read.merged(), context_->ViewOf(op->key.db, turn.now));
+  op->read.found = IsAlive(op->read.merged(), context_->ViewOf(op->key.db, step.now));
   // In a cache a miss does not prove that no replica has the key.
   if (!op->read.found && !op->cache) {
-    AnswerClient(context_, turn, op, op->after, DeleteAnswer{false});
+    AnswerClient(context_, step, op, op->after, DeleteAnswer{false});
     return operations_->Free(op);
   }
   op->version.plain = true;
   op->version.kind = Kind::kTombstone;
   op->version.replaces = ReplacedWith(op->read.merged());
   op->version.context = op->read.TakeMerged().context;
-  minting_->Begin(turn, op);
+  minting_->Begin(step, op);
 }
 
 }  // namespace cartwheel

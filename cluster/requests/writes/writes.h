@@ -18,13 +18,13 @@ class Writes {
   Writes(NodeContext* context, OperationTable* operations, ReadQuorum* quorum, Minting* minting)
       : context_(context), operations_(operations), quorum_(quorum), minting_(minting) {}
 
-  void Start(const Turn& turn, uint64_t client, PutOperation&& operation);
-  void Start(const Turn& turn, uint64_t client, DeleteOperation&& operation);
+  void Start(const NodeStep& step, uint64_t client, PutOperation&& operation);
+  void Start(const NodeStep& step, uint64_t client, DeleteOperation&& operation);
   // Continues a DEL, unless its read still waits.
-  void AfterRead(const Turn& turn, Operation* op, ReadProgress progress);
+  void AfterRead(const NodeStep& step, Operation* op, ReadProgress progress);
 
  private:
-  bool TryPutAlone(const Turn& turn, uint64_t client, PutOperation* operation);
+  bool TryPutAlone(const NodeStep& step, uint64_t client, PutOperation* operation);
 
   NodeContext* context_;
   OperationTable* operations_;

@@ -17,7 +17,7 @@ TEST(MembershipChaos, CrashesCutsLossAndChangesLeaveOneRing) {
     for (const NodeId id : ids) cluster.Boot(id);
     cluster.SetLossPercent(random.Below(20));
     uint64_t operation = 1;
-    for (int turn = 0; turn < 120; ++turn) {
+    for (int step = 0; step < 120; ++step) {
       const NodeId id = 1 + random.Below(ids.size());
       Cluster::Node& node = cluster[id];
       switch (random.Below(6)) {

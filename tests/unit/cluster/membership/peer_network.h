@@ -29,7 +29,7 @@ class PeerNetwork {
   template <typename Work>
   void Call(NodeId id, Work work) {
     Effects effects;
-    work(Turn{now(), &effects});
+    work(NodeStep{now(), &effects});
     Answered(id, &effects);
     for (const Send& send : effects.outbox.sends) {
       EXPECT_NE(send.to, id);
@@ -115,7 +115,7 @@ class PeerNetwork {
     if (idle_ticks_ >= kMostIdleTicks) return false;
     now_us_ = std::max(now_us_, next_us);
     if (due != 0) {
-      Call(due, [&](const Turn& turn) { (*this)[due].Tick(turn); });
+      Call(due, [&](const NodeStep& step) { (*this)[due].Tick(step); });
       return true;
     }
     const Packet packet = std::move(packets_.begin()->second);

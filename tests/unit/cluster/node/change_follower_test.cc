@@ -20,7 +20,7 @@ class ChangeFollowerTest : public testing::Test, protected RingOfThree {
     follower_.SetActive(true);
   }
 
-  Turn turn() { return {{now_us_, 1}, &effects_}; }
+  NodeStep step() { return {{now_us_, 1}, &effects_}; }
   // The keys that the follower has announced since the last call. "*" means all keys.
   std::string Announced() {
     const ChangedKeys changed = std::exchange(effects_.changed, {});
@@ -29,28 +29,28 @@ class ChangeFollowerTest : public testing::Test, protected RingOfThree {
     return text;
   }
   std::string Stored(NodeId node) {
-    follower_.Note(turn(), node, change_);
+    follower_.Note(step(), node, change_);
     return Announced();
   }
   std::string After(int64_t us) {
     now_us_ += us;
-    follower_.Tick(turn());
+    follower_.Tick(step());
     effects_.outbox.Clear();
     return Announced();
   }
   std::string Reported() {
-    reporter_.Flush(turn());
+    reporter_.Flush(step());
     const Outbox outbox = std::exchange(effects_.outbox, {});
     for (const Send& send : outbox.sends) {
       const FrameReader frame(outbox.FrameOf(send));
       ChangeReport report;
       EXPECT_TRUE(Decode(frame.fields(), &report));
-      follower_.OnReport(turn(), 2, report);
+      follower_.OnReport(step(), 2, report);
     }
     return Announced();
   }
   std::string Asked() {
-    reporter_.OnRequest(turn(), 1);
+    reporter_.OnRequest(step(), 1);
     return Reported();
   }
 
@@ -66,7 +66,7 @@ TEST_F(ChangeFollowerTest, AVersionIsAnnouncedOnceWhenEveryReadFindsIt) {
   EXPECT_EQ(Stored(1), "");
   EXPECT_EQ(Stored(1), "");
   EXPECT_EQ(Stored(4), "");
-  reporter_.Note(turn(), change_);
+  reporter_.Note(step(), change_);
   EXPECT_EQ(Reported(), "k");
   EXPECT_EQ(Stored(3), "");
   EXPECT_EQ(After(ChangeFollower::kGatherUs), "");
@@ -82,8 +82,8 @@ TEST_F(ChangeFollowerTest, AWriteOfADeadCoordinatorIsAnnouncedEachTimeItSpreads)
 TEST_F(ChangeFollowerTest, ALostReportChangesAllKeys) {
   EXPECT_EQ(Asked(), "*");
   EXPECT_EQ(Asked(), "");
-  reporter_.Note(turn(), change_);
-  reporter_.Flush(turn());
+  reporter_.Note(step(), change_);
+  reporter_.Flush(step());
   effects_.outbox.Clear();
   EXPECT_EQ(Asked(), "*");
 }
@@ -114,7 +114,7 @@ TEST_F(ChangeFollowerTest, APeerThatMissesAFlushIsNotFollowed) {
   Asked();
   EXPECT_FALSE(follower_.FollowsAll());
   ++state_.epoch;
-  follower_.OnReport(turn(), 3, {1, state_.epoch, {}});
+  follower_.OnReport(step(), 3, {1, state_.epoch, {}});
   EXPECT_FALSE(follower_.FollowsAll());
   Reported();
   EXPECT_TRUE(follower_.FollowsAll());

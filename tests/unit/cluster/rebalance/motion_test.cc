@@ -33,29 +33,29 @@ class MotionNode {
     std::string bytes;
     EncodeState(state, &bytes);
     const std::string frame = EncodeControl(StatePush{false, false, bytes});
-    Call([&](const Turn& turn) {
-      membership_.Receive(turn.now, 99, FrameReader(frame).fields(), turn.effects);
+    Call([&](const NodeStep& step) {
+      membership_.Receive(step.now, 99, FrameReader(frame).fields(), step.effects);
       context_.state = &membership_.state();
       context_.ring.emplace(*context_.state);
       context_.liveness.SetMembers(context_.state->members, now_ms_ * 1000);
-      transfer_.OnPlacementChanged(turn, before);
-      motion_.OnPlacementChanged(turn);
+      transfer_.OnPlacementChanged(step, before);
+      motion_.OnPlacementChanged(step);
     });
     ASSERT_EQ(membership_.state(), state);
     proposals = 0;
     reports.clear();
   }
   void HearFrom(NodeId node, uint64_t placement) {
-    Call([&](const Turn& turn) {
-      motion_.OnReport(turn, node, {.epoch = 1, .placement = placement});
+    Call([&](const NodeStep& step) {
+      motion_.OnReport(step, node, {.epoch = 1, .placement = placement});
     });
   }
   void HearFrom(NodeId node) { HearFrom(node, context_.placement()); }
   void Run(int64_t ms) {
     for (const int64_t end_ms = now_ms_ + ms; now_ms_ < end_ms; now_ms_ += 10) {
-      Call([&](const Turn& turn) {
-        transfer_.Tick(turn);
-        if (motion_.NextDeadline() <= turn.now.mono_us) motion_.Tick(turn);
+      Call([&](const NodeStep& step) {
+        transfer_.Tick(step);
+        if (motion_.NextDeadline() <= step.now.mono_us) motion_.Tick(step);
       });
       AnswerTransfers();
     }
@@ -81,7 +81,7 @@ class MotionNode {
   template <typename Work>
   void Call(Work work) {
     Effects effects;
-    work(Turn{{now_ms_ * 1000, now_ms_}, &effects});
+    work(NodeStep{{now_ms_ * 1000, now_ms_}, &effects});
     bool proposed = false;
     for (const Send& send : effects.outbox.sends) {
       const FrameReader reader(effects.outbox.FrameOf(send));
@@ -98,9 +98,9 @@ class MotionNode {
   void AnswerTransfers() {
     if (!sources_answer) return;
     for (const auto& [source, request] : std::exchange(asked_, {})) {
-      Call([&, from = source, id = request](const Turn& turn) {
+      Call([&, from = source, id = request](const NodeStep& step) {
         transfer_.OnResponse(
-            turn, from,
+            step, from,
             {.request = id, .status = TransferStatus::kGiven, .next = {}, .objects = {}});
       });
     }

@@ -40,9 +40,9 @@ struct TransferPeer {
     if (!hands_over) return transfer->NextDeadline();
     return std::min(transfer->NextDeadline(), handoff->NextDeadline());
   }
-  void Tick(const Turn& turn) {
-    transfer->Tick(turn);
-    if (hands_over) handoff->Tick(turn);
+  void Tick(const NodeStep& step) {
+    transfer->Tick(step);
+    if (hands_over) handoff->Tick(step);
   }
   NodeId id;
   uint64_t starts = 0;
@@ -77,7 +77,7 @@ class TransferPeers : public PeerNetwork<TransferPeer> {
     peer.context->state = &peer.state;
     peer.context->ring.emplace(peer.state);
     peer.context->liveness.SetMembers(peer.state.members, now_us_);
-    Call(id, [&](const Turn& turn) { peer.transfer->OnPlacementChanged(turn, before); });
+    Call(id, [&](const NodeStep& step) { peer.transfer->OnPlacementChanged(step, before); });
     peer.handoff->OnPlacementChanged(now());
   }
   void Restart(NodeId id) {
@@ -94,7 +94,7 @@ class TransferPeers : public PeerNetwork<TransferPeer> {
       if (other == id) continue;
       peer->context->liveness.Suspect(id);
       Transfer* const transfer = peer->transfer.get();
-      Call(other, [&, node = id](const Turn& turn) { transfer->OnPeerLost(turn, node); });
+      Call(other, [&, node = id](const NodeStep& step) { transfer->OnPeerLost(step, node); });
     }
   }
   void Return(NodeId id) {
@@ -137,37 +137,37 @@ class TransferPeers : public PeerNetwork<TransferPeer> {
     if (!(*this)[packet.from].up) return;
     if (swallowed == std::pair(packet.from, packet.to)) return;
     const FrameReader reader(packet.frame);
-    Call(packet.to, [&](const Turn& turn) {
-      const auto on = [&](const auto& message) { On(turn, &peer, packet.from, message); };
+    Call(packet.to, [&](const NodeStep& step) {
+      const auto on = [&](const auto& message) { On(step, &peer, packet.from, message); };
       EXPECT_EQ(DecodeData(reader.fields(), on), Decoding::kDone);
     });
   }
-  static void On(const Turn& turn, Peer* peer, NodeId from, const TransferRequest& m) {
-    peer->transfer->OnRequest(turn, from, m);
+  static void On(const NodeStep& step, Peer* peer, NodeId from, const TransferRequest& m) {
+    peer->transfer->OnRequest(step, from, m);
   }
-  static void On(const Turn& turn, Peer* peer, NodeId from, const TransferResponse& m) {
-    peer->transfer->OnResponse(turn, from, m);
+  static void On(const NodeStep& step, Peer* peer, NodeId from, const TransferResponse& m) {
+    peer->transfer->OnResponse(step, from, m);
   }
-  static void On(const Turn& turn, Peer* peer, NodeId from, const LeavesRequest& m) {
-    peer->service->OnLeaves(turn, from, m);
+  static void On(const NodeStep& step, Peer* peer, NodeId from, const LeavesRequest& m) {
+    peer->service->OnLeaves(step, from, m);
   }
-  static void On(const Turn&, Peer* peer, NodeId from, const LeavesResponse& m) {
+  static void On(const NodeStep&, Peer* peer, NodeId from, const LeavesResponse& m) {
     peer->handoff->OnLeavesResponse(from, m);
   }
-  static void On(const Turn& turn, Peer* peer, NodeId from, const HoldsRequest& m) {
-    peer->service->OnHolds(turn, from, m);
+  static void On(const NodeStep& step, Peer* peer, NodeId from, const HoldsRequest& m) {
+    peer->service->OnHolds(step, from, m);
   }
-  static void On(const Turn& turn, Peer* peer, NodeId from, const HoldsResponse& m) {
-    peer->handoff->OnHoldsResponse(turn, from, m);
+  static void On(const NodeStep& step, Peer* peer, NodeId from, const HoldsResponse& m) {
+    peer->handoff->OnHoldsResponse(step, from, m);
   }
-  static void On(const Turn& turn, Peer* peer, NodeId from, const MergeRequest& m) {
-    peer->service->OnMerge(turn, from, m);
+  static void On(const NodeStep& step, Peer* peer, NodeId from, const MergeRequest& m) {
+    peer->service->OnMerge(step, from, m);
   }
-  static void On(const Turn&, Peer* peer, NodeId from, const MergeResponse& m) {
+  static void On(const NodeStep&, Peer* peer, NodeId from, const MergeResponse& m) {
     EXPECT_TRUE(peer->handoff->OnMergeResponse(from, m));
   }
   template <typename Other>
-  static void On(const Turn&, Peer*, NodeId, const Other&) {
+  static void On(const NodeStep&, Peer*, NodeId, const Other&) {
     ADD_FAILURE() << "a message of type " << static_cast<int>(Other::kType);
   }
 };

@@ -316,10 +316,10 @@ TEST(TransferTest, MalformedObjectsAreCountedAndTheSourceIsAskedAgain) {
     peers.Return(1);
     uint64_t request = 0;
     peers.Run(400);
-    peers.Call(2, [&](const Turn& turn) {
+    peers.Call(2, [&](const NodeStep& step) {
       Effects effects;
-      peers[2].transfer->OnPlacementChanged({turn.now, &effects}, 0);
-      peers[2].transfer->Tick({turn.now, &effects});
+      peers[2].transfer->OnPlacementChanged({step.now, &effects}, 0);
+      peers[2].transfer->Tick({step.now, &effects});
       ASSERT_EQ(effects.outbox.sends.size(), 1U);
       const FrameReader reader(effects.outbox.FrameOf(effects.outbox.sends[0]));
       TransferRequest asked;
@@ -327,7 +327,7 @@ TEST(TransferTest, MalformedObjectsAreCountedAndTheSourceIsAskedAgain) {
       request = asked.request;
       TransferResponse response{
           .request = request, .status = TransferStatus::kGiven, .next = {}, .objects = objects};
-      peers[2].transfer->OnResponse(turn, 1, response);
+      peers[2].transfer->OnResponse(step, 1, response);
     });
     EXPECT_EQ(peers[2].counters().messages_bad, bad + 1);
     EXPECT_EQ(peers[2].transfer->partitions_left(), 256U);
@@ -346,8 +346,8 @@ TEST(TransferTest, MalformedRequestsAreCountedAndNotAnswered) {
       slots.push_back(static_cast<char>(random.Below(4) * random.Below(64)));
     }
     const uint64_t answers = peers.sent[TransferResponse::kType];
-    peers.Call(1, [&](const Turn& turn) {
-      peers[1].transfer->OnRequest(turn, 2,
+    peers.Call(1, [&](const NodeStep& step) {
+      peers[1].transfer->OnRequest(step, 2,
                                    {.request = 1,
                                     .placement = peers[1].state.placement_version,
                                     .from = {},

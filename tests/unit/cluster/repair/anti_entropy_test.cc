@@ -140,11 +140,11 @@ TEST(AntiEntropyTest, ANodeAsksEachOfTwoBusyPeersNowAndThen) {
   }
   const std::string value(10'000, 'v');
   for (int i = 0; i < 1000; ++i) peers.Set(2, Numbered(i), value);
-  peers.Call(3, [&](const Turn& turn) { peers[3].anti_entropy.OnAlive(turn, 2); });
+  peers.Call(3, [&](const NodeStep& step) { peers[3].anti_entropy.OnAlive(step, 2); });
   peers.Run(1000);
   peers.ForgetTraffic();
   for (const NodeId busy : {2, 3}) {
-    peers.Call(1, [&](const Turn& turn) { peers[1].anti_entropy.OnAlive(turn, busy); });
+    peers.Call(1, [&](const NodeStep& step) { peers[1].anti_entropy.OnAlive(step, busy); });
   }
   peers.Run(4000);
   EXPECT_LT(peers.sent[TreeRequest::kType], 30U);
@@ -196,7 +196,7 @@ TEST(AntiEntropyTest, AnotherPlacementEndsAComparisonUntilItHasSpread) {
   EXPECT_EQ(peers[1].counters().anti_entropy_rounds, 0U);
   EXPECT_EQ(peers.Get(2, "k"), "");
   move(1);
-  peers.Call(1, [&](const Turn& turn) { peers[1].anti_entropy.OnPlacementChanged(turn); });
+  peers.Call(1, [&](const NodeStep& step) { peers[1].anti_entropy.OnPlacementChanged(step); });
   peers.Run(2000);
   EXPECT_GT(peers[1].counters().anti_entropy_rounds, 0U);
   EXPECT_EQ(peers.Get(2, "k"), "v");
@@ -214,9 +214,9 @@ TEST(AntiEntropyTest, ASilentPeerIsGivenUp) {
   EXPECT_EQ(peers.Get(3, "k"), "v");
   // A link that breaks is known at once.
   peers.Repair(1, 2);
-  peers.Call(1, [&](const Turn& turn) {
+  peers.Call(1, [&](const NodeStep& step) {
     peers[1].context.liveness.Suspect(2);
-    peers[1].anti_entropy.OnPeerLost(turn, 2);
+    peers[1].anti_entropy.OnPeerLost(step, 2);
   });
   peers.Run(10);
   EXPECT_EQ(peers.Repaired(1, 2), 0U);
@@ -236,7 +236,7 @@ TEST(AntiEntropyTest, AnObjectThatIsNeverAcknowledgedEndsIt) {
 
 TEST(AntiEntropyTest, PeersAreComparedWithInTurn) {
   ReplicaPeers peers(3);
-  peers.Call(1, [&](const Turn& turn) { peers[1].anti_entropy.OnPlacementChanged(turn); });
+  peers.Call(1, [&](const NodeStep& step) { peers[1].anti_entropy.OnPlacementChanged(step); });
   peers.Run(2000);
   EXPECT_EQ(peers[1].counters().anti_entropy_rounds, 2U) << "with all at the start";
   peers.Set(1, "k", "v");
@@ -250,7 +250,7 @@ TEST(AntiEntropyTest, APeerThatLivesAgainIsComparedWithAtOnce) {
   peers.Begin();
   peers.Run(1000);
   peers.Set(1, "k", "v");
-  peers.Call(2, [&](const Turn& turn) { peers[2].anti_entropy.OnAlive(turn, 1); });
+  peers.Call(2, [&](const NodeStep& step) { peers[2].anti_entropy.OnAlive(step, 1); });
   peers.Run(500);
   EXPECT_EQ(peers.Get(2, "k"), "v");
 }
@@ -262,7 +262,7 @@ TEST(AntiEntropyTest, APeerThatLivesAgainGetsItsHintsFirst) {
   KeyRef hint = ReplicaPeers::At(key);
   hint.hint_for = 2;
   EXPECT_TRUE(replica.Merge(hint, peers.Set(1, key, "v"), {peers.now().wall_ms, 0}));
-  peers.Call(1, [&](const Turn& turn) { peers[1].anti_entropy.OnAlive(turn, 2); });
+  peers.Call(1, [&](const NodeStep& step) { peers[1].anti_entropy.OnAlive(step, 2); });
   peers.Run(2000);
   EXPECT_EQ(peers.wire_bytes, 0U);
   EXPECT_TRUE(replica.Drop(hint, replica.Head(hint)->hash));
@@ -273,12 +273,12 @@ TEST(AntiEntropyTest, APeerThatLivesAgainGetsItsHintsFirst) {
 TEST(AntiEntropyTest, ANodeComparesAfterItsHintsHaveCome) {
   ReplicaPeers peers;
   peers.Set(1, "missed", "v");
-  peers.Call(2, [&](const Turn& turn) { peers[2].anti_entropy.OnPlacementChanged(turn); });
+  peers.Call(2, [&](const NodeStep& step) { peers[2].anti_entropy.OnPlacementChanged(step); });
   MergeRequest handed;
   handed.synced = true;
   for (int i = 0; i < 20; ++i) {
     peers.Run(200);
-    peers.Call(2, [&](const Turn& turn) { peers[2].anti_entropy.OnMerged(turn, 1, handed); });
+    peers.Call(2, [&](const NodeStep& step) { peers[2].anti_entropy.OnMerged(step, 1, handed); });
   }
   EXPECT_EQ(peers.wire_bytes, 0U);
   peers.Run(1000);
@@ -290,7 +290,7 @@ TEST(AntiEntropyTest, ANodeNotYetSeenAliveWaitsForItsHints) {
   ReplicaPeers peers;
   peers.Set(1, "missed", "v");
   peers[1].context.liveness.Suspect(2);
-  peers.Call(2, [&](const Turn& turn) { peers[2].anti_entropy.OnAlive(turn, 1); });
+  peers.Call(2, [&](const NodeStep& step) { peers[2].anti_entropy.OnAlive(step, 1); });
   peers.Run(1000);
   EXPECT_EQ(peers.Get(2, "missed"), "");
   peers[1].context.liveness.Answered(2, peers.now().mono_us);
@@ -434,8 +434,8 @@ TEST(AntiEntropyTest, ADamagedRecordDoesNotSpread) {
   // A peer that saw the record listed before the damage does not get it either.
   std::string positions;
   PutPosition(position, &positions);
-  peers.Call(2, [&](const Turn& turn) {
-    turn.Request(1,
+  peers.Call(2, [&](const NodeStep& step) {
+    step.Request(1,
                  FetchRequest{.request = 7, .epoch = peers[1].state.epoch, .positions = positions});
   });
   peers.Run(2000);

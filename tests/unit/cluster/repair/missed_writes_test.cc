@@ -18,15 +18,15 @@ std::string Tagged(int number) { return "{tag}" + std::to_string(number); }
 void Part(ReplicaPeers* peers) {
   for (int i = 0; i < kMissedKeys; ++i) peers->SetAll(Tagged(i), "v");
   peers->Run(10'000);
-  peers->Call(1, [peers](const Turn& turn) {
-    (*peers)[1].context.liveness.Heard(2, turn.now.mono_us);
-    (*peers)[1].anti_entropy.OnDown(turn, 2);
+  peers->Call(1, [peers](const NodeStep& step) {
+    (*peers)[1].context.liveness.Heard(2, step.now.mono_us);
+    (*peers)[1].anti_entropy.OnDown(step, 2);
   });
 }
 
 void Meet(ReplicaPeers* peers) {
   peers->ForgetTraffic();
-  peers->Call(2, [peers](const Turn& turn) { (*peers)[2].anti_entropy.OnAlive(turn, 1); });
+  peers->Call(2, [peers](const NodeStep& step) { (*peers)[2].anti_entropy.OnAlive(step, 1); });
   peers->Run(kUntilRepaired);
 }
 
@@ -68,13 +68,13 @@ TEST(MissedWritesTest, TheComparisonFindsWhatIsLeft) {
 TEST(MissedWritesTest, AnAbsenceIsOverWhenEitherSideHasCompared) {
   ReplicaPeers peers;
   Part(&peers);
-  peers.Call(1, [&](const Turn& turn) { peers[1].anti_entropy.OnAlive(turn, 2); });
+  peers.Call(1, [&](const NodeStep& step) { peers[1].anti_entropy.OnAlive(step, 2); });
   peers.Run(kUntilRepaired);
   for (int i = 0; i < kMissedKeys; ++i) peers.SetAll(Tagged(i), "newer");
   peers.Run(10'000);
-  peers.Call(1, [&](const Turn& turn) {
-    peers[1].context.liveness.Heard(2, turn.now.mono_us);
-    peers[1].anti_entropy.OnDown(turn, 2);
+  peers.Call(1, [&](const NodeStep& step) {
+    peers[1].context.liveness.Heard(2, step.now.mono_us);
+    peers[1].anti_entropy.OnDown(step, 2);
   });
   for (int i = 0; i < 1000; ++i) peers.Set(1, Tagged(i), "missed");
   Meet(&peers);
@@ -87,7 +87,7 @@ TEST(MissedWritesTest, TheyComeAtTheRateOfRepairs) {
   Part(&peers);
   for (int i = 0; i < 3000; ++i) peers.Set(1, Tagged(i), std::string(100, 'v'));
   peers.ForgetTraffic();
-  peers.Call(2, [&](const Turn& turn) { peers[2].anti_entropy.OnAlive(turn, 1); });
+  peers.Call(2, [&](const NodeStep& step) { peers[2].anti_entropy.OnAlive(step, 1); });
   peers.Run(3000);
   EXPECT_LT(peers.wire_bytes, 400'000U);
   EXPECT_GT(peers.wire_bytes, 200'000U);

@@ -28,7 +28,7 @@ struct ReaperPeer {
     context.liveness.SetMembers(state.members, 0);
   }
   int64_t NextDeadline() const { return reaper.NextDeadline(); }
-  void Tick(const Turn& turn) { reaper.Tick(turn); }
+  void Tick(const NodeStep& step) { reaper.Tick(step); }
 
   ClusterState state;
   FragileEngine engine;
@@ -100,22 +100,22 @@ class ReaperTest : public PeerNetwork<ReaperPeer>, public testing::Test {
   void Deliver(const Packet& packet) override {
     ReaperPeer& peer = (*this)[packet.to];
     const FrameReader reader(packet.frame);
-    Call(packet.to, [&](const Turn& turn) {
-      const auto on = [&](const auto& message) { On(turn, &peer, packet.from, message); };
+    Call(packet.to, [&](const NodeStep& step) {
+      const auto on = [&](const auto& message) { On(step, &peer, packet.from, message); };
       EXPECT_EQ(DecodeData(reader.fields(), on), Decoding::kDone);
     });
   }
-  static void On(const Turn& turn, ReaperPeer* peer, NodeId from, const ReapRequest& m) {
-    peer->reaper.OnRequest(turn, from, m);
+  static void On(const NodeStep& step, ReaperPeer* peer, NodeId from, const ReapRequest& m) {
+    peer->reaper.OnRequest(step, from, m);
   }
-  static void On(const Turn& turn, ReaperPeer* peer, NodeId from, const ReapResponse& m) {
-    peer->reaper.OnResponse(turn, from, m);
+  static void On(const NodeStep& step, ReaperPeer* peer, NodeId from, const ReapResponse& m) {
+    peer->reaper.OnResponse(step, from, m);
   }
-  static void On(const Turn& turn, ReaperPeer* peer, NodeId from, const ReapCommit& m) {
-    peer->reaper.OnCommit(turn, from, m);
+  static void On(const NodeStep& step, ReaperPeer* peer, NodeId from, const ReapCommit& m) {
+    peer->reaper.OnCommit(step, from, m);
   }
   template <typename Other>
-  static void On(const Turn&, ReaperPeer*, NodeId, const Other&) {
+  static void On(const NodeStep&, ReaperPeer*, NodeId, const Other&) {
     ADD_FAILURE() << "a message of type " << static_cast<int>(Other::kType);
   }
 };

@@ -32,7 +32,7 @@ struct ReplicaPeer {
     context.ring.emplace(state);
   }
   int64_t NextDeadline() const { return anti_entropy.NextDeadline(); }
-  void Tick(const Turn& turn) { anti_entropy.Tick(turn); }
+  void Tick(const NodeStep& step) { anti_entropy.Tick(step); }
 
   ClusterState state;
   FragileEngine engine;
@@ -70,11 +70,11 @@ class ReplicaPeers : public PeerNetwork<ReplicaPeer> {
   void Begin() {
     for (const auto& [id, peer] : peers_) {
       AntiEntropy* const anti_entropy = &peer->anti_entropy;  // clang 14 captures no bindings
-      Call(id, [&](const Turn& turn) { anti_entropy->OnPlacementChanged(turn); });
+      Call(id, [&](const NodeStep& step) { anti_entropy->OnPlacementChanged(step); });
     }
   }
   void Repair(NodeId id, uint64_t client) {
-    Call(id, [&](const Turn& turn) { (*this)[id].anti_entropy.StartRepair(turn, client); });
+    Call(id, [&](const NodeStep& step) { (*this)[id].anti_entropy.StartRepair(step, client); });
   }
   // The keys that the answer says were repaired.
   std::optional<uint64_t> Repaired(NodeId id, uint64_t client) {
@@ -145,28 +145,28 @@ class ReplicaPeers : public PeerNetwork<ReplicaPeer> {
     std::string last(fields.back());
     if (damage && type >= TreeRequest::kType && type <= FetchRequest::kType) damage(&last);
     fields.back() = last;
-    Call(packet.to, [&](const Turn& turn) {
-      const auto on = [&](const auto& message) { On(turn, &peer, packet.from, message); };
+    Call(packet.to, [&](const NodeStep& step) {
+      const auto on = [&](const auto& message) { On(step, &peer, packet.from, message); };
       EXPECT_EQ(DecodeData(fields, on), Decoding::kDone);
     });
   }
-  static void On(const Turn& turn, Peer* peer, NodeId from, const MergeRequest& m) {
-    if (peer->service.OnMerge(turn, from, m)) peer->anti_entropy.OnMerged(turn, from, m);
+  static void On(const NodeStep& step, Peer* peer, NodeId from, const MergeRequest& m) {
+    if (peer->service.OnMerge(step, from, m)) peer->anti_entropy.OnMerged(step, from, m);
   }
-  static void On(const Turn& turn, Peer* peer, NodeId, const MergeResponse& m) {
-    EXPECT_TRUE(peer->anti_entropy.OnMergeResponse(turn, m));
+  static void On(const NodeStep& step, Peer* peer, NodeId, const MergeResponse& m) {
+    EXPECT_TRUE(peer->anti_entropy.OnMergeResponse(step, m));
   }
-  static void On(const Turn& turn, Peer* peer, NodeId from, const TreeRequest& m) {
-    peer->anti_entropy.OnTreeRequest(turn, from, m);
+  static void On(const NodeStep& step, Peer* peer, NodeId from, const TreeRequest& m) {
+    peer->anti_entropy.OnTreeRequest(step, from, m);
   }
-  static void On(const Turn& turn, Peer* peer, NodeId from, const TreeResponse& m) {
-    peer->anti_entropy.OnTreeResponse(turn, from, m);
+  static void On(const NodeStep& step, Peer* peer, NodeId from, const TreeResponse& m) {
+    peer->anti_entropy.OnTreeResponse(step, from, m);
   }
-  static void On(const Turn& turn, Peer* peer, NodeId from, const FetchRequest& m) {
-    peer->anti_entropy.OnFetchRequest(turn, from, m);
+  static void On(const NodeStep& step, Peer* peer, NodeId from, const FetchRequest& m) {
+    peer->anti_entropy.OnFetchRequest(step, from, m);
   }
   template <typename Other>
-  static void On(const Turn&, Peer*, NodeId, const Other&) {
+  static void On(const NodeStep&, Peer*, NodeId, const Other&) {
     ADD_FAILURE() << "a message of type " << static_cast<int>(Other::kType);
   }
 };

@@ -26,13 +26,13 @@ TEST(CoordinatorAlone, OnlyTheProgramsThatNameALostRecordFail) {
   engine.unreadable = context.Locate(0, "{slot}lost").position;
 
   Effects effects;
-  const Turn turn{{1000, 1000}, &effects};
+  const NodeStep step{{1000, 1000}, &effects};
   const std::map<uint64_t, std::string> keys = {
       {1, "{slot}lost"}, {2, "{slot}other"}, {3, "third"}};
   for (const auto& [client, key] : keys) {
-    coordinator.Start(turn, client, sim::MakeProgram({0, key}, {"incr", key}));
+    coordinator.Start(step, client, sim::MakeProgram({0, key}, {"incr", key}));
   }
-  coordinator.EndTurn(turn);
+  coordinator.EndTurn(step);
   std::map<uint64_t, bool> ran;
   for (const Answer& answer : effects.answers) {
     ran[answer.id] = std::holds_alternative<ProgramAnswer>(answer.result);
@@ -55,15 +55,15 @@ TEST(CoordinatorAlone, AProgramThatAnAnswerLetsGoOnHasARoundOfItsOwn) {
   Coordinator coordinator(&context);
 
   Effects effects;
-  const Turn turn{{1000, 1000}, &effects};
+  const NodeStep step{{1000, 1000}, &effects};
   const auto count = [&](uint64_t client) {
-    coordinator.Start(turn, client, sim::MakeProgram({0, "key"}, {"incr", "key"}));
+    coordinator.Start(step, client, sim::MakeProgram({0, "key"}, {"incr", "key"}));
   };
   count(1);
-  coordinator.Hold(turn);
+  coordinator.Hold(step);
   count(2);
-  coordinator.GoOn(turn);
-  coordinator.EndTurn(turn);
+  coordinator.GoOn(step);
+  coordinator.EndTurn(step);
   ASSERT_EQ(effects.answers.size(), 2U);
   EXPECT_EQ(sim::TextOf(std::get<ProgramAnswer>(effects.answers[1].result).outcome.reply), "2");
   EXPECT_FALSE(coordinator.HasRounds());

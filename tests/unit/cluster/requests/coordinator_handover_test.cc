@@ -40,7 +40,7 @@ class CoordinatorHandoverTest : public LoneCoordinator {
   template <typename Work>
   void Call(int64_t now_us, Work work) {
     Effects effects;
-    work(Turn{{now_us, 1000}, &effects});
+    work(NodeStep{{now_us, 1000}, &effects});
     for (const Send& send : effects.outbox.sends) {
       const FrameReader reader(effects.outbox.FrameOf(send));
       ProgramRequest program;
@@ -58,7 +58,7 @@ class CoordinatorHandoverTest : public LoneCoordinator {
   }
   void Increment() {
     ProgramOperation program = sim::MakeProgram({0, key_}, {"incr", key_});
-    Call(1000, [&](const Turn& turn) { coordinator_.Start(turn, 1, std::move(program)); });
+    Call(1000, [&](const NodeStep& step) { coordinator_.Start(step, 1, std::move(program)); });
   }
   // Another node passes a program on to this node.
   void PassOn(NodeId from, uint64_t request) {
@@ -70,15 +70,15 @@ class CoordinatorHandoverTest : public LoneCoordinator {
                                 .w = 2,
                                 .stamp = {},
                                 .call = program.call};
-    Call(1000, [&](const Turn& turn) { coordinator_.OnProgramRequest(turn, from, passed); });
+    Call(1000, [&](const NodeStep& step) { coordinator_.OnProgramRequest(step, from, passed); });
   }
   void Refuse(const Asked& asked, ProgramStatus status = ProgramStatus::kElsewhere) {
     ProgramResponse response;
     response.request = asked.request;
     response.status = status;
     response.placement = context_.placement();
-    Call(2000, [&](const Turn& turn) {
-      coordinator_.OnProgramResponse(turn, asked.node, ProgramResponse(response));
+    Call(2000, [&](const NodeStep& step) {
+      coordinator_.OnProgramResponse(step, asked.node, ProgramResponse(response));
     });
   }
 
@@ -103,7 +103,7 @@ TEST_F(CoordinatorHandoverTest, OnceItRefusesThisNodeActsAndAsksNobodyElse) {
   Refuse(asked_[0]);
   EXPECT_TRUE(reads_);
   for (int64_t now_us = 10'000; now_us < 400'000; now_us += 10'000) {
-    Call(now_us, [&](const Turn& turn) { coordinator_.Tick(turn); });
+    Call(now_us, [&](const NodeStep& step) { coordinator_.Tick(step); });
   }
   EXPECT_EQ(asked_.size(), 1U);
 }
@@ -128,7 +128,7 @@ TEST_F(CoordinatorHandoverTest, ARefusedProgramGoesOutUnderANewId) {
   ASSERT_EQ(asked_.size(), 1U);
   Refuse(asked_[0], ProgramStatus::kLate);
   for (int64_t now_us = 3000; now_us < 50'000; now_us += 1000) {
-    Call(now_us, [&](const Turn& turn) { coordinator_.Tick(turn); });
+    Call(now_us, [&](const NodeStep& step) { coordinator_.Tick(step); });
   }
   ASSERT_EQ(asked_.size(), 2U);
   EXPECT_EQ(asked_[1].node, asked_[0].node);

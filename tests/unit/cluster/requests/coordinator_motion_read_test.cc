@@ -25,7 +25,7 @@ class CoordinatorMotionReadTest : public LoneCoordinator {
   template <typename Work>
   void Call(Work work) {
     Effects effects;
-    work(Turn{{1000, 1000}, &effects});
+    work(NodeStep{{1000, 1000}, &effects});
     for (Answer& answer : effects.answers) answer_ = std::move(answer);
     for (const Send& send : effects.outbox.sends) {
       const FrameReader reader(effects.outbox.FrameOf(send));
@@ -39,12 +39,12 @@ class CoordinatorMotionReadTest : public LoneCoordinator {
   void Get() {
     ReadOperation read;
     read.key = {0, "key"};
-    Call([&](const Turn& turn) { coordinator_.Start(turn, 1, std::move(read)); });
+    Call([&](const NodeStep& step) { coordinator_.Start(step, 1, std::move(read)); });
   }
   void Respond(const ReadResponse& response) {
     ASSERT_EQ(asked_.size(), 1U);
-    Call([&](const Turn& turn) {
-      coordinator_.OnReadResponse(turn, asked_.front().first, response);
+    Call([&](const NodeStep& step) {
+      coordinator_.OnReadResponse(step, asked_.front().first, response);
     });
   }
 

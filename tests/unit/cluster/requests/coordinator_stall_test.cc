@@ -18,7 +18,7 @@ class CoordinatorStallTest : public LoneCoordinator {
   template <typename Work>
   void At(int64_t ms, Work work) {
     Effects effects;
-    work(Turn{{ms * kMs, ms}, &effects});
+    work(NodeStep{{ms * kMs, ms}, &effects});
     for (Answer& answer : effects.answers) answers_.push_back(std::move(answer));
     for (const Send& send : effects.outbox.sends) {
       const std::string frame = effects.outbox.CopyFrame(send);
@@ -38,10 +38,10 @@ class CoordinatorStallTest : public LoneCoordinator {
       const uint16_t slot = PositionOf(0, std::to_string(i), Partitioner::kSlot).slot;
       if (context_.ring->PreferenceList(slot)[2] == 1) put.key.bytes = std::to_string(i);
     }
-    At(ms, [&](const Turn& turn) { coordinator_.Start(turn, 1, std::move(put)); });
+    At(ms, [&](const NodeStep& step) { coordinator_.Start(step, 1, std::move(put)); });
   }
   void Tick(int64_t ms) {
-    At(ms, [&](const Turn& turn) { coordinator_.Tick(turn); });
+    At(ms, [&](const NodeStep& step) { coordinator_.Tick(step); });
   }
   // Every millisecond, as a loop with nothing else to do.
   void TickUntil(int64_t from_ms, int64_t to_ms) {

@@ -27,15 +27,15 @@ class CoordinatorTest : public testing::Test, public RingOfThree {
   // The replica that was asked last answers with the objects that the home lacks.
   void Confirm(int64_t ms, std::string_view objects) {
     const auto [node, request] = asked_.back();
-    At(ms, [&, from = node, id = request](const Turn& turn) {
+    At(ms, [&, from = node, id = request](const NodeStep& step) {
       coordinator_.OnConfirmResponse(
-          turn, from, ConfirmResponse{.request = id, .knows_all = true, .objects = objects});
+          step, from, ConfirmResponse{.request = id, .knows_all = true, .objects = objects});
     });
   }
   template <typename Work>
   void At(int64_t ms, Work work) {
     effects_.Clear();
-    work(Turn{{ms * kMs, ms}, &effects_});
+    work(NodeStep{{ms * kMs, ms}, &effects_});
     for (Answer& answer : effects_.answers) answers_.push_back(std::move(answer));
     for (const Send& send : effects_.outbox.sends) {
       FrameReader reader(effects_.outbox.FrameOf(send));
@@ -86,11 +86,11 @@ class CoordinatorTest : public testing::Test, public RingOfThree {
   void Set(int64_t ms) {
     PutOperation put;
     put.key = KeyWhere(2);
-    At(ms, [&](const Turn& turn) { coordinator_.Start(turn, 1, std::move(put)); });
+    At(ms, [&](const NodeStep& step) { coordinator_.Start(step, 1, std::move(put)); });
   }
   void Refuse(int64_t ms) {
-    At(ms, [&](const Turn& turn) {
-      coordinator_.OnMintResponse(turn, asked_.back().first,
+    At(ms, [&](const NodeStep& step) {
+      coordinator_.OnMintResponse(step, asked_.back().first,
                                   MintResponse{.request = asked_.back().second,
                                                .status = MintStatus::kTooMany,
                                                .object = {},
@@ -98,19 +98,19 @@ class CoordinatorTest : public testing::Test, public RingOfThree {
     });
   }
   void Get(int64_t ms) {
-    At(ms, [&](const Turn& turn) {
-      coordinator_.Start(turn, 1, ReadOperation{.key = {0, "k"}, .r = 3});
+    At(ms, [&](const NodeStep& step) {
+      coordinator_.Start(step, 1, ReadOperation{.key = {0, "k"}, .r = 3});
     });
   }
   void Tick(int64_t ms) {
-    At(ms, [&](const Turn& turn) { coordinator_.Tick(turn); });
+    At(ms, [&](const NodeStep& step) { coordinator_.Tick(step); });
   }
   void Lose(int64_t ms, NodeId peer) {
-    At(ms, [&](const Turn& turn) { coordinator_.OnPeerLost(turn, peer); });
+    At(ms, [&](const NodeStep& step) { coordinator_.OnPeerLost(step, peer); });
   }
   void Nothing(int64_t ms, NodeId from) {
-    At(ms, [&](const Turn& turn) {
-      coordinator_.OnReadResponse(turn, from,
+    At(ms, [&](const NodeStep& step) {
+      coordinator_.OnReadResponse(step, from,
                                   ReadResponse{.request = asked_.front().second,
                                                .status = ReadStatus::kNothing,
                                                .behind = false,
@@ -125,8 +125,8 @@ class CoordinatorTest : public testing::Test, public RingOfThree {
     PutInto(&object, {}, sibling);
     std::string encoded;
     EncodeObject(object, &encoded);
-    At(ms, [&](const Turn& turn) {
-      coordinator_.OnReadResponse(turn, from,
+    At(ms, [&](const NodeStep& step) {
+      coordinator_.OnReadResponse(step, from,
                                   ReadResponse{.request = asked_.front().second,
                                                .status = ReadStatus::kObject,
                                                .behind = false,
@@ -146,10 +146,10 @@ class CoordinatorTest : public testing::Test, public RingOfThree {
 TEST_F(CoordinatorTest, ProgramsOfOneTurnShareAQuestion) {
   context_.options.has_turns = true;
   for (int i = 0; i < 3; ++i) {
-    At(1, [&](const Turn& turn) { coordinator_.Start(turn, 1, Increment(KeyWhere(0), 2)); });
+    At(1, [&](const NodeStep& step) { coordinator_.Start(step, 1, Increment(KeyWhere(0), 2)); });
   }
   EXPECT_TRUE(asked_.empty());
-  At(1, [&](const Turn& turn) { coordinator_.EndTurn(turn); });
+  At(1, [&](const NodeStep& step) { coordinator_.EndTurn(step); });
   ASSERT_EQ(asked_.size(), 1u);
   Confirm(2, "");
   EXPECT_EQ(answers_.size(), 3u);
@@ -159,12 +159,12 @@ TEST_F(CoordinatorTest, ProgramsOfOneTurnShareAQuestion) {
 TEST_F(CoordinatorTest, AMalformedProgramLeavesTheRoundThatGathersAlone) {
   context_.options.has_turns = true;
   const Key key = KeyWhere(0);
-  At(1, [&](const Turn& turn) {
-    coordinator_.Start(turn, 1, Increment(key, 2));
-    coordinator_.Start(turn, 2, ProgramOperation{key, "no call", 3, 1});
-    coordinator_.Start(turn, 3, Increment(key, 2));
+  At(1, [&](const NodeStep& step) {
+    coordinator_.Start(step, 1, Increment(key, 2));
+    coordinator_.Start(step, 2, ProgramOperation{key, "no call", 3, 1});
+    coordinator_.Start(step, 3, Increment(key, 2));
   });
-  At(1, [&](const Turn& turn) { coordinator_.EndTurn(turn); });
+  At(1, [&](const NodeStep& step) { coordinator_.EndTurn(step); });
   Confirm(2, "");
   Confirm(3, "");
   ASSERT_EQ(answers_.size(), 3u);
@@ -175,9 +175,9 @@ TEST_F(CoordinatorTest, AMalformedProgramLeavesTheRoundThatGathersAlone) {
 TEST_F(CoordinatorTest, SlotsWithTheSameNodesShareARound) {
   context_.options.has_turns = true;
   for (const Key& key : KeysTogether(3)) {
-    At(1, [&](const Turn& turn) { coordinator_.Start(turn, 1, Increment(key, 2)); });
+    At(1, [&](const NodeStep& step) { coordinator_.Start(step, 1, Increment(key, 2)); });
   }
-  At(1, [&](const Turn& turn) { coordinator_.EndTurn(turn); });
+  At(1, [&](const NodeStep& step) { coordinator_.EndTurn(step); });
   ASSERT_EQ(asked_.size(), 1u);
   Confirm(2, "");
   ASSERT_EQ(answers_.size(), 3u);
@@ -188,15 +188,15 @@ TEST_F(CoordinatorTest, SlotsWithTheSameNodesShareARound) {
 TEST_F(CoordinatorTest, AProgramThatMovesMuchDoesNotHoldUpOtherSlots) {
   context_.options.has_turns = true;
   const std::vector<Key> keys = KeysTogether(3);
-  At(1, [&](const Turn& turn) {
-    coordinator_.Start(turn, 1, Increment(keys[0], 2));
+  At(1, [&](const NodeStep& step) {
+    coordinator_.Start(step, 1, Increment(keys[0], 2));
     ProgramOperation large = sim::MakeProgram(keys[1], {"setrange", keys[1].bytes, "100000", "x"});
     large.r = 2;
     large.w = 1;
-    coordinator_.Start(turn, 2, std::move(large));
-    coordinator_.Start(turn, 3, Increment(keys[2], 2));
+    coordinator_.Start(step, 2, std::move(large));
+    coordinator_.Start(step, 3, Increment(keys[2], 2));
   });
-  At(1, [&](const Turn& turn) { coordinator_.EndTurn(turn); });
+  At(1, [&](const NodeStep& step) { coordinator_.EndTurn(step); });
   ASSERT_EQ(asked_.size(), 3u);
   Confirm(2, "");
   ASSERT_EQ(answers_.size(), 1u);
@@ -206,12 +206,12 @@ TEST_F(CoordinatorTest, AProgramThatMovesMuchDoesNotHoldUpOtherSlots) {
 TEST_F(CoordinatorTest, ARoundIsTakenApartWhenTheRingChanges) {
   context_.options.has_turns = true;
   for (const Key& key : KeysTogether(3)) {
-    At(1, [&](const Turn& turn) { coordinator_.Start(turn, 1, Increment(key, 2)); });
+    At(1, [&](const NodeStep& step) { coordinator_.Start(step, 1, Increment(key, 2)); });
   }
-  At(1, [&](const Turn& turn) { coordinator_.EndTurn(turn); });
+  At(1, [&](const NodeStep& step) { coordinator_.EndTurn(step); });
   ASSERT_EQ(asked_.size(), 1u);
   asked_.clear();
-  At(2, [&](const Turn& turn) { coordinator_.OnPlacementChanged(turn); });
+  At(2, [&](const NodeStep& step) { coordinator_.OnPlacementChanged(step); });
   EXPECT_EQ(asked_.size(), 3u);
 }
 
@@ -317,7 +317,7 @@ TEST_F(CoordinatorTest, ManyProgramsOfOneSlotAreNoDeepStack) {
   for (int i = 0; i <= kQueued; ++i) {
     ProgramOperation increment = Increment(KeyWhere(0), 1);
     if (i == 0) increment.r = 2;  // waits for another
-    At(1000, [&](const Turn& turn) { coordinator_.Start(turn, 1, std::move(increment)); });
+    At(1000, [&](const NodeStep& step) { coordinator_.Start(step, 1, std::move(increment)); });
   }
   EXPECT_TRUE(answers_.empty());
   Confirm(1001, "");
@@ -329,7 +329,7 @@ TEST_F(CoordinatorTest, ManyProgramsOfOneSlotAreNoDeepStack) {
 TEST_F(CoordinatorTest, AHotKeyAsksOneQuestionForManyPrograms) {
   for (uint64_t client = 1; client <= 50; ++client) {
     At(1000,
-       [&](const Turn& turn) { coordinator_.Start(turn, client, Increment(KeyWhere(0), 2)); });
+       [&](const NodeStep& step) { coordinator_.Start(step, client, Increment(KeyWhere(0), 2)); });
   }
   ASSERT_EQ(asked_.size(), 1U);
   Confirm(1001, "");
@@ -347,7 +347,7 @@ TEST_F(CoordinatorTest, AHotKeyAsksOneQuestionForManyPrograms) {
 TEST_F(CoordinatorTest, AProgramWhoseOwnCopyIsGoneMeanwhileAsksAnew) {
   const Key key = KeyWhere(0);
   for (const uint8_t r : {1, 2}) {
-    At(1000, [&](const Turn& turn) { coordinator_.Start(turn, r, Increment(key, r)); });
+    At(1000, [&](const NodeStep& step) { coordinator_.Start(step, r, Increment(key, r)); });
   }
   ASSERT_EQ(answers_.size(), 1U);
   ASSERT_EQ(asked_.size(), 1U);
@@ -369,13 +369,13 @@ TEST_F(CoordinatorTest, AProgramWhoseOwnCopyIsGoneMeanwhileAsksAnew) {
 TEST_F(CoordinatorTest, ProgramsOfOthersAreRefusedWhenTooMuchIsInFlight) {
   const ProgramOperation increment = Increment(KeyWhere(0), 2);
   const auto ask = [&](int64_t ms, uint64_t request) {
-    At(ms, [&](const Turn& turn) {
+    At(ms, [&](const NodeStep& step) {
       ProgramRequest program;
       program.request = request;
       program.slot = PositionOf(0, increment.key.bytes, Partitioner::kSlot).slot;
       program.stamp = {1, ms * kMs};
       program.call = increment.call;
-      coordinator_.OnProgramRequest(turn, 2, program);
+      coordinator_.OnProgramRequest(step, 2, program);
     });
   };
   ask(1000, 7);

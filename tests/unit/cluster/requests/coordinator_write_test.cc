@@ -20,7 +20,7 @@ class CoordinatorWriteTest : public LoneCoordinator {
   template <typename Work>
   void Call(Work work) {
     Effects effects;
-    work(Turn{{1000, 1000}, &effects});
+    work(NodeStep{{1000, 1000}, &effects});
     for (const Answer& answer : effects.answers) {
       done_ = done_ || std::holds_alternative<PutAnswer>(answer.result);
     }
@@ -46,13 +46,13 @@ class CoordinatorWriteTest : public LoneCoordinator {
     put.key = {0, std::to_string(i)};
     put.context = CausalContext();
     slot_ = PositionOf(0, put.key.bytes, Partitioner::kSlot).slot;
-    Call([&](const Turn& turn) { coordinator_.Start(turn, 1, std::move(put)); });
+    Call([&](const NodeStep& step) { coordinator_.Start(step, 1, std::move(put)); });
   }
   void Store(NodeId node, uint64_t placement = 0) {
     ASSERT_TRUE(requests_.contains(node)) << node;
-    Call([&](const Turn& turn) {
+    Call([&](const NodeStep& step) {
       coordinator_.OnMergeResponse(
-          turn, node, {.request = requests_[node], .stored = true, .placement = placement});
+          step, node, {.request = requests_[node], .stored = true, .placement = placement});
     });
   }
   // The one of nodes 2 and 3 that loses the key to node 4, and the one that keeps it.
@@ -115,12 +115,12 @@ TEST_F(CoordinatorWriteTest, AnAnswerOfALaterPlacementHoldsItUntilThatIsKnown) {
     if (PositionOf(0, put.key.bytes, Partitioner::kSlot).slot == slot_) break;
   }
   put.context = CausalContext();
-  Call([&](const Turn& turn) { coordinator_.Start(turn, 2, std::move(put)); });
+  Call([&](const NodeStep& step) { coordinator_.Start(step, 2, std::move(put)); });
   EXPECT_FALSE(requests_.contains(4));
   Store(loser, moving.placement_version);
   EXPECT_FALSE(done_) << "there are W, but not by the placement that node knows";
   Know(moving);
-  Call([&](const Turn& turn) { coordinator_.OnPlacementChanged(turn); });
+  Call([&](const NodeStep& step) { coordinator_.OnPlacementChanged(step); });
   EXPECT_FALSE(done_);
   EXPECT_TRUE(requests_.contains(4)) << "the gainer is given it";
   Store(keeper, moving.placement_version);
@@ -149,11 +149,11 @@ TEST(LostPopsTest, AnElementGoesBackHoweverOftenTheOutcomeIsUnknown) {
   LostPops pops(nullptr);
   const Key key{0, "q"};
   Effects effects;
-  Turn turn{{}, &effects};
-  pops.Add(1, key, sim::MakeProgram(key, {"blpop", "q", "0"}).call, turn.now);
-  pops.Found(1, "*2\r\n$1\r\nq\r\n$3\r\njob\r\n", turn.now);
-  for (int tries = 0; tries < 10; ++tries, turn.now.mono_us += 10'000'000) {
-    ASSERT_EQ(pops.Tick(turn).size(), 1U) << tries;
+  NodeStep step{{}, &effects};
+  pops.Add(1, key, sim::MakeProgram(key, {"blpop", "q", "0"}).call, step.now);
+  pops.Found(1, "*2\r\n$1\r\nq\r\n$3\r\njob\r\n", step.now);
+  for (int tries = 0; tries < 10; ++tries, step.now.mono_us += 10'000'000) {
+    ASSERT_EQ(pops.Tick(step).size(), 1U) << tries;
     pops.OnPutBack(1, Unknown{});
   }
 }

@@ -26,7 +26,7 @@ class LargeValuesTest : public testing::Test, public RingOfThree {
     EXPECT_TRUE(context_.replica.Mint(Ref(), std::move(version), {kTurnMs, 0}));
   }
   KeyRef Ref() const { return context_.Locate(0, key_.bytes); }
-  Turn Now() { return {{kTurnMs * 1000, kTurnMs}, &effects_}; }
+  NodeStep Now() { return {{kTurnMs * 1000, kTurnMs}, &effects_}; }
 
   // Begins a program, which waits for memory.
   void Begin(std::initializer_list<std::string_view> words) {
@@ -60,12 +60,12 @@ class LargeValuesTest : public testing::Test, public RingOfThree {
   }
   // No peer answers. Returns the time after which the coordinator gives up.
   int64_t SilenceBorneUs() {
-    Turn turn = Now();
+    NodeStep step = Now();
     while (effects_.answers.empty()) {
-      turn.now.mono_us = coordinator_.NextDeadline();
-      coordinator_.Tick(turn);
+      step.now.mono_us = coordinator_.NextDeadline();
+      coordinator_.Tick(step);
     }
-    return turn.now.mono_us - Now().now.mono_us;
+    return step.now.mono_us - Now().now.mono_us;
   }
 
   Key key_{0, "k"};
@@ -224,7 +224,7 @@ TEST_F(LargeValuesTest, AMinterPreparesALargeSiblingAndMintsOnlyWhenAskedAgain) 
 
 TEST_F(LargeValuesTest, AProgramThatGoesOnInSlicesKeepsTheTimeForItsValue) {
   Begin({"setbit", key_.bytes, "200000000", "1"});
-  Turn late = Now();
+  NodeStep late = Now();
   late.now.mono_us += 3 * context_.ReplicaTimeoutUs();
   coordinator_.OnMemoryReady(late, effects_.memory_wanted[0].id);
   EXPECT_TRUE(effects_.answers.empty());

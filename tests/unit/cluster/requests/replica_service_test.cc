@@ -19,19 +19,19 @@ class LateMergeTest : public testing::Test {
     peers_.Run(1000);
     const Object object = peers_.Set(1, "k", "v");
     EncodeObject(object, &object_);
-    peers_.Call(1, [&](const Turn& turn) { stamp_ = peers_[1].context.StampOf(turn.now); });
+    peers_.Call(1, [&](const NodeStep& step) { stamp_ = peers_[1].context.StampOf(step.now); });
   }
 
   bool Deliver() {
     bool merged = false;
-    peers_.Call(2, [&](const Turn& turn) {
+    peers_.Call(2, [&](const NodeStep& step) {
       const MergeRequest request{.request = 7,
                                  .epoch = peers_[2].context.epoch(),
                                  .stamp = stamp_,
                                  .db = 0,
                                  .key = "k",
                                  .object = object_};
-      merged = peers_[2].service.OnMerge(turn, 1, request);
+      merged = peers_[2].service.OnMerge(step, 1, request);
     });
     return merged;
   }

@@ -18,9 +18,9 @@ class EndedCollectionsTest : public LoneCoordinator {
   }
   bool AsksFor(int64_t expired_at_ms, int64_t now_ms) {
     Effects effects;
-    const Turn turn{{1000, now_ms}, &effects};
-    coordinator_.DeleteEnded(turn, {{0, key_}, expired_at_ms});
-    coordinator_.EndTurn(turn);
+    const NodeStep step{{1000, now_ms}, &effects};
+    coordinator_.DeleteEnded(step, {{0, key_}, expired_at_ms});
+    coordinator_.EndTurn(step);
     return !effects.outbox.sends.empty();
   }
 

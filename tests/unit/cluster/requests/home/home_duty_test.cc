@@ -30,9 +30,9 @@ class HomeDutyTest : public LoneCoordinator {
   template <typename Work>
   void Step(int64_t now_us, Work work) {
     Effects effects;
-    const Turn turn{{now_us, 1000}, &effects};
-    work(turn);
-    duty_->Finish(turn);
+    const NodeStep step{{now_us, 1000}, &effects};
+    work(step);
+    duty_->Finish(step);
     for (const Send& send : effects.outbox.sends) {
       const FrameReader reader(effects.outbox.FrameOf(send));
       ++sent_[FrameType(reader.fields())];
@@ -45,14 +45,14 @@ class HomeDutyTest : public LoneCoordinator {
     answers_ += effects.answers.size();
   }
   void Tick(int64_t now_us) {
-    Step(now_us, [&](const Turn& turn) {
-      coordinator_.Tick(turn);
-      duty_->Tick(turn);
+    Step(now_us, [&](const NodeStep& step) {
+      coordinator_.Tick(step);
+      duty_->Tick(step);
     });
   }
   void Increment(int64_t now_us) {
     ProgramOperation program = sim::MakeProgram({0, key_}, {"incr", key_});
-    Step(now_us, [&](const Turn& turn) { coordinator_.Start(turn, 1, std::move(program)); });
+    Step(now_us, [&](const NodeStep& step) { coordinator_.Start(step, 1, std::move(program)); });
   }
   // The peers live, but confirm nothing: the round ends without a quorum.
   void WaitForAnAnswer(int64_t now_us) {
@@ -65,7 +65,8 @@ class HomeDutyTest : public LoneCoordinator {
     for (const NodeId peer : {2, 3}) duty_->OnPing(peer, {.stamp = {1, 1}});
   }
   void Confirm(int64_t now_us, NodeId peer) {
-    Step(now_us, [&](const Turn&) { duty_->OnHeard(peer, {.epoch = 1, .stamp = told_.stamp}); });
+    Step(now_us,
+         [&](const NodeStep&) { duty_->OnHeard(peer, {.epoch = 1, .stamp = told_.stamp}); });
   }
 
   std::string key_ = "k";
@@ -121,7 +122,7 @@ TEST_F(HomeDutyTest, AStoppingHomeFinishesItsRoundsAndPassesOnNewPrograms) {
   duty_.emplace(&context_, &coordinator_, false);
   Increment(kMs);
   EXPECT_EQ(sent_[ConfirmRequest::kType], 1);
-  Step(2 * kMs, [&](const Turn& turn) { duty_->Leave(turn); });
+  Step(2 * kMs, [&](const NodeStep& step) { duty_->Leave(step); });
   Increment(3 * kMs);
   EXPECT_EQ(sent_[DutyNotice::kType], 0);
   EXPECT_EQ(sent_[ProgramRequest::kType], 0);
@@ -137,18 +138,18 @@ TEST_F(HomeDutyTest, AStoppingHomeFinishesItsRoundsAndPassesOnNewPrograms) {
 TEST_F(HomeDutyTest, APeerThatComesIsAnsweredWhenItsRoundsAreDone) {
   while (context_.ring->PreferenceList(SlotOf(key_))[0] != 2) key_ += "k";
   duty_.emplace(&context_, &coordinator_, false);
-  Step(kMs, [&](const Turn&) { duty_->Note(2, true, {1, 1}); });
+  Step(kMs, [&](const NodeStep&) { duty_->Note(2, true, {1, 1}); });
   if (context_.homes.Of(SlotOf(key_)) != kSelf) duty_->Note(3, true, {1, 1});
   ASSERT_EQ(context_.homes.Of(SlotOf(key_)), kSelf);
   Increment(2 * kMs);
   const DutyNotice notice{.epoch = 1, .off_duty = false, .stamp = {1, 2}};
-  Step(3 * kMs, [&](const Turn&) { duty_->OnNotice(2, notice); });
+  Step(3 * kMs, [&](const NodeStep&) { duty_->OnNotice(2, notice); });
   EXPECT_EQ(context_.homes.Of(SlotOf(key_)), 2u);
   EXPECT_EQ(sent_[DutyHeard::kType], 0);
   WaitForAnAnswer(4 * kMs);
   EXPECT_EQ(sent_[DutyHeard::kType], 1);
   // News that comes late changes nothing.
-  Step(3000 * kMs, [&](const Turn&) { duty_->Note(2, true, {1, 1}); });
+  Step(3000 * kMs, [&](const NodeStep&) { duty_->Note(2, true, {1, 1}); });
   EXPECT_EQ(context_.homes.Of(SlotOf(key_)), 2u);
 }
 

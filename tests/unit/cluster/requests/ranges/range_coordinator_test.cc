@@ -19,7 +19,7 @@ class RangeCoordinatorTest : public testing::Test, public RingOfThree {
   template <typename Work>
   std::pair<size_t, size_t> At(int64_t ms, Work work) {
     effects_.Clear();
-    work(Turn{{ms * kMs, ms}, &effects_});
+    work(NodeStep{{ms * kMs, ms}, &effects_});
     return {effects_.answers.size(), effects_.outbox.sends.size()};
   }
 
@@ -40,9 +40,9 @@ class RangeCoordinatorTest : public testing::Test, public RingOfThree {
 
 // Links that break again and again do not put the answer off.
 TEST_F(RangeCoordinatorTest, ACountThatBeginsAgainHasTheTimeItHad) {
-  const auto lose = [&](const Turn& turn) { ranges_.OnPeerLost(turn, 2); };
-  const auto tick = [&](const Turn& turn) { ranges_.Tick(turn); };
-  EXPECT_EQ(At(0, [&](const Turn& turn) { ranges_.Start(turn, 7, CountOperation{0}); }),
+  const auto lose = [&](const NodeStep& step) { ranges_.OnPeerLost(step, 2); };
+  const auto tick = [&](const NodeStep& step) { ranges_.Tick(step); };
+  EXPECT_EQ(At(0, [&](const NodeStep& step) { ranges_.Start(step, 7, CountOperation{0}); }),
             std::make_pair(size_t{0}, size_t{2}));
   EXPECT_EQ(At(300, lose), std::make_pair(size_t{0}, size_t{2}));
   EXPECT_EQ(At(499, tick).first, 0U);
@@ -52,7 +52,7 @@ TEST_F(RangeCoordinatorTest, ACountThatBeginsAgainHasTheTimeItHad) {
 
 TEST_F(RangeCoordinatorTest, OfADatabaseThatStaysTogetherOnlyOneSlotIsAsked) {
   const uint16_t slot = HashSlot("db1", Partitioner::kSlot);
-  At(0, [&](const Turn& turn) { ranges_.Start(turn, 7, ScanOperation{1, 0, 10, 2}); });
+  At(0, [&](const NodeStep& step) { ranges_.Start(step, 7, ScanOperation{1, 0, 10, 2}); });
   ASSERT_EQ(effects_.outbox.sends.size(), 1U);
   const FrameReader scan_frame(effects_.outbox.FrameOf(effects_.outbox.sends[0]));
   ScanRequest scan;
@@ -60,7 +60,7 @@ TEST_F(RangeCoordinatorTest, OfADatabaseThatStaysTogetherOnlyOneSlotIsAsked) {
   EXPECT_EQ(scan.cursor, CursorOfSlot(slot));
   EXPECT_EQ(scan.last_slot, slot);
 
-  At(0, [&](const Turn& turn) { ranges_.Start(turn, 8, CountOperation{1}); });
+  At(0, [&](const NodeStep& step) { ranges_.Start(step, 8, CountOperation{1}); });
   ASSERT_EQ(effects_.outbox.sends.size(), 2U);
   const FrameReader count_frame(effects_.outbox.FrameOf(effects_.outbox.sends[0]));
   CountRequest count;
@@ -78,7 +78,7 @@ TEST_F(RangeCoordinatorTest, AScanOverManyDeadKeysIsAnsweredPieceByPiece) {
   int answers = 0;
   uint64_t cursor = 0;
   do {
-    At(0, [&](const Turn& turn) { ranges_.Start(turn, 7, ScanOperation{1, cursor, 10, 1}); });
+    At(0, [&](const NodeStep& step) { ranges_.Start(step, 7, ScanOperation{1, cursor, 10, 1}); });
     ASSERT_EQ(effects_.answers.size(), 1U);
     const auto& page = std::get<ScanAnswer>(effects_.answers[0].result);
     found += page.keys.size();

@@ -1,4 +1,5 @@
-// Turn: the time and the effects of one Step. The parts of a node send their messages through it.
+// NodeStep: the time and the effects of one Node::Step, which handles one input. A turn has many
+// steps. The parts of a node send their messages through it.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +13,7 @@
 
 namespace cartwheel {
 
-struct Turn {
+struct NodeStep {
   Now now;
   Effects* effects;
   Bytes source = {};  // contains the frame that this Step receives, if that is large
