@@ -114,7 +114,7 @@ MUTANTS = [
      "  return twin.attempt < replaced->attempt ||\n         (twin.attempt == replaced->attempt && "
      "sibling.NewerThan(twin));", "  return sibling.NewerThan(twin);", STORAGE),
     ("a mint is late by half of replica-timeout", "cluster/requests/replica_service.cc",
-     "waited_us > request.patience_us - margin_us", "waited_us > context_->ReplicaTimeoutUs() / 2",
+     "waited_us > request.patience_us - margin_us", "waited_us > context_->timeouts.ReplicaUs() / 2",
      PATIENCE),
     ("a write is minted elsewhere while its minter may still take it", "cluster/requests/writes/minting.cc",
      "step.now.mono_us >= op->refused_us && ", "", CLUSTER),
@@ -413,7 +413,7 @@ MUTANTS = [
     ("simulated: dead versions go after one poll", "cluster/repair/reaper.cc",
      "  if (batch.poll == 1) {", "  if (false) {", SIMULATION),
     ("a very late merge is accepted", "cluster/requests/replica_service.cc",
-     "late = waited_us > context_->OldestDataUs();\n  if (late) ++context_->counters."
+     "late = waited_us > context_->timeouts.OldestDataUs();\n  if (late) ++context_->counters."
      "merges_too_late;\n  const", "late = false;\n  const", CLUSTER),
     ("simulated: dots are used twice", "cluster/replica/replica.cc",
      "return {actor, known + 1};", "return {actor, known == 0 ? 1 : known};", SIMULATION),

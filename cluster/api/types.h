@@ -53,6 +53,11 @@ inline bool Contains(std::span<const NodeId> nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
+// Whether a client could have named the key. Peers may send anything.
+inline bool MayName(uint64_t db, std::string_view key) {
+  return db < kMaxDatabases && key.size() <= kMaxKeyBytes;
+}
+
 // A replica has stored this version of the key.
 struct KeyChange {
   Key key;

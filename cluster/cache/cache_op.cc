@@ -42,7 +42,7 @@ void CacheOp::BringBack(const KeyRef& key, const Object& version, const Now& now
   Replica& replica = context_->replica;
   if (AllFlushed(version, context_->ViewOf(key.db, now).flushed_before)) return;
   if (version.LatestTime() >= replica.FloorAt(key.position) ||
-      replica.floors()->WasSettled(key.position, began_ms_, context_->SettleMs())) {
+      replica.floors()->WasSettled(key.position, began_ms_, context_->timeouts.SettleMs())) {
     replica.BringBack(key, version);
   }
   // This node may hold an earlier version.
@@ -78,7 +78,7 @@ void CacheOp::NoteWritten(const Position& position, uint64_t time) {
 
 bool CacheOp::IsOverdue(const Now& now) {
   // The rest of the time allows for clocks that differ.
-  const int64_t most_ms = context_->SettleMs() * 3 / 4;
+  const int64_t most_ms = context_->timeouts.SettleMs() * 3 / 4;
   overdue_ = now.wall_ms - HybridClock::ToWall(written_time_) > most_ms;
   return overdue_;
 }

@@ -27,7 +27,7 @@ void CacheWatch::SetEvicts(Evicts evicts, const Now& now, bool returns) {
     context_->cache_standing.BeginLease(now.mono_us + LeaseUs());
     return;
   }
-  context_->cache_standing.SettleAt(now.mono_us + (context_->SettleMs() + 1) * 1000);
+  context_->cache_standing.SettleAt(now.mono_us + (context_->timeouts.SettleMs() + 1) * 1000);
   const uint64_t time = context_->clock.Tick(now.wall_ms);
   for (uint32_t cell = 0; cell < Floors::kCells; ++cell) replica.floors()->NoteEvicted(cell, time);
 }
@@ -231,7 +231,7 @@ void CacheWatch::Tick(const NodeStep& step) {
   const int64_t now_us = step.now.mono_us;
   if (now_us < NextDeadline()) return;
   if (now_us >= ask_us_) {
-    ask_us_ = now_us + LeaseUs() / NodeContext::kQuestionsPerLease;
+    ask_us_ = now_us + LeaseUs() / kQuestionsPerLease;
     Ask(step);
   }
   if (context_->replica.floors()->has_stale() && now_us >= sweep_us_) {

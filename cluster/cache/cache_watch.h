@@ -47,7 +47,7 @@ class CacheWatch {
     int64_t asked_us = 0;    // when its last question came
   };
 
-  int64_t LeaseUs() const { return context_->LeaseUs(); }
+  int64_t LeaseUs() const { return context_->timeouts.LeaseUs(); }
   std::string NotesFor(NodeId peer, uint64_t taken) const;
   std::string KeyNotesFor(NodeId peer, uint64_t taken) const;
   // These return false if the notes are malformed.

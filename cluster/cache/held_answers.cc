@@ -31,7 +31,7 @@ void HeldAnswers::OnGranted(NodeId peer, int64_t now_us) {
 std::string HeldAnswers::Lapses(int64_t now_us) const {
   std::string lapses;
   for (const auto& [node, peer] : peers_) {
-    const int64_t ago_us = now_us - peer.granted_us - context_->LeaseUs();
+    const int64_t ago_us = now_us - peer.granted_us - context_->timeouts.LeaseUs();
     if (ago_us < 0) continue;
     PutFixed64(&lapses, node);
     PutVarint(&lapses, static_cast<uint64_t>(ago_us));
@@ -62,19 +62,18 @@ bool HeldAnswers::HasLostLeases(NodeId node, int64_t now_us) const {
   const auto own = peers_.find(node);
   // A node that answers may have leases from peers that this node does not hear.
   if (own == peers_.end() || context_->liveness.IsAlive(node)) return false;
-  int64_t lapsed_us = own->second.granted_us + context_->LeaseUs();
+  int64_t lapsed_us = own->second.granted_us + context_->timeouts.LeaseUs();
   int64_t seen_us = now_us;
   for (const auto& [id, peer] : peers_) {
     // Writes go on without a peer that is down.
-    const bool is_down =
-        peer.unanswered > NodeContext::kQuestionsPerLease && !context_->liveness.IsAlive(id);
+    const bool is_down = peer.unanswered > kQuestionsPerLease && !context_->liveness.IsAlive(id);
     if (id == node || is_down) continue;
     const auto lapse = peer.lapsed_us.find(node);
     if (lapse == peer.lapsed_us.end()) return false;
     lapsed_us = std::max(lapsed_us, lapse->second);
     seen_us = std::min(seen_us, peer.asked_us);
   }
-  return lapsed_us <= seen_us && now_us - seen_us <= context_->LeaseUs() / 2;
+  return lapsed_us <= seen_us && now_us - seen_us <= context_->timeouts.LeaseUs() / 2;
 }
 
 bool HeldAnswers::IsInformed(NodeId node, int64_t since_us) const {
@@ -129,7 +128,7 @@ void HeldAnswers::Release(const NodeStep& step) {
 
 // The peers copy a note with their next question. The leases that they gave before that end soon.
 int64_t HeldAnswers::NextDeadline() const {
-  return held_.empty() ? INT64_MAX : held_.front().since_us + context_->LeaseUs() * 3 / 2;
+  return held_.empty() ? INT64_MAX : held_.front().since_us + context_->timeouts.LeaseUs() * 3 / 2;
 }
 
 }  // namespace cartwheel

@@ -1,6 +1,6 @@
 // NodeContext holds the objects that the parts of one node share, beside the known ring. Each of
-// them guards its own state. NodeContext adds only questions that need several of them, and times
-// that follow from the options. Node owns it, and the parts point to it.
+// them guards its own state. NodeContext adds only questions that need several of them.
+// Node owns it, and the parts point to it.
 #pragma once
 
 #include <algorithm>
@@ -23,6 +23,7 @@
 #include "cluster/context/node_step.h"
 #include "cluster/context/ring_clock.h"
 #include "cluster/context/sloppy_answers.h"
+#include "cluster/context/timeouts.h"
 #include "cluster/context/witness.h"
 #include "cluster/messages/messages.h"
 #include "cluster/messages/transit.h"
@@ -47,6 +48,7 @@ struct NodeContext : KnownRing {
   NodeContext& operator=(const NodeContext&) = delete;
 
   NodeOptions options;
+  const Timeouts timeouts{&options};
   StatusCounters counters;
   Random random;
   HybridClock clock;
@@ -65,18 +67,6 @@ struct NodeContext : KnownRing {
   SloppyAnswers sloppy_answers;
 
   NodeId self() const { return options.id; }
-  // The node refuses data that was delayed for longer. Tombstones outlive this time.
-  int64_t OldestDataUs() const {
-    return std::min<int64_t>(60'000, options.tombstone_min_age_ms / 2) * 1000;
-  }
-
-  int64_t ReplicaTimeoutUs() const { return options.replica_timeout_ms * 1000; }
-  static constexpr int64_t kSyncUs = 1'000'000;  // the time allowed for a sync
-  // Extra time to send and log a large value: 64 ms for each MiB.
-  static constexpr size_t kSlowBytes = 1 << 20;
-  static int64_t TransferUs(size_t bytes) {
-    return bytes < kSlowBytes ? 0 : static_cast<int64_t>(bytes / 16);
-  }
   // Copies::BytesBeside, if the record needs extra time or memory.
   size_t LargeBytesBeside(const KeyRef& key, const CausalContext& replaced) {
     return replica.BytesBeside(key, replaced, std::min(kSlowBytes, options.large_value_bytes));
@@ -84,7 +74,7 @@ struct NodeContext : KnownRing {
 
   // If the node is silent for this long, the coordinator asks another.
   int64_t PatienceUs(NodeId node) const {
-    return std::max(liveness.PatienceUs(node), options.hedge_delay_ms * 1000);
+    return std::max(liveness.PatienceUs(node), timeouts.HedgeUs());
   }
 
   // The request id is the time of sending, which the answer repeats.
@@ -105,10 +95,6 @@ struct NodeContext : KnownRing {
     return id;
   }
 
-  // Whether a client could have named the key. Peers may send anything.
-  static bool MayName(uint64_t db, std::string_view key) {
-    return db < kMaxDatabases && key.size() <= kMaxKeyBytes;
-  }
   uint64_t SumOfSlot(uint16_t slot) {
     return replica.engine()->SumOfLeaves(slot * kBucketsPerSlot, (slot + 1U) * kBucketsPerSlot);
   }
@@ -124,12 +110,6 @@ struct NodeContext : KnownRing {
     if (!cache_standing.IsInformed(now.mono_us)) return UINT64_MAX;
     return hash != 0 ? 0 : replica.FloorAt(position);
   }
-  // When a peer answers a question for notes, it gives a lease. The lease lasts this long, counted
-  // from the question.
-  int64_t LeaseUs() const { return 2 * ReplicaTimeoutUs(); }
-  static constexpr int64_t kQuestionsPerLease = 5;
-  // After this time, a write has reached its replicas, or they get a note of it.
-  int64_t SettleMs() const { return 4 * options.replica_timeout_ms; }
   bool MintsPlain(uint16_t slot) const {
     return catch_up.MintsPlain(ring->Replicas(slot), WWithoutRemoved(slot), liveness);
   }

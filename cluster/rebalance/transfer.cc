@@ -287,8 +287,7 @@ void Transfer::Ask(const NodeStep& step, NodeId source, Flow* flow) {
   }
   flow->request = ++last_request_;
   flow->waits = true;
-  const int64_t patience_us =
-      2 * context_->ReplicaTimeoutUs() + NodeContext::TransferUs(2 * kBatchBytes);
+  const int64_t patience_us = 2 * context_->timeouts.ReplicaUs() + TransferUs(2 * kBatchBytes);
   flow->due_us = step.now.mono_us + (patience_us << flow->patience);
   step.Request(source, TransferRequest{.request = flow->request,
                                        .epoch = context_->epoch(),

@@ -82,7 +82,7 @@ class Comparison {
   static constexpr int64_t kNever = INT64_MAX;
 
   MerkleTree Tree() const;
-  int64_t PatienceUs() const { return 2 * context_->options.replica_timeout_ms * 1000; }
+  int64_t PatienceUs() const { return 2 * context_->timeouts.ReplicaUs(); }
   LeafQueue* LeavesInHand() { return phase_ == ComparePhase::kConfirming ? &confirm_ : &look_; }
 
   void GoOn(const NodeStep& step);

@@ -141,8 +141,8 @@ void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
   copy.position = context_->Locate(record->db, record->key).position;
   copy.hash = record->version_hash;
   copy.bytes = found.image.size();
-  copy.deadline_us = step.now.mono_us + 2 * context_->ReplicaTimeoutUs() + NodeContext::kSyncUs +
-                     2 * NodeContext::TransferUs(copy.bytes);
+  copy.deadline_us =
+      step.now.mono_us + 2 * context_->timeouts.ReplicaUs() + kSyncUs + 2 * TransferUs(copy.bytes);
   const NodeList replicas = context_->HoldersOf(copy.position.slot);
   const auto alive = [&](NodeId node) { return context_->liveness.IsAlive(node); };
   copy.needs_target = std::find(replicas.begin(), replicas.end(), target) != replicas.end();

@@ -104,7 +104,7 @@ void LeftOvers::Ask(const NodeStep& step) {
     }
   }
   ++last_request_;
-  due_us_ = step.now.mono_us + 2 * context_->ReplicaTimeoutUs() + NodeContext::kSyncUs;
+  due_us_ = step.now.mono_us + 2 * context_->timeouts.ReplicaUs() + kSyncUs;
   for (const auto& [node, leaves] : questions) {
     const LeavesRequest request{
         .request = last_request_, .epoch = context_->epoch(), .leaves = leaves};

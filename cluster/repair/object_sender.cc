@@ -16,7 +16,7 @@ enum class Need : uint8_t { kSend, kWait, kExchange };
 // A large value may be so recent that its own write is still delivering it. A busy collection is
 // always that recent. If it has a gap, this node has missed a write, and needs the peer's copy.
 Need NeedOf(std::string_view image, int64_t wall_ms) {
-  const int64_t transfer_ms = NodeContext::TransferUs(image.size()) / 1000;
+  const int64_t transfer_ms = TransferUs(image.size()) / 1000;
   if (transfer_ms == 0) return Need::kSend;
   const auto record = ReadOutline(image);
   Object object;
@@ -115,7 +115,7 @@ void ObjectSender::SendNext(const NodeStep& step, uint64_t number, Job* job) {
     // Treat the object as lost. The next comparison finds it again.
     ++job->in_flight;
     const int64_t now_us = step.now.mono_us;
-    flights_[++last_request_] = {number, 0, now_us, now_us + context_->ReplicaTimeoutUs()};
+    flights_[++last_request_] = {number, 0, now_us, now_us + context_->timeouts.ReplicaUs()};
     return;
   }
   // A damaged record must not spread.
@@ -138,7 +138,7 @@ void ObjectSender::SendNext(const NodeStep& step, uint64_t number, Job* job) {
   limit_.Take(bytes, step.now.mono_us);
   ++job->in_flight;
   job->bytes_in_flight += bytes;
-  const int64_t patience_us = 2 * (context_->ReplicaTimeoutUs() + NodeContext::TransferUs(bytes));
+  const int64_t patience_us = 2 * (context_->timeouts.ReplicaUs() + TransferUs(bytes));
   flights_[last_request_] = {number, bytes, step.now.mono_us, step.now.mono_us + patience_us};
 }
 

@@ -197,7 +197,7 @@ void Reaper::Ask(const NodeStep& step, Batch batch) {
   // The data behind this node's own vote must be on its disk, too.
   own_after_ = context_->replica.engine()->sequences().applied;
   context_->replica.engine()->SyncSoon(own_after_);
-  deadline_us_ = step.now.mono_us + 4 * context_->options.replica_timeout_ms * 1000;
+  deadline_us_ = step.now.mono_us + 4 * context_->timeouts.ReplicaUs();
   FinishWhenAllSaidSo(step);
 }
 
@@ -229,7 +229,7 @@ void Reaper::Finish(const NodeStep& step) {
   if (batch.entries.empty() || batch.epoch != context_->epoch()) return;
   if (batch.poll == 1) {
     batch.poll = 2;
-    batch.due_us = step.now.mono_us + context_->OldestDataUs() + kSliceUs;
+    batch.due_us = step.now.mono_us + context_->timeouts.OldestDataUs() + kSliceUs;
     waiting_.push_back(std::move(batch));
     return;
   }
@@ -251,7 +251,8 @@ void Reaper::Commit(const NodeStep& step, const Batch& batch) {
 void Reaper::OnCommit(const NodeStep& step, NodeId from, const ReapCommit& commit) {
   const auto entries = Decode(commit.entries);
   const int64_t waited_us = context_->transit.Waited(from, commit.stamp, step.now.mono_us);
-  if (!entries || commit.epoch != context_->epoch() || waited_us > context_->OldestDataUs() / 4) {
+  if (!entries || commit.epoch != context_->epoch() ||
+      waited_us > context_->timeouts.OldestDataUs() / 4) {
     return;
   }
   Apply(step, *entries);
@@ -261,7 +262,7 @@ void Reaper::Apply(const NodeStep& step, const std::vector<Entry>& entries) {
   for (const Entry& entry : entries) {
     if (!Patience(entry.position.slot)) continue;
     context_->replica.reaped()->Note(entry.position, entry.hash,
-                                     step.now.mono_us + context_->OldestDataUs() / 2);
+                                     step.now.mono_us + context_->timeouts.OldestDataUs() / 2);
     const auto found = context_->replica.engine()->Get(entry.position);
     if (!found || !found->has_value()) continue;
     const std::string image((*found)->image);

@@ -59,7 +59,7 @@ void Coordinator::OnLargeAnswer(const NodeStep& step, NodeId from, const LargeAn
   if (op == nullptr || !op->WasAsked(from)) return;
   const bool writes = op->stage == Stage::kMinting || op->stage == Stage::kStoring;
   if (op->stage != Stage::kReading && (!writes || op->is_round())) return;
-  if (NodeContext::TransferUs(answer.bytes) <= op->transfer_us) return;
+  if (TransferUs(answer.bytes) <= op->transfer_us) return;
   op->hedge_us = kNoDeadline;
   operations_.AllowTransfer(op, answer.bytes);
   if (op->is_round()) answers_.SayUnderWay(step, *op->round, answer.bytes);

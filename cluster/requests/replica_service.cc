@@ -176,7 +176,7 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
   // delayed this request until then. Minting it now would put an old value over newer, acknowledged
   // ones.
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
-  const int64_t margin_us = std::min(request.patience_us, context_->ReplicaTimeoutUs()) / 2;
+  const int64_t margin_us = std::min(request.patience_us, context_->timeouts.ReplicaUs()) / 2;
   const bool late = waited_us > request.patience_us - margin_us;
   if (late) ++context_->counters.mints_too_late;
   std::vector<Replaced> replaces;
@@ -258,7 +258,7 @@ bool ReplicaService::Merge(const NodeStep& step, NodeId from, const MergeRequest
   SayLarge(step, from, request.request, beside);
   // A very late object may hold versions whose tombstones are already gone.
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
-  const bool late = waited_us > context_->OldestDataUs();
+  const bool late = waited_us > context_->timeouts.OldestDataUs();
   if (late) ++context_->counters.merges_too_late;
   const bool compares = request.exchange && !object.context.empty();
   const uint64_t incoming_hash = compares ? VersionHash(key.position, object) : 0;
@@ -302,7 +302,7 @@ void ReplicaService::Confirm(const NodeStep& step, NodeId from, const ConfirmReq
     const uint64_t db = in.Varint();
     const std::string_view name = in.Bytes();
     haves.push_back(in.Fixed64());
-    response.failed = response.failed || !NodeContext::MayName(db, name);
+    response.failed = response.failed || !MayName(db, name);
     keys.push_back(context_->Locate(static_cast<uint32_t>(db), name));
     places.push_back(keys.back().position);
   }
@@ -364,7 +364,7 @@ void ReplicaService::Confirm(const NodeStep& step, NodeId from, const ConfirmReq
 
 bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesRequest& request) {
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
-  const bool late = waited_us > context_->OldestDataUs();
+  const bool late = waited_us > context_->timeouts.OldestDataUs();
   if (late) ++context_->counters.merges_too_late;
   // Store all writes or none, so that programs see another program's writes as a whole.
   bool stored = !late && context_->local_writes.HasRoomFor(request.hint_for);
@@ -388,8 +388,7 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
     key = context_->Locate(static_cast<uint32_t>(db), name);
     key.hint_for = request.hint_for;
     encoded = in.Raw(in.Fixed32());
-    stored =
-        NodeContext::MayName(db, name) && DecodeObject(encoded, &object, step.source) && in.ok();
+    stored = MayName(db, name) && DecodeObject(encoded, &object, step.source) && in.ok();
     if (!stored) ++context_->counters.messages_bad;
     has_value = has_value || HoldsValue(object);
     places.push_back(key.position);

@@ -13,7 +13,8 @@ ScriptsAnswer ScriptSurvey::AskHere(const NodeStep& step, ScriptKind kill) {
 void ScriptSurvey::Start(const NodeStep& step, uint64_t client, const ScriptsOperation& operation) {
   const uint64_t request = context_->NewOperation();
   Survey& survey = surveys_[request];
-  survey = {client, step.now.mono_us + context_->ReplicaTimeoutUs(), AskHere(step, operation.kill)};
+  survey = {client, step.now.mono_us + context_->timeouts.ReplicaUs(),
+            AskHere(step, operation.kill)};
   for (const Member& member : context_->state->members) {
     if (member.id == context_->self() || !context_->liveness.IsAlive(member.id)) continue;
     survey.awaited.push_back(member.id);

@@ -56,7 +56,7 @@ bool Home::Join(const NodeStep& step, Operation* op, uint16_t slot, Round::Entry
   bool in_slot = true;
   bool understood = added.Decode();
   added.call.ForEachKey([&](const KeyName& key) {
-    understood = understood && NodeContext::MayName(key.db, key.bytes);
+    understood = understood && MayName(key.db, key.bytes);
     in_slot = in_slot && context_->SlotOf(key) == slot;
   });
   if (!understood || !in_slot) {

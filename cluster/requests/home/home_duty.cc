@@ -84,7 +84,7 @@ void HomeDuty::Tick(const NodeStep& step) {
                             !context_->SharesCache() || context_->ring->n() == 1;
     if (is_settled && HasHeardAll()) {
       state_ = DutyState::kComes;
-      deadline_us_ = now_us + context_->ReplicaTimeoutUs() / 2;
+      deadline_us_ = now_us + context_->timeouts.ReplicaUs() / 2;
       coordinator_->Hold(step);
       Announce(step, false);
     }

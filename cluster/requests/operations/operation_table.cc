@@ -126,7 +126,7 @@ void OperationTable::WarmUp(const NodeStep& step, Operation* op, size_t bytes,
 bool OperationTable::Widen(const NodeStep& step, Operation* op, int64_t late_us) {
   const int64_t now_us = step.now.mono_us;
   if (late_us < kLateUs || op->final_us <= now_us) return false;
-  const int64_t until_us = now_us + std::min(late_us, context_->options.replica_timeout_ms * 1000);
+  const int64_t until_us = now_us + std::min(late_us, context_->timeouts.ReplicaUs());
   if (op->timeout_us <= now_us) {
     if (std::exchange(op->widened, true)) return false;
     op->timeout_us = until_us;

@@ -62,7 +62,7 @@ class OperationTable {
 
   // How long the operation waits for the nodes of one stage.
   int64_t StageUs(const Operation& op) const {
-    return context_->ReplicaTimeoutUs() + op.transfer_us;
+    return context_->timeouts.ReplicaUs() + op.transfer_us;
   }
   // Whether the operation is so old that its client has heard of a timeout.
   bool IsOverdue(const Operation& op, const Now& now) const {
@@ -78,7 +78,7 @@ class OperationTable {
   }
   // Extends the deadlines for a large value.
   void AllowTransfer(Operation* op, size_t bytes) {
-    const int64_t more_us = NodeContext::TransferUs(bytes) - op->transfer_us;
+    const int64_t more_us = TransferUs(bytes) - op->transfer_us;
     if (more_us > 0) AddTransferTime(op, more_us);
   }
   // The operation's home or minter is at work: the deadlines count from now.

@@ -119,7 +119,7 @@ void Forwarder::Park(const NodeStep& step, Operation* op, bool refused) {
   lane.refused = lane.refused || refused;
   op->parked = true;
   op->timeout_us = kNoDeadline;
-  op->hedge_us = refused ? step.now.mono_us + context_->options.hedge_delay_ms * 1000 : kNoDeadline;
+  op->hedge_us = refused ? step.now.mono_us + context_->timeouts.HedgeUs() : kNoDeadline;
   operations_->Schedule(*op);
 }
 
@@ -133,7 +133,7 @@ void Forwarder::SendProgram(const NodeStep& step, Operation* op, NodeId node) {
   if (node == context_->self()) {
     // The round has deadlines of its own.
     op->timeout_us = kNoDeadline;
-    op->final_us += context_->options.hedge_delay_ms * 1000;
+    op->final_us += context_->timeouts.HedgeUs();
     operations_->Schedule(*op);
     return home_->Run(
         step, slot, op->r, op->w,

@@ -30,7 +30,7 @@ bool Inquiry::IsOver() const {
 
 void Inquiry::Tick(const NodeStep& step) {
   if (step.now.mono_us < due_us_ || ++asked_ > kMostAsked) return;
-  due_us_ = step.now.mono_us + context_->ReplicaTimeoutUs() / 8;
+  due_us_ = step.now.mono_us + context_->timeouts.ReplicaUs() / 8;
   NamesByNode questions;
   for (const Program& program : programs_) {
     if (VerdictOn(program) != Verdict::kOpen) continue;

@@ -14,7 +14,7 @@ constexpr size_t kMaxInFlight = 32768;
 
 // How long a node waits for a program that it has passed on.
 int64_t ProgramLifeUs(const NodeContext& context, size_t bytes) {
-  return 2 * (context.ReplicaTimeoutUs() + NodeContext::TransferUs(bytes));
+  return 2 * (context.timeouts.ReplicaUs() + TransferUs(bytes));
 }
 
 }  // namespace
@@ -116,7 +116,7 @@ void PeerPrograms::ProbeHome(const NodeStep& step, Operation* op) {
   if (context_->ring->in_motion() || context_->homes.IsOffDuty(context_->self())) return;
   const NodeId home = op->asked.back().node;
   const int64_t until_us =
-      step.now.mono_us + std::max(context_->PatienceUs(home), context_->ReplicaTimeoutUs() / 2);
+      step.now.mono_us + std::max(context_->PatienceUs(home), context_->timeouts.ReplicaUs() / 2);
   if (!HasSilentHome(*op, until_us)) return;
   Doubt(context_, step, home);
   op->hedge_us = until_us;

@@ -11,7 +11,7 @@ namespace cartwheel {
 
 void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
                              const ScanOperation& operation) {
-  const int64_t timeout_us = context_->options.replica_timeout_ms * 1000;
+  const int64_t timeout_us = context_->timeouts.ReplicaUs();
   Scan scan;
   scan.client = client;
   scan.db = operation.db;
@@ -59,7 +59,7 @@ std::vector<NodeId> RangeCoordinator::ChooseRun(Scan* scan) const {
 
 void RangeCoordinator::AskRun(const NodeStep& step, Scan* scan) {
   scan->request = next_id_++;
-  scan->retry_us = step.now.mono_us + context_->options.replica_timeout_ms * 1000;
+  scan->retry_us = step.now.mono_us + context_->timeouts.ReplicaUs();
   scan->pages.clear();
   const std::vector<NodeId> nodes = ChooseRun(scan);
   scan->asked = nodes.size();
@@ -117,7 +117,7 @@ KeyType RangeCoordinator::Replicas::Type(const View& view) const {
 bool RangeCoordinator::Advance(const NodeStep& step, Scan* scan) {
   MergePages(step, scan);
   const bool over = scan->cursor >= CursorAfterSlot(scan->end_slot);
-  const bool late = step.now.mono_us > scan->final_us - context_->options.replica_timeout_ms * 1000;
+  const bool late = step.now.mono_us > scan->final_us - context_->timeouts.ReplicaUs();
   const bool enough = scan->keys.size() >= scan->count || scan->full_pages >= kMostFullPages;
   if (over || late || enough) {
     step.effects->answers.push_back({scan->client, context_->replica.engine()->sequences().applied,
@@ -169,7 +169,7 @@ void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
   Count count;
   count.client = client;
   count.db = operation.db;
-  count.final_us = step.now.mono_us + context_->options.replica_timeout_ms * 1000;
+  count.final_us = step.now.mono_us + context_->timeouts.ReplicaUs();
   Begin(step, std::move(count));
 }
 

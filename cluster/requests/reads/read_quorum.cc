@@ -27,7 +27,7 @@ ReadProgress ReadQuorum::AskFirst(const NodeStep& step, Operation* op) {
     const size_t keys = op->is_round() ? op->round->places.size() : 1;
     op->cache->BeginReading(keys, std::max<size_t>(1, of_these(replicas.size())), step.now);
   }
-  op->hedge_us = step.now.mono_us + context_->options.hedge_delay_ms * 1000;
+  op->hedge_us = step.now.mono_us + context_->timeouts.HedgeUs();
   operations_->Schedule(*op);
   const size_t want =
       op->explain ? context_->ring->PreferenceList(op->slot()).size() : op->read.needed();
@@ -54,7 +54,7 @@ ReadProgress ReadQuorum::Hedge(const NodeStep& step, Operation* op) {
   const NodeId next = NextCandidate(*context_, *op, true);
   if (next != 0 && context_->Replicates(op->slot(), next) && AskNextReplica(step, op)) {
     ++context_->counters.hedges;
-    op->hedge_us = step.now.mono_us + context_->options.hedge_delay_ms * 1000;
+    op->hedge_us = step.now.mono_us + context_->timeouts.HedgeUs();
   }
   operations_->Schedule(*op);
   return Check(step, op);

@@ -92,8 +92,7 @@ bool RoundRunner::LoadLate(const NodeStep& step, Operation* op, const KeyName& n
   constexpr size_t kMostKeys = 4096;
   constexpr size_t kMostBytes = 1 << 20;
   Round& round = *op->round;
-  if (!round.slot_sum || round.places.size() >= kMostKeys ||
-      !NodeContext::MayName(name.db, name.bytes))
+  if (!round.slot_sum || round.places.size() >= kMostKeys || !MayName(name.db, name.bytes))
     return false;
   const KeyRef key = context_->Locate(name.db, name.bytes);
   if (key.position.slot != round.slots[0] || context_->IsBehind(key.position.slot)) return false;

@@ -26,7 +26,7 @@ void GuessLateKeys(NodeContext* context, uint16_t slot, uint64_t time, const Now
                    const std::shared_ptr<Inputs>& inputs, Workspace* workspace) {
   const size_t most = inputs->size() + kMostLateKeys;
   workspace->set_loader([=](const KeyName& name) {
-    if (inputs->size() >= most || !NodeContext::MayName(name.db, name.bytes)) return false;
+    if (inputs->size() >= most || !MayName(name.db, name.bytes)) return false;
     const KeyRef key = context->Locate(name.db, name.bytes);
     StoredVersion version;
     if (key.position.slot != slot || !context->replica.Load(key, &version, {}, kMostGuessedBytes))
@@ -145,9 +145,9 @@ RoundVerdict Slices::Continue(const NodeStep& step, Operation* op) {
 
 // Four times in a replica-timeout, tells the round's coordinators that their programs still count.
 void Slices::KeepAlive(const NodeStep& step, Operation* op, size_t bytes) {
-  const bool is_due = step.now.mono_us - op->started_us >= context_->ReplicaTimeoutUs() / 4;
+  const bool is_due = step.now.mono_us - op->started_us >= context_->timeouts.ReplicaUs() / 4;
   if (operations_->IsOverdue(*op, step.now)) return;
-  if (!is_due && NodeContext::TransferUs(bytes) <= op->transfer_us) return;
+  if (!is_due && TransferUs(bytes) <= op->transfer_us) return;
   op->started_us = step.now.mono_us;
   op->forgiven_us = 0;  // the round has yet to confirm its keys
   operations_->AllowTransfer(op, bytes);

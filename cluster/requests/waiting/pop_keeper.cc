@@ -132,7 +132,7 @@ PopKeeper::Fate PopKeeper::FateOfCoordinator(const Pop& pop, int64_t now_us) con
   const Hearsay hearsay = said != hearsay_.end() ? said->second : Hearsay{};
   const int64_t heard_us = std::max({latest.heard_us, hearsay.heard_us, pop.kept_us});
   // By now it has answered its client, or it looks for the lost pop by itself.
-  if (heard_us > pop.kept_us + 4 * context_->ReplicaTimeoutUs()) return Fate::kAlive;
+  if (heard_us > pop.kept_us + 4 * context_->timeouts.ReplicaUs()) return Fate::kAlive;
   const int64_t down_us = heard_us + context_->options.node_timeout_ms * 1000;
   if (now_us < down_us || context_->liveness.IsAlive(pop.coordinator)) return Fate::kUnknown;
   // The fault may be on this node's own links. So a third node must agree, if there is one.

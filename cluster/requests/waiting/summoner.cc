@@ -103,7 +103,7 @@ void Summoner::Summon(const NodeStep& step, const std::vector<TicketId>& tickets
   Operation* const round = operations_->Find(caller);
   for (const TicketId& ticket : tickets) {
     const bool holds_answer = round != nullptr && room_->Find(ticket)->moves;
-    const int64_t patience_us = ticket.node == context_->self() ? context_->ReplicaTimeoutUs() / 2
+    const int64_t patience_us = ticket.node == context_->self() ? context_->timeouts.ReplicaUs() / 2
                                                                 : context_->PatienceUs(ticket.node);
     gates_->Await(slot, ticket, holds_answer ? caller : 0, step.now.mono_us + patience_us);
     if (holds_answer) ++round->round->calls;

@@ -207,7 +207,7 @@ TEST(TransferTest, AnObjectLargerThanABatchComes) {
   EXPECT_TRUE(peers.HoldTheSame(1, 2));
 }
 
-// As slow as a large value may be on its way to a replica (NodeContext::TransferUs).
+// As slow as a large value may be on its way to a replica (TransferUs).
 TEST(TransferTest, AnObjectThatIsLongOnItsWayComes) {
   TransferPeers peers(OneSource());
   peers.Set({1}, "large", std::string(24 * kBatch, 'v'));

@@ -173,7 +173,7 @@ TEST_F(LargeValuesTest, APutBesideALargeSiblingWaitsForItAndGetsTimeToStoreIt) {
   EXPECT_EQ(CountSiblings(), 1U);
   coordinator_.OnMemoryReady(Now(), effects_.memory_wanted[0].id);
   EXPECT_EQ(CountSiblings(), 2U);
-  EXPECT_GT(SilenceBorneUs(), 2 * context_.ReplicaTimeoutUs() + NodeContext::TransferUs(kLarge));
+  EXPECT_GT(SilenceBorneUs(), 2 * context_.timeouts.ReplicaUs() + TransferUs(kLarge));
 }
 
 TEST_F(LargeValuesTest, APutThatReplacesALargeSiblingDoesNotWait) {
@@ -206,7 +206,7 @@ TEST_F(LargeValuesTest, AMinterPreparesALargeSiblingAndMintsOnlyWhenAskedAgain) 
   MintRequest request{.request = 7,
                       .operation = 2,
                       .plain = false,
-                      .patience_us = context_.ReplicaTimeoutUs(),
+                      .patience_us = context_.timeouts.ReplicaUs(),
                       .stamp = context_.StampOf(Now().now),
                       .key = key_.bytes,
                       .context = context,
@@ -225,7 +225,7 @@ TEST_F(LargeValuesTest, AMinterPreparesALargeSiblingAndMintsOnlyWhenAskedAgain) 
 TEST_F(LargeValuesTest, AProgramThatGoesOnInSlicesKeepsTheTimeForItsValue) {
   Begin({"setbit", key_.bytes, "200000000", "1"});
   NodeStep late = Now();
-  late.now.mono_us += 3 * context_.ReplicaTimeoutUs();
+  late.now.mono_us += 3 * context_.timeouts.ReplicaUs();
   coordinator_.OnMemoryReady(late, effects_.memory_wanted[0].id);
   EXPECT_TRUE(effects_.answers.empty());
 }

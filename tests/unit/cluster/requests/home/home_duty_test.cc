@@ -114,7 +114,7 @@ TEST_F(HomeDutyTest, AReturningHomeWaitsForNobodyForEver) {
   Tick(200 * kMs);
   EXPECT_EQ(sent_[DutyNotice::kType], 4) << "it is said again";
   EXPECT_EQ(sent_[ConfirmRequest::kType], 0);
-  Tick(100 * kMs + context_.ReplicaTimeoutUs());
+  Tick(100 * kMs + context_.timeouts.ReplicaUs());
   EXPECT_GT(sent_[ConfirmRequest::kType], 0);
 }
 

@@ -1,0 +1,42 @@
+// Timeouts: the times that follow from a node's options, and from the size of a value. It has no
+// state of its own, so it follows CONFIG SET.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+#include "cluster/ring/node_options.h"
+
+namespace cartwheel {
+
+inline constexpr int64_t kSyncUs = 1'000'000;  // the time allowed for a sync
+inline constexpr size_t kSlowBytes = 1 << 20;  // a value of this size needs extra time
+inline constexpr int64_t kQuestionsPerLease = 5;
+
+// Extra time to send and log a large value: 64 ms for each MiB.
+inline int64_t TransferUs(size_t bytes) {
+  return bytes < kSlowBytes ? 0 : static_cast<int64_t>(bytes / 16);
+}
+
+class Timeouts {
+ public:
+  explicit Timeouts(const NodeOptions* options) : options_(options) {}
+
+  int64_t ReplicaUs() const { return options_->replica_timeout_ms * 1000; }
+  int64_t HedgeUs() const { return options_->hedge_delay_ms * 1000; }
+  // The node refuses data that was delayed for longer. Tombstones outlive this time.
+  int64_t OldestDataUs() const {
+    return std::min<int64_t>(60'000, options_->tombstone_min_age_ms / 2) * 1000;
+  }
+  // When a peer answers a question for notes, it gives a lease. The lease lasts this long, counted
+  // from the question.
+  int64_t LeaseUs() const { return 2 * ReplicaUs(); }
+  // After this time, a write has reached its replicas, or they get a note of it.
+  int64_t SettleMs() const { return 4 * options_->replica_timeout_ms; }
+
+ private:
+  const NodeOptions* options_;
+};
+
+}  // namespace cartwheel
