@@ -7,7 +7,7 @@
 #include <string>
 
 #include "tests/unit/storage/collection/open_hash.h"
-#include "tests/unit/storage/lmdb_engine_fixture.h"
+#include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
 
 namespace cartwheel {
 namespace {

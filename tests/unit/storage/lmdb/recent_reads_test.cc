@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "tests/unit/storage/lmdb_engine_fixture.h"
+#include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
 
 namespace cartwheel {
 namespace {

@@ -18,7 +18,7 @@
 #include "base/random.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/unit/storage/faulty_file_system.h"
-#include "tests/unit/storage/lmdb_engine_fixture.h"
+#include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
 
 namespace cartwheel {
 namespace {

@@ -6,7 +6,7 @@
 #include <iterator>
 #include <string>
 
-#include "tests/unit/storage/lmdb_engine_fixture.h"
+#include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
 
 namespace cartwheel {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "storage/lmdb/lmdb_engine.h"
 #include "tests/unit/storage/faulty_file_system.h"
-#include "tests/unit/storage/lmdb_engine_fixture.h"
+#include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
 
 namespace cartwheel {
 namespace {

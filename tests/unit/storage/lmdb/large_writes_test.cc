@@ -3,7 +3,7 @@
 #include "storage/lmdb/log/large_writes.h"
 
 #include "tests/unit/storage/faulty_file_system.h"
-#include "tests/unit/storage/lmdb_engine_fixture.h"
+#include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
 
 namespace cartwheel {
 namespace {
