@@ -23,7 +23,7 @@ struct StatusCounters {
   uint64_t messages_bad = 0;
   uint64_t states_refused = 0;  // cluster states of others that broke the rules
   uint64_t mint_retries = 0;
-  uint64_t asked_again = 0;         // steps that asked their nodes twice, as no others were left
+  uint64_t asked_again = 0;         // stages that asked their nodes twice, as no others were left
   uint64_t timeouts_widened = 0;    // because this node was late itself
   uint64_t pauses = 0;              // long pauses of this node
   uint64_t stalls = 0;              // stalls of peers

@@ -16,7 +16,7 @@ namespace cartwheel {
 struct NodeStep {
   Now now;
   Effects* effects;
-  Bytes source = {};  // contains the frame that this Step receives, if that is large
+  Bytes source = {};  // contains the frame that this step receives, if that is large
 
   // Sends a request once the engine has stored `after`.
   template <typename Message>

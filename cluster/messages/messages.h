@@ -257,7 +257,7 @@ struct ReapCommit {
   std::string_view entries;
 };
 
-// Anti-entropy (Dynamo, section 4.7): one step down the tree of the keys that both nodes replicate
+// Anti-entropy (Dynamo, section 4.7): one level down the tree of the keys that both nodes replicate
 // (cluster/repair/merkle_tree.h). Carries the asker's sums for some tree nodes of one level.
 struct TreeRequest {
   static constexpr uint8_t kType = 26;

@@ -68,7 +68,7 @@ class Node {
   void LookAhead(uint32_t db, std::span<const std::string_view> keys) const;
   // With options.has_turns, the driver calls this before it carries out the effects of its steps.
   void EndTurn(const Now& now, Effects* effects);
-  // Evicts keys until the engine has room. Every Step ends with this, too.
+  // Evicts keys until the engine has room. Most steps end with this, too.
   void MakeRoom(const Now& now, Effects* effects);
   // After Ending: whether no peer waits for this node any more.
   bool MayEnd() const;

@@ -33,7 +33,7 @@ class Births {
   uint64_t bound() const { return bound_; }
 
   // If the clock has jumped near the bound or past it, births follow it only after Extend. The rest
-  // of the reserve is for the births of this Step.
+  // of the reserve is for the births of this step.
   uint64_t Next(int64_t wall_ms) {
     const uint64_t wall = HybridClock::FromWall(wall_ms);
     const bool near = wall + HybridClock::FromWall(kReserveMs / 4) >= bound_;

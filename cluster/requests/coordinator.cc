@@ -137,7 +137,7 @@ void Coordinator::GoOn(const NodeStep& step) {
   forwarder_.ResumeAll(step);
 }
 
-// One task may add others. The loop runs them in turn, so that none runs inside another.
+// One task may add others. The loop runs them in sequence, so that none runs inside another.
 void Coordinator::FinishWaits(const NodeStep& step) {
   LocalWrites& local = context_->local_writes;
   while (true) {

@@ -1,5 +1,5 @@
 // ReplicaService answers the peers' requests to this replica: read, compare, mint, merge, scan and
-// count. It answers in the Step that brings the request (Dynamo, section 5), unless the engine must
+// count. It answers in the step that brings the request (Dynamo, section 5), unless the engine must
 // first prepare a large value.
 #pragma once
 

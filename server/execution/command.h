@@ -34,7 +34,7 @@ namespace cartwheel {
 
 class Pipeline;
 
-// Base class for the state that a handler keeps between its steps.
+// Base class for the state that a handler keeps for its continuations.
 struct CallState {
   virtual ~CallState() = default;
 };

@@ -1,6 +1,7 @@
 // Round: programs that run together at their home. One question to other replicas confirms all
-// their keys, all run in one step, and their writes leave as one batch. Slots may share a round if
-// they have the same nodes. It is plain data: RoundDriver moves it through its steps.
+// their keys. The programs then run in one step, and their writes leave as one batch. Slots may
+// share a round if they have the same nodes. It is plain data: RoundDriver moves it through its
+// stages.
 #pragma once
 
 #include <absl/container/inlined_vector.h>

@@ -1,7 +1,8 @@
-// RoundDriver moves the rounds of this home through their steps (docs/architecture.md, "Programs"):
+// RoundDriver moves the rounds of this home through their stages (docs/architecture.md,
+// "Programs"):
 //
-//   collect -> confirm (Confirmation) -> run (RoundRunner) -> store (Storing) -> answer
-//   (RoundAnswers)
+//   collect -> confirm      -> run         -> store   -> answer
+//              Confirmation    RoundRunner    Storing    RoundAnswers
 //
 // It decides when a round begins, and what follows each stage. The named classes do the work.
 #pragma once

@@ -1,6 +1,6 @@
-// TicketService ends the tickets at this home whose clients no longer wait: the coordinator has
-// returned the ticket, lacks it, or is silent. If such a client was called, the next one gets its
-// turn, and its gate may open.
+// TicketService ends the tickets at this home whose clients no longer wait. It knows this when the
+// coordinator has returned the ticket, lacks it, or is silent. If such a client was called, the
+// home calls the next one, and the slot's gate may open.
 #pragma once
 
 #include "cluster/context/node_context.h"

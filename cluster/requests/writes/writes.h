@@ -1,6 +1,6 @@
 // Writes begins the plain writes, puts and deletes of this node's clients. A write then has two
-// steps: Minting gets its version from one replica, and Storing gets W copies and answers. A DEL
-// first reads R replicas. In a ring with N = 1 the replica answers a put at once.
+// stages. Minting gets its version from one replica. Storing gets W copies and answers. A DEL first
+// reads R replicas. In a ring with N = 1 the replica answers a put at once.
 #pragma once
 
 #include <cstdint>
