@@ -16,7 +16,7 @@ namespace cartwheel {
 
 class Bytes {
  public:
-  // From this size on, sharing a part of a buffer is worth keeping all of it.
+  // From this size on, a part of a buffer is shared, although that keeps the whole buffer alive.
   static constexpr size_t kLarge = 1 << 20;
   using Block = std::shared_ptr<const char>;
 

@@ -80,7 +80,8 @@ struct EndWaitOperation {
   WaitEnd how = WaitEnd::kGone;
 };
 
-// Asks all live members for their long scripts. They first kill the busy ones of that kind.
+// Asks all live members for their long scripts. Each member first kills its busy scripts of that
+// kind.
 struct ScriptsOperation {
   ScriptKind kill = ScriptKind::kNone;
 };

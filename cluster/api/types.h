@@ -17,10 +17,10 @@ namespace cartwheel {
 // 64 random bits, drawn when the data directory is made. 0 names no node.
 using NodeId = uint64_t;
 
-// An engine keeps counts for each.
+// An engine keeps counts for each database.
 inline constexpr uint32_t kMaxDatabases = 65536;
-// Clients can select the databases below these. The ring keeps its scripts and its libraries of
-// functions in them, and FLUSHALL spares them.
+// Clients can select all databases but the last two. In those two, the ring keeps its scripts and
+// its libraries of functions. FLUSHALL spares them.
 inline constexpr uint32_t kSelectableDatabases = kMaxDatabases - 2;
 inline constexpr uint32_t kScriptsDb = kSelectableDatabases;
 inline constexpr uint32_t kLibrariesDb = kSelectableDatabases + 1;

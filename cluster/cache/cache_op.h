@@ -1,5 +1,5 @@
-// CacheOp: a cache's extra rules for the quorums of one operation. A replica without the key may
-// have evicted a later version than the others show. So it vouches only for versions above its
+// CacheOp: a cache's extra rules for the quorums of one operation. If a replica lacks the key, it
+// may have evicted a later version than the others show. So it vouches only for versions above its
 // floor. A version counts if R replicas vouch for it; otherwise the key is a miss. See
 // docs/decisions/0023-a-cache.md. It sends nothing.
 #pragma once

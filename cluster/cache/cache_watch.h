@@ -40,8 +40,8 @@ class CacheWatch {
 
  private:
   struct Peer {
-    uint64_t taken = 0;      // of its notes, by this node
-    uint64_t has_taken = 0;  // of this node's notes
+    uint64_t taken = 0;      // the last of its notes that this node has taken
+    uint64_t has_taken = 0;  // the last of this node's notes that it has taken
     int64_t until_us = 0;    // its last answer counts until then
     int64_t heard_us = 0;    // when that answer came
     int64_t asked_us = 0;    // when its last question came

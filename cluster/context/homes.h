@@ -1,6 +1,6 @@
 // Homes says which node is the home of a slot, in this node's view. It remembers the nodes that are
-// off duty (cluster/requests/home/home_duty.h), and those that have switched their reads
-// (cluster/rebalance/motion.h). It sends nothing.
+// off duty (cluster/requests/home/home_duty.h). It also remembers those that have switched their
+// reads (cluster/rebalance/motion.h). It sends nothing.
 #pragma once
 
 #include <cstdint>

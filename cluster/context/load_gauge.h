@@ -1,8 +1,9 @@
-// LoadGauge: slows background work when clients suffer (Dynamo, section 6.5). It compares the last
-// second's 99th percentile of latency with that of seconds without such work. Under load, the work
-// starts at a small part of its rate. The rate rises while the latency holds, and falls at once
-// otherwise. When only a trickle is left, the gauge learns the usual latency again. So clients that
-// are slow for other reasons do not block the work for long. The gauge reads no clock.
+// LoadGauge: slows background work when clients suffer (Dynamo, section 6.5). It measures the 99th
+// percentile of latency in the last second. It compares that with seconds without such work. Under
+// load, the work starts at a small part of its rate. The rate rises while the latency holds, and
+// falls at once otherwise. When only a trickle is left, the gauge learns the usual latency again.
+// So clients that are slow for other reasons do not block the work for long. The gauge reads no
+// clock.
 #pragma once
 
 #include <algorithm>

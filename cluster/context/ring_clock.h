@@ -63,10 +63,10 @@ class RingClock {
   std::optional<int64_t> offset_;  // this machine's wall clock minus its monotonic clock
   bool is_set_ = true;             // this machine's wall clock shows a plausible date
   int64_t median_ms_ = 0;          // ahead of this machine's clock
-  int64_t correction_ms_ = 0;      // what Correct adds
+  int64_t correction_ms_ = 0;      // Correct adds this
   int64_t judged_ms_ = 0;          // the correction after the last Judge
   int64_t asked_us_ = 0;           // the start, or the last jump
-  bool awaits_all_ = true;         // that was only moments ago
+  bool awaits_all_ = true;         // asked_us_ was only moments ago
   bool is_early_ = false;          // this machine's wall clock shows a date long past
   bool is_alone_ = false;          // the ring has no other member
   bool follows_peers_ = false;     // the peers' clocks have counted in a median

@@ -1,5 +1,6 @@
-// Witness: remembers recent programs that crossed the bus. When a home dies, their coordinators ask
-// the witnesses (cluster/requests/programs/inquiry.h, docs/decisions/0021-witnesses.md).
+// Witness: remembers recent programs that crossed the bus. When a home dies, the coordinators of
+// its programs ask the witnesses (cluster/requests/programs/inquiry.h,
+// docs/decisions/0021-witnesses.md).
 //
 // A program runs only after R nodes have noted its name. A node that has denied a name never notes
 // it. All of this is in memory, and each answer says how far back the memory goes.

@@ -5,7 +5,8 @@
 //   head  := type:byte number*     (varints, or 8 bytes each)
 //
 // In a request about one key or one round, the first number is the slot. So a reader can route the
-// frame without parsing it. Here only the look-ahead believes it: the handlers hash the key.
+// frame without parsing it. Only Node::LookAhead trusts that number. The handlers compute the slot
+// from the key.
 //
 // A node ignores unknown trailing fields and numbers. Each message has one layout, which serves to
 // write it and to read it (cluster/messages/message_coding.h).

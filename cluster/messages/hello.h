@@ -1,13 +1,14 @@
 // Handshake: how two nodes authenticate each other before the first message on a bus connection.
 //
-//   acceptor -> dialler   Challenge   who it is, its nonce
-//   dialler  -> acceptor  Hello       who it is, the address that it dialled, its nonce, its proof
-//   acceptor -> dialler   Hello       who it is, the address that it announces, its proof
+//   acceptor -> dialler   Challenge   its identity, its nonce
+//   dialler  -> acceptor  Hello       its identity, the dialled address, its nonce, its proof
+//   acceptor -> dialler   Hello       its identity, the address that it announces, its proof
 //
-// A proof is an HMAC, keyed with the cluster's secret, over the hello, the other node and both
-// nonces. Without a secret it is empty. The handshake fails unless the acceptor announces exactly
-// the dialled address. So a stranger at a dead node's address cannot relay the proofs of two live
-// nodes. The handshake does not encrypt the bus: docs/security.md says what that leaves open.
+// A proof is an HMAC over the hello, the other node and both nonces. Its key is the cluster's
+// secret. Without a secret the proof is empty. The handshake fails unless the acceptor announces
+// exactly the dialled address. So a stranger at a dead node's address cannot relay the proofs of
+// two live nodes. The handshake does not encrypt the bus: docs/security.md says what that leaves
+// open.
 //
 // An acceptor that refuses a dialler still sends its hello, so that both sides can say why. The
 // functions are pure: the caller provides the nonces.

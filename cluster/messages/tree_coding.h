@@ -2,7 +2,7 @@
 // (cluster/messages/messages.h), and their types. Readers return nullopt for malformed bytes.
 //   entries   := { step:varint sum:fixed64 }            ascending by index
 //   groups    := { step:varint below:bytes }            ascending by index
-//   step      := the index less the one before and 1
+//   step      := index - previous index - 1
 //   below     := { sum:fixed64 }                        of all children, in order
 //              | { sum:2 bytes }                        the same, brief: their lower 16 bits
 //              | { high:fixed64 low:fixed64 hash:fixed64 }   of a bucket's versions, in order

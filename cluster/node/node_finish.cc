@@ -24,8 +24,8 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   if (state.ring_id == adopted_ring && state.epoch == adopted_epoch) return;
   const bool moved = state.ring_id != adopted_ring || state.placement_version != adopted_placement;
   if (moved && context.replica.is_cache()) {
-    // A slot may return before its left-overs are gone, or in placements that this node skips. One
-    // motion has three placements. If the ring was at rest, a return needs more than those.
+    // This node may regain a slot before its left-overs are gone, or in placements that it skips.
+    // One motion has three placements. From a ring at rest, losing and regaining a slot takes more.
     const uint64_t harmless = context.ring && context.ring->in_motion() ? 1 : 3;
     const bool skips = state.placement_version > adopted_placement + harmless;
     cache.OnPlacementChanged(step.now, context.ring && (skips || handoff.LeftOverSlots() > 0));

@@ -79,8 +79,8 @@ class Copies {
   // a large record for damage. A record over `most` bytes leaves `object` unchanged.
   Result<VersionHead> Head(const KeyRef& key, std::string_view* object = nullptr,
                            size_t most = kAnySize);
-  // A write beside a sibling loads that sibling and stores it again. Returns the size of the record
-  // if it has over `least` bytes, and a sibling that `replaced` does not cover. Otherwise 0.
+  // A write beside a sibling loads that sibling and stores it again. If `replaced` leaves a sibling
+  // and the record has over `least` bytes, returns the record's size. Otherwise 0.
   size_t BytesBeside(const KeyRef& key, const CausalContext& replaced, size_t least);
   // Appends the object that Head has just given. A large one is shared if the engine allows it.
   void AppendStored(const KeyRef& key, std::string_view object, Rope* out);

@@ -1,7 +1,7 @@
 // ExpirySweep empties expired values in the background. Reads no longer show them, but their bytes
 // take room and DBSIZE counts them. The sweep walks all records in small slices, and only once
-// some value is due. It empties a value kGraceMs after its expiry. So a clock that is at
-// most that far ahead removes nothing that other nodes still show.
+// some value is due. It empties a value kGraceMs after its expiry. So this node's clock may be that
+// far ahead. The sweep still removes nothing that other nodes show.
 //
 // The sweep cannot empty an expired collection. The home deletes it by an event.
 #pragma once

@@ -1,6 +1,7 @@
 // Floors: a cache's record of the versions that it does not hold. Keys share a cell by their
-// hash. A cell's floor is a hybrid time. No version that this node has evicted or missed in the
-// cell is later. See docs/decisions/0023-a-cache.md. Plain data of the Replica.
+// hash. A cell's floor is a hybrid time. The floor is at least as late as every version that this
+// node has evicted or missed in the cell. See docs/decisions/0023-a-cache.md. Plain data of the
+// Replica.
 #pragma once
 
 #include <algorithm>

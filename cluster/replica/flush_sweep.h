@@ -1,5 +1,5 @@
 // FlushSweep drops the records of flushed databases in the background. They are dead as soon as the
-// cluster state says so, and dropping them only makes room. It works in slices, like ExpirySweep.
+// cluster state says so. Dropping them only makes room. It works in slices, like ExpirySweep.
 // Meanwhile DBSIZE counts the writes since the flush (cluster/replica/values_since_flush.h).
 #pragma once
 

@@ -26,7 +26,7 @@ namespace cartwheel {
 struct NewVersion {
   uint64_t operation = 0;
   uint8_t attempt = 0;    // nodes that were asked before and may have minted it
-  CausalContext context;  // what the writer has seen
+  CausalContext context;  // the writes that the writer has seen
   // The retried siblings in that context. This copy may lack them (storage/object.h).
   std::vector<Replaced> replaces = {};
   bool plain = false;  // the minter adds its whole context to `context`

@@ -1,5 +1,5 @@
-// Replica, as a cache: it keeps only the latest version of a key, and gives up those that it cannot
-// vouch for (docs/decisions/0023-a-cache.md).
+// Replica, as a cache: it keeps only the latest version of a key. It gives up the versions that it
+// cannot vouch for (docs/decisions/0023-a-cache.md).
 #include <utility>
 #include <vector>
 

@@ -83,13 +83,15 @@ class Coordinator {
   // A peer has returned, or the ring has changed: earlier comparisons no longer count.
   void ForgetCompared() { repair_.ForgetCompared(); }
 
-  // The two sides of waiting take their messages directly.
+  // The node passes some messages directly to these classes.
+  Reads& reads() { return reads_; }
   WaitingClients& waiting_clients() { return clients_; }
   TicketService& tickets() { return tickets_; }
   PopKeeper& keeper() { return keeper_; }
   // Keys may have been flushed, so clients that wait for any change of a key must look again.
   void NoteFlushes() { summoner_.NoteFlushes(); }
-  // Ends each step: called clients, and clients with something new to try, send their programs.
+  // Runs at the end of a step. Sends the programs of called clients, and of clients with something
+  // new to try.
   void FinishWaits(const NodeStep& step);
 
   // With NodeOptions::has_turns: begins the rounds that this turn has collected.

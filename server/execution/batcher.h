@@ -1,6 +1,6 @@
 // Batcher: gives the core one program for many commands on a hot key. It collects INCR, HSET, LPUSH
 // and the like while they follow each other, also from different clients. Any other operation, and
-// the end of the turn, submits them first: so the core sees all commands in their order. Each
+// the end of the turn, submits them first. So the core sees all commands in their order. Each
 // command gets its own answer. The loop's thread only.
 #pragma once
 

@@ -13,7 +13,7 @@
 namespace cartwheel {
 namespace {
 
-// A call keeps room for this many answers for the next call in its slot.
+// When the pool reuses a call, the call keeps room for this many answers.
 constexpr size_t kKeptAnswers = 16;
 
 }  // namespace

@@ -1,5 +1,6 @@
-// CallPool: the calls in flight. A call keeps its slot until the last of its operations is
-// answered, even if its client is gone by then. Slots and their buffers are reused.
+// CallPool: the calls in flight. A call keeps its slot in the pool until its last operation is
+// answered. This holds even if its client is gone. The pool reuses slots and their buffers. These
+// are not the slots of keys.
 #pragma once
 
 #include <cstdint>

@@ -14,7 +14,7 @@ namespace cartwheel {
 
 class CallReply {
  public:
-  // A call keeps this much capacity for the next call in its slot.
+  // When the pool reuses a call, the buffer keeps this much capacity.
   static constexpr size_t kKeptBytes = 4096;
 
   CallReply() = default;

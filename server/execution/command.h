@@ -48,7 +48,7 @@ using Joined = void (*)(Call& call);
 // it. Answers arrive after the handler has returned, in any order.
 class Call {
  public:
-  // --- what was asked; the views are valid only until the handler returns ---
+  // --- the request; the views are valid only until the handler returns ---
   std::span<const std::string_view> args() const { return args_; }
   std::string_view arg(size_t index) const {
     CHECK(index < args_.size());

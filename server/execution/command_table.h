@@ -1,5 +1,5 @@
 // The command table: all rows of all families (commands/command_row.h), found by name. A Command is
-// a row with what the table adds to it.
+// a row, plus the fields that the table adds.
 #pragma once
 
 #include <cstddef>

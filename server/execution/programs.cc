@@ -73,7 +73,7 @@ void RemoveWhenWritten(Call& call) {
   if (call.ExpectAll<ProgramAnswer>()) RemoveKeys(call);
 }
 
-// Writes what the program has left in the key.
+// Writes the program's result for the key.
 ProgramOperation Overwrite(Call& call, Workspace::Entry& entry) {
   const bool changes = !entry.changed;
   const CommandRow& row = changes ? kChangeElements : kOverwrite;

@@ -66,7 +66,7 @@ struct Session {
   int64_t last_command_at_us = 0;    // mono
   std::string_view last_command;     // a name of the command table
   size_t input_bytes = 0;            // read and not yet consumed
-  size_t input_allocated_bytes = 0;  // what the input buffer holds in memory
+  size_t input_allocated_bytes = 0;  // the memory of the input buffer
   size_t output_bytes = 0;           // not yet written
   size_t kept_bytes = 0;             // also handed to the socket, but not yet taken by it
 

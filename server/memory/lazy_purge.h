@@ -12,7 +12,7 @@ namespace cartwheel {
 
 class LazyPurge {
  public:
-  // Counts the values whose pages wait in *pending, and those that are done in *done.
+  // *pending counts the values whose pages still wait. *done counts those whose pages went back.
   LazyPurge(uv_loop_t* loop, uint64_t* pending, uint64_t* done)
       : loop_(loop), pending_(pending), done_(done) {}
 

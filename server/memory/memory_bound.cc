@@ -11,7 +11,7 @@ namespace {
 // The node reaches a lower bound in steps, so that it serves clients meanwhile.
 constexpr uint64_t kEvictionStepBytes = 32 << 10;
 constexpr int64_t kEvictionSliceUs = 1000;
-// Otherwise writes must wait for room, or they would outrun the eviction.
+// A slice may take this long if the bound was not lowered. Writes must not outrun the eviction.
 constexpr int64_t kMostEvictionUs = 20'000;
 
 constexpr int64_t kLookAtPagesUs = 50'000;

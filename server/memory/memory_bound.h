@@ -28,7 +28,7 @@ class MemoryBound {
   MemoryEngine* engine_;
   uint64_t max_bytes_ = 0;
   Evicts evicts_ = Evicts::kNothing;
-  uint64_t wasted_bytes_ = 0;  // in pages that are partly used, past what is usual
+  uint64_t wasted_bytes_ = 0;  // in partly used pages, beyond the usual amount
   bool is_lowered_ = false;    // the bound has changed, and is not reached yet
   // When the pages are looked at next: by time, or by EverAllocatedByLoop.
   int64_t look_us_ = 0;

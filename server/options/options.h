@@ -48,7 +48,7 @@ struct MemoryShare {
   uint64_t percent = 0;  // 0: it was given in bytes
 };
 
-// About what an empty node with the memory engine needs.
+// An empty node with the memory engine needs about this much.
 inline constexpr uint64_t kEmptyNodeBytes = 4'000'000;
 
 struct Options {
@@ -173,7 +173,7 @@ struct OptionRow {
 std::span<const OptionRow> OptionTable();
 const OptionRow* FindOption(std::string_view name);  // case-insensitive; nullptr: unknown
 
-// What the command line asked for.
+// The parsed command line.
 struct CommandLine {
   Options options;
   std::string config_file;  // absolute, empty when there is none

@@ -20,8 +20,9 @@ bool HasLongKey(const Command& command, std::span<const std::string_view> args) 
   return found;
 }
 
-// For the option `moved`: returns a MOVED error if the first key's first live node is another node.
-// After READONLY, a replica serves reads itself.
+// For the option `moved`: finds the first live node in the preference list of the command's first
+// key. If that is another node, returns a MOVED error. After READONLY, a replica serves reads
+// itself.
 std::string MovedText(const Server& server, const Session& session, const Command& command,
                       std::span<const std::string_view> words) {
   const KeyRange& keys = command.keys[0];

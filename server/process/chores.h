@@ -32,8 +32,8 @@ class Chores {
   Bus* const bus_;
   Clients* const clients_;
   const FrameSender* const frame_sender_;
-  int64_t swept_at_us_ = 0;  // the clients
-  bool full_ = false;        // as the engine said last
+  int64_t swept_at_us_ = 0;  // when the clients were last swept
+  bool full_ = false;        // whether the engine was full at the last look
   FaultLog fault_log_;
 };
 

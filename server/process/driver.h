@@ -108,7 +108,7 @@ class Driver {
   LazyPurge lazy_purge_{&loop_, &server_.lazyfree_pending, &server_.counters.lazyfreed_objects};
   std::unique_ptr<Node> node_;
   std::unique_ptr<Bus> bus_;
-  std::set<Address> client_ports_;  // that the bus has dialled
+  std::set<Address> client_ports_;  // dialled addresses that turned out to be ports for clients
   std::unique_ptr<Clients> clients_;
   Conversations conversations_{&loop_};
 

@@ -1,4 +1,4 @@
-// Opens the storage engine that the options name, and logs what its recovery has found. It runs
+// Opens the storage engine that the options name, and logs the findings of its recovery. It runs
 // once, at the start, and blocks.
 #pragma once
 

@@ -1,5 +1,5 @@
-// Shown words: a command's words, cut to what SLOWLOG shows and packed into one string. A call that
-// waits for its replicas can keep them cheaply.
+// Shown words: a command's words, cut to the size that SLOWLOG shows, and packed into one string. A
+// call that waits for its replicas can keep them cheaply.
 #pragma once
 
 #include <span>

@@ -1,6 +1,6 @@
 // Invalidations: writes the messages of client-side caching to a client, or to the connection to
-// which it redirects them. server/tracking/tracking.h decides who gets which. The loop's thread
-// only.
+// which it redirects them. server/tracking/tracking.h decides which client gets which message.
+// The loop's thread only.
 #pragma once
 
 #include <cstdint>

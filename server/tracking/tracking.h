@@ -1,6 +1,6 @@
 // Tracking: client-side caching
-// (https://redis.io/docs/latest/develop/reference/client-side-caching/). It remembers what the
-// clients of this node have read, and tells them when the core announces a change
+// (https://redis.io/docs/latest/develop/reference/client-side-caching/). It remembers the keys that
+// this node's clients have read. It tells the clients when the core announces a change
 // (cluster/node/change_follower.h). It may invalidate too much, never too little. Clients and
 // changes are in tracking.cc, calls in tracking_calls.cc. The loop's thread only.
 #pragma once
@@ -65,7 +65,7 @@ class Tracking {
   int64_t follow_until_us_ = 0;
   ChangeCount changes_ = kBeforeAllChanges + 1;
   ChangeCount last_change_of_all_ = changes_;
-  // By the hash of a key: keys share places. Empty while the node does not follow.
+  // Indexed by the hash of a key, so keys may share an entry. Empty while the node does not follow.
   std::vector<ChangeCount> last_changes_;
 };
 

@@ -1,6 +1,6 @@
-// Tracking: what a call has read and written. A key enters the table when the reply is in the
-// output. If the key has changed while the call was in flight, an invalidation follows the reply
-// instead.
+// Tracking: the keys that a call has read and written. A key enters the table when the reply is in
+// the output. If the key has changed while the call was in flight, an invalidation follows the
+// reply instead.
 #include <algorithm>
 #include <utility>
 #include <variant>

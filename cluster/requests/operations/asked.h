@@ -9,7 +9,7 @@ namespace cartwheel {
 
 struct Asked {
   NodeId node;
-  uint64_t have = 0;    // the version hash we told it, with a read
+  uint64_t have = 0;    // with a read: the VersionHash in the request
   NodeId hint_for = 0;  // with a write: the replica that this fallback stands in for
   bool lost = false;    // with a read or a program: it gave no answer
   bool full = false;    // with a mint: it has no room

@@ -49,14 +49,14 @@ struct Operation {
   bool sloppy = false;     // fallbacks made up its quorum
   bool fresh = false;      // Minted::fresh
   bool cleared = false;    // the old home has refused the program, so this node must run it
-  bool parked = false;     // a program that is with no home at the moment
+  bool parked = false;     // no home has the program at the moment
   uint8_t passed = 0;      // nodes that passed the program on, or were skipped
   bool when_full = false;  // no node has room, and this program needs none
   uint8_t r = 0;
   uint8_t w = 0;
   uint64_t client = 0;  // for a program from `peer`: the peer's request id
   NodeId peer = 0;
-  uint64_t serial = 0;     // they count up
+  uint64_t serial = 0;     // grows with each new operation
   uint64_t name = 0;       // ProgramRequest::name
   uint64_t puts_back = 0;  // the name of a lost pop
   NodeId hint_for = 0;     // for a round on a fallback: the replica that it stands in for
@@ -74,7 +74,7 @@ struct Operation {
   size_t asked_before = 0;         // how many of `asked` belong to the first try
   bool widened = false;            // a late tick has extended the timeout
   bool warm = false;               // there is memory for the large value that it reads or makes
-  uint64_t after = 0;              // the storage sequence of what we saw or wrote here
+  uint64_t after = 0;              // the storage sequence of its reads and writes on this node
   uint64_t placement = 0;          // the latest that an answer named, or ProgramRequest::placement
   std::unique_ptr<CacheOp> cache;  // if NodeContext::SharesCache
   Key key;

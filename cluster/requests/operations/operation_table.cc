@@ -27,8 +27,8 @@ Operation* OperationTable::AllocateAt(const NodeStep& step, OperationType type,
     free_.push_back(static_cast<uint32_t>(operations_.size()));
     operations_.push_back(std::make_unique<Operation>());
     due_us_.push_back(kNoDeadline);
-    // The generation starts at random, so that an answer to an earlier run of this node matches no
-    // request of this run.
+    // The generation starts at random. So an answer to an earlier run of this node matches no
+    // request.
     const uint64_t generation = context_->random.Below(uint64_t{1} << 32);
     operations_.back()->id = generation << kIndexBits | (operations_.size() - 1);
   }

@@ -93,7 +93,7 @@ void Forwarder::PassOn(const NodeStep& step, Operation* op) {
   const NodeId first = context_->homes.Of(slot);
   NodeId home = able != list.end() ? *able : first;
   if (first == context_->self() && home != first) ++context_->counters.disk_full_refusals;
-  op->passed = home != first;  // the first has no room
+  op->passed = home != first;  // the slot's usual home has no room
   if (home == context_->self() && !op->cleared) {
     // While reads switch, the old home may still be at work, so ask it first. It runs the program,
     // or says that it has stopped.

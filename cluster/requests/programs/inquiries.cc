@@ -77,7 +77,7 @@ void Inquiries::Conclude(const NodeStep& step, const Inquiry& inquiry) {
       case Verdict::kStored:
         ++context_->counters.programs_recovered;
         response.status = ProgramStatus::kDone;
-        response.sloppy = true;  // a receipt does not say who made up the quorums
+        response.sloppy = true;  // a receipt does not name the nodes of the quorums
         response.outcome = program.outcome;
         break;
       case Verdict::kNeverRuns: {

@@ -1,6 +1,6 @@
-// Inquiry: finds out what became of the programs that this node sent to a silent home. It asks the
-// other nodes of their slots, and counts the answers (docs/decisions/0021-witnesses.md).
-// Inquiries acts on its verdicts.
+// Inquiry: finds out the outcome of the programs that this node sent to a silent home. It asks the
+// other nodes of their slots, and counts the answers (docs/decisions/0021-witnesses.md). Inquiries
+// acts on its verdicts.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>

@@ -110,7 +110,8 @@ std::optional<ProgramStatus> PeerPrograms::RefusalOf(const ProgramRequest& reque
 }
 
 // This node has passed a program on to a home that the coordinator avoids. The coordinator may have
-// used half of its time there. So a home that is silent here, too, gets only the time for a ping.
+// used half of its time there. If the home is silent towards this node too, it gets only the time
+// for a ping.
 void PeerPrograms::ProbeHome(const NodeStep& step, Operation* op) {
   // In these cases the coordinator has other reasons to come here.
   if (context_->ring->in_motion() || context_->homes.IsOffDuty(context_->self())) return;

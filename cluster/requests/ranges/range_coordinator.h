@@ -71,8 +71,9 @@ class RangeCoordinator {
     KeyType Type(const View& view) const;
   };
 
-  // A scan over many dead keys, as after FLUSHDB, answers with what it has after this many pages.
-  // If this node's own copy is enough, it reads all of these pages in one step.
+  // After this many pages, a scan answers with its keys so far. This bounds a scan over many dead
+  // keys, as after FLUSHDB. If this node's own copy is enough, it reads all of these pages in one
+  // step.
   static constexpr int kMostFullPages = 8;
 
   void AskRun(const NodeStep& step, Scan* scan);

@@ -23,7 +23,7 @@ class ReadRepair {
   void CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_t hash, NodeId holder,
                       const Operation* op);
   // A round of a cache has confirmed its keys. The unasked replicas must learn that programs read
-  // these keys, or they evict them.
+  // these keys, or they would evict the keys.
   void ShareUses(const NodeStep& step, const Operation& op);
   // A peer has returned, or the ring has changed: earlier comparisons no longer count.
   void ForgetCompared() { compared_.Forget(); }

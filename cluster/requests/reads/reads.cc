@@ -32,7 +32,7 @@ bool Reads::TryReadAlone(const NodeStep& step, uint64_t client, const ReadOperat
   StoredVersion version;
   const size_t most = context_->options.large_value_bytes;
   if (!context_->replica.Load(key, &version, {}, most) || version.record_bytes > most) return false;
-  // In a cache another replica may have what this one has evicted.
+  // In a cache another replica may have a key that this one has evicted.
   const bool is_only_miss = version.hash == 0 && context_->ring->n() == 1;
   if (!is_only_miss && context_->FloorOf(key.position, version.hash, step.now) != 0) return false;
   const KeyUse use = context_->replica.Use(key, operation.peeks);

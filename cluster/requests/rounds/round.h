@@ -99,7 +99,7 @@ struct Round {
   // writes. Otherwise they could spread one key's change, while the rest is lost with this node.
   bool binds = false;
   bool is_bound = false;  // it is confirmed, and waits for such a round
-  bool doomed = false;    // it has read what an earlier round failed to store
+  bool doomed = false;    // it has read writes that an earlier round failed to store
   uint64_t time = 0;      // the hybrid time of all its writes; 0: not known yet
   Rope writes;            // WritesRequest::writes
   std::string receipts;   // WritesRequest::receipts

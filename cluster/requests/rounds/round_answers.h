@@ -48,8 +48,8 @@ class RoundAnswers {
   // All programs of the round get this answer, and the round is freed. It has written nothing, or
   // its outcome is unknown.
   void RefuseAll(const NodeStep& step, Operation* op, const ProgramResponse& refusal);
-  // Refuses the programs for which `is` holds, before they run. If that is all of them, it leaves
-  // this to the driver, and returns `refusal`.
+  // Refuses the programs for which `is` holds, before they run. If it holds for all, only returns
+  // `refusal`. RoundDriver then refuses the round.
   RoundVerdict RefuseSome(const NodeStep& step, Operation* op, RoundVerdict refusal,
                           const std::function<bool(const Round::Entry&)>& is);
   // The home has refused the program. If it had called that client, it now calls others.

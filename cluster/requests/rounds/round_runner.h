@@ -1,5 +1,5 @@
-// RoundRunner runs a round whose keys are confirmed. It loads the keys, runs the programs one after
-// the other, and passes their changes to RoundWriter. All of this happens within one step, so
+// RoundRunner runs a round whose keys are confirmed. It loads the keys, and runs the programs one
+// after the other. It passes their changes to RoundWriter. All of this happens within one step, so
 // nothing runs in between. Programs that cannot run now move to the next round.
 #pragma once
 
@@ -31,8 +31,9 @@ class RoundRunner {
 
   // Returns GoOn if the round has run, and its writes are on their way.
   RoundVerdict Run(const NodeStep& step, Operation* op);
-  // Moves the programs from `first` on to a new round, which runs next. Either that program is long
-  // or has named an unconfirmed key, or the earlier programs have written much.
+  // Moves the programs from `first` on to a new round, which runs next. This happens if that
+  // program is long, or has named an unconfirmed key. It also happens if the earlier programs have
+  // written much.
   void RunLater(const NodeStep& step, Operation* op, size_t first);
 
  private:

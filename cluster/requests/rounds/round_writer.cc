@@ -24,8 +24,7 @@ void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
                               std::vector<StoredVersion>* versions) {
   Round& round = *op->round;
   const uint64_t operation = context_->NewOperation();
-  // In a cache a missing key gets a tombstone: a replica may hold what a program would have
-  // changed.
+  // In a cache a missing key gets a tombstone: another replica may still hold a version of it.
   const bool buries = op->cache && !round.AllHave(kReadonly);
   const bool buries_dead = buries && round.RemovesAny();
   for (Workspace::Entry& entry : round.workspace.entries()) {

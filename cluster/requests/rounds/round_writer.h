@@ -1,5 +1,5 @@
-// RoundWriter stores what the programs of a round have changed. It mints all changed keys with one
-// hybrid time, and sends them to the replicas as one batch, with receipts for the witnesses.
+// RoundWriter stores the changes of a round's programs. It mints all changed keys with one hybrid
+// time. It sends them to the replicas as one batch, with receipts for the witnesses.
 #pragma once
 
 #include <vector>

@@ -143,7 +143,8 @@ RoundVerdict Slices::Continue(const NodeStep& step, Operation* op) {
   return RoundVerdict::Wait();
 }
 
-// Four times in a replica-timeout, tells the round's coordinators that their programs still count.
+// Tells the round's coordinators that their programs are still under way. It does so four times in
+// a replica-timeout.
 void Slices::KeepAlive(const NodeStep& step, Operation* op, size_t bytes) {
   const bool is_due = step.now.mono_us - op->started_us >= context_->timeouts.ReplicaUs() / 4;
   if (operations_->IsOverdue(*op, step.now)) return;

@@ -1,5 +1,5 @@
-// WaitTasks is the work on waiting clients that the current step has left to do. Much of it comes
-// up while a round runs, and would start other rounds. So the classes only note it here, and
+// WaitTasks lists the current step's remaining work for waiting clients. Much of this work comes up
+// while a round runs, and would start other rounds. So the classes only note it here, and
 // Coordinator::FinishWaits does it at the end of the step.
 #pragma once
 

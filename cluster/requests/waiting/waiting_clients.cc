@@ -12,8 +12,8 @@ namespace {
 // Nodes compare their tickets at this interval.
 constexpr int64_t kRenewUs = 1'000'000;
 // A node renews its tickets this long after a change of homes. By then the other nodes have noticed
-// the change, too. Before that, one could pass a program on to a dead node. If witnesses can tell
-// that program's outcome, the node also renews at once.
+// the change, too. Before that, a peer could pass a program on to a dead node. If witnesses can
+// tell that program's outcome, the node also renews at once.
 constexpr int64_t kRenewSoonUs = 250'000;
 
 // Whether witnesses can prove that a program never ran, if a node passes it on to a dead home.

@@ -1,7 +1,7 @@
 // WaitingClients looks after this node's clients that wait for keys (docs/architecture.md,
 // "Waiting"). It says which program of a client goes to its home next, until one finds something
-// or the wait ends. It renews their tickets. Forwarder sends the programs, and reports what became
-// of them.
+// or the wait ends. It renews their tickets. Forwarder sends the programs, and reports their
+// outcomes.
 #pragma once
 
 #include <algorithm>

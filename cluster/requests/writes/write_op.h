@@ -1,6 +1,6 @@
 // WriteOp is the quorum of one write as pure state. It has the shape of Riak's put_core. It notes
-// the nodes that have stored the minted version, and has the rules for whether they are enough.
-// Each rule takes the replicas of one placement. WriteOp sends nothing and has no clock.
+// the nodes that have stored the minted version. Its rules say whether they are enough. Each rule
+// takes the replicas of one placement. WriteOp sends nothing and has no clock.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
