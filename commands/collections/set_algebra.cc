@@ -119,20 +119,21 @@ constexpr KeyRanges StoresInto(uint32_t flags) {
 
 constexpr CommandRow kSetAlgebraPrograms[] = {
     {"sdiff", -2, kReadonly, AllKeys(kReadsKey), SDiff, "1.0.0",
-     "What the first set has and no other one.", "key ...", kEachForItself},
+     "The members of the first set that no other set has.", "key ...", kEachForItself},
     {"sdiffstore", -3, kValueWrite, StoresInto(kKeyOverwrite), SDiffStore, "1.0.0",
-     "Stores what the first set has and no other one.", "destination key ...", kManySlots},
-    {"sinter", -2, kReadonly, AllKeys(kReadsKey), SInter, "1.0.0", "What all sets have.", "key ...",
-     kEachForItself},
+     "Stores the members of the first set that no other set has.", "destination key ...",
+     kManySlots},
+    {"sinter", -2, kReadonly, AllKeys(kReadsKey), SInter, "1.0.0", "The intersection of the sets.",
+     "key ...", kEachForItself},
     {"sintercard", -3, kReadonly | kMovableKeys, CountedKeys(1, kReadsKey), SInterCard, "7.0.0",
      "How many members all sets have.", "numkeys:integer key ... [LIMIT limit:integer]",
      kEachForItself},
     {"sinterstore", -3, kValueWrite, StoresInto(kKeyReadWrite), SInterStore, "1.0.0",
-     "Stores what all sets have.", "destination key ...", kManySlots},
-    {"sunion", -2, kReadonly, AllKeys(kReadsKey), SUnion, "1.0.0", "What any of the sets has.",
+     "Stores the intersection of the sets.", "destination key ...", kManySlots},
+    {"sunion", -2, kReadonly, AllKeys(kReadsKey), SUnion, "1.0.0", "The union of the sets.",
      "key ...", kEachForItself},
     {"sunionstore", -3, kValueWrite, StoresInto(kKeyOverwrite), SUnionStore, "1.0.0",
-     "Stores what any of the sets has.", "destination key ...", kManySlots},
+     "Stores the union of the sets.", "destination key ...", kManySlots},
 };
 
 }  // namespace

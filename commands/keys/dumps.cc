@@ -121,7 +121,7 @@ constexpr CommandRow kDumpPrograms[] = {
     {"dump", 2, kReadonly, OneKey(kReadsKey), Dump, "2.6.0",
      "The value of a key as bytes for RESTORE, here or in Redis.", "key"},
     {"restore", -4, kValueWrite | kDangerous, OneKey(kKeyOverwrite | kKeyUpdate), Restore, "2.6.0",
-     "Makes a key of what DUMP gave, here or in Redis.",
+     "Makes a key from a DUMP of Cartwheel or Redis.",
      "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
      "IDLETIME and FREQ are read and not kept; no modules' types"},
 };

@@ -117,8 +117,8 @@ constexpr CommandRow kObjectTable[] = {
 };
 
 constexpr CommandRow kObjectPrograms[] = {
-    {"object", -2, 0, kNoKeys, nullptr, "2.2.3", "What Redis tells of the inside of a value.", "",
-     "", kObjectTable},
+    {"object", -2, 0, kNoKeys, nullptr, "2.2.3",
+     "Shows the internals of a value, in Redis's terms.", "", "", kObjectTable},
 };
 
 }  // namespace

@@ -259,12 +259,12 @@ void SortRo(Execution& x) { SortKey(x, false); }
 constexpr CommandRow kSortPrograms[] = {
     // STORE's key may be at any position, and the keys of patterns are not among the words.
     {"sort", -2, kValueWrite | kMovableKeys | kAllKeys | kDangerous, OneKey(kReadsKey), Sort,
-     "1.0.0", "The elements of a key in an order, or what other keys say of them.",
+     "1.0.0", "Sorts the elements of a key. BY and GET look up other keys.",
      "key [BY pattern#1] [LIMIT offset count] [GET pattern#1] ... order:[ASC | DESC] "
      "sorting:[ALPHA] [STORE destination:key#2]",
      "texts are compared byte by byte, whatever the locale"},
     {"sort_ro", -2, kReadonly | kMovableKeys | kAllKeys | kDangerous, OneKey(kReadsKey), SortRo,
-     "7.0.0", "The elements of a key in an order, or what other keys say of them.",
+     "7.0.0", "Sorts the elements of a key. BY and GET look up other keys.",
      "key [BY pattern#1] [LIMIT offset count] [GET pattern#1] ... order:[ASC | DESC] "
      "sorting:[ALPHA]",
      "texts are compared byte by byte, whatever the locale"},

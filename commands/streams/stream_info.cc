@@ -202,12 +202,12 @@ constexpr CommandRow kInfoTable[] = {
     {"xinfo|groups", 3, kReadonly, kShownKey, InfoGroups, "5.0.0", "The groups of a stream.",
      "key"},
     {"xinfo|stream", -3, kReadonly, kShownKey, InfoStream, "5.0.0",
-     "What a stream is like; FULL: with its entries and groups.", "key [FULL full:([COUNT count])]",
+     "Describes a stream. FULL adds its entries and groups.", "key [FULL full:([COUNT count])]",
      "radix-tree-keys and -nodes are estimates"},
 };
 
 constexpr CommandRow kStreamInfoPrograms[] = {
-    {"xinfo", -2, 0, kNoKeys, nullptr, "5.0.0", "What streams and their groups are like.", "", "",
+    {"xinfo", -2, 0, kNoKeys, nullptr, "5.0.0", "Describes streams and their groups.", "", "",
      kInfoTable},
 };
 

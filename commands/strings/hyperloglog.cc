@@ -130,7 +130,7 @@ constexpr CommandRow kHyperLogLogPrograms[] = {
      "2.8.9", "Estimates how many different elements HyperLogLogs were given.", "key ...",
      "takes all concurrent versions together"},
     {"pfdebug", 3, kValueWrite | kAdmin, KeyRange{2, 2, 1, kKeyReadWrite | kKeyAccess}, PfDebug,
-     "2.8.9", "Shows what a HyperLogLog is made of.", "subcommand key",
+     "2.8.9", "Shows the internals of a HyperLogLog.", "subcommand key",
      "GETREG leaves the encoding as it is."},
     {"pfmerge", -2, kValueWrite,
      KeyRanges(KeyRange{1, 1, 1, kKeyReadWrite | kKeyAccess | kKeyInsert},

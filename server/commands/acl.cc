@@ -172,13 +172,14 @@ constexpr CommandRow kAclTable[] = {
      "username command [arg ...]", kAclDifference},
     {"acl|genpass", -2, kOpenFlags, kNoKeys, AclGenPass, "6.0.0",
      "A random password in hexadecimal digits.", "[bits]"},
-    {"acl|getuser", 3, kAclFlags, kNoKeys, AclGetUser, "6.0.0", "What a user may do.", "username",
-     kAclDifference},
+    {"acl|getuser", 3, kAclFlags, kNoKeys, AclGetUser, "6.0.0", "The permissions of a user.",
+     "username", kAclDifference},
     {"acl|list", 2, kAclFlags, kNoKeys, AclList, "6.0.0", "All users, one.", "", kAclDifference},
     {"acl|load", 2, kAclFlags, kNoKeys, AclFile, "6.0.0", "An error: there is no ACL file.", "",
      "always an error: there is no ACL file"},
-    {"acl|log", -2, kAclFlags, kNoKeys, AclLog, "6.0.0", "What was denied to users: nothing.",
-     "operation:[count | RESET]", "always empty: nothing is denied to the one user"},
+    {"acl|log", -2, kAclFlags, kNoKeys, AclLog, "6.0.0",
+     "Lists denied commands. The list is always empty.", "operation:[count | RESET]",
+     "always empty: nothing is denied to the one user"},
     {"acl|save", 2, kAclFlags, kNoKeys, AclFile, "6.0.0", "An error: there is no ACL file.", "",
      "always an error: there is no ACL file"},
     {"acl|setuser", -3, kAclFlags, kNoKeys, AclSetUser, "6.0.0",
@@ -190,7 +191,8 @@ constexpr CommandRow kAclTable[] = {
 };
 
 constexpr CommandRow kAclCommands[] = {
-    {"acl", -2, 0, kNoKeys, nullptr, "6.0.0", "Shows who may do what.", "", "", kAclTable},
+    {"acl", -2, 0, kNoKeys, nullptr, "6.0.0", "Shows users and their permissions.", "", "",
+     kAclTable},
 };
 
 }  // namespace

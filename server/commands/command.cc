@@ -411,12 +411,13 @@ void CommandGetKeysAndFlags(Call& call) {
 
 constexpr CommandRow kCommandTable[] = {
     {"command|count", 2, kAnytime, kNoKeys, CommandCount, "2.8.13", "How many commands there are."},
-    {"command|docs", -2, kAnytime, kNoKeys, CommandDocs, "7.0.0", "What commands do, in words.",
-     "[command-name ...]", "no complexity, no history, and no replacements for old commands"},
+    {"command|docs", -2, kAnytime, kNoKeys, CommandDocs, "7.0.0",
+     "Describes commands and their arguments.", "[command-name ...]",
+     "no complexity, no history, and no replacements for old commands"},
     {"command|getkeys", -4, kAnytime, kNoKeys, CommandGetKeys, "2.8.13",
      "The keys of a whole command.", "command arg ..."},
     {"command|getkeysandflags", -4, kAnytime, kNoKeys, CommandGetKeysAndFlags, "7.0.0",
-     "The keys of a whole command, and what it does to them.", "command arg ..."},
+     "The keys of a whole command, with their access flags.", "command arg ..."},
     {"command|info", -2, kAnytime, kNoKeys, CommandInfo, "2.8.13",
      "Arity, flags and key positions of commands.", "[command-name ...]", "no tips"},
     {"command|list", -2, kAnytime, kNoKeys, CommandList, "7.0.0", "The names of commands.",

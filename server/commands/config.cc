@@ -160,7 +160,7 @@ constexpr CommandRow kConfigTable[] = {
     {"config|get", -3, kConfigFlags, kNoKeys, ConfigGet, "2.0.0", "Options that match a pattern.",
      "parameter ...", "knows Cartwheel's options, and a few of Redis's names that say the same"},
     {"config|resetstat", 2, kConfigFlags, kNoKeys, ConfigResetStat, "2.0.0",
-     "Sets what INFO counts back to zero.", "", "the counters of DYN.STATUS only grow and stay"},
+     "Resets the counters of INFO.", "", "the counters of DYN.STATUS only grow and stay"},
     {"config|rewrite", 2, kConfigFlags, kNoKeys, ConfigRewrite, "2.8.0",
      "Writes the options in force into the configuration file."},
     {"config|set", -4, kConfigFlags, kNoKeys, ConfigSet, "2.0.0", "Changes options of this node.",

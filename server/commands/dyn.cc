@@ -262,7 +262,7 @@ constexpr CommandRow kVersionCommands[] = {
     {"dyn.del", -3, kFastWrite, OneKey(kKeyReadWrite | kKeyDelete), DynDelCommand, "7.0.0",
      "Deletes the versions that a context covers.", "key context [W w]"},
     {"dyn.explain", 2, kReadonly, OneKey(kReadsKey), DynExplainCommand, "7.0.0",
-     "Shows where a key lives and what each replica holds.", "key"},
+     "Shows a key's preference list and each replica's copy.", "key"},
     {"dyn.get", -2, kFastRead, OneKey(kReadsKey), DynGetCommand, "7.0.0",
      "Reads every version of a key, and their context.", "key [R r]"},
     {"dyn.put", -4, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyUpdate), DynPutCommand, "7.0.0",

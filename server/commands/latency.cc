@@ -145,7 +145,7 @@ constexpr std::string_view kKinds =
 
 constexpr CommandRow kLatencyTable[] = {
     {"latency|doctor", 2, kLatencyFlags, kNoKeys, LatencyDoctor, "2.8.13",
-     "What was slow, in words.", "", "says it in words of its own"},
+     "Describes the latency events in words.", "", "says it in words of its own"},
     {"latency|graph", 3, kLatencyFlags, kNoKeys, LatencyGraph, "2.8.13",
      "The times of an event, drawn.", "event", "draws a line for each sample"},
     {"latency|histogram", -2, kLatencyFlags, kNoKeys, LatencyHistogramCommand, "7.0.0",
@@ -160,7 +160,8 @@ constexpr CommandRow kLatencyTable[] = {
 };
 
 constexpr CommandRow kLatencyCommands[] = {
-    {"latency", -2, 0, kNoKeys, nullptr, "2.8.13", "Shows what took long.", "", "", kLatencyTable},
+    {"latency", -2, 0, kNoKeys, nullptr, "2.8.13", "Shows latency events and command times.", "",
+     "", kLatencyTable},
 };
 
 }  // namespace

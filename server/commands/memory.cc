@@ -100,17 +100,17 @@ void MemoryStats(Call& call) {
 
 constexpr CommandRow kMemoryTable[] = {
     {"memory|doctor", 2, 0, kNoKeys, MemoryDoctor, "4.0.0",
-     "What stands out in this process's memory.", "", "says it in words of its own"},
+     "Reports problems with this process's memory.", "", "says it in words of its own"},
     {"memory|malloc-stats", 2, 0, kNoKeys, MemoryMallocStats, "4.0.0",
      "The allocator's own report."},
     {"memory|purge", 2, 0, kNoKeys, MemoryPurge, "4.0.0", "Gives unused pages back to the kernel."},
-    {"memory|stats", 2, 0, kNoKeys, MemoryStats, "4.0.0", "What takes how much.", "",
-     "without `db.N`; scripts count as keys, so their caches show 0"},
+    {"memory|stats", 2, 0, kNoKeys, MemoryStats, "4.0.0", "Lists the memory in use, by purpose.",
+     "", "without `db.N`; scripts count as keys, so their caches show 0"},
     kMemoryUsage,
 };
 
 constexpr CommandRow kMemoryCommands[] = {
-    {"memory", -2, 0, kNoKeys, nullptr, "4.0.0", "Shows what takes memory.", "", "", kMemoryTable},
+    {"memory", -2, 0, kNoKeys, nullptr, "4.0.0", "Shows the use of memory.", "", "", kMemoryTable},
 };
 
 }  // namespace

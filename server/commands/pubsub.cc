@@ -145,8 +145,8 @@ constexpr CommandRow kPubSubCommands[] = {
      "Sends a message to the subscribers of a channel at every node.", "channel message",
      "answers with the number of subscribers at the node that is asked, as in Redis Cluster; with "
      "RESP3 a message to the publisher itself follows the reply, as since Redis 7.2"},
-    {"pubsub", -2, 0, kNoKeys, nullptr, "2.8.0", "Who is subscribed to what.", "", "",
-     kPubSubTable},
+    {"pubsub", -2, 0, kNoKeys, nullptr, "2.8.0", "Shows channels and counts their subscribers.", "",
+     "", kPubSubTable},
     {"punsubscribe", -1, kListening, kNoKeys, PUnsubscribeCommand, "2.0.0",
      "Stops listening to patterns.", "[pattern ...]"},
     {"spublish", 3, kPublishing, OneKey(kKeyNotKey), SPublishCommand, "7.0.0",

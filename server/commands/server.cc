@@ -134,7 +134,7 @@ constexpr CommandRow kServerCommands[] = {
      "Shows the commands of all clients of this node.", "",
      "shows the commands of this node's clients, but not the work of other nodes"},
     {"role", 1, kFast | kNoScript | kAnytime | kDangerous, kNoKeys, RoleCommand, "2.8.12",
-     "What a tool takes this node for: a master without replicas.", "",
+     "This node's role for tools: a master without replicas.", "",
      "every node is a master without replicas"},
     {"shutdown", -1, kAdmin | kNoScript | kAnytime | kNoMulti | kAllowBusy, kNoKeys,
      ShutdownCommand, "1.0.0", "Ends this node cleanly.", "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
