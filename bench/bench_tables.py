@@ -53,7 +53,7 @@ def print_coordination(results):
              number(f["ratio"]), number(f["paper"])]
             for r in results
             for name, f in (("average", r["mean_ms"]), ("p99.9", r["p999_ms"]))]
-    table(["coordination in ms", "any node", "first node", "ratio", "paper"], rows)
+    table(["coordination in ms", "any node", "first replica", "ratio", "paper"], rows)
 
 
 def print_memory(memory):

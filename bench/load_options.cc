@@ -19,12 +19,12 @@ constexpr char kUsage[] =
   --size 16            bytes of a value
   --sets 0.5           share of SETs; the rest are GETs
   --seed 1             of the keys and the mix
-  --route round        who is asked: each connection in turn; `random`: a random node; `first`: the
-                       key's first node, by the CLUSTER SLOTS of the first HOST:PORT, the others
-                       are not needed
+  --route round        where a request goes: each connection in turn; `random`: a random node;
+                       `first`: the key's first replica, by the CLUSTER SLOTS of the first
+                       HOST:PORT (the others are not needed)
   --timeout 10         seconds to wait for answers once the last request was sent
-  --fill               instead: SET every key once, as fast as 16 per connection go, and what is
-                       answered -BUSY again a little later
+  --fill               instead: SET every key once, as fast as 16 per connection go; a SET that
+                       gets -BUSY is repeated a little later
   --json               one line of JSON
   --log                path of a file for a line per request: its name, when it was due, in seconds of
                        the monotonic clock, and its latency in milliseconds

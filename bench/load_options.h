@@ -11,7 +11,7 @@ namespace cartwheel {
 enum class Route : uint8_t {
   kRound,   // each in turn
   kRandom,  // one to a random node, as behind a load balancer
-  kFirst,   // one to the key's first node, as a client with the cluster's map does
+  kFirst,   // one to the key's first replica, as a client with the cluster's map does
 };
 
 struct LoadOptions {

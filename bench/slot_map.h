@@ -1,4 +1,4 @@
-// SlotMap: the first node of each key. A partition-aware client learns it from CLUSTER SLOTS.
+// SlotMap: the first replica of each key. A partition-aware client learns it from CLUSTER SLOTS.
 #pragma once
 
 #include <array>
