@@ -310,7 +310,8 @@ constexpr CommandRow kTransactionCommands[] = {
     {"multi", 1, kAroundMulti | kEndsMulti, kNoKeys, MultiCommand, "1.2.0",
      "Begins to queue commands."},
     {"unwatch", 1, kAroundMulti, kNoKeys, UnwatchCommand, "2.2.0", "Forgets the watched keys."},
-    {"watch", -2, kAroundMulti | kEndsMulti, AllKeys(kKeyRead), WatchCommand, "2.2.0",
+    // As a barrier, WATCH cannot see a later version than the reads behind it.
+    {"watch", -2, kAroundMulti | kEndsMulti | kBarrier, AllKeys(kKeyRead), WatchCommand, "2.2.0",
      "Lets EXEC run only if these keys have not changed.", "key ...",
      "over several slots a write that comes between EXEC and the first queued command is not "
      "noticed"},

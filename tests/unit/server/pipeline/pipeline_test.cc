@@ -47,6 +47,15 @@ TEST_F(PipelineTest, AReadWaitsForAWriteButNotForARead) {
   EXPECT_FALSE(pipeline_->WantsInput());
 }
 
+TEST_F(PipelineTest, AReadBehindWatchWaitsForIt) {
+  Send("WATCH a\r\nGET a\r\n");
+  EXPECT_EQ(core_.Waiting(), "a");
+  core_.Fail("a", Loading{});
+  Turn();
+  EXPECT_EQ(core_.Waiting(), "a");
+  core_.Fail("a", Loading{});
+}
+
 TEST(KeyOrder, AWriteWaitsForEachOfManyReads) {
   using Line = std::vector<std::string_view>;
   const Command& get = *FindCommand("get");
