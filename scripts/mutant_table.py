@@ -4,6 +4,7 @@ import pathlib
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 STORAGE, VALUES, CLUSTER = ("unit_storage",), ("unit_values",), ("unit_cluster",)
+BATCHES = "cluster/requests/reads/read_batches.cc"
 COMMANDS = ("unit_commands",)
 SIMULATION = ("cartwheel-sim", "--seeds", "200", "--seconds", "40", "--failures", "1")
 ROT = ("story", ROOT / "tests/scripts/stories/a_damaged_record_is_set_aside_and_repaired.txt")
@@ -51,8 +52,19 @@ MUTANTS = [
      "  Join(emptied, number);\n", "", STORAGE),
     ("merge forgets to join the contexts", "storage/object.cc",
      "  mine->context.Join(theirs.context);\n", "", STORAGE),
-    ("retried writes are shown as two siblings", "cluster/requests/reads/reads.cc",
-     "  UniteTwins(&answer.object);\n", "",
+    ("a batch counts a peer under a later placement", BATCHES,
+     "response.placement <= context_->placement() && ", "", CLUSTER),
+    ("a batch counts a peer that may have lost writes", BATCHES,
+     "!context->IsBehind(key.position.slot)", "true", CLUSTER),
+    ("a node that may have lost writes begins a batch", BATCHES,
+     " || context_->IsBehind(slot)", "", CLUSTER),
+    ("a peer confirms a version that it has not stored", BATCHES,
+     "head->sequence <= stored", "(stored != 0 || true)", CLUSTER),
+    ("a batched read does not wait until its copy is stored", BATCHES,
+     "AddReadAnswer(step, read.client, read.sequence)", "AddReadAnswer(step, read.client, 0)",
+     CLUSTER),
+    ("retried writes are shown as two siblings", "cluster/requests/operations/client_answers.h",
+     "    UniteTwins(object);\n", "",
      ("story", ROOT / "tests/scripts/stories/a_minter_that_dies_is_not_a_sibling.txt")),
     ("a write replaces one twin of two", "storage/object.cc",
      "    if (covered) twins.push_back(twin.dot);\n", "", STORAGE),

@@ -51,6 +51,14 @@ bool Layout(auto& frame, Is<ReadResponse> auto& m) {
   return m.status == ReadStatus::kObject ? frame.End(m.object) : frame.End();
 }
 
+bool Layout(auto& frame, Is<SameRequest> auto& m) {
+  return frame.Number(m.request).Number(m.epoch).End(m.keys);
+}
+
+bool Layout(auto& frame, Is<SameResponse> auto& m) {
+  return frame.Number(m.request).Number(m.placement).End(m.same);
+}
+
 bool Layout(auto& frame, Is<LargeAnswer> auto& m) {
   return frame.Number(m.request).Number(m.bytes).End();
 }
@@ -148,6 +156,8 @@ bool Layout(auto& frame, Is<Publish> auto& m) {
 
 template struct Codec<ReadRequest>;
 template struct Codec<ReadResponse>;
+template struct Codec<SameRequest>;
+template struct Codec<SameResponse>;
 template struct Codec<LargeAnswer>;
 template struct Codec<CompareRequest>;
 template struct Codec<MintRequest>;

@@ -54,6 +54,22 @@ struct ReadResponse {
   std::string_view& body() { return object; }
 };
 
+// Asks a replica whether it has the same versions of these keys
+// (cluster/requests/reads/read_batches.h). After the SameResponse, each other key gets a
+// ReadResponse. Its request id is `request` plus the key's index.
+struct SameRequest {
+  static constexpr uint8_t kType = 113;
+  uint64_t request = 0;
+  uint64_t epoch = 0;
+  std::string_view keys;  // { db:varint key:bytes have:fixed64 }, the asker's VersionHash or 0
+};
+struct SameResponse {
+  static constexpr uint8_t kType = 114;
+  uint64_t request = 0;
+  uint64_t placement = 0;  // as the answering node knows it
+  std::string_view same;   // a byte for each key: 1 if the version is the same, and counts
+};
+
 // The request makes its replica read or write a large record, so the answer takes longer.
 struct LargeAnswer {
   static constexpr uint8_t kType = 112;
@@ -350,14 +366,15 @@ inline constexpr bool IsControlType(uint8_t type) { return type >= 30 && type < 
 // Every data message. A message that is not in this list reaches no node.
 using DataMessage =
     std::variant<ReadRequest, ReadResponse, MintRequest, MintResponse, MergeRequest, MergeResponse,
-                 CompareRequest, ProgramRequest, ProgramResponse, ConfirmRequest, ConfirmResponse,
-                 WritesRequest, DutyNotice, DutyHeard, TicketCall, TicketReturn, TicketsRequest,
-                 TicketsResponse, ScanRequest, ScanResponse, CountRequest, CountResponse, Ping,
-                 Pong, HoldsRequest, HoldsResponse, LeavesRequest, LeavesResponse, ReapRequest,
-                 ReapResponse, ReapCommit, TreeRequest, TreeResponse, FetchRequest, TransferRequest,
-                 TransferResponse, MotionReport, Publish, InquiryRequest, InquiryResponse,
-                 ScriptsRequest, ScriptsResponse, FollowRequest, ChangeReport, MissesRequest,
-                 MissesResponse, LargeAnswer, PopsSettled, SilenceRequest, SilenceResponse>;
+                 CompareRequest, SameRequest, SameResponse, ProgramRequest, ProgramResponse,
+                 ConfirmRequest, ConfirmResponse, WritesRequest, DutyNotice, DutyHeard, TicketCall,
+                 TicketReturn, TicketsRequest, TicketsResponse, ScanRequest, ScanResponse,
+                 CountRequest, CountResponse, Ping, Pong, HoldsRequest, HoldsResponse,
+                 LeavesRequest, LeavesResponse, ReapRequest, ReapResponse, ReapCommit, TreeRequest,
+                 TreeResponse, FetchRequest, TransferRequest, TransferResponse, MotionReport,
+                 Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
+                 FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer,
+                 PopsSettled, SilenceRequest, SilenceResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -94,7 +94,12 @@ void Node::StepInput(const Now& now, Input&& input, Effects* effects) {
 }
 
 void Node::Step(const Now& now, ClientOp&& op, Effects* effects) {
-  StepInput(now, std::move(op), effects);
+  const NodeStep step{now, effects};
+  const bool reads = std::holds_alternative<ReadOperation>(op.operation);
+  parts_->NoticePause(step);
+  parts_->Dispatch(step, std::move(op));
+  // The start of a read leaves nothing to finish, unless it has met a damaged record.
+  if (!reads || parts_->context.replica.HasNews()) parts_->Finish(step);
 }
 void Node::Step(const Now& now, const FrameReceived& frame, Effects* effects) {
   StepInput(now, frame, effects);
@@ -158,6 +163,7 @@ void Node::EndTurn(const Now& now, Effects* effects) {
     parts_->coordinator.EndTurn(step);
     parts_->Finish(step);
   }
+  parts_->coordinator.reads().batches().SendAll(step);
   parts_->reporter.Flush(step);
   parts_->coordinator.keeper().EndTurn(step);
 }

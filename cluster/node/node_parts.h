@@ -84,6 +84,12 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const ReadRequest& m) {
     service.OnRead(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const SameRequest& m) {
+    AnswerSameRequest(&context, &service, step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const SameResponse& m) {
+    coordinator.reads().OnSameResponse(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const LargeAnswer& m) {
     coordinator.OnLargeAnswer(step, from, m);
   }

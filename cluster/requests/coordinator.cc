@@ -37,7 +37,7 @@ void Coordinator::CheckWrite(const NodeStep& step, Operation* op) {
 }
 
 void Coordinator::OnReadResponse(const NodeStep& step, NodeId from, const ReadResponse& response) {
-  Operation* op = operations_.Find(response.request);
+  Operation* op = operations_.FindByIdOrAlias(response.request);
   if (op != nullptr) AfterRead(step, op, quorum_.OnResponse(step, op, from, response));
 }
 
@@ -55,7 +55,7 @@ void Coordinator::OnMergeResponse(const NodeStep& step, NodeId from,
 
 // Other replicas would need as long, so the operation stops hedging.
 void Coordinator::OnLargeAnswer(const NodeStep& step, NodeId from, const LargeAnswer& answer) {
-  Operation* op = operations_.Find(answer.request);
+  Operation* op = operations_.FindByIdOrAlias(answer.request);
   if (op == nullptr || !op->WasAsked(from)) return;
   const bool writes = op->stage == Stage::kMinting || op->stage == Stage::kStoring;
   if (op->stage != Stage::kReading && (!writes || op->is_round())) return;
@@ -77,6 +77,7 @@ void Coordinator::OnPeerLost(const NodeStep& step, NodeId peer) {
   clients_.RenewSoon();
   inquiries_.Inquire(step, peer, true);
   tickets_.LoseTickets(step, peer);
+  reads_.batches().EndAll(step);
   operations_.ForEach([&](Operation* op) {
     if (op->FindAsked(peer) == nullptr) return;
     if (op->stage == Stage::kReading) {
@@ -94,6 +95,7 @@ void Coordinator::OnPlacementChanged(const NodeStep& step) {
   clients_.RenewSoon();
   tickets_.OpenAllGates(step);
   hand_over_.OnPlacementChanged();
+  reads_.batches().EndAll(step);
   operations_.ForEach([&](Operation* op) {
     // The program's home may now refuse it.
     if (op->stage == Stage::kForwarded && !op->parked && op->peer == 0 && op->placement != 0)
@@ -178,16 +180,19 @@ void Coordinator::Tick(const NodeStep& step) {
   keeper_.Tick(step);
   inquiries_.Tick(step);
   clients_.Tick(step);
+  reads_.batches().EndOverdue(step);
   operations_.Tick(step, [&](Operation* op) { OnDue(step, op); });
 }
 
 int64_t Coordinator::NextDeadline() const {
   return std::min({operations_.NextDeadline(), clients_.NextDeadline(), keeper_.NextDeadline(),
-                   inquiries_.NextDeadline(), gates_.NextDeadline()});
+                   inquiries_.NextDeadline(), gates_.NextDeadline(),
+                   reads_.batches().NextDeadline()});
 }
 
 void Coordinator::Forgive(int64_t us) {
   gates_.Forgive(us);
+  reads_.batches().Forgive(us);
   operations_.Forgive(us);
 }
 

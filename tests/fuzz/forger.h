@@ -51,6 +51,8 @@ class Forger {
 
   void Fill(ReadRequest* m);
   void Fill(ReadResponse* m);
+  void Fill(SameRequest* m);
+  void Fill(SameResponse* m);
   void Fill(MintRequest* m);
   void Fill(MintResponse* m);
   void Fill(MergeRequest* m);
@@ -158,6 +160,7 @@ class Forger {
   // The number of a waiting client, as this member has heard it.
   uint64_t Ticket();
   std::string_view Tickets();
+  std::string_view KeysAndHashes();
   std::string_view Names();
   std::string_view Receipts();
   std::string_view Pops();

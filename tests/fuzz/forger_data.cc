@@ -86,14 +86,23 @@ void Forger::Fill(ProgramResponse* m) {
   m->timeout_ms = Flag() ? random_.Below(2000) : Number();
 }
 
-void Forger::Fill(ConfirmRequest* m) {
+std::string_view Forger::KeysAndHashes() {
   std::string keys;
   for (uint64_t count = 1 + random_.Below(3); count > 0; --count) {
     PutVarint(&keys, Db());
     PutBytes(&keys, Key());
     PutFixed64(&keys, Flag() || hashes_.empty() ? Number() : hashes_.front());
   }
-  *m = {Request(), Epoch(), Flag(), KeepEncoded(std::move(keys)), Names()};
+  return KeepEncoded(std::move(keys));
+}
+void Forger::Fill(SameRequest* m) { *m = {Request(), Epoch(), KeysAndHashes()}; }
+void Forger::Fill(SameResponse* m) {
+  std::string same;
+  for (uint64_t count = Mostly(1) % 4; count > 0; --count) same.push_back(Flag() ? 1 : 0);
+  *m = {Request(), Placement(), Keep(std::move(same))};
+}
+void Forger::Fill(ConfirmRequest* m) {
+  *m = {Request(), Epoch(), Flag(), KeysAndHashes(), Names()};
 }
 void Forger::Fill(ConfirmResponse* m) {
   std::string objects;

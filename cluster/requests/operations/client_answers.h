@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "cluster/context/node_context.h"
 #include "cluster/requests/operations/operation.h"
+#include "storage/shown.h"
 
 namespace cartwheel {
 
@@ -37,6 +38,26 @@ template <typename T>
 void AnswerClient(NodeContext* context, const NodeStep& step, Operation* op, uint64_t after,
                   T&& result) {
   AnswerClient(context, step, op, after, std::forward<T>(result), op->w);
+}
+
+// Adds an empty answer for a read without an Operation. An object is slow to move, so the caller
+// fills it in place.
+inline ReadAnswer& AddReadAnswer(const NodeStep& step, uint64_t client, uint64_t after) {
+  Answer& answer = step.effects->answers.emplace_back();
+  answer.id = client;
+  answer.after = after;
+  return std::get<ReadAnswer>(answer.result);
+}
+
+// Unites the siblings that a client sees as one, and counts the read by their number.
+inline void PrepareForClient(NodeContext* context, const NodeStep& step, uint32_t db,
+                             Object* object) {
+  if (object->siblings.size() > 1) {
+    UniteTwins(object);
+    UniteCounters(object, context->ViewOf(db, step.now));
+  }
+  const size_t shown = object->siblings.size();
+  if (shown > 0) ++context->counters.reads_by_siblings[std::min<size_t>(shown, 4) - 1];
 }
 
 // `which` is the quorum that failed: 'R' or 'W'.

@@ -41,7 +41,8 @@ enum class Stage : uint8_t {
 };
 
 struct Operation {
-  uint64_t id = 0;  // also the request id on the bus
+  uint64_t id = 0;     // also the request id on the bus
+  uint64_t alias = 0;  // OperationTable::SetAlias
   Stage stage = Stage::kFree;
   OperationType type = OperationType::kRead;
   bool answered = false;

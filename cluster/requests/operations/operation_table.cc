@@ -56,6 +56,7 @@ void OperationTable::Free(Operation* op) {
     op->cache->EndWriting([op](NodeId node) { return op->write.HasStored(node); });
     op->cache.reset();
   }
+  if (op->alias != 0) aliases_.erase(std::exchange(op->alias, 0));
   op->stage = Stage::kFree;
   op->Clear();
   due_us_[IndexOf(op->id)] = kNoDeadline;

@@ -5,6 +5,8 @@
 //   id := generation << 24 | index
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <memory>
@@ -37,6 +39,16 @@ class OperationTable {
     Operation* op = operations_[index].get();
     return op->id == id && op->stage != Stage::kFree ? op : nullptr;
   }
+  // A read of a batch has asked its peer under another request id than its own.
+  void SetAlias(Operation* op, uint64_t alias) {
+    op->alias = alias;
+    aliases_[alias] = op->id;
+  }
+  Operation* FindByIdOrAlias(uint64_t id) {
+    if (Operation* const op = Find(id)) return op;
+    const auto found = aliases_.find(id);
+    return found == aliases_.end() ? nullptr : Find(found->second);
+  }
   // Gives the operation a new id, so that it ignores answers to its earlier requests.
   void Renumber(Operation* op) { op->id += uint64_t{1} << kIndexBits; }
   // Prefetches the operation, because an answer to this request comes next.
@@ -47,6 +59,11 @@ class OperationTable {
   bool IsHeld(const Operation& op) const { return op.placement > context_->placement(); }
 
   size_t in_flight() const { return in_flight_; }
+  // The reads of batches are in flight, too.
+  void CountBatched(ptrdiff_t more) {
+    in_flight_ += static_cast<size_t>(more);
+    context_->counters.operations_in_flight = in_flight_;
+  }
   // Visits the operations in flight. `visit` may free and allocate some. It may miss the new ones.
   template <typename Visit>
   void ForEach(Visit visit) {
@@ -120,6 +137,7 @@ class OperationTable {
   NodeContext* context_;
   std::vector<std::unique_ptr<Operation>> operations_;
   std::vector<uint32_t> free_;
+  absl::flat_hash_map<uint64_t, uint64_t> aliases_;  // the id of each alias
   size_t in_flight_ = 0;
   uint64_t last_serial_ = 0;
   // Each operation's earliest deadline, by index. Deadlines change far more often than they pass,

@@ -8,7 +8,7 @@
 
 namespace cartwheel {
 
-ReadProgress ReadQuorum::AskFirst(const NodeStep& step, Operation* op) {
+void ReadQuorum::BeginCounting(const NodeStep& step, Operation* op) {
   // After members were removed, fewer than R replicas may serve a key until the target serves. The
   // read then also asks the target's replicas, as fallbacks. They may lack the earlier writes, but
   // they have all writes since the removal.
@@ -29,6 +29,25 @@ ReadProgress ReadQuorum::AskFirst(const NodeStep& step, Operation* op) {
   }
   op->hedge_us = step.now.mono_us + context_->timeouts.HedgeUs();
   operations_->Schedule(*op);
+}
+
+void ReadQuorum::Resume(const NodeStep& step, Operation* op, NodeId peer, uint64_t hash,
+                        std::string_view encoded) {
+  operations_->EnterStage(step, op, Stage::kReading);
+  BeginCounting(step, op);
+  op->asked = {{.node = context_->self()}, {.node = peer, .have = hash}};
+  Object object;
+  if (hash == 0 || DecodeIntactObject(encoded, &object)) {
+    return AddReply(step, op, context_->self(), false, hash, std::move(object));
+  }
+  // The peer's "same" would name a version that this node cannot show.
+  op->MarkFailed(context_->self());
+  op->asked.pop_back();
+  operations_->Renumber(op);
+}
+
+ReadProgress ReadQuorum::AskFirst(const NodeStep& step, Operation* op) {
+  BeginCounting(step, op);
   const size_t want =
       op->explain ? context_->ring->PreferenceList(op->slot()).size() : op->read.needed();
   while (op->asked.size() - op->failed.size() < want && AskNextReplica(step, op)) {

@@ -28,6 +28,9 @@ class ReadQuorum {
   }
   // The same for a round, which has entered the stage and listed its keys.
   [[nodiscard]] ReadProgress AskFirst(const NodeStep& step, Operation* op);
+  // Enters the stage for a read of a batch. The batch has read this node's copy, and asked `peer`.
+  void Resume(const NodeStep& step, Operation* op, NodeId peer, uint64_t hash,
+              std::string_view encoded);
 
   [[nodiscard]] ReadProgress OnResponse(const NodeStep& step, Operation* op, NodeId from,
                                         const ReadResponse& response);
@@ -43,6 +46,7 @@ class ReadQuorum {
   [[nodiscard]] ReadProgress Check(const NodeStep& step, Operation* op);
 
  private:
+  void BeginCounting(const NodeStep& step, Operation* op);
   NodeId NextReader(const Operation& op) const;
   bool AskNextReplica(const NodeStep& step, Operation* op);
   void SendRead(const NodeStep& step, const Operation& op, const Asked& asked) const;

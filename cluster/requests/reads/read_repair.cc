@@ -39,33 +39,44 @@ void ReadRepair::Repair(const NodeStep& step, Operation* op) {
                                   .slot = op->slot()},
                      object);
   }
-  if (holder != 0) CompareUnasked(step, op->Ref(), hash, holder, op);
+  if (holder != 0) CompareUnasked(step, op->Ref(), hash, holder, *op);
+}
+
+bool ReadRepair::IsDue(const Now& now, uint64_t hash, uint8_t r) {
+  if (hash != 0) return !compared_.Noted(hash, now.mono_us);
+  // A read quorum that overlaps every write quorum misses no acknowledged write.
+  const bool saw_all = r + context_->ring->w() > context_->ring->n();
+  return !saw_all || context_->random.Chance(1, kAbsentCompares);
+}
+
+void ReadRepair::Compare(const NodeStep& step, const KeyRef& key, uint64_t hash, NodeId holder,
+                         NodeId node) {
+  if (node == holder || node == context_->self() || !context_->liveness.IsAlive(node)) return;
+  step.Request(node, CompareRequest{.epoch = context_->epoch(),
+                                    .have = hash,
+                                    .holder = holder,
+                                    .db = key.db,
+                                    .key = key.bytes,
+                                    .slot = key.position.slot});
 }
 
 void ReadRepair::CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_t hash,
-                                NodeId holder, const Operation* op) {
-  if (hash == 0) {
-    // A read quorum that overlaps every write quorum misses no acknowledged write.
-    const bool saw_all = op != nullptr && op->r + context_->ring->w() > context_->ring->n();
-    if (saw_all && !context_->random.Chance(1, kAbsentCompares)) return;
-  } else if (compared_.Noted(hash, step.now.mono_us)) {
-    return;
-  }
-  const auto failed = [&](NodeId node) { return op != nullptr && op->HasFailed(node); };
+                                NodeId peer) {
+  if (!IsDue(step.now, hash, peer == 0 ? 1 : 2)) return;
   for (const NodeId node : context_->ring->Replicas(key.position.slot)) {
-    if (node == context_->self() && failed(node) && hash != 0) {
+    if (node != peer) Compare(step, key, hash, context_->self(), node);
+  }
+}
+
+void ReadRepair::CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_t hash,
+                                NodeId holder, const Operation& op) {
+  if (!IsDue(step.now, hash, op.r)) return;
+  for (const NodeId node : context_->ring->Replicas(key.position.slot)) {
+    if (node == context_->self() && op.HasFailed(node) && hash != 0) {
       // This node's copy was damaged. If the write fails too, a later read or repair tries again.
-      (void)context_->local_writes.Merge(key, Object(op->read.merged()), step.now);
+      (void)context_->local_writes.Merge(key, Object(op.read.merged()), step.now);
     }
-    if (node == holder || node == context_->self() || !context_->liveness.IsAlive(node)) continue;
-    const bool was_asked = op != nullptr && !failed(node) && op->FindAsked(node) != nullptr;
-    if (was_asked) continue;
-    step.Request(node, CompareRequest{.epoch = context_->epoch(),
-                                      .have = hash,
-                                      .holder = holder,
-                                      .db = key.db,
-                                      .key = key.bytes,
-                                      .slot = key.position.slot});
+    if (op.HasFailed(node) || op.FindAsked(node) == nullptr) Compare(step, key, hash, holder, node);
   }
 }
 
@@ -76,7 +87,7 @@ void ReadRepair::ShareUses(const NodeStep& step, const Operation& op) {
     const uint64_t hash = round.have[entry.number];
     if (hash == 0 || op.HasFailed(context_->self())) continue;
     const KeyRef key{round.places[entry.number], entry.key.db, entry.key.bytes};
-    CompareUnasked(step, key, hash, context_->self(), &op);
+    CompareUnasked(step, key, hash, context_->self(), op);
   }
 }
 

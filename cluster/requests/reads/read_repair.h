@@ -19,9 +19,8 @@ class ReadRepair {
   void LookAhead(uint64_t hash) const { compared_.Prefetch(hash); }
   // The read has its R answers.
   void Repair(const NodeStep& step, Operation* op);
-  // `holder` has the version with this hash. `op` is nullptr if this node has read alone.
-  void CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_t hash, NodeId holder,
-                      const Operation* op);
+  // A read without an Operation has found this version here, and at `peer` unless that is 0.
+  void CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_t hash, NodeId peer);
   // A round of a cache has confirmed its keys. The unasked replicas must learn that programs read
   // these keys, or they would evict the keys.
   void ShareUses(const NodeStep& step, const Operation& op);
@@ -29,6 +28,13 @@ class ReadRepair {
   void ForgetCompared() { compared_.Forget(); }
 
  private:
+  // `holder` has the version with this hash.
+  void CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_t hash, NodeId holder,
+                      const Operation& op);
+  // Whether the unasked replicas must hear of this version, after a read with this R.
+  bool IsDue(const Now& now, uint64_t hash, uint8_t r);
+  void Compare(const NodeStep& step, const KeyRef& key, uint64_t hash, NodeId holder, NodeId node);
+
   NodeContext* context_;
   ComparedVersions compared_;
 };

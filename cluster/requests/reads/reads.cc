@@ -5,14 +5,18 @@
 
 #include "cluster/requests/operations/client_answers.h"
 #include "storage/collection/merge.h"
-#include "storage/shown.h"
 
 namespace cartwheel {
 
 void Reads::Start(const NodeStep& step, uint64_t client, ReadOperation&& operation) {
   ++context_->counters.reads;
-  if (TryReadAlone(step, client, operation)) return;
-  Operation* op = operations_->Allocate(step, OperationType::kRead, std::move(operation.key));
+  const KeyRef key = context_->Locate(operation.key.db, operation.key.bytes);
+  if (TryReadAlone(step, client, operation, key) || batches_.TryAdd(step, client, operation, key))
+    return;
+  // This read must not overtake a batched read of its key.
+  if (context_->Replicates(key.position.slot, context_->self())) batches_.SendAll(step);
+  Operation* op = operations_->AllocateAt(step, OperationType::kRead, key.position);
+  op->key = std::move(operation.key);
   op->client = client;
   op->r = context_->ROf(operation.r);
   op->explain = operation.explain;
@@ -22,11 +26,22 @@ void Reads::Start(const NodeStep& step, uint64_t client, ReadOperation&& operati
   AfterRead(step, op, progress);
 }
 
+void Reads::OnSameResponse(const NodeStep& step, NodeId from, const SameResponse& response) {
+  if (batches_.OnResponse(step, from, response)) return;
+  const ReadResponse same{.status = ReadStatus::kSame, .placement = response.placement};
+  for (size_t i = 0; i < std::min(response.same.size(), ReadBatches::kMostReads); ++i) {
+    if (response.same[i] != 1) continue;
+    Operation* const op = operations_->FindByIdOrAlias(response.request + i);
+    if (op == nullptr || op->type != OperationType::kRead) continue;
+    AfterRead(step, op, quorum_->OnResponse(step, op, from, same));
+  }
+}
+
 // With R = 1, a replica answers at once and needs no Operation.
-bool Reads::TryReadAlone(const NodeStep& step, uint64_t client, const ReadOperation& operation) {
+bool Reads::TryReadAlone(const NodeStep& step, uint64_t client, const ReadOperation& operation,
+                         const KeyRef& key) {
   const uint8_t r = operation.r != 0 ? operation.r : context_->ring->r();
   if (r != 1 || operation.explain) return false;
-  const KeyRef key = context_->Locate(operation.key.db, operation.key.bytes);
   const uint16_t slot = key.position.slot;
   if (!context_->Replicates(slot, context_->self()) || context_->IsBehind(slot)) return false;
   StoredVersion version;
@@ -35,19 +50,12 @@ bool Reads::TryReadAlone(const NodeStep& step, uint64_t client, const ReadOperat
   // In a cache another replica may have a key that this one has evicted.
   const bool is_only_miss = version.hash == 0 && context_->ring->n() == 1;
   if (!is_only_miss && context_->FloorOf(key.position, version.hash, step.now) != 0) return false;
-  const KeyUse use = context_->replica.Use(key, operation.peeks);
-  UniteCounters(&version.object, context_->ViewOf(key.db, step.now));
-  const size_t siblings = version.object.siblings.size();
-  if (siblings > 0) ++context_->counters.reads_by_siblings[std::min<size_t>(siblings, 4) - 1];
-  // An object is slow to move, so build the answer in place.
-  Answer& answer = step.effects->answers.emplace_back();
-  answer.id = client;
-  answer.after = version.sequence;
-  auto& read = answer.result.emplace<ReadAnswer>();
-  read.object = std::move(version.object);
-  read.use = use;
+  ReadAnswer& answer = AddReadAnswer(step, client, version.sequence);
+  answer.object = std::move(version.object);
+  answer.use = context_->replica.Use(key, operation.peeks);
+  PrepareForClient(context_, step, key.db, &answer.object);
   if (context_->ring->n() == 1 || (operation.peeks && context_->replica.is_cache())) return true;
-  repair_->CompareUnasked(step, key, version.hash, context_->self(), nullptr);
+  repair_->CompareUnasked(step, key, version.hash, 0);
   return true;
 }
 
@@ -73,10 +81,7 @@ void Reads::AnswerRead(const NodeStep& step, Operation* op) {
   op->sloppy = !op->read.AllReplicas();
   ReadAnswer answer{op->read.TakeMerged(), std::move(op->replicas),
                     op->read.use.value_or(KeyUse())};
-  UniteTwins(&answer.object);
-  UniteCounters(&answer.object, context_->ViewOf(op->key.db, step.now));
-  const size_t shown = answer.object.siblings.size();
-  if (shown > 0) ++context_->counters.reads_by_siblings[std::min<size_t>(shown, 4) - 1];
+  PrepareForClient(context_, step, op->key.db, &answer.object);
   AnswerClient(context_, step, op, op->after, std::move(answer));
 }
 

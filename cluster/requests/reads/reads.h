@@ -1,5 +1,5 @@
 // Reads begins and ends the reads of this node's clients, such as GET. ReadQuorum collects the
-// answers in between. With R = 1 a replica answers at once.
+// answers in between. With R = 1 a replica answers at once. With R = 2 most reads join a batch.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +7,7 @@
 #include "cluster/api/client_op.h"
 #include "cluster/context/node_context.h"
 #include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/reads/read_batches.h"
 #include "cluster/requests/reads/read_quorum.h"
 #include "cluster/requests/reads/read_repair.h"
 
@@ -21,14 +22,20 @@ class Reads {
   // Unless the quorum still waits, answers the client and frees the operation.
   void AfterRead(const NodeStep& step, Operation* op, ReadProgress progress);
 
+  void OnSameResponse(const NodeStep& step, NodeId from, const SameResponse& response);
+  ReadBatches& batches() { return batches_; }
+  const ReadBatches& batches() const { return batches_; }
+
  private:
-  bool TryReadAlone(const NodeStep& step, uint64_t client, const ReadOperation& operation);
+  bool TryReadAlone(const NodeStep& step, uint64_t client, const ReadOperation& operation,
+                    const KeyRef& key);
   void AnswerRead(const NodeStep& step, Operation* op);
 
   NodeContext* context_;
   OperationTable* operations_;
   ReadQuorum* quorum_;
   ReadRepair* repair_;
+  ReadBatches batches_{context_, operations_, quorum_, repair_};
 };
 
 }  // namespace cartwheel

@@ -76,6 +76,18 @@ struct Words {
     const auto object = DecodeObject(encoded);
     return object ? describer->Of(*object) : "?";
   }
+  static std::string KeysIn(std::string_view keys_and_hashes) {
+    std::string text;
+    for (Reader in(keys_and_hashes); in.ok() && !in.done(); in.Fixed64()) {
+      in.Varint();
+      text += " " + std::string(in.Bytes());
+    }
+    return text;
+  }
+  std::string operator()(const SameRequest& m) const { return "same" + KeysIn(m.keys) + "?"; }
+  std::string operator()(const SameResponse& m) const {
+    return m.same.find('\0') == std::string_view::npos ? "has the same" : "differs";
+  }
   std::string operator()(const ReadRequest& m) const { return "read " + std::string(m.key); }
   std::string operator()(const ReadResponse& m) const {
     switch (m.status) {
@@ -112,14 +124,7 @@ struct Words {
   std::string operator()(const ProgramResponse& m) const {
     return m.status == ProgramStatus::kDone ? "program done" : "program failed";
   }
-  std::string operator()(const ConfirmRequest& m) const {
-    std::string text = "confirm";
-    for (Reader in(m.keys); in.ok() && !in.done(); in.Fixed64()) {
-      in.Varint();
-      text += " " + std::string(in.Bytes());
-    }
-    return text;
-  }
+  std::string operator()(const ConfirmRequest& m) const { return "confirm" + KeysIn(m.keys); }
   std::string operator()(const ConfirmResponse& m) const {
     std::string text = m.behind ? "is behind," : "";
     text += m.objects.empty() ? "confirmed" : "knows more:";

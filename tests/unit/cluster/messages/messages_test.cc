@@ -52,6 +52,8 @@ std::vector<DataMessage> Samples() {
   return {
       FollowRequest{4},
       LargeAnswer{4, UINT32_MAX},
+      SameRequest{4, 5, "keys"},
+      SameResponse{4, 5, std::string_view("\0\1", 2)},
       MissesRequest{4, {5, 6}, 7, "notes"},
       MissesResponse{{5, 6}, 7, "notes", 8, "lapses", "keys", 9},
       ReadResponse{1, ReadStatus::kNothing, false, 2, {}, UINT64_MAX, {3, 4}},

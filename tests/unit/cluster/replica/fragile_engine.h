@@ -8,9 +8,13 @@ namespace cartwheel {
 
 class FragileEngine final : public StorageEngine {
  public:
+  static constexpr uint64_t kUnstored = UINT64_MAX;  // the sequence of the record at `unstored`
+
   Result<std::optional<Found>> Get(const Position& position) override {
     if (unreadable == position) return Error(ErrorCode::kIo, "the page cannot be read");
-    return inner_.Get(position);
+    auto found = inner_.Get(position);
+    if (found && found->has_value() && unstored == position) (*found)->sequence = kUnstored;
+    return found;
   }
   uint64_t Put(const Position& position, std::string_view image) override {
     return inner_.Put(position, image);
@@ -48,6 +52,7 @@ class FragileEngine final : public StorageEngine {
   std::optional<Position> unreadable;
   bool disk_is_late = false;
   bool takes_nothing = false;
+  std::optional<Position> unstored;
 
  private:
   MemoryEngine inner_;

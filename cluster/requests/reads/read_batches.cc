@@ -1,0 +1,208 @@
+#include "cluster/requests/reads/read_batches.h"
+
+#include <absl/container/inlined_vector.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coding.h"
+#include "cluster/requests/operations/client_answers.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr uint8_t kBatchR = 2;
+
+}  // namespace
+
+KeyRef ReadBatches::Batch::KeyOf(const Read& read) const {
+  return {read.position, read.db, {bytes.data() + read.begin, read.key_bytes}};
+}
+
+std::string_view ReadBatches::Batch::ObjectOf(const Read& read) const {
+  return {bytes.data() + read.begin + read.key_bytes, read.object_bytes};
+}
+
+// The first deadline that the batch's reads would have as operations.
+int64_t ReadBatches::DueUs(const Batch& batch) const {
+  const Timeouts& timeouts = context_->timeouts;
+  return batch.started.mono_us + std::min(timeouts.HedgeUs(), timeouts.ReplicaUs());
+}
+
+bool ReadBatches::TryAdd(const NodeStep& step, uint64_t client, const ReadOperation& operation,
+                         const KeyRef& key) {
+  const uint16_t slot = key.position.slot;
+  Replica& replica = context_->replica;
+  if (context_->ROf(operation.r) != kBatchR || operation.explain || operation.peeks) return false;
+  if (!context_->options.has_turns || replica.is_cache() || context_->ring->in_motion())
+    return false;
+  if (!context_->Replicates(slot, context_->self()) || context_->IsBehind(slot)) return false;
+  // An open collection has no encoded object at hand.
+  if (replica.engine()->FindOpen(key.position) != nullptr) return false;
+  std::string_view object;
+  const size_t most = std::min(kMostRecordBytes, context_->options.large_value_bytes);
+  const auto head = replica.Head(key, &object, most);
+  if (!head || head->record_bytes + key.bytes.size() > most) return false;
+  Batch* const batch = BatchFor(step.now, slot);
+  if (batch == nullptr) return false;
+  batch->reads.push_back({client, key.position, head->hash, head->sequence, key.db,
+                          static_cast<uint32_t>(batch->bytes.size()),
+                          static_cast<uint32_t>(key.bytes.size()),
+                          static_cast<uint32_t>(object.size())});
+  batch->bytes.append(key.bytes).append(object);
+  replica.Touch(key);
+  operations_->CountBatched(1);
+  if (batch->reads.size() == kMostReads) Send(step, batch);
+  return true;
+}
+
+// Chooses the peer that ReadQuorum would ask. So a client's reads of one key reach the same
+// replicas in their order, and a later read never finds an older version.
+ReadBatches::Batch* ReadBatches::BatchFor(const Now& now, uint16_t slot) {
+  const auto replicas = context_->ring->Replicas(slot);
+  const auto peer = std::ranges::find_if(replicas, [this](NodeId node) {
+    return node != context_->self() && context_->liveness.IsPrompt(node);
+  });
+  if (peer == replicas.end()) return nullptr;
+  auto batch = batches_.rbegin();
+  for (size_t left = unsent_; left > 0; ++batch) {
+    if (batch->request != 0) continue;
+    if (batch->peer == *peer) return &*batch;
+    --left;
+  }
+  ++unsent_;
+  Batch& begun = batches_.emplace_back();
+  begun.peer = *peer;
+  begun.started = now;
+  constexpr size_t kUsualReads = 32;
+  constexpr size_t kUsualBytes = 4096;
+  begun.reads.reserve(kUsualReads);
+  begun.bytes.reserve(kUsualBytes);
+  return &begun;
+}
+
+void ReadBatches::SendAll(const NodeStep& step) {
+  for (auto batch = batches_.rbegin(); unsent_ > 0; ++batch) {
+    if (batch->request == 0) Send(step, &*batch);
+  }
+}
+
+void ReadBatches::Send(const NodeStep& step, Batch* batch) {
+  std::string keys;
+  Writer out(&keys);
+  for (const Read& read : batch->reads) {
+    out.Varint(read.db);
+    out.Bytes(batch->KeyOf(read).bytes);
+    out.Fixed64(read.hash);
+  }
+  out.Flush();
+  batch->request = context_->NewOperation();
+  --unsent_;
+  step.Request(batch->peer, SameRequest{batch->request, context_->epoch(), keys});
+}
+
+bool ReadBatches::OnResponse(const NodeStep& step, NodeId from, const SameResponse& response) {
+  const auto found = std::ranges::find(batches_, response.request, &Batch::request);
+  if (found == batches_.end() || response.request == 0 || found->peer != from) return false;
+  const Batch batch = std::move(*found);
+  batches_.erase(found);
+  operations_->CountBatched(-std::ssize(batch.reads));
+  // Under a later placement, the peer may not belong to a quorum any more.
+  const bool counts =
+      response.placement <= context_->placement() && response.same.size() == batch.reads.size();
+  for (const Read& read : batch.reads) repair_->LookAhead(read.hash);
+  bool has_answered_all = true;
+  for (size_t i = 0; i < batch.reads.size(); ++i) {
+    if (counts && response.same[i] == 1 && TryAnswer(step, batch, batch.reads[i])) continue;
+    GiveOperation(step, batch, i);
+    has_answered_all = false;
+  }
+  return has_answered_all;
+}
+
+// Returns false if this node's copy is malformed.
+bool ReadBatches::TryAnswer(const NodeStep& step, const Batch& batch, const Read& read) {
+  Object& object = AddReadAnswer(step, read.client, read.sequence).object;
+  if (read.hash != 0 && !DecodeIntactObject(batch.ObjectOf(read), &object)) {
+    step.effects->answers.pop_back();
+    return false;
+  }
+  PrepareForClient(context_, step, read.db, &object);
+  context_->load.Note(step.now.mono_us - batch.started.mono_us, step.now.mono_us);
+  repair_->CompareUnasked(step, batch.KeyOf(read), read.hash, batch.peer);
+  return true;
+}
+
+// The operation is what it would be without a batch: its deadlines count from the read's start.
+void ReadBatches::GiveOperation(const NodeStep& step, const Batch& batch, size_t index) {
+  const Read& read = batch.reads[index];
+  const NodeStep then{batch.started, step.effects};
+  Operation* const op = operations_->AllocateAt(then, OperationType::kRead, read.position);
+  op->key = {read.db, std::string(batch.KeyOf(read).bytes)};
+  op->client = read.client;
+  op->r = kBatchR;
+  op->after = read.sequence;
+  operations_->SetAlias(op, batch.request + index);
+  quorum_->Resume(then, op, batch.peer, read.hash, batch.ObjectOf(read));
+}
+
+void ReadBatches::EndOverdue(const NodeStep& step) {
+  if (NextDeadline() <= step.now.mono_us) EndDueBy(step, step.now.mono_us);
+}
+
+void ReadBatches::EndAll(const NodeStep& step) { EndDueBy(step, kNoDeadline); }
+
+void ReadBatches::EndDueBy(const NodeStep& step, int64_t mono_us) {
+  SendAll(step);
+  auto batch = batches_.begin();
+  for (; batch != batches_.end() && DueUs(*batch) <= mono_us; ++batch) {
+    operations_->CountBatched(-std::ssize(batch->reads));
+    for (size_t i = 0; i < batch->reads.size(); ++i) GiveOperation(step, *batch, i);
+  }
+  batches_.erase(batches_.begin(), batch);
+}
+
+void ReadBatches::Forgive(int64_t us) {
+  for (Batch& batch : batches_) batch.started.mono_us += us;
+}
+
+void AnswerSameRequest(NodeContext* context, ReplicaService* service, const NodeStep& step,
+                       NodeId from, const SameRequest& request) {
+  struct Question {
+    KeyRef key;
+    uint64_t have;
+  };
+  absl::InlinedVector<Question, ReadBatches::kMostReads> asked;
+  absl::InlinedVector<Position, ReadBatches::kMostReads> places;
+  for (Reader in(request.keys); !in.done();) {
+    const uint64_t db = in.Varint();
+    const std::string_view name = in.Bytes();
+    const uint64_t have = in.Fixed64();
+    if (!in.ok() || !MayName(db, name) || asked.size() == ReadBatches::kMostReads) {
+      ++context->counters.messages_bad;
+      return;
+    }
+    asked.push_back({context->Locate(static_cast<uint32_t>(db), name), have});
+    places.push_back(asked.back().key.position);
+  }
+  Replica& replica = context->replica;
+  replica.engine()->LookAhead(places);
+  // A version that is not stored yet gets its own response, so that the others need not wait.
+  const uint64_t stored = replica.engine()->sequences().stored;
+  std::string same;
+  for (const auto& [key, have] : asked) {
+    const auto head = replica.Head(key);
+    const bool is_same = head && head->hash == have && head->sequence <= stored &&
+                         !context->IsBehind(key.position.slot);
+    same.push_back(is_same ? 1 : 0);
+    if (is_same) replica.Touch(key);
+  }
+  step.Respond(from, SameResponse{request.request, context->placement(), same});
+  for (size_t i = same.find('\0'); i != std::string::npos; i = same.find('\0', i + 1)) {
+    const auto& [key, have] = asked[i];
+    service->OnRead(step, from,
+                    {.request = request.request + i, .have = have, .db = key.db, .key = key.bytes});
+  }
+}
+
+}  // namespace cartwheel
