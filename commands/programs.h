@@ -17,12 +17,12 @@ inline constexpr std::string_view kEachForItself =
 inline constexpr std::string_view kManySlots =
     "over several slots it is not atomic: it reads all keys, then writes each";
 inline constexpr std::string_view kOwnClock =
-    "a time is absolute, and the clocks of two nodes may be a second apart";
+    "an expiry is an absolute time, and the clocks of two nodes may be a second apart";
 inline constexpr std::string_view kAddsUp =
     "after a network partition, the increments of both sides add up";
 inline constexpr std::string_view kNoLock =
     "both sides of a network partition may set the key, so it is no lock there";
-inline constexpr std::string_view kElementCursors = "cursors hold on every node";
+inline constexpr std::string_view kElementCursors = "a cursor works on every node";
 inline constexpr std::string_view kFewTimes = "a count of less than -10,000,000 is an error";
 inline constexpr std::string_view kBothMayTake =
     "both sides of a network partition may take the same element";

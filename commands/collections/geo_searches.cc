@@ -310,7 +310,7 @@ constexpr KeyRanges KeyAndStores(int options) {
 
 constexpr CommandRow kGeoSearchPrograms[] = {
     {"georadius", -6, kMayStore, KeyAndStores(6), GeoRadius, "3.2.0",
-     "The members within a circle around a point, which may be stored.",
+     "Finds or stores the members within a circle around a point.",
      "key longitude:double latitude:double radius:double unit:(M | KM | FT | MI) [WITHCOORD] "
      "[WITHDIST] [WITHHASH] count:[COUNT count [ANY]] order:[ASC | DESC] [STORE key:key#1] "
      "[STOREDIST key:key#2]",
@@ -320,12 +320,12 @@ constexpr CommandRow kGeoSearchPrograms[] = {
      "key longitude:double latitude:double radius:double unit:(M | KM | FT | MI) [WITHCOORD] "
      "[WITHDIST] [WITHHASH] count:[COUNT count [ANY]] order:[ASC | DESC]"},
     {"georadiusbymember", -5, kMayStore, KeyAndStores(5), GeoRadiusByMember, "3.2.0",
-     "The members within a circle around one of them, which may be stored.",
+     "Finds or stores the members within a circle around a member.",
      "key member radius:double unit:(M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
      "count:[COUNT count [ANY]] order:[ASC | DESC] [STORE key:key#1] [STOREDIST key:key#2]",
      kManySlots},
     {"georadiusbymember_ro", -5, kReadonly, OneKey(kReadsKey), GeoRadiusByMemberRo, "3.2.10",
-     "The members within a circle around one of them.",
+     "The members within a circle around a member.",
      "key member radius:double unit:(M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
      "count:[COUNT count [ANY]] order:[ASC | DESC]"},
     {"geosearch", -7, kReadonly, OneKey(kReadsKey), GeoSearch, "6.2.0",

@@ -169,7 +169,7 @@ constexpr CommandRow kHashPrograms[] = {
     {"hmset", -4, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyUpdate), HMSet, "2.0.0",
      "Sets fields of a hash.", "key (field value) ..."},
     {"hrandfield", -2, kReadonly, OneKey(kReadsKey), HRandField, "6.2.0",
-     "Fields of a hash by chance.", "key options:[count [WITHVALUES]]", kFewTimes},
+     "Random fields of a hash.", "key options:[count [WITHVALUES]]", kFewTimes},
     {"hscan", -3, kReadonly, OneKey(kReadsKey), HScan, "2.8.0",
      "Lists the fields of a hash page by page.", "key cursor [MATCH pattern] [COUNT count]",
      kElementCursors},

@@ -239,7 +239,7 @@ constexpr CommandRow kListPrograms[] = {
     {"lpop", -2, kFastWrite, OneKey(kTakesKey), LPop, "1.0.0", "Takes the first elements.",
      "key [count:integer]", kBothMayTake},
     {"lpos", -3, kReadonly, OneKey(kReadsKey), LPos, "6.0.6",
-     "Where elements stand that are equal to one.",
+     "The indices of the elements that equal a value.",
      "key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]"},
     {"lpush", -3, kValueWrite | kFast | kBatches, OneKey(kInsertsKey), LPush, "1.0.0",
      "Puts elements before the first one.", "key element ..."},
@@ -248,7 +248,7 @@ constexpr CommandRow kListPrograms[] = {
     {"lrange", 4, kReadonly, OneKey(kReadsKey), LRange, "1.0.0",
      "The elements between two indices.", "key start:integer stop:integer"},
     {"lrem", 4, kWrite, OneKey(kKeyReadWrite | kKeyDelete), LRem, "1.0.0",
-     "Removes elements that are equal to one.", "key count:integer element"},
+     "Removes elements that equal a value.", "key count:integer element"},
     {"lset", 4, kValueWrite, OneKey(kKeyReadWrite | kKeyUpdate), LSet, "1.0.0",
      "Replaces the element at an index.", "key index:integer element"},
     {"ltrim", 4, kWrite, OneKey(kKeyReadWrite | kKeyDelete), LTrim, "1.0.0",
@@ -256,9 +256,9 @@ constexpr CommandRow kListPrograms[] = {
     {"rpop", -2, kFastWrite, OneKey(kTakesKey), RPop, "1.0.0", "Takes the last elements.",
      "key [count:integer]", kBothMayTake},
     {"rpush", -3, kValueWrite | kFast | kBatches, OneKey(kInsertsKey), RPush, "1.0.0",
-     "Puts elements behind the last one.", "key element ..."},
+     "Puts elements after the last one.", "key element ..."},
     {"rpushx", -3, kValueWrite | kFast, OneKey(kInsertsKey), RPushX, "2.2.0",
-     "Puts elements behind the last one of a list that exists.", "key element ..."},
+     "Puts elements after the last one of a list that exists.", "key element ..."},
 };
 
 }  // namespace

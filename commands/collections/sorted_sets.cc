@@ -115,7 +115,7 @@ void ZScan(Execution& x) {
 
 constexpr CommandRow kSortedSetPrograms[] = {
     {"zadd", -4, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyUpdate), ZAdd, "1.2.0",
-     "Gives elements of a sorted set their scores.",
+     "Adds elements to a sorted set, or changes their scores.",
      "key condition:[NX | XX] comparison:[GT | LT] change:[CH] increment:[INCR] "
      "(score:double member) ...",
      "with INCR, the increments of both sides of a network partition add up"},
@@ -126,13 +126,13 @@ constexpr CommandRow kSortedSetPrograms[] = {
     {"zmscore", -3, kFastRead, OneKey(kReadsKey), ZMScore, "6.2.0", "The scores of elements.",
      "key member ..."},
     {"zrandmember", -2, kReadonly, OneKey(kReadsKey), ZRandMember, "6.2.0",
-     "Elements of a sorted set by chance.", "key options:[count [WITHSCORES]]", kFewTimes},
+     "Random elements of a sorted set.", "key options:[count [WITHSCORES]]", kFewTimes},
     {"zrank", 3, kFastRead, OneKey(kReadsKey), ZRank, "2.0.0",
-     "How many elements have a lower score than one.", "key member"},
+     "The rank of an element, counted from the lowest score.", "key member"},
     {"zrem", -3, kFastWrite, OneKey(kKeyReadWrite | kKeyDelete), ZRem, "1.2.0",
      "Removes elements of a sorted set.", "key member ..."},
     {"zrevrank", 3, kFastRead, OneKey(kReadsKey), ZRevRank, "2.0.0",
-     "How many elements have a higher score than one.", "key member"},
+     "The rank of an element, counted from the highest score.", "key member"},
     {"zscan", -3, kReadonly, OneKey(kReadsKey), ZScan, "2.8.0",
      "Lists the elements of a sorted set page by page.", "key cursor [MATCH pattern] [COUNT count]",
      kElementCursors},

@@ -123,7 +123,7 @@ constexpr CommandRow kDumpPrograms[] = {
     {"restore", -4, kValueWrite | kDangerous, OneKey(kKeyOverwrite | kKeyUpdate), Restore, "2.6.0",
      "Makes a key from a DUMP of Cartwheel or Redis.",
      "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
-     "IDLETIME and FREQ are read and not kept; no modules' types"},
+     "ignores IDLETIME and FREQ; refuses the types of modules"},
 };
 
 }  // namespace

@@ -105,11 +105,11 @@ constexpr CommandRow kKeyCopyPrograms[] = {
     {"renamenx", 3, kFastWrite,
      KeyRanges(OneKey(kKeyReadWrite | kKeyAccess | kKeyDelete),
                SecondKey(kKeyOverwrite | kKeyInsert)),
-     RenameNx, "1.0.0", "Gives every version of a key another name, where that is free.",
+     RenameNx, "1.0.0", "Gives every version of a key another name, if that name is free.",
      "key newkey", kManySlots},
     {"swapdb", 3, kFastWrite | kDangerous, kNoKeys, SwapDb, "4.0.0",
-     "Refused: databases cannot be exchanged.", "index1 index2",
-     "an error: a key's place on the ring follows from its database"},
+     "Refuses to exchange two databases.", "index1 index2",
+     "an error for two different databases, because a key's slot depends on its database"},
 };
 
 }  // namespace

@@ -106,14 +106,14 @@ constexpr KeyRange kSecondArgument = {2, 2, 1, kKeyRead};
 constexpr CommandRow kObjectTable[] = {
     {"object|encoding", 3, kReadonly | kPeeks, kSecondArgument, Encoding, "2.2.3",
      "How Redis would keep the value.", "key",
-     "by the value alone: short strings are embstr after APPEND, too, and a collection that has "
-     "become small is as one that was never large"},
+     "depends only on the current value: a short string is embstr even after APPEND, and a "
+     "collection that shrinks gets its compact encoding back"},
     {"object|freq", 3, kReadonly | kPeeks, kSecondArgument, Frequency, "4.0.0",
      "How often a key is used, under an LFU policy.", "key"},
     {"object|idletime", 3, kReadonly | kPeeks, kSecondArgument, IdleTime, "2.2.3",
      "Seconds since a key was used.", "key", "an error with the lmdb engine"},
     {"object|refcount", 3, kReadonly | kPeeks, kSecondArgument, References, "2.2.3",
-     "How many share the value in Redis: 1, or 2147483647 for small numbers.", "key"},
+     "The reference count as in Redis: 1, or 2147483647 for small numbers.", "key"},
 };
 
 constexpr CommandRow kObjectPrograms[] = {

@@ -262,12 +262,12 @@ constexpr CommandRow kSortPrograms[] = {
      "1.0.0", "Sorts the elements of a key. BY and GET look up other keys.",
      "key [BY pattern#1] [LIMIT offset count] [GET pattern#1] ... order:[ASC | DESC] "
      "sorting:[ALPHA] [STORE destination:key#2]",
-     "texts are compared byte by byte, whatever the locale"},
+     "compares texts byte by byte, whatever the locale"},
     {"sort_ro", -2, kReadonly | kMovableKeys | kAllKeys | kDangerous, OneKey(kReadsKey), SortRo,
      "7.0.0", "Sorts the elements of a key. BY and GET look up other keys.",
      "key [BY pattern#1] [LIMIT offset count] [GET pattern#1] ... order:[ASC | DESC] "
      "sorting:[ALPHA]",
-     "texts are compared byte by byte, whatever the locale"},
+     "compares texts byte by byte, whatever the locale"},
 };
 
 }  // namespace

@@ -102,9 +102,8 @@ constexpr uint32_t kEvaluatesRo = kNoScript | kSkipMonitor | kNoMandatoryKeys | 
 constexpr KeyRange kScriptKeys = CountedKeys(2, kChangesKey);
 constexpr KeyRange kScriptKeysRo = CountedKeys(2, kReadsKey);
 constexpr std::string_view kFailsWhole =
-    "a script that fails leaves nothing behind; its keys must share a slot; of the commands "
-    "without "
-    "keys it may call ECHO, PING, PUBLISH, SELECT and TIME";
+    "a script that fails leaves no writes behind; its keys must share a slot; it may call only "
+    "five commands without keys: ECHO, PING, PUBLISH, SELECT and TIME";
 
 constexpr CommandRow kScriptPrograms[] = {
     {"eval", -3, kEvaluates, kScriptKeys, Eval, "2.6.0", "Runs a script.",
@@ -115,7 +114,8 @@ constexpr CommandRow kScriptPrograms[] = {
      "Runs a script that the ring knows, by its SHA1.", "sha1 numkeys:integer [key ...] [arg ...]",
      kFailsWhole},
     {"evalsha_ro", -3, kEvaluatesRo, kScriptKeysRo, EvalShaRo, "7.0.0",
-     "The same for one that only reads.", "sha1 numkeys:integer [key ...] [arg ...]", kFailsWhole},
+     "Runs a script that only reads, by its SHA1.", "sha1 numkeys:integer [key ...] [arg ...]",
+     kFailsWhole},
     {"fcall", -3, kEvaluates, kScriptKeys, Fcall, "7.0.0", "Calls a function of a library.",
      "function numkeys:integer [key ...] [arg ...]", kFailsWhole},
     {"fcall_ro", -3, kEvaluatesRo, kScriptKeysRo, FcallRo, "7.0.0",

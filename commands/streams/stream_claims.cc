@@ -246,7 +246,7 @@ void XAutoClaim(Execution& x) {
 
 constexpr CommandRow kStreamClaimPrograms[] = {
     {"xautoclaim", -6, kFastWrite, OneKey(kKeyReadWrite | kKeyDelete), XAutoClaim, "6.2.0",
-     "Takes over the entries that consumers have left alone for long.",
+     "Takes over pending entries that have been idle for a given time.",
      "key group consumer min-idle-time start:string [COUNT count] [JUSTID]"},
     {"xclaim", -6, kFastWrite, OneKey(kKeyReadWrite | kKeyUpdate), XClaim, "5.0.0",
      "Takes over entries from other consumers.",

@@ -254,17 +254,17 @@ constexpr CommandRow kGroupTable[] = {
      "key groupname",
      "the group returns if the other side of a network partition has used it meanwhile"},
     {"xgroup|setid", -5, kWrite, GroupKey(kKeyUpdate), SetGroupId, "5.0.0",
-     "Says behind which entry a group goes on.",
+     "Sets the id after which a group continues to read.",
      "key groupname id:(id | new_id='$') [ENTRIESREAD entries_read:integer]"},
 };
 
 constexpr CommandRow kStreamGroupPrograms[] = {
     {"xack", -4, kFastWrite, OneKey(kKeyReadWrite | kKeyUpdate), XAck, "5.0.0",
-     "Says that entries are done.", "key group id ..."},
+     "Acknowledges pending entries of a group.", "key group id ..."},
     {"xgroup", -2, 0, kNoKeys, nullptr, "5.0.0", "Groups of consumers that share a stream.", "", "",
      kGroupTable},
     {"xpending", -3, kReadonly, OneKey(kReadsKey), XPending, "5.0.0",
-     "The entries that consumers have got and not acknowledged.",
+     "The entries that consumers have received but not acknowledged.",
      "key group filters:[[IDLE min-idle-time:integer] start:string end:string count [consumer]]"},
 };
 

@@ -342,11 +342,11 @@ void XReadGroup(Execution& x) {
 
 constexpr CommandRow kStreamReadPrograms[] = {
     {"xread", -4, kReadonly | kBlocking | kBarrier | kMovableKeys, StreamKeys(1, kReadsKey), XRead,
-     "5.0.0", "The entries of streams behind the ids that the client names.",
+     "5.0.0", "Reads the entries of streams after the given ids.",
      "[COUNT count] [BLOCK milliseconds] STREAMS streams:(key:key#0 ... id ...)"},
     {"xreadgroup", -7, kWrite | kBlocking | kBarrier | kMovableKeys | kOneSlot,
      StreamKeys(4, kReadsKey), XReadGroup, "5.0.0",
-     "Entries of streams that no other consumer of the group has got.",
+     "Reads entries that no other consumer of the group has received.",
      "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] "
      "STREAMS streams:(key:key#0 ... id ...)",
      kDeliversAgain},

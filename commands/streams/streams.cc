@@ -219,7 +219,7 @@ constexpr uint32_t kThinsKey = kKeyReadWrite | kKeyDelete;
 
 constexpr CommandRow kStreamPrograms[] = {
     {"xadd", -5, kValueWrite | kFast, OneKey(kUpdatesKey), XAdd, "5.0.0",
-     "Puts an entry behind all others.",
+     "Appends an entry to a stream.",
      "key [NOMKSTREAM] "
      "trim:[strategy:(MAXLEN | MINID) operator:[equal='=' | approximately='~'] threshold "
      "[LIMIT count]] id_or_auto:(auto_id='*' | id) (field value) ...",
@@ -233,7 +233,7 @@ constexpr CommandRow kStreamPrograms[] = {
      "The entries between two ids, the last one first.",
      "key end:string start:string [COUNT count]"},
     {"xsetid", -3, kValueWrite | kFast, OneKey(kUpdatesKey), XSetId, "5.0.0",
-     "Says which id was the last one.",
+     "Sets the last id of a stream.",
      "key last-id [ENTRIESADDED entries_added:integer] "
      "[MAXDELETEDID max_deleted_entry_id]"},
     {"xtrim", -4, kWrite, OneKey(kThinsKey), XTrim, "5.0.0", "Removes the first entries.",

@@ -59,9 +59,9 @@ void IncrByFloat(Execution& x) {
 
 constexpr CommandRow kCounterPrograms[] = {
     {"decr", 2, kValueWrite | kFast | kBatches, OneKey(kChangesKey), Decr, "1.0.0",
-     "Takes one from an integer.", "key", kAddsUp},
+     "Subtracts one from an integer.", "key", kAddsUp},
     {"decrby", 3, kValueWrite | kFast | kBatches, OneKey(kChangesKey), DecrBy, "1.0.0",
-     "Takes a number from an integer.", "key decrement", kAddsUp},
+     "Subtracts a number from an integer.", "key decrement", kAddsUp},
     {"incr", 2, kValueWrite | kFast | kBatches, OneKey(kChangesKey), Incr, "1.0.0",
      "Adds one to an integer.", "key", kAddsUp},
     {"incrby", 3, kValueWrite | kFast | kBatches, OneKey(kChangesKey), IncrBy, "1.0.0",

@@ -124,14 +124,13 @@ void PfSelfTest(Execution& x) {
 
 constexpr CommandRow kHyperLogLogPrograms[] = {
     {"pfadd", -2, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyInsert), PfAdd, "2.8.9",
-     "Adds elements to a HyperLogLog.", "key [element ...]",
-     "takes all concurrent versions together"},
+     "Adds elements to a HyperLogLog.", "key [element ...]", "uses the union of all siblings"},
     {"pfcount", -2, kReadonly | kMayReplicate, AllKeys(kKeyReadWrite | kKeyAccess), PfCount,
      "2.8.9", "Estimates how many different elements HyperLogLogs were given.", "key ...",
-     "takes all concurrent versions together"},
+     "uses the union of all siblings"},
     {"pfdebug", 3, kValueWrite | kAdmin, KeyRange{2, 2, 1, kKeyReadWrite | kKeyAccess}, PfDebug,
      "2.8.9", "Shows the internals of a HyperLogLog.", "subcommand key",
-     "GETREG leaves the encoding as it is."},
+     "GETREG keeps the encoding"},
     {"pfmerge", -2, kValueWrite,
      KeyRanges(KeyRange{1, 1, 1, kKeyReadWrite | kKeyAccess | kKeyInsert},
                KeyRange{2, -1, 1, kReadsKey}),

@@ -154,7 +154,7 @@ constexpr CommandRow kStringPrograms[] = {
     {"append", 3, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyInsert), Append, "2.0.0",
      "Adds bytes to the end of a value.", "key value", kConcurrentUpdates},
     {"get", 2, kFastRead, OneKey(kReadsKey), Get, "1.0.0", "Reads the newest version of a key.",
-     "key", "shows the newest of concurrent versions; DYN.GET gives all"},
+     "key", "shows the newest sibling; DYN.GET shows all siblings"},
     {"getdel", 2, kFastWrite, OneKey(kKeyReadWrite | kKeyAccess | kKeyDelete), GetDel, "6.2.0",
      "Reads a value and deletes it.", "key", kConcurrentUpdates},
     {"getex", -2, kFastWrite, OneKey(kChangesKey), GetEx, "6.2.0",
@@ -170,16 +170,16 @@ constexpr CommandRow kStringPrograms[] = {
     {"msetnx", -3, kValueWrite, EverySecondKey(kKeyOverwrite | kKeyInsert), MSetNx, "1.0.1",
      "Writes several keys if none of them has a value.", "(key value) ...", kManySlots},
     {"psetex", 4, kValueWrite, OneKey(kKeyOverwrite | kKeyUpdate), PSetEx, "2.6.0",
-     "Writes a value that expires after milliseconds.", "key milliseconds value"},
+     "Writes a value with a time to live in milliseconds.", "key milliseconds value"},
     {"set", -3, kValueWrite, OneKey(kChangesKey | kKeyVariable), Set, "1.0.0",
      "Writes a value over every version.",
      "key value condition:[NX | XX] [GET] expiration:[EX seconds | PX milliseconds | EXAT "
      "unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
      "both sides of a network partition accept NX, XX, GET and KEEPTTL, so it is no lock there"},
     {"setex", 4, kValueWrite, OneKey(kKeyOverwrite | kKeyUpdate), SetEx, "2.0.0",
-     "Writes a value that expires after seconds.", "key seconds value"},
+     "Writes a value with a time to live in seconds.", "key seconds value"},
     {"setnx", 3, kValueWrite | kFast, OneKey(kKeyOverwrite | kKeyInsert), SetNx, "1.0.0",
-     "Writes a value where none is.", "key value", kNoLock},
+     "Writes a value if the key has none.", "key value", kNoLock},
     {"strlen", 2, kFastRead, OneKey(kKeyRead), StrLen, "2.2.0", "The length of a value.", "key"},
 };
 

@@ -286,15 +286,15 @@ void ClusterForget(Call& call) {
 
 constexpr CommandRow kClusterTable[] = {
     {"cluster|countkeysinslot", 3, kStale, kNoKeys, ClusterCountKeysInSlot, "3.0.0",
-     "How many keys of a slot this node holds.", "slot", "of the copies that this node holds"},
+     "How many keys of a slot this node holds.", "slot", "covers only this node's copies"},
     {"cluster|forget", 3, kAdmin | kNoAsyncLoading | kStale, kNoKeys, ClusterForget, "3.0.0",
      "Takes a node that will not come back out of the ring.", "node-id",
-     "for the whole ring and for good, as DYN.REMOVE: decided by a majority; a node that somebody "
-     "still hears is not forgotten"},
+     "removes the node from the whole ring for good, as DYN.REMOVE does; needs a majority; fails "
+     "if a member still hears the node"},
     {"cluster|getkeysinslot", 4, kStale, kNoKeys, ClusterGetKeysInSlot, "3.0.0",
-     "Keys of a slot that this node holds.", "slot count", "of the copies that this node holds"},
+     "Keys of a slot that this node holds.", "slot count", "covers only this node's copies"},
     {"cluster|info", 2, kStale, kNoKeys, ClusterInfo, "3.0.0", "The cluster in a few numbers.", "",
-     "cluster_state is fail only while fewer nodes live than a write needs"},
+     "cluster_state is fail only while fewer than W nodes are alive"},
     {"cluster|keyslot", 3, kStale, kNoKeys, ClusterKeySlot, "3.0.0", "The slot of a key.", "key"},
     {"cluster|links", 2, kStale, kNoKeys, ClusterLinks, "7.0.0",
      "This node's connections to its peers."},
@@ -303,20 +303,18 @@ constexpr CommandRow kClusterTable[] = {
      "joins this node, whose ring must be empty, to that node's ring; takes host names, too"},
     {"cluster|myid", 2, kStale, kNoKeys, ClusterMyId, "3.0.0", "The id of this node."},
     {"cluster|nodes", 2, kStale, kNoKeys, ClusterNodes, "3.0.0",
-     "A line for each node, with the slots it is first for.", "",
-     "every node is a master of the slots it is first for"},
+     "A line for each node, with the slots whose first replica it is.", "",
+     "every node is a master; a slot's master is its first replica"},
     {"cluster|replicas", 3, kAdmin | kStale, kNoKeys, ClusterReplicas, "5.0.0",
-     "Nothing: no node is a replica of another.", "node-id",
-     "always empty: every node is a master"},
+     "An empty list: every node is a master.", "node-id", "always empty: every node is a master"},
     {"cluster|shards", 2, kStale, kNoKeys, ClusterShards, "7.0.0",
-     "Each node with the slots it is first for.", "",
-     "every node is a shard of its own, of the slots it is first for"},
+     "Each node, with the slots whose first replica it is.", "",
+     "every node is a shard of its own; a slot belongs to the shard of its first replica"},
     {"cluster|slaves", 3, kAdmin | kStale, kNoKeys, ClusterReplicas, "3.0.0",
-     "REPLICAS by its old name.", "node-id", "always empty: every node is a master"},
+     "The old name of REPLICAS.", "node-id", "always empty: every node is a master"},
     {"cluster|slots", 2, kStale, kNoKeys, ClusterSlots, "3.0.0",
      "Runs of slots, each with the nodes that hold it.", "",
-     "lists the nodes that hold a slot in the order in which they are asked, those that are down "
-     "last"},
+     "lists a slot's replicas in the order of its preference list; nodes that are down come last"},
 };
 
 // Cluster clients send these. But every node already serves reads and writes of every key.
@@ -339,8 +337,8 @@ constexpr CommandRow kClusterCommands[] = {
      "", "", kClusterTable},
     {"readonly", 1, kFast | kAnytime, kNoKeys, ReadonlyCommand, "3.0.0",
      "Accepted for cluster clients; any node serves reads."},
-    {"readwrite", 1, kFast | kAnytime, kNoKeys, ReadwriteCommand, "3.0.0", "Takes READONLY back.",
-     "", kAnyNode},
+    {"readwrite", 1, kFast | kAnytime, kNoKeys, ReadwriteCommand, "3.0.0", "Ends READONLY.", "",
+     kAnyNode},
 };
 
 }  // namespace

@@ -158,13 +158,13 @@ constexpr uint32_t kConfigFlags = kAdmin | kNoScript | kAnytime;
 
 constexpr CommandRow kConfigTable[] = {
     {"config|get", -3, kConfigFlags, kNoKeys, ConfigGet, "2.0.0", "Options that match a pattern.",
-     "parameter ...", "knows Cartwheel's options, and a few of Redis's names that say the same"},
+     "parameter ...", "knows Cartwheel's options, and Redis's names for a few of them"},
     {"config|resetstat", 2, kConfigFlags, kNoKeys, ConfigResetStat, "2.0.0",
-     "Resets the counters of INFO.", "", "the counters of DYN.STATUS only grow and stay"},
+     "Resets the counters of INFO.", "", "does not reset the counters of DYN.STATUS"},
     {"config|rewrite", 2, kConfigFlags, kNoKeys, ConfigRewrite, "2.8.0",
      "Writes the options in force into the configuration file."},
     {"config|set", -4, kConfigFlags, kNoKeys, ConfigSet, "2.0.0", "Changes options of this node.",
-     "(parameter value) ...", "an option that cannot be changed may be set to the value it has"},
+     "(parameter value) ...", "accepts a fixed option if the value does not change"},
 };
 
 constexpr CommandRow kConfigCommands[] = {

@@ -179,7 +179,7 @@ constexpr CommandRow kConnectionCommands[] = {
     {"quit", -1, kOpening | kWhileSubscribed | kEndsMulti, kNoKeys, QuitCommand, "1.0.0",
      "Closes the connection."},
     {"reset", 1, kOpening | kWhileSubscribed | kEndsMulti | kBarrier, kNoKeys, ResetCommand,
-     "6.2.0", "Puts the connection back to how it began."},
+     "6.2.0", "Resets the connection to its initial state."},
     {"select", 2, kFast | kAnytime, kNoKeys, SelectCommand, "1.0.0", "Chooses the database.",
      "index"},
 };

@@ -125,7 +125,7 @@ void DebugCommandHandler(Call& call) {
 
 constexpr CommandRow kDebugCommands[] = {
     {"debug", -2, kAdmin | kNoScript | kAnytime, kNoKeys, DebugCommandHandler, "1.0.0",
-     "For tests, where enable-debug-command allows it.", "subcommand [arg]",
+     "Helps with tests. It needs enable-debug-command.", "subcommand [arg]",
      "ERROR, LOG, OBJECT, SET-ACTIVE-EXPIRE and SLEEP only; OBJECT shows Cartwheel's own fields"},
 };
 

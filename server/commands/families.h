@@ -7,9 +7,9 @@
 namespace cartwheel {
 
 // Differences from Redis that several rows name.
-inline constexpr std::string_view kWholeRing = "of the whole ring, from any node";
+inline constexpr std::string_view kWholeRing = "covers the whole ring, from any node";
 inline constexpr std::string_view kMajority =
-    "of the whole ring: decided by a majority of its members, holds for those that are away";
+    "covers the whole ring; needs a majority of the members, and also holds for absent nodes";
 inline constexpr std::string_view kAnyNode = "accepted: any node serves any key";
 
 CommandFamily ConnectionCommands();     // server/commands/connection.cc

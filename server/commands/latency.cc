@@ -141,16 +141,16 @@ void LatencyHistogramCommand(Call& call) {
 
 constexpr uint32_t kLatencyFlags = kAdmin | kNoScript | kAnytime;
 constexpr std::string_view kKinds =
-    "the events are command and fast-command, of which a time includes that of the replicas";
+    "the only events are command and fast-command; their times include the wait for replicas";
 
 constexpr CommandRow kLatencyTable[] = {
     {"latency|doctor", 2, kLatencyFlags, kNoKeys, LatencyDoctor, "2.8.13",
-     "Describes the latency events in words.", "", "says it in words of its own"},
+     "Describes the latency events in words.", "", "the text differs from Redis's"},
     {"latency|graph", 3, kLatencyFlags, kNoKeys, LatencyGraph, "2.8.13",
-     "The times of an event, drawn.", "event", "draws a line for each sample"},
+     "Draws the times of an event.", "event", "draws a line for each sample"},
     {"latency|histogram", -2, kLatencyFlags, kNoKeys, LatencyHistogramCommand, "7.0.0",
-     "How many calls of commands took how long.", "[command ...]",
-     "a command's time includes that of the replicas"},
+     "A histogram of the times of each command.", "[command ...]",
+     "a command's time includes the wait for replicas"},
     {"latency|history", 3, kLatencyFlags, kNoKeys, LatencyHistory, "2.8.13",
      "The times of an event.", "event", kKinds},
     {"latency|latest", 2, kLatencyFlags, kNoKeys, LatencyLatest, "2.8.13",

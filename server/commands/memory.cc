@@ -100,7 +100,7 @@ void MemoryStats(Call& call) {
 
 constexpr CommandRow kMemoryTable[] = {
     {"memory|doctor", 2, 0, kNoKeys, MemoryDoctor, "4.0.0",
-     "Reports problems with this process's memory.", "", "says it in words of its own"},
+     "Reports problems with this process's memory.", "", "the text differs from Redis's"},
     {"memory|malloc-stats", 2, 0, kNoKeys, MemoryMallocStats, "4.0.0",
      "The allocator's own report."},
     {"memory|purge", 2, 0, kNoKeys, MemoryPurge, "4.0.0", "Gives unused pages back to the kernel."},

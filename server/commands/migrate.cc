@@ -206,7 +206,8 @@ constexpr CommandRow kMigrateCommands[] = {
      MigrateCommand, "2.6.0", "Moves keys to a Redis server or to another ring.",
      "host port key_or_empty_string:(key | empty_string='\"\"') destination-db timeout [COPY] "
      "[REPLACE] authentication:[[AUTH password] | [AUTH2 username password]] [KEYS key:key#1 ...]",
-     "other clients go on; a key that changes meanwhile stays, with an error; not in scripts"},
+     "blocks no other client; if a key changes on the way, it stays and the reply is an error; "
+     "scripts cannot call it"},
 };
 
 }  // namespace

@@ -123,7 +123,7 @@ void PubSubNumPat(Call& call) {
 constexpr uint32_t kListening = kPubSub | kNoScript | kAnytime | kWhileSubscribed | kBarrier;
 constexpr uint32_t kPublishing = kPubSub | kAnytime | kFast | kMayReplicate;
 constexpr uint32_t kAsking = kPubSub | kAnytime;
-constexpr std::string_view kOwnNode = "counts the subscribers of the node that is asked";
+constexpr std::string_view kOwnNode = "counts only this node's subscribers";
 
 constexpr CommandRow kPubSubTable[] = {
     {"pubsub|channels", -2, kAsking, kNoKeys, PubSubChannels, "2.8.0",
@@ -143,8 +143,8 @@ constexpr CommandRow kPubSubCommands[] = {
      "Listens to the channels that match patterns.", "pattern ..."},
     {"publish", 3, kPublishing, kNoKeys, PublishCommand, "2.0.0",
      "Sends a message to the subscribers of a channel at every node.", "channel message",
-     "answers with the number of subscribers at the node that is asked, as in Redis Cluster; with "
-     "RESP3 a message to the publisher itself follows the reply, as since Redis 7.2"},
+     "the reply counts only this node's subscribers, as in Redis Cluster; in RESP3, a message to "
+     "the publisher follows the reply, as since Redis 7.2"},
     {"pubsub", -2, 0, kNoKeys, nullptr, "2.8.0", "Shows channels and counts their subscribers.", "",
      "", kPubSubTable},
     {"punsubscribe", -1, kListening, kNoKeys, PUnsubscribeCommand, "2.0.0",
@@ -152,7 +152,7 @@ constexpr CommandRow kPubSubCommands[] = {
     {"spublish", 3, kPublishing, OneKey(kKeyNotKey), SPublishCommand, "7.0.0",
      "Sends a message to the subscribers of a sharded channel at every node.",
      "shardchannel message",
-     "sharded channels are served by every node; answers with the subscribers at this one"},
+     "any node takes any sharded channel; the reply counts only this node's subscribers"},
     {"ssubscribe", -2, kListening, AllKeys(kKeyNotKey), SSubscribeCommand, "7.0.0",
      "Listens to sharded channels.", "shardchannel ...", "any node takes any sharded channel"},
     {"subscribe", -2, kListening, kNoKeys, SubscribeCommand, "2.0.0", "Listens to channels.",

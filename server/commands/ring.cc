@@ -154,11 +154,11 @@ constexpr CommandRow kRingCommands[] = {
     {"dyn.preflist", -2, kFast | kStale, OneKey(kKeyRead), DynPreflistCommand, "7.0.0",
      "Lists the nodes that hold a key, in order.", "key [ALL]"},
     {"dyn.repair", 1, kAdmin | kNoScript | kStale, kNoKeys, DynRepairCommand, "7.0.0",
-     "Compares this node with its live peers and repairs."},
+     "Compares this node with its live peers, and repairs the keys that differ."},
     {"dyn.ring", 1, kStale, kNoKeys, DynRingCommand, "7.0.0",
      "Lists runs of slots with their preference lists."},
     {"dyn.status", 1, kFast | kAnytime, kNoKeys, DynStatusCommand, "7.0.0",
-     "Counters of the Dynamo inside."},
+     "Shows this node's counters and gauges for the ring."},
 };
 
 }  // namespace

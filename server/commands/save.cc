@@ -60,16 +60,16 @@ void LastSaveCommand(Call& call) {
 }
 
 constexpr std::string_view kOfThisNode =
-    "a sync of this node's log, as there is no snapshot; an error with the memory engine";
+    "syncs this node's log, and writes no snapshot; an error with the memory engine";
 
 constexpr CommandRow kSaveCommands[] = {
     {"bgsave", -1, kAdmin | kNoScript | kNoAsyncLoading, kNoKeys, BgSaveCommand, "1.0.0",
-     "Has all that this node holds synced soon.", "[SCHEDULE]", kOfThisNode},
+     "Syncs this node's data to its disk in the background.", "[SCHEDULE]", kOfThisNode},
     {"lastsave", 1, kFast | kAnytime | kDangerous, kNoKeys, LastSaveCommand, "1.0.0",
-     "When SAVE or BGSAVE last was done, at first the start of this node.", "",
-     "of SAVE and BGSAVE of this node, at first its start"},
+     "The time of the last SAVE or BGSAVE, or else of this node's start.", "",
+     "gives the time of this node's last SAVE or BGSAVE, or else of its start"},
     {"save", 1, kAdmin | kNoScript | kNoAsyncLoading | kNoMulti | kBarrier, kNoKeys, SaveCommand,
-     "1.0.0", "Waits until all that this node holds is on its disk.", "", kOfThisNode},
+     "1.0.0", "Waits until this node's data is on its disk.", "", kOfThisNode},
 };
 
 }  // namespace

@@ -178,11 +178,11 @@ constexpr CommandRow kScanCommands[] = {
     {"keys", 2, kReadonly | kAllKeys | kDangerous, kNoKeys, KeysCommand, "1.0.0",
      "Lists the keys that match a pattern.", "pattern", kWholeRing},
     {"randomkey", 1, kReadonly | kAllKeys, kNoKeys, RandomKeyCommand, "1.0.0",
-     "A key of the ring by chance.", "", kWholeRing},
+     "A random key of the ring.", "", kWholeRing},
     {"scan", -2, kReadonly | kAllKeys, kNoKeys, ScanCommand, "2.8.0",
      "Lists the keys of the whole ring page by page.",
      "cursor [MATCH pattern] [COUNT count] [TYPE type]",
-     "cursors hold on every node and after restarts"},
+     "a cursor works on every node and after restarts"},
 };
 
 }  // namespace

@@ -242,9 +242,9 @@ constexpr CommandRow kScriptTable[] = {
      "Forgets all scripts.", "async:[ASYNC | SYNC]", kMajority},
     {"script|kill", 2, kNoScript | kAllowBusy, kNoKeys, KillScripts, "2.6.0",
      "Ends the scripts that are past busy-reply-threshold.", "",
-     "on all nodes; also after a write, which is taken back"},
+     "acts on all nodes; also ends a script that has written, and undoes its writes"},
     {"script|load", 3, kNoScript | kStale, kNoKeys, ScriptLoad, "2.6.0",
-     "Lets the ring know a script.", "script"},
+     "Stores a script in the ring.", "script"},
 };
 
 constexpr CommandRow kScriptCommands[] = {

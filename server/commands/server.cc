@@ -98,8 +98,8 @@ void LolwutCommand(Call& call) {
 void ModuleList(Call& call) { call.Reply().Array(0); }
 
 constexpr CommandRow kModuleTable[] = {
-    {"module|list", 2, kAdmin | kNoScript, kNoKeys, ModuleList, "4.0.0", "All modules: none.", "",
-     "always empty"},
+    {"module|list", 2, kAdmin | kNoScript, kNoKeys, ModuleList, "4.0.0",
+     "Lists the modules. The list is always empty.", "", "always empty"},
 };
 
 void DbSizeCommand(Call& call) { call.Start(CountOperation{call.db()}, ReplyCount); }
@@ -117,18 +117,18 @@ void MonitorCommand(Call& call) {
 constexpr CommandRow kServerCommands[] = {
     {"dbsize", 1, kFastRead | kAllKeys, kNoKeys, DbSizeCommand, "1.0.0",
      "Counts the keys of the whole ring.", "",
-     "of the whole ring, from any node; an expired key counts until it is swept, a second or "
-     "two"},
+     "covers the whole ring, from any node; an expired key counts for a second or two, until the "
+     "sweep reaches it"},
     {"flushall", -1, kWrite | kAllKeys | kDangerous, kNoKeys, FlushAllCommand, "1.0.0",
      "Empties all databases, also on nodes that are away.", "async:[ASYNC | SYNC]", kMajority},
     {"flushdb", -1, kWrite | kAllKeys | kDangerous, kNoKeys, FlushDbCommand, "1.0.0",
      "Empties one database, also on nodes that are away.", "async:[ASYNC | SYNC]", kMajority},
     {"info", -1, kAnytime | kDangerous, kNoKeys, InfoCommand, "1.0.0",
      "Facts and counters of this node.", "[section ...]",
-     "of this node; fields of features that Cartwheel lacks have neutral values"},
+     "describes only this node; fields of features that Cartwheel lacks have neutral values"},
     {"lolwut", -1, kReadonly | kFast, kNoKeys, LolwutCommand, "5.0.0", "Draws something.",
      "[VERSION version]", "draws a wheel"},
-    {"module", -2, 0, kNoKeys, nullptr, "4.0.0", "Knows that there are no modules.", "",
+    {"module", -2, 0, kNoKeys, nullptr, "4.0.0", "Lists the modules. Cartwheel has none.", "",
      "there are no modules: LOAD, LOADEX and UNLOAD are unknown subcommands", kModuleTable},
     {"monitor", 1, kAdmin | kNoScript | kAnytime | kBarrier, kNoKeys, MonitorCommand, "1.0.0",
      "Shows the commands of all clients of this node.", "",
@@ -138,7 +138,7 @@ constexpr CommandRow kServerCommands[] = {
      "every node is a master without replicas"},
     {"shutdown", -1, kAdmin | kNoScript | kAnytime | kNoMulti | kAllowBusy, kNoKeys,
      ShutdownCommand, "1.0.0", "Ends this node cleanly.", "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
-     "every end is the clean one: SAVE, NOSAVE, NOW and FORCE change nothing"},
+     "the node always stops cleanly: SAVE, NOSAVE, NOW and FORCE change nothing"},
     {"time", 1, kFast | kAnytime, kNoKeys, TimeCommand, "2.6.0", "This node's clock."},
 };
 

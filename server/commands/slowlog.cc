@@ -57,14 +57,16 @@ void SlowlogReset(Call& call) {
 
 constexpr uint32_t kSlowlogFlags = kAdmin | kAnytime;
 constexpr std::string_view kSlowlogDifference =
-    "a command's time is from its begin to its reply, replicas' time included; this node's only";
+    "lists only this node's commands; a time runs from the command's start to its reply, and "
+    "includes the wait for replicas";
 
 constexpr CommandRow kSlowlogTable[] = {
     {"slowlog|get", -2, kSlowlogFlags, kNoKeys, SlowlogGet, "2.2.12",
-     "The newest slow commands: id, time, us, words, client, client's name.", "[count]",
+     "The newest slow commands: id, time, microseconds, words, client, client's name.", "[count]",
      kSlowlogDifference},
-    {"slowlog|len", 2, kSlowlogFlags, kNoKeys, SlowlogLen, "2.2.12", "How many are kept."},
-    {"slowlog|reset", 2, kSlowlogFlags, kNoKeys, SlowlogReset, "2.2.12", "Forgets them."},
+    {"slowlog|len", 2, kSlowlogFlags, kNoKeys, SlowlogLen, "2.2.12",
+     "How many commands the slow log holds."},
+    {"slowlog|reset", 2, kSlowlogFlags, kNoKeys, SlowlogReset, "2.2.12", "Empties the slow log."},
 };
 
 constexpr CommandRow kSlowlogCommands[] = {

@@ -306,15 +306,14 @@ constexpr CommandRow kTransactionCommands[] = {
      "Forgets the queued commands and the watched keys."},
     {"exec", 1, kNoScript | kAnytime | kSkipSlowlog | kEndsMulti | kBarrier, kNoKeys, ExecCommand,
      "1.2.0", "Runs the queued commands.", "",
-     "over several slots in order, but not isolated from other clients"},
+     "over several slots it keeps the order, but is not isolated from other clients"},
     {"multi", 1, kAroundMulti | kEndsMulti, kNoKeys, MultiCommand, "1.2.0",
      "Begins to queue commands."},
     {"unwatch", 1, kAroundMulti, kNoKeys, UnwatchCommand, "2.2.0", "Forgets the watched keys."},
     // As a barrier, WATCH cannot see a later version than the reads behind it.
     {"watch", -2, kAroundMulti | kEndsMulti | kBarrier, AllKeys(kKeyRead), WatchCommand, "2.2.0",
      "Lets EXEC run only if these keys have not changed.", "key ...",
-     "over several slots a write that comes between EXEC and the first queued command is not "
-     "noticed"},
+     "over several slots it misses a write between EXEC and the first queued command"},
 };
 
 }  // namespace

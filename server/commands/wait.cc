@@ -73,8 +73,8 @@ void WaitCommand(Call& call) {
 
 constexpr CommandRow kWaitCommands[] = {
     {"wait", 3, kNoScript | kBarrier, kNoKeys, WaitCommand, "3.0.0",
-     "Waits until so many replicas hold this connection's last write.", "numreplicas timeout",
-     "counts replicas of the last written key besides one; more than N - 1 there never are"},
+     "Waits until enough replicas hold this connection's last write.", "numreplicas timeout",
+     "counts the replicas of the last written key, minus one; so the reply is at most N - 1"},
 };
 
 }  // namespace
