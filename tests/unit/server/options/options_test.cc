@@ -38,7 +38,8 @@ class ConfigFile {
 
 TEST(OptionsTest, EveryStatedDefaultIsTheDefault) {
   for (const OptionRow& row : OptionTable()) {
-    if (row.default_text == "port + 10000" || row.default_text == "what is bound") continue;
+    // These defaults follow from other options.
+    if (row.name == "bus-port" || row.name.starts_with("announce-")) continue;
     if (row.name == "seeds") continue;
     Options options;
     const std::string before = row.print(options);
