@@ -229,7 +229,7 @@ void Generator::SendOpenLoop(int64_t now) {
 // With n nodes, every n-th connection goes to the same node.
 Connection* Generator::Choose(uint64_t key) {
   if (options_.route == Route::kRound) return connections_[next_ % connections_.size()].get();
-  const uint64_t node = slots_ ? slots_->FirstNode(KeyName(key)) : random_.Below(hosts_.size());
+  const uint64_t node = slots_ ? slots_->FirstReplica(KeyName(key)) : random_.Below(hosts_.size());
   const uint64_t of_node = (connections_.size() - node - 1) / hosts_.size() + 1;
   return connections_[node + next_ % of_node * hosts_.size()].get();
 }

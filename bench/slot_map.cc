@@ -19,22 +19,24 @@ bool TakeRun(const Reply& run, SlotMap* map) {
   const auto known = std::find(map->nodes.begin(), map->nodes.end(), node);
   const auto number = static_cast<uint32_t>(known - map->nodes.begin());
   if (known == map->nodes.end()) map->nodes.push_back(node);
-  std::fill(map->first_nodes.begin() + first, map->first_nodes.begin() + last + 1, number);
+  std::fill(map->first_replicas.begin() + first, map->first_replicas.begin() + last + 1, number);
   return true;
 }
 
 }  // namespace
 
-uint32_t SlotMap::FirstNode(std::string_view key) const { return first_nodes[Crc16(key) % kSlots]; }
+uint32_t SlotMap::FirstReplica(std::string_view key) const {
+  return first_replicas[Crc16(key) % kSlots];
+}
 
 std::optional<SlotMap> ReadSlotMap(const Reply& reply) {
   SlotMap map;
-  map.first_nodes.fill(kNobody);
+  map.first_replicas.fill(kNobody);
   for (const Reply& run : reply.elements) {
     if (!TakeRun(run, &map)) return std::nullopt;
   }
-  const auto& nodes = map.first_nodes;
-  if (std::find(nodes.begin(), nodes.end(), kNobody) != nodes.end()) return std::nullopt;
+  const auto& replicas = map.first_replicas;
+  if (std::find(replicas.begin(), replicas.end(), kNobody) != replicas.end()) return std::nullopt;
   return map;
 }
 

@@ -15,11 +15,11 @@ namespace cartwheel {
 struct SlotMap {
   static constexpr uint16_t kSlots = 16384;
 
-  std::vector<std::string> nodes;            // HOST:PORT
-  std::array<uint32_t, kSlots> first_nodes;  // for each slot, an index into `nodes`
+  std::vector<std::string> nodes;               // HOST:PORT
+  std::array<uint32_t, kSlots> first_replicas;  // for each slot, an index into `nodes`
 
   // Ignores hash tags.
-  uint32_t FirstNode(std::string_view key) const;
+  uint32_t FirstReplica(std::string_view key) const;
 };
 
 // Parses the answer to CLUSTER SLOTS. Returns nothing if it has another form, or omits a slot.

@@ -36,7 +36,7 @@ class PartitionTest(unittest.TestCase):
         return sum(pairs(node)["alive"] for node in nodes)
 
     def cut_first(self):
-        """The first node hears nobody, and nobody hears it, until heal."""
+        """Node 0 hears nobody, and nobody hears it, until heal."""
         for way in ((0, "*"), ("*", 0)):
             self.cluster.proxy.ask("swallow", *way)
         wait_until(lambda: [self.alive(number) for number in range(3)] == [1, 2, 2], "all nodes notice it")

@@ -1,4 +1,4 @@
-"""The option `moved` redirects a client to a key's first node only if it asked for the map."""
+"""With `moved`, only a client that asked for the map is sent to a key's first live replica."""
 
 import subprocess
 import unittest
@@ -68,7 +68,7 @@ class Moved(unittest.TestCase):
                              capture_output=True).stdout
         self.assertTrue(out.endswith("OK\nfollowed\n"), out)
 
-    def test_a_dead_first_node_is_not_pointed_at(self):
+    def test_a_dead_first_replica_is_not_pointed_at(self):
         with Cluster(3, moved="yes", node_timeout=500) as ring:
             with ring.nodes[0].connect() as connection, ring.nodes[0].connect() as plain:
                 connection.call("CLUSTER", "SLOTS")

@@ -287,7 +287,7 @@ class ClusterClient(WithThreeNodes):
                               decode_responses=True)
         self.assertEqual(len(client.get_nodes()), 3)
         with self.cluster.nodes[0].connect() as connection:
-            for i in range(50):  # it goes to the first node of a key's preference list
+            for i in range(50):  # it goes to the key's first replica
                 first = connection.call("DYN.PREFLIST", "pyc:%d" % i)[0]
                 self.assertEqual(client.get_node_from_key("pyc:%d" % i).port, first[2])
         for i in range(200):

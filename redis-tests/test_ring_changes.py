@@ -239,7 +239,7 @@ class RingChangesTest(unittest.TestCase):
 
     def assert_served(self, client, keys, turn):
         """A cluster client's commands must succeed, whatever map it has. Returns for how many keys
-        that map did not name the first node."""
+        that map did not name the first replica."""
         with self.asked.connect() as connection:
             old = sum(client.get_node_from_key(key).port !=
                       connection.call("DYN.PREFLIST", key)[0][2] for key in keys)

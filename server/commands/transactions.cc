@@ -76,7 +76,7 @@ bool IsFcall(const QueuedCommand& queued) { return queued.command->name.starts_w
 bool IsProgram(const QueuedCommand& queued) { return queued.command->action.program != nullptr; }
 
 // FLUSHDB, MIGRATE and the like write, and cannot run at a home. No program may overtake them.
-bool MustRunInTurn(const Transaction& transaction) {
+bool MustRunOneByOne(const Transaction& transaction) {
   const auto write = std::ranges::find_if(transaction.queue, [](const QueuedCommand& queued) {
     return !IsProgram(queued) && (queued.command->flags & kWrite) != 0;
   });
@@ -159,7 +159,7 @@ void RunRest(Call& call, Answer& answer) {
 }
 
 void RunTransaction(Call& call) {
-  if (MustRunInTurn(call.session().transaction)) return RunScattered(call);
+  if (MustRunOneByOne(call.session().transaction)) return RunScattered(call);
   const ProgramCall program = ProgramOf(call);
   std::optional<Key> first;
   program.ForEachKey([&](const KeyName& key) {

@@ -36,7 +36,7 @@ uint64_t Call::Await(Continuation then) {
   then_.push_back(then);
   ++outstanding_;
   server_->calls.NoteStarted();
-  return uint64_t{slot_} << 32 | next_index_++;
+  return uint64_t{pool_index_} << 32 | next_index_++;
 }
 
 void Call::Join(AnyOperation operation, Joined done) {
@@ -95,7 +95,7 @@ void Call::Submit(AnyOperation&& operation) {
     events_.resize(next_index_);
     events_.push_back(EventOf(*command_, operation));
   }
-  server_->submit(ClientOp{uint64_t{slot_} << 32 | next_index_++, std::move(operation)});
+  server_->submit(ClientOp{uint64_t{pool_index_} << 32 | next_index_++, std::move(operation)});
 }
 
 void Call::Deliver(Answer&& answer) {
@@ -145,7 +145,7 @@ void Call::Abandon() {
 
 // Makes the core answer the operation that waits for keys.
 void Call::EndWait(WaitEnd how) {
-  server_->submit(ClientOp{kNobody, EndWaitOperation{uint64_t{slot_} << 32, how}});
+  server_->submit(ClientOp{kNobody, EndWaitOperation{uint64_t{pool_index_} << 32, how}});
 }
 
 // The wait does not count towards the command's duration.

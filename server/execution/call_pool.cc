@@ -43,9 +43,9 @@ void CallPool::LookAhead(const Answer& answer) const {
 }
 
 void CallPool::Deliver(Answer&& answer) {
-  const uint64_t slot = answer.id >> 32;
-  CHECK(slot < calls_.size());
-  Call& call = *calls_[slot];
+  const uint64_t index = answer.id >> 32;
+  CHECK(index < calls_.size());
+  Call& call = *calls_[index];
   if (!call.asleep()) --operations_;
   call.Deliver(std::move(answer));
 }

@@ -1,6 +1,5 @@
-// CallPool: the calls in flight. A call keeps its slot in the pool until its last operation is
-// answered. This holds even if its client is gone. The pool reuses slots and their buffers. These
-// are not the slots of keys.
+// CallPool: the calls in flight. A call keeps its index in the pool until its last operation is
+// answered. This holds even if its client is gone. The pool reuses calls and their buffers.
 #pragma once
 
 #include <cstdint>
@@ -46,7 +45,7 @@ class CallPool {
   size_t in_flight() const { return calls_.size() - free_.size(); }
 
  private:
-  std::vector<std::unique_ptr<Call>> calls_;  // by slot
+  std::vector<std::unique_ptr<Call>> calls_;  // by index
   std::vector<Call*> free_;
   size_t operations_ = 0;
 };

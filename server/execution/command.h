@@ -134,7 +134,7 @@ class Call {
   void ReplyFailure(const Answer& answer);
 
   // --- for the pipeline and the pool; handlers use none of this ---
-  explicit Call(uint32_t slot) : slot_(slot) {}
+  explicit Call(uint32_t pool_index) : pool_index_(pool_index) {}
   // `command` is nullptr if the pipeline writes the reply itself. `replayed`: EXEC runs the call.
   void Begin(Server* server, Session* session, const Command* command, bool replayed,
              int64_t now_us) {
@@ -194,7 +194,7 @@ class Call {
   void WakeUp();
   void Submit(AnyOperation&& operation);
 
-  const uint32_t slot_;
+  const uint32_t pool_index_;
   Server* server_ = nullptr;
   Session* session_ = nullptr;
   Pipeline* pipeline_ = nullptr;      // nullptr once the client is gone

@@ -11,7 +11,7 @@
 #include "commands/programs.h"
 #include "commands/sliced_call.h"
 #include "server/execution/batcher.h"
-#include "server/execution/keys_in_turn.h"
+#include "server/execution/key_by_key.h"
 #include "server/pipeline/pipeline.h"
 #include "server/process/log.h"
 
@@ -135,7 +135,7 @@ void FinishScattered(Call& call, Workspace* workspace, ProgramOutcome* outcome) 
     // The keys have no data yet, so the command now waits at their home.
     const std::string again = CallAfterWait(state.program, *state.outcome.waiting);
     if (ShareSlot(call.server(), state.program)) return StartAtHome(call, state.keys[0], again);
-    return StartInTurn(call, again, ReplyFromHome);
+    return StartKeyByKey(call, again, ReplyFromHome);
   }
   if (!state.outcome.changed) return ReplyWith(call, state.outcome);
   // Some reading commands also write, as PFCOUNT caches its count. They run again at the home.
@@ -270,7 +270,7 @@ void RunProgram(Call& call) {
   }
   if (program.may_wait && !reads) call.scratch = bytes;  // for UnconfirmedPops::Note
   if (program.may_wait && !reads && !ShareSlot(call.server(), program)) {
-    return StartInTurn(call, bytes, ReplyFromHome);
+    return StartKeyByKey(call, bytes, ReplyFromHome);
   }
   if (keys > 1 && !ShareSlot(call.server(), program)) {
     call.state = MakeState(std::move(bytes));

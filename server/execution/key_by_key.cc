@@ -1,4 +1,4 @@
-#include "server/execution/keys_in_turn.h"
+#include "server/execution/key_by_key.h"
 
 #include <utility>
 #include <vector>
@@ -9,7 +9,7 @@ namespace cartwheel {
 namespace {
 
 // The call for each key repeats all other words.
-constexpr size_t kMostBytesInTurn = 64 << 20;
+constexpr size_t kMostBytesOfAllCalls = 64 << 20;
 
 // Returns the command with only one of its keys. The keys must be adjacent.
 ProgramCall::Command WithKey(const ProgramCall::Command& command, const std::vector<size_t>& keys,
@@ -30,7 +30,7 @@ ProgramCall::Command WithKey(const ProgramCall::Command& command, const std::vec
 
 }  // namespace
 
-void StartInTurn(Call& call, std::string_view bytes, Continuation then) {
+void StartKeyByKey(Call& call, std::string_view bytes, Continuation then) {
   ProgramCall program;
   CHECK(DecodeCall(bytes, &program));
   const ProgramCall::Command command = program.commands[0];
@@ -47,7 +47,7 @@ void StartInTurn(Call& call, std::string_view bytes, Continuation then) {
     std::string one;
     EncodeCall(program, &one);
     all_bytes += one.size();
-    if (all_bytes > kMostBytesInTurn) return call.Error("ERR the command is too long to wait");
+    if (all_bytes > kMostBytesOfAllCalls) return call.Error("ERR the command is too long to wait");
     calls.emplace_back(KeyName(command.db, command.words[key]).Copy(), std::move(one));
   }
   ProgramOperation operation{std::move(calls[0].first), std::move(calls[0].second), call.r(),
