@@ -55,7 +55,7 @@ struct ReadResponse {
 };
 
 // Asks a replica whether it has the same versions of these keys
-// (cluster/requests/reads/read_batches.h). After the SameResponse, each other key gets a
+// (cluster/requests/reads/read_batches.h). Each key that is not the same also gets a
 // ReadResponse. Its request id is `request` plus the key's index.
 struct SameRequest {
   static constexpr uint8_t kType = 113;

@@ -98,8 +98,9 @@ void Node::Step(const Now& now, ClientOp&& op, Effects* effects) {
   const bool reads = std::holds_alternative<ReadOperation>(op.operation);
   parts_->NoticePause(step);
   parts_->Dispatch(step, std::move(op));
-  // The start of a read leaves nothing to finish, unless it has met a damaged record.
-  if (!reads || parts_->context.replica.HasNews()) parts_->Finish(step);
+  // The start of a read leaves nothing to finish, unless it has dropped a damaged or stale record.
+  const Replica& replica = parts_->context.replica;
+  if (!reads || replica.HasNews() || replica.notes_changes()) parts_->Finish(step);
 }
 void Node::Step(const Now& now, const FrameReceived& frame, Effects* effects) {
   StepInput(now, frame, effects);

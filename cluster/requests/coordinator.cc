@@ -37,6 +37,8 @@ void Coordinator::CheckWrite(const NodeStep& step, Operation* op) {
 }
 
 void Coordinator::OnReadResponse(const NodeStep& step, NodeId from, const ReadResponse& response) {
+  // A large response has its own link, so it may overtake the response to its batch.
+  if (reads_.batches().Has(response.request)) reads_.batches().EndAll(step);
   Operation* op = operations_.FindByIdOrAlias(response.request);
   if (op != nullptr) AfterRead(step, op, quorum_.OnResponse(step, op, from, response));
 }

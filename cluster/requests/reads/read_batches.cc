@@ -133,12 +133,13 @@ bool ReadBatches::TryAnswer(const NodeStep& step, const Batch& batch, const Read
   return true;
 }
 
-// The operation is what it would be without a batch: its deadlines count from the read's start.
+// The operation is what it would be without a batch: its deadlines count from the batch's start.
 void ReadBatches::GiveOperation(const NodeStep& step, const Batch& batch, size_t index) {
   const Read& read = batch.reads[index];
   const NodeStep then{batch.started, step.effects};
   Operation* const op = operations_->AllocateAt(then, OperationType::kRead, read.position);
   op->key = {read.db, std::string(batch.KeyOf(read).bytes)};
+  op->cache.reset();  // the node was no cache when the read began
   op->client = read.client;
   op->r = kBatchR;
   op->after = read.sequence;
@@ -151,6 +152,12 @@ void ReadBatches::EndOverdue(const NodeStep& step) {
 }
 
 void ReadBatches::EndAll(const NodeStep& step) { EndDueBy(step, kNoDeadline); }
+
+bool ReadBatches::Has(uint64_t request) const {
+  return std::ranges::any_of(batches_, [request](const Batch& batch) {
+    return batch.request != 0 && request - batch.request < batch.reads.size();
+  });
+}
 
 void ReadBatches::EndDueBy(const NodeStep& step, int64_t mono_us) {
   SendAll(step);

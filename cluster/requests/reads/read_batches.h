@@ -38,6 +38,8 @@ class ReadBatches {
   // To end a batch gives each of its reads an Operation, which goes on waiting for the peer.
   void EndOverdue(const NodeStep& step);
   void EndAll(const NodeStep& step);
+  // Whether a read of a batch has this request id.
+  bool Has(uint64_t request) const;
 
   // This node was paused for `us`. Every batch keeps the time that it had left.
   void Forgive(int64_t us);

@@ -138,6 +138,25 @@ TEST_F(ReadBatchesTest, AKeyThatDiffersKeepsItsCopyAndAwaitsItsOwnResponse) {
   EXPECT_EQ(context_.counters.operations_in_flight, 0U);
 }
 
+TEST_F(ReadBatchesTest, AKeysOwnResponseMayComeFirst) {
+  Store("b", "value");
+  Get(1, {"a", "b"});
+  coordinator_.OnReadResponse(At(2), peer_, {.request = request_ + 1});
+  EXPECT_EQ(ValueOf(0), "value");
+  Respond(3, {"\1\0", 2});
+  EXPECT_EQ(ValueOf(0), "nothing");
+  EXPECT_EQ(context_.counters.operations_in_flight, 0U);
+}
+
+TEST_F(ReadBatchesTest, AReadStaysAsItBeganWhenTheNodeBecomesACache) {
+  Store("a", "value");
+  Get(1, {"a"});
+  context_.replica.SetEvicts(Evicts::kAll);
+  coordinator_.Tick(At(1 + context_.options.hedge_delay_ms));
+  Respond(30, "\1");
+  EXPECT_EQ(ValueOf(0), "value");
+}
+
 TEST_F(ReadBatchesTest, AKeyAsksOnePeerWhateverElseTheTurnReads) {
   Get(1, {"a"});
   const NodeStep step = At(2);
