@@ -369,9 +369,9 @@ void AntiEntropy::BeginDue(const NodeStep& step) {
   }
   if (regular_us_ > now_us) return;
   regular_us_ = now_us + kGossipIntervalsBetween * GossipIntervalUs();
-  const NodeId peer = NextInTurn();
+  const NodeId peer = NextRegularPeer();
   if (peer == 0) return;
-  last_in_turn_ = peer;
+  last_regular_peer_ = peer;
   Begin(step, peer);
 }
 
@@ -382,13 +382,13 @@ void AntiEntropy::Begin(const NodeStep& step, NodeId peer, bool parted) {
 }
 
 // Returns the next live peer by id, wrapping around, or 0 if there is none.
-NodeId AntiEntropy::NextInTurn() const {
+NodeId AntiEntropy::NextRegularPeer() const {
   NodeId first = 0;
   NodeId next = 0;
   for (const Member& member : context_->state->members) {
     if (member.id == context_->self() || !context_->liveness.IsAlive(member.id)) continue;
     if (first == 0 || member.id < first) first = member.id;
-    if (member.id > last_in_turn_ && (next == 0 || member.id < next)) next = member.id;
+    if (member.id > last_regular_peer_ && (next == 0 || member.id < next)) next = member.id;
   }
   return next != 0 ? next : first;
 }

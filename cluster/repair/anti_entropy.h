@@ -100,7 +100,7 @@ class AntiEntropy {
   bool ContinueRepair(const NodeStep& step);
   void BeginDue(const NodeStep& step);
   void Begin(const NodeStep& step, NodeId peer, bool parted = false);
-  NodeId NextInTurn() const;
+  NodeId NextRegularPeer() const;
 
   NodeContext* context_;
   ObjectSender sender_;
@@ -115,7 +115,7 @@ class AntiEntropy {
   int64_t hinted_us_ = INT64_MIN / 2;  // when this node last received a hint
   std::vector<Equal> unsynced_;
   int64_t unsynced_us_ = kNever;  // when to check unsynced_ again
-  NodeId last_in_turn_ = 0;
+  NodeId last_regular_peer_ = 0;
   NodeId guest_ = 0;  // the peer whose comparison found differences here
   int64_t guest_us_ = INT64_MIN / 2;
   std::map<uint64_t, Fetch> fetches_;  // by the sender's job

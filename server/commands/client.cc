@@ -134,7 +134,10 @@ void SetSwitch(Call& call, bool* value) {
 }
 
 void ClientNoEvict(Call& call) { SetSwitch(call, &call.session().no_evict); }
-void ClientNoTouch(Call& call) { SetSwitch(call, &call.session().no_touch); }
+void ClientNoTouch(Call& call) {
+  bool ignored = false;
+  SetSwitch(call, &ignored);
+}
 
 constexpr uint32_t kAboutClients = kNoScript | kAnytime;
 constexpr uint32_t kOverClients = kAdmin | kAboutClients;
