@@ -42,12 +42,15 @@ class Coordinator {
     reads_.Start(step, client, std::move(operation));
   }
   void Start(const NodeStep& step, uint64_t client, PutOperation&& operation) {
+    reads_.batches().SendBefore(step, operation.key);
     writes_.Start(step, client, std::move(operation));
   }
   void Start(const NodeStep& step, uint64_t client, DeleteOperation&& operation) {
+    reads_.batches().SendBefore(step, operation.key);
     writes_.Start(step, client, std::move(operation));
   }
   void Start(const NodeStep& step, uint64_t client, ProgramOperation&& operation) {
+    reads_.batches().SendBefore(step, operation.key);
     forwarder_.Start(step, client, std::move(operation));
   }
   void Start(const NodeStep&, uint64_t, EndWaitOperation&& operation) {

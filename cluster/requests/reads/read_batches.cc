@@ -52,6 +52,7 @@ bool ReadBatches::TryAdd(const NodeStep& step, uint64_t client, const ReadOperat
   batch->bytes.append(key.bytes).append(object);
   replica.Touch(key);
   operations_->CountBatched(1);
+  unsent_slots_.set(slot);
   if (batch->reads.size() == kMostReads) Send(step, batch);
   return true;
 }
@@ -97,7 +98,7 @@ void ReadBatches::Send(const NodeStep& step, Batch* batch) {
   }
   out.Flush();
   batch->request = context_->NewOperation();
-  --unsent_;
+  if (--unsent_ == 0) unsent_slots_.reset();
   step.Request(batch->peer, SameRequest{batch->request, context_->epoch(), keys});
 }
 

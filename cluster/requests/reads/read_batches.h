@@ -4,6 +4,7 @@
 // after all, and ReadQuorum continues it (docs/decisions/0029-read-batches.md).
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -31,6 +32,10 @@ class ReadBatches {
               const KeyRef& key);
   // Sends the batches that have not left yet.
   void SendAll(const NodeStep& step);
+  // Call this before any other operation begins. It must not overtake a batched read of its slot.
+  void SendBefore(const NodeStep& step, const Key& key) {
+    if (unsent_ > 0 && unsent_slots_[context_->SlotOf(key)]) SendAll(step);
+  }
   // Answers the reads whose version the peer has, and ends the batch. Returns true if no read of
   // the batch has an Operation.
   bool OnResponse(const NodeStep& step, NodeId from, const SameResponse& response);
@@ -80,6 +85,7 @@ class ReadBatches {
   ReadRepair* repair_;
   std::vector<Batch> batches_;  // oldest first, so the unsent ones are near the end
   size_t unsent_ = 0;
+  std::bitset<kSlotCount> unsent_slots_;  // at least those of the unsent reads
 };
 
 // The peer's side of a batch. `service` answers each read that the SameResponse does not.

@@ -13,8 +13,7 @@ void Reads::Start(const NodeStep& step, uint64_t client, ReadOperation&& operati
   const KeyRef key = context_->Locate(operation.key.db, operation.key.bytes);
   if (TryReadAlone(step, client, operation, key) || batches_.TryAdd(step, client, operation, key))
     return;
-  // This read must not overtake a batched read of its key.
-  if (context_->Replicates(key.position.slot, context_->self())) batches_.SendAll(step);
+  batches_.SendBefore(step, operation.key);
   Operation* op = operations_->AllocateAt(step, OperationType::kRead, key.position);
   op->key = std::move(operation.key);
   op->client = client;

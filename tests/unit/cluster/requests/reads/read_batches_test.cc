@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "cluster/requests/coordinator.h"
+#include "tests/simulation/programs.h"
 #include "tests/times.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
 #include "tests/unit/cluster/replica/fragile_engine.h"
@@ -169,12 +170,23 @@ TEST_F(ReadBatchesTest, AKeyAsksOnePeerWhateverElseTheTurnReads) {
   });
 }
 
-TEST_F(ReadBatchesTest, AnotherKindOfReadDoesNotOvertakeTheBatch) {
-  const NodeStep step = At(1);
-  coordinator_.Start(step, 0, ReadOperation{{0, "a"}});
-  coordinator_.Start(step, 1, ReadOperation{.key = {0, "a"}, .peeks = true});
-  const FrameReader first(effects_.outbox.FrameOf(effects_.outbox.sends.at(0)));
-  EXPECT_EQ(FrameType(first.fields()), SameRequest::kType);
+TEST_F(ReadBatchesTest, NoOperationOvertakesABatchedReadOfItsSlot) {
+  const auto sends_batch_first = [this](auto later) {
+    const NodeStep step = At(1);
+    coordinator_.Start(step, 0, ReadOperation{{0, "a"}});
+    coordinator_.Start(step, 1, std::move(later));
+    coordinator_.reads().batches().SendAll(step);
+    const FrameReader first(effects_.outbox.FrameOf(effects_.outbox.sends.at(0)));
+    return FrameType(first.fields()) == SameRequest::kType;
+  };
+  const Key key{0, "{a}other"};
+  PutOperation put;
+  put.key = key;
+  EXPECT_TRUE(sends_batch_first(put));
+  EXPECT_TRUE(sends_batch_first(ReadOperation{.key = key, .peeks = true}));
+  EXPECT_TRUE(sends_batch_first(DeleteOperation{key}));
+  EXPECT_TRUE(sends_batch_first(sim::MakeProgram(key, {"incr", key.bytes})));
+  EXPECT_FALSE(sends_batch_first(DeleteOperation{{0, "b"}}));
 }
 
 TEST_F(ReadBatchesTest, AnotherNodeOrALaterPlacementAnswersNoRead) {
