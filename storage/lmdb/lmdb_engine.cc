@@ -18,7 +18,7 @@ constexpr std::chrono::microseconds kLongestDelay{50'000};
 // During a checkpoint the next buffer takes this many bytes of large images. From half of that on,
 // their writers wait for the checkpoint. At the bound the whole loop waits.
 constexpr uint64_t kMostLargeBytes = uint64_t{3} << 30;
-// The log grows only on a disk with this much room. So it never takes what a checkpoint needs.
+// The log and the buffers grow only on a disk with this much room. So a checkpoint still fits.
 constexpr uint64_t kRoomyBytes = 1 << 30;
 // How often the log tries again on a full disk.
 constexpr std::chrono::milliseconds kLogRetry{250};
@@ -42,6 +42,10 @@ std::chrono::microseconds DelayFor(double done, double used,
 }
 
 }  // namespace
+
+uint64_t BufferBytesOf(const LmdbOptions& options) {
+  return options.buffer_bytes * (IsRoomy(options.dir) ? options.buffer_growth : 1);
+}
 
 Result<std::optional<Found>> LmdbEngine::Get(const Position& position) {
   auto found = layers_.Find(position, false);
@@ -215,8 +219,8 @@ bool LmdbEngine::WantsFreeze() const {
   // All parts of an image must lie behind the same checkpoint.
   if (layers_.AllFrozen() || !large_->empty()) return false;
   // Leave an eighth of the buffer for the turn that reaches the bound.
-  return layers_.active().held_soon() >= options_.buffer_bytes - options_.buffer_bytes / 8 ||
-         log_->IsUsedUp() || Clock::now() - active_since_ >= options_.checkpoint_interval;
+  return layers_.active().held_soon() >= buffer_bytes_ - buffer_bytes_ / 8 || log_->IsUsedUp() ||
+         Clock::now() - active_since_ >= options_.checkpoint_interval;
 }
 
 // On a full disk the old segment may have had no room for the batch. The new one then begins with
@@ -234,6 +238,7 @@ Result<void> LmdbEngine::RollLog() {
 
 void LmdbEngine::StartCheckpoint(const LogMark& mark, bool with_spare) {
   auto retired = layers_.Freeze();
+  buffer_bytes_ = BufferBytesOf(options_);
   frozen_last_ = log_->last_sequence();
   frozen_since_ = last_flush_ = Clock::now();
   checkpointer_->Start({layers_.frozen(),
@@ -251,13 +256,12 @@ Result<void> LmdbEngine::Pace() {
   const uint64_t log_bytes = log_->segment_offset() - large_->logged_bytes();
   // On a full disk the checkpoint stands still, and only tombstones and drops come.
   if (Full()) return {};
-  if (held >= options_.buffer_bytes || log_bytes >= 2 * options_.segment_bytes ||
+  if (held >= buffer_bytes_ || log_bytes >= 2 * options_.segment_bytes ||
       layers_.active().large_bytes() >= kMostLargeBytes) {
     const auto finished = FinishCheckpoint(Clock::duration::zero());
     return finished ? Result<void>() : tl::unexpected(finished.error());
   }
-  const uint64_t room =
-      std::min(options_.buffer_bytes - held, 2 * options_.segment_bytes - log_bytes);
+  const uint64_t room = std::min(buffer_bytes_ - held, 2 * options_.segment_bytes - log_bytes);
   const ObjectBuffer* const frozen = layers_.frozen().get();
   if (frozen == nullptr || frozen->empty() || turn_bytes_ == 0) return {};
   const auto delay = DelayFor(
@@ -285,7 +289,7 @@ Result<void> LmdbEngine::ServeCheckpointer() {
       }
       // Memory has room for two buffers, so this one stays until the next is frozen. A buffer that
       // outgrew its bound, at a start or on a full disk, does not stay.
-      checkpointer_->CleanUp(layers_.Settle(layers_.frozen()->held() <= options_.buffer_bytes));
+      checkpointer_->CleanUp(layers_.Settle(layers_.frozen()->held() <= buffer_bytes_));
       cleaning_ = true;
       break;
     case Checkpointer::JobPhase::kIdle: cleaning_ = false; break;
@@ -315,7 +319,7 @@ Result<bool> LmdbEngine::FinishCheckpoint(Clock::duration patience) {
 bool LmdbEngine::TakesNothing() const {
   return log_->full() ||
          (reserve_->full() &&
-          layers_.active().held() - layers_.active().large_bytes() >= 2 * options_.buffer_bytes);
+          layers_.active().held() - layers_.active().large_bytes() >= 2 * buffer_bytes_);
 }
 
 Sequences LmdbEngine::sequences() const {

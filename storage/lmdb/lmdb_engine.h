@@ -36,6 +36,7 @@ struct LmdbOptions {
   bool recover = false;                // skip damaged records instead of refusing
   std::function<void()> wake = [] {};  // from helper threads
   uint64_t buffer_bytes = 32 << 20;    // really held, each of two buffers
+  uint64_t buffer_growth = 2;          // on a roomy disk a buffer takes so many times that size
   size_t recent_bytes = 64 << 20;      // of records that were read from the tree
   uint64_t open_bytes = 128 << 20;     // of open records, besides the largest
   size_t opens_from_bytes = 4096;      // smaller collections stay records
@@ -50,6 +51,10 @@ struct LmdbOptions {
   std::function<void()> before_commit;    // on the checkpoint thread; for crash tests
   std::string boot = ReadBootId();        // of the machine; tests reboot it
 };
+
+// The bound of the next buffer. The disk's reserve is too small for grown buffers, so they need a
+// roomy disk.
+uint64_t BufferBytesOf(const LmdbOptions& options);
 
 class LmdbEngine final : public StorageEngine {
  public:
@@ -156,6 +161,7 @@ class LmdbEngine final : public StorageEngine {
   uint64_t synced_log_sequence() const;
 
   const LmdbOptions options_;
+  uint64_t buffer_bytes_ = BufferBytesOf(options_);
   std::optional<DirectoryLock> lock_;
   std::unique_ptr<Tree> tree_;
   std::unique_ptr<DiskReserve> reserve_;

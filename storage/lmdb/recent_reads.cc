@@ -13,7 +13,9 @@ constexpr size_t kCopyHeadBytes = kPositionBytes + sizeof(uint16_t);
 }  // namespace
 
 uint64_t RecentReads::held() const {
-  return empty() ? 0 : std::min<uint64_t>(head_, ring_bytes_) + CountBuckets() * sizeof(Bucket);
+  return ring_ == nullptr
+             ? 0
+             : std::min<uint64_t>(head_, ring_bytes_) + CountBuckets() * sizeof(Bucket);
 }
 
 const char* RecentReads::LikelyCopy(const Position& position) const {
@@ -50,21 +52,27 @@ void RecentReads::Add(const Position& position, std::string_view image) {
     buckets_.reset(static_cast<Bucket*>(std::calloc(CountBuckets(), sizeof(Bucket))));
     CHECK(ring_ != nullptr && buckets_ != nullptr);
   }
+  Forget(position);
   char* const copy = ring_.get() + (head_ & (ring_bytes_ - 1));
   const auto length = static_cast<uint16_t>(image.size());
   EncodePosition(position, copy);
   std::memcpy(copy + kPositionBytes, &length, sizeof(length));
   image.copy(copy + kCopyHeadBytes, length);
-  Forget(position);
   const auto offset_of = [](uint64_t entry) { return entry & kOffsetMask; };
   *std::ranges::min_element(BucketOf(position), {}, offset_of) = TagOf(position) | head_;
+  last_ = head_;
   head_ += bytes;
 }
 
 void RecentReads::Forget(const Position& position) {
   if (empty()) return;
   for (uint64_t& entry : BucketOf(position)) {
-    if (entry != 0 && (entry & ~kOffsetMask) == TagOf(position)) entry = 0;
+    if (entry == 0 || (entry & ~kOffsetMask) != TagOf(position)) continue;
+    // A write reads its old record first. That copy must not push out those of real reads.
+    const bool is_last = (entry & kOffsetMask) == last_ && last_ >= turn_head_;
+    if (is_last && DecodePosition(ring_.get() + (last_ & (ring_bytes_ - 1))) == position)
+      head_ = last_;
+    entry = 0;
   }
 }
 

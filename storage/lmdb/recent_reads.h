@@ -31,7 +31,7 @@ class RecentReads {
   bool empty() const { return head_ == 0; }
   uint64_t held() const;
 
-  // Empty if there is no copy. The view lasts until the turn ends.
+  // Empty if there is no copy. The view lasts until the turn ends, or the position is written.
   std::string_view Find(const Position& position) const;
   // The position has no copy yet. Ignores a large image.
   void Add(const Position& position, std::string_view image);
@@ -68,6 +68,7 @@ class RecentReads {
   std::unique_ptr<char, Free> ring_;
   std::unique_ptr<Bucket, Free> buckets_;
   uint64_t head_ = 0;       // the offset of the next copy; it does not wrap with the ring
+  uint64_t last_ = 0;       // the offset of the newest copy
   uint64_t turn_head_ = 0;  // at the start of the turn
 };
 

@@ -36,6 +36,7 @@ struct Lmdb {
     options.dir = directory.path();
     options.wake = [this] { waker.Wake(); };
     options.buffer_bytes = 48 << 10;
+    options.buffer_growth = 1;
     options.segment_bytes = 32 << 10;
     options.reserve_bytes = 1 << 20;
     options.checkpoint_records = 24;

@@ -186,6 +186,7 @@ class EngineUnderFaults {
     options.wake = [this] { waker_.Wake(); };
     // On a full disk, the segment must fill up before the buffer does.
     options.buffer_bytes = is_full_ ? 1 << 20 : 6 << 10;
+    options.buffer_growth = 1;
     options.open_bytes = 2 << 10;
     options.segment_bytes = 4 << 10;
     options.reserve_bytes = 1 << 10;

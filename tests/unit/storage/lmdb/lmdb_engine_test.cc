@@ -34,6 +34,7 @@ TEST_F(LmdbEngineTest, KeepsSumsExactWhenKilledBetweenCheckpointTransactions) {
   LmdbOptions options = Options();
   options.checkpoint_records = 40;
   options.buffer_bytes = 1 << 20;
+  options.buffer_growth = 1;
   options.before_commit = [&] {
     if (!copying) return;
     const fs::path to = fs::path(snapshots.path()) / std::to_string(++commits);
@@ -251,6 +252,7 @@ TEST_F(LmdbEngineTest, RefusesDamageAndRecoversAroundIt) {
 TEST_F(LmdbEngineTest, BoundsItsBuffersWhileCheckpointsAreSlow) {
   LmdbOptions options = Options();
   options.buffer_bytes = 256 << 10;
+  options.buffer_growth = 1;
   options.checkpoint_records = 64;
   std::mutex gate;  // slow, without sleeping: each commit yields a lot
   options.before_commit = [&gate] {

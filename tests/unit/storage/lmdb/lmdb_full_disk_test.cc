@@ -18,6 +18,7 @@ TEST_F(LmdbFullDisk, RefusesValuesOnAFullDiskAndHeals) {
   FaultyFileSystem files;
   LmdbOptions options = Options();
   options.buffer_bytes = 64 << 10;
+  options.buffer_growth = 1;
   options.segment_bytes = 64 << 10;
   options.files = &files;
   const auto engine = Open(std::move(options));

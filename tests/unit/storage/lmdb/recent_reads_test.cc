@@ -4,8 +4,6 @@
 
 #include <map>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "base/random.h"
 #include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
@@ -19,25 +17,45 @@ TEST(RecentReads, GivesOnlyTheLastImageAndKeepsItForTheTurn) {
   std::map<Position, std::string> tree;
   int hits = 0;
   for (int turn = 0; turn < 2000; ++turn) {
-    std::vector<std::pair<std::string_view, std::string>> given;
+    std::multimap<Position, std::string_view> given;
     for (uint64_t steps = random.Below(100); steps > 0; --steps) {
       const Position at = TestPosition(std::to_string(random.Below(2000)));
       if (!tree.contains(at) || random.Chance(1, 10)) {
         const size_t bytes = random.Below(random.Chance(1, 20) ? 3000 : 200);
         tree[at] = std::to_string(random.Next()) + std::string(bytes, 'v');
         reads.Forget(at);
+        given.erase(at);
       } else if (const std::string_view copy = reads.Find(at); copy.empty()) {
         reads.Add(at, tree[at]);
       } else {
-        given.emplace_back(copy, tree[at]);
+        ASSERT_EQ(copy, tree[at]);
+        given.emplace(at, copy);
       }
     }
-    for (const auto& [copy, image] : given) ASSERT_EQ(copy, image);
+    for (const auto& [at, copy] : given) ASSERT_EQ(copy, tree[at]);
     hits += static_cast<int>(given.size());
     reads.EndTurn();
   }
   EXPECT_GT(hits, 40'000);
   EXPECT_EQ(reads.held(), (256 + 32) << 10);
+}
+
+TEST(RecentReads, WritesDoNotPushOutTheCopiesOfReads) {
+  RecentReads reads(256 << 10);
+  reads.Add(TestPosition("read"), "image");
+  for (int i = 0; i < 10'000; ++i) {
+    const Position written = TestPosition(std::to_string(i % 10));
+    reads.Add(written, std::string(100, 'v'));
+    reads.Forget(written);
+    reads.EndTurn();
+  }
+  EXPECT_EQ(reads.Find(TestPosition("read")), "image");
+}
+
+TEST(LmdbOptions, BuffersGrowOnlyOnARoomyDisk) {
+  LmdbOptions options;
+  options.dir = "/proc";  // it has no free bytes
+  EXPECT_EQ(BufferBytesOf(options), options.buffer_bytes);
 }
 
 TEST_F(LmdbEngineTest, ARecentReadDoesNotComeBackAfterItsReplacementHasLeftTheBuffers) {
