@@ -97,9 +97,10 @@ class Load:
         until = time.time() + self.random.uniform(*TTL_SECONDS)
         self.cache.put(key, value, until)
         with self.lock:
-            # If two threads stored at once, either may have won.
+            # If two threads stored at once, either may have won. The old entry may have expired
+            # while the GET was under way.
             known = self.stored.get(key, 0)
-            self.stored[key] = until if known <= asked else min(known, until)
+            self.stored[key] = until if known - 0.001 <= answered else min(known, until)
         return value
 
     def run(self, deadline):
