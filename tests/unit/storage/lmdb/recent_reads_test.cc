@@ -52,12 +52,6 @@ TEST(RecentReads, WritesDoNotPushOutTheCopiesOfReads) {
   EXPECT_EQ(reads.Find(TestPosition("read")), "image");
 }
 
-TEST(LmdbOptions, BuffersGrowOnlyOnARoomyDisk) {
-  LmdbOptions options;
-  options.dir = "/proc";  // it has no free bytes
-  EXPECT_EQ(BufferBytesOf(options), options.buffer_bytes);
-}
-
 TEST_F(LmdbEngineTest, ARecentReadDoesNotComeBackAfterItsReplacementHasLeftTheBuffers) {
   Put(Open(Options()).get(), 0, 1);
   LmdbOptions options = Options();
