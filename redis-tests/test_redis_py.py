@@ -259,13 +259,15 @@ class PublishAndSubscribe(WithClients):
 
     def test_a_thread_handles_messages(self):
         heard = threading.Event()
-        pubsub = self.clients[2].pubsub(ignore_subscribe_messages=True)
+        pubsub = self.clients[2].pubsub()
         pubsub.subscribe(**{"pyp:thread": lambda message: heard.set()})
+        # subscribe() only sends. Until the node confirms, a PUBLISH may overtake it.
+        self.assertEqual(pubsub.get_message(timeout=10)["type"], "subscribe")
         thread = pubsub.run_in_thread(sleep_time=0.01)
+        self.addCleanup(thread.join, 10)
+        self.addCleanup(thread.stop)
         self.clients[0].publish("pyp:thread", "x")
         self.assertTrue(heard.wait(10))
-        thread.stop()
-        thread.join(10)
 
     def test_cluster_client(self):
         client = RedisCluster(host="127.0.0.1", port=self.ports[0], decode_responses=True)
