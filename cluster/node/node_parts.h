@@ -26,6 +26,7 @@
 #include "cluster/replica/scrub.h"
 #include "cluster/requests/coordinator.h"
 #include "cluster/requests/home/home_duty.h"
+#include "cluster/requests/ranges/range_answers.h"
 #include "cluster/requests/ranges/range_coordinator.h"
 #include "cluster/requests/replica_service.h"
 #include "cluster/requests/script_survey.h"
@@ -101,10 +102,10 @@ struct Node::Parts {
     if (service.OnMerge(step, from, m)) anti_entropy.OnMerged(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const ScanRequest& m) {
-    service.OnScan(step, from, m);
+    AnswerScan(&context, step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const CountRequest& m) {
-    service.OnCount(step, from, m);
+    AnswerCount(&context, step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const ProgramRequest& m) {
     coordinator.OnProgramRequest(step, from, m);

@@ -6,7 +6,6 @@
 
 #include "base/coding.h"
 #include "cluster/requests/programs/inquiry.h"
-#include "cluster/requests/ranges/local_keys.h"
 
 namespace cartwheel {
 namespace {
@@ -448,47 +447,6 @@ void ReplicaService::OnLeaves(const NodeStep& step, NodeId from, const LeavesReq
       from,
       LeavesResponse{.request = request.request, .placement = context_->placement(), .same = same},
       engine.sequences().applied);
-}
-
-void ReplicaService::OnScan(const NodeStep& step, NodeId from, const ScanRequest& request) {
-  const LocalPage page =
-      ScanLocally(*context_->replica.engine(), request.db, request.cursor, request.last_slot,
-                  request.count, context_->ViewOf(request.db, step.now));
-  ScanResponse response{.request = request.request,
-                        .failed = page.failed,
-                        .next = page.next,
-                        .placement = context_->placement(),
-                        .entries = {}};
-  std::vector<std::string> objects(page.entries.size());
-  for (size_t i = 0; i < page.entries.size(); ++i) {
-    EncodeObject(page.entries[i].object, &objects[i]);
-    response.entries.push_back({page.entries[i].key, page.entries[i].type, objects[i]});
-  }
-  step.Respond(from, response, context_->replica.engine()->sequences().applied);
-}
-
-void ReplicaService::OnCount(const NodeStep& step, NodeId from, const CountRequest& request) {
-  std::vector<uint32_t> partitions;
-  Reader reader(request.partitions);
-  while (reader.ok() && !reader.done()) {
-    const uint64_t partition = reader.Varint();
-    if (partition < context_->ring->partition_count()) {
-      partitions.push_back(static_cast<uint32_t>(partition));
-    }
-    // Each partition costs time, and no sound peer asks for more than exist.
-    if (partitions.size() > context_->ring->partition_count()) break;
-  }
-  if (!reader.done()) {
-    ++context_->counters.messages_bad;
-    return;
-  }
-  std::string counts;
-  for (const uint32_t partition : partitions) {
-    PutVarint(&counts, CountLocally(context_->replica, *context_->ring, request.db, partition));
-  }
-  step.Respond(
-      from, CountResponse{
-                .request = request.request, .placement = context_->placement(), .counts = counts});
 }
 
 }  // namespace cartwheel

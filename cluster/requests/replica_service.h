@@ -1,6 +1,6 @@
-// ReplicaService answers the peers' requests to this replica: read, compare, mint, merge, scan and
-// count. It answers in the step that brings the request (Dynamo, section 5), unless the engine must
-// first prepare a large value.
+// ReplicaService answers the peers' requests to this replica: read, compare, mint and merge. It
+// answers in the step that brings the request (Dynamo, section 5), unless the engine must first
+// prepare a large value.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -34,8 +34,6 @@ class ReplicaService {
   void OnInquiry(const NodeStep& step, NodeId from, const InquiryRequest& request);
   void OnHolds(const NodeStep& step, NodeId from, const HoldsRequest& request);
   void OnLeaves(const NodeStep& step, NodeId from, const LeavesRequest& request);
-  void OnScan(const NodeStep& step, NodeId from, const ScanRequest& request);
-  void OnCount(const NodeStep& step, NodeId from, const CountRequest& request);
   void OnMemoryReady(const NodeStep& step, uint64_t id);
 
  private:

@@ -1,0 +1,54 @@
+#include "cluster/requests/ranges/range_answers.h"
+
+#include <string>
+#include <vector>
+
+#include "base/coding.h"
+#include "cluster/requests/ranges/local_keys.h"
+
+namespace cartwheel {
+
+void AnswerScan(NodeContext* context, const NodeStep& step, NodeId from,
+                const ScanRequest& request) {
+  const LocalPage page =
+      ScanLocally(*context->replica.engine(), request.db, request.cursor, request.last_slot,
+                  request.count, context->ViewOf(request.db, step.now));
+  ScanResponse response{.request = request.request,
+                        .failed = page.failed,
+                        .next = page.next,
+                        .placement = context->placement(),
+                        .entries = {}};
+  std::vector<std::string> objects(page.entries.size());
+  for (size_t i = 0; i < page.entries.size(); ++i) {
+    EncodeObject(page.entries[i].object, &objects[i]);
+    response.entries.push_back({page.entries[i].key, page.entries[i].type, objects[i]});
+  }
+  step.Respond(from, response, context->replica.engine()->sequences().applied);
+}
+
+void AnswerCount(NodeContext* context, const NodeStep& step, NodeId from,
+                 const CountRequest& request) {
+  std::vector<uint32_t> partitions;
+  Reader reader(request.partitions);
+  while (reader.ok() && !reader.done()) {
+    const uint64_t partition = reader.Varint();
+    if (partition < context->ring->partition_count()) {
+      partitions.push_back(static_cast<uint32_t>(partition));
+    }
+    // Each partition costs time, and no sound peer asks for more than exist.
+    if (partitions.size() > context->ring->partition_count()) break;
+  }
+  if (!reader.done()) {
+    ++context->counters.messages_bad;
+    return;
+  }
+  std::string counts;
+  for (const uint32_t partition : partitions) {
+    PutVarint(&counts, CountLocally(context->replica, *context->ring, request.db, partition));
+  }
+  step.Respond(
+      from, CountResponse{
+                .request = request.request, .placement = context->placement(), .counts = counts});
+}
+
+}  // namespace cartwheel
