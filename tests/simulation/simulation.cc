@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/repair/reaper.h"
 #include "storage/record.h"
 #include "tests/simulation/checks/keepers.h"
+#include "tests/simulation/checks/stored_copies.h"
 #include "tests/simulation/clients/carts.h"
 #include "tests/simulation/clients/feeds.h"
 #include "tests/simulation/clients/queues.h"
@@ -80,43 +80,6 @@ FaultSet FaultsOf(const SimulationOptions& options, Random* random) {
     if (random->Chance(1, 2) || none) set.Remove(static_cast<FaultKind>(i));
   }
   return set;
-}
-
-// A replica's object without the bytes of expiring values, which each replica drops by its clock.
-std::string Comparable(const SimEngine& engine, const Position& position, Object* object) {
-  std::string image;
-  CHECK(engine
-            .Scan(position, position,
-                  [&](const Position&, std::string_view found) {
-                    image = found;
-                    return true;
-                  })
-            .has_value());
-  *object = Object();
-  if (image.empty()) return image;
-  const auto record = ReadIntact(image);
-  if (!record) return "a damaged record";
-  *object = *DecodeObject(record->object);
-  Object plain = *object;
-  for (Sibling& sibling : plain.siblings) {
-    if (sibling.expires_at_ms == 0) continue;
-    sibling.kind = Kind::kTombstone;
-    sibling.bytes.clear();
-  }
-  // Equal elements may be cut into different blocks.
-  const uint64_t elements = plain.elements ? plain.elements->Hash() : 0;
-  plain.elements = {};
-  std::string encoded;
-  EncodeObject(plain, &encoded);
-  return encoded + std::to_string(elements);
-}
-
-bool IsPruned(std::string_view old, std::string_view image) {
-  if (old.size() <= image.size()) return false;
-  const auto before = DecodeObject(ParseRecord(old)->object);
-  const auto after = DecodeObject(ParseRecord(image)->object);
-  return before->context.size() > Reaper::kLongContext &&
-         after->context.size() < before->context.size();
 }
 
 class Run : public WorldObserver {
