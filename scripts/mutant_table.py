@@ -424,6 +424,8 @@ MUTANTS = [
      "(vote == Vote::kHasNothing && !entry.prunes)", "vote == Vote::kHasNothing", CLUSTER),
     ("simulated: dead versions go after one poll", "cluster/repair/reaper.cc",
      "  if (batch.poll == 1) {", "  if (false) {", SIMULATION),
+    ("a response that is passed on names no slot", "cluster/requests/programs/forwarder.cc",
+     "    response.slot = slot;\n", "", SIMULATION),
     ("a very late merge is accepted", "cluster/requests/replica_service.cc",
      "late = waited_us > context_->timeouts.OldestDataUs();\n  if (late) ++context_->counters."
      "merges_too_late;\n  const", "late = false;\n  const", CLUSTER),

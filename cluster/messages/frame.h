@@ -4,9 +4,9 @@
 //   frame := head field*
 //   head  := type:byte number*     (varints, or 8 bytes each)
 //
-// In a request about one key or one round, the first number is the slot. So a reader can route the
-// frame without parsing it. Only Node::LookAhead trusts that number. The handlers compute the slot
-// from the key.
+// In a message about one key or one round, the first number is the slot. A round names its first
+// slot. So a reader can route the frame without parsing it. A response repeats the slot of its
+// request, and no handler reads that copy. A handler computes a key's slot from the key itself.
 //
 // A node ignores unknown trailing fields and numbers. Each message has one layout, which serves to
 // write it and to read it (cluster/messages/message_coding.h).

@@ -25,8 +25,8 @@
 
 namespace cartwheel {
 
-inline constexpr uint64_t kBusVersion = 13;
-inline constexpr uint64_t kOldestBusVersion = 13;  // the oldest that this node still speaks
+inline constexpr uint64_t kBusVersion = 14;
+inline constexpr uint64_t kOldestBusVersion = 14;  // the oldest that this node still speaks
 inline constexpr size_t kNonceBytes = 32;
 // The error of a handshake with a server that speaks to clients there.
 inline constexpr std::string_view kIsClientPort =

@@ -46,7 +46,10 @@ bool Layout(auto& frame, Is<ReadRequest> auto& m) {
 
 bool Layout(auto& frame, Is<ReadResponse> auto& m) {
   bool of_cache = m.floor != 0 || m.use.idle_s != 0 || m.use.frequency != 0;
-  frame.Number(m.request).StatusAndFlags(m.status, m.behind, of_cache).Number(m.placement);
+  frame.Slot(m.slot)
+      .Number(m.request)
+      .StatusAndFlags(m.status, m.behind, of_cache)
+      .Number(m.placement);
   if (of_cache) frame.Number(m.floor).Number(m.use.idle_s).Number(m.use.frequency);
   return m.status == ReadStatus::kObject ? frame.End(m.object) : frame.End();
 }
@@ -60,7 +63,7 @@ bool Layout(auto& frame, Is<SameResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<LargeAnswer> auto& m) {
-  return frame.Number(m.request).Number(m.bytes).End();
+  return frame.Slot(m.slot).Number(m.request).Number(m.bytes).End();
 }
 
 bool Layout(auto& frame, Is<CompareRequest> auto& m) {
@@ -86,7 +89,8 @@ bool Layout(auto& frame, Is<MintRequest> auto& m) {
 }
 
 bool Layout(auto& frame, Is<MintResponse> auto& m) {
-  return frame.Number(m.request)
+  return frame.Slot(m.slot)
+      .Number(m.request)
       .Number(m.status, MintStatus::kPrepared)
       .Flags(m.fresh)
       .Number(m.placement)
@@ -106,7 +110,7 @@ bool Layout(auto& frame, Is<MergeRequest> auto& m) {
 }
 
 bool Layout(auto& frame, Is<MergeResponse> auto& m) {
-  return frame.Number(m.request).Flags(m.stored).Number(m.placement).End();
+  return frame.Slot(m.slot).Number(m.request).Flags(m.stored).Number(m.placement).End();
 }
 
 bool Layout(auto& frame, Is<ScanRequest> auto& m) {
@@ -185,6 +189,12 @@ void FillBody(const Rope& body, Rope* frame) {
 uint8_t FrameType(Fields fields) {
   if (fields.empty() || fields[0].empty()) return 0;
   return static_cast<uint8_t>(fields[0][0]);
+}
+
+uint64_t RequestOfResponse(Fields fields) {
+  Reader head(fields[0].substr(1));
+  head.Varint();  // the slot
+  return head.Varint();
 }
 
 }  // namespace cartwheel

@@ -50,6 +50,7 @@ struct ReadResponse {
   std::string_view object = {};  // with kObject, encoded
   uint64_t floor = 0;            // NodeContext::FloorOf
   KeyUse use = {};               // if the read peeks
+  uint16_t slot = 0;
 
   std::string_view& body() { return object; }
 };
@@ -75,6 +76,7 @@ struct LargeAnswer {
   static constexpr uint8_t kType = 112;
   uint64_t request = 0;
   uint32_t bytes = 0;
+  uint16_t slot = 0;
 };
 
 // Read repair for a replica that a read did not ask. It names the version of `holder`, another
@@ -136,6 +138,7 @@ struct MintResponse {
   uint64_t placement = 0;   // as the answering node knows it
   std::string_view object;  // the delta with empty bytes, encoded
   std::string_view error;
+  uint16_t slot = 0;
 };
 
 // "Merge this object into your copy": replication, read repair, hints, anti-entropy and transfer.
@@ -160,6 +163,7 @@ struct MergeResponse {
   uint64_t request = 0;
   bool stored = false;
   uint64_t placement = 0;  // as the answering node knows it
+  uint16_t slot = 0;
 };
 
 // Asks for the keys of a run of slots, from a cursor on.
@@ -234,6 +238,7 @@ struct HoldsResponse {
   uint64_t request = 0;
   bool holds = false;
   uint64_t placement = 0;  // as the answering node knows it
+  uint16_t slot = 0;
 };
 
 // Asks which of these Merkle leaves are the same on a replica's disk. The asker wants to drop its
@@ -361,6 +366,8 @@ void FillBody(const Rope& body, Rope* frame);
 
 // The type of a frame, 0 when it has none.
 uint8_t FrameType(Fields fields);
+// The request id in a response about one slot. It reads nothing else, and checks nothing.
+uint64_t RequestOfResponse(Fields fields);
 inline constexpr bool IsControlType(uint8_t type) { return type >= 30 && type < 50; }
 
 // Every data message. A message that is not in this list reaches no node.

@@ -106,7 +106,8 @@ bool Layout(auto& frame, Is<ProgramRequest> auto& m) {
 }
 
 bool Layout(auto& frame, Is<ProgramResponse> auto& m) {
-  return frame.Number(m.request)
+  return frame.Slot(m.slot)
+      .Number(m.request)
       .Number(m.status, ProgramStatus::kBusy)
       .Number(m.which, 127)
       .Number(m.needed)
@@ -133,7 +134,8 @@ bool Layout(auto& frame, Is<ConfirmRequest> auto& m) {
 }
 
 bool Layout(auto& frame, Is<ConfirmResponse> auto& m) {
-  return frame.Number(m.request)
+  return frame.Slot(m.slot)
+      .Number(m.request)
       .Flags(m.failed, m.behind, m.knows_all)
       .Number(m.placement)
       .Micros(m.denied_for_us)

@@ -64,6 +64,7 @@ struct ProgramResponse {
   NodeId home = 0;          // the node that keeps the ticket
   uint64_t since = 0;       // a hybrid time
   uint64_t timeout_ms = 0;  // Waiting::timeout_ms
+  uint16_t slot = 0;
 
   std::string& body() { return outcome.reply; }
 };
@@ -119,6 +120,7 @@ struct ConfirmResponse {
   int64_t denied_for_us = 0;      // Witness::DeniedForUs
   uint64_t slot_sum = 0;          // of all keys in that slot
   std::string_view floors = {};   // of a cache: NodeContext::FloorOf of each key, as varints
+  uint16_t slot = 0;
 
   std::string_view& body() { return objects; }
 };

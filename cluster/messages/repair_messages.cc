@@ -11,7 +11,7 @@ bool Layout(auto& frame, Is<HoldsRequest> auto& m) {
 }
 
 bool Layout(auto& frame, Is<HoldsResponse> auto& m) {
-  return frame.Number(m.request).Flags(m.holds).Number(m.placement).End();
+  return frame.Slot(m.slot).Number(m.request).Flags(m.holds).Number(m.placement).End();
 }
 
 bool Layout(auto& frame, Is<LeavesRequest> auto& m) {

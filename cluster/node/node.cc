@@ -129,10 +129,7 @@ void Node::LookAhead(std::span<const FrameFields> frames) const {
       case ReadResponse::kType:
       case MintResponse::kType:
       case MergeResponse::kType:
-      case ProgramResponse::kType:
-        // Their first number is the request.
-        parts_->coordinator.LookAhead(Reader(fields[0].substr(1)).Varint());
-        break;
+      case ProgramResponse::kType: parts_->coordinator.LookAhead(RequestOfResponse(fields)); break;
       default: DecodeAsOneOf(static_cast<const WithOneKey*>(nullptr), fields, note);
     }
   }

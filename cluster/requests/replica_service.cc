@@ -41,23 +41,23 @@ Result<VersionHead> HeadFor(Replica* replica, const KeyRef& key, uint64_t have, 
 }
 
 // If the asker waits for an answer, tells it to wait longer.
-void SayLarge(const NodeStep& step, NodeId asker, uint64_t request, size_t bytes) {
+void SayLarge(const NodeStep& step, NodeId asker, uint64_t request, uint16_t slot, size_t bytes) {
   if (request == 0 || bytes == 0) return;
-  step.Respond(asker,
-               LargeAnswer{request, static_cast<uint32_t>(std::min<size_t>(bytes, UINT32_MAX))});
+  const auto most = static_cast<uint32_t>(std::min<size_t>(bytes, UINT32_MAX));
+  step.Respond(asker, LargeAnswer{request, most, slot});
 }
 
 }  // namespace
 
 void ReplicaService::Postpone(const NodeStep& step, std::span<const Position> places, NodeId asker,
-                              uint64_t request, Job&& job) {
+                              uint64_t request, uint16_t slot, Job&& job) {
   constexpr size_t kMostPostponed = 1024;  // more requests are dropped, as a link may do
   if (postponed_.size() >= kMostPostponed) return;
   MemoryWanted wanted{.id = ++last_postponed_};
   for (const Position& place : places) wanted.Add(context_->replica.engine(), place);
   size_t bytes = 0;
   for (const std::string_view image : wanted.stored) bytes += image.size();
-  SayLarge(step, asker, request, bytes);
+  SayLarge(step, asker, request, slot, bytes);
   postponed_.emplace(wanted.id, std::move(job));
   step.effects->memory_wanted.push_back(std::move(wanted));
 }
@@ -77,7 +77,8 @@ void ReplicaService::Read(const NodeStep& step, NodeId from, const ReadRequest& 
                         .status = ReadStatus::kNothing,
                         .behind = context_->IsBehind(key.position.slot),
                         .placement = context_->placement(),
-                        .object = {}};
+                        .object = {},
+                        .slot = request.slot};
   if (!head) {
     response.status = ReadStatus::kFailed;
   } else if (head->hash == request.have && head->hash != 0) {
@@ -88,7 +89,7 @@ void ReplicaService::Read(const NodeStep& step, NodeId from, const ReadRequest& 
       again.key = name;
       Read(later, from, again, kAnySize);
     };
-    return Postpone(step, {&key.position, 1}, from, request.request, std::move(job));
+    return Postpone(step, {&key.position, 1}, from, request.request, request.slot, std::move(job));
   } else if (head->hash != 0) {
     response.status = ReadStatus::kObject;
     context_->replica.AppendStored(key, object, &body);
@@ -111,7 +112,8 @@ void ReplicaService::OnReadKept(const NodeStep& step, NodeId from, const ReadReq
                         .status = ReadStatus::kNothing,
                         .behind = false,
                         .placement = context_->placement(),
-                        .object = {}};
+                        .object = {},
+                        .slot = request.slot};
   Rope object;
   if (!loaded) {
     response.status = ReadStatus::kFailed;
@@ -148,7 +150,7 @@ void ReplicaService::SendCopy(const NodeStep& step, NodeId to, const KeyName& na
   const VersionHead head = context_->replica.Head(key, &object, most).value_or(VersionHead{});
   if (head.hash == 0 && !exchange) return;
   if (head.record_bytes > most) {
-    return Postpone(step, {&key.position, 1}, to, 0,
+    return Postpone(step, {&key.position, 1}, to, 0, key.position.slot,
                     [this, to, own = name.Copy(), exchange](const NodeStep& later) {
                       SendCopy(later, to, own, exchange, kAnySize);
                     });
@@ -167,8 +169,11 @@ void ReplicaService::SendCopy(const NodeStep& step, NodeId to, const KeyName& na
 }
 
 void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest& request) {
-  MintResponse response{
-      .request = request.request, .status = MintStatus::kFailed, .object = {}, .error = {}};
+  MintResponse response{.request = request.request,
+                        .status = MintStatus::kFailed,
+                        .object = {},
+                        .error = {},
+                        .slot = request.slot};
   response.placement = context_->placement();
   auto given = DecodeContext(request.context);
   // If the coordinator loses patience, another node mints the write. A pause or a cut link may have
@@ -205,10 +210,10 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
     // The coordinator may give up on this node meanwhile, so it must ask again.
     const Position place = key.place();
     response.status = MintStatus::kPrepared;
-    return Postpone(step, {&place, 1}, from, request.request,
+    return Postpone(step, {&place, 1}, from, request.request, request.slot,
                     [from, response](const NodeStep& later) { later.Respond(from, response); });
   }
-  SayLarge(step, from, request.request, beside);
+  SayLarge(step, from, request.request, request.slot, beside);
   NewVersion version{.operation = request.operation,
                      .attempt = request.attempt,
                      .context = *std::move(given),
@@ -251,10 +256,10 @@ bool ReplicaService::Merge(const NodeStep& step, NodeId from, const MergeRequest
       Merge(later, from, again, kAnySize);
     };
     const Position place = key.place();
-    Postpone(step, {&place, 1}, from, request.request, std::move(job));
+    Postpone(step, {&place, 1}, from, request.request, request.slot, std::move(job));
     return false;
   }
-  SayLarge(step, from, request.request, beside);
+  SayLarge(step, from, request.request, request.slot, beside);
   // A very late object may hold versions whose tombstones are already gone.
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   const bool late = waited_us > context_->timeouts.OldestDataUs();
@@ -267,7 +272,8 @@ bool ReplicaService::Merge(const NodeStep& step, NodeId from, const MergeRequest
   if (request.request != 0) {
     const MergeResponse response{.request = request.request,
                                  .stored = merged.has_value(),
-                                 .placement = context_->placement()};
+                                 .placement = context_->placement(),
+                                 .slot = request.slot};
     const uint64_t after = merged ? merged->sequence : 0;
     if (request.synced) {
       step.RespondSynced(from, response, after);
@@ -283,7 +289,7 @@ bool ReplicaService::Merge(const NodeStep& step, NodeId from, const MergeRequest
 
 void ReplicaService::Confirm(const NodeStep& step, NodeId from, const ConfirmRequest& request,
                              size_t most) {
-  ConfirmResponse response{.request = request.request, .objects = {}};
+  ConfirmResponse response{.request = request.request, .objects = {}, .slot = request.slot};
   response.placement = context_->placement();
   response.knows_all = true;
   response.slot_sum = context_->SumOfSlot(request.slot);
@@ -352,7 +358,7 @@ void ReplicaService::Confirm(const NodeStep& step, NodeId from, const ConfirmReq
       again.names = names;
       Confirm(later, from, again, kAnySize);
     };
-    return Postpone(step, large, from, request.request, std::move(job));
+    return Postpone(step, large, from, request.request, request.slot, std::move(job));
   }
   response.floors = floors;
   const std::string denied = context_->witness.Note(request.names, step.now.mono_us);
@@ -402,11 +408,11 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
     if (stored) after = std::max(after, merged->sequence);
   }
   if (stored) context_->witness.Keep(request.receipts, step.now.mono_us);
-  step.Respond(
-      from,
-      MergeResponse{
-          .request = request.request, .stored = stored, .placement = context_->placement()},
-      after);
+  const MergeResponse response{.request = request.request,
+                               .stored = stored,
+                               .placement = context_->placement(),
+                               .slot = request.slot};
+  step.Respond(from, response, after);
   return stored;
 }
 
@@ -423,10 +429,11 @@ void ReplicaService::OnHolds(const NodeStep& step, NodeId from, const HoldsReque
   if (!context) ++context_->counters.messages_bad;
   const bool loaded = context_->replica.Load(key, &mine).has_value();
   const bool holds = loaded && context && mine.object.context.Covers(*context);
-  step.RespondSynced(
-      from,
-      HoldsResponse{.request = request.request, .holds = holds, .placement = context_->placement()},
-      holds ? mine.sequence : 0);
+  const HoldsResponse response{.request = request.request,
+                               .holds = holds,
+                               .placement = context_->placement(),
+                               .slot = request.slot};
+  step.RespondSynced(from, response, holds ? mine.sequence : 0);
 }
 
 void ReplicaService::OnLeaves(const NodeStep& step, NodeId from, const LeavesRequest& request) {

@@ -47,7 +47,7 @@ class ReplicaService {
   void SendCopy(const NodeStep& step, NodeId to, const KeyName& name, bool exchange, size_t most);
   // Runs the job when the records are prepared. If there is a request, tells `asker` to wait.
   void Postpone(const NodeStep& step, std::span<const Position> places, NodeId asker,
-                uint64_t request, Job&& job);
+                uint64_t request, uint16_t slot, Job&& job);
   void OnReadKept(const NodeStep& step, NodeId from, const ReadRequest& request);
 
   NodeContext* context_;

@@ -61,7 +61,7 @@ bool Home::Join(const NodeStep& step, Operation* op, uint16_t slot, Round::Entry
   });
   if (!understood || !in_slot) {
     const NodeId from = added.from;
-    ProgramResponse refusal{.request = added.request, .outcome = {}};
+    ProgramResponse refusal{.request = added.request, .outcome = {}, .slot = slot};
     refusal.status = understood ? ProgramStatus::kScattered : ProgramStatus::kFailed;
     if (!understood) refusal.outcome.reply = "malformed program";
     answers_->Dismiss(added);

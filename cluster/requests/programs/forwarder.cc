@@ -223,6 +223,7 @@ void Forwarder::OnResponse(const NodeStep& step, NodeId from, ProgramResponse&& 
     if (has_popped && op->peer == op->ticket.node)
       keeper_->Keep(op->peer, op->name, op->call, response.outcome.reply, op->started_us, step.now);
     response.request = op->client;
+    response.slot = slot;
     response.placement = context_->placement();
     step.Respond(op->peer, response, after);
     if (response.status != ProgramStatus::kUnderWay) operations_->Free(op);

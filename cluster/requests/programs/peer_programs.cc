@@ -22,9 +22,12 @@ int64_t ProgramLifeUs(const NodeContext& context, size_t bytes) {
 void PeerPrograms::OnRequest(const NodeStep& step, NodeId from, const ProgramRequest& request) {
   const uint16_t slot = request.slot;
   const auto refuse = [&](ProgramStatus status) {
-    answers_->Respond(
-        step, from,
-        {.request = request.request, .status = status, .needed = request.r, .outcome = {}});
+    answers_->Respond(step, from,
+                      {.request = request.request,
+                       .status = status,
+                       .needed = request.r,
+                       .outcome = {},
+                       .slot = slot});
   };
   // The link may deliver a request twice: the first answer counts.
   if (!RememberProgram(from, request.request)) return;

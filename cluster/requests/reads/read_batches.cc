@@ -209,7 +209,11 @@ void AnswerSameRequest(NodeContext* context, ReplicaService* service, const Node
   for (size_t i = same.find('\0'); i != std::string::npos; i = same.find('\0', i + 1)) {
     const auto& [key, have] = asked[i];
     service->OnRead(step, from,
-                    {.request = request.request + i, .have = have, .db = key.db, .key = key.bytes});
+                    {.request = request.request + i,
+                     .have = have,
+                     .db = key.db,
+                     .key = key.bytes,
+                     .slot = key.position.slot});
   }
 }
 

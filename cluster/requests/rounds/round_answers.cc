@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <tuple>
 #include <utility>
 
 #include "cluster/requests/programs/forwarder.h"
@@ -28,7 +29,8 @@ void RoundAnswers::SayUnderWay(const NodeStep& step, const Round& round, size_t 
             {.request = entry.request,
              .status = ProgramStatus::kUnderWay,
              .bytes = bytes,
-             .outcome = {}});
+             .outcome = {},
+             .slot = entry.slot});
   }
 }
 
@@ -87,7 +89,8 @@ void RoundAnswers::AnswerRound(const NodeStep& step, Operation* op) {
                              .needed = op->w,
                              .answered = op->write.answered(),
                              .sloppy = op->sloppy,
-                             .outcome = std::move(entry.outcome)};
+                             .outcome = std::move(entry.outcome),
+                             .slot = entry.slot};
     Respond(step, entry.from, std::move(response), op->after);
   }
 }
@@ -102,6 +105,7 @@ void RoundAnswers::RefuseAll(const NodeStep& step, Operation* op, const ProgramR
     if (entry.answered) continue;
     ProgramResponse response = refusal;
     response.request = entry.request;
+    response.slot = entry.slot;
     Respond(step, entry.from, std::move(response));
   }
   Release(step, std::move(next));
@@ -113,18 +117,19 @@ RoundVerdict RoundAnswers::RefuseSome(const NodeStep& step, Operation* op, Round
   if (std::all_of(entries.begin(), entries.end(), is)) return refusal;
   std::deque<Round::Entry> all = std::move(entries);
   entries.clear();
-  std::vector<std::pair<NodeId, uint64_t>> refused;
+  std::vector<std::tuple<NodeId, uint64_t, uint16_t>> refused;
   for (Round::Entry& entry : all) {
     if (is(entry)) {
-      refused.emplace_back(entry.from, entry.request);
+      refused.emplace_back(entry.from, entry.request, entry.slot);
       Dismiss(entry);
     } else {
       op->round->Add(std::move(entry));
     }
   }
-  for (const auto& [from, request] : refused) {
+  for (const auto& [from, request, slot] : refused) {
     ProgramResponse response = refusal.Refusal();
     response.request = request;
+    response.slot = slot;
     Respond(step, from, std::move(response));
   }
   return RoundVerdict::GoOn();

@@ -159,7 +159,7 @@ void RoundRunner::RunLater(const NodeStep& step, Operation* op, size_t first) {
                                    [&](const Key& key) { return context_->SlotOf(key) == slot; });
   if (!in_slot) {
     const NodeId from = round.entries[first].from;
-    ProgramResponse refusal{.request = round.entries[first].request, .outcome = {}};
+    ProgramResponse refusal{.request = round.entries[first].request, .outcome = {}, .slot = slot};
     refusal.status = ProgramStatus::kScattered;
     answers_->Dismiss(round.entries[first]);
     round.entries[first].answered = true;

@@ -61,7 +61,8 @@ void Summoner::LetWait(const NodeStep& step, Round::Entry* entry) {
                            .outcome = {},
                            .home = context_->self(),
                            .since = entry->since,
-                           .timeout_ms = static_cast<uint64_t>(waiting.timeout_ms)};
+                           .timeout_ms = static_cast<uint64_t>(waiting.timeout_ms),
+                           .slot = entry->slot};
   if (!waiting.words.empty()) response.outcome.reply = CallAfterWait(entry->call, waiting);
   tasks_->waits.emplace_back(entry->from, std::move(response));
   entry->answered = true;

@@ -317,6 +317,9 @@ void World::Apply(int node, Deferred input) {
     if (!broken_) broken_ = "a frame that does not parse: " + delivery.frame;
     return;
   }
+  if (!tamper_ && !slot_watch_.Note(delivery.from, node, fields) && !broken_) {
+    broken_ = "a response names another slot than its request: " + describer_.OfFrame(fields);
+  }
   if (IsIgnored(fields)) return;
   Note(4, static_cast<uint64_t>(delivery.from), static_cast<uint64_t>(node),
        Hash64(delivery.frame));

@@ -24,6 +24,7 @@
 #include "tests/simulation/world/network.h"
 #include "tests/simulation/world/sim_clock.h"
 #include "tests/simulation/world/sim_engine.h"
+#include "tests/simulation/world/slot_watch.h"
 
 namespace cartwheel::sim {
 
@@ -277,6 +278,7 @@ class World {
   std::function<void(const std::string&)> trace_;
   std::function<void(Delivery*)> tamper_;
   Describer describer_;
+  SlotWatch slot_watch_;
   std::optional<std::string> broken_;
 };
 

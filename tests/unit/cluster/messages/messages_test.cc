@@ -133,18 +133,25 @@ std::vector<DataMessage> Samples() {
   };
 }
 
-TEST(Messages, ARequestAboutKeysBeginsWithItsSlot) {
-  const auto head_of = [](auto request) {
-    request.slot = 77;
-    const std::string frame = FrameOf(request);
+TEST(Messages, AMessageAboutOneSlotBeginsWithIt) {
+  const auto head_of = [](auto message) {
+    message.slot = 77;
+    const std::string frame = FrameOf(message);
     return frame.substr(frame.find('\n', frame.find('$')) + 1);
   };
   for (const std::string& head :
        {head_of(ReadRequest()), head_of(CompareRequest()), head_of(MintRequest()),
         head_of(MergeRequest()), head_of(HoldsRequest()), head_of(ProgramRequest()),
-        head_of(ConfirmRequest()), head_of(WritesRequest())}) {
+        head_of(ConfirmRequest()), head_of(WritesRequest()), head_of(ReadResponse()),
+        head_of(MintResponse()), head_of(MergeResponse()), head_of(HoldsResponse()),
+        head_of(ProgramResponse()), head_of(ConfirmResponse()), head_of(LargeAnswer())}) {
     EXPECT_EQ(head[1], 77) << "type " << int{head[0]};
   }
+}
+
+TEST(Messages, TheRequestOfAResponseIsFoundBehindItsSlot) {
+  const std::string frame = FrameOf(MergeResponse{.request = UINT64_MAX, .slot = kSlotCount - 1});
+  EXPECT_EQ(RequestOfResponse(FrameReader(frame).fields()), UINT64_MAX);
 }
 
 TEST(MessagesTest, EveryMessageReadsBackAsItWasWritten) {

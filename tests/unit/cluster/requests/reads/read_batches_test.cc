@@ -267,7 +267,10 @@ TEST_F(ReadBatchesTest, APeerConfirmsOnlyItsOwnVersions) {
   EXPECT_EQ(AskPeer({{"a", hash}, {"a", hash + 1}, {"a", 0}, {"b", 0}, {"b", hash}}),
             std::string("\1\0\0\1\0", 5));
   std::vector<uint64_t> others;
-  ForEachSent<ReadResponse>([&](NodeId, const ReadResponse& r) { others.push_back(r.request); });
+  ForEachSent<ReadResponse>([&](NodeId, const ReadResponse& r) {
+    others.push_back(r.request);
+    EXPECT_EQ(r.slot, context_.Locate(0, Tagged("a")).position.slot);
+  });
   EXPECT_EQ(others, (std::vector<uint64_t>{7 + 1, 7 + 2, 7 + 4}));
   EXPECT_EQ(AskPeer({ReadBatches::kMostReads + 1, {"a", hash}}), "no response");
 }

@@ -1,0 +1,37 @@
+#include "tests/simulation/world/slot_watch.h"
+
+#include "base/coding.h"
+#include "cluster/messages/messages.h"
+
+namespace cartwheel::sim {
+
+bool SlotWatch::Note(int from, int to, Fields fields) {
+  Reader head(fields[0]);
+  const uint8_t type = head.Byte();
+  const uint64_t slot = head.Varint();
+  const uint64_t request = head.Varint();
+  switch (type) {
+    case ReadRequest::kType:
+    case MintRequest::kType:
+    case MergeRequest::kType:
+    case HoldsRequest::kType:
+    case ProgramRequest::kType:
+    case ConfirmRequest::kType:
+    case WritesRequest::kType:
+      requests_.insert({from, request});
+      slots_.insert({from, request, slot});
+      return true;
+    case ReadResponse::kType:
+    case MintResponse::kType:
+    case MergeResponse::kType:
+    case HoldsResponse::kType:
+    case ProgramResponse::kType:
+    case ConfirmResponse::kType:
+    case LargeAnswer::kType:
+      // A read of a batch has no request of its own.
+      return !requests_.contains({to, request}) || slots_.contains({to, request, slot});
+    default: return true;
+  }
+}
+
+}  // namespace cartwheel::sim
