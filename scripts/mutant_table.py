@@ -52,6 +52,8 @@ MUTANTS = [
      "  Join(emptied, number);\n", "", STORAGE),
     ("merge forgets to join the contexts", "storage/object.cc",
      "  mine->context.Join(theirs.context);\n", "", STORAGE),
+    ("the first read of a batch decides for all", BATCHES,
+     "response.same[i] == 1", "response.same[0] == 1", SIMULATION),
     ("a batch counts a peer under a later placement", BATCHES,
      "response.placement <= context_->placement() && ", "", CLUSTER),
     ("a batch counts a peer that may have lost writes", BATCHES,

@@ -107,6 +107,7 @@ class Run : public WorldObserver {
       feeds_.Lost(since_us);
       queues_.Lost(since_us);
     });
+    if (options.seed % 5 == 0) workload_.UsePipelines();
     checker_.set_ripe_ms([this](size_t key) { return RipeMs(key); });
     if (options.trace) {
       world_.set_trace([this](const std::string& line) {

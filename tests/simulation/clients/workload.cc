@@ -104,7 +104,11 @@ void Workload::Next() {
   const auto gap_us = static_cast<int64_t>(random_.Below(static_cast<uint64_t>(2 * mean_gap_us_)));
   world_->Call(world_->now_us() + gap_us, [this] {
     if (!going_) return;
-    AskSomething();
+    if (has_pipelines_ && random_.Chance(1, 8)) {
+      AskPipelined();
+    } else {
+      AskSomething();
+    }
     Next();
   });
 }
@@ -122,22 +126,35 @@ void Workload::AskSomething() {
   if (!node) return;
   const int client = static_cast<int>(random_.Below(kClients));
   const size_t key = random_.Below(keys_.size());
-  ClientOp op;
+  if (auto op = AnyOp(client, key, *node)) Ask(*node, client, key, *std::move(op));
+}
+
+void Workload::AskPipelined() {
+  const auto node = AnyNodeUp();
+  if (!node) return;
+  const int client = static_cast<int>(random_.Below(kClients));
+  std::vector<ClientOp> ops;
+  for (size_t left = 2 + random_.Below(15); left > 0; --left) {
+    const size_t key = random_.Below(keys_.size());
+    auto op = random_.Chance(3, 4) ? ClientOp{0, ReadOperation{keys_[key].key}}
+                                   : AnyOp(client, key, *node);
+    if (op) ops.push_back(Announce(*node, client, key, *std::move(op)));
+  }
+  CHECK(world_->SubmitAll(*node, std::move(ops)));
+}
+
+std::optional<ClientOp> Workload::AnyOp(int client, size_t key, int node) {
   switch (keys_[key].use) {
-    case Use::kPrivate: return;
-    case Use::kShared: {
-      auto chosen = keys_[key].rests ? RestingOp(client, key, *node) : SharedOp(client, key, *node);
-      if (!chosen) return;
-      op = *std::move(chosen);
-      break;
-    }
+    case Use::kShared:
+      return keys_[key].rests ? RestingOp(client, key, node) : SharedOp(client, key, node);
     case Use::kCounter:
     case Use::kExactCounter:
     case Use::kExpiringCounter:
-    case Use::kAppended: op = ProgramOp(key, *node); break;
-    case Use::kGroup: op = GroupOp(key); break;
+    case Use::kAppended: return ProgramOp(key, node);
+    case Use::kGroup: return GroupOp(key);
+    case Use::kPrivate: break;
   }
-  Ask(*node, client, key, std::move(op));
+  return std::nullopt;
 }
 
 std::string Workload::UniqueValue() {
@@ -263,6 +280,12 @@ void Workload::AskWatched(int client, size_t key) {
 
 void Workload::Ask(int node, int client, size_t key, ClientOp op, bool ordered,
                    std::vector<Checker::Watched> watched) {
+  CHECK(world_->Submit(node,
+                       Announce(node, client, key, std::move(op), ordered, std::move(watched))));
+}
+
+ClientOp Workload::Announce(int node, int client, size_t key, ClientOp op, bool ordered,
+                            std::vector<Checker::Watched> watched) {
   op.id = ++last_id_;
   auto* const program = std::get_if<ProgramOperation>(&op.operation);
   const bool meets_scripts =
@@ -276,7 +299,7 @@ void Workload::Ask(int node, int client, size_t key, ClientOp op, bool ordered,
   world_->Trace("client " + std::to_string(op.id) + " asks " + std::to_string(node + 1) + " for " +
                 keys_[key].key.bytes);
   asked_[op.id] = {node, client, key, world_->PausedUs(node), ordered};
-  CHECK(world_->Submit(node, std::move(op)));
+  return op;
 }
 
 void Workload::OnAnswer(int node, const Answer& answer) {

@@ -24,6 +24,9 @@ class Workload {
   Workload(World* world, Checker* checker, uint32_t ops_per_second, uint64_t seed, int64_t grace_us,
            bool resting);
 
+  // Some clients send several operations at once, so that a turn has several reads in a batch.
+  void UsePipelines() { has_pipelines_ = true; }
+
   // Clients begin, and go on until Stop.
   void Begin();
   void Stop() { going_ = false; }
@@ -82,6 +85,9 @@ class Workload {
   void AddGroup();
   void Next();
   void AskSomething();
+  void AskPipelined();
+  // Returns nothing if the key is not to be used now.
+  std::optional<ClientOp> AnyOp(int client, size_t key, int node);
   ClientOp SharedOp(int client, size_t key, int node);
   // While the key sleeps, returns nothing, or now and then a read.
   std::optional<ClientOp> RestingOp(int client, size_t key, int node);
@@ -94,6 +100,9 @@ class Workload {
   std::string UniqueValue();
   void Ask(int node, int client, size_t key, ClientOp op, bool ordered = false,
            std::vector<Checker::Watched> watched = {});
+  // Gives the operation its id, and tells the checker. The caller must submit it.
+  ClientOp Announce(int node, int client, size_t key, ClientOp op, bool ordered = false,
+                    std::vector<Checker::Watched> watched = {});
   void AskOrdered(size_t key);
   std::optional<int> AnyNodeUp();
 
@@ -103,6 +112,7 @@ class Workload {
   const int64_t mean_gap_us_;
   const int64_t grace_us_;
   bool going_ = false;
+  bool has_pipelines_ = false;
   std::vector<ClientKey> keys_;
   size_t group_ = 0;  // the group's first key; its counter follows its last key
   size_t group_size_ = 0;

@@ -136,16 +136,22 @@ void World::StartInPlaceOf(int node, int member) {
 }
 
 bool World::Submit(int node, ClientOp op) {
+  std::vector<ClientOp> ops;
+  ops.push_back(std::move(op));
+  return SubmitAll(node, std::move(ops));
+}
+
+bool World::SubmitAll(int node, std::vector<ClientOp> ops) {
   SimNode& n = at(node);
   if (n.node == nullptr) return false;
-  Note(2, static_cast<uint64_t>(node), op.id, 0);
+  for (const ClientOp& op : ops) Note(2, static_cast<uint64_t>(node), op.id, 0);
   if (StandsStill(n)) {
-    Defer(node, std::move(op));
-  } else {
-    effects_.Clear();
-    Apply(node, std::move(op));
-    EndTurn(node);
+    for (ClientOp& op : ops) Defer(node, std::move(op));
+    return true;
   }
+  effects_.Clear();
+  for (ClientOp& op : ops) Apply(node, std::move(op));
+  EndTurn(node);
   return true;
 }
 

@@ -126,6 +126,8 @@ class World {
   // Steps the node with a client's operation. Returns false if the node is down. The observer gets
   // the answer.
   bool Submit(int node, ClientOp op);
+  // The same for several operations, which the node takes in one turn.
+  bool SubmitAll(int node, std::vector<ClientOp> ops);
 
   // Runs all events that are due until `time_us`.
   void RunUntil(int64_t time_us);
