@@ -77,7 +77,7 @@ void CacheOp::NoteWritten(const Position& position, uint64_t time) {
 }
 
 bool CacheOp::IsOverdue(const Now& now) {
-  // The rest of the time allows for clocks that differ.
+  // The last quarter is a margin for clocks that differ.
   const int64_t most_ms = context_->timeouts.SettleMs() * 3 / 4;
   overdue_ = now.wall_ms - HybridClock::ToWall(written_time_) > most_ms;
   return overdue_;

@@ -1,7 +1,9 @@
-// CacheOp: a cache's extra rules for the quorums of one operation. If a replica lacks the key, it
-// may have evicted a later version than the others show. So it vouches only for versions above its
-// floor. A version counts if R replicas vouch for it; otherwise the key is a miss. See
-// docs/decisions/0023-a-cache.md. It sends nothing.
+// CacheOp has a cache's extra rules for the quorums of one operation. It sends nothing.
+// cluster/cache/cache_watch.h defines the terms.
+//
+// A replica that lacks a key may have evicted a later version than the others hold. So it vouches
+// only for versions at or above its floor. A read may return an evictable version only if R
+// replicas vouch for it. Otherwise the read treats the key as missing.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -21,29 +23,33 @@ class CacheOp {
 
   // --- reading: keys are numbered from 0 ---
   void BeginReading(size_t keys, size_t needed, const Now& now);
-  // A replica's answer for one key: NodeContext::FloorOf.
+  // Adds one replica's floor for one key (NodeContext::FloorOf).
   void AddFloor(size_t key, uint64_t floor) { floors_[key].push_back(floor); }
-  // A replica's answer for all keys: ConfirmResponse::floors.
+  // Adds one replica's floors for all keys (ConfirmResponse::floors).
   void AddFloors(std::string_view floors);
-  // Whether no further replica could turn a miss into a hit.
+  // Whether R replicas vouch for every version of each key. Further floors then change nothing.
   bool IsDecided() const;
   // Whether R replicas vouch for a version of that time.
   bool HasVouchers(size_t key, uint64_t time) const;
+  // Whether a read may return the version: it must stay, or R replicas vouch for it.
   bool Counts(size_t key, uint32_t db, const Object& version) const;
-  // Stores a version that counts, even below this node's floor if that is safe.
+  // Stores a version that has passed Counts. A version below this node's floor is stored only if
+  // the read has seen all writes below that floor (Floors::WasSettled).
   void BringBack(const KeyRef& key, const Object& version, const Now& now) const;
 
-  // Another replica has this version of a key that the home lacks.
+  // Remembers another replica's version of a key that the home lacks. The latest one wins.
   void Offer(size_t key, Object&& version);
-  // Leaves the home with a version that counts, or with none. Returns true if it has evicted one.
+  // Stores the offered version if it passes Counts. Then evicts the home's copy if programs must
+  // not read it. Returns true if it has evicted the copy.
   bool Decide(size_t number, const KeyRef& key, const Now& now);
 
   // --- writing ---
   void NoteWritten(const Position& position, uint64_t time);
-  // Whether the write has taken too long. A replica may then have evicted it, and brought back the
-  // previous version.
+  // Whether the write has taken too long. A replica may then have evicted it, and stored the
+  // previous version again.
   bool IsOverdue(const Now& now);
-  // Notes the miss for each replica that has not stored the write.
+  // Adds a miss note for each replica that has not stored the write. If the write was overdue, adds
+  // one for every replica.
   void EndWriting(const std::function<bool(NodeId)>& has_stored) const;
 
  private:

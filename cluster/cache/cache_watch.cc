@@ -32,7 +32,7 @@ void CacheWatch::SetEvicts(Evicts evicts, const Now& now, bool returns) {
   for (uint32_t cell = 0; cell < Floors::kCells; ++cell) replica.floors()->NoteEvicted(cell, time);
 }
 
-// The floors do not cover the slots that this node gains.
+// This node has missed all writes in the slots that it gains, so it raises all floors.
 void CacheWatch::OnPlacementChanged(const Now& now, bool distrusts) {
   Floors* const floors = context_->replica.floors();
   const uint64_t time = context_->clock.Tick(now.wall_ms);
@@ -70,7 +70,7 @@ void CacheWatch::OnRequest(const NodeStep& step, NodeId from, const MissesReques
                            key_notes, context_->replica.key_notes()->GivenUpAfter(taken)});
 }
 
-// The peer also gets the notes for others: this node may die, or may not reach them.
+// The peer also gets the miss notes for other nodes. This node may die, or may not reach them.
 std::string CacheWatch::NotesFor(NodeId peer, uint64_t taken) const {
   std::string notes;
   for (const auto& [node, by_cell] : context_->replica.miss_notes()->all()) {
@@ -125,7 +125,8 @@ bool CacheWatch::TakeKeyNotes(std::string_view notes) {
   return true;
 }
 
-// Only a node that was away empties itself. Otherwise both sides of a cut would lose their keys.
+// A node drops versions only if it has stopped vouching since the peer's last answer. Otherwise
+// both sides of a network partition would lose their keys.
 bool CacheWatch::EmptyIfAway(const NodeStep& step, const Peer& peer, uint64_t given_up) {
   const bool was_away =
       !context_->cache_standing.IsInformed(step.now.mono_us) || back_us_ > peer.heard_us;
@@ -166,7 +167,8 @@ void CacheWatch::Renew(int64_t now_us) {
   held_.set_informed_us(informed_us_);
   if (now_us >= half_until_us_) half_since_us_ = now_us;
   half_until_us_ = leases[(leases.size() - 1) / 2];
-  // After a lapse, the peer that answers last may be the one that has the notes.
+  // Any peer may have notes for a node that has stopped vouching. So the node waits for all peers,
+  // or for the length of one lease.
   const bool has_waited = leases.back() > now_us || now_us >= half_since_us_ + LeaseUs();
   const bool has_lapsed = !context_->cache_standing.IsInformed(now_us);
   if (has_lapsed && !has_waited) return;
@@ -181,7 +183,7 @@ void CacheWatch::Ask(const NodeStep& step) {
     held_.Forget(entry.first);
     return true;
   });
-  // A coordinator may miss its own write.
+  // A coordinator may have miss notes for itself, if it has not stored its own write.
   MissNotes* const notes = context_->replica.miss_notes();
   for (const auto& [cell, note] : notes->After(context_->self(), 0)) {
     context_->replica.floors()->NoteMissed(cell, note.time, step.now.wall_ms);
@@ -202,7 +204,8 @@ void CacheWatch::Ask(const NodeStep& step) {
   ForgetKeyNotes(step.now);
 }
 
-// A key note stays a little longer: it also refuses an old version that is still on its way.
+// If there are peers, a key note stays for at least a minute. Until then it makes the replica
+// refuse an old version that arrives late.
 void CacheWatch::ForgetKeyNotes(const Now& now) {
   uint64_t taken = UINT64_MAX;
   for (const auto& [id, peer] : peers_) taken = std::min(taken, peer.has_taken);

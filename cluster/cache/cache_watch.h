@@ -1,7 +1,18 @@
-// CacheWatch keeps a node of a cache from showing versions that were overwritten without its
-// knowledge. The node asks its peers for the writes that it has missed. It drops the versions that
-// those writes may have replaced. It vouches for versions only while half of the ring answers.
-// Dynamo has no such part: see docs/decisions/0023-a-cache.md.
+// CacheWatch keeps a node of a cache from serving a version that a missed write has replaced. It
+// asks all peers for their notes, five times in each lease. It drops the versions that the notes
+// make stale. Dynamo has no such part: see docs/architecture.md, "A ring as a cache".
+//
+// The terms of cluster/cache/:
+// - A *cell* is one of 8192 groups of keys, chosen by the key's hash.
+// - A cell's *floor* is a hybrid time: the node has evicted or missed no later version in the cell.
+// - A replica *vouches* for a version if it cannot have evicted or missed a later one.
+// - A *miss note* says that a replica has missed a write: it has the write's cell and time.
+// - An evictable version is *stale* if it is older than a miss note for its node and cell.
+// - A version *must stay* if no node may evict it: it has no expiry, and the policy is volatile.
+// - A *key note* names a key in which a write may have replaced a version that must stay.
+// - A *lease* is the time for which a node relies on a peer's last list of notes.
+//
+// A node vouches only while it has leases from half of the ring, itself included.
 #pragma once
 
 #include <cstdint>
@@ -19,32 +30,32 @@ class CacheWatch {
  public:
   explicit CacheWatch(NodeContext* context) : context_(context), held_(context) {}
 
-  // `returns`: an earlier run of this node may have acknowledged writes.
+  // `returns`: this node has restarted, and may have acknowledged writes before that.
   void SetEvicts(Evicts evicts, const Now& now, bool returns = false);
-  // `distrusts`: this node may hold copies of slots whose writes did not come here.
+  // `distrusts`: this node may hold copies in slots whose writes it has missed for a while.
   void OnPlacementChanged(const Now& now, bool distrusts);
 
   void OnRequest(const NodeStep& step, NodeId from, const MissesRequest& request);
-  // Returns true if the node has dropped keys that must stay. Repair must bring them back.
+  // Returns true if this node has dropped versions that must stay. Repair must fetch them again.
   bool OnResponse(const NodeStep& step, NodeId from, const MissesResponse& response);
 
-  // Ends each step.
+  // Call this at the end of each step.
   void Finish(const NodeStep& step) {
     if (!context_->sloppy_answers.empty() || !held_.empty()) held_.Finish(step);
   }
-  // Returns true each time that writes and evictions have changed a good part of this node's keys.
-  // Reads must then tell the other replicas again which keys are hot.
+  // Returns true each time that writes and evictions add up to a quarter of this node's records.
+  // Reads must then tell the other replicas again which keys are in use.
   bool TakeTurnover();
   void Tick(const NodeStep& step);
   int64_t NextDeadline() const;  // in mono_us
 
  private:
   struct Peer {
-    uint64_t taken = 0;      // the last of its notes that this node has taken
-    uint64_t has_taken = 0;  // the last of this node's notes that it has taken
-    int64_t until_us = 0;    // its last answer counts until then
-    int64_t heard_us = 0;    // when that answer came
-    int64_t asked_us = 0;    // when its last question came
+    uint64_t taken = 0;      // the number of the peer's last note that this node has received
+    uint64_t has_taken = 0;  // the number of this node's last note that the peer has received
+    int64_t until_us = 0;    // the lease from the peer ends then
+    int64_t heard_us = 0;    // when its last MissesResponse arrived
+    int64_t asked_us = 0;    // when its last MissesRequest arrived
   };
 
   int64_t LeaseUs() const { return context_->timeouts.LeaseUs(); }
@@ -53,7 +64,8 @@ class CacheWatch {
   // These return false if the notes are malformed.
   bool TakeNotes(std::string_view notes, const Now& now);
   bool TakeKeyNotes(std::string_view notes);
-  // The peer has given up key notes up to that time. Returns true if this node has dropped keys.
+  // The peer's list has overflowed, and lost key notes up to the time `given_up`. Returns true if
+  // this node has dropped versions because of that.
   bool EmptyIfAway(const NodeStep& step, const Peer& peer, uint64_t given_up);
   void Ask(const NodeStep& step);
   void ForgetKeyNotes(const Now& now);
@@ -64,15 +76,15 @@ class CacheWatch {
   HeldAnswers held_;
   std::map<NodeId, Peer> peers_;
   int64_t ask_us_ = 0;
-  int64_t informed_us_ = 0;    // this node has taken all notes that its peers had then
-  int64_t half_until_us_ = 0;  // the answers of half of the ring count until then
-  int64_t half_since_us_ = 0;  // and have counted without a lapse since then
-  int64_t back_us_ = 0;        // when this node began to vouch after its last lapse
-  uint64_t emptied_time_ = 0;  // this node has dropped all that it held before
+  int64_t informed_us_ = 0;    // this node has received all notes that its peers had then
+  int64_t half_until_us_ = 0;  // this node has leases from half of the ring until then
+  int64_t half_since_us_ = 0;  // it has had them without a gap since then
+  int64_t back_us_ = 0;        // when this node last began to vouch again
+  uint64_t emptied_time_ = 0;  // this node has dropped what it held before this hybrid time
   int64_t sweep_us_ = 0;
   Position sweep_from_;
   uint64_t swept_misses_ = 0;       // Floors::misses when the sweep began
-  uint64_t turnover_sequence_ = 0;  // of the engine
+  uint64_t turnover_sequence_ = 0;  // TakeTurnover waits for this sequence of the engine
   bool warned_ = false;
 };
 

@@ -18,7 +18,7 @@ bool Acknowledges(const Answer& answer) {
 
 }  // namespace
 
-// An earlier run of this node may have given the peer a lease just now.
+// A new peer counts as having a lease: this node may have given it one just before a restart.
 void HeldAnswers::OnAsked(NodeId peer, int64_t now_us) {
   ++peers_.try_emplace(peer, Peer{.granted_us = now_us}).first->second.unanswered;
 }
@@ -56,8 +56,9 @@ void HeldAnswers::OnResponse(const NodeStep& step, NodeId from, const MissesResp
   Release(step);
 }
 
-// Whether the node had no lease at all a short while ago. Before it vouches again, it must then
-// hear this node, or ask the others for the length of a lease. By then the others have the notes.
+// Whether the node had no lease at all a short while ago. Before it vouches again, it must hear
+// from this node, or ask the others for the length of a lease. By then the others have copied this
+// node's miss notes.
 bool HeldAnswers::HasLostLeases(NodeId node, int64_t now_us) const {
   const auto own = peers_.find(node);
   // A node that answers may have leases from peers that this node does not hear.
@@ -82,14 +83,14 @@ bool HeldAnswers::IsInformed(NodeId node, int64_t since_us) const {
   return peer != peers_.end() && peer->second.informed_us > since_us;
 }
 
-// An answer does not name the replicas that lack the write. The replicas without a lease may be
-// enough to explain the missing copies. This node then assumes that only they lack it. Otherwise it
-// doubts all replicas.
+// An answer does not say which replicas lack the write. If fewer than `held.w` replicas have leases
+// and these are all alive, this node assumes that they have the write. Otherwise each replica with
+// a lease must have received its miss notes.
 bool HeldAnswers::MayLeave(const SloppyAnswer& held, int64_t now_us) const {
   const auto are_safe = [&](std::span<const NodeId> replicas) {
     size_t leased = 0;
     bool informed = true;
-    bool alive = true;  // the write may have passed over a replica that seemed down
+    bool alive = true;  // the write may have skipped a replica that seemed down
     for (const NodeId node : replicas) {
       if (HasLostLeases(node, now_us)) continue;
       ++leased;
@@ -126,7 +127,8 @@ void HeldAnswers::Release(const NodeStep& step) {
   }
 }
 
-// The peers copy a note with their next question. The leases that they gave before that end soon.
+// Each peer copies a miss note with its next MissesRequest. The leases that it gave before that end
+// by this deadline.
 int64_t HeldAnswers::NextDeadline() const {
   return held_.empty() ? INT64_MAX : held_.front().since_us + context_->timeouts.LeaseUs() * 3 / 2;
 }

@@ -1,7 +1,7 @@
-// HeldAnswers delays the answer to a write that a fallback has acknowledged in a replica's place.
-// That replica may still vouch for the previous version, as long as its leases last
-// (cluster/cache/cache_watch.h). The answer leaves when the replica has lost its leases, or has
-// taken its notes. See docs/decisions/0023-a-cache.md.
+// HeldAnswers delays the answer to a write that a replica may have missed. While that replica has
+// leases, it may still vouch for the previous version. So the answer waits until the replica has no
+// lease, or has received its miss note. It waits for one and a half leases at most.
+// cluster/cache/cache_watch.h defines the terms.
 #pragma once
 
 #include <cstdint>
@@ -21,13 +21,14 @@ class HeldAnswers {
   void OnAsked(NodeId peer, int64_t now_us);
   void OnGranted(NodeId peer, int64_t now_us);
   void Forget(NodeId peer) { peers_.erase(peer); }
-  // MissesResponse::lapses.
+  // Encodes MissesResponse::lapses: the peers whose last lease from this node has ended.
   std::string Lapses(int64_t now_us) const;
   void OnResponse(const NodeStep& step, NodeId from, const MissesResponse& response);
-  // This node has taken all notes that its peers had at that time.
+  // This node has received all notes that its peers had at that time.
   void set_informed_us(int64_t us) { informed_us_ = us; }
 
-  // Takes NodeContext::sloppy_answers, and lets the overdue answers go.
+  // Takes the new answers from NodeContext::sloppy_answers. Releases those that need not wait, and
+  // those that have waited too long.
   void Finish(const NodeStep& step);
   // Releases all answers that need not wait any longer.
   void Release(const NodeStep& step);
@@ -37,11 +38,11 @@ class HeldAnswers {
  private:
   struct Peer {
     int64_t granted_us = 0;  // when this node last gave it a lease
-    int64_t unanswered = 0;  // questions since its last answer
-    // Its last answer, in this node's time.
-    int64_t asked_us = 0;
-    int64_t informed_us = 0;
-    std::map<NodeId, int64_t> lapsed_us = {};  // when the leases that it gave had ended
+    int64_t unanswered = 0;  // MissesRequests to the peer since its last response
+    // From the peer's last MissesResponse, by this node's clock.
+    int64_t asked_us = 0;     // when this node sent the request
+    int64_t informed_us = 0;  // the peer has received all notes that its peers had then
+    std::map<NodeId, int64_t> lapsed_us = {};  // when its last lease to each node ended
   };
 
   bool HasLostLeases(NodeId node, int64_t now_us) const;

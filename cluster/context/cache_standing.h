@@ -1,5 +1,5 @@
-// CacheStanding says how far a node of a cache may trust its own copies. CacheWatch sets it
-// (cluster/cache/cache_watch.h). See docs/decisions/0023-a-cache.md.
+// CacheStanding says whether a node of a cache may trust its own copies. CacheWatch sets it.
+// cluster/cache/cache_watch.h defines the terms.
 #pragma once
 
 #include <algorithm>
@@ -9,14 +9,15 @@ namespace cartwheel {
 
 class CacheStanding {
  public:
-  // Whether this node holds leases of its peers. It vouches for versions only while it does.
+  // Whether this node has leases from half of the ring. It vouches for versions only while it does.
   bool IsInformed(int64_t now_us) const { return now_us < informed_until_us_; }
   void BeginLease(int64_t until_us) { informed_until_us_ = until_us; }
   void ExtendLease(int64_t until_us) {
     informed_until_us_ = std::max(informed_until_us_, until_us);
   }
 
-  // Whether all writes that an earlier run has acknowledged have arrived.
+  // Whether the writes that this node acknowledged before its restart have had time to reach the
+  // other replicas.
   bool IsSettled(int64_t now_us) const { return now_us >= settled_us_; }
   void SettleAt(int64_t us) { settled_us_ = us; }
 

@@ -1,9 +1,10 @@
-// CatchUp: the peers that this node has compared with since its start. Two rules depend on them:
-//   - Until it has compared with all live replicas, the node passes plain writes to the next
-//     replica. Its own mints would not cover the writes that it missed.
-//   - The node may have lost acknowledged writes, before its start or by a damaged record. Then its
-//     answers count towards R only after it has compared with N - W + 1 other replicas. Every write
-//     quorum includes one of those.
+// CatchUp lists the peers that this node has compared its data with (anti-entropy) since its start.
+// Two rules depend on the list. In both, "enough" means N - W + 1 other replicas, or all others if
+// there are fewer. Every write quorum includes one of those.
+// - The node passes plain writes to the next replica until it has compared with all live replicas,
+//   or with enough. Its own writes would not replace the writes that it has missed.
+// - The node may have lost acknowledged writes, before its start or by a damaged record. It is then
+//   *behind* until it has compared with enough replicas: its answers do not count towards R.
 #pragma once
 
 #include <algorithm>
@@ -39,12 +40,13 @@ class CatchUp {
     compared_.clear();
   }
   bool may_have_lost() const { return may_have_lost_; }
-  // This node has caught up on all keys.
+  // This node has compared all its slots, so it is no longer behind.
   void SetComplete() { may_have_lost_ = false; }
 
   bool IsBehind(std::span<const NodeId> replicas, size_t w) const {
     return may_have_lost_ && !HasComparedEnough(replicas, w);
   }
+  // Whether this node may mint the plain writes of a slot with these replicas.
   bool MintsPlain(std::span<const NodeId> replicas, size_t w, const Liveness& liveness) const {
     const auto missed = [&](NodeId node) {
       return node != self_ && liveness.IsAlive(node) && !HasCompared(node);

@@ -1,5 +1,6 @@
-// SloppyAnswers collects a cache's answers to the writes and programs whose quorum needed
-// fallbacks. HeldAnswers takes them at the end of the step (cluster/cache/held_answers.h).
+// SloppyAnswers collects a cache's answers to sloppy writes and programs. *Sloppy* means that the
+// quorum needed a fallback, or that the write took too long (CacheOp::IsOverdue). HeldAnswers takes
+// the answers at the end of the step (cluster/cache/held_answers.h).
 #pragma once
 
 #include <cstdint>
@@ -12,7 +13,7 @@ namespace cartwheel {
 
 struct SloppyAnswer {
   uint16_t slot = 0;
-  uint8_t w = 0;  // the answer waits while this many replicas have leases
+  uint8_t w = 0;  // while this many replicas have leases, one of them may lack the write
   int64_t since_us = 0;
   Answer answer = {};
 };

@@ -29,10 +29,10 @@ class Timeouts {
   int64_t OldestDataUs() const {
     return std::min<int64_t>(60'000, options_->tombstone_min_age_ms / 2) * 1000;
   }
-  // When a peer answers a question for notes, it gives a lease. The lease lasts this long, counted
-  // from the question.
+  // Each MissesResponse gives a lease (cluster/cache/cache_watch.h). The lease lasts this long,
+  // counted from the request.
   int64_t LeaseUs() const { return 2 * ReplicaUs(); }
-  // After this time, a write has reached its replicas, or they get a note of it.
+  // After this time, a write has reached its replicas, or they get a miss note.
   int64_t SettleMs() const { return 4 * options_->replica_timeout_ms; }
 
  private:

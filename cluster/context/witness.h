@@ -1,9 +1,14 @@
-// Witness: remembers recent programs that crossed the bus. When a home dies, the coordinators of
-// its programs ask the witnesses (cluster/requests/programs/inquiry.h,
-// docs/decisions/0021-witnesses.md).
+// Witness remembers recent programs that a coordinator has sent to a home on another node. If the
+// home dies, the coordinator asks the witnesses whether its program has run. See
+// cluster/requests/programs/inquiry.h and docs/decisions/0021-witnesses.md.
 //
-// A program runs only after R nodes have noted its name. A node that has denied a name never notes
-// it. All of this is in memory, and each answer says how far back the memory goes.
+// - A *witness* is any node of the slot's preference list that remembers the slot's programs.
+// - A *name* is a random number that the coordinator gives a program each time that it sends it.
+// - A *receipt* is a program's name and outcome, which the home sends with the program's writes.
+// - A witness *denies* a name if a coordinator asks about it before the witness has recorded it.
+//
+// A program runs only after R nodes have recorded its name. A witness never records a name that it
+// has denied. A witness keeps all this in memory only, and tells how far back it remembers.
 //
 //   names    := { name:fixed64 }
 //   receipts := { name:fixed64 length:fixed32 outcome }
@@ -45,21 +50,22 @@ class Witness {
 
   explicit Witness(int64_t now_us = 0) : noted_(now_us), denied_(now_us), receipts_(now_us) {}
 
-  // These programs are about to run. Returns the names of those that must not.
+  // Records the names of programs that are about to run. Returns the denied ones: they must not
+  // run.
   std::string Note(std::string_view names, int64_t now_us);
-  // This node has stored the writes of these programs.
+  // Keeps the receipts of programs whose writes this node has stored.
   void Keep(std::string_view receipts, int64_t now_us);
 
-  // Returns those of the names that this node has not noted, and refuses them from now on.
+  // Denies the names that this node has not recorded, and returns them.
   std::string Deny(std::string_view names, int64_t now_us);
   std::string ReceiptsOf(std::string_view names) const;
 
-  // It remembers every name that it has noted, or denied, within this time.
+  // The witness remembers every name that it has recorded, or denied, within this time.
   int64_t NotedForUs(int64_t now_us) const { return now_us - noted_.older_us; }
   int64_t DeniedForUs(int64_t now_us) const { return now_us - denied_.older_us; }
 
  private:
-  // A memory that forgets its older half at once.
+  // Has two halves. When the newer half is full, it drops the older half.
   template <typename Half>
   struct Memory {
     explicit Memory(int64_t now_us) : older_us(now_us), newer_us(now_us) {}
@@ -81,7 +87,7 @@ class Witness {
     return denied_.newer.contains(name) || denied_.older.contains(name);
   }
 
-  // Every program adds to the strings, and only an inquiry searches them.
+  // Strings are enough: every program appends to them, but a search is rare.
   Memory<std::string> noted_;
   Memory<absl::flat_hash_set<uint64_t>> denied_;
   Memory<std::string> receipts_;

@@ -16,7 +16,7 @@ struct MissesRequest {
   uint64_t epoch = 0;
   Stamp stamp;
   uint64_t taken = 0;  // the last MissesResponse::number
-  // As in MissesResponse. These go to a peer that answers, but whose own questions do not arrive.
+  // Miss notes, as in MissesResponse. They go to a live peer whose own requests do not arrive.
   std::string_view notes = {};
 };
 struct MissesResponse {
@@ -24,7 +24,7 @@ struct MissesResponse {
   Stamp asked;             // MissesRequest::stamp
   uint64_t number = 0;     // of the last note
   std::string_view notes;  // { node:fixed64 cell:varint time:fixed64 }
-  // The sender has taken all notes that its peers had this long ago.
+  // The sender has received all notes that its peers had this long ago.
   int64_t informed_ago_us = 0;
   // { node:fixed64 ago_us:varint }: the last lease that the sender gave to the node has ended.
   std::string_view lapses = {};

@@ -1,5 +1,5 @@
-// Copies, as a cache: the node may evict a copy. Whenever it gives up a version, it raises the
-// key's floor (docs/decisions/0023-a-cache.md).
+// Copies, as a cache: the node may evict a copy. Whenever it evicts or declines a version, it
+// raises the key's floor. cluster/cache/cache_watch.h defines the terms.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -63,7 +63,7 @@ bool Copies::IsStale(const Position& place, const RecordView& record) const {
 }
 
 void Copies::GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced) {
-  // A fallback does not know what the replica holds.
+  // A fallback always adds a key note: it does not know whether the replica's version must stay.
   if (evicts_ == Evicts::kExpiring && key.hint_for != 0) {
     key_notes_.Add(miss_notes_.NextNumber(), {key.position, time, true});
   } else if (evicts_ == Evicts::kExpiring) {

@@ -1,7 +1,6 @@
-// Floors: a cache's record of the versions that it does not hold. Keys share a cell by their
-// hash. A cell's floor is a hybrid time. The floor is at least as late as every version that this
-// node has evicted or missed in the cell. See docs/decisions/0023-a-cache.md. Plain data of the
-// Replica.
+// Floors has the floor of each cell: a cache's record of the versions that it does not hold. The
+// floor is at least as late as every version that this node has evicted or missed in the cell.
+// cluster/cache/cache_watch.h defines the terms. Plain data of the Replica.
 #pragma once
 
 #include <algorithm>
@@ -32,7 +31,7 @@ class Floors {
     cells_[cell].floor = std::max(cells_[cell].floor, time);
     cells_[cell].raised_ms = wall_ms;
   }
-  // Whether a read that began at `began_ms` has met all writes below the floor at the other
+  // Whether a read that began at `began_ms` has seen all writes below the floor at the other
   // replicas. A write may take `settle_ms` to reach them.
   bool WasSettled(const Position& position, int64_t began_ms, int64_t settle_ms) const {
     const Cell& cell = cells_[CellOf(position)];

@@ -1,8 +1,8 @@
-// KeyNotes: under a volatile policy, some versions must stay. KeyNotes lists the keys in which a
-// write has replaced such a version. A node may evict the new version. A replica that has missed it
-// would then bring the old one back. The note of a cell (cluster/replica/miss_notes.h) cannot
-// prevent that: other keys of the cell must stay. cluster/cache/cache_watch.h hands the notes over.
-// Plain data of the Replica.
+// KeyNotes lists the keys in which an evictable version may have replaced one that must stay. After
+// the new version is evicted, a replica that has missed it could spread the old one again. A miss
+// note cannot prevent that, because it never drops versions that must stay.
+// cluster/cache/cache_watch.h defines the terms, and sends the notes to the peers. Plain data of
+// the Replica.
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -21,11 +21,11 @@ class KeyNotes {
 
   struct Note {
     Position position;
-    uint64_t time = 0;  // all earlier versions of the key are replaced
-    bool is_own = false;
+    uint64_t time = 0;    // all earlier versions of the key are replaced
+    bool is_own = false;  // this node wrote the note; it did not come from a peer
   };
 
-  // `number` is above all earlier ones. Past kMost, the oldest note is given up.
+  // `number` is above all earlier ones. Past kMost, the list overflows and loses its oldest note.
   void Add(uint64_t number, Note note) {
     if (const auto known = numbers_.find(note.position.low); known != numbers_.end()) {
       const Note old = notes_.extract(known->second).mapped();
@@ -42,7 +42,7 @@ class KeyNotes {
     }
     DropOldest();
   }
-  // All peers have taken the notes up to that number. Drops those from before that time.
+  // All peers have received the notes up to the number `taken`. Drops those from before `time`.
   void Forget(uint64_t taken, uint64_t time) {
     while (!notes_.empty() && notes_.begin()->first <= taken &&
            notes_.begin()->second.time < time) {
@@ -64,8 +64,8 @@ class KeyNotes {
       if (at->second.is_own) visit(at->second);
     }
   }
-  // Returns 0 unless a note above that number was given up. Then returns an upper bound on the
-  // times of those notes.
+  // If an overflow has lost an own note above the number `taken`, returns an upper bound on the
+  // times of the lost notes. Otherwise returns 0.
   uint64_t GivenUpAfter(uint64_t taken) const {
     return given_up_number_ > taken ? given_up_time_ : 0;
   }

@@ -1,6 +1,6 @@
-// MissNotes: the writes that peers have missed, as far as this node knows. A cache keeps these
-// instead of hints. A note has only a cell and a time (cluster/replica/floors.h), so the number of
-// notes is bounded. cluster/cache/cache_watch.h hands them over.
+// MissNotes lists the writes that replicas have missed, as far as this node knows. A cache keeps
+// these instead of hints. There is at most one miss note for each node and cell, so the list is
+// bounded. cluster/cache/cache_watch.h defines the terms, and sends the notes to the peers.
 #pragma once
 
 #include <algorithm>
@@ -14,13 +14,13 @@ namespace cartwheel {
 class MissNotes {
  public:
   struct Note {
-    uint64_t time = 0;  // of the latest write
-    uint64_t number = 0;
-    uint64_t own_number = 0;  // of the last write that this node has noted itself
+    uint64_t time = 0;        // of the latest write
+    uint64_t number = 0;      // grows with each change of any note
+    uint64_t own_number = 0;  // `number` at the last change that did not come from a peer
   };
   using ByCell = std::map<uint32_t, Note>;
 
-  // `era` is above the numbers of all earlier runs.
+  // `era` is above all numbers that this node has used before its start.
   explicit MissNotes(uint64_t era) : last_number_(era) {}
 
   void Add(NodeId peer, uint32_t cell, uint64_t time, bool from_peer = false) {
@@ -28,7 +28,7 @@ class MissNotes {
     ++last_number_;
     note = {std::max(note.time, time), last_number_, from_peer ? note.own_number : last_number_};
   }
-  // Drops the peer's notes up to the number that it has taken. Returns the rest.
+  // Drops the peer's miss notes up to the number `taken`, which it has received. Returns the rest.
   const ByCell& After(NodeId peer, uint64_t taken) {
     ByCell& notes = notes_[peer];
     if (taken > last_number_) return notes;

@@ -133,13 +133,13 @@ class Replica : public Copies {
   // --- as a cache (replica_cache.cc)
   // Evicts until the engine has room.
   void MakeRoom(std::vector<Key>* evicted);
-  // Stores the version whatever the floor is, unless the key has one.
+  // Stores the version even below the floor, unless this node has a copy or refuses new values.
   void BringBack(const KeyRef& key, const Object& object);
   // Evicts the stale versions among `budget` records from *from on. Returns false at the end.
   bool SweepStale(uint32_t budget, Position* from);
-  // A peer has replaced the key's versions before that time. Drops such a copy.
+  // Keeps a peer's key note. Evicts this node's copy if it is older than `time`.
   void TakeKeyNote(const Position& position, uint64_t time);
-  // Drops all versions before that time that must otherwise stay. Returns how many.
+  // Drops the versions that must stay and are older than `time`. Returns how many.
   size_t DropStaying(uint64_t time);
 
   // The versions that Merge does not take again.

@@ -1,5 +1,5 @@
-// Replica, as a cache: it keeps only the latest version of a key. It gives up the versions that it
-// cannot vouch for (docs/decisions/0023-a-cache.md).
+// Replica, as a cache: it keeps only the latest version of a key. It declines a version if it may
+// have evicted a later one. cluster/cache/cache_watch.h defines the terms.
 #include <utility>
 #include <vector>
 
@@ -46,7 +46,8 @@ VersionHead Replica::KeepLatest(const KeyRef& key, StoredVersion&& current, Obje
   if (key_notes()->Replaces(key.position, time)) {
     return {current.hash, current.sequence, current.record_bytes};
   }
-  // A copy that obeys the floors is no older than any version of the key acknowledged here.
+  // If this node holds an evictable copy, it has acknowledged no later version of the key. So the
+  // floor does not matter then.
   const bool is_latest = time > floors()->At(key.position) || !MayEvict(key.db, incoming) ||
                          (current.hash != 0 && MayEvict(key.db, current.object));
   if (!is_latest || (is_delta && !IsBaseOf(current.object, incoming))) {

@@ -34,7 +34,7 @@ std::optional<uint64_t> Gates::Strike(uint16_t slot, const TicketId& ticket) {
   const auto gate = gates_.find(slot);
   if (gate == gates_.end()) return std::nullopt;
   const auto called = std::ranges::find(gate->second, ticket, &Called::ticket);
-  // If the client has come, its program is about to run.
+  // If the program has arrived, it is about to run.
   if (called == gate->second.end() || called->came) return std::nullopt;
   const uint64_t caller = called->caller;
   gate->second.erase(called);

@@ -1,6 +1,6 @@
-// Gates lists the waiting clients that this home has called, by slot. While a slot's gate is
-// closed, no other program of the slot begins, because it could take their elements. Gates keeps
-// the programs of these clients until all have come. It sends nothing.
+// Gates lists the clients that this home has called, by slot. While a slot's gate is closed, no
+// other program of the slot begins, because it could take their elements. Gates keeps the programs
+// of the called clients until all have arrived. It sends nothing. waiting_room.h defines the terms.
 #pragma once
 
 #include <cstdint>
@@ -12,12 +12,12 @@
 
 namespace cartwheel {
 
-// A client that was called, and its program once that has come.
+// A called client, and its program once that has arrived.
 struct Called {
   TicketId ticket;
-  uint64_t caller = 0;  // the round that called the client; 0: a merge did
+  uint64_t caller = 0;  // the round whose answer waits for this client; 0: none
   int64_t until_us = 0;
-  bool came = false;
+  bool came = false;  // the program has arrived
   uint8_t r = 0;
   uint8_t w = 0;
   Round::Entry entry = {};
@@ -29,24 +29,24 @@ class Gates {
  public:
   bool empty() const { return gates_.empty(); }
   bool IsClosed(uint16_t slot) const { return !empty() && gates_.contains(slot); }
-  // Whether the gate is closed, although it waits for no client.
+  // Whether the gate is still closed, although the programs of all its clients have arrived.
   bool HaveAllCome(uint16_t slot) const;
   // The lowest slot with a closed gate. There must be one.
   uint16_t FirstClosed() const { return gates_.begin()->first; }
 
-  // Closes the gate for this client, too.
+  // Closes the gate, if it is open, and adds the client to those that it waits for.
   void Await(uint16_t slot, const TicketId& ticket, uint64_t caller, int64_t until_us);
   // If the gate waits for the program's client, takes the program and returns true.
   bool Receive(uint16_t slot, uint8_t r, uint8_t w, Round::Entry* entry);
-  // If the gate waits for the client, stops that and returns Called::caller.
+  // If the gate waits for the client's program, removes the client and returns Called::caller.
   std::optional<uint64_t> Strike(uint16_t slot, const TicketId& ticket);
   // The gate must be closed. Returns its clients.
   Gate Open(uint16_t slot);
 
-  // The clients that have not come in time.
+  // The clients whose programs have not arrived in time.
   std::vector<TicketId> Late(int64_t now_us) const;
   int64_t NextDeadline() const;  // in mono_us
-  // This node was paused for `us`.
+  // This node was paused for `us`. Moves all deadlines by that time.
   void Forgive(int64_t us);
 
  private:

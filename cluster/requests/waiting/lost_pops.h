@@ -1,5 +1,6 @@
-// LostPops: blocking pops whose clients never got their answer. This node goes on asking for their
-// receipts, and puts the elements back (docs/decisions/0021-witnesses.md).
+// LostPops puts back the elements of blocking pops whose clients never got their answer. If it
+// lacks a pop's reply, it keeps asking the witnesses for the receipt. The reply in the receipt
+// lists the elements. cluster/context/witness.h defines witness, name and receipt.
 #pragma once
 
 #include <cstdint>
@@ -18,9 +19,9 @@ class LostPops {
  public:
   explicit LostPops(NodeContext* context) : context_(context) {}
 
-  // Ignores calls that take nothing away.
+  // Ignores the program unless it takes elements away. Also ignores it if the list is full.
   void Add(uint64_t name, const Key& key, std::string_view call, const Now& now);
-  // The pop had this reply.
+  // The pop had this reply, so the next Tick can put its elements back.
   void Found(uint64_t name, std::string_view reply, const Now& now);
   void Hear(NodeId from, const InquiryResponse& response, const Now& now);
 
@@ -33,7 +34,7 @@ class LostPops {
  private:
   static constexpr int64_t kAskEveryUs = 1'000'000;
   static constexpr int64_t kLongestUs = 600'000'000;
-  // The search ends when all nodes of the slot have answered this many times without a receipt.
+  // This node forgets a pop when all nodes of the slot have answered this often without a receipt.
   static constexpr int kMostInVain = 5;
   // Each try with an unknown outcome may have made a duplicate. So the pauses grow, up to this.
   static constexpr int64_t kLongestPauseUs = 8'000'000;
@@ -41,18 +42,18 @@ class LostPops {
 
   struct Pop {
     Key key;
-    std::string call;  // once the receipt is found: the call that puts the elements back
+    std::string call;  // the pop; after Found, the program that puts the elements back
     int64_t until_us = 0;
     int in_vain = 0;
     int64_t tried_us = 0;
     int64_t pause_us = 0;
     bool is_found = false;
-    bool goes_back = false;  // that program is under way
+    bool goes_back = false;  // the program that puts the elements back is under way
   };
 
   NodeContext* context_;
   std::map<uint64_t, Pop> pops_;
-  std::vector<NodeId> heard_;  // nodes that have answered since the last question
+  std::vector<NodeId> heard_;  // nodes that have answered since this node last asked
   int64_t due_us_ = INT64_MAX;
 };
 

@@ -22,7 +22,7 @@ void ForEachPop(std::string_view pops, Visit visit) {
   }
 }
 
-// All keys of a call have the same slot. A malformed call has the empty key.
+// All keys of a program have the same slot. Returns the empty key if the program is malformed.
 Key AnyKeyOf(std::string_view encoded) {
   ProgramCall call;
   Key key;
@@ -94,11 +94,12 @@ void PopKeeper::NoteAnswered(Round* round, std::span<const Asked> asked, uint64_
   ForEachPop(round->pops, [&](uint64_t name, std::string_view, std::string_view) {
     for (const Asked& keeper : asked) NoteAnswered(keeper.node, name, after, now);
   });
-  round->pops.clear();  // a batch that is sent again must not bring them back
+  round->pops.clear();  // if the batch is sent again, the keepers must not keep them again
 }
 
-// The driver writes to peers before it writes to clients. So a name must not leave in the same turn
-// as its answer. If two turns have the same time, the name just waits longer.
+// The driver writes to peers before it writes to clients. So a keeper must not hear of an answer in
+// the turn in which the answer leaves. If two turns have the same time, the keeper just hears
+// later.
 void PopKeeper::EndTurn(const NodeStep& step) {
   if (HasToldAll()) return;
   const int64_t now_us = step.now.mono_us;
@@ -131,7 +132,7 @@ PopKeeper::Fate PopKeeper::FateOfCoordinator(const Pop& pop, int64_t now_us) con
   const auto said = hearsay_.find(pop.coordinator);
   const Hearsay hearsay = said != hearsay_.end() ? said->second : Hearsay{};
   const int64_t heard_us = std::max({latest.heard_us, hearsay.heard_us, pop.kept_us});
-  // By now it has answered its client, or it looks for the lost pop by itself.
+  // The coordinator has lived long enough to answer its client, or to add the pop to its LostPops.
   if (heard_us > pop.kept_us + 4 * context_->timeouts.ReplicaUs()) return Fate::kAlive;
   const int64_t down_us = heard_us + context_->options.node_timeout_ms * 1000;
   if (now_us < down_us || context_->liveness.IsAlive(pop.coordinator)) return Fate::kUnknown;
@@ -199,7 +200,8 @@ void PopKeeper::Tick(const NodeStep& step) {
 }
 
 void PopKeeper::PutBack(const NodeStep& step, std::vector<uint64_t> names) {
-  // The last pop goes back first, so the list gets its old order. LostPops goes by its own names.
+  // The last pop goes back first, so the list gets its old order. LostPops works in the order of
+  // the names, so the pops get new, rising names.
   std::ranges::sort(names, std::greater(), [this](uint64_t name) { return kept_.at(name).serial; });
   uint64_t lost_name = context_->NewOperation();
   std::map<NodeId, std::string> news;

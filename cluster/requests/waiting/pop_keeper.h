@@ -1,6 +1,7 @@
-// PopKeeper: saves the elements of blocking pops from the death of their coordinator. Another node
-// keeps a copy of each reply, until the coordinator says that its client has it. If the coordinator
-// dies first, that node puts the elements back (docs/decisions/0026-kept-pops.md).
+// PopKeeper saves the elements of a blocking pop if its coordinator dies. A *keeper* is another
+// node that keeps the pop's reply until the coordinator has answered the client. If the coordinator
+// dies first, a keeper puts the elements back (docs/decisions/0026-kept-pops.md). Each pop has the
+// name of its program (cluster/context/witness.h).
 //
 //   pops := { name:fixed64 call:bytes reply:bytes }
 #pragma once
@@ -37,9 +38,9 @@ class PopKeeper {
 
   // The pop's answer leaves this node once the engine has stored `after`.
   void NoteAnswered(NodeId keeper, uint64_t name, uint64_t after, const Now& now);
-  // The same for Round::pops, which the asked nodes keep.
+  // The same for Round::pops. Their keepers are the nodes in `asked`.
   void NoteAnswered(Round* round, std::span<const Asked> asked, uint64_t after, const Now& now);
-  // Tells the keepers of the answers that have left in earlier turns.
+  // Tells the keepers which answers have left in earlier turns.
   void EndTurn(const NodeStep& step);
   bool HasToldAll() const { return answered_.empty() && untold_.empty(); }
 
@@ -60,9 +61,9 @@ class PopKeeper {
     uint64_t serial = 0;
     int64_t asked_us = 0;
     int64_t kept_us = 0;
-    int64_t back_us = INT64_MAX;  // when it goes back; set once the coordinator is gone
+    int64_t back_us = INT64_MAX;  // when to put it back; set once the coordinator is gone
     size_t call_bytes = 0;
-    std::string bytes;  // the call, and then the reply
+    std::string bytes;  // the encoded program, and then the reply
 
     std::string_view call() const { return std::string_view(bytes).substr(0, call_bytes); }
     std::string_view reply() const { return std::string_view(bytes).substr(call_bytes); }
@@ -74,11 +75,12 @@ class PopKeeper {
     uint64_t after = 0;
     int64_t leaves_us = INT64_MAX;  // the time of the turn in which the answer leaves
   };
-  // The other nodes' answers about a coordinator that this node does not hear.
+  // What the other nodes say about a coordinator that this node does not hear.
   struct Hearsay {
     int64_t heard_us = INT64_MIN;     // the last time that one of them heard it
     int64_t answered_us = INT64_MIN;  // their last answer
   };
+  // What became of a pop's coordinator. kSilent: it seems down, but no third node has agreed yet.
   enum class Fate : uint8_t { kUnknown, kAlive, kSilent, kGone };
 
   Fate FateOfCoordinator(const Pop& pop, int64_t now_us) const;

@@ -1,6 +1,7 @@
-// Sleepers: this node's clients whose commands may wait for keys (BLPOP). This node keeps the
-// command and its timeout. The home of the keys has only a ticket. If the home dies, the command
-// goes to the next home. Plain data: WaitingClients has the logic.
+// Sleepers has one Sleeper for each waiting client that this node coordinates. The coordinator
+// keeps the command and its timeout, and the home has only a ticket. So if the home dies, the
+// coordinator sends the program to the next home. Plain data: WaitingClients has the logic.
+// waiting_room.h defines the terms.
 #pragma once
 
 #include <absl/container/btree_set.h>
@@ -21,19 +22,19 @@ namespace cartwheel {
 // The state of a Sleeper::Place.
 enum class PlaceState : uint8_t {
   kUntried,
-  kRuns,    // its program is on its way
-  kWaits,   // with a ticket at `home`
-  kCalled,  // its program must run again
+  kRuns,    // the program was sent, and has no answer yet
+  kWaits,   // the program has found nothing, or must wait for a quorum
+  kCalled,  // the program must run again: the home has called, or the ticket is lost
 };
 
 struct Sleeper {
-  // The program on the keys of one slot. A command has one place for each slot of its keys. The
-  // first program that finds something ends the wait.
+  // The part of a command that uses the keys of one slot. Each Place has its own program and
+  // ticket. The first program that finds something ends the wait.
   struct Place {
     Key key;
     Bytes call;
     PlaceState state = PlaceState::kUntried;
-    bool called_early = false;  // the call came while the program was on its way
+    bool called_early = false;  // the home called the client in the state kRuns
     NodeId home = 0;            // the node that keeps the ticket; 0: none
     uint64_t since = 0;
   };
@@ -44,7 +45,7 @@ struct Sleeper {
   uint8_t w = 0;
   int64_t asked_us = 0;
   int64_t until_us = INT64_MAX;
-  bool runs = false;    // a program is on its way; never two, so the client is served once
+  bool runs = false;    // a Place is in kRuns; never two, so the client is served once
   bool sleeps = false;  // all its programs found nothing; the client counts as blocked
   WaitEnd end = WaitEnd::kNot;
   std::vector<Place> places;
@@ -52,10 +53,10 @@ struct Sleeper {
 
 class Sleepers {
  public:
-  // Tickets are numbered by sleeper and place.
+  // A ticket's number is Sleeper::number, followed by this many bits for the index of the Place.
   static constexpr int kPlaceBits = 20;
 
-  // Seed before the first client, so that this run repeats no numbers of an earlier run.
+  // Seed before the first client, so that this node repeats no numbers from before a restart.
   bool IsSeeded() const { return last_ != 0; }
   void Seed(uint64_t random) { last_ = (random >> (kPlaceBits + 1)) + 1; }
 
@@ -89,7 +90,7 @@ class Sleepers {
   static uint64_t TicketOf(const Sleeper& sleeper, size_t place) {
     return sleeper.number << kPlaceBits | place;
   }
-  // Returns nullptr if no sleeper has that ticket.
+  // Returns nullptr if no client has that ticket.
   Sleeper* FindTicket(uint64_t ticket, Sleeper::Place** place) {
     Sleeper* const sleeper = Find(ticket >> kPlaceBits);
     const size_t index = ticket & ((uint64_t{1} << kPlaceBits) - 1);
@@ -106,8 +107,7 @@ class Sleepers {
   int64_t NextDeadline() const {
     return deadlines_.empty() ? INT64_MAX : deadlines_.begin()->first;
   }
-  // If the first deadline has passed, forgets it and returns its sleeper. Otherwise returns
-  // nullptr.
+  // If the first deadline has passed, forgets it and returns its client. Otherwise returns nullptr.
   Sleeper* TakeDue(int64_t now_us) {
     if (NextDeadline() > now_us) return nullptr;
     const uint64_t number = deadlines_.begin()->second;
@@ -115,7 +115,7 @@ class Sleepers {
     return Find(number);
   }
 
-  // Visits the sleepers in the order in which they asked.
+  // Visits the clients in the order in which their commands arrived.
   template <typename Visit>
   void ForEach(Visit visit) {
     for (auto& [number, sleeper] : sleepers_) visit(sleeper);

@@ -68,9 +68,8 @@ void Summoner::LetWait(const NodeStep& step, Round::Entry* entry) {
   entry->answered = true;
 }
 
-// Calls one client for each of the key's `count` elements of that type. Other programs of the slot
-// wait until these clients have come. Clients that wait for any change (kNone) take nothing from
-// others, so no program waits for them.
+// Calls one client for each of the key's `count` elements of that type, and closes the gate.
+// Clients that wait for any change (kNone) take nothing from others, so they need no gate.
 void Summoner::CallFor(const NodeStep& step, const KeyName& key, KeyType type, size_t count,
                        uint64_t caller) {
   Summon(step, room_->Call(key, type, count), type != KeyType::kNone, caller);
@@ -90,7 +89,7 @@ void Summoner::CallGroups(const NodeStep& step, const KeyName& key, Collection* 
   }
 }
 
-// Sends the calls for tickets of one slot. `gated`: other programs wait for these clients.
+// Calls the clients of these tickets, which have the same slot. `gated`: closes the gate for them.
 void Summoner::Summon(const NodeStep& step, const std::vector<TicketId>& tickets, bool gated,
                       uint64_t caller) {
   if (tickets.empty()) return;

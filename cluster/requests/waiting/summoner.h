@@ -1,6 +1,6 @@
-// Summoner decides which waiting clients this home calls (docs/architecture.md, "Waiting"). It
-// gives a ticket to each program that finds nothing. When a key may have something, it calls
-// clients and closes the slot's gate for them. The calls leave through WaitTasks.
+// Summoner decides which waiting clients this home calls. It gives a ticket to each blocking
+// program that finds nothing. When a key may have elements, it calls clients and closes the slot's
+// gate. It sends nothing itself: it fills WaitTasks. waiting_room.h defines the terms.
 #pragma once
 
 #include <cstdint>
@@ -29,16 +29,18 @@ class Summoner {
 
   // Whether the program could take elements for which the home has just called other clients.
   bool Overtakes(const Round::Entry& entry) const;
-  // The program has run. Its client may wait from now on, and others may have something to take.
+  // The program has run. If it must wait, gives its client a ticket. Then calls the clients that
+  // the program's keys can now serve.
   void NoteRun(const NodeStep& step, Operation* op, Round::Entry* entry) {
     if (entry->ticket.number != 0 || !room_->empty()) CallAfterRun(step, op, entry);
   }
-  // Calls the clients that the stored key can serve. `changed`: the key may have changed since the
-  // last look. `caller` is the round whose answer waits for them, or 0.
+  // Calls the clients that the stored key can serve. `changed`: the key may have changed, so
+  // clients that wait for any change are called, too. `caller`: see Called::caller.
   void Look(const NodeStep& step, const Key& key, bool changed, uint64_t caller);
-  // The called client has taken nothing, so the home offers its keys to other clients.
+  // The called client has taken nothing. Removes its ticket, and calls other clients for its keys.
   void TakeBack(const NodeStep& step, const TicketId& id, uint64_t caller);
-  // Keys may have been flushed, so clients that wait for any change of a key must look again.
+  // Keys may have been flushed. Lists the keys for Look if clients wait for any change, or for a
+  // stream.
   void NoteFlushes();
 
  private:

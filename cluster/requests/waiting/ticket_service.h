@@ -1,6 +1,6 @@
-// TicketService ends the tickets at this home whose clients no longer wait. It knows this when the
-// coordinator has returned the ticket, lacks it, or is silent. If such a client was called, the
-// home calls the next one, and the slot's gate may open.
+// TicketService removes a ticket at this home when its client no longer waits. That is so if the
+// coordinator returns the ticket, does not list it, or does not respond. If the client was called,
+// the home calls the next one, and the slot's gate may open. waiting_room.h defines the terms.
 #pragma once
 
 #include "cluster/context/node_context.h"
@@ -25,13 +25,14 @@ class TicketService {
 
   // The client no longer waits. If it was called, the home calls the next client instead.
   void GiveUp(const NodeStep& step, const TicketId& id);
-  // The node ignored a call, or is unreachable. If it is alive, it renews its tickets.
+  // The node has not sent a called client's program in time, or is unreachable. Removes its
+  // tickets. If the node is alive, asks it to renew them.
   void LoseTickets(const NodeStep& step, NodeId node);
   // Compares the node's tickets with those in the room.
   void OnRequest(const NodeStep& step, NodeId from, const TicketsRequest& request);
-  // The slots may have other homes now, where the clients will ask for new tickets.
+  // The slots may have other homes now. The clients will get new tickets there.
   void OpenAllGates(const NodeStep& step);
-  // Gives up the called clients that have not come in time.
+  // Removes the tickets of called clients whose programs have not arrived in time.
   void Tick(const NodeStep& step);
 
  private:

@@ -14,13 +14,13 @@ namespace cartwheel {
 
 struct WaitTasks {
   // Tasks of this node as a home.
-  std::vector<uint64_t> served;     // a round's id for each of its called clients that is served
+  std::vector<uint64_t> served;     // Called::caller of each called client that is done or gone
   std::vector<TicketId> dismissed;  // called clients whose programs were refused
-  std::vector<std::pair<NodeId, ProgramResponse>> waits;  // answers to clients that now wait
+  std::vector<std::pair<NodeId, ProgramResponse>> waits;  // answers to programs that must wait
   std::vector<TicketId> to_call;
   // Tasks for this node's clients.
-  std::vector<uint64_t> returned;  // tickets at this node that are not needed
-  std::vector<uint64_t> to_try;    // sleepers that may have something to try
+  std::vector<uint64_t> returned;  // unneeded tickets whose home is this node
+  std::vector<uint64_t> to_try;    // Sleeper::number of the clients that need NextTry
 };
 
 }  // namespace cartwheel

@@ -9,14 +9,15 @@
 namespace cartwheel {
 namespace {
 
-// Nodes compare their tickets at this interval.
+// A coordinator renews its tickets at this interval.
 constexpr int64_t kRenewUs = 1'000'000;
-// A node renews its tickets this long after a change of homes. By then the other nodes have noticed
-// the change, too. Before that, a peer could pass a program on to a dead node. If witnesses can
-// tell that program's outcome, the node also renews at once.
+// A coordinator renews its tickets this long after a change of homes. By then its peers have
+// noticed the change, too. Before that, a peer could pass a program on to a dead home. If
+// HasEnoughWitnesses, that does no harm, so the coordinator also renews at once.
 constexpr int64_t kRenewSoonUs = 250'000;
 
-// Whether witnesses can prove that a program never ran, if a node passes it on to a dead home.
+// Whether witnesses (cluster/context/witness.h) can prove that a program never ran, if a node
+// passes it on to a dead home.
 bool HasEnoughWitnesses(const NodeContext& context) {
   const auto is_down = [&](const Member& member) { return !context.liveness.IsAlive(member.id); };
   return !context.ring->in_motion() &&
@@ -46,7 +47,7 @@ uint64_t WaitingClients::Add(const NodeStep& step, uint64_t client, ProgramOpera
 std::optional<WaitingClients::Try> WaitingClients::NextTry(const NodeStep& step, uint64_t number) {
   Sleeper* const sleeper = sleepers_.Find(number);
   if (sleeper == nullptr || sleeper->runs) return std::nullopt;
-  // Its first try may have taken longer than the client wants to wait.
+  // The first run of the program may have taken longer than the client's timeout.
   if (sleeper->end == WaitEnd::kNot && sleeper->until_us <= step.now.mono_us) {
     sleeper->end = WaitEnd::kTimeout;
   }
@@ -93,7 +94,7 @@ void WaitingClients::EndAll() {
 bool WaitingClients::FallAsleep(const Operation& op, const ProgramResponse& response) {
   Sleeper::Place* place = nullptr;
   Sleeper* const sleeper = sleepers_.FindTicket(op.ticket.number, &place);
-  // A sound home never lets a program without a ticket wait.
+  // A correct home never answers kWaits to a program without a ticket number.
   if (op.ticket.number == 0 || sleeper == nullptr) return false;
   place->state = place->called_early ? PlaceState::kCalled : PlaceState::kWaits;
   place->home = response.home;
@@ -174,7 +175,7 @@ void WaitingClients::OnCalled(const NodeStep& step, NodeId home, uint64_t ticket
   Sleeper::Place* place = nullptr;
   Sleeper* const sleeper = sleepers_.FindTicket(ticket, &place);
   if (sleeper == nullptr) return ReturnTicket(step, home, ticket);
-  // The call may arrive before the home's answer kWaits.
+  // The TicketCall may arrive before the home's answer kWaits.
   if (place->state == PlaceState::kRuns) place->called_early = true;
   if (place->state != PlaceState::kWaits) return;
   place->state = PlaceState::kCalled;

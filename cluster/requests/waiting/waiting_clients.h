@@ -1,7 +1,6 @@
-// WaitingClients looks after this node's clients that wait for keys (docs/architecture.md,
-// "Waiting"). It says which program of a client goes to its home next, until one finds something
-// or the wait ends. It renews their tickets. Forwarder sends the programs, and reports their
-// outcomes.
+// WaitingClients manages the waiting clients that this node coordinates. It chooses a client's next
+// program, until one finds something or the wait ends. It also renews the tickets. Forwarder sends
+// the programs, and reports their outcomes. waiting_room.h defines the terms.
 #pragma once
 
 #include <algorithm>
@@ -32,25 +31,26 @@ class WaitingClients {
   WaitingClients(NodeContext* context, const WaitingRoom* room, WaitTasks* tasks)
       : context_(context), room_(room), tasks_(tasks) {}
 
-  // Returns the number of the new sleeper.
+  // Returns the client's Sleeper::number.
   uint64_t Add(const NodeStep& step, uint64_t client, ProgramOperation&& operation);
-  // Returns the sleeper's next program: one that has not run yet, or one whose key may have
-  // something. If there is none, the client sleeps, or its wait is over.
+  // Returns the client's next program, unless one is under way or none must run.
+  // If the wait is over, answers the client instead.
   std::optional<Try> NextTry(const NodeStep& step, uint64_t number);
   void EndWait(const EndWaitOperation& operation);
   // The process ends, and so do all waits.
   void EndAll();
 
-  // The program has found nothing, and its home keeps a ticket. Returns false if it has no sleeper.
+  // The program has found nothing, and its home keeps a ticket. Returns false if the program
+  // belongs to no waiting client.
   bool FallAsleep(const Operation& op, const ProgramResponse& response);
-  // Whether the client keeps waiting after its program found no quorum. It does if it was already
-  // asleep, and the program has not run.
+  // Whether the client keeps waiting after its program found no quorum. It does if it already
+  // counts as blocked, and the program has not run.
   bool GoesOnWaiting(const Operation& op, char which);
-  // The program goes to its home again when tickets are renewed.
+  // The client keeps waiting without a ticket. The next renewal sends its program again.
   void WaitAgain(const Operation& op);
-  // The program's client gets its answer, so its other tickets go back.
+  // The program's client gets its answer, so this node returns its other tickets to their homes.
   void OnAnswered(const NodeStep& step, const Operation& op) { RemoveSleeper(step, SleeperOf(op)); }
-  // Says how the wait of the program's client ends. Returns kNot if it has no sleeper.
+  // Says how the wait of the program's client ends. Returns kNot if there is no such client.
   WaitEnd EndOf(const Operation& op);
 
   void OnTicketCall(const NodeStep& step, NodeId from, const TicketCall& call);

@@ -1,7 +1,15 @@
-// WaitingRoom: the tickets of the clients that wait for a home's keys. The home calls as many
-// clients as a key has elements. It begins with the longest wait. A called client sends its program
-// again, which takes its ticket out of the room. Plain data: Summoner and TicketService have the
-// logic.
+// WaitingRoom has the tickets of the clients that wait for this home's keys. The home calls as many
+// clients as a key has elements, beginning with the longest wait. Plain data: Summoner and
+// TicketService have the logic. See docs/architecture.md, "Waiting".
+//
+// The terms of cluster/requests/waiting/:
+// - A *waiting client* is a client whose blocking command (BLPOP) has no answer yet.
+// - A *ticket* is the home's record of a waiting client: its keys, and when it began to wait.
+// - The home *calls* a client when it asks the client's coordinator to send the program again.
+// - A slot's *gate* holds back other programs until those of the called clients have arrived.
+// - A coordinator *renews* its tickets: it compares them with the homes', and replaces lost ones.
+//
+// A variable named `call` is something else: an encoded program (commands/program_call.h).
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -25,11 +33,11 @@ struct Ticket {
   uint64_t since = 0;             // a hybrid time; the client keeps it when it goes to another home
   KeyType type = KeyType::kNone;  // Waiting::type
   std::vector<Key> keys;
-  bool moves = false;      // BLMOVE: its element may go on to another waiting client
+  bool moves = false;      // as BLMOVE: it pushes to a key that another client may wait for
   std::string group = {};  // of XREADGROUP, whose type is kStream
 };
 
-// Nodes compare their tickets by the sum of this.
+// A hash of the ticket's number. A coordinator and a home compare the sums of these hashes.
 inline uint64_t TicketSum(uint64_t number) {
   return Hash64({reinterpret_cast<const char*>(&number), sizeof(number)}, 1);
 }
@@ -45,7 +53,7 @@ class WaitingRoom {
 
   // Replaces a ticket with the same id, if there is one.
   void Enter(Ticket ticket);
-  // The client does not wait, or its program runs.
+  // Removes the ticket, if there is one: the client no longer waits, or its program has run.
   void Leave(const TicketId& id);
   // nullptr if there is none.
   const Ticket* Find(const TicketId& id) const;
@@ -55,14 +63,14 @@ class WaitingRoom {
   std::vector<Key> AwaitedKeys(KeyType type) const;
   // Whether a client waits for the key to have that type.
   bool Awaits(const KeyName& key, KeyType type) const;
-  // The key has `count` elements. Returns the tickets to call now. Clients that were called for the
-  // key and have not come yet count, too.
+  // The key has `count` elements. Marks tickets as called until `count` are called for the key.
+  // Returns the newly marked ones.
   std::vector<TicketId> Call(const KeyName& key, KeyType type, size_t count);
-  // Whether a client was called for the key, and has not come yet.
+  // Whether a client was called for the key, and still has its ticket.
   bool HasCalled(const KeyName& key, KeyType type) const;
   // The groups whose consumers wait for the stream.
   std::vector<std::string> WaitingGroups(const KeyName& key) const;
-  // Returns the tickets of up to `count` further consumers of the group.
+  // Marks the tickets of up to `count` further consumers of the group as called, and returns them.
   std::vector<TicketId> CallGroup(const KeyName& key, const std::string& group, size_t count);
 
   // The tickets of one node, in order.
@@ -102,7 +110,7 @@ class WaitingRoom {
   // The clients that wait for one key to have one type.
   struct Line {
     absl::btree_set<Place> waiting;
-    size_t called = 0;  // clients that were called for this key, and have not come yet
+    size_t called = 0;  // clients that were called for this key, and still have their tickets
   };
   struct Entry {
     Ticket ticket;
