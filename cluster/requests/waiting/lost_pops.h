@@ -3,6 +3,7 @@
 // lists the elements. cluster/context/witness.h defines witness, name and receipt.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -17,8 +18,12 @@ namespace cartwheel {
 
 class LostPops {
  public:
+  static constexpr size_t kMostPops = 16 << 10;
+
   explicit LostPops(NodeContext* context) : context_(context) {}
 
+  // A keeper's pops can wait, so they get only half of the list. This node's own cannot.
+  size_t RoomForKept() const { return kMostPops / 2 - std::min(kMostPops / 2, pops_.size()); }
   // Ignores the program unless it takes elements away. Also ignores it if the list is full.
   void Add(uint64_t name, const Key& key, std::string_view call, const Now& now);
   // The pop had this reply, so the next Tick can put its elements back.
@@ -38,7 +43,6 @@ class LostPops {
   static constexpr int kMostInVain = 5;
   // Each try with an unknown outcome may have made a duplicate. So the pauses grow, up to this.
   static constexpr int64_t kLongestPauseUs = 8'000'000;
-  static constexpr size_t kMostPops = 16 << 10;
 
   struct Pop {
     Key key;

@@ -203,6 +203,7 @@ void PopKeeper::PutBack(const NodeStep& step, std::vector<uint64_t> names) {
   // The last pop goes back first, so the list gets its old order. LostPops works in the order of
   // the names, so the pops get new, rising names.
   std::ranges::sort(names, std::greater(), [this](uint64_t name) { return kept_.at(name).serial; });
+  names.resize(std::min(names.size(), lost_->RoomForKept()));  // the rest waits
   uint64_t lost_name = context_->NewOperation();
   std::map<NodeId, std::string> news;
   for (const uint64_t name : names) {

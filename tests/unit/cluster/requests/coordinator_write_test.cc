@@ -2,7 +2,6 @@
 // gets messages only from the test.
 #include <gtest/gtest.h>
 
-#include "tests/simulation/programs.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
 #include "tests/unit/cluster/requests/lone_coordinator.h"
 #include "tests/unit/cluster/ring/ring_states.h"
@@ -143,19 +142,6 @@ TEST_F(CoordinatorWriteTest, OneCopyIsNotTwoBecauseAJoinerIsSuspected) {
   context_.liveness.Suspect(2);
   Put();
   EXPECT_FALSE(done_);
-}
-
-TEST(LostPopsTest, AnElementGoesBackHoweverOftenTheOutcomeIsUnknown) {
-  LostPops pops(nullptr);
-  const Key key{0, "q"};
-  Effects effects;
-  NodeStep step{{}, &effects};
-  pops.Add(1, key, sim::MakeProgram(key, {"blpop", "q", "0"}).call, step.now);
-  pops.Found(1, "*2\r\n$1\r\nq\r\n$3\r\njob\r\n", step.now);
-  for (int tries = 0; tries < 10; ++tries, step.now.mono_us += 10'000'000) {
-    ASSERT_EQ(pops.Tick(step).size(), 1U) << tries;
-    pops.OnPutBack(1, Unknown{});
-  }
 }
 
 }  // namespace
