@@ -1,5 +1,5 @@
 # One fuzz target per *_fuzz.cc, named fuzz_<name>. With -DFUZZERS=ON (clang), each is a libFuzzer
-# program. Otherwise replay_corpus.cc is its main, and it makes two tests under any compiler and
+# program. Otherwise driver/ has its main, and it makes two tests under any compiler and
 # sanitizer. fuzz_<name>_corpus feeds it the files of corpus/<name>/, which keep all past findings.
 # fuzz_<name> runs mutations of them, for its share of `fuzz_seconds`.
 set(fuzz_seconds 60)
@@ -9,12 +9,12 @@ list(LENGTH fuzz_sources fuzz_count)
 math(EXPR fuzz_share "${fuzz_seconds} / (${fuzz_count} + 1)")
 math(EXPR fuzz_commands_share "${fuzz_seconds} - (${fuzz_count} - 1) * ${fuzz_share}")
 if(NOT FUZZERS)
-  add_library(fuzz_main STATIC replay_corpus.cc mutator.cc failing_input.cc)
+  add_library(fuzz_main STATIC driver/replay_corpus.cc driver/mutator.cc driver/failing_input.cc)
   target_link_libraries(fuzz_main base)
-  add_executable(planted_bug planted_bug.cc)
+  add_executable(planted_bug driver/planted_bug.cc)
   target_link_libraries(planted_bug fuzz_main base)
   add_test(NAME fuzz_finds_what_is_planted COMMAND /usr/bin/python3
-    ${CMAKE_CURRENT_SOURCE_DIR}/planted_bug_test.py $<TARGET_FILE:planted_bug>)
+    ${CMAKE_CURRENT_SOURCE_DIR}/driver/planted_bug_test.py $<TARGET_FILE:planted_bug>)
   set_tests_properties(fuzz_finds_what_is_planted PROPERTIES LABELS "unit;fuzz" TIMEOUT 300 PROCESSORS 2)
 endif()
 foreach(source ${fuzz_sources})
@@ -26,8 +26,8 @@ foreach(source ${fuzz_sources})
   if(name STREQUAL "commands")
     list(APPEND parts one_node.cc)
   elseif(name STREQUAL "bus")
-    list(APPEND parts forger.cc forger_data.cc forger_control.cc forger_programs.cc
-      sample_commands.cc)
+    list(APPEND parts forger/forger.cc forger/forger_data.cc forger/forger_control.cc
+      forger/forger_programs.cc forger/sample_commands.cc)
   endif()
   add_executable(${target} ${parts})
   if(FUZZERS)

@@ -17,8 +17,8 @@
 
 #include "base/check.h"
 #include "cluster/node/node.h"
-#include "tests/fuzz/forger.h"
-#include "tests/fuzz/sample_commands.h"
+#include "tests/fuzz/forger/forger.h"
+#include "tests/fuzz/forger/sample_commands.h"
 #include "tests/simulation/programs.h"
 #include "tests/simulation/world/world.h"
 #include "tests/times.h"

@@ -1,4 +1,4 @@
-#include "tests/fuzz/mutator.h"
+#include "tests/fuzz/driver/mutator.h"
 
 #include <algorithm>
 #include <unordered_set>

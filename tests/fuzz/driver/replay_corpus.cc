@@ -17,8 +17,8 @@
 #include <string_view>
 #include <vector>
 
-#include "tests/fuzz/failing_input.h"
-#include "tests/fuzz/mutator.h"
+#include "tests/fuzz/driver/failing_input.h"
+#include "tests/fuzz/driver/mutator.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);
 // A target may define inputs besides its files. Writes input `number` to `out`. Returns 0 if there

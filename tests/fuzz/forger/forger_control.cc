@@ -3,7 +3,7 @@
 
 #include "base/coding.h"
 #include "cluster/ring/state_changes.h"
-#include "tests/fuzz/forger.h"
+#include "tests/fuzz/forger/forger.h"
 
 namespace cartwheel {
 

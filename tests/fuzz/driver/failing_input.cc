@@ -1,4 +1,4 @@
-#include "tests/fuzz/failing_input.h"
+#include "tests/fuzz/driver/failing_input.h"
 
 #include <fcntl.h>
 #include <signal.h>

@@ -7,8 +7,8 @@
 #include "commands/programs.h"
 #include "commands/streams/stream_names.h"
 #include "storage/shown.h"
-#include "tests/fuzz/forger.h"
-#include "tests/fuzz/sample_commands.h"
+#include "tests/fuzz/forger/forger.h"
+#include "tests/fuzz/forger/sample_commands.h"
 #include "values/rdb/dumped_stream.h"
 
 namespace cartwheel {

@@ -1,4 +1,4 @@
-#include "tests/fuzz/sample_commands.h"
+#include "tests/fuzz/forger/sample_commands.h"
 
 #include <algorithm>
 #include <span>

@@ -1,4 +1,4 @@
-#include "tests/fuzz/forger.h"
+#include "tests/fuzz/forger/forger.h"
 
 #include <algorithm>
 #include <type_traits>

@@ -3,7 +3,7 @@
 #include "cluster/repair/merkle_tree.h"
 #include "cluster/replica/floors.h"
 #include "storage/record.h"
-#include "tests/fuzz/forger.h"
+#include "tests/fuzz/forger/forger.h"
 
 namespace cartwheel {
 void Forger::Fill(ReadRequest* m) { *m = {Request(), Epoch(), Number(), Flag(), Db(), Key()}; }
