@@ -3,24 +3,29 @@
 import pathlib
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
+
+
+def story(name):
+    """The test that plays one story. Exactly one story must have this name."""
+    [path] = (ROOT / "tests/scripts/stories").rglob(name + ".txt")
+    return "story", path
+
+
 STORAGE, VALUES, CLUSTER = ("unit_storage",), ("unit_values",), ("unit_cluster",)
 BATCHES = "cluster/requests/reads/read_batches.cc"
 COMMANDS = ("unit_commands",)
 SIMULATION = ("cartwheel-sim", "--seeds", "200", "--seconds", "40", "--failures", "1")
-ROT = ("story", ROOT / "tests/scripts/stories/a_damaged_record_is_set_aside_and_repaired.txt")
-FULL = ("story", ROOT / "tests/scripts/stories/a_full_node_counts_as_down_for_writes.txt")
-OWN_VOTE = ("story", ROOT / "tests/scripts/stories/a_tombstone_waits_for_its_proposers_disk.txt")
-LATE_MINT = ("story", ROOT / "tests/scripts/stories/a_minter_that_stood_still_mints_no_more.txt")
-RESTORED = ("story", ROOT / "tests/scripts/stories/a_disk_restored_from_a_copy_begins_new_births.txt")
-TWIN = ("story", ROOT / "tests/scripts/stories/a_delete_takes_the_twin_of_what_it_deletes.txt")
-LATE_PROGRAM = ("story", ROOT / "tests/scripts/stories/a_program_that_waited_too_long_is_refused.txt")
+ROT = story("a_damaged_record_is_set_aside_and_repaired")
+FULL = story("a_full_node_counts_as_down_for_writes")
+OWN_VOTE = story("a_tombstone_waits_for_its_proposers_disk")
+LATE_MINT = story("a_minter_that_stood_still_mints_no_more")
+RESTORED = story("a_disk_restored_from_a_copy_begins_new_births")
+TWIN = story("a_delete_takes_the_twin_of_what_it_deletes")
+LATE_PROGRAM = story("a_program_that_waited_too_long_is_refused")
 
-PATIENCE = ("story",
-            ROOT / "tests/scripts/stories/a_mint_is_late_by_the_coordinators_patience.txt")
-STOOD_STILL = ("story", ROOT / "tests/scripts/stories"
-               / "a_node_that_stood_still_goes_on_with_what_was_in_flight.txt")
-STRANGER = ("story",
-            ROOT / "tests/scripts/stories/a_node_that_just_started_is_not_taken_for_prompt.txt")
+PATIENCE = story("a_mint_is_late_by_the_coordinators_patience")
+STOOD_STILL = story("a_node_that_stood_still_goes_on_with_what_was_in_flight")
+STRANGER = story("a_node_that_just_started_is_not_taken_for_prompt")
 
 # name, file, text, replacement, test
 MUTANTS = [
@@ -67,7 +72,7 @@ MUTANTS = [
      CLUSTER),
     ("retried writes are shown as two siblings", "cluster/requests/operations/client_answers.h",
      "    UniteTwins(object);\n", "",
-     ("story", ROOT / "tests/scripts/stories/a_minter_that_dies_is_not_a_sibling.txt")),
+     story("a_minter_that_dies_is_not_a_sibling")),
     ("a write replaces one twin of two", "storage/object.cc",
      "    if (covered) twins.push_back(twin.dot);\n", "", STORAGE),
     ("a circle of three takes itself", "storage/object.cc",
@@ -374,7 +379,7 @@ MUTANTS = [
      "    if (soon->due_us > now_us) continue;\n", "", CLUSTER),
     ("several new siblings note no replaced operations", "cluster/replica/replica.cc",
      "                        .replaces = replaces,", "                        .replaces = {},",
-     ("story", ROOT / "tests/scripts/stories/a_copy_takes_the_twin_of_what_it_replaces.txt")),
+     story("a_copy_takes_the_twin_of_what_it_replaces")),
     ("several new siblings forget the replaced operations", "cluster/replica/replica.cc",
      "  next.context = std::move(current.object.context);\n", "", CLUSTER),
     ("a copy that expired on its way is written", "commands/node_programs.cc",
