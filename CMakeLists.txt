@@ -25,7 +25,8 @@ if(SANITIZE)
   add_link_options(-fsanitize=${SANITIZE})
 endif()
 if(NOT SANITIZE AND NOT FUZZERS)
-  # These make a mistake with memory hard to exploit. redis-tests/test_binary.py looks for them.
+  # These make a mistake with memory hard to exploit.
+  # redis-tests/hardening/test_binary.py looks for them.
   set(target_type $<TARGET_PROPERTY:TYPE>)
   add_compile_options(-fstack-protector-strong
     $<$<NOT:$<STREQUAL:${target_type},SHARED_LIBRARY>>:-fPIE>

@@ -1,38 +1,39 @@
 # Black box tests with real processes and real clients. Every test_*.py is one ctest test. It runs
-# with Debian's Python, because Debian's packages provide the modules.
+# with Debian's Python, because Debian's packages provide the modules. PYTHONPATH lets the tests in
+# the subfolders import the modules of this folder.
 # The programs are small, so each file is compiled by itself.
 set(CMAKE_UNITY_BUILD OFF)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
-add_executable(smoke smoke.cc)
+add_executable(smoke clients/smoke.cc)
 target_link_libraries(smoke PkgConfig::HIREDIS)
-add_executable(hiredis_async hiredis_async.cc)
+add_executable(hiredis_async clients/hiredis_async.cc)
 target_link_libraries(hiredis_async PkgConfig::HIREDIS PkgConfig::UV)
 
 set(shim "")
 if(NOT SANITIZE)
   # A sanitizer's runtime has to be loaded before anything else.
-  add_library(power_loss SHARED power_loss.cc)
+  add_library(power_loss SHARED disks/power_loss.cc)
   target_link_libraries(power_loss ${CMAKE_DL_LIBS})
   set(shim $<TARGET_FILE:power_loss>)
-  add_library(wrong_clock SHARED wrong_clock.cc)
+  add_library(wrong_clock SHARED faults/wrong_clock.cc)
 endif()
 
 # The chaos run: the load with its checker, and the proxy that cuts the nodes' links.
-add_library(chaos STATIC history.cc history_checker.cc quorum_watch.cc)
+add_library(chaos STATIC chaos/history.cc chaos/history_checker.cc chaos/quorum_watch.cc)
 target_link_libraries(chaos PUBLIC storage)
-add_executable(chaos_client chaos_client.cc chaos_worker.cc redis_client.cc replies.cc
-  status_poller.cc)
+add_executable(chaos_client chaos/chaos_client.cc chaos/chaos_worker.cc chaos/redis_client.cc
+  chaos/replies.cc chaos/status_poller.cc)
 target_link_libraries(chaos_client chaos PkgConfig::HIREDIS Threads::Threads)
-add_executable(fault_proxy fault_proxy.cc proxy_link.cc)
+add_executable(fault_proxy chaos/fault_proxy.cc chaos/proxy_link.cc)
 target_link_libraries(fault_proxy cluster PkgConfig::UV)
 
-add_executable(unit_chaos history_checker_test.cc quorum_watch_test.cc)
+add_executable(unit_chaos chaos/history_checker_test.cc chaos/quorum_watch_test.cc)
 target_link_libraries(unit_chaos chaos)
 use_googletest(unit_chaos)
 add_test(NAME unit_chaos COMMAND unit_chaos)
 set_tests_properties(unit_chaos PROPERTIES LABELS unit TIMEOUT 60 PROCESSORS 2)
 
-file(GLOB scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
+file(GLOB_RECURSE scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
 foreach(script ${scripts})
   get_filename_component(name ${script} NAME_WE)
   string(REGEX REPLACE "^test" "process" name ${name})
@@ -44,7 +45,7 @@ foreach(script ${scripts})
     LABELS "process;threads"
     TIMEOUT 600
     SKIP_RETURN_CODE 77
-    ENVIRONMENT "CARTWHEEL=$<TARGET_FILE:cartwheel>;CARTWHEEL_SMOKE=$<TARGET_FILE:smoke>;CARTWHEEL_HIREDIS_ASYNC=$<TARGET_FILE:hiredis_async>;CARTWHEEL_CART=$<TARGET_FILE:cart>;CARTWHEEL_CHAOS=$<TARGET_FILE_DIR:chaos_client>;CARTWHEEL_POWER_LOSS=${shim};CARTWHEEL_BUILD=${CMAKE_BINARY_DIR};CARTWHEEL_SANITIZE=${SANITIZE};PYTHONDONTWRITEBYTECODE=1")
+    ENVIRONMENT "CARTWHEEL=$<TARGET_FILE:cartwheel>;CARTWHEEL_SMOKE=$<TARGET_FILE:smoke>;CARTWHEEL_HIREDIS_ASYNC=$<TARGET_FILE:hiredis_async>;CARTWHEEL_CART=$<TARGET_FILE:cart>;CARTWHEEL_CHAOS=$<TARGET_FILE_DIR:chaos_client>;CARTWHEEL_POWER_LOSS=${shim};CARTWHEEL_BUILD=${CMAKE_BINARY_DIR};CARTWHEEL_SANITIZE=${SANITIZE};PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
 # Most tests mainly wait, so they run side by side. These tests run alone, because they measure
 # response times or memory.

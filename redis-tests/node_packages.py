@@ -1,4 +1,4 @@
-"""Installs the packages that node/package-lock.json pins, and a Node.js that is new enough.
+"""Installs the packages that clients/node/package-lock.json pins, and a new enough Node.js.
 
 The tests of Node.js clients need both. `npm ci` installs into the build directory, once per lock
 file. The packages need Node.js 22. If the machine's version is older (Debian 12 has 18), micromamba
@@ -16,7 +16,7 @@ import unittest
 
 import cluster
 
-HERE = pathlib.Path(__file__).resolve().parent / "node"
+HERE = pathlib.Path(__file__).resolve().parent / "clients" / "node"
 BUILD = pathlib.Path(os.environ.get("CARTWHEEL_BUILD", os.path.join(cluster.ROOT, "build")))
 PACKAGES = BUILD / "node-clients"
 LEAST_NODE = 22  # connect-redis needs 22; the other packages need 20

@@ -1,5 +1,5 @@
 // Tests EVAL as a program: a script's environment, its replies, and the effects of a failed script.
-// redis-tests/test_scripts.py compares several hundred scripts with redis-server.
+// redis-tests/commands/test_scripts.py compares several hundred scripts with redis-server.
 #include <gtest/gtest.h>
 
 #include <string>

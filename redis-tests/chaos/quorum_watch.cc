@@ -1,4 +1,4 @@
-#include "redis-tests/quorum_watch.h"
+#include "redis-tests/chaos/quorum_watch.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,9 +1,9 @@
-#include "redis-tests/replies.h"
+#include "redis-tests/chaos/replies.h"
 
 #include <charconv>
 #include <string_view>
 
-#include "redis-tests/redis_client.h"
+#include "redis-tests/chaos/redis_client.h"
 #include "storage/context_token.h"
 
 namespace cartwheel::chaos {

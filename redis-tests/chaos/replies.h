@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "redis-tests/history.h"
-#include "redis-tests/quorum_watch.h"
+#include "redis-tests/chaos/history.h"
+#include "redis-tests/chaos/quorum_watch.h"
 
 namespace cartwheel::chaos {
 

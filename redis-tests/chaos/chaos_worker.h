@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "redis-tests/history.h"
-#include "redis-tests/redis_client.h"
+#include "redis-tests/chaos/history.h"
+#include "redis-tests/chaos/redis_client.h"
 
 namespace cartwheel::chaos {
 

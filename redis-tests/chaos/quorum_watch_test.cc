@@ -1,5 +1,5 @@
 // Tests the conclusions that QuorumWatch draws from polls of two nodes' counters.
-#include "redis-tests/quorum_watch.h"
+#include "redis-tests/chaos/quorum_watch.h"
 
 #include <gtest/gtest.h>
 

@@ -14,8 +14,8 @@ import time
 import unittest
 
 import cluster as processes
-import power_loss
 from cluster import Cluster, RedisServer, ReplyError, pairs
+from disks import power_loss
 from same_bytes import commands_of, differences
 from tables.key_commands import TABLE
 

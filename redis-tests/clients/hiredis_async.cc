@@ -1,7 +1,7 @@
 // Tests the asynchronous API of hiredis on libuv's loop, as an event-driven program uses it. One
 // connection subscribes at the first node, and another publishes at the second. A third sends a
 // transaction and many commands at once. The arguments are the ports of the two nodes, which
-// redis-tests/test_smoke.py starts.
+// redis-tests/clients/test_smoke.py starts.
 #include <hiredis/adapters/libuv.h>
 #include <hiredis/async.h>
 #include <hiredis/hiredis.h>

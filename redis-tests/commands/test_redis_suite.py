@@ -14,8 +14,6 @@ import document
 import redis_suite
 import suite_harness
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-
 PRINTED = """Cleanup: may take some time... OK
 [ready]: 4816
 \x1b[1;37;49mTesting unit/made-up\x1b[0m
@@ -108,7 +106,7 @@ class SkipFile(unittest.TestCase):
 
     def test_ours_is_right(self):
         paths = {unit.path for unit in redis_suite.UNITS}
-        skips = suite_harness.read_skips(os.path.join(HERE, "redis_suite.skip"))
+        skips = suite_harness.read_skips(os.path.join(redis_suite.HERE, "redis_suite.skip"))
         self.assertLessEqual(set(skips), paths)
 
 
@@ -116,8 +114,7 @@ def main():
     runner = unittest.main(exit=False)
     if not runner.result.wasSuccessful():
         return 1
-    return subprocess.call([sys.executable, os.path.join(HERE, "redis_suite.py"), "--quick",
-                            "--jobs", "2"])
+    return subprocess.call([sys.executable, redis_suite.__file__, "--quick", "--jobs", "2"])
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@
 #include <optional>
 #include <vector>
 
-#include "redis-tests/history.h"
+#include "redis-tests/chaos/history.h"
 
 namespace cartwheel::chaos {
 

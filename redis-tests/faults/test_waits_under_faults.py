@@ -6,7 +6,7 @@ import socket
 import unittest
 
 from cluster import Cluster, WithThreeNodes, wait_until
-from test_queues import blocked_clients
+from commands.test_queues import blocked_clients
 
 
 class WaitsUnderFaults(WithThreeNodes):

@@ -1,10 +1,10 @@
-#include "redis-tests/status_poller.h"
+#include "redis-tests/chaos/status_poller.h"
 
 #include <chrono>
 
-#include "redis-tests/chaos_worker.h"
-#include "redis-tests/redis_client.h"
-#include "redis-tests/replies.h"
+#include "redis-tests/chaos/chaos_worker.h"
+#include "redis-tests/chaos/redis_client.h"
+#include "redis-tests/chaos/replies.h"
 
 namespace cartwheel::chaos {
 namespace {

@@ -1,4 +1,4 @@
-#include "redis-tests/history_checker.h"
+#include "redis-tests/chaos/history_checker.h"
 
 #include <algorithm>
 #include <optional>

@@ -14,7 +14,7 @@ import unittest
 
 import cluster
 
-APP = os.path.join(cluster.ROOT, "redis-tests", "cache_app.py")
+APP = os.path.join(cluster.ROOT, "redis-tests", "clients", "cache_app.py")
 SECONDS = 10
 
 

@@ -6,7 +6,7 @@
 #include <thread>
 #include <vector>
 
-#include "redis-tests/quorum_watch.h"
+#include "redis-tests/chaos/quorum_watch.h"
 
 namespace cartwheel::chaos {
 

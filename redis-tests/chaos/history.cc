@@ -1,4 +1,4 @@
-#include "redis-tests/history.h"
+#include "redis-tests/chaos/history.h"
 
 #include <algorithm>
 #include <cstdint>

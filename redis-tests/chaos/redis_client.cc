@@ -1,4 +1,4 @@
-#include "redis-tests/redis_client.h"
+#include "redis-tests/chaos/redis_client.h"
 
 #include <utility>
 

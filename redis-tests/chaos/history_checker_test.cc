@@ -1,5 +1,5 @@
 // Handmade histories. The checker must pass the right ones and name the fault in the others.
-#include "redis-tests/history_checker.h"
+#include "redis-tests/chaos/history_checker.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Smoke test through hiredis: drives three running nodes as an application in C or C++ would. Their
-// ports are the arguments; redis-tests/test_smoke.py starts the nodes.
+// ports are the arguments; redis-tests/clients/test_smoke.py starts the nodes.
 #include <hiredis/hiredis.h>
 
 #include <algorithm>

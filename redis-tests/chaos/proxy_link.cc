@@ -1,4 +1,4 @@
-#include "redis-tests/proxy_link.h"
+#include "redis-tests/chaos/proxy_link.h"
 
 #include <algorithm>
 #include <cstring>

@@ -36,7 +36,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "redis-tests/proxy_link.h"
+#include "redis-tests/chaos/proxy_link.h"
 
 namespace cartwheel::chaos {
 namespace {

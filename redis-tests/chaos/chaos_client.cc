@@ -30,10 +30,10 @@
 #include <thread>
 #include <vector>
 
-#include "redis-tests/chaos_worker.h"
-#include "redis-tests/history_checker.h"
-#include "redis-tests/replies.h"
-#include "redis-tests/status_poller.h"
+#include "redis-tests/chaos/chaos_worker.h"
+#include "redis-tests/chaos/history_checker.h"
+#include "redis-tests/chaos/replies.h"
+#include "redis-tests/chaos/status_poller.h"
 
 namespace cartwheel::chaos {
 namespace {

@@ -1,11 +1,11 @@
-#include "redis-tests/chaos_worker.h"
+#include "redis-tests/chaos/chaos_worker.h"
 
 #include <algorithm>
 #include <chrono>
 #include <string_view>
 #include <utility>
 
-#include "redis-tests/replies.h"
+#include "redis-tests/chaos/replies.h"
 #include "storage/context_token.h"
 
 namespace cartwheel::chaos {

@@ -30,7 +30,7 @@
 #include <string>
 #include <vector>
 
-#include "redis-tests/history.h"
+#include "redis-tests/chaos/history.h"
 
 namespace cartwheel::chaos {
 
