@@ -14,8 +14,9 @@
    that comment on the line or the one above.
 4. A library, or a test program, compiles several files as one. So the names in their unnamed
    namespaces must differ from file to file.
-5. No folder of the source has more than 30 files, and no file more than 500 lines.
-6. No class of the source has more than 500 lines. Its definition counts, and its functions in all
+5. No folder of code has more than 30 files, and no file more than 500 lines. That includes tests,
+   benchmarks, examples and scripts. Fuzz corpora and npm's lock files are data, and do not count.
+6. No class of the server has more than 500 lines. Its definition counts, and its functions in all
    files.
 """
 
@@ -106,6 +107,8 @@ HASHED = r"\b(?:absl\s*::\s*|std\s*::\s*)?(?:flat_hash_|node_hash_|unordered_)(?
 EXCUSE = "order stays inside:"
 MOST_FILES = 30
 MOST_LINES = 500
+# Rule 5 does not count data, hidden files, and what tools leave behind.
+NOT_CODE = re.compile(r"^tests/fuzz/corpus/|/(package-lock\.json$|\.|__pycache__/|node_modules/)")
 
 # A line that begins at the left margin and defines a type, a constant or a function.
 OWN_NAME = re.compile(r"(?!TEST|return\b|namespace\b|template\b|using namespace\b)"
@@ -258,13 +261,23 @@ def shared_name_findings(codes):
                 yield path, line, f"{name} is also in {owner}, which is compiled with this file"
 
 
-def size_findings(files):
-    counts = collections.Counter(path.rpartition("/")[0] for path in files)
+def count_lines(root):
+    """(path, lines) of all code, in any language."""
+    for top in sorted({folder.split("/")[0] for folder in OURS} | {"scripts"}):
+        for file in sorted((root / top).rglob("*")):
+            path = file.relative_to(root).as_posix()
+            if file.is_file() and not NOT_CODE.search(path):
+                yield path, file.read_bytes().count(b"\n")
+
+
+def size_findings(root):
+    lengths = dict(count_lines(root))
+    counts = collections.Counter(path.rpartition("/")[0] for path in lengths)
     for folder, count in counts.items():
         if count > MOST_FILES:
             yield folder, 0, f"more than {MOST_FILES} files in one folder"
-    for path, (raw, _) in files.items():
-        if raw.count("\n") > MOST_LINES:
+    for path, lines in lengths.items():
+        if lines > MOST_LINES:
             yield path, MOST_LINES + 1, f"more than {MOST_LINES} lines in one file"
 
 
@@ -303,7 +316,7 @@ def class_findings(files):
 def find_all(root):
     """[(path, line, what)] over the tree."""
     files = dict(read_all(root, sorted({folder.split("/")[0] for folder in MAY_INCLUDE})))
-    findings = [*size_findings(files), *class_findings(files)]
+    findings = [*size_findings(root), *class_findings(files)]
     for path, (raw, code) in files.items():
         folder = folder_of(path)
         found = list(include_findings(path, folder, code))
@@ -339,11 +352,20 @@ def hub_function(head, lines):
     return head + " {\n" + "  G();\n" * (lines - head.count("\n") - 2) + "}\n"
 
 
+def many(pattern, count):
+    """Several paths for one plant."""
+    return " ".join(pattern % number for number in range(count))
+
+
 PLANTS = [
     ("storage/b.cc", hub_function("void Hub::F()", 201), "one class: Hub has 501"),
     ("storage/b.cc", hub_function("Hub::Hub(int a)\n    : a_{a}, b_{a}", 100) +
      hub_function("std::vector<Other::Part> Hub::F(int a,\n    int b) const", 101), "Hub has 501"),
     ("base/a.cc", "\n" * 501, "more than 500 lines"),
+    ("redis-tests/ring/test_a.py", "\n" * 501, "more than 500 lines"),
+    ("scripts/a", "\n" * 501, "more than 500 lines"),
+    (many("base/a%d.cc", 31), "", "more than 30 files"),
+    (many("tests/scripts/stories/a%d.txt", 31), "", "more than 30 files"),
     ("base/a.cc", '#include "storage/engine.h"\n', "may not include storage/"),
     ("protocol/a.h", '#include "cluster/node/node.h"\n', "may not include cluster/"),
     ("storage/a.cc", '#include "storage/lmdb/log/log.h"\n', "may not include storage/lmdb"),
@@ -392,6 +414,9 @@ PLANTS = [
     ("storage/b.cc", TWICE.replace("constexpr int kTwice = 1;", "std::string kTwice(int a) {\n}"),
      "kTwice is also in storage/a.cc"),
     # These must cause no finding.
+    (many("redis-tests/test_%d.py", 30), "\n" * 500, None),
+    (many("tests/fuzz/corpus/bus/%d", 31), "\n" * 501, None),
+    ("redis-tests/package-lock.json redis-tests/__pycache__/a.pyc", "\n" * 501, None),
     ("storage/b.cc", hub_function("void Hub::F()", 200), None),
     ("storage/b.cc", "Hub::Hub(int a)\n    : a_(a) {}\n\n// Why.\nint Hub::A() { return a_; }\n" +
      hub_function("Hub::Part Free()", 300), None),
@@ -425,7 +450,8 @@ def self_test():
     for path, text, expected in PLANTS:
         with tempfile.TemporaryDirectory() as directory:
             root = pathlib.Path(directory)
-            for planted, content in (("storage/a.cc", TWICE), ("storage/hub.h", HUB), (path, text)):
+            files = {"storage/a.cc": TWICE, "storage/hub.h": HUB, **dict.fromkeys(path.split(), text)}
+            for planted, content in files.items():
                 (root / planted).parent.mkdir(parents=True, exist_ok=True)
                 (root / planted).write_text(content, encoding="utf-8")
             said = [what for _, _, what in find_all(root)[1]]
