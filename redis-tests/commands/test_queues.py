@@ -3,6 +3,7 @@ bytes. A ring serves the longest-waiting client first, through any node, whateve
 nodes."""
 
 import os
+import select
 import time
 import unittest
 
@@ -97,7 +98,11 @@ def blocked_clients(node):
 
 class SameBytesAsRedis(unittest.TestCase):
 
-    def converse(self, first, second, lines):
+    def converse(self, first, second, server, lines):
+        """`second` is a connection to `server`."""
+        def is_answered_or_waits():
+            return select.select([second.socket], [], [], 0.005)[0] or blocked_clients(server) == 1
+
         said, client = [], b"0"
         for line in lines:
             words = [word.strip("'") for word in line.replace("$", client.decode()).split()]
@@ -109,7 +114,7 @@ class SameBytesAsRedis(unittest.TestCase):
                     said.append((line, raw))
             elif line.startswith(">"):
                 second.send(*words[1:])
-                time.sleep(0.03)  # it waits by then, if it has to
+                wait_until(is_answered_or_waits, line)
             else:
                 said.append((line, first.raw(*words)))
         return said
@@ -121,14 +126,13 @@ class SameBytesAsRedis(unittest.TestCase):
                     # A client is unblocked through its own node.
                     other = ring.nodes[0 if name == "unblocked" else 1]
                     replies = []
-                    for first, second in ((redis.connect(), redis.connect()),
-                                          (ring.nodes[0].connect(), other.connect())):
-                        with first, second:
+                    for servers in ((redis, redis), (ring.nodes[0], other)):
+                        with servers[0].connect() as first, servers[1].connect() as second:
                             first.raw("FLUSHALL")
                             for connection in (first, second):
                                 connection.raw("HELLO", version)
                                 connection.raw("SELECT", db)
-                            replies.append(self.converse(first, second, lines))
+                            replies.append(self.converse(first, second, servers[1], lines))
                     self.assertEqual(replies[1], replies[0], (name, version))
 
     def test_in_a_database_that_stays_together(self):
