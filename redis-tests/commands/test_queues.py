@@ -96,6 +96,16 @@ def blocked_clients(node):
         return next(int(line.split(":")[1]) for line in lines if line.startswith("blocked_clients:"))
 
 
+def keep_gates_closed(test, nodes):
+    """Until the test ends, these homes wait long for a client that they have called. By default
+    they call the next client after 30 ms, and a busy machine may stop a node for longer."""
+    for node in nodes:
+        connection = test.enterContext(node.connect())
+        usual = connection.call("CONFIG", "GET", "hedge-delay")
+        connection.call("CONFIG", "SET", "hedge-delay", 5000)
+        test.addCleanup(connection.call, "CONFIG", "SET", *usual)
+
+
 class SameBytesAsRedis(unittest.TestCase):
 
     def converse(self, first, second, server, lines):
@@ -161,6 +171,7 @@ class InARing(WithThreeNodes):
         return connection
 
     def test_the_longest_wait_is_served_first(self):
+        keep_gates_closed(self, self.cluster.nodes)
         waiting = [self.wait(i % 3, "BLPOP", "q", "0") for i in range(9)]
         with self.cluster.nodes[1].connect() as pusher:
             for i in range(3):
@@ -172,6 +183,7 @@ class InARing(WithThreeNodes):
                          [[b"q", b"%d" % i] for i in range(3, 9)])
 
     def test_keys_of_several_slots(self):
+        keep_gates_closed(self, self.cluster.nodes)
         waiting = [self.wait(i, "BLPOP", "a", "b", "c", "0") for i in range(3)]
         with self.cluster.nodes[0].connect() as pusher:
             for key, connection in zip("cab", waiting):

@@ -6,7 +6,7 @@ import socket
 import unittest
 
 from cluster import Cluster, WithThreeNodes, wait_until
-from commands.test_queues import blocked_clients
+from commands.test_queues import blocked_clients, keep_gates_closed
 
 
 class WaitsUnderFaults(WithThreeNodes):
@@ -94,6 +94,7 @@ class WaitsUnderFaults(WithThreeNodes):
                          "STREAMS", self.key, ">")
 
     def test_each_group_serves_its_longest_waiter_first(self):
+        keep_gates_closed(self, [self.home])
         for group in "gh":
             self.other.call("XGROUP", "CREATE", self.key, group, "$", "MKSTREAM")
         waiting = [[self.wait_in_group(node, group) for group in "gh"]
@@ -113,6 +114,7 @@ class WaitsUnderFaults(WithThreeNodes):
         self.assertEqual(self.other.call("INCR", self.key), 2)
 
     def check_order_after(self, end):
+        keep_gates_closed(self, [self.second])
         first = self.wait(self.third, "BLPOP", self.key, 5)
         later = self.connect(self.second)
         self.addCleanup(self.home.start)
