@@ -46,12 +46,12 @@ class Dyn(OneNode):
         self.assertEqual(self.c.call("DYN.GET", "d:2")[1], [b"z"])
 
     def test_expiry_of_a_put(self):
-        self.c.call("DYN.PUT", "d:3", "", "short", "PX", "60")
+        self.c.call("DYN.PUT", "d:3", "", "short", "PX", "2000")
         self.c.call("DYN.PUT", "d:3", "", "long", "EX", "100", "W", "1")
         self.c.call("DYN.PUT", "d:3", "", "later", "EXAT", FAR)
         self.c.call("DYN.PUT", "d:3", "", "latest", "W", "1", "PXAT", FAR * 1000)
         self.assertEqual(len(self.c.call("DYN.GET", "d:3")[1]), 4)
-        time.sleep(0.12)
+        time.sleep(2.06)
         self.assertEqual(self.c.call("DYN.GET", "d:3")[1], [b"latest", b"later", b"long"])
 
     def test_expire_keeps_siblings(self):
