@@ -71,8 +71,9 @@ class StrangersTest(unittest.TestCase):
             # The first node dials the dead one at its address in the ring.
             self.wait_for(lambda: "bus link to 127.0.0.1:%d ended: it announces another address, "
                           "127.0.0.1:%d" % (dead.bus_port, second.bus_port) in first.log(), first.log)
-            self.assertIn("it dialled 127.0.0.1:%d, and this node announces 127.0.0.1:%d" % (
-                dead.bus_port, second.bus_port), second.log())
+            line = "it dialled 127.0.0.1:%d, and this node announces 127.0.0.1:%d" % (
+                dead.bus_port, second.bus_port)
+            self.wait_for(lambda: line in second.log(), second.log)
             # A new node has the dead node's address as a seed. It finds the ring, without the
             # stranger.
             before = len(relay.answers)
