@@ -388,14 +388,15 @@ class RingChangesTest(unittest.TestCase):
             node = cluster.nodes[0]
             self.wait_for(lambda: node.status("ring-phase") == 1, "no motion")
             identity = joiner.id()
+            # The other nodes may hear of the motion later than this one.
+            self.wait_for(lambda: joiner.status("transfers") > 0, "the joiner fetches nothing")
+            self.wait_for(lambda: node.status("waiting-for") == identity.encode(),
+                          "the ring does not wait for the joiner alone")
             with node.connect() as connection:
-                status = pairs(connection.call("DYN.STATUS"))
-                self.assertEqual(status["waiting-for"], identity.encode())
                 members = {pairs(member)["id"].decode(): pairs(member)
                            for member in connection.call("DYN.NODES")}
                 self.assertEqual(members[identity]["status"], b"joining")
                 self.assertEqual(members[identity]["tokens"], 0)
-            self.assertGreater(joiner.status("transfers"), 0)
             # If a joiner dies, the ring stays in motion until the joiner is removed.
             self.kill(cluster, joiner)
             self.assertEqual(node.status("ring-phase"), 1)
