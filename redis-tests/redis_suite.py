@@ -79,6 +79,9 @@ UNITS = [
 ]
 # This test runs but does not count. The next test needs the key that it moves.
 RUN_ANYWAY = {"MOVE basic usage"}
+# These tests run apart, through the home of their keys. They flush without waiting until another
+# client is blocked. Through other nodes, the flush overtakes that client if the home is slow.
+AT_HOME = {"stream-cgroups": {"Blocking XREADGROUP: flushed DB"}}
 POLICIES = ["allkeys-random", "allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu",
             "volatile-random", "volatile-ttl"]
 # These take most of their units' time: --quick leaves them out.
@@ -218,8 +221,12 @@ class Suite:
         nodes, engine = (1, {"engine": "memory"}) if unit.cache else (3, {})
         with Cluster(nodes, **engine, **ring_options()) as ring:
             node = home_of(ring) if unit.at_home else ring.nodes[UNITS.index(unit) % len(ring.nodes)]
+            apart = AT_HOME.get(unit.name, set())
             outcome = suite_harness.run_unit(self.source, unit, node.port,
-                                             self.log(unit, "cartwheel"), skip=skips)
+                                             self.log(unit, "cartwheel"), skip=skips | apart)
+            if apart:
+                outcome.add(suite_harness.run_unit(self.source, unit, home_of(ring).port,
+                                                   self.log(unit, "cartwheel at home"), only=apart))
             ended = [other.log()[-600:] for other in ring.nodes
                      if other.process.poll() is not None]
         outcome.early += ["a node ended: " + log for log in ended]
