@@ -10,7 +10,7 @@ import unittest
 from cluster import Cluster, RedisServer, ReplyError, WithThreeNodes, wait_until
 
 # The commands of one connection. A line with ">" goes over a second one, which may wait. Its reply
-# comes at "<". "$" is the second one's id.
+# comes at "<". "#" is the second one's id.
 CONVERSATIONS = {
     "there is something": ["RPUSH a 1 2 3 4 5 6", "BLPOP b a 0", "BRPOP b a 0", "BLMOVE a b LEFT LEFT 0",
                            "BRPOPLPUSH a b 0", "BLMPOP 0 2 c a LEFT COUNT 9", "LRANGE b 0 -1",
@@ -39,9 +39,9 @@ CONVERSATIONS = {
     "a target of another type": ["SET t x", "> BRPOPLPUSH k t 0", "RPUSH k 1", "<", "LRANGE k 0 -1"],
     "made and gone in a transaction": ["> BLPOP k 0", "MULTI", "RPUSH k 1", "DEL k", "EXEC",
                                        "MULTI", "RPUSH k 2", "LPUSH k 3", "EXEC", "<"],
-    "unblocked": ["> CLIENT ID", "<", "> BLPOP k 0", "CLIENT UNBLOCK $", "<", "> BLMOVE k l LEFT LEFT 0",
-                  "CLIENT UNBLOCK $ TIMEOUT", "<", "> BZPOPMIN k 0", "CLIENT UNBLOCK $ ERROR", "<",
-                  "CLIENT UNBLOCK $", "CLIENT UNBLOCK 0"],
+    "unblocked": ["> CLIENT ID", "<", "> BLPOP k 0", "CLIENT UNBLOCK #", "<", "> BLMOVE k l LEFT LEFT 0",
+                  "CLIENT UNBLOCK # TIMEOUT", "<", "> BZPOPMIN k 0", "CLIENT UNBLOCK # ERROR", "<",
+                  "CLIENT UNBLOCK #", "CLIENT UNBLOCK 0"],
     "new entries": ["> XREAD BLOCK 0 STREAMS s $", "XADD s 5-1 a b", "<", "XREAD BLOCK 10 STREAMS s $",
                     "> XREAD COUNT 1 BLOCK 0 STREAMS s t 5-1 0", "XADD t 1-1 c d", "<",
                     "> XREAD BLOCK 20 STREAMS s t $ $", "<", "XREAD BLOCK 0 STREAMS s t 5-1 0"],
@@ -115,7 +115,7 @@ class SameBytesAsRedis(unittest.TestCase):
 
         said, client = [], b"0"
         for line in lines:
-            words = [word.strip("'") for word in line.replace("$", client.decode()).split()]
+            words = [word.strip("'") for word in line.replace("#", client.decode()).split()]
             if line == "<":
                 raw, value = second.read()
                 if isinstance(value, int):
