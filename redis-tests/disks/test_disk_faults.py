@@ -32,7 +32,7 @@ class FailingDiskTest(unittest.TestCase):
                                  "POWER_LOSS_JOURNAL": self.journal}
         self.nodes.start()
 
-    def fail(self, word):
+    def break_disk(self, word):
         with open(self.journal + ".fail", "w", encoding="ascii") as order:
             order.write(word)
 
@@ -42,7 +42,7 @@ class FailingDiskTest(unittest.TestCase):
     def test_a_full_disk_refuses_values_takes_deletions_and_heals(self):
         taken = []
         with self.node.connect() as connection:
-            self.fail("full")
+            self.break_disk("full")
             for number in range(2000):
                 reply = connection.ask("SET", "k%d" % number, b"v" * 60000)
                 if isinstance(reply, cluster.ReplyError):
@@ -68,7 +68,7 @@ class FailingDiskTest(unittest.TestCase):
     def test_a_failed_sync_ends_the_process_with_one_line(self):
         with self.node.connect() as connection:
             self.assertEqual(connection.call("SET", "k", "stored"), "OK")
-            self.fail("sync")
+            self.break_disk("sync")
             connection.send("SET", "k", "not stored")
             self.assertTrue(connection.closed_by_server())
         self.assertEqual(self.node.process.wait(10), 1)
@@ -84,7 +84,7 @@ class FailingDiskTest(unittest.TestCase):
         with self.node.connect() as connection:
             self.assertEqual(connection.call("SET", "k", "stored"), "OK")
         self.node.kill()
-        self.fail("read")
+        self.break_disk("read")
         self.node.start()
         self.assertEqual(self.node.process.wait(10), 1)
         self.assertIn("cannot read: Input/output error", self.node.log().splitlines()[-1])
