@@ -55,10 +55,11 @@ class FailingDiskTest(unittest.TestCase):
             self.assertEqual(len(connection.call("GET", taken[-1])), 60000)
             self.assertGreater(status(connection)["disk-full-refusals"], 0)
             self.assertIn(b"aof_last_write_status:err", connection.call("INFO", "persistence"))
+            cluster.wait_until(lambda: "no room: new values are refused" in self.node.log(),
+                               "the log reports the full disk")
             self.heal()
             cluster.wait_until(lambda: connection.ask("SET", "after", "1") == "OK", "room again")
-        self.assertIn("no room: new values are refused", self.node.log())
-        self.assertIn("there is room again", self.node.log())
+        cluster.wait_until(lambda: "there is room again" in self.node.log(), "the log reports room")
         self.node.kill()
         self.node.start()
         self.nodes.wait_ready()
