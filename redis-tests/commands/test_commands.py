@@ -236,11 +236,11 @@ class Keys(OneNode):
         self.assertGreater(self.c.call("TTL", "ttl:a"), 10 ** 9)
 
     def test_a_key_expires(self):
-        self.c.call("SET", "exp:a", "v", "PX", "60")
+        self.c.call("SET", "exp:a", "v", "PX", "2000")
         self.c.call("SET", "exp:b", "v")
-        self.c.call("PEXPIRE", "exp:b", "60")
+        self.c.call("PEXPIRE", "exp:b", "2000")
         self.assertEqual(self.c.call("EXISTS", "exp:a", "exp:b"), 2)
-        time.sleep(0.12)
+        time.sleep(2.06)
         self.assertEqual(self.c.call("EXISTS", "exp:a", "exp:b"), 0)
         self.assertEqual(self.c.call("TTL", "exp:a"), -2)
         self.assertEqual(self.c.call("SET", "exp:a", "w", "NX"), "OK")
