@@ -40,6 +40,8 @@ class OneNode(unittest.TestCase):
     def expect_busy(self, writes):
         """If the home answers a plain write late, another replica mints it. Then tries the next."""
         for write in writes:
+            # Plain writes avoid a stalled home until it answers again. FUNCTION STATS waits for it.
+            self.running()
             retries = self.ring.nodes[-1].status("mint-retries")
             reply = self.other.ask(*write)
             if self.ring.nodes[-1].status("mint-retries") == retries:
