@@ -144,8 +144,9 @@ class FiveNodes(unittest.TestCase):
                 here = lists[explained["slot"] // SLOTS]
                 self.assertEqual({replica["node"].decode() for replica in replicas}, set(here))
                 for replica in replicas:
-                    self.assertEqual((replica["role"], replica["same"], replica["siblings"]),
-                                     (b"primary", 1, 1), key)
+                    self.assertEqual((replica["role"], replica["same"]), (b"primary", 1), key)
+                # A retried write may leave twins. DYN.EXPLAIN counts both, DYN.SIBLINGS only one.
+                self.assertEqual(len(connection.call("DYN.SIBLINGS", key)), 1, key)
         for node in self.terminals.nodes:
             with node.connect() as connection:
                 for key in KEYS[::5]:
