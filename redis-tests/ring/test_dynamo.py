@@ -9,7 +9,7 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, ReplyError, pairs
+from cluster import Cluster, ReplyError, pairs, wait_until
 
 
 class ThreeNodes(unittest.TestCase):
@@ -324,20 +324,23 @@ class Crashes(unittest.TestCase):
 
         with Cluster(5, node_timeout=500, tombstone_min_age=2) as cluster:
             first, down = cluster.nodes[0], cluster.nodes[4]
-            down.kill()
             with first.connect() as connection:
+                missed = sum(entry[2] == down.port for i in range(200)
+                             for entry in connection.call("DYN.PREFLIST", "kept:%d" % i)[:3])
+                down.kill()
                 for i in range(200):
                     self.assertEqual(connection.call("SET", "kept:%d" % i, i), "OK")
+            # A live node that was slow may have hints, too. Those do not stay.
+            wait_for(lambda: total("hints-pending") >= missed, "a missed write has no hint")
             self.assertGreater(total("sloppy-writes"), 0)
             self.assertGreater(total("hints-pending"), 50)
             self.assertGreater(total("hints-pending-bytes"), 50 * 10)
-            kept = total("hints-pending")
             for node in cluster.nodes[:4]:
                 node.kill()
                 node.start()
             for node in cluster.nodes[:4]:
                 wait_for(node.serves, "it does not start")
-            wait_for(lambda: total("hints-pending") == kept, "hints do not survive a kill")
+            wait_for(lambda: total("hints-pending") >= missed, "hints do not survive a kill")
             down.start()
             cluster.wait_ready()
             wait_for(lambda: total("hints-pending") == 0, "hints were not handed over")
@@ -403,6 +406,7 @@ class Crashes(unittest.TestCase):
             for thread in threads:
                 thread.start()
             time.sleep(2.0)
+            wait_until(lambda: sum(map(len, acknowledged)) > 1000, "enough load to tell anything")
             for node in cluster.nodes:
                 node.process.kill()
             for node in cluster.nodes:
@@ -410,7 +414,6 @@ class Crashes(unittest.TestCase):
             for thread in threads:
                 thread.join()
             total = sum(len(keys) for keys in acknowledged)
-            self.assertGreater(total, 1000, "the load was too small to tell anything")
             for node in cluster.nodes:
                 node.start()
             cluster.wait_ready()
