@@ -6,13 +6,14 @@ import hashlib
 import os
 import shlex
 import shutil
+import signal
 import socket
 import subprocess
 import tempfile
 import time
 import unittest
 
-from cluster import BINARY, Cluster, Connection, RedisServer, ReplyError, free_ports, pairs
+from cluster import BINARY, Cluster, Connection, RedisServer, ReplyError, encoded, free_ports, pairs
 from tables.introspection import COMMAND, CONFIG, LOGS, REST
 
 
@@ -60,12 +61,13 @@ class Compared(unittest.TestCase):
             bounds = []
             for connection in (ours, theirs):
                 connection.call("CONFIG", "RESETSTAT")
-                connection.call("DEBUG", "SLEEP", "0.02")
+                # The bucket spans 0.27 to 0.54 s, so a server may wake late.
+                connection.call("DEBUG", "SLEEP", "0.275")
                 found = pairs(connection.call("LATENCY", "HISTOGRAM", "debug"))["debug"]
                 self.assertEqual(found[:3], [b"calls", 1, b"histogram_usec"])
                 bounds.append(found[3])
             self.assertEqual(bounds[0], bounds[1])
-            self.assertEqual(bounds[0], [33816, 1])
+            self.assertEqual(bounds[0], [541065, 1])
 
 
 class Counted(unittest.TestCase):
@@ -118,19 +120,24 @@ class Counted(unittest.TestCase):
         fields = info(self.client, "latencystats")
         self.assertRegex(fields["latency_percentiles_usec_get"],
                          r"^p50=\d+\.\d{3},p99=\d+\.\d{3},p99.9=\d+\.\d{3}$")
-        sleepers = [node.connect() for node in self.cluster.nodes[1:]]
-        for sleeper in sleepers:
-            self.addCleanup(sleeper.close)
-            sleeper.send("DEBUG", "SLEEP", "0.3")
-        time.sleep(0.05)
         self.client.call("CONFIG", "RESETSTAT")
         self.client.call("CONFIG", "SET", "slowlog-log-slower-than", "100000")
         self.client.call("SLOWLOG", "RESET")
-        self.client.call("GET", "k")
-        self.client.call("CONFIG", "SET", "slowlog-log-slower-than", "10000")
-        for sleeper in sleepers:
-            sleeper.read()
+        peers = [node.process for node in self.cluster.nodes[1:]]
+        try:
+            for peer in peers:
+                peer.send_signal(signal.SIGSTOP)
+                os.waitid(os.P_PID, peer.pid, os.WSTOPPED)
+            # The node reads both commands at once. So after the PONG, the GET has begun.
+            self.client.send_bytes(encoded("PING") + encoded("GET", "k"))
+            self.client.read()
+            time.sleep(0.15)
+        finally:
+            for peer in peers:
+                peer.send_signal(signal.SIGCONT)
+        self.assertEqual(self.client.read()[1], b"v")
         slow = self.client.call("SLOWLOG", "GET")
+        self.client.call("CONFIG", "SET", "slowlog-log-slower-than", "10000")
         self.assertEqual([entry[3] for entry in slow], [[b"GET", b"k"]])
         self.assertGreater(slow[0][2], 100000)
         p50 = info(self.client, "latencystats")["latency_percentiles_usec_get"].split(",")[0]
@@ -178,11 +185,13 @@ class Counted(unittest.TestCase):
         self.client.call("LATENCY", "RESET")
         self.assertIn(b"latency-monitor-threshold", self.client.call("LATENCY", "DOCTOR"))
         self.client.call("CONFIG", "SET", "latency-monitor-threshold", "50")
+        begun = time.monotonic()
         self.client.call("DEBUG", "SLEEP", "0.08")
         self.client.call("PING")
+        most_ms = 1000 * (time.monotonic() - begun)
         latest = self.client.call("LATENCY", "LATEST")
         self.assertEqual([event[0] for event in latest], [b"command"])
-        self.assertTrue(80 <= latest[0][2] < 500 and latest[0][2] == latest[0][3], latest)
+        self.assertTrue(80 <= latest[0][2] <= most_ms and latest[0][2] == latest[0][3], latest)
         self.assertEqual(self.client.call("LATENCY", "HISTORY", "command"), [latest[0][1:3]])
         self.assertIn(b"command - high ", self.client.call("LATENCY", "GRAPH", "command"))
         self.assertIn(b"command: 1 times", self.client.call("LATENCY", "DOCTOR"))
