@@ -103,6 +103,23 @@ class ReadBatchesTest : public testing::Test {
   uint64_t request_ = 0;
 };
 
+TEST_F(ReadBatchesTest, ARetriedWriteShowsOnceWithAndWithoutABatch) {
+  const Key key{0, Tagged("a")};
+  Sibling twin{.dot = {{2, 1}, 1}, .time = 5, .operation = 9, .bytes = "x"};
+  for (; twin.attempt < 2; ++twin.attempt, ++twin.dot.actor.node) {
+    ASSERT_TRUE(
+        context_.local_writes.Merge(context_.Locate(0, key.bytes), DeltaOf({}, twin), {0, 1}));
+  }
+  const auto shown = [this] {
+    return std::get<ReadAnswer>(effects_.answers.at(0).result).object.siblings.size();
+  };
+  coordinator_.Start(At(1), 0, ReadOperation{.key = key, .r = 1});
+  EXPECT_EQ(shown(), 1U);
+  Get(2, {"a"});
+  Respond(3, "\1");
+  EXPECT_EQ(shown(), 1U);
+}
+
 TEST_F(ReadBatchesTest, TheReadsOfATurnShareOneMessage) {
   Store("a", "first");
   Store("b", "second");
