@@ -374,7 +374,7 @@ inline constexpr bool IsControlType(uint8_t type) { return type >= 30 && type < 
 using DataMessage =
     std::variant<ReadRequest, ReadResponse, MintRequest, MintResponse, MergeRequest, MergeResponse,
                  CompareRequest, SameRequest, SameResponse, ProgramRequest, ProgramResponse,
-                 ConfirmRequest, ConfirmResponse, WritesRequest, DutyNotice, DutyHeard, TicketCall,
+                 ConfirmRequest, ConfirmResponse, WritesRequest, DutyNotice, DutyHeard, TicketWake,
                  TicketReturn, TicketsRequest, TicketsResponse, ScanRequest, ScanResponse,
                  CountRequest, CountResponse, Ping, Pong, HoldsRequest, HoldsResponse,
                  LeavesRequest, LeavesResponse, ReapRequest, ReapResponse, ReapCommit, TreeRequest,

@@ -176,7 +176,7 @@ bool Layout(auto& frame, Is<DutyHeard> auto& m) {
   return frame.Number(m.epoch).Sent(m.stamp).End();
 }
 
-bool Layout(auto& frame, Is<TicketCall> auto& m) {
+bool Layout(auto& frame, Is<TicketWake> auto& m) {
   return frame.Number(m.epoch).Number(m.ticket).End();
 }
 
@@ -204,7 +204,7 @@ template struct Codec<InquiryRequest>;
 template struct Codec<InquiryResponse>;
 template struct Codec<DutyNotice>;
 template struct Codec<DutyHeard>;
-template struct Codec<TicketCall>;
+template struct Codec<TicketWake>;
 template struct Codec<TicketReturn>;
 template struct Codec<TicketsRequest>;
 template struct Codec<TicketsResponse>;

@@ -70,8 +70,8 @@ struct ProgramResponse {
 };
 
 // From a home to a waiting client's coordinator: "One of its keys may have something. Send the
-// program again." The home runs the called clients' programs before others.
-struct TicketCall {
+// program again." The home runs the woken clients' programs before others.
+struct TicketWake {
   static constexpr uint8_t kType = 68;
   uint64_t epoch = 0;
   uint64_t ticket = 0;  // 0: "I have lost tickets of yours. Renew them all."

@@ -156,7 +156,7 @@ bool Node::ReadsBetterAtHome(const KeyName& key, bool wants_collection) const {
 
 void Node::EndTurn(const Now& now, Effects* effects) {
   const NodeStep step{now, effects};
-  // A client that was called may send its program to this node itself.
+  // A client that was woken may send its program to this node itself.
   while (parts_->coordinator.HasCollected()) {
     parts_->coordinator.EndTurn(step);
     parts_->Finish(step);

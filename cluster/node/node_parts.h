@@ -129,8 +129,8 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const InquiryResponse& m) {
     coordinator.OnInquiryResponse(step, from, m);
   }
-  void On(const NodeStep& step, NodeId from, const TicketCall& m) {
-    coordinator.waiting_clients().OnTicketCall(step, from, m);
+  void On(const NodeStep& step, NodeId from, const TicketWake& m) {
+    coordinator.waiting_clients().OnTicketWake(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const TicketReturn& m) {
     coordinator.tickets().GiveUp(step, {from, m.ticket});

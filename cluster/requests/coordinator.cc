@@ -146,12 +146,11 @@ void Coordinator::FinishWaits(const NodeStep& step) {
   LocalWrites& local = context_->local_writes;
   while (true) {
     if (local.has_changed()) {
-      for (const Key& key : local.TakeChanged()) summoner_.Look(step, key, true, 0);
+      for (const Key& key : local.TakeChanged()) waker_.Look(step, key, true, 0);
     } else if (!tasks_.served.empty()) {
-      for (const uint64_t round : std::exchange(tasks_.served, {})) answers_.EndCall(step, round);
+      for (const uint64_t round : std::exchange(tasks_.served, {})) answers_.OnServed(step, round);
     } else if (!tasks_.dismissed.empty()) {
-      for (const TicketId& id : std::exchange(tasks_.dismissed, {}))
-        summoner_.TakeBack(step, id, 0);
+      for (const TicketId& id : std::exchange(tasks_.dismissed, {})) waker_.TakeBack(step, id, 0);
     } else if (!tasks_.returned.empty()) {
       for (const uint64_t ticket : std::exchange(tasks_.returned, {})) {
         tickets_.GiveUp(step, {context_->self(), ticket});
@@ -160,8 +159,8 @@ void Coordinator::FinishWaits(const NodeStep& step) {
       for (auto& [to, response] : std::exchange(tasks_.waits, {})) {
         answers_.Respond(step, to, std::move(response));
       }
-    } else if (!tasks_.to_call.empty()) {
-      for (const TicketId& id : std::exchange(tasks_.to_call, {})) SendCall(step, id);
+    } else if (!tasks_.to_wake.empty()) {
+      for (const TicketId& id : std::exchange(tasks_.to_wake, {})) SendWake(step, id);
     } else if (!tasks_.to_try.empty()) {
       for (const uint64_t number : std::exchange(tasks_.to_try, {}))
         forwarder_.TryNext(step, number);
@@ -172,9 +171,9 @@ void Coordinator::FinishWaits(const NodeStep& step) {
   local.set_notes_changed(!room_.empty());
 }
 
-void Coordinator::SendCall(const NodeStep& step, const TicketId& ticket) {
-  if (ticket.node == context_->self()) return clients_.OnCalled(step, ticket.node, ticket.number);
-  step.Request(ticket.node, TicketCall{context_->epoch(), ticket.number});
+void Coordinator::SendWake(const NodeStep& step, const TicketId& ticket) {
+  if (ticket.node == context_->self()) return clients_.OnWoken(step, ticket.node, ticket.number);
+  step.Request(ticket.node, TicketWake{context_->epoch(), ticket.number});
 }
 
 void Coordinator::Tick(const NodeStep& step) {
@@ -217,9 +216,9 @@ void Coordinator::OnHedge(const NodeStep& step, Operation* op) {
     if (op->peer == 0 || op->parked) return forwarder_.OnPauseOver(step, op->slot());
     if (peer_programs_.HasSilentHome(*op, step.now.mono_us)) OnTimeout(step, op);
   } else if (op->is_round() && op->round->stored) {
-    // The clients that the round has called take too long.
+    // The clients that the round has woken take too long.
     operations_.Schedule(*op);
-    answers_.GiveUpCalls(step, op);
+    answers_.GiveUpWoken(step, op);
   } else {
     if (late_us <= kLateForDoubtUs) DoubtSilent(context_, step, *op);
     if (op->stage == Stage::kMinting) return minting_.Hedge(step, op);
@@ -245,7 +244,7 @@ void Coordinator::OnTimeout(const NodeStep& step, Operation* op) {
 void Coordinator::OnFinal(const NodeStep& step, Operation* op) {
   if (op->stage == Stage::kFree) return;
   if (op->stage == Stage::kForwarded) return forwarder_.OnFinal(step, op);
-  if (op->is_round() && op->round->stored && answers_.GiveUpCalls(step, op)) return;
+  if (op->is_round() && op->round->stored && answers_.GiveUpWoken(step, op)) return;
   const char which = op->HasNotRun() && op->type != OperationType::kPut ? 'R' : 'W';
   if (op->is_round()) return driver_.EndWithoutQuorum(step, op, which);
   AnswerNoQuorum(context_, step, op, which);

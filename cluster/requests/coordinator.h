@@ -92,8 +92,8 @@ class Coordinator {
   TicketService& tickets() { return tickets_; }
   PopKeeper& keeper() { return keeper_; }
   // Keys may have been flushed, so clients that wait for any change of a key must look again.
-  void NoteFlushes() { summoner_.NoteFlushes(); }
-  // Runs at the end of a step. Sends the programs of called clients, and of clients with something
+  void NoteFlushes() { waker_.NoteFlushes(); }
+  // Runs at the end of a step. Sends the programs of woken clients, and of clients with something
   // new to try.
   void FinishWaits(const NodeStep& step);
 
@@ -123,7 +123,7 @@ class Coordinator {
   void OnHedge(const NodeStep& step, Operation* op);
   void OnTimeout(const NodeStep& step, Operation* op);
   void OnFinal(const NodeStep& step, Operation* op);
-  void SendCall(const NodeStep& step, const TicketId& ticket);
+  void SendWake(const NodeStep& step, const TicketId& ticket);
 
   // Each of these calls only those before it. The one exception is the Forwarder of RoundAnswers.
   NodeContext* context_;
@@ -143,7 +143,7 @@ class Coordinator {
   WaitTasks tasks_;
   WaitingRoom room_;
   Gates gates_;
-  Summoner summoner_{context_, &operations_, &hand_over_, &room_, &gates_, &tasks_};
+  ClientWaker waker_{context_, &operations_, &hand_over_, &room_, &gates_, &tasks_};
   WaitingClients clients_{context_, &room_, &tasks_};
   LostPops lost_pops_{context_};
   PopKeeper keeper_{context_, &lost_pops_};
@@ -152,11 +152,11 @@ class Coordinator {
   Confirmation confirmation_{context_, &operations_, &quorum_, &repair_, &answers_};
   Slices slices_{context_, &operations_, &lines_, &hand_over_, &answers_};
   RoundWriter writer_{context_, &operations_, &lines_, &storing_, &keeper_};
-  RoundRunner runner_{context_, &operations_, &lines_, &answers_, &slices_, &summoner_, &writer_};
+  RoundRunner runner_{context_, &operations_, &lines_, &answers_, &slices_, &waker_, &writer_};
   RoundDriver driver_{context_, &operations_, &lines_,   &gates_,  &confirmation_,
                       &runner_, &slices_,     &storing_, &answers_};
   Home home_{context_, &operations_, &lines_, &gates_, &answers_, &driver_};
-  TicketService tickets_{context_, &room_, &gates_, &tasks_, &summoner_, &home_};
+  TicketService tickets_{context_, &room_, &gates_, &tasks_, &waker_, &home_};
 
   Forwarder forwarder_{context_,  &operations_, &hand_over_, &home_,
                        &clients_, &lost_pops_,  &keeper_};

@@ -97,8 +97,8 @@ def blocked_clients(node):
 
 
 def keep_gates_closed(test, nodes):
-    """Until the test ends, these homes wait long for a client that they have called. By default
-    they call the next client after 30 ms, and a busy machine may stop a node for longer."""
+    """Until the test ends, these homes wait long for a client that they have woken. By default
+    they wake the next client after 30 ms, and a busy machine may stop a node for longer."""
     for node in nodes:
         connection = test.enterContext(node.connect())
         usual = connection.call("CONFIG", "GET", "hedge-delay")

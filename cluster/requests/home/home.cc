@@ -31,19 +31,19 @@ void Home::Run(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w, Round:
 }
 
 void Home::OpenIfAllCame(const NodeStep& step, uint16_t slot) {
-  if (gates_->HaveAllCome(slot)) RunCalled(step, slot, gates_->Open(slot));
+  if (gates_->HaveAllCome(slot)) RunWoken(step, slot, gates_->Open(slot));
 }
 
-void Home::RunCalled(const NodeStep& step, uint16_t slot, Gate gate) {
+void Home::RunWoken(const NodeStep& step, uint16_t slot, Gate gate) {
   uint64_t last = 0;
-  for (Called& called : gate) {
-    if (!called.came) continue;
+  for (WokenClient& woken : gate) {
+    if (!woken.came) continue;
     Operation* op = operations_->Find(last);
-    if (!TakesProgram(op, called.r, called.w)) {
-      op = lines_->AddFirstRound(step, slot, called.r, called.w);
+    if (!TakesProgram(op, woken.r, woken.w)) {
+      op = lines_->AddFirstRound(step, slot, woken.r, woken.w);
       last = op->id;
     }
-    Join(step, op, slot, std::move(called.entry));
+    Join(step, op, slot, std::move(woken.entry));
   }
   driver_->AskNext(step, slot);
 }

@@ -28,11 +28,11 @@ class Home {
 
   // Joins the program to the slot's open round, or to one that begins at the end of this turn.
   void Run(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w, Round::Entry&& entry);
-  // If all called clients of the slot have come, opens its gate.
+  // If all woken clients of the slot have come, opens its gate.
   void OpenIfAllCame(const NodeStep& step, uint16_t slot);
-  // The gate is open. The programs of its clients run in the order of the calls, and then all
-  // others.
-  void RunCalled(const NodeStep& step, uint16_t slot, Gate gate);
+  // The gate is open. The programs of its clients run in the order in which the home woke them.
+  // All other programs follow.
+  void RunWoken(const NodeStep& step, uint16_t slot, Gate gate);
 
   // With NodeOptions::has_turns: begins the rounds that this turn has collected.
   void EndTurn(const NodeStep& step);

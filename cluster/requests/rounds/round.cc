@@ -58,7 +58,7 @@ Round::Entry& Round::Add(Entry&& entry) {
 
 // A client that may wait has no other command under way. So no client sees its order change.
 void Round::PutPushesFirst() {
-  const auto yields = [](const Entry& entry) { return entry.ticket.number != 0 && !entry.called; };
+  const auto yields = [](const Entry& entry) { return entry.ticket.number != 0 && !entry.woken; };
   if (std::all_of(std::find_if(entries.begin(), entries.end(), yields), entries.end(), yields))
     return;
   std::deque<Entry> all = std::exchange(entries, {});

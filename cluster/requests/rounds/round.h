@@ -41,8 +41,8 @@ struct Round {
     int64_t sent_us = 0;     // when it got that name
     uint64_t placement = 0;  // ProgramRequest::placement
     bool denied = false;     // a witness has denied it, so it must not run
-    bool called = false;     // one of the client's keys may have something
-    uint64_t caller = 0;     // the round that called its client; 0: a merge did
+    bool woken = false;      // one of the client's keys may have something
+    uint64_t woken_by = 0;   // the round that woke its client; 0: a merge did
     bool answered = false;   // its client waits, or it was refused
     bool is_long = false;    // it needs slices, and a round of its own
     uint16_t slot = 0;
@@ -81,7 +81,7 @@ struct Round {
   absl::InlinedVector<uint16_t, 4> slots;
   size_t waits = 0;              // slots in which an earlier round is not answered yet
   bool gathers = false;          // it takes programs of this turn
-  bool goes_first = false;       // its clients were called, so it overtakes waiting rounds
+  bool goes_first = false;       // its clients were woken, so it overtakes waiting rounds
   bool settled = true;           // all its slots have the same nodes, as when it began
   std::deque<Entry> entries;     // in the order in which they run
   std::vector<Key> late;         // keys that a program named only while it ran
@@ -92,7 +92,7 @@ struct Round {
   bool has_copies = true;        // this node could read its copy of every key
   bool knows_all = true;         // and has a version of each
   size_t largest = 0;            // about the size of the largest value read or made
-  size_t calls = 0;              // called clients that are not served yet
+  size_t woken_clients = 0;      // only those that are not served yet
   bool ran = false;
   bool stored = false;  // W nodes hold its writes
   // One of its programs has changed several keys. Later rounds wait until W nodes hold these
@@ -151,7 +151,7 @@ struct Round {
     have.clear();
     has_copies = knows_all = true;
     largest = 0;
-    calls = 0;
+    woken_clients = 0;
     ran = stored = binds = is_bound = doomed = false;
     time = 0;
     writes.Clear();

@@ -10,7 +10,7 @@
 namespace cartwheel {
 namespace {
 
-constexpr int64_t kMostHeldUs = 250'000;  // an answer's longest wait for called clients
+constexpr int64_t kMostHeldUs = 250'000;  // an answer's longest wait for woken clients
 
 }  // namespace
 
@@ -34,30 +34,30 @@ void RoundAnswers::SayUnderWay(const NodeStep& step, const Round& round, size_t 
   }
 }
 
-// A client may push an element and then look. It must find that the called client has taken it.
+// A client may push an element and then look. It must find that the woken client has taken it.
 void RoundAnswers::Settle(const NodeStep& step, Operation* op) {
   op->round->stored = true;
-  if (op->round->calls > 0) {
+  if (op->round->woken_clients > 0) {
     op->hedge_us = step.now.mono_us + kMostHeldUs;
     return operations_->Schedule(*op);
   }
   for (Round::Entry& entry : op->round->entries) {
-    if (entry.caller != 0) tasks_->served.push_back(std::exchange(entry.caller, 0));
+    if (entry.woken_by != 0) tasks_->served.push_back(std::exchange(entry.woken_by, 0));
   }
   Release(step, {op->id});
 }
 
-void RoundAnswers::EndCall(const NodeStep& step, uint64_t caller) {
-  Operation* const op = operations_->Find(caller);
-  if (op == nullptr || !op->is_round() || op->round->calls == 0) return;
-  if (--op->round->calls > 0 || !op->round->stored) return;
+void RoundAnswers::OnServed(const NodeStep& step, uint64_t woken_by) {
+  Operation* const op = operations_->Find(woken_by);
+  if (op == nullptr || !op->is_round() || op->round->woken_clients == 0) return;
+  if (--op->round->woken_clients > 0 || !op->round->stored) return;
   op->hedge_us = kNoDeadline;
   operations_->Schedule(*op);
   Settle(step, op);
 }
 
-bool RoundAnswers::GiveUpCalls(const NodeStep& step, Operation* op) {
-  if (std::exchange(op->round->calls, 0) == 0) return false;
+bool RoundAnswers::GiveUpWoken(const NodeStep& step, Operation* op) {
+  if (std::exchange(op->round->woken_clients, 0) == 0) return false;
   Settle(step, op);
   return true;
 }
@@ -68,7 +68,7 @@ void RoundAnswers::Release(const NodeStep& step, std::vector<uint64_t> rounds) {
   for (size_t i = 0; i < rounds.size(); ++i) {
     Operation* op = operations_->Find(rounds[i]);
     if (op == nullptr || op->answered || !op->round->stored) continue;
-    if (op->round->waits > 0 || op->round->calls > 0) continue;
+    if (op->round->waits > 0 || op->round->woken_clients > 0) continue;
     const std::vector<uint64_t> next = lines_->Leave(op);
     rounds.insert(rounds.end(), next.begin(), next.end());
     AnswerRound(step, op);
@@ -136,8 +136,8 @@ RoundVerdict RoundAnswers::RefuseSome(const NodeStep& step, Operation* op, Round
 }
 
 void RoundAnswers::Dismiss(const Round::Entry& entry) {
-  if (!entry.called) return;
-  tasks_->served.push_back(entry.caller);
+  if (!entry.woken) return;
+  tasks_->served.push_back(entry.woken_by);
   tasks_->dismissed.push_back(entry.ticket);
 }
 

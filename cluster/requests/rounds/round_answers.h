@@ -37,13 +37,13 @@ class RoundAnswers {
   void SayUnderWay(const NodeStep& step, const Round& round, size_t bytes);
 
   // The round is stored. Its answer waits for earlier rounds, and for the clients that it has
-  // called.
+  // woken.
   void Settle(const NodeStep& step, Operation* op);
-  // One client that the round `caller` has called is served, or no longer waits.
-  void EndCall(const NodeStep& step, uint64_t caller);
-  // The answer of a stored round stops waiting for called clients. Returns false if it did not
+  // One client that the round `woken_by` has woken is served, or no longer waits.
+  void OnServed(const NodeStep& step, uint64_t woken_by);
+  // The answer of a stored round stops waiting for woken clients. Returns false if it did not
   // wait.
-  bool GiveUpCalls(const NodeStep& step, Operation* op);
+  bool GiveUpWoken(const NodeStep& step, Operation* op);
 
   // All programs of the round get this answer, and the round is freed. It has written nothing, or
   // its outcome is unknown.
@@ -52,7 +52,7 @@ class RoundAnswers {
   // `refusal`. RoundDriver then refuses the round.
   RoundVerdict RefuseSome(const NodeStep& step, Operation* op, RoundVerdict refusal,
                           const std::function<bool(const Round::Entry&)>& is);
-  // The home has refused the program. If it had called that client, it now calls others.
+  // The home has refused the program. If it had woken that client, it now wakes others.
   void Dismiss(const Round::Entry& entry);
 
  private:

@@ -9,7 +9,7 @@ namespace cartwheel {
 
 void RoundDriver::Begin(const NodeStep& step, Operation* op) {
   if (MayAsk(*op)) return Ask(step, op);
-  // One of its slots waits for clients that were called.
+  // One of its slots waits for clients that were woken.
   op->round->gathers = false;
   SplitAndAsk(step, op);
 }
@@ -25,7 +25,7 @@ void RoundDriver::AskNext(const NodeStep& step, uint16_t slot) {
   }
 }
 
-// Whether the round's slots have no asking round, and wait for no called clients.
+// Whether the round's slots have no asking round, and wait for no woken clients.
 bool RoundDriver::MayAsk(const Operation& op) const {
   return std::ranges::all_of(op.round->slots, [this](uint16_t slot) {
     return !gates_->IsClosed(slot) && lines_->Asking(slot) == nullptr;

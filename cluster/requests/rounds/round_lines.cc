@@ -120,11 +120,11 @@ void RoundLines::EndAsking(const Operation& op) {
   for (const uint16_t slot : op.round->slots) lines_.at(slot).asking = nullptr;
 }
 
-// A round of called clients takes the programs that have waited behind it: one question serves all.
+// A round of woken clients takes the programs that have waited behind it: one question serves all.
 void RoundLines::Absorb(Operation* op) {
   Round& round = *op->round;
-  // Another round's answer must not wait for more than its own called clients.
-  const auto holds_answer = [](const Round::Entry& entry) { return entry.caller != 0; };
+  // Another round's answer must not wait for more than its own woken clients.
+  const auto holds_answer = [](const Round::Entry& entry) { return entry.woken_by != 0; };
   if (!round.goes_first || std::ranges::any_of(round.entries, holds_answer)) return;
   const auto& rounds = lines_.at(round.slots[0]).rounds;
   while (rounds.back() != op) {

@@ -132,7 +132,7 @@ size_t RoundRunner::RunPrograms(const NodeStep& step, Operation* op,
     round.binds = round.binds || WroteSeveralKeys(&round.workspace);
     if (!entry.outcome.logged.empty()) LogScripts(step, &entry.outcome);
     ++ran;
-    summoner_->NoteRun(step, op, &entry);
+    waker_->NoteRun(step, op, &entry);
   }
   round.workspace.set_minter(nullptr);
   round.workspace.set_loader(nullptr);
@@ -141,7 +141,7 @@ size_t RoundRunner::RunPrograms(const NodeStep& step, Operation* op,
 
 // Runs a program in one piece. Returns false if it must run in a later round.
 bool RoundRunner::RunInline(const NodeStep& step, Round* round, Round::Entry* entry) {
-  if (summoner_->Overtakes(*entry)) return false;
+  if (waker_->Overtakes(*entry)) return false;
   const ProgramSettings& settings = context_->options.programs;
   Workspace* const workspace = &round->workspace;
   entry->call.may_wait = entry->call.may_wait && entry->ticket.number != 0;
@@ -163,8 +163,8 @@ void RoundRunner::RunLater(const NodeStep& step, Operation* op, size_t first) {
     refusal.status = ProgramStatus::kScattered;
     answers_->Dismiss(round.entries[first]);
     round.entries[first].answered = true;
-    round.entries[first].called = false;
-    round.entries[first].caller = 0;
+    round.entries[first].woken = false;
+    round.entries[first].woken_by = 0;
     late.clear();
     answers_->Respond(step, from, std::move(refusal));
     if (++first == round.entries.size()) return;

@@ -13,19 +13,19 @@
 #include "cluster/requests/rounds/round_verdict.h"
 #include "cluster/requests/rounds/round_writer.h"
 #include "cluster/requests/rounds/slices.h"
-#include "cluster/requests/waiting/summoner.h"
+#include "cluster/requests/waiting/client_waker.h"
 
 namespace cartwheel {
 
 class RoundRunner {
  public:
   RoundRunner(NodeContext* context, OperationTable* operations, RoundLines* lines,
-              RoundAnswers* answers, Slices* slices, Summoner* summoner, RoundWriter* writer)
+              RoundAnswers* answers, Slices* slices, ClientWaker* waker, RoundWriter* writer)
       : context_(context),
         lines_(lines),
         answers_(answers),
         slices_(slices),
-        summoner_(summoner),
+        waker_(waker),
         writer_(writer),
         checks_(context, operations, lines, answers) {}
 
@@ -49,7 +49,7 @@ class RoundRunner {
   RoundLines* lines_;
   RoundAnswers* answers_;
   Slices* slices_;
-  Summoner* summoner_;
+  ClientWaker* waker_;
   RoundWriter* writer_;
   RoundChecks checks_;
 };

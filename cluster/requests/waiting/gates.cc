@@ -7,24 +7,24 @@ namespace cartwheel {
 
 bool Gates::HaveAllCome(uint16_t slot) const {
   const auto gate = gates_.find(slot);
-  return gate != gates_.end() && std::ranges::all_of(gate->second, &Called::came);
+  return gate != gates_.end() && std::ranges::all_of(gate->second, &WokenClient::came);
 }
 
-void Gates::Await(uint16_t slot, const TicketId& ticket, uint64_t caller, int64_t until_us) {
-  gates_[slot].push_back({.ticket = ticket, .caller = caller, .until_us = until_us});
+void Gates::Await(uint16_t slot, const TicketId& ticket, uint64_t woken_by, int64_t until_us) {
+  gates_[slot].push_back({.ticket = ticket, .woken_by = woken_by, .until_us = until_us});
 }
 
 bool Gates::Receive(uint16_t slot, uint8_t r, uint8_t w, Round::Entry* entry) {
   const auto gate = gates_.find(slot);
   if (gate == gates_.end()) return false;
-  for (Called& called : gate->second) {
-    if (called.came || called.ticket != entry->ticket) continue;
-    called.came = true;
-    called.r = r;
-    called.w = w;
-    called.entry = std::move(*entry);
-    called.entry.called = true;
-    called.entry.caller = called.caller;
+  for (WokenClient& woken : gate->second) {
+    if (woken.came || woken.ticket != entry->ticket) continue;
+    woken.came = true;
+    woken.r = r;
+    woken.w = w;
+    woken.entry = std::move(*entry);
+    woken.entry.woken = true;
+    woken.entry.woken_by = woken.woken_by;
     return true;
   }
   return false;
@@ -33,12 +33,12 @@ bool Gates::Receive(uint16_t slot, uint8_t r, uint8_t w, Round::Entry* entry) {
 std::optional<uint64_t> Gates::Strike(uint16_t slot, const TicketId& ticket) {
   const auto gate = gates_.find(slot);
   if (gate == gates_.end()) return std::nullopt;
-  const auto called = std::ranges::find(gate->second, ticket, &Called::ticket);
+  const auto woken = std::ranges::find(gate->second, ticket, &WokenClient::ticket);
   // If the program has arrived, it is about to run.
-  if (called == gate->second.end() || called->came) return std::nullopt;
-  const uint64_t caller = called->caller;
-  gate->second.erase(called);
-  return caller;
+  if (woken == gate->second.end() || woken->came) return std::nullopt;
+  const uint64_t woken_by = woken->woken_by;
+  gate->second.erase(woken);
+  return woken_by;
 }
 
 Gate Gates::Open(uint16_t slot) {
@@ -51,8 +51,8 @@ Gate Gates::Open(uint16_t slot) {
 std::vector<TicketId> Gates::Late(int64_t now_us) const {
   std::vector<TicketId> late;
   for (const auto& [slot, gate] : gates_) {
-    for (const Called& called : gate) {
-      if (!called.came && called.until_us <= now_us) late.push_back(called.ticket);
+    for (const WokenClient& woken : gate) {
+      if (!woken.came && woken.until_us <= now_us) late.push_back(woken.ticket);
     }
   }
   return late;
@@ -61,8 +61,8 @@ std::vector<TicketId> Gates::Late(int64_t now_us) const {
 int64_t Gates::NextDeadline() const {
   int64_t next_us = INT64_MAX;
   for (const auto& [slot, gate] : gates_) {
-    for (const Called& called : gate) {
-      if (!called.came) next_us = std::min(next_us, called.until_us);
+    for (const WokenClient& woken : gate) {
+      if (!woken.came) next_us = std::min(next_us, woken.until_us);
     }
   }
   return next_us;
@@ -70,7 +70,7 @@ int64_t Gates::NextDeadline() const {
 
 void Gates::Forgive(int64_t us) {
   for (auto& [slot, gate] : gates_) {
-    for (Called& called : gate) called.until_us += us;
+    for (WokenClient& woken : gate) woken.until_us += us;
   }
 }
 

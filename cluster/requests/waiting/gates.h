@@ -1,6 +1,6 @@
-// Gates lists the clients that this home has called, by slot. While a slot's gate is closed, no
+// Gates lists the clients that this home has woken, by slot. While a slot's gate is closed, no
 // other program of the slot begins, because it could take their elements. Gates keeps the programs
-// of the called clients until all have arrived. It sends nothing. waiting_room.h defines the terms.
+// of the woken clients until all have arrived. It sends nothing. waiting_room.h defines the terms.
 #pragma once
 
 #include <cstdint>
@@ -12,18 +12,18 @@
 
 namespace cartwheel {
 
-// A called client, and its program once that has arrived.
-struct Called {
+// A woken client, and its program once that has arrived.
+struct WokenClient {
   TicketId ticket;
-  uint64_t caller = 0;  // the round whose answer waits for this client; 0: none
+  uint64_t woken_by = 0;  // the round whose answer waits for this client; 0: none
   int64_t until_us = 0;
   bool came = false;  // the program has arrived
   uint8_t r = 0;
   uint8_t w = 0;
   Round::Entry entry = {};
 };
-// A slot's called clients, in order.
-using Gate = std::vector<Called>;
+// A slot's woken clients, in order.
+using Gate = std::vector<WokenClient>;
 
 class Gates {
  public:
@@ -35,10 +35,10 @@ class Gates {
   uint16_t FirstClosed() const { return gates_.begin()->first; }
 
   // Closes the gate, if it is open, and adds the client to those that it waits for.
-  void Await(uint16_t slot, const TicketId& ticket, uint64_t caller, int64_t until_us);
+  void Await(uint16_t slot, const TicketId& ticket, uint64_t woken_by, int64_t until_us);
   // If the gate waits for the program's client, takes the program and returns true.
   bool Receive(uint16_t slot, uint8_t r, uint8_t w, Round::Entry* entry);
-  // If the gate waits for the client's program, removes the client and returns Called::caller.
+  // If the gate waits for the client's program, removes the client and returns its `woken_by`.
   std::optional<uint64_t> Strike(uint16_t slot, const TicketId& ticket);
   // The gate must be closed. Returns its clients.
   Gate Open(uint16_t slot);

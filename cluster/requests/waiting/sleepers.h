@@ -22,9 +22,9 @@ namespace cartwheel {
 // The state of a Sleeper::Place.
 enum class PlaceState : uint8_t {
   kUntried,
-  kRuns,    // the program was sent, and has no answer yet
-  kWaits,   // the program has found nothing, or must wait for a quorum
-  kCalled,  // the program must run again: the home has called, or the ticket is lost
+  kRuns,   // the program was sent, and has no answer yet
+  kWaits,  // the program has found nothing, or must wait for a quorum
+  kWoken,  // the program must run again: the client was woken, or its ticket is lost
 };
 
 struct Sleeper {
@@ -34,8 +34,8 @@ struct Sleeper {
     Key key;
     Bytes call;
     PlaceState state = PlaceState::kUntried;
-    bool called_early = false;  // the home called the client in the state kRuns
-    NodeId home = 0;            // the node that keeps the ticket; 0: none
+    bool woken_early = false;  // the home woke the client in the state kRuns
+    NodeId home = 0;           // the node that keeps the ticket; 0: none
     uint64_t since = 0;
   };
 

@@ -13,23 +13,23 @@ namespace cartwheel {
 void TicketService::GiveUp(const NodeStep& step, const TicketId& id) {
   const Ticket* const ticket = room_->Find(id);
   if (ticket == nullptr) return;
-  if (!room_->IsCalled(id)) return room_->Leave(id);
+  if (!room_->IsWoken(id)) return room_->Leave(id);
   const uint16_t slot = context_->SlotOf(ticket->keys[0]);
-  const std::optional<uint64_t> caller = gates_->Strike(slot, id);
-  if (!caller) return;
-  summoner_->TakeBack(step, id, *caller);
-  tasks_->served.push_back(*caller);
+  const std::optional<uint64_t> woken_by = gates_->Strike(slot, id);
+  if (!woken_by) return;
+  waker_->TakeBack(step, id, *woken_by);
+  tasks_->served.push_back(*woken_by);
   home_->OpenIfAllCame(step, slot);
 }
 
 void TicketService::LoseTickets(const NodeStep& step, NodeId node) {
   const std::vector<TicketId> tickets = room_->TicketsOf(node);
   for (const TicketId& id : tickets) {
-    if (!room_->IsCalled(id)) room_->Leave(id);
+    if (!room_->IsWoken(id)) room_->Leave(id);
   }
   for (const TicketId& id : tickets) GiveUp(step, id);
   if (!tickets.empty() && context_->liveness.IsAlive(node)) {
-    step.Request(node, TicketCall{.epoch = context_->epoch()});
+    step.Request(node, TicketWake{.epoch = context_->epoch()});
   }
 }
 
@@ -60,12 +60,12 @@ void TicketService::OpenAllGates(const NodeStep& step) {
   while (!gates_->empty()) {
     const uint16_t slot = gates_->FirstClosed();
     Gate gate = gates_->Open(slot);
-    for (const Called& called : gate) {
-      if (called.came) continue;
-      room_->Leave(called.ticket);
-      tasks_->served.push_back(called.caller);
+    for (const WokenClient& woken : gate) {
+      if (woken.came) continue;
+      room_->Leave(woken.ticket);
+      tasks_->served.push_back(woken.woken_by);
     }
-    home_->RunCalled(step, slot, std::move(gate));
+    home_->RunWoken(step, slot, std::move(gate));
   }
 }
 

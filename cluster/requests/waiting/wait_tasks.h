@@ -14,10 +14,10 @@ namespace cartwheel {
 
 struct WaitTasks {
   // Tasks of this node as a home.
-  std::vector<uint64_t> served;     // Called::caller of each called client that is done or gone
-  std::vector<TicketId> dismissed;  // called clients whose programs were refused
+  std::vector<uint64_t> served;  // WokenClient::woken_by of each woken client that is done or gone
+  std::vector<TicketId> dismissed;  // woken clients whose programs were refused
   std::vector<std::pair<NodeId, ProgramResponse>> waits;  // answers to programs that must wait
-  std::vector<TicketId> to_call;
+  std::vector<TicketId> to_wake;
   // Tasks for this node's clients.
   std::vector<uint64_t> returned;  // unneeded tickets whose home is this node
   std::vector<uint64_t> to_try;    // Sleeper::number of the clients that need NextTry

@@ -58,7 +58,7 @@ std::optional<WaitingClients::Try> WaitingClients::NextTry(const NodeStep& step,
   auto place =
       is_over ? sleeper->places.end() : std::ranges::partition_point(sleeper->places, is_tried);
   if (place == sleeper->places.end() && !is_over && sleeper->end == WaitEnd::kNot) {
-    place = std::ranges::find(sleeper->places, PlaceState::kCalled, &Sleeper::Place::state);
+    place = std::ranges::find(sleeper->places, PlaceState::kWoken, &Sleeper::Place::state);
   }
   if (place == sleeper->places.end()) {
     if (is_over || sleeper->end != WaitEnd::kNot) {
@@ -71,7 +71,7 @@ std::optional<WaitingClients::Try> WaitingClients::NextTry(const NodeStep& step,
   }
   sleeper->runs = true;
   place->state = PlaceState::kRuns;
-  place->called_early = false;
+  place->woken_early = false;
   const auto index = static_cast<size_t>(place - sleeper->places.begin());
   return Try{.client = sleeper->client,
              .program = {place->key, place->call, sleeper->r, sleeper->w},
@@ -96,7 +96,7 @@ bool WaitingClients::FallAsleep(const Operation& op, const ProgramResponse& resp
   Sleeper* const sleeper = sleepers_.FindTicket(op.ticket.number, &place);
   // A correct home never answers kWaits to a program without a ticket number.
   if (op.ticket.number == 0 || sleeper == nullptr) return false;
-  place->state = place->called_early ? PlaceState::kCalled : PlaceState::kWaits;
+  place->state = place->woken_early ? PlaceState::kWoken : PlaceState::kWaits;
   place->home = response.home;
   place->since = response.since;
   if (response.outcome.reply.empty()) {
@@ -153,7 +153,7 @@ void WaitingClients::RemoveSleeper(const NodeStep& step, Sleeper* sleeper) {
   if (sleeper == nullptr) return;
   for (size_t index = 0; index < sleeper->places.size(); ++index) {
     const Sleeper::Place& place = sleeper->places[index];
-    const bool has_ticket = place.state == PlaceState::kWaits || place.state == PlaceState::kCalled;
+    const bool has_ticket = place.state == PlaceState::kWaits || place.state == PlaceState::kWoken;
     if (has_ticket) ReturnTicket(step, place.home, Sleepers::TicketOf(*sleeper, index));
   }
   sleepers_.Remove(sleeper->number);
@@ -167,18 +167,18 @@ void WaitingClients::ReturnTicket(const NodeStep& step, NodeId home, uint64_t ti
   }
 }
 
-void WaitingClients::OnTicketCall(const NodeStep& step, NodeId from, const TicketCall& call) {
-  call.ticket == 0 ? SendTickets(step, from) : OnCalled(step, from, call.ticket);
+void WaitingClients::OnTicketWake(const NodeStep& step, NodeId from, const TicketWake& wake) {
+  wake.ticket == 0 ? SendTickets(step, from) : OnWoken(step, from, wake.ticket);
 }
 
-void WaitingClients::OnCalled(const NodeStep& step, NodeId home, uint64_t ticket) {
+void WaitingClients::OnWoken(const NodeStep& step, NodeId home, uint64_t ticket) {
   Sleeper::Place* place = nullptr;
   Sleeper* const sleeper = sleepers_.FindTicket(ticket, &place);
   if (sleeper == nullptr) return ReturnTicket(step, home, ticket);
-  // The TicketCall may arrive before the home's answer kWaits.
-  if (place->state == PlaceState::kRuns) place->called_early = true;
+  // The TicketWake may arrive before the home's answer kWaits.
+  if (place->state == PlaceState::kRuns) place->woken_early = true;
   if (place->state != PlaceState::kWaits) return;
-  place->state = PlaceState::kCalled;
+  place->state = PlaceState::kWoken;
   tasks_->to_try.push_back(sleeper->number);
 }
 
@@ -212,7 +212,7 @@ void WaitingClients::RenewTickets(const NodeStep& step) {
         continue;
       }
       ReturnTicket(step, std::exchange(place.home, 0), ticket);
-      place.state = PlaceState::kCalled;
+      place.state = PlaceState::kWoken;
       tasks_->to_try.push_back(sleeper.number);
     }
   });
@@ -247,7 +247,7 @@ void WaitingClients::OnTicketsResponse(const NodeStep& step, NodeId from,
     if (sleeper == nullptr || place->state != PlaceState::kWaits || place->home != from) {
       continue;
     }
-    place->state = PlaceState::kCalled;
+    place->state = PlaceState::kWoken;
     tasks_->to_try.push_back(sleeper->number);
   }
 }

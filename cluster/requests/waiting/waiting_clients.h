@@ -53,8 +53,8 @@ class WaitingClients {
   // Says how the wait of the program's client ends. Returns kNot if there is no such client.
   WaitEnd EndOf(const Operation& op);
 
-  void OnTicketCall(const NodeStep& step, NodeId from, const TicketCall& call);
-  void OnCalled(const NodeStep& step, NodeId home, uint64_t ticket);
+  void OnTicketWake(const NodeStep& step, NodeId from, const TicketWake& wake);
+  void OnWoken(const NodeStep& step, NodeId home, uint64_t ticket);
   void OnTicketsResponse(const NodeStep& step, NodeId from, const TicketsResponse& response);
   // Some slots may have other homes now.
   void RenewSoon() { renews_soon_ = true; }

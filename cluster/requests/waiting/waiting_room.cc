@@ -17,7 +17,7 @@ void WaitingRoom::Enter(Ticket ticket) {
 
 void WaitingRoom::EraseIfEmpty(const LineView& name) {
   const auto line = lines_.find(name);
-  if (line != lines_.end() && line->second.waiting.empty() && line->second.called == 0) {
+  if (line != lines_.end() && line->second.waiting.empty() && line->second.woken == 0) {
     lines_.erase(line);
   }
 }
@@ -37,8 +37,8 @@ void WaitingRoom::Leave(const TicketId& id) {
   tickets_.erase(found);
   const Ticket& ticket = entry.ticket;
   places_ -= ticket.keys.size();
-  if (entry.called) {
-    --lines_.find(LineView{ticket.type, ticket.keys[entry.called_for]})->second.called;
+  if (entry.woken) {
+    --lines_.find(LineView{ticket.type, ticket.keys[entry.woken_for]})->second.woken;
   } else {
     LeaveLines(ticket);
   }
@@ -50,9 +50,9 @@ const Ticket* WaitingRoom::Find(const TicketId& id) const {
   return found == tickets_.end() ? nullptr : &found->second.ticket;
 }
 
-bool WaitingRoom::IsCalled(const TicketId& id) const {
+bool WaitingRoom::IsWoken(const TicketId& id) const {
   const auto found = tickets_.find(id);
-  return found != tickets_.end() && found->second.called;
+  return found != tickets_.end() && found->second.woken;
 }
 
 std::vector<Key> WaitingRoom::AwaitedKeys(KeyType type) const {
@@ -70,28 +70,28 @@ bool WaitingRoom::Awaits(const KeyName& key, KeyType type) const {
   return lines_.contains(LineView{type, key});
 }
 
-std::vector<TicketId> WaitingRoom::Call(const KeyName& key, KeyType type, size_t count) {
-  std::vector<TicketId> called;
+std::vector<TicketId> WaitingRoom::Wake(const KeyName& key, KeyType type, size_t count) {
+  std::vector<TicketId> woken;
   const auto line = lines_.find(LineView{type, key});
-  if (line == lines_.end()) return called;
-  while (line->second.called < count && !line->second.waiting.empty()) {
-    called.push_back(MarkCalled(line->second.waiting.begin()->id, key, &line->second));
+  if (line == lines_.end()) return woken;
+  while (line->second.woken < count && !line->second.waiting.empty()) {
+    woken.push_back(MarkWoken(line->second.waiting.begin()->id, key, &line->second));
   }
-  return called;
+  return woken;
 }
 
-TicketId WaitingRoom::MarkCalled(TicketId id, const KeyName& key, Line* line) {
+TicketId WaitingRoom::MarkWoken(TicketId id, const KeyName& key, Line* line) {
   Entry& entry = tickets_.at(id);
   LeaveLines(entry.ticket);
-  entry.called = true;
-  while (KeyName(entry.ticket.keys[entry.called_for]) != key) ++entry.called_for;
-  ++line->called;
+  entry.woken = true;
+  while (KeyName(entry.ticket.keys[entry.woken_for]) != key) ++entry.woken_for;
+  ++line->woken;
   return id;
 }
 
-bool WaitingRoom::HasCalled(const KeyName& key, KeyType type) const {
+bool WaitingRoom::HasWoken(const KeyName& key, KeyType type) const {
   const auto line = lines_.find(LineView{type, key});
-  return line != lines_.end() && line->second.called > 0;
+  return line != lines_.end() && line->second.woken > 0;
 }
 
 std::vector<std::string> WaitingRoom::WaitingGroups(const KeyName& key) const {
@@ -106,16 +106,16 @@ std::vector<std::string> WaitingRoom::WaitingGroups(const KeyName& key) const {
   return groups;
 }
 
-std::vector<TicketId> WaitingRoom::CallGroup(const KeyName& key, const std::string& group,
+std::vector<TicketId> WaitingRoom::WakeGroup(const KeyName& key, const std::string& group,
                                              size_t count) {
-  std::vector<TicketId> called;
+  std::vector<TicketId> woken;
   const auto line = lines_.find(LineView{KeyType::kStream, key});
-  while (line != lines_.end() && called.size() < count) {
+  while (line != lines_.end() && woken.size() < count) {
     const auto first = line->second.waiting.lower_bound({group, 0, {}});
     if (first == line->second.waiting.end() || first->group != group) break;
-    called.push_back(MarkCalled(first->id, key, &line->second));
+    woken.push_back(MarkWoken(first->id, key, &line->second));
   }
-  return called;
+  return woken;
 }
 
 std::vector<TicketId> WaitingRoom::TicketsOf(NodeId node) const {
@@ -131,7 +131,7 @@ uint64_t WaitingRoom::SumOf(NodeId node) const {
   uint64_t sum = 0;
   for (auto at = tickets_.lower_bound({node, 0}); at != tickets_.end(); ++at) {
     if (at->first.node != node) break;
-    if (!at->second.called) sum += TicketSum(at->first.number);
+    if (!at->second.woken) sum += TicketSum(at->first.number);
   }
   return sum;
 }

@@ -1,15 +1,13 @@
-// WaitingRoom has the tickets of the clients that wait for this home's keys. The home calls as many
-// clients as a key has elements, beginning with the longest wait. Plain data: Summoner and
+// WaitingRoom has the tickets of the clients that wait for this home's keys. The home wakes as many
+// clients as a key has elements, beginning with the longest wait. Plain data: ClientWaker and
 // TicketService have the logic. See docs/architecture.md, "Waiting".
 //
 // The terms of cluster/requests/waiting/:
 // - A *waiting client* is a client whose blocking command (BLPOP) has no answer yet.
 // - A *ticket* is the home's record of a waiting client: its keys, and when it began to wait.
-// - The home *calls* a client when it asks the client's coordinator to send the program again.
-// - A slot's *gate* holds back other programs until those of the called clients have arrived.
+// - The home *wakes* a client when it asks the client's coordinator to send the program again.
+// - A slot's *gate* holds back other programs until those of the woken clients have arrived.
 // - A coordinator *renews* its tickets: it compares them with the homes', and replaces lost ones.
-//
-// A variable named `call` is something else: an encoded program (commands/program_call.h).
 #pragma once
 
 #include <absl/container/btree_map.h>
@@ -57,25 +55,25 @@ class WaitingRoom {
   void Leave(const TicketId& id);
   // nullptr if there is none.
   const Ticket* Find(const TicketId& id) const;
-  bool IsCalled(const TicketId& id) const;
+  bool IsWoken(const TicketId& id) const;
 
   // The keys for which a client waits with that type.
   std::vector<Key> AwaitedKeys(KeyType type) const;
   // Whether a client waits for the key to have that type.
   bool Awaits(const KeyName& key, KeyType type) const;
-  // The key has `count` elements. Marks tickets as called until `count` are called for the key.
+  // The key has `count` elements. Marks tickets as woken until `count` are woken for the key.
   // Returns the newly marked ones.
-  std::vector<TicketId> Call(const KeyName& key, KeyType type, size_t count);
-  // Whether a client was called for the key, and still has its ticket.
-  bool HasCalled(const KeyName& key, KeyType type) const;
+  std::vector<TicketId> Wake(const KeyName& key, KeyType type, size_t count);
+  // Whether a client was woken for the key, and still has its ticket.
+  bool HasWoken(const KeyName& key, KeyType type) const;
   // The groups whose consumers wait for the stream.
   std::vector<std::string> WaitingGroups(const KeyName& key) const;
-  // Marks the tickets of up to `count` further consumers of the group as called, and returns them.
-  std::vector<TicketId> CallGroup(const KeyName& key, const std::string& group, size_t count);
+  // Marks the tickets of up to `count` further consumers of the group as woken, and returns them.
+  std::vector<TicketId> WakeGroup(const KeyName& key, const std::string& group, size_t count);
 
   // The tickets of one node, in order.
   std::vector<TicketId> TicketsOf(NodeId node) const;
-  // Adds up the TicketSum of the node's tickets that are not called.
+  // Adds up the TicketSum of the node's tickets that are not woken.
   uint64_t SumOf(NodeId node) const;
 
  private:
@@ -110,15 +108,15 @@ class WaitingRoom {
   // The clients that wait for one key to have one type.
   struct Line {
     absl::btree_set<Place> waiting;
-    size_t called = 0;  // clients that were called for this key, and still have their tickets
+    size_t woken = 0;  // clients that were woken for this key, and still have their tickets
   };
   struct Entry {
     Ticket ticket;
-    bool called = false;
-    size_t called_for = 0;  // an index into the ticket's keys
+    bool woken = false;
+    size_t woken_for = 0;  // an index into the ticket's keys
   };
 
-  TicketId MarkCalled(TicketId id, const KeyName& key, Line* line);
+  TicketId MarkWoken(TicketId id, const KeyName& key, Line* line);
   void LeaveLines(const Ticket& ticket);
   void EraseIfEmpty(const LineView& name);
 

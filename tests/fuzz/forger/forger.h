@@ -66,7 +66,7 @@ class Forger {
   void Fill(WritesRequest* m);
   void Fill(DutyNotice* m);
   void Fill(DutyHeard* m);
-  void Fill(TicketCall* m);
+  void Fill(TicketWake* m);
   void Fill(TicketReturn* m);
   void Fill(PopsSettled* m);
   void Fill(SilenceRequest* m);

@@ -147,8 +147,8 @@ struct Words {
     return m.off_duty ? "goes off duty" : "comes on duty";
   }
   std::string operator()(const DutyHeard&) const { return "duty heard"; }
-  std::string operator()(const TicketCall& m) const {
-    return "call ticket " + std::to_string(m.ticket);
+  std::string operator()(const TicketWake& m) const {
+    return "wake ticket " + std::to_string(m.ticket);
   }
   std::string operator()(const PopsSettled&) const { return "pops settled"; }
   std::string operator()(const SilenceRequest&) const { return "is it silent?"; }

@@ -93,7 +93,7 @@ bool World::IsIgnored(std::span<const std::string_view> fields) const {
   switch (FrameType(fields)) {
     case TreeRequest::kType: return mutant || !options_.anti_entropy;
     case CompareRequest::kType: return mutant;
-    case TicketCall::kType:
+    case TicketWake::kType:
     case TicketsResponse::kType: return options_.mutant == Mutant::kNobodyCalled;
     case MergeRequest::kType: {
       // A write waits for its answer, a repair does not.

@@ -100,7 +100,7 @@ std::vector<DataMessage> Samples() {
       InquiryResponse{55, 56, "denied", "receipts"},
       DutyNotice{42, true, {43, 44}},
       DutyHeard{45, {46, 47}},
-      TicketCall{48, 49},
+      TicketWake{48, 49},
       TicketReturn{50, 51},
       TicketsRequest{53, true, UINT64_MAX, "tickets"},
       TicketsResponse{true, "missing"},

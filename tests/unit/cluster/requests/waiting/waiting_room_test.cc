@@ -19,45 +19,45 @@ Ticket TicketOf(TicketId id, uint64_t since, const std::vector<std::string>& key
 
 class WaitingRoomTest : public ::testing::Test {
  protected:
-  std::vector<TicketId> Call(const std::string& key, size_t count, KeyType type = KeyType::kList) {
-    return room_.Call({0, key}, type, count);
+  std::vector<TicketId> Wake(const std::string& key, size_t count, KeyType type = KeyType::kList) {
+    return room_.Wake({0, key}, type, count);
   }
   using Ids = std::vector<TicketId>;
   WaitingRoom room_;
 };
 
-TEST_F(WaitingRoomTest, TheLongestWaitIsCalledFirst) {
+TEST_F(WaitingRoomTest, TheLongestWaitIsWokenFirst) {
   room_.Enter(TicketOf({2, 7}, 30, {"a"}));
   room_.Enter(TicketOf({1, 8}, 20, {"a"}));
   room_.Enter(TicketOf({3, 9}, 10, {"a"}));
-  EXPECT_EQ(Call("a", 2), (Ids{{3, 9}, {1, 8}}));
-  EXPECT_EQ(Call("a", 3), (Ids{{2, 7}}));
+  EXPECT_EQ(Wake("a", 2), (Ids{{3, 9}, {1, 8}}));
+  EXPECT_EQ(Wake("a", 3), (Ids{{2, 7}}));
 }
 
-TEST_F(WaitingRoomTest, AnElementCallsOneClientUntilThatHasCome) {
+TEST_F(WaitingRoomTest, AnElementWakesOneClientUntilThatHasCome) {
   room_.Enter(TicketOf({1, 1}, 1, {"a"}));
   room_.Enter(TicketOf({1, 2}, 2, {"a"}));
-  EXPECT_EQ(Call("a", 1), (Ids{{1, 1}}));
-  EXPECT_EQ(Call("a", 1), Ids{});
-  EXPECT_TRUE(room_.IsCalled({1, 1}));
+  EXPECT_EQ(Wake("a", 1), (Ids{{1, 1}}));
+  EXPECT_EQ(Wake("a", 1), Ids{});
+  EXPECT_TRUE(room_.IsWoken({1, 1}));
   room_.Leave({1, 1});
-  EXPECT_EQ(Call("a", 1), (Ids{{1, 2}}));
+  EXPECT_EQ(Wake("a", 1), (Ids{{1, 2}}));
 }
 
-TEST_F(WaitingRoomTest, ACalledClientIsNotCalledForAnotherKey) {
+TEST_F(WaitingRoomTest, AWokenClientIsNotWokenForAnotherKey) {
   room_.Enter(TicketOf({1, 1}, 1, {"a", "b"}));
   room_.Enter(TicketOf({1, 2}, 2, {"b"}));
-  EXPECT_EQ(Call("a", 1), (Ids{{1, 1}}));
-  EXPECT_EQ(Call("b", 1), (Ids{{1, 2}}));
+  EXPECT_EQ(Wake("a", 1), (Ids{{1, 1}}));
+  EXPECT_EQ(Wake("b", 1), (Ids{{1, 2}}));
 }
 
 TEST_F(WaitingRoomTest, AClientThatFindsNothingKeepsItsPlace) {
   room_.Enter(TicketOf({1, 1}, 1, {"a"}));
   room_.Enter(TicketOf({1, 2}, 2, {"a"}));
-  EXPECT_EQ(Call("a", 1), (Ids{{1, 1}}));
+  EXPECT_EQ(Wake("a", 1), (Ids{{1, 1}}));
   room_.Leave({1, 1});
   room_.Enter(TicketOf({1, 1}, 1, {"a"}));
-  EXPECT_EQ(Call("a", 1), (Ids{{1, 1}}));
+  EXPECT_EQ(Wake("a", 1), (Ids{{1, 1}}));
 }
 
 TEST_F(WaitingRoomTest, TheTypeOfTheKeyCounts) {
@@ -67,13 +67,13 @@ TEST_F(WaitingRoomTest, TheTypeOfTheKeyCounts) {
   EXPECT_TRUE(room_.Awaits({0, "a"}, KeyType::kSortedSet));
   EXPECT_FALSE(room_.Awaits({0, "a"}, KeyType::kHash));
   EXPECT_FALSE(room_.Awaits({1, "a"}, KeyType::kSortedSet));
-  EXPECT_EQ(Call("a", 9), (Ids{{1, 2}}));
-  EXPECT_EQ(Call("a", kAll, KeyType::kNone), (Ids{{1, 3}}));
+  EXPECT_EQ(Wake("a", 9), (Ids{{1, 2}}));
+  EXPECT_EQ(Wake("a", kAll, KeyType::kNone), (Ids{{1, 3}}));
 }
 
 TEST_F(WaitingRoomTest, AKeyMayBeNamedTwice) {
   room_.Enter(TicketOf({1, 1}, 1, {"a", "b", "a"}));
-  EXPECT_EQ(Call("a", 2), (Ids{{1, 1}}));
+  EXPECT_EQ(Wake("a", 2), (Ids{{1, 1}}));
   room_.Leave({1, 1});
   EXPECT_TRUE(room_.empty());
   EXPECT_FALSE(room_.Awaits({0, "a"}, KeyType::kList));
@@ -84,17 +84,17 @@ TEST_F(WaitingRoomTest, ATicketReplacesTheOneOfItsName) {
   room_.Enter(TicketOf({1, 1}, 1, {"a"}));
   room_.Enter(TicketOf({1, 1}, 1, {"b"}));
   EXPECT_EQ(room_.size(), 1);
-  EXPECT_EQ(Call("a", 1), Ids{});
-  EXPECT_EQ(Call("b", 1), (Ids{{1, 1}}));
+  EXPECT_EQ(Wake("a", 1), Ids{});
+  EXPECT_EQ(Wake("b", 1), (Ids{{1, 1}}));
 }
 
-TEST_F(WaitingRoomTest, NodesCompareTheTicketsThatAreNotCalled) {
+TEST_F(WaitingRoomTest, NodesCompareTheTicketsThatAreNotWoken) {
   room_.Enter(TicketOf({1, 5}, 1, {"a"}));
   room_.Enter(TicketOf({1, 6}, 2, {"a"}));
   room_.Enter(TicketOf({2, 7}, 3, {"a"}));
   EXPECT_EQ(room_.SumOf(1), TicketSum(5) + TicketSum(6));
   EXPECT_EQ(room_.TicketsOf(1), (Ids{{1, 5}, {1, 6}}));
-  Call("a", 1);
+  Wake("a", 1);
   EXPECT_EQ(room_.SumOf(1), TicketSum(6));
   EXPECT_EQ(room_.SumOf(3), 0);
 }

@@ -1,4 +1,4 @@
-#include "cluster/requests/waiting/summoner.h"
+#include "cluster/requests/waiting/client_waker.h"
 
 #include <algorithm>
 #include <optional>
@@ -8,13 +8,13 @@
 
 namespace cartwheel {
 
-bool Summoner::Overtakes(const Round::Entry& entry) const {
-  if (entry.called || !gates_->IsClosed(entry.slot)) return false;
+bool ClientWaker::Overtakes(const Round::Entry& entry) const {
+  if (entry.woken || !gates_->IsClosed(entry.slot)) return false;
   const auto is_xadd = [](const auto& command) { return command.row->name == "xadd"; };
   return !entry.OnlyInserts() && !std::ranges::all_of(entry.call.commands, is_xadd);
 }
 
-void Summoner::CallAfterRun(const NodeStep& step, Operation* op, Round::Entry* entry) {
+void ClientWaker::WakeAfterRun(const NodeStep& step, Operation* op, Round::Entry* entry) {
   if (entry->ticket.number != 0) room_->Leave(entry->ticket);
   if (entry->outcome.waiting) LetWait(step, entry);
   if (room_->empty()) return;
@@ -22,29 +22,29 @@ void Summoner::CallAfterRun(const NodeStep& step, Operation* op, Round::Entry* e
   const auto look = [&](Workspace::Entry* key) {
     const KeyType type = key->type();
     const bool is_stream = type == KeyType::kStream;
-    // If the home calls several consumers, only the last one must check for remaining entries.
-    const bool others_follow = is_stream && entry->called && room_->HasCalled(key->key, type);
+    // If the home wakes several consumers, only the last one must check for remaining entries.
+    const bool others_follow = is_stream && entry->woken && room_->HasWoken(key->key, type);
     if (room_->Awaits(key->key, KeyType::kStream) && !others_follow) {
       *workspace.meter() = WorkMeter();  // this is not the program's work
-      CallGroups(step, key->key, is_stream ? &workspace.Read(key, ElementKind::kStream) : nullptr);
+      WakeGroups(step, key->key, is_stream ? &workspace.Read(key, ElementKind::kStream) : nullptr);
     }
     if (is_stream || type == KeyType::kNone || !room_->Awaits(key->key, type)) return;
     const size_t count = workspace.Read(key, static_cast<ElementKind>(type)).Count();
-    CallFor(step, key->key, type, count, op->id);
+    WakeFor(step, key->key, type, count, op->id);
   };
   workspace.ForEachWritten([&](Workspace::Entry* key) {
-    CallFor(step, key->key, KeyType::kNone, SIZE_MAX, op->id);
+    WakeFor(step, key->key, KeyType::kNone, SIZE_MAX, op->id);
     look(key);
   });
   if (entry->ticket.number == 0) return;
-  // A called client may have left its element in the key.
+  // A woken client may have left its element in the key.
   entry->call.ForEachKey([&](const KeyName& name) {
     Workspace::Entry* const key = workspace.Find(name);
     if (key != nullptr) look(key);
   });
 }
 
-void Summoner::LetWait(const NodeStep& step, Round::Entry* entry) {
+void ClientWaker::LetWait(const NodeStep& step, Round::Entry* entry) {
   const Waiting waiting = std::move(*entry->outcome.waiting);
   entry->outcome.waiting = {};
   if (!room_->HasRoomFor(waiting.keys.size())) {
@@ -68,50 +68,50 @@ void Summoner::LetWait(const NodeStep& step, Round::Entry* entry) {
   entry->answered = true;
 }
 
-// Calls one client for each of the key's `count` elements of that type, and closes the gate.
+// Wakes one client for each of the key's `count` elements of that type, and closes the gate.
 // Clients that wait for any change (kNone) take nothing from others, so they need no gate.
-void Summoner::CallFor(const NodeStep& step, const KeyName& key, KeyType type, size_t count,
-                       uint64_t caller) {
-  Summon(step, room_->Call(key, type, count), type != KeyType::kNone, caller);
+void ClientWaker::WakeFor(const NodeStep& step, const KeyName& key, KeyType type, size_t count,
+                          uint64_t woken_by) {
+  Wake(step, room_->Wake(key, type, count), type != KeyType::kNone, woken_by);
 }
 
-// Calls one more consumer of each group that has new entries, and all consumers of a group that is
+// Wakes one more consumer of each group that has new entries, and all consumers of a group that is
 // gone. `stream` is nullptr if the key holds no stream.
-void Summoner::CallGroups(const NodeStep& step, const KeyName& key, Collection* stream) {
+void ClientWaker::WakeGroups(const NodeStep& step, const KeyName& key, Collection* stream) {
   for (const std::string& name : room_->WaitingGroups(key)) {
     std::optional<StreamGroup> group;
     if (stream != nullptr) group.emplace(Stream(stream), name);
     if (!group || !group->exists()) {
-      Summon(step, room_->CallGroup(key, name, SIZE_MAX), false, 0);
+      Wake(step, room_->WakeGroup(key, name, SIZE_MAX), false, 0);
     } else if (group->HasNew()) {
-      Summon(step, room_->CallGroup(key, name, 1), true, 0);
+      Wake(step, room_->WakeGroup(key, name, 1), true, 0);
     }
   }
 }
 
-// Calls the clients of these tickets, which have the same slot. `gated`: closes the gate for them.
-void Summoner::Summon(const NodeStep& step, const std::vector<TicketId>& tickets, bool gated,
-                      uint64_t caller) {
+// Wakes the clients of these tickets, which have the same slot. `gated`: closes the gate for them.
+void ClientWaker::Wake(const NodeStep& step, const std::vector<TicketId>& tickets, bool gated,
+                       uint64_t woken_by) {
   if (tickets.empty()) return;
-  tasks_->to_call.insert(tasks_->to_call.end(), tickets.begin(), tickets.end());
+  tasks_->to_wake.insert(tasks_->to_wake.end(), tickets.begin(), tickets.end());
   if (!gated || hand_over_->holds()) {
     for (const TicketId& ticket : tickets) room_->Leave(ticket);
     return;
   }
   const Key& key = room_->Find(tickets[0])->keys[0];
   const uint16_t slot = context_->SlotOf(key);
-  Operation* const round = operations_->Find(caller);
+  Operation* const round = operations_->Find(woken_by);
   for (const TicketId& ticket : tickets) {
     const bool holds_answer = round != nullptr && room_->Find(ticket)->moves;
     const int64_t patience_us = ticket.node == context_->self() ? context_->timeouts.ReplicaUs() / 2
                                                                 : context_->PatienceUs(ticket.node);
-    gates_->Await(slot, ticket, holds_answer ? caller : 0, step.now.mono_us + patience_us);
-    if (holds_answer) ++round->round->calls;
+    gates_->Await(slot, ticket, holds_answer ? woken_by : 0, step.now.mono_us + patience_us);
+    if (holds_answer) ++round->round->woken_clients;
   }
 }
 
-void Summoner::Look(const NodeStep& step, const Key& key, bool changed, uint64_t caller) {
-  if (changed) CallFor(step, key, KeyType::kNone, SIZE_MAX, caller);
+void ClientWaker::Look(const NodeStep& step, const Key& key, bool changed, uint64_t woken_by) {
+  if (changed) WakeFor(step, key, KeyType::kNone, SIZE_MAX, woken_by);
   if (!room_->Awaits(key, KeyType::kList) && !room_->Awaits(key, KeyType::kSortedSet) &&
       !room_->Awaits(key, KeyType::kStream)) {
     return;
@@ -126,21 +126,21 @@ void Summoner::Look(const NodeStep& step, const Key& key, bool changed, uint64_t
   if (!loaded) return;
   const View view = context_->ViewOf(key.db, step.now);
   const KeyType type = TypeOf(version.object, view);
-  if (type != KeyType::kStream) CallGroups(step, key, nullptr);
+  if (type != KeyType::kStream) WakeGroups(step, key, nullptr);
   if (type == KeyType::kNone || !room_->Awaits(key, type)) return;
   Collection elements(static_cast<ElementKind>(type), view, &version.object);
-  if (type == KeyType::kStream) return CallGroups(step, key, &elements);
-  CallFor(step, key, type, elements.Count(), caller);
+  if (type == KeyType::kStream) return WakeGroups(step, key, &elements);
+  WakeFor(step, key, type, elements.Count(), woken_by);
 }
 
-void Summoner::TakeBack(const NodeStep& step, const TicketId& id, uint64_t caller) {
-  if (!room_->IsCalled(id)) return;
+void ClientWaker::TakeBack(const NodeStep& step, const TicketId& id, uint64_t woken_by) {
+  if (!room_->IsWoken(id)) return;
   const std::vector<Key> keys = room_->Find(id)->keys;
   room_->Leave(id);
-  for (const Key& key : keys) Look(step, key, false, caller);
+  for (const Key& key : keys) Look(step, key, false, woken_by);
 }
 
-void Summoner::NoteFlushes() {
+void ClientWaker::NoteFlushes() {
   for (const KeyType type : {KeyType::kNone, KeyType::kStream}) {
     for (Key& key : room_->AwaitedKeys(type)) context_->local_writes.AddChanged(std::move(key));
   }
