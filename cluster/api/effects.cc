@@ -37,7 +37,7 @@ void Effects::Clear() {
   evicted.clear();
   changed = {};
   memory_wanted.clear();
-  asleep.clear();
+  blocked.clear();
   stop.reset();
   departed = false;
 }

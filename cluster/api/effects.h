@@ -106,7 +106,7 @@ struct Effects {
   std::vector<Key> evicted;  // by this node, to make room
   ChangedKeys changed;
   std::vector<MemoryWanted> memory_wanted;
-  std::vector<uint64_t> asleep;     // operations that have begun to wait for keys
+  std::vector<uint64_t> blocked;    // operations that have begun to wait for keys
   std::optional<std::string> stop;  // why this node must exit with 1, such as its removal
   bool departed = false;            // this node has left the ring, and must exit with 0
 

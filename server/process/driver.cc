@@ -39,9 +39,9 @@ void Driver::RefreshTime() {
 }
 
 void Driver::Deliver() {
-  while (!effects_.answers.empty() || !effects_.asleep.empty() || !effects_.changed.empty()) {
+  while (!effects_.answers.empty() || !effects_.blocked.empty() || !effects_.changed.empty()) {
     if (!effects_.changed.empty()) server_.tracking.OnChanged(std::exchange(effects_.changed, {}));
-    for (const uint64_t id : std::exchange(effects_.asleep, {})) server_.calls.NoteAsleep(id);
+    for (const uint64_t id : std::exchange(effects_.blocked, {})) server_.calls.NoteAsleep(id);
     answers_.swap(effects_.answers);
     for (size_t i = 0; i < answers_.size(); ++i) {
       if (i + 2 < answers_.size()) server_.calls.LookAhead(answers_[i + 2]);
@@ -53,7 +53,7 @@ void Driver::Deliver() {
 
 bool Driver::HasWork() const {
   return clients_->AnyWoken() || effects_.control || !effects_.answers.empty() ||
-         !effects_.asleep.empty() || !effects_.outbox.sends.empty() ||
+         !effects_.blocked.empty() || !effects_.outbox.sends.empty() ||
          !effects_.sends_to_address.empty() || !effects_.log.empty() ||
          !effects_.memory_wanted.empty() || !effects_.published.empty() ||
          !effects_.expired.empty() || !effects_.evicted.empty() || !effects_.changed.empty() ||
@@ -72,7 +72,7 @@ void Driver::EndTurn() {
       } while (clients_->ProcessWoken());
       batcher_.Submit();
       if (node_ != nullptr) node_->EndTurn(server_.now, &effects_);
-    } while (!effects_.answers.empty() || !effects_.asleep.empty());
+    } while (!effects_.answers.empty() || !effects_.blocked.empty());
     CarryOut();
     if (has_room.has_value()) continue;
     has_room = HoldMemory();

@@ -34,8 +34,8 @@ void Forwarder::Start(const NodeStep& step, uint64_t client, ProgramOperation&& 
   PassOn(step, AllocateProgram(step, client, std::move(operation)));
 }
 
-void Forwarder::TryNext(const NodeStep& step, uint64_t sleeper) {
-  std::optional<WaitingClients::Try> next = clients_->NextTry(step, sleeper);
+void Forwarder::TryNext(const NodeStep& step, uint64_t number) {
+  std::optional<WaitingClients::Try> next = clients_->NextTry(step, number);
   if (!next) return;
   Operation* const op = AllocateProgram(step, next->client, std::move(next->program));
   op->ticket = next->ticket;
@@ -243,7 +243,7 @@ void Forwarder::ActOn(const NodeStep& step, Operation* op, ProgramResponse&& res
       if (PutsBackIfGone(step, *op, text)) return Finish(step, op, after, Unknown{});
       return Finish(step, op, after, ProgramAnswer{std::move(response.outcome)});
     case ProgramStatus::kWaits:
-      return clients_->FallAsleep(*op, response) ? Drop(step, op) : FinishUnknown(step, op);
+      return clients_->NoteWaiting(*op, response) ? Drop(step, op) : FinishUnknown(step, op);
     case ProgramStatus::kNoQuorum:
       if (clients_->GoesOnWaiting(*op, response.which)) {
         clients_->WaitAgain(*op);

@@ -33,8 +33,8 @@ class Forwarder {
         keeper_(keeper) {}
 
   void Start(const NodeStep& step, uint64_t client, ProgramOperation&& operation);
-  // Sends the next program of a waiting client, if it has one.
-  void TryNext(const NodeStep& step, uint64_t sleeper);
+  // Sends the next program of the client with that WaitingClient::number, if it has one.
+  void TryNext(const NodeStep& step, uint64_t number);
   // Sends the program that puts back the elements of the lost pop with this name.
   void PutBack(const NodeStep& step, uint64_t name, ProgramOperation&& operation);
   // `after`: the storage sequence that the client's answer must wait for.

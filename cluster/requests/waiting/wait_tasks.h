@@ -20,7 +20,7 @@ struct WaitTasks {
   std::vector<TicketId> to_wake;
   // Tasks for this node's clients.
   std::vector<uint64_t> returned;  // unneeded tickets whose home is this node
-  std::vector<uint64_t> to_try;    // Sleeper::number of the clients that need NextTry
+  std::vector<uint64_t> to_try;    // WaitingClient::number of the clients that need NextTry
 };
 
 }  // namespace cartwheel

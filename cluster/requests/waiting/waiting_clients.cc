@@ -32,131 +32,129 @@ std::string_view ErrorOf(WaitEnd how) {
 
 }  // namespace
 
-uint64_t WaitingClients::Add(const NodeStep& step, uint64_t client, ProgramOperation&& operation) {
-  if (!sleepers_.IsSeeded()) sleepers_.Seed(context_->random.Next());
-  Sleeper* const sleeper = sleepers_.Add(client, step.now.mono_us);
-  sleeper->r = operation.r;
-  sleeper->w = operation.w;
-  sleeper->places.push_back({.key = std::move(operation.key), .call = std::move(operation.call)});
+uint64_t WaitingClients::Add(const NodeStep& step, uint64_t id, ProgramOperation&& operation) {
+  if (!table_.IsSeeded()) table_.Seed(context_->random.Next());
+  WaitingClient* const client = table_.Add(id, step.now.mono_us);
+  client->r = operation.r;
+  client->w = operation.w;
+  client->waits.push_back({.key = std::move(operation.key), .call = std::move(operation.call)});
   for (auto& [key, call] : operation.others) {
-    sleeper->places.push_back({.key = std::move(key), .call = std::move(call)});
+    client->waits.push_back({.key = std::move(key), .call = std::move(call)});
   }
-  return sleeper->number;
+  return client->number;
 }
 
 std::optional<WaitingClients::Try> WaitingClients::NextTry(const NodeStep& step, uint64_t number) {
-  Sleeper* const sleeper = sleepers_.Find(number);
-  if (sleeper == nullptr || sleeper->runs) return std::nullopt;
+  WaitingClient* const client = table_.Find(number);
+  if (client == nullptr || client->runs) return std::nullopt;
   // The first run of the program may have taken longer than the client's timeout.
-  if (sleeper->end == WaitEnd::kNot && sleeper->until_us <= step.now.mono_us) {
-    sleeper->end = WaitEnd::kTimeout;
+  if (client->end == WaitEnd::kNot && client->until_us <= step.now.mono_us) {
+    client->end = WaitEnd::kTimeout;
   }
-  const bool is_over =
-      ends_ || sleeper->end == WaitEnd::kGone || sleeper->end == WaitEnd::kUnblocked;
-  // The places are tried in order.
-  const auto is_tried = [](const auto& other) { return other.state != PlaceState::kUntried; };
-  auto place =
-      is_over ? sleeper->places.end() : std::ranges::partition_point(sleeper->places, is_tried);
-  if (place == sleeper->places.end() && !is_over && sleeper->end == WaitEnd::kNot) {
-    place = std::ranges::find(sleeper->places, PlaceState::kWoken, &Sleeper::Place::state);
+  const bool is_over = ends_ || client->end == WaitEnd::kGone || client->end == WaitEnd::kUnblocked;
+  // The slots are tried in order.
+  const auto is_tried = [](const auto& other) { return other.state != SlotWaitState::kUntried; };
+  auto wait = is_over ? client->waits.end() : std::ranges::partition_point(client->waits, is_tried);
+  if (wait == client->waits.end() && !is_over && client->end == WaitEnd::kNot) {
+    wait = std::ranges::find(client->waits, SlotWaitState::kWoken, &SlotWait::state);
   }
-  if (place == sleeper->places.end()) {
-    if (is_over || sleeper->end != WaitEnd::kNot) {
-      FinishSleeper(step, sleeper);
+  if (wait == client->waits.end()) {
+    if (is_over || client->end != WaitEnd::kNot) {
+      Finish(step, client);
       return std::nullopt;
     }
     if (renew_us_ == kNoDeadline) renew_us_ = step.now.mono_us + kRenewUs;
-    if (!std::exchange(sleeper->sleeps, true)) step.effects->asleep.push_back(sleeper->client);
+    if (!std::exchange(client->blocked, true)) step.effects->blocked.push_back(client->id);
     return std::nullopt;
   }
-  sleeper->runs = true;
-  place->state = PlaceState::kRuns;
-  place->woken_early = false;
-  const auto index = static_cast<size_t>(place - sleeper->places.begin());
-  return Try{.client = sleeper->client,
-             .program = {place->key, place->call, sleeper->r, sleeper->w},
-             .ticket = {context_->self(), Sleepers::TicketOf(*sleeper, index)},
-             .since = place->since};
+  client->runs = true;
+  wait->state = SlotWaitState::kRuns;
+  wait->woken_early = false;
+  const auto index = static_cast<size_t>(wait - client->waits.begin());
+  return Try{.client = client->id,
+             .program = {wait->key, wait->call, client->r, client->w},
+             .ticket = {context_->self(), WaitingClientTable::TicketOf(*client, index)},
+             .since = wait->since};
 }
 
 void WaitingClients::EndWait(const EndWaitOperation& operation) {
-  Sleeper* const sleeper = sleepers_.FindClient(operation.operation);
-  if (sleeper == nullptr) return;
-  sleeper->end = operation.how;
-  tasks_->to_try.push_back(sleeper->number);
+  WaitingClient* const client = table_.FindId(operation.operation);
+  if (client == nullptr) return;
+  client->end = operation.how;
+  tasks_->to_try.push_back(client->number);
 }
 
 void WaitingClients::EndAll() {
   ends_ = true;
-  sleepers_.ForEach([this](const Sleeper& sleeper) { tasks_->to_try.push_back(sleeper.number); });
+  table_.ForEach([this](const WaitingClient& client) { tasks_->to_try.push_back(client.number); });
 }
 
-bool WaitingClients::FallAsleep(const Operation& op, const ProgramResponse& response) {
-  Sleeper::Place* place = nullptr;
-  Sleeper* const sleeper = sleepers_.FindTicket(op.ticket.number, &place);
+bool WaitingClients::NoteWaiting(const Operation& op, const ProgramResponse& response) {
+  SlotWait* wait = nullptr;
+  WaitingClient* const client = table_.FindTicket(op.ticket.number, &wait);
   // A correct home never answers kWaits to a program without a ticket number.
-  if (op.ticket.number == 0 || sleeper == nullptr) return false;
-  place->state = place->woken_early ? PlaceState::kWoken : PlaceState::kWaits;
-  place->home = response.home;
-  place->since = response.since;
+  if (op.ticket.number == 0 || client == nullptr) return false;
+  wait->state = wait->woken_early ? SlotWaitState::kWoken : SlotWaitState::kWaits;
+  wait->home = response.home;
+  wait->since = response.since;
   if (response.outcome.reply.empty()) {
-    place->call = CallAfterWait(place->call);
+    wait->call = CallAfterWait(wait->call);
   } else {
-    place->call = response.outcome.reply;
+    wait->call = response.outcome.reply;
   }
-  const int64_t longest_ms = (INT64_MAX - sleeper->asked_us) / 1000 - 1;
-  if (sleeper->until_us == INT64_MAX && response.timeout_ms != 0 &&
+  const int64_t longest_ms = (INT64_MAX - client->asked_us) / 1000 - 1;
+  if (client->until_us == INT64_MAX && response.timeout_ms != 0 &&
       response.timeout_ms < static_cast<uint64_t>(longest_ms)) {
-    sleepers_.SetDeadline(sleeper,
-                          sleeper->asked_us + static_cast<int64_t>(response.timeout_ms) * 1000);
+    table_.SetDeadline(client, client->asked_us + static_cast<int64_t>(response.timeout_ms) * 1000);
   }
-  sleeper->runs = false;
-  tasks_->to_try.push_back(sleeper->number);
+  client->runs = false;
+  tasks_->to_try.push_back(client->number);
   return true;
 }
 
 bool WaitingClients::GoesOnWaiting(const Operation& op, char which) {
   if (which != 'R' || op.ticket.number == 0 || op.peer != 0) return false;
-  Sleeper::Place* place = nullptr;
-  const Sleeper* const sleeper = sleepers_.FindTicket(op.ticket.number, &place);
-  return sleeper != nullptr && sleeper->sleeps;
+  SlotWait* wait = nullptr;
+  const WaitingClient* const client = table_.FindTicket(op.ticket.number, &wait);
+  return client != nullptr && client->blocked;
 }
 
 void WaitingClients::WaitAgain(const Operation& op) {
-  Sleeper::Place* place = nullptr;
-  Sleeper* const sleeper = sleepers_.FindTicket(op.ticket.number, &place);
-  place->state = PlaceState::kWaits;
-  place->home = 0;
-  sleeper->runs = false;
-  tasks_->to_try.push_back(sleeper->number);
+  SlotWait* wait = nullptr;
+  WaitingClient* const client = table_.FindTicket(op.ticket.number, &wait);
+  wait->state = SlotWaitState::kWaits;
+  wait->home = 0;
+  client->runs = false;
+  tasks_->to_try.push_back(client->number);
 }
 
 WaitEnd WaitingClients::EndOf(const Operation& op) {
-  const Sleeper* const sleeper = SleeperOf(op);
-  return sleeper == nullptr ? WaitEnd::kNot : sleeper->end;
+  const WaitingClient* const client = ClientOf(op);
+  return client == nullptr ? WaitEnd::kNot : client->end;
 }
 
-void WaitingClients::FinishSleeper(const NodeStep& step, Sleeper* sleeper) {
+void WaitingClients::Finish(const NodeStep& step, WaitingClient* client) {
   ProgramOutcome outcome;
-  if (sleeper->end == WaitEnd::kTimeout) {
-    outcome.reply = ReplyOfTimeout(sleeper->places[0].call);
+  if (client->end == WaitEnd::kTimeout) {
+    outcome.reply = ReplyOfTimeout(client->waits[0].call);
   } else {
-    outcome.reply = ErrorOf(sleeper->end);
+    outcome.reply = ErrorOf(client->end);
   }
   Answer& answer = step.effects->answers.emplace_back();
-  answer.id = sleeper->client;
+  answer.id = client->id;
   answer.result = ProgramAnswer{std::move(outcome)};
-  RemoveSleeper(step, sleeper);
+  Remove(step, client);
 }
 
-void WaitingClients::RemoveSleeper(const NodeStep& step, Sleeper* sleeper) {
-  if (sleeper == nullptr) return;
-  for (size_t index = 0; index < sleeper->places.size(); ++index) {
-    const Sleeper::Place& place = sleeper->places[index];
-    const bool has_ticket = place.state == PlaceState::kWaits || place.state == PlaceState::kWoken;
-    if (has_ticket) ReturnTicket(step, place.home, Sleepers::TicketOf(*sleeper, index));
+void WaitingClients::Remove(const NodeStep& step, WaitingClient* client) {
+  if (client == nullptr) return;
+  for (size_t index = 0; index < client->waits.size(); ++index) {
+    const SlotWait& wait = client->waits[index];
+    const bool has_ticket =
+        wait.state == SlotWaitState::kWaits || wait.state == SlotWaitState::kWoken;
+    if (has_ticket) ReturnTicket(step, wait.home, WaitingClientTable::TicketOf(*client, index));
   }
-  sleepers_.Remove(sleeper->number);
+  table_.Remove(client->number);
 }
 
 void WaitingClients::ReturnTicket(const NodeStep& step, NodeId home, uint64_t ticket) {
@@ -172,18 +170,18 @@ void WaitingClients::OnTicketWake(const NodeStep& step, NodeId from, const Ticke
 }
 
 void WaitingClients::OnWoken(const NodeStep& step, NodeId home, uint64_t ticket) {
-  Sleeper::Place* place = nullptr;
-  Sleeper* const sleeper = sleepers_.FindTicket(ticket, &place);
-  if (sleeper == nullptr) return ReturnTicket(step, home, ticket);
+  SlotWait* wait = nullptr;
+  WaitingClient* const client = table_.FindTicket(ticket, &wait);
+  if (client == nullptr) return ReturnTicket(step, home, ticket);
   // The TicketWake may arrive before the home's answer kWaits.
-  if (place->state == PlaceState::kRuns) place->woken_early = true;
-  if (place->state != PlaceState::kWaits) return;
-  place->state = PlaceState::kWoken;
-  tasks_->to_try.push_back(sleeper->number);
+  if (wait->state == SlotWaitState::kRuns) wait->woken_early = true;
+  if (wait->state != SlotWaitState::kWaits) return;
+  wait->state = SlotWaitState::kWoken;
+  tasks_->to_try.push_back(client->number);
 }
 
 void WaitingClients::Tick(const NodeStep& step) {
-  while (Sleeper* const due = sleepers_.TakeDue(step.now.mono_us)) {
+  while (WaitingClient* const due = table_.TakeDue(step.now.mono_us)) {
     if (due->end == WaitEnd::kNot) due->end = WaitEnd::kTimeout;
     tasks_->to_try.push_back(due->number);
   }
@@ -199,37 +197,37 @@ void WaitingClients::RenewAfterChange(const NodeStep& step) {
 // their tickets. So no client waits long with a lost ticket.
 void WaitingClients::RenewTickets(const NodeStep& step) {
   std::map<NodeId, uint64_t> sums;
-  sleepers_.ForEach([&](Sleeper& sleeper) {
-    for (size_t index = 0; index < sleeper.places.size(); ++index) {
-      Sleeper::Place& place = sleeper.places[index];
-      if (place.state != PlaceState::kWaits) continue;
-      const uint64_t ticket = Sleepers::TicketOf(sleeper, index);
+  table_.ForEach([&](WaitingClient& client) {
+    for (size_t index = 0; index < client.waits.size(); ++index) {
+      SlotWait& wait = client.waits[index];
+      if (wait.state != SlotWaitState::kWaits) continue;
+      const uint64_t ticket = WaitingClientTable::TicketOf(client, index);
       const NodeId home =
-          context_->homes.Of(context_->Locate(place.key.db, place.key.bytes).position.slot);
+          context_->homes.Of(context_->Locate(wait.key.db, wait.key.bytes).position.slot);
       const bool is_lost = home == context_->self() && room_->Find({home, ticket}) == nullptr;
-      if (place.home == home && !is_lost) {
+      if (wait.home == home && !is_lost) {
         if (home != context_->self()) sums[home] += TicketSum(ticket);
         continue;
       }
-      ReturnTicket(step, std::exchange(place.home, 0), ticket);
-      place.state = PlaceState::kWoken;
-      tasks_->to_try.push_back(sleeper.number);
+      ReturnTicket(step, std::exchange(wait.home, 0), ticket);
+      wait.state = SlotWaitState::kWoken;
+      tasks_->to_try.push_back(client.number);
     }
   });
   for (const auto& [home, sum] : sums) {
     step.Request(home, TicketsRequest{.epoch = context_->epoch(), .sum = sum, .tickets = {}});
   }
-  renew_us_ = sleepers_.empty() ? kNoDeadline : step.now.mono_us + kRenewUs;
+  renew_us_ = table_.empty() ? kNoDeadline : step.now.mono_us + kRenewUs;
 }
 
 // Sends the list of all tickets that the home may have.
 void WaitingClients::SendTickets(const NodeStep& step, NodeId home) {
   std::string tickets;
-  sleepers_.ForEach([&](const Sleeper& sleeper) {
-    for (size_t index = 0; index < sleeper.places.size(); ++index) {
-      const Sleeper::Place& place = sleeper.places[index];
-      if (place.state == PlaceState::kRuns || place.home == home) {
-        PutVarint(&tickets, Sleepers::TicketOf(sleeper, index));
+  table_.ForEach([&](const WaitingClient& client) {
+    for (size_t index = 0; index < client.waits.size(); ++index) {
+      const SlotWait& wait = client.waits[index];
+      if (wait.state == SlotWaitState::kRuns || wait.home == home) {
+        PutVarint(&tickets, WaitingClientTable::TicketOf(client, index));
       }
     }
   });
@@ -242,13 +240,13 @@ void WaitingClients::OnTicketsResponse(const NodeStep& step, NodeId from,
   if (!response.same) return SendTickets(step, from);
   Reader in(response.missing);
   while (in.ok() && !in.done()) {
-    Sleeper::Place* place = nullptr;
-    Sleeper* const sleeper = sleepers_.FindTicket(in.Varint(), &place);
-    if (sleeper == nullptr || place->state != PlaceState::kWaits || place->home != from) {
+    SlotWait* wait = nullptr;
+    WaitingClient* const client = table_.FindTicket(in.Varint(), &wait);
+    if (client == nullptr || wait->state != SlotWaitState::kWaits || wait->home != from) {
       continue;
     }
-    place->state = PlaceState::kWoken;
-    tasks_->to_try.push_back(sleeper->number);
+    wait->state = SlotWaitState::kWoken;
+    tasks_->to_try.push_back(client->number);
   }
 }
 

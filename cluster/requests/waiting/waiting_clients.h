@@ -11,8 +11,8 @@
 #include "cluster/api/client_op.h"
 #include "cluster/context/node_context.h"
 #include "cluster/requests/operations/operation.h"
-#include "cluster/requests/waiting/sleepers.h"
 #include "cluster/requests/waiting/wait_tasks.h"
+#include "cluster/requests/waiting/waiting_client_table.h"
 #include "cluster/requests/waiting/waiting_room.h"
 
 namespace cartwheel {
@@ -31,8 +31,8 @@ class WaitingClients {
   WaitingClients(NodeContext* context, const WaitingRoom* room, WaitTasks* tasks)
       : context_(context), room_(room), tasks_(tasks) {}
 
-  // Returns the client's Sleeper::number.
-  uint64_t Add(const NodeStep& step, uint64_t client, ProgramOperation&& operation);
+  // `id` is the ClientOp::id. Returns the WaitingClient::number.
+  uint64_t Add(const NodeStep& step, uint64_t id, ProgramOperation&& operation);
   // Returns the client's next program, unless one is under way or none must run.
   // If the wait is over, answers the client instead.
   std::optional<Try> NextTry(const NodeStep& step, uint64_t number);
@@ -42,14 +42,14 @@ class WaitingClients {
 
   // The program has found nothing, and its home keeps a ticket. Returns false if the program
   // belongs to no waiting client.
-  bool FallAsleep(const Operation& op, const ProgramResponse& response);
+  bool NoteWaiting(const Operation& op, const ProgramResponse& response);
   // Whether the client keeps waiting after its program found no quorum. It does if it already
   // counts as blocked, and the program has not run.
   bool GoesOnWaiting(const Operation& op, char which);
   // The client keeps waiting without a ticket. The next renewal sends its program again.
   void WaitAgain(const Operation& op);
   // The program's client gets its answer, so this node returns its other tickets to their homes.
-  void OnAnswered(const NodeStep& step, const Operation& op) { RemoveSleeper(step, SleeperOf(op)); }
+  void OnAnswered(const NodeStep& step, const Operation& op) { Remove(step, ClientOf(op)); }
   // Says how the wait of the program's client ends. Returns kNot if there is no such client.
   WaitEnd EndOf(const Operation& op);
 
@@ -60,20 +60,20 @@ class WaitingClients {
   void RenewSoon() { renews_soon_ = true; }
   // Acts on RenewSoon. Returns false if there is nothing to do.
   bool RenewIfAsked(const NodeStep& step) {
-    if (!std::exchange(renews_soon_, false) || sleepers_.empty()) return false;
+    if (!std::exchange(renews_soon_, false) || table_.empty()) return false;
     RenewAfterChange(step);
     return true;
   }
 
   void Tick(const NodeStep& step);
-  int64_t NextDeadline() const { return std::min(renew_us_, sleepers_.NextDeadline()); }
+  int64_t NextDeadline() const { return std::min(renew_us_, table_.NextDeadline()); }
 
  private:
-  Sleeper* SleeperOf(const Operation& op) {
-    return sleepers_.Find(op.ticket.number >> Sleepers::kPlaceBits);
+  WaitingClient* ClientOf(const Operation& op) {
+    return table_.Find(op.ticket.number >> WaitingClientTable::kIndexBits);
   }
-  void FinishSleeper(const NodeStep& step, Sleeper* sleeper);
-  void RemoveSleeper(const NodeStep& step, Sleeper* sleeper);
+  void Finish(const NodeStep& step, WaitingClient* client);
+  void Remove(const NodeStep& step, WaitingClient* client);
   void ReturnTicket(const NodeStep& step, NodeId home, uint64_t ticket);
   void RenewAfterChange(const NodeStep& step);
   void RenewTickets(const NodeStep& step);
@@ -82,7 +82,7 @@ class WaitingClients {
   NodeContext* context_;
   const WaitingRoom* room_;
   WaitTasks* tasks_;
-  Sleepers sleepers_;
+  WaitingClientTable table_;
   int64_t renew_us_ = kNoDeadline;
   bool renews_soon_ = false;
   bool ends_ = false;
