@@ -34,7 +34,7 @@ bool CacheOp::IsDecided() const {
   return true;
 }
 
-bool CacheOp::Counts(size_t key, uint32_t db, const Object& version) const {
+bool CacheOp::MayReturn(size_t key, uint32_t db, const Object& version) const {
   return !context_->replica.MayEvict(db, version) || HasVouchers(key, version.LatestTime());
 }
 
@@ -55,7 +55,7 @@ void CacheOp::Offer(size_t key, Object&& version) {
 }
 
 bool CacheOp::Decide(size_t number, const KeyRef& key, const Now& now) {
-  if (auto offer = offered_.extract(number); offer && Counts(number, key.db, offer.mapped())) {
+  if (auto offer = offered_.extract(number); offer && MayReturn(number, key.db, offer.mapped())) {
     BringBack(key, offer.mapped(), now);
   }
   // A fallback has at most a left-over, which no write reaches.
@@ -64,7 +64,7 @@ bool CacheOp::Decide(size_t number, const KeyRef& key, const Now& now) {
   Replica& replica = context_->replica;
   StoredVersion own;
   if (!replica.Load(key, &own, {.all = true}) || own.hash == 0) return false;
-  if (is_holder ? Counts(number, key.db, own.object) : !replica.MayEvict(key.db, own.object)) {
+  if (is_holder ? MayReturn(number, key.db, own.object) : !replica.MayEvict(key.db, own.object)) {
     return false;
   }
   replica.Evict(key.position);

@@ -32,14 +32,14 @@ class CacheOp {
   // Whether R replicas vouch for a version of that time.
   bool HasVouchers(size_t key, uint64_t time) const;
   // Whether a read may return the version: it must stay, or R replicas vouch for it.
-  bool Counts(size_t key, uint32_t db, const Object& version) const;
-  // Stores a version that has passed Counts. A version below this node's floor is stored only if
+  bool MayReturn(size_t key, uint32_t db, const Object& version) const;
+  // Stores a version that has passed MayReturn. A version below this node's floor is stored only if
   // the read has seen all writes below that floor (Floors::WasSettled).
   void BringBack(const KeyRef& key, const Object& version, const Now& now) const;
 
   // Remembers another replica's version of a key that the home lacks. The latest one wins.
   void Offer(size_t key, Object&& version);
-  // Stores the offered version if it passes Counts. Then evicts the home's copy if programs must
+  // Stores the offered version if it passes MayReturn. Then evicts the home's copy if programs must
   // not read it. Returns true if it has evicted the copy.
   bool Decide(size_t number, const KeyRef& key, const Now& now);
 

@@ -22,12 +22,12 @@ void CacheWatch::SetEvicts(Evicts evicts, const Now& now, bool returns) {
   const bool begins = !replica.is_cache() && evicts != Evicts::kNothing;
   replica.SetEvicts(evicts);
   if (!begins) return;
-  emptied_time_ = HybridClock::FromWall(now.wall_ms);
+  dropped_time_ = HybridClock::FromWall(now.wall_ms);
   if (!returns) {
-    context_->cache_standing.BeginLease(now.mono_us + LeaseUs());
+    context_->cache_trust.BeginLease(now.mono_us + LeaseUs());
     return;
   }
-  context_->cache_standing.SettleAt(now.mono_us + (context_->timeouts.SettleMs() + 1) * 1000);
+  context_->cache_trust.SettleAt(now.mono_us + (context_->timeouts.SettleMs() + 1) * 1000);
   const uint64_t time = context_->clock.Tick(now.wall_ms);
   for (uint32_t cell = 0; cell < Floors::kCells; ++cell) replica.floors()->NoteEvicted(cell, time);
 }
@@ -127,11 +127,11 @@ bool CacheWatch::TakeKeyNotes(std::string_view notes) {
 
 // A node drops versions only if it has stopped vouching since the peer's last answer. Otherwise
 // both sides of a network partition would lose their keys.
-bool CacheWatch::EmptyIfAway(const NodeStep& step, const Peer& peer, uint64_t given_up) {
+bool CacheWatch::DropStayingIfAway(const NodeStep& step, const Peer& peer, uint64_t given_up) {
   const bool was_away =
-      !context_->cache_standing.IsInformed(step.now.mono_us) || back_us_ > peer.heard_us;
-  if (given_up <= emptied_time_ || !was_away) return false;
-  emptied_time_ = given_up;
+      !context_->cache_trust.HasLeases(step.now.mono_us) || back_us_ > peer.heard_us;
+  if (given_up <= dropped_time_ || !was_away) return false;
+  dropped_time_ = given_up;
   const size_t dropped = context_->replica.DropStaying(given_up);
   if (dropped == 0) return false;
   step.effects->log.push_back(
@@ -150,13 +150,13 @@ bool CacheWatch::OnResponse(const NodeStep& step, NodeId from, const MissesRespo
     return false;
   }
   Peer& peer = found->second;
-  const bool emptied = EmptyIfAway(step, peer, response.given_up);
+  const bool dropped = DropStayingIfAway(step, peer, response.given_up);
   peer.taken = response.number;
   peer.until_us = std::max(peer.until_us, response.asked.sent_us + LeaseUs());
   peer.heard_us = step.now.mono_us;
   Renew(step.now.mono_us);
   held_.OnResponse(step, from, response);
-  return emptied;
+  return dropped;
 }
 
 void CacheWatch::Renew(int64_t now_us) {
@@ -170,10 +170,10 @@ void CacheWatch::Renew(int64_t now_us) {
   // Any peer may have notes for a node that has stopped vouching. So the node waits for all peers,
   // or for the length of one lease.
   const bool has_waited = leases.back() > now_us || now_us >= half_since_us_ + LeaseUs();
-  const bool has_lapsed = !context_->cache_standing.IsInformed(now_us);
+  const bool has_lapsed = !context_->cache_trust.HasLeases(now_us);
   if (has_lapsed && !has_waited) return;
   if (has_lapsed) back_us_ = now_us;
-  context_->cache_standing.ExtendLease(half_until_us_);
+  context_->cache_trust.ExtendLease(half_until_us_);
 }
 
 void CacheWatch::Ask(const NodeStep& step) {

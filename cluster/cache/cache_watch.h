@@ -65,8 +65,8 @@ class CacheWatch {
   bool TakeNotes(std::string_view notes, const Now& now);
   bool TakeKeyNotes(std::string_view notes);
   // The peer's list has overflowed, and lost key notes up to the time `given_up`. Returns true if
-  // this node has dropped versions because of that.
-  bool EmptyIfAway(const NodeStep& step, const Peer& peer, uint64_t given_up);
+  // this node has therefore dropped versions that must stay.
+  bool DropStayingIfAway(const NodeStep& step, const Peer& peer, uint64_t given_up);
   void Ask(const NodeStep& step);
   void ForgetKeyNotes(const Now& now);
   void Renew(int64_t now_us);
@@ -80,7 +80,7 @@ class CacheWatch {
   int64_t half_until_us_ = 0;  // this node has leases from half of the ring until then
   int64_t half_since_us_ = 0;  // it has had them without a gap since then
   int64_t back_us_ = 0;        // when this node last began to vouch again
-  uint64_t emptied_time_ = 0;  // this node has dropped what it held before this hybrid time
+  uint64_t dropped_time_ = 0;  // this node has dropped what it held before this hybrid time
   int64_t sweep_us_ = 0;
   Position sweep_from_;
   uint64_t swept_misses_ = 0;       // Floors::misses when the sweep began

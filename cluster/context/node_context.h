@@ -12,7 +12,7 @@
 #include "cluster/api/effects.h"
 #include "cluster/api/hybrid_clock.h"
 #include "cluster/api/status_counters.h"
-#include "cluster/context/cache_standing.h"
+#include "cluster/context/cache_trust.h"
 #include "cluster/context/catch_up.h"
 #include "cluster/context/full_disks.h"
 #include "cluster/context/homes.h"
@@ -63,7 +63,7 @@ struct NodeContext : KnownRing {
   LocalWrites local_writes{&options, this, &replica, &counters};
   Homes homes{this, &liveness};
   FullDisks full_disks;
-  CacheStanding cache_standing;
+  CacheTrust cache_trust;
   SloppyAnswers sloppy_answers;
 
   NodeId self() const { return options.id; }
@@ -107,7 +107,7 @@ struct NodeContext : KnownRing {
   // This node vouches for the key's versions from that hybrid time on. `hash` is that of its copy.
   uint64_t FloorOf(const Position& position, uint64_t hash, const Now& now) const {
     if (!SharesCache()) return 0;
-    if (!cache_standing.IsInformed(now.mono_us)) return UINT64_MAX;
+    if (!cache_trust.HasLeases(now.mono_us)) return UINT64_MAX;
     return hash != 0 ? 0 : replica.FloorAt(position);
   }
   bool MintsPlain(uint16_t slot) const {

@@ -80,8 +80,8 @@ void HomeDuty::Tick(const NodeStep& step) {
   if (now_us < next_us_) return;
   if (state_ == DutyState::kOff) {
     // Until it is settled, the home of a cache could not bring an evicted key back.
-    const bool is_settled = context_->cache_standing.IsSettled(now_us) ||
-                            !context_->SharesCache() || context_->ring->n() == 1;
+    const bool is_settled = context_->cache_trust.IsSettled(now_us) || !context_->SharesCache() ||
+                            context_->ring->n() == 1;
     if (is_settled && HasHeardAll()) {
       state_ = DutyState::kComes;
       deadline_us_ = now_us + context_->timeouts.ReplicaUs() / 2;

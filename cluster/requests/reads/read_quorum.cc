@@ -313,7 +313,7 @@ void ReadQuorum::CountBehind(Operation* op) {
 
 ReadProgress ReadQuorum::Finish(Operation* op) {
   context_->counters.sloppy_reads += op->read.AllReplicas() ? 0 : 1;
-  if (op->cache && !op->is_round() && !op->cache->Counts(0, op->key.db, op->read.merged())) {
+  if (op->cache && !op->is_round() && !op->cache->MayReturn(0, op->key.db, op->read.merged())) {
     op->read.ClearMerged();
   }
   return ReadProgress::kEnough;
