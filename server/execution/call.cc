@@ -103,7 +103,7 @@ void Call::Deliver(Answer&& answer) {
   answer.id &= UINT32_MAX;
   reply_.WaitFor(answer.after);
   --outstanding_;
-  if (asleep_) WakeUp();
+  if (blocked_) NoteUnblocked();
   if (ChangedSomething(answer)) ++server_->counters.changes;
   if (answer.id < events_.size()) NoteAnswer(server_, events_[answer.id], answer);
   if (const auto* read = std::get_if<ReadAnswer>(&answer.result)) {
@@ -129,9 +129,9 @@ void Call::Deliver(Answer&& answer) {
   }
 }
 
-void Call::FallAsleep(uint64_t id) {
-  asleep_ = true;
-  slept_from_us_ = MonotonicUs();
+void Call::NoteBlocked(uint64_t id) {
+  blocked_ = true;
+  blocked_from_us_ = MonotonicUs();
   if (pipeline_ == nullptr) return EndWait(WaitEnd::kGone);
   session_->blocked = true;
   session_->waits_for = id;
@@ -149,9 +149,9 @@ void Call::EndWait(WaitEnd how) {
 }
 
 // The wait does not count towards the command's duration.
-void Call::WakeUp() {
-  asleep_ = false;
-  begun_us_ += MonotonicUs() - slept_from_us_;
+void Call::NoteUnblocked() {
+  blocked_ = false;
+  begun_us_ += MonotonicUs() - blocked_from_us_;
   if (pipeline_ == nullptr) return;
   session_->blocked = false;
   session_->waits_for.reset();
@@ -256,7 +256,7 @@ void Call::Reset() {
   if (scratch.capacity() > CallReply::kKeptBytes) scratch.shrink_to_fit();
   failed_ = false;
   replayed_ = false;
-  asleep_ = false;
+  blocked_ = false;
   shown_words_.clear();
   reply_.Reset();
   place_.Reset();

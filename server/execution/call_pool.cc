@@ -33,9 +33,9 @@ void CallPool::Return(Call* call) {
   free_.push_back(call);
 }
 
-void CallPool::NoteAsleep(uint64_t id) {
+void CallPool::NoteBlocked(uint64_t id) {
   --operations_;
-  calls_[id >> 32]->FallAsleep(id);
+  calls_[id >> 32]->NoteBlocked(id);
 }
 
 void CallPool::LookAhead(const Answer& answer) const {
@@ -46,7 +46,7 @@ void CallPool::Deliver(Answer&& answer) {
   const uint64_t index = answer.id >> 32;
   CHECK(index < calls_.size());
   Call& call = *calls_[index];
-  if (!call.asleep()) --operations_;
+  if (!call.blocked()) --operations_;
   call.Deliver(std::move(answer));
 }
 

@@ -165,8 +165,8 @@ class Call {
   // Runs the continuation of an operation. After the last answer, the call may be back in the pool.
   void Deliver(Answer&& answer);
   // Its only operation, `id`, waits for keys. The client counts as blocked until the answer.
-  void FallAsleep(uint64_t id);
-  bool asleep() const { return asleep_; }
+  void NoteBlocked(uint64_t id);
+  bool blocked() const { return blocked_; }
   // The client is gone. The call returns to the pool after its last answer.
   void Abandon();
   // The call outlives its words, so it keeps what SLOWLOG may show of them.
@@ -191,7 +191,7 @@ class Call {
   void BeginGroup();
   void SubmitNext();
   void EndWait(WaitEnd how);
-  void WakeUp();
+  void NoteUnblocked();
   void Submit(AnyOperation&& operation);
 
   const uint32_t pool_index_;
@@ -218,8 +218,8 @@ class Call {
   bool in_handler_ = false;
   bool failed_ = false;
   bool replayed_ = false;
-  bool asleep_ = false;
-  int64_t slept_from_us_ = 0;
+  bool blocked_ = false;
+  int64_t blocked_from_us_ = 0;
   int64_t begun_us_ = 0;
   std::string shown_words_;  // packed, for the slow log
   CallReply reply_;

@@ -359,7 +359,7 @@ void Pipeline::Pushed() {
 }
 
 void Pipeline::ReleasePushesIfBlocked() {
-  if (calls_.empty() || !calls_.oldest()->asleep()) return;
+  if (calls_.empty() || !calls_.oldest()->blocked()) return;
   output_.ReleasePushes();
   wake_();
 }

@@ -41,7 +41,7 @@ void Driver::RefreshTime() {
 void Driver::Deliver() {
   while (!effects_.answers.empty() || !effects_.blocked.empty() || !effects_.changed.empty()) {
     if (!effects_.changed.empty()) server_.tracking.OnChanged(std::exchange(effects_.changed, {}));
-    for (const uint64_t id : std::exchange(effects_.blocked, {})) server_.calls.NoteAsleep(id);
+    for (const uint64_t id : std::exchange(effects_.blocked, {})) server_.calls.NoteBlocked(id);
     answers_.swap(effects_.answers);
     for (size_t i = 0; i < answers_.size(); ++i) {
       if (i + 2 < answers_.size()) server_.calls.LookAhead(answers_[i + 2]);

@@ -73,7 +73,7 @@ OneNode::OneNode(uint64_t engine_max_bytes) : engine_(MemoryOptions{engine_max_b
 void OneNode::Deliver() {
   while (!effects_.answers.empty() || !effects_.blocked.empty() || !effects_.changed.empty()) {
     if (!effects_.changed.empty()) server_.tracking.OnChanged(std::exchange(effects_.changed, {}));
-    for (const uint64_t id : std::exchange(effects_.blocked, {})) server_.calls.NoteAsleep(id);
+    for (const uint64_t id : std::exchange(effects_.blocked, {})) server_.calls.NoteBlocked(id);
     std::vector<Answer> answers = std::exchange(effects_.answers, {});
     for (Answer& answer : answers) server_.calls.Deliver(std::move(answer));
   }
