@@ -43,7 +43,7 @@ add_test(NAME simulation_outlived_expiry COMMAND cartwheel-sim --seed 627998 --s
 list(APPEND simulation_tests simulation_outlived_expiry)
 # Mutants are broken on purpose. A run fails if it finds nothing in 50 seeds.
 foreach(mutant ack-before-stored newest-sibling-wins sibling-lost control-forgotten
-        nothing-repaired half-a-batch not-confirmed nobody-called)
+        nothing-repaired half-a-batch not-confirmed nobody-woken)
   add_test(NAME simulation_finds_${mutant} COMMAND cartwheel-sim --mutant ${mutant} --seeds 50)
   list(APPEND simulation_tests simulation_finds_${mutant})
 endforeach()

@@ -43,7 +43,7 @@ constexpr MutantName kMutants[] = {{Mutant::kAckBeforeStored, "ack-before-stored
                                    {Mutant::kTimesApart, "times-apart"},
                                    {Mutant::kHalfABatch, "half-a-batch"},
                                    {Mutant::kNotConfirmed, "not-confirmed"},
-                                   {Mutant::kNobodyCalled, "nobody-called"},
+                                   {Mutant::kNobodyWoken, "nobody-woken"},
                                    {Mutant::kEvictionUnnoted, "eviction-unnoted"},
                                    {Mutant::kTombstoneForgotten, "tombstone-forgotten"},
                                    {Mutant::kMissesUntold, "misses-untold"}};

@@ -39,7 +39,7 @@ enum class Mutant : uint8_t {
   kTimesApart,         // each key that a program writes gets a time of its own
   kHalfABatch,         // a replica stores a part of a program's writes, now and then
   kNotConfirmed,       // programs run on what their home has, whatever the others know
-  kNobodyCalled,       // clients that wait for keys do not hear that there is something
+  kNobodyWoken,        // clients that wait for keys do not hear that there is something
   // Mutants of a cache.
   kEvictionUnnoted,     // a value is evicted, and its floor stays
   kTombstoneForgotten,  // the same with a tombstone

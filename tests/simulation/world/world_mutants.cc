@@ -94,7 +94,7 @@ bool World::IsIgnored(std::span<const std::string_view> fields) const {
     case TreeRequest::kType: return mutant || !options_.anti_entropy;
     case CompareRequest::kType: return mutant;
     case TicketWake::kType:
-    case TicketsResponse::kType: return options_.mutant == Mutant::kNobodyCalled;
+    case TicketsResponse::kType: return options_.mutant == Mutant::kNobodyWoken;
     case MergeRequest::kType: {
       // A write waits for its answer, a repair does not.
       MergeRequest merge;
