@@ -8,7 +8,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 def story(name):
     """The test that plays one story. Exactly one story must have this name."""
     [path] = (ROOT / "tests/scripts/stories").rglob(name + ".txt")
-    return "story", path
+    return "story", str(path)
 
 
 STORAGE, VALUES, CLUSTER = ("unit_storage",), ("unit_values",), ("unit_cluster",)

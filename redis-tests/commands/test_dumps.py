@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A ring restores redis-server's dumps, and redis-server restores the ring's. The tests then run
 SORT and OBJECT on the restored values at both. The replies must be the same bytes."""
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Commands on keys: RENAME, COPY, MOVE, DUMP, RESTORE and the data they carry; RANDOMKEY, OBJECT,
 SORT, SAVE; the cluster's maps. Each step goes through another node of a ring of three.
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Real nodes whose disk is full, fails, or corrupts data. The shim power_loss.cc makes calls fail
 on demand."""
 

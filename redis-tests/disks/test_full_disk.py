@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Real nodes on a small file system that others fill to the last byte. If mounting is not allowed,
 test_disk_faults.py still tests a full disk with a shim."""
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Real nodes lose power again and again.
 
 After a kill -9, power_loss.py takes from the disk the changes that no sync had reached. With `fsync

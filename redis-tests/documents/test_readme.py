@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Follows the README from top to bottom: `make run`, then each command in order, in one shell. Each
 answer must match the page. If the page cuts a string short with `...`, any string matches."""
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Queues and collections on a ring of three. The test kills, pauses and cuts off one node at a
 time. Clients work through all nodes. At the end they compare their replies with the stored data.
 

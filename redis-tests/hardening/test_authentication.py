@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Clients without the password must cost a node little memory and little time. They must not hold
 client slots for long. The tests also count how many passwords they can try."""
 

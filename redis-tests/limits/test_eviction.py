@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests the memory engine as a cache: the bound, the figures that users watch, and bad input."""
 
 import concurrent.futures

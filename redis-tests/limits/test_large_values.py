@@ -1,7 +1,10 @@
 """While a command on a large value runs, other clients wait at most half a second, at every node.
 
-With arguments this program measures instead: `test_large_values.py MEGABYTES [COMMAND...]`. It
-prints each command's time, and the longest wait of a small request at each node meanwhile."""
+With arguments this program measures instead. It prints each command's time, and the longest wait of
+a small request at each node meanwhile.
+
+    PYTHONPATH=redis-tests python3 redis-tests/limits/test_large_values.py MEGABYTES [COMMAND...]
+"""
 
 import multiprocessing
 import os
