@@ -195,18 +195,18 @@ class InARing(WithThreeNodes):
             self.assertEqual(pusher.call("BLPOP", "c", "a", "b", "0"), [b"b", b"y"])
 
     def test_timeouts_hold(self):
-        def seconds(node, words):
+        def is_on_time(node, words):
             with node.connect() as connection:
                 begin = time.monotonic()
                 self.assertIsNone(connection.call(*words, "0.3"))
-                return time.monotonic() - begin
+                seconds = time.monotonic() - begin
+            self.assertTrue(0.3 <= seconds < 1 + SLACK, (words, seconds))
+            return seconds <= 0.35 + SLACK
 
-        by_command = [[seconds(node, words) for node in self.cluster.nodes]
-                      for words in (["BLPOP", "a"], ["BLPOP", "a", "b", "c"], ["BZPOPMIN", "z"])]
-        # A busy machine delays single replies. A late timer delays all of a command or of a node.
-        for times in (*by_command, *zip(*by_command)):
-            self.assertAlmostEqual(min(times), 0.325, delta=0.025 + SLACK)
-            self.assertLess(max(times), 1 + SLACK)
+        for words in (["BLPOP", "a"], ["BLPOP", "a", "b", "c"], ["BZPOPMIN", "z"]):
+            for node in self.cluster.nodes:
+                # A busy machine delays single replies. A late timer delays all of them.
+                self.assertTrue(any(is_on_time(node, words) for _ in range(4)), words)
 
     def test_a_client_that_went_away_takes_nothing(self):
         for i in range(6):
