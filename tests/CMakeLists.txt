@@ -3,6 +3,15 @@
 # each processor, because process tests mostly wait. A test that computes all the time declares that
 # it takes two places.
 
+set(unit_seconds 300)
+if(SANITIZE)
+  set(unit_seconds 1500)
+endif()
+if(SANITIZE STREQUAL thread)
+  # These tests have one thread, and take minutes under TSan.
+  set(unit_filter --gtest_filter=-CollectionRules.*:CollectionRing.*:VersionRules.*)
+endif()
+
 # One test program per folder under unit/, named unit_<folder>.
 function(unit_test folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${folder}/*.cc)
@@ -10,8 +19,8 @@ function(unit_test folder)
     add_executable(unit_${folder} ${sources})
     target_link_libraries(unit_${folder} ${folder})
     use_googletest(unit_${folder})
-    add_test(NAME unit_${folder} COMMAND unit_${folder})
-    set_tests_properties(unit_${folder} PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)
+    add_test(NAME unit_${folder} COMMAND unit_${folder} ${unit_filter})
+    set_tests_properties(unit_${folder} PROPERTIES LABELS unit TIMEOUT ${unit_seconds} PROCESSORS 2)
   endif()
 endfunction()
 

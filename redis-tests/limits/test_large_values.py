@@ -207,6 +207,7 @@ class LargeValues(unittest.TestCase):
                 self.assertEqual(client.run("GET", "bits"), 256 << 20)
         return too_long
 
+    @unittest.skipIf(os.environ.get("CARTWHEEL_SANITIZE"), "it measures times")
     def test_others_wait_half_a_second_at_most(self):
         # A virtual machine sometimes stalls on fresh memory. A defect of ours stalls every time.
         self.assertFalse(self.too_long_waits() and self.too_long_waits() and self.too_long_waits())
