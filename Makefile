@@ -62,14 +62,14 @@ bench: all
 asan:
 	@scripts/install-deps
 	@$(CONFIGURE) -B build-asan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=address,undefined > /dev/null
-	@exec scripts/run-tests build-asan -LE 'soak|rules' -j $$(nproc)
+	@exec scripts/run-tests build-asan -LE 'soak|rules'
 
 # Tests only the code with threads: the engine with its log and checkpoints, and the processes.
 tsan:
 	@scripts/install-deps
 	@$(CONFIGURE) -B build-tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=thread > /dev/null
 	@TSAN_OPTIONS="suppressions=$(CURDIR)/tests/tsan_suppressions.txt $$TSAN_OPTIONS" \
-	  exec scripts/run-tests build-tsan -L threads -LE soak -j $$(nproc)
+	  exec scripts/run-tests build-tsan -L threads -LE soak
 
 # Compiles each file by itself, so that it must include the headers that it needs.
 clang:

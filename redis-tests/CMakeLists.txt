@@ -46,6 +46,10 @@ foreach(script ${scripts})
     TIMEOUT 600
     SKIP_RETURN_CODE 77
     ENVIRONMENT "CARTWHEEL=$<TARGET_FILE:cartwheel>;CARTWHEEL_SMOKE=$<TARGET_FILE:smoke>;CARTWHEEL_HIREDIS_ASYNC=$<TARGET_FILE:hiredis_async>;CARTWHEEL_CART=$<TARGET_FILE:cart>;CARTWHEEL_CHAOS=$<TARGET_FILE_DIR:chaos_client>;CARTWHEEL_POWER_LOSS=${shim};CARTWHEEL_BUILD=${CMAKE_BINARY_DIR};CARTWHEEL_SANITIZE=${SANITIZE};PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
+  if(SANITIZE)
+    # Its nodes compute all the time. Beside three other tests they would miss their deadlines.
+    set_tests_properties(${name} PROPERTIES PROCESSORS 2)
+  endif()
 endforeach()
 # Most tests mainly wait, so they run side by side. These tests run alone, because they measure
 # response times or memory.
