@@ -11,11 +11,13 @@ import tempfile
 import unittest
 
 PROGRAM = sys.argv.pop(1)
+# A planted bug is no finding. So its report must not go where scripts/run-tests collects them.
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.endswith("SAN_OPTIONS")}
 
 
 def run(*arguments):
     done = subprocess.run([PROGRAM, *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          timeout=120, check=False)
+                          timeout=120, check=False, env=ENVIRONMENT)
     return done.returncode, done.stdout.decode(errors="replace")
 
 
