@@ -40,7 +40,7 @@ redis-suite: all
 	@scripts/install-deps test
 	@CARTWHEEL=$(abspath $(BUILD))/cartwheel python3 redis-tests/redis_suite.py --check-reasons
 	@CARTWHEEL=$(abspath $(BUILD))/cartwheel python3 redis-tests/redis_suite.py \
-	  --write docs/redis-compatibility.md
+	  --write docs/reference/commands.md
 
 # Job queues, locks and caches that people run on Redis, each with a node killed under it.
 applications: all

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Writes the table of docs/redis-compatibility.md, which lists the Redis 7.0 commands that work.
+"""Writes the table of docs/reference/commands.md, which lists the Redis 7.0 commands that work.
 
 A redis-server says which commands exist. A Cartwheel node says which of them it has, and how they
 differ. The program asks with COMMAND INFO and COMMAND DOCS, which read the command table's rows.
@@ -18,7 +18,7 @@ import sys
 import document
 from cluster import ROOT, Cluster, RedisServer
 
-DOCUMENT = os.path.join(ROOT, "docs", "redis-compatibility.md")
+DOCUMENT = os.path.join(ROOT, "docs", "reference", "commands.md")
 BEGIN = "<!-- The table of `make compatibility` -->"
 END = "<!-- end of that table -->"
 
@@ -155,7 +155,7 @@ def main():
     old = document.read(DOCUMENT)
     same = document.put_between(old, BEGIN, END, new) == old
     if not same:
-        print("docs/redis-compatibility.md is not what the commands say: run `make compatibility`")
+        print("docs/reference/commands.md is not what the commands say: run `make compatibility`")
     return 0 if same else 1
 
 

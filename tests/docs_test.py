@@ -17,14 +17,14 @@ def commands(root):
 
 def missing_commands(root):
     """Both ways: rows that the document lacks, and names in its table that have no row."""
-    text = (root / "docs/redis-compatibility.md").read_text(encoding="utf-8")
+    text = (root / "docs/reference/commands.md").read_text(encoding="utf-8")
     known = set(commands(root))
     rows = re.findall(r"^\| `([A-Z._]+)` \| (\w+)", text, re.M)
     listed = {name.lower() for name, works in rows if works != "no"}
     for name in sorted(known - listed):
-        yield f"docs/redis-compatibility.md does not name {name.upper()}"
+        yield f"docs/reference/commands.md does not name {name.upper()}"
     for name in sorted(listed - known):
-        yield f"docs/redis-compatibility.md names {name.upper()}, which is not in the command table"
+        yield f"docs/reference/commands.md names {name.upper()}, which is not in the command table"
 
 
 def broken_links(root):

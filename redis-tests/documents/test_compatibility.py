@@ -1,4 +1,4 @@
-"""docs/redis-compatibility.md must agree with the servers about every command of Redis 7.0."""
+"""docs/reference/commands.md must agree with the servers about every command of Redis 7.0."""
 
 import sys
 
