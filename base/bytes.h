@@ -1,5 +1,5 @@
 // Bytes: a string that never changes, so that its copies share their memory. Copying a value of
-// 512 MB would hold the loop for too long (docs/decisions/0024-shared-bytes.md). A very short
+// 512 MB would hold the loop for too long (docs/internals/storage.md). A very short
 // string lies in the object itself, so a move invalidates its views. Copies may go to other
 // threads.
 #pragma once

@@ -18,7 +18,7 @@ target_link_libraries(load_generator protocol)
 add_executable(queue_load queue_load.cc load_options.cc client_socket.cc)
 target_link_libraries(queue_load protocol)
 
-# The ring laboratory. docs/ring-lab.md shows its results.
+# The ring laboratory. docs/internals/ring-lab.md shows its results.
 add_executable(ring_lab ring_lab.cc ring_lab_efficiency.cc ring_lab_movement.cc ring_lab_gossip.cc
                         ring_lab_times.cc)
 target_link_libraries(ring_lab cluster)

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""Draws the output of bench/ring_lab, and puts its tables into docs/ring-lab.md.
+"""Draws the output of bench/ring_lab, and puts its tables into docs/internals/ring-lab.md.
 
     build/bench/ring_lab --rings 20 > lab.txt
-    bench/ring_charts.py lab.txt docs
+    bench/ring_charts.py lab.txt docs/internals
 
 Writes ring-load.svg, ring-movement.svg and ring-gossip.svg. In ring-lab.md, a line `<!-- table:
 TITLE -->` marks the code block after it. That block gets the first table whose title begins with

@@ -1,5 +1,5 @@
 // The ring laboratory measures the ring's qualities, with the code that the server runs. Each part
-// prints text tables. bench/ring_charts.py draws them and puts them into docs/ring-lab.md.
+// prints text tables. bench/ring_charts.py draws them for docs/internals/ring-lab.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // CommandRow: one row describes one command. The row of a command on keys is in commands/, beside
 // its program. The other rows are in server/commands/. Routing, arity, COMMAND, HELP, AUTH, MULTI,
-// the order of calls on a key and docs/redis-compatibility.md all read these rows.
+// the order of calls on a key and docs/reference/commands.md all read these rows.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// SlicedCall: one run of a long call, a slice at a time (docs/decisions/0020-scripts.md). It owns
+// SlicedCall: one run of a long call, a slice at a time (docs/internals/programs.md). It owns
 // all data of its programs: the words, copies of the keys, and a Lua state. So the node may do
 // anything between two slices. The run stores nothing. The loop's thread.
 #pragma once

@@ -4,7 +4,7 @@
 // vector. See Preguica et al. 2010 on dotted version vectors.
 //
 // An actor is more than a node id, because a disk that loses its tail must not reuse a dot
-// (docs/architecture.md, "Minting").
+// (docs/internals/versions.md).
 #pragma once
 
 #include <absl/container/inlined_vector.h>

@@ -49,7 +49,7 @@ struct StatusCounters {
   uint64_t left_overs_moved = 0;  // left-overs that were handed over and dropped
   // Reads that saw 1, 2, 3, and 4 or more versions (Dynamo, section 6.3).
   std::array<uint64_t, 4> reads_by_siblings{};
-  // Disks (docs/architecture.md, "What a fault of the disk does").
+  // Disks (docs/internals/storage.md).
   uint64_t disk_full_refusals = 0;  // values refused because the engine is full
   uint64_t records_set_aside = 0;   // damaged records that were dropped for others to repair
   uint64_t scrub_records = 0;       // records the scrub has looked at

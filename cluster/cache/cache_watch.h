@@ -1,6 +1,6 @@
 // CacheWatch keeps a node of a cache from serving a version that a missed write has replaced. It
 // asks all peers for their notes, five times in each lease. It drops the versions that the notes
-// make stale. Dynamo has no such part: see docs/architecture.md, "A ring as a cache".
+// make stale. Dynamo has no such part: see docs/internals/cache.md.
 //
 // The terms of cluster/cache/:
 // - A *cell* is one of 8192 groups of keys, chosen by the key's hash.

@@ -123,7 +123,7 @@ struct NodeContext : KnownRing {
   }
 
   // Whether a write must wait before this node mints it. If another node may have minted the write,
-  // it must not wait (docs/decisions/0009-retried-writes.md).
+  // it must not wait (docs/internals/versions.md).
   Slicer::Hold HoldOf(uint16_t slot, uint8_t attempt, const Now& now) const {
     return slicer.empty() || attempt != 0 ? Slicer::Hold() : slicer.HoldOf(slot, now.mono_us);
   }

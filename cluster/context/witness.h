@@ -1,6 +1,6 @@
 // Witness remembers recent programs that a coordinator has sent to a home on another node. If the
 // home dies, the coordinator asks the witnesses whether its program has run. See
-// cluster/requests/programs/inquiry.h and docs/decisions/0021-witnesses.md.
+// cluster/requests/programs/inquiry.h and docs/internals/programs.md.
 //
 // - A *witness* is any node of the slot's preference list that remembers the slot's programs.
 // - A *name* is a random number that the coordinator gives a program each time that it sends it.

@@ -1,7 +1,7 @@
 // Membership: this node's ring, and the cluster state as far as the node knows it. It joins a ring
 // (seeds, DYN.JOIN), and decides changes with the other members (cluster/membership/register.h). It
 // spreads the state by gossip (Dynamo, sections 4.8.1 and 4.8.2). Unlike Dynamo, it decides the
-// state instead of merging it (docs/decisions/0002-cluster-state-register.md). It does not judge
+// state instead of merging it (docs/internals/ring.md). It does not judge
 // liveness.
 //
 // This class hands each input to one of its parts, and stores their durable data together. A part

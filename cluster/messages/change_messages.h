@@ -1,5 +1,5 @@
 // The messages by which a node follows the changes of all keys, for its clients that cache
-// (docs/decisions/0022-tracking-and-migrate.md). Frames are as in cluster/messages/frame.h.
+// (docs/internals/server.md). Frames are as in cluster/messages/frame.h.
 //
 //   changes := { version:fixed64 db:varint key:bytes }*
 #pragma once

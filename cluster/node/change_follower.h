@@ -2,7 +2,7 @@
 // Effects::changed. Every replica reports each version that it stores. The follower announces a
 // version once N - R + 1 replicas have it, because from then on every read finds it. If a report
 // may be lost, the follower announces that all keys have changed. Not in the Dynamo paper: see
-// docs/decisions/0022-tracking-and-migrate.md.
+// docs/internals/server.md.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>

@@ -1,4 +1,4 @@
-// Motion moves a ring in motion from phase to phase (docs/architecture.md, "A ring in motion"). The
+// Motion moves a ring in motion from phase to phase (docs/internals/ring.md). The
 // cluster state decides the phases. A phase ends after these reports:
 //   fetch   Every gainer has fetched and synced its partitions (cluster/rebalance/transfer.h).
 //   switch  Enough old replicas of each moving partition know of the switch, and have finished

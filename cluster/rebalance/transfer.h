@@ -1,5 +1,5 @@
-// Transfer fetches the partitions that a ring in motion gives this node (docs/architecture.md, "A
-// ring in motion"). It works like anti-entropy from nothing, source by source, in batches of slots.
+// Transfer fetches the partitions that a ring in motion gives this node (docs/internals/ring.md).
+// It works like anti-entropy from nothing, source by source, in batches of slots.
 // This node sends its leaf sums. The source returns all objects of the leaves that differ,
 // tombstones included. So a crash of either node does not repeat finished leaves. A second source
 // costs only the sums and the differences.

@@ -1,4 +1,4 @@
-// Births: the source of the actors' births (docs/architecture.md, "Minting"). A node never uses a
+// Births: the source of the actors' births (docs/internals/versions.md). A node never uses a
 // birth twice, whatever its clock and disk do. Births stay below a bound that is already durable,
 // and a start begins above the last bound. A directory that was restored from a copy has an old
 // bound. So every start also leaps ahead by a random distance.

@@ -1,6 +1,6 @@
 // Replica makes the new versions of this node's copies (copies.h). It mints writes on them, and
 // merges other nodes' versions into them. Every write of an object goes through this class. Dynamo,
-// sections 4.4 and 4.6. The rules of minting are in docs/architecture.md, "Minting". Replica knows
+// sections 4.4 and 4.6. The rules of minting are in docs/internals/versions.md. Replica knows
 // nothing of quorums and peers.
 #pragma once
 

@@ -54,7 +54,7 @@ struct Change {
   bool operator==(const Change&) const = default;
 };
 
-// The phase of a ring in motion (docs/architecture.md, "A ring in motion").
+// The phase of a ring in motion (docs/internals/ring.md).
 enum class MotionPhase : uint8_t {
   kSettled = 0,
   kFetch = 1,   // writes go to both placements, reads to the serving one; gainers fetch

@@ -1,6 +1,6 @@
 """Sends bad and unusual bytes to redis-server and to a node, cut in several ways. Both must send
-back the same bytes until the connection closes. Intended differences (docs/redis-compatibility.md)
-have their own tests below."""
+back the same bytes until the connection closes. Intended differences
+(docs/reference/differences.md) have their own tests below."""
 
 import concurrent.futures
 import random

@@ -1,5 +1,5 @@
 """A hash of 2 MB on a ring of three, while clients write single fields of it. No step may handle
-all of it (docs/decisions/0027-open-records.md), except the repair of a missed write."""
+all of it (docs/internals/collections.md), except the repair of a missed write."""
 
 import contextlib
 import threading

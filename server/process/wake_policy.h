@@ -1,7 +1,7 @@
 // WakePolicy: decides whether the loop's thread takes a processor from another process when input
 // arrives. A quiet node does, and answers at once. A busy node would interrupt its clients and
 // peers on the same machine after each message that they write. So it waits until the processor is
-// free, and then serves many messages together (docs/decisions/0025-a-busy-node-waits-its-turn.md).
+// free, and then serves many messages together (docs/internals/server.md).
 // The loop's thread only.
 #pragma once
 

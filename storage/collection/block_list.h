@@ -1,6 +1,6 @@
 // BlockList: the blocks of an ElementTable, in their order. Copies of a list share their memory
 // until one of them changes. So a program can keep a collection's old state for almost nothing, and
-// the engine can tell quickly what a write has changed (docs/decisions/0027-open-records.md).
+// the engine can tell quickly what a write has changed (docs/internals/collections.md).
 //
 // The blocks stand on shelves. A copy takes a pointer for each shelf. The first change after it
 // copies one block, and the pointers of one shelf. All copies belong to one thread.

@@ -1,6 +1,6 @@
 // OpenRecord: the record of a large collection, decoded. An engine may keep it in memory. Reading
 // or writing one element then costs the same in a collection of any size. The engine logs only the
-// change from one version to the next (docs/decisions/0027-open-records.md).
+// change from one version to the next (docs/internals/collections.md).
 //
 //   change := before:fixed64 after:fixed64 mark:fixed64 head:bytes elements
 //

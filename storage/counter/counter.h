@@ -4,7 +4,7 @@
 // A counted version remembers its base, from which it grew, and the additions since then, in parts.
 // Clients see versions of one base as one number (storage/shown.h).
 // An actor adds up its INCRs in a part of its own. So of two states of a part, the later one
-// contains the other (docs/decisions/0016-counters-add-up.md).
+// contains the other (docs/internals/versions.md).
 #pragma once
 
 #include <absl/container/inlined_vector.h>

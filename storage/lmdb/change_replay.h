@@ -1,5 +1,5 @@
 // ChangeReplay: applies the log's changes of large collections at a start
-// (docs/decisions/0027-open-records.md).
+// (docs/internals/collections.md).
 //
 // A change applies only to the version that it was made from. A checkpoint that was cut short may
 // have left a later version, which a later change then leads to. Damage may have left an older one.

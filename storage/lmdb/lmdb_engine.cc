@@ -209,7 +209,7 @@ Result<void> LmdbEngine::Recount(const Position& at) {
 }
 
 // Writes that repeat their keys fill the log long before the buffer. A longer log then saves
-// checkpoints of the same keys (docs/decisions/0005-object-buffer.md).
+// checkpoints of the same keys (docs/internals/storage.md).
 bool LmdbEngine::MayExtendLog() const {
   const uint64_t most_bytes = options_.segment_growth * options_.segment_bytes;
   return !Full() && log_->segment_offset() < most_bytes && IsRoomy(options_.dir);

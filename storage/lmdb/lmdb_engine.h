@@ -1,6 +1,6 @@
 // LmdbEngine: the durable engine. A write goes to the log and to an object buffer in memory. A
 // checkpoint thread writes full or old buffers into an LMDB tree. A start replays the log behind
-// the last checkpoint. See docs/architecture.md, "Storage". This is Dynamo, section 6.1, made
+// the last checkpoint. See docs/internals/storage.md. This is Dynamo, section 6.1, made
 // crash-safe.
 //
 // The loop's thread owns the engine. One helper thread syncs the log, and one writes checkpoints.

@@ -1,4 +1,4 @@
-# The simulator (docs/testing.md, "The simulator"). This builds a library, the program cartwheel-sim
+# The simulator (docs/internals/testing.md). This builds a library, the program cartwheel-sim
 # in the build root, and the tests of the simulator's parts. It also adds runs as tests.
 file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(FILTER simulation_sources EXCLUDE REGEX "(main|_test)\\.cc$")

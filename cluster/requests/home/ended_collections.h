@@ -1,5 +1,5 @@
 // The home deletes a collection whose expiry has passed. No replica may do that alone, because
-// another may know a later expiry (docs/architecture.md, "Collections").
+// another may know a later expiry (docs/internals/collections.md).
 #pragma once
 
 #include <optional>

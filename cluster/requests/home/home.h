@@ -1,5 +1,5 @@
 // Home takes the programs that run on this node, and collects them in rounds
-// (docs/architecture.md, "Programs"). The programs of one turn share a round if their slots have
+// (docs/internals/programs.md). The programs of one turn share a round if their slots have
 // the same nodes. RoundDriver does the rest.
 #pragma once
 

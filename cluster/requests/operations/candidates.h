@@ -1,5 +1,5 @@
 // These functions choose the next node for an operation, and check on a node that owes an answer.
-// Reads and writes share both (docs/architecture.md, "Requests").
+// Reads and writes share both (docs/internals/requests.md).
 #pragma once
 
 #include "cluster/context/node_context.h"

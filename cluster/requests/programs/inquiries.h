@@ -1,4 +1,4 @@
-// Inquiries deals with programs whose home is silent (docs/decisions/0021-witnesses.md). It begins
+// Inquiries deals with programs whose home is silent (docs/internals/programs.md). It begins
 // an Inquiry, and acts on its verdicts. A program then gets its answer from receipts, goes out
 // again if it never ran, or has an unknown outcome. Inquiries also drives the search for lost pops.
 #pragma once

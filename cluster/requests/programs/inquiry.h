@@ -1,5 +1,5 @@
 // Inquiry: finds out the outcome of the programs that this node sent to a silent home. It asks the
-// other nodes of their slots, and counts the answers (docs/decisions/0021-witnesses.md). Inquiries
+// other nodes of their slots, and counts the answers (docs/internals/programs.md). Inquiries
 // acts on its verdicts.
 #pragma once
 

@@ -1,7 +1,7 @@
 // ReadBatches serves the most common read with little work. R is 2, this node is a replica, the
 // value is small, and a second replica has the same version. The reads of one turn ask that replica
 // in one message, and need no Operation. If anything else happens to a read, it gets its Operation
-// after all, and ReadQuorum continues it (docs/decisions/0029-read-batches.md).
+// after all, and ReadQuorum continues it (docs/internals/requests.md).
 #pragma once
 
 #include <bitset>

@@ -1,6 +1,6 @@
 // ReadRepair brings replicas up to date after a read (Dynamo, section 5). Replicas that answered
 // with a stale version get the merge. Unasked replicas get its hash, unless they got it recently.
-// They exchange copies if they differ (docs/decisions/0004-what-reads-compare.md).
+// They exchange copies if they differ (docs/internals/requests.md).
 #pragma once
 
 #include <cstdint>

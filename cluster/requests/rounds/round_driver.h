@@ -1,5 +1,4 @@
-// RoundDriver moves the rounds of this home through their stages (docs/architecture.md,
-// "Programs"):
+// RoundDriver moves the rounds of this home through their stages (docs/internals/programs.md):
 //
 //   collect -> confirm      -> run         -> store   -> answer
 //              Confirmation    RoundRunner    Storing    RoundAnswers

@@ -1,5 +1,5 @@
 // Slices looks after the round of a long program, and the rounds that wait behind it
-// (docs/architecture.md, "Long programs"). The program runs in slices on copies of its keys. Then
+// (docs/internals/programs.md). The program runs in slices on copies of its keys. Then
 // the round confirms the keys again. If they are unchanged, the round stores the program's writes.
 // Otherwise the program runs again. The state of a run is in Round::sliced.
 #pragma once

@@ -1,6 +1,6 @@
 // PopKeeper saves the elements of a blocking pop if its coordinator dies. A *keeper* is another
 // node that keeps the pop's reply until the coordinator has answered the client. If the coordinator
-// dies first, a keeper puts the elements back (docs/decisions/0026-kept-pops.md). Each pop has the
+// dies first, a keeper puts the elements back (docs/internals/waiting.md). Each pop has the
 // name of its program (cluster/context/witness.h).
 //
 //   pops := { name:fixed64 call:bytes reply:bytes }

@@ -1,6 +1,6 @@
 // WaitingRoom has the tickets of the clients that wait for this home's keys. The home wakes as many
 // clients as a key has elements, beginning with the longest wait. Plain data: ClientWaker and
-// TicketService have the logic. See docs/architecture.md, "Waiting".
+// TicketService have the logic. See docs/internals/waiting.md.
 //
 // The terms of cluster/requests/waiting/:
 // - A *waiting client* is a client whose blocking command (BLPOP) has no answer yet.

@@ -139,7 +139,7 @@ int64_t Minting::GrantTime(const NodeStep& step, Operation* op, NodeId minter, b
 }
 
 // Replaces a stalled minter, but only once that minter would refuse the write. The earlier attempt
-// must be minted before the later one (docs/decisions/0009-retried-writes.md).
+// must be minted before the later one (docs/internals/versions.md).
 void Minting::Hedge(const NodeStep& step, Operation* op) {
   const NodeId minter = op->asked.back().node;
   if (step.now.mono_us >= op->refused_us && !context_->liveness.IsPrompt(minter)) {

@@ -1,6 +1,6 @@
 // Minting is the first stage of a write: one replica mints the version (Dynamo, section 4.4). It
 // chooses the minter, and asks the next node if the minter is silent or refuses
-// (docs/decisions/0009-retried-writes.md). It hands the delta to Storing, or refuses the write.
+// (docs/internals/versions.md). It hands the delta to Storing, or refuses the write.
 #pragma once
 
 #include <cstdint>

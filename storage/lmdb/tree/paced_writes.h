@@ -1,5 +1,5 @@
 // Paced writes: a disk that syncs 512 MB at once serves nothing else for a second. So the engine
-// syncs a large value a few MiB at a time (docs/decisions/0024-shared-bytes.md).
+// syncs a large value a few MiB at a time (docs/internals/storage.md).
 #pragma once
 
 #include <cstddef>

@@ -117,7 +117,7 @@ class Checker {
     uint64_t whole_reads = 0;   // programs that read several keys, and had to see an EXEC
     uint64_t popped = 0;        // elements, by clients that waited for them
     uint64_t twins = 0;         // writes that were minted twice under one operation id
-    // Final values that have a twin which an acknowledged write covered (decision 9).
+    // Final values with a twin that an acknowledged write covered (docs/internals/versions.md).
     uint64_t twins_back = 0;
     uint64_t twins_shown = 0;  // those that a GET shows
   };

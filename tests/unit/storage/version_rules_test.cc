@@ -1,4 +1,4 @@
-// A random model check of the rules in docs/architecture.md, "Versions". They govern minting,
+// A random model check of the rules in docs/internals/versions.md. They govern minting,
 // contexts, and giving up a copy. The model has five nodes, N=3, W=2 and two keys. Only the objects
 // come from outside this file. Replicas and fallbacks mint writes: blind, plain, or on top of a
 // read or an earlier put. Messages are lost, late and doubled. One node at a time loses its
