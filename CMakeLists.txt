@@ -11,11 +11,27 @@ endif()
 # At -O3 g++ 12's -Wrestrict warns about correct code.
 # NDEBUG turns off the libraries' own assertions. Ours (CHECK) stay on.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
+# The type Dev is for the loop of editing and testing (`make dev`).
+set(CMAKE_CXX_FLAGS_DEV "-Og -DNDEBUG")
 # SANITIZE is empty, "address,undefined" or "thread".
 set(SANITIZE "" CACHE STRING "sanitizers to build with")
 option(FUZZERS "build the libFuzzer targets (clang only)" OFF)
+# Our checks turn this on. A warning of another compiler must not stop a user's build.
+option(WERROR "treat warnings as errors" OFF)
 
-add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Werror -fno-omit-frame-pointer)
+add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -fno-omit-frame-pointer)
+if(WERROR)
+  add_compile_options(-Werror)
+endif()
+if(CMAKE_BUILD_TYPE STREQUAL Dev)
+  add_link_options(-fuse-ld=mold)
+  # No object names the work tree, so all work trees share ccache's entries.
+  add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
+  if(CMAKE_CXX_COMPILER_LAUNCHER STREQUAL ccache)
+    list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
+         CCACHE_SLOPPINESS=pch_defines,time_macros)
+  endif()
+endif()
 # g++ 12 mistakes the move of an empty absl::InlinedVector for a use of uninitialised memory, or for
 # an index out of bounds. clang checks the first, and ASan the second.
 add_compile_options(
@@ -63,7 +79,7 @@ endif()
 include_directories(${CMAKE_SOURCE_DIR})
 
 # Includes and templates take most of the compile time, so the build compiles a library as one unit.
-# -DCMAKE_UNITY_BUILD=OFF compiles each file by itself. Use it while you change one file often.
+# The type Dev has a unit for each folder. -DCMAKE_UNITY_BUILD=OFF compiles each file by itself.
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile the files of a library as one")
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 if(CMAKE_UNITY_BUILD)
@@ -105,12 +121,20 @@ endfunction()
 precompiled_headers(headers)
 
 # Each layer is one static library, so a dependency on a higher layer does not link.
-function(cartwheel_library name)
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${name}/*.cc)
-  list(FILTER sources EXCLUDE REGEX "/commands/scripting/")  # a target of its own
-  add_library(${name} STATIC ${sources})
-  target_link_libraries(${name} PUBLIC ${ARGN})
-  use_headers(${name} headers)
+# The folder a/b makes the library a_b.
+function(cartwheel_library folder)
+  string(REPLACE / _ name ${folder})
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/${folder} ${folder}/*.cc)
+  list(FILTER sources EXCLUDE REGEX "^(scripting|conversion)/")  # targets of their own
+  list(TRANSFORM sources PREPEND ${folder}/)
+  if(sources)
+    add_library(${name} STATIC ${sources})
+    target_link_libraries(${name} PUBLIC ${ARGN})
+    use_headers(${name} headers)
+  else()
+    add_library(${name} INTERFACE)
+    target_link_libraries(${name} INTERFACE ${ARGN})
+  endif()
 endfunction()
 
 cartwheel_library(base PkgConfig::XXHASH OpenSSL::Crypto fmt::fmt)
@@ -122,7 +146,8 @@ cartwheel_library(storage base absl::btree absl::inlined_vector absl::node_hash_
 # For storage/lmdb/tree/paced_writes.cc. It works only with the static LMDB.
 target_link_options(storage INTERFACE LINKER:--wrap=pwrite,--wrap=writev,-u,__wrap_pwrite)
 cartwheel_library(values base absl::flat_hash_set)
-cartwheel_library(commands storage values protocol absl::flat_hash_map PkgConfig::LUAJIT
+cartwheel_library(legacy storage values)
+cartwheel_library(commands legacy storage values protocol absl::flat_hash_map PkgConfig::LUAJIT
                   ${LUA_CJSON})
 # An error in Lua unwinds these frames.
 file(GLOB scripting_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/commands/scripting/*.cc)
@@ -131,11 +156,13 @@ target_compile_options(scripting PRIVATE -fexceptions)
 target_link_libraries(scripting PRIVATE fmt::fmt PkgConfig::LUAJIT)
 target_sources(commands PRIVATE $<TARGET_OBJECTS:scripting>)
 cartwheel_library(cluster commands)
+cartwheel_library(legacy/conversion cluster legacy)
 file(GLOB server_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/*/*.cc)
 list(REMOVE_ITEM server_sources ${CMAKE_SOURCE_DIR}/server/process/main.cc)
 add_library(server STATIC ${server_sources})
 target_compile_definitions(server PRIVATE CARTWHEEL_VERSION="${PROJECT_VERSION}")
-target_link_libraries(server PUBLIC cluster PkgConfig::UV spdlog::spdlog Threads::Threads)
+target_link_libraries(server PUBLIC legacy_conversion cluster PkgConfig::UV spdlog::spdlog
+                      Threads::Threads)
 use_headers(server headers)
 # spdlog throws.
 set_source_files_properties(server/process/log.cc PROPERTIES COMPILE_OPTIONS -fexceptions
@@ -152,6 +179,7 @@ if(TESTS)
   enable_testing()
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 32)  # so that the largest test program takes both processors
   find_package(GTest REQUIRED)
+  add_custom_target(quick_programs)  # all that `make quick` runs
   # Optimising a test takes far longer than running it.
   precompiled_headers(test_headers <gtest/gtest.h>)
   target_compile_options(test_headers PRIVATE -Og)
@@ -159,6 +187,8 @@ if(TESTS)
   function(use_googletest target)
     target_link_libraries(${target} GTest::gtest_main fmt::fmt)
     target_compile_options(${target} PRIVATE -Og)
+    target_compile_definitions(${target} PRIVATE CARTWHEEL_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+    add_dependencies(quick_programs ${target})
     use_headers(${target} test_headers)
   endfunction()
   add_subdirectory(tests)
@@ -167,4 +197,29 @@ if(TESTS)
   if(TARGET cartwheel)
     add_subdirectory(redis-tests)
   endif()
+  add_dependencies(quick_programs story cartwheel-sim)
+endif()
+
+# Gives each target in this directory and below a unit for each folder of its sources.
+function(compile_by_folder directory)
+  get_directory_property(targets DIRECTORY ${directory} BUILDSYSTEM_TARGETS)
+  foreach(target ${targets})
+    set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+    get_target_property(sources ${target} SOURCES)
+    list(FILTER sources INCLUDE REGEX "\\.cc$")
+    foreach(source ${sources})
+      cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${directory})
+      cmake_path(GET source PARENT_PATH folder)
+      cmake_path(RELATIVE_PATH folder BASE_DIRECTORY ${CMAKE_SOURCE_DIR})
+      string(MAKE_C_IDENTIFIER ${folder} group)
+      set_source_files_properties(${source} DIRECTORY ${directory} PROPERTIES UNITY_GROUP ${group})
+    endforeach()
+  endforeach()
+  get_directory_property(subdirectories DIRECTORY ${directory} SUBDIRECTORIES)
+  foreach(subdirectory ${subdirectories})
+    compile_by_folder(${subdirectory})
+  endforeach()
+endfunction()
+if(CMAKE_BUILD_TYPE STREQUAL Dev)
+  compile_by_folder(${CMAKE_SOURCE_DIR})
 endif()

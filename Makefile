@@ -8,8 +8,17 @@ SOAK_MINUTES ?= 30
 TIDY_SECONDS ?= 150
 # Labels of tests that `make test` leaves out.
 SKIP ?= soak
+# The ninja targets of `make dev`. With `TARGETS=` it only configures.
+TARGETS ?= cartwheel
+# More compiler flags for `make dev` and `make quick`, such as -g.
+DEV_FLAGS ?=
+QUICK_SEEDS ?= 3
+# Our checks treat warnings as errors. A build directory remembers that, and the other targets leave
+# it as it is. So `make test` compiles nothing again, neither after `make` nor after `make check`.
+CONFIGURE_STRICT = $(CONFIGURE) -DWERROR=ON
+CONFIGURE_DEV = $(CONFIGURE_STRICT) -B build-dev -DCMAKE_BUILD_TYPE=Dev -DCMAKE_CXX_FLAGS='$(DEV_FLAGS)'
 
-.PHONY: all run test check redis-suite applications compatibility bench asan tsan clang fuzz soak mutants format clean
+.PHONY: all run dev quick test check redis-suite applications compatibility bench asan tsan clang fuzz soak mutants format clean
 
 # Builds only the server, for release. It does not need the tests' packages.
 all:
@@ -19,6 +28,19 @@ all:
 
 run: all
 	@exec scripts/run-local $(BUILD)/cartwheel
+
+# Builds for the loop of editing and testing: a unit for each folder, little optimisation, mold.
+dev:
+	@scripts/install-deps dev
+	@$(CONFIGURE_DEV) > /dev/null
+	@$(if $(TARGETS),ninja -C build-dev $(TARGETS))
+
+# Unit tests, stories and a few seeds of the simulator, on the build of `make dev`.
+quick:
+	@scripts/install-deps dev
+	@$(CONFIGURE_DEV) > /dev/null
+	@scripts/run-tests build-dev --target quick_programs -L 'unit|script' -LE fuzz
+	@build-dev/cartwheel-sim --seeds $(QUICK_SEEDS) --seconds 20
 
 test:
 	@start=$$(date +%s) && scripts/install-deps test && installed=$$(($$(date +%s) - start)) && \
@@ -30,7 +52,7 @@ test:
 check:
 	@scripts/install-deps
 	@scripts/format --check
-	@$(CONFIGURE) -B $(BUILD) -DTESTS=ON > /dev/null
+	@$(CONFIGURE_STRICT) -B $(BUILD) -DTESTS=ON > /dev/null
 	@scripts/run-tests $(BUILD) -L 'unit|script|rules'
 	@scripts/simulate $(BUILD) --seconds 60 --first-seed 1001  # `make test` plays the first 200
 	@scripts/tidy $(BUILD) --seconds $(TIDY_SECONDS)
@@ -61,25 +83,25 @@ bench: all
 
 asan:
 	@scripts/install-deps
-	@$(CONFIGURE) -B build-asan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=address,undefined > /dev/null
+	@$(CONFIGURE_STRICT) -B build-asan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=address,undefined > /dev/null
 	@exec scripts/run-tests build-asan -LE 'soak|rules'
 
 # Tests only the code with threads: the engine with its log and checkpoints, and the processes.
 tsan:
 	@scripts/install-deps
-	@$(CONFIGURE) -B build-tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=thread > /dev/null
+	@$(CONFIGURE_STRICT) -B build-tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo -DSANITIZE=thread > /dev/null
 	@TSAN_OPTIONS="suppressions=$(CURDIR)/tests/tsan_suppressions.txt $$TSAN_OPTIONS" \
 	  exec scripts/run-tests build-tsan -L threads -LE soak
 
 # Compiles each file by itself, so that it must include the headers that it needs.
 clang:
 	@scripts/install-deps
-	@$(CONFIGURE) -B build-clang -DCMAKE_UNITY_BUILD=OFF -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_C_COMPILER=clang > /dev/null
+	@$(CONFIGURE_STRICT) -B build-clang -DCMAKE_UNITY_BUILD=OFF -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_C_COMPILER=clang > /dev/null
 	@exec scripts/run-tests build-clang -L 'unit|script'
 
 fuzz:
 	@scripts/install-deps
-	@$(CONFIGURE) -B build-fuzz -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_COMPILER=clang++ \
+	@$(CONFIGURE_STRICT) -B build-fuzz -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_COMPILER=clang++ \
 	  -DCMAKE_C_COMPILER=clang -DSANITIZE=address,undefined -DFUZZERS=ON > /dev/null
 	@exec scripts/fuzz build-fuzz $(FUZZ_SECONDS)
 
@@ -100,4 +122,4 @@ format:
 	@scripts/format
 
 clean:
-	rm -rf build build-asan build-tsan build-clang build-fuzz
+	rm -rf build build-dev build-asan build-tsan build-clang build-fuzz

@@ -6,9 +6,9 @@
 
 1. A folder includes only the folders below it. Only one library sees each foreign header, such as
    uv.h or lmdb.h.
-2. The core is base, protocol, storage, values, commands and cluster, without storage/lmdb. It has
-   no I/O, clock, randomness of its own, threads, logging or environment. It keeps nothing static
-   that changes.
+2. The core is base, protocol, storage, values, legacy, commands and cluster, without storage/lmdb
+   and legacy/conversion. It has no I/O, clock, randomness of its own, threads, logging or
+   environment. It keeps nothing static that changes.
 3. The core does not walk hash maps. Their order would change how nodes act, and a simulation would
    not repeat. If the order provably stays inside, say so with `// order stays inside: why`. Put
    that comment on the line or the one above.
@@ -34,7 +34,8 @@ MAY_INCLUDE = {
     "protocol": {"base", "protocol"},
     "storage": {"base", "storage"},
     "values": {"base", "values"},
-    "commands": {"base", "protocol", "storage", "values", "commands"},
+    "legacy": {"base", "storage", "values", "legacy"},
+    "commands": {"base", "protocol", "storage", "values", "legacy", "commands"},
 }
 # The rooms of cluster/, and the rooms that stand below each.
 BELOW = {
@@ -54,29 +55,30 @@ BELOW = {
 }
 ROOMS = {f"cluster/{room}" for room in BELOW}
 for room, below in BELOW.items():
-    MAY_INCLUDE[f"cluster/{room}"] = {"base", "protocol", "storage", "values", "commands",
+    MAY_INCLUDE[f"cluster/{room}"] = {"base", "protocol", "storage", "values", "legacy", "commands",
                                       f"cluster/{room}",
                                       *(f"cluster/{other}" for other in below)}
-MAY_INCLUDE["server"] = {"base", "protocol", "storage", "storage/lmdb", "storage/memory", "values",
-                         "commands", *ROOMS, "server"}
-CORE = {"base", "protocol", "storage", "storage/memory", "values", "commands", *ROOMS}
+CORE = {"base", "protocol", "storage", "storage/memory", "values", "legacy", "commands", *ROOMS}
+WITH_IO = {"storage/lmdb", "legacy/conversion", "server"}
+MAY_INCLUDE["legacy/conversion"] = CORE | {"storage/lmdb", "legacy/conversion"}
+MAY_INCLUDE["server"] = CORE | WITH_IO
 OURS = set(MAY_INCLUDE) | {"tests", "bench", "examples", "redis-tests"}
 
 # A foreign header, and the folders of MAY_INCLUDE that may see it.
 FOREIGN = [
     (r"uv\.h|uv/.*", {"server"}),
-    (r"lmdb\.h", {"storage/lmdb"}),
+    (r"lmdb\.h", {"storage/lmdb", "legacy/conversion"}),
     (r"spdlog/.*", {"server"}),
     (r"lua.*|lauxlib\.h", {"commands"}),
     (r"xxhash\.h", {"base"}),
     (r"openssl/.*", {"base", "server"}),
     (r"hiredis/.*|gtest/.*|gmock/.*|benchmark/.*", set()),
-    (r"chrono|ctime|time\.h|sys/time\.h|sys/times\.h|absl/time/.*", {"server", "storage/lmdb"}),
+    (r"chrono|ctime|time\.h|sys/time\.h|sys/times\.h|absl/time/.*", WITH_IO),
     (r"random|sys/random\.h|absl/random/.*", {"server"}),
     (r"thread|mutex|shared_mutex|condition_variable|future|atomic|semaphore|barrier|latch|stop_token|"
      r"pthread\.h|absl/synchronization/.*", {"server", "storage/lmdb"}),
     (r"iostream|fstream|filesystem|syslog\.h|unistd\.h|fcntl\.h|sys/socket\.h|sys/stat\.h|dirent\.h|"
-     r"netinet/.*|arpa/.*|netdb\.h|poll\.h|sys/mman\.h", {"server", "storage/lmdb"}),
+     r"netinet/.*|arpa/.*|netdb\.h|poll\.h|sys/mman\.h", WITH_IO),
 ]
 
 # Banned in the core, each with what it is.
@@ -372,6 +374,12 @@ PLANTS = [
     ("storage/memory/a.cc", '#include "storage/lmdb/log/log.h"\n', "may not include storage/lmdb"),
     ("cluster/node/a.cc", '#include "server/loop.h"\n', "may not include server/"),
     ("cluster/node/a.cc", '#include "storage/memory/engine.h"\n', "may not include storage/memory"),
+    ("legacy/a.cc", '#include "cluster/ring/ring.h"\n', "may not include cluster/"),
+    ("legacy/a.cc", '#include "legacy/conversion/a.h"\n', "may not include legacy/conversion"),
+    ("legacy/a.cc", "#include <lmdb.h>\n", "may not see lmdb.h"),
+    ("legacy/a.cc", "void F() { std::ofstream(path); }", "I/O"),
+    ("storage/b.cc", '#include "legacy/a.h"\n', "may not include legacy/"),
+    ("cluster/node/a.cc", '#include "legacy/conversion/a.h"\n', "may not include legacy/conversion"),
     ("server/a.cc", '#include "tests/fake.h"\n', "may not include tests/"),
     ("cluster/node/a.cc", '#include "node.h"\n', "written from the root"),
     ("cluster/node/a.cc", "#include <uv.h>\n", "may not see uv.h"),
@@ -422,6 +430,9 @@ PLANTS = [
      hub_function("Hub::Part Free()", 300), None),
     ("values/b.cc", hub_function("void Hub::F()", 300), None),
     ("values/b.cc", TWICE, None),
+    ("commands/a.cc cluster/ring/a.cc server/a.cc", '#include "legacy/a.h"\n', None),
+    ("legacy/conversion/a.cc", '#include <lmdb.h>\n#include <filesystem>\n#include "legacy/a.h"\n'
+     '#include "cluster/ring/ring.h"\n#include "storage/lmdb/log/log.h"\n', None),
     ("storage/b.cc", TWICE.replace("kTwice", "kOnce").replace("F()", "G()"), None),
     ("cluster/node/a.cc", '#include <absl/container/flat_hash_map.h>\n\n#include "cluster/node/node.h"\n'
      '#include "storage/engine.h"\n#include "protocol/request_parser.h"\n', None),
