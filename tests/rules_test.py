@@ -14,17 +14,21 @@
    that comment on the line or the one above.
 4. A library, or a test program, compiles several files as one. So the names in their unnamed
    namespaces must differ from file to file.
-5. No folder of code has more than 30 files, and no file more than 500 lines. That includes tests,
-   benchmarks, examples and scripts. Fuzz corpora and npm's lock files are data, and do not count.
-6. No class of the server has more than 500 lines. Its definition counts, and its functions in all
-   files.
+5. No file of code has more than 500 lines. That includes tests, benchmarks, examples and scripts.
+   Fuzz corpora, samples of formats and npm's lock files are data, and do not count.
+6. The includes between folders form no cycle. A subfolder counts as a folder of its own.
+   tests/include_cycles.txt excuses the cycles that exist. That list may only shrink.
 """
 
 import collections
+import functools
 import pathlib
+import posixpath
 import re
 import sys
 import tempfile
+
+from rules_plants import PLANTED_TREES, PLANTS, TWICE
 
 # Folder, longest first: the folders of ours that its files may include.
 MAY_INCLUDE = {
@@ -62,7 +66,8 @@ CORE = {"base", "protocol", "storage", "storage/memory", "values", "legacy", "co
 WITH_IO = {"storage/lmdb", "legacy/conversion", "server"}
 MAY_INCLUDE["legacy/conversion"] = CORE | {"storage/lmdb", "legacy/conversion"}
 MAY_INCLUDE["server"] = CORE | WITH_IO
-OURS = set(MAY_INCLUDE) | {"tests", "bench", "examples", "redis-tests"}
+NO_LAYER = ("tests", "bench", "examples", "redis-tests")
+OURS = {*MAY_INCLUDE, *NO_LAYER}
 
 # A foreign header, and the folders of MAY_INCLUDE that may see it.
 FOREIGN = [
@@ -107,20 +112,17 @@ ALLOWED = {("base/check.cc", "logging"), ("base/fiber.cc", "sys/mman.h")}
 
 HASHED = r"\b(?:absl\s*::\s*|std\s*::\s*)?(?:flat_hash_|node_hash_|unordered_)(?:multi)?(?:map|set)\b"
 EXCUSE = "order stays inside:"
-MOST_FILES = 30
+CYCLES = "tests/include_cycles.txt"
 MOST_LINES = 500
 # Rule 5 does not count data, hidden files, and what tools leave behind.
-NOT_CODE = re.compile(r"^tests/fuzz/corpus/|/(package-lock\.json$|\.|__pycache__/|node_modules/)")
+NOT_CODE = re.compile(r"^tests/fuzz/corpus/|^tests/formats/(?!.*\.(py|cc|h)$)|"
+                      r"/(package-lock\.json$|\.|__pycache__/|node_modules/)")
+INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.M)
 
 # A line that begins at the left margin and defines a type, a constant or a function.
 OWN_NAME = re.compile(r"(?!TEST|return\b|namespace\b|template\b|using namespace\b)"
                       r"(?:(?:struct|class|enum|enum class|using) (\w+)\b(?! \w)|"
                       r"\w[\w:<>,*& ]*[ *&](\w+)(?:\(|\[| =|\{))")
-
-# The definitions of a class and of its functions begin at the left margin.
-CLASS_HEAD = re.compile(r"^(?:class|struct) (?:\[\[.*?\]\] )?(?P<name>\w+(?:::\w+)*)[^;{()]*\{", re.M)
-FUNCTION_HEAD = re.compile(r"^(?:[\w\[][^\n(=]*[ *&])?(?P<name>[A-Z]\w*(?:::\w+)*)(?:<[\w, ]*>)?::"
-                           r"(?:~?\w+|operator[^\n(]*(?:\(\))?)\(", re.M)
 
 
 def blank(match):
@@ -152,7 +154,7 @@ def line_of(text, offset):
 
 
 def include_findings(path, folder, code):
-    for match in re.finditer(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', code, re.M):
+    for match in INCLUDE.finditer(code):
         name, line = match.group(2), line_of(code, match.start())
         target = folder_of(name) if "/" in name else None
         if match.group(1) == '"' and target is None:
@@ -189,6 +191,7 @@ def static_findings(code):
                 " ".join(match.group(0).split())[:60]
 
 
+@functools.cache
 def hashed_names(code):
     """Names of variables, members and parameters whose type is a hash map, also by an alias."""
     aliases = re.findall(r"\busing\s+(\w+)\s*=\s*" + HASHED, code)
@@ -231,7 +234,7 @@ def read_all(root, tops):
     """(path, (text, text without comments and literals)) of the sources in these folders."""
     for top in tops:
         for path in sorted((root / top).rglob("*")):
-            if path.suffix in (".h", ".cc"):
+            if path.suffix in (".h", ".cc") and "node_modules" not in path.parts:
                 text = path.read_text(encoding="utf-8")
                 yield path.relative_to(root).as_posix(), (text, strip(text))
 
@@ -273,52 +276,59 @@ def count_lines(root):
 
 
 def size_findings(root):
-    lengths = dict(count_lines(root))
-    counts = collections.Counter(path.rpartition("/")[0] for path in lengths)
-    for folder, count in counts.items():
-        if count > MOST_FILES:
-            yield folder, 0, f"more than {MOST_FILES} files in one folder"
-    for path, lines in lengths.items():
+    for path, lines in count_lines(root):
         if lines > MOST_LINES:
             yield path, MOST_LINES + 1, f"more than {MOST_LINES} lines in one file"
 
 
-def end_of_definition(code, start):
-    """The offset of the brace or semicolon that ends the definition."""
-    depth = 0
-    for token in re.compile(r"[{};]").finditer(code, start):
-        depth += {"{": 1, "}": -1, ";": 0}[token.group()]
-        # After a member's initialiser in braces, a constructor goes on.
-        if depth == 0 and not re.compile(r"\s*[,{)]").match(code, token.end()):
-            return token.start()
-    return len(code)
-
-
-def class_parts(code):
-    """(class, first line, lines) of the definitions of classes and of their functions."""
-    for pattern in (CLASS_HEAD, FUNCTION_HEAD):
-        for head in pattern.finditer(code):
-            lines = code.count("\n", head.start(), end_of_definition(code, head.start())) + 1
-            yield head.group("name"), line_of(code, head.start()), lines
-
-
-def class_findings(files):
-    """Classes of one name count together only within a library."""
-    classes = collections.defaultdict(list)
+def folder_includes(files):
+    """{folder: {included folder: (path, line) of the first such include}}."""
+    graph = {}
     for path, (_, code) in files.items():
-        for name, line, lines in class_parts(code):
-            classes[folder_of(path), name].append((lines, path, line))
-    for (_, name), parts in classes.items():
-        total = sum(lines for lines, _, _ in parts)
-        if total > MOST_LINES:
-            _, path, line = max(parts)
-            yield path, line, f"more than {MOST_LINES} lines in one class: {name} has {total}"
+        folder = posixpath.dirname(path)
+        for match in INCLUDE.finditer(code):
+            # The compiler looks beside the file first, then in the root.
+            names = (posixpath.normpath(f"{start}/{match.group(2)}") for start in (folder, "."))
+            target = next((posixpath.dirname(name) for name in names if name in files), folder)
+            if target != folder:
+                graph.setdefault(folder, {}).setdefault(target, (path, line_of(code, match.start())))
+    return graph
+
+
+def shortest_way(graph, start, goal):
+    """The folders from start to goal along includes, or None."""
+    ways, pending = {start: [start]}, collections.deque([start])
+    while pending and goal not in ways:
+        folder = pending.popleft()
+        for target in graph.get(folder, ()):
+            if target not in ways:
+                ways[target] = ways[folder] + [target]
+                pending.append(target)
+    return ways.get(goal)
+
+
+def excused_includes(root):
+    """{"folder -> folder": its line in the list}."""
+    lines = (root / CYCLES).read_text(encoding="utf-8").splitlines()
+    return {line: number for number, line in enumerate(lines, 1) if line and line[0] != "#"}
+
+
+def cycle_findings(root, files):
+    graph, excused = folder_includes(files), excused_includes(root)
+    for folder, targets in graph.items():
+        for target, (path, line) in targets.items():
+            way_back = shortest_way(graph, target, folder)
+            if way_back and not excused.pop(f"{folder} -> {target}", None):
+                yield path, line, "a new cycle of includes: " + " -> ".join([folder, *way_back])
+    for entry, line in excused.items():
+        yield CYCLES, line, f"{entry} is part of no cycle: remove this line"
 
 
 def find_all(root):
     """[(path, line, what)] over the tree."""
-    files = dict(read_all(root, sorted({folder.split("/")[0] for folder in MAY_INCLUDE})))
-    findings = [*size_findings(root), *class_findings(files)]
+    sources = dict(read_all(root, sorted({folder.split("/")[0] for folder in OURS})))
+    files = {path: texts for path, texts in sources.items() if not path.startswith(NO_LAYER)}
+    findings = [*size_findings(root), *cycle_findings(root, sources)]
     for path, (raw, code) in files.items():
         folder = folder_of(path)
         found = list(include_findings(path, folder, code))
@@ -327,150 +337,38 @@ def find_all(root):
             found += static_findings(code)
             # Headers declare members, and other files of the folder walk them. Their names end in
             # '_', or follow '.' or '->'. So a folder's headers count for all its files.
-            names = hashed_names(code)
+            names = set(hashed_names(code))
             for other, (_, other_code) in files.items():
                 if other.endswith(".h") and folder_of(other) == folder:
                     names |= hashed_names(other_code)
             found += walk_findings(code, raw, names)
         findings += [(path, line, what) for line, what in found]
     programs = {}
-    for path, (_, code) in [*files.items(), *read_all(root, ["tests/unit", "tests/simulation"])]:
-        if path.endswith(".cc"):
+    for path, (_, code) in sources.items():
+        in_a_unit = path in files or path.startswith(("tests/unit/", "tests/simulation/"))
+        if in_a_unit and path.endswith(".cc"):
             programs.setdefault(program_of(path), {})[path] = code
     for codes in programs.values():
         findings += shared_name_findings(codes)
     return files, findings
 
 
-# --- self test: each planted file, and a piece of what must be said of it (None: nothing) ---
-
-TWICE = ("namespace cartwheel {\nnamespace {\n\nvoid F() {\n}\nconstexpr int kTwice = 1;\n\n"
-         "}  // namespace\n}\n")
-# With the planted functions of the same class, this file of 300 lines makes a large class.
-HUB = "class Hub {\n  Hub() {}\n" + "  int a_;\n" * 297 + "};\n"
-
-
-def hub_function(head, lines):
-    return head + " {\n" + "  G();\n" * (lines - head.count("\n") - 2) + "}\n"
-
-
-def many(pattern, count):
-    """Several paths for one plant."""
-    return " ".join(pattern % number for number in range(count))
-
-
-PLANTS = [
-    ("storage/b.cc", hub_function("void Hub::F()", 201), "one class: Hub has 501"),
-    ("storage/b.cc", hub_function("Hub::Hub(int a)\n    : a_{a}, b_{a}", 100) +
-     hub_function("std::vector<Other::Part> Hub::F(int a,\n    int b) const", 101), "Hub has 501"),
-    ("base/a.cc", "\n" * 501, "more than 500 lines"),
-    ("redis-tests/ring/test_a.py", "\n" * 501, "more than 500 lines"),
-    ("scripts/a", "\n" * 501, "more than 500 lines"),
-    (many("base/a%d.cc", 31), "", "more than 30 files"),
-    (many("tests/scripts/stories/a%d.txt", 31), "", "more than 30 files"),
-    ("base/a.cc", '#include "storage/engine.h"\n', "may not include storage/"),
-    ("protocol/a.h", '#include "cluster/node/node.h"\n', "may not include cluster/"),
-    ("storage/a.cc", '#include "storage/lmdb/log/log.h"\n', "may not include storage/lmdb"),
-    ("storage/memory/a.cc", '#include "storage/lmdb/log/log.h"\n', "may not include storage/lmdb"),
-    ("cluster/node/a.cc", '#include "server/loop.h"\n', "may not include server/"),
-    ("cluster/node/a.cc", '#include "storage/memory/engine.h"\n', "may not include storage/memory"),
-    ("legacy/a.cc", '#include "cluster/ring/ring.h"\n', "may not include cluster/"),
-    ("legacy/a.cc", '#include "legacy/conversion/a.h"\n', "may not include legacy/conversion"),
-    ("legacy/a.cc", "#include <lmdb.h>\n", "may not see lmdb.h"),
-    ("legacy/a.cc", "void F() { std::ofstream(path); }", "I/O"),
-    ("storage/b.cc", '#include "legacy/a.h"\n', "may not include legacy/"),
-    ("cluster/node/a.cc", '#include "legacy/conversion/a.h"\n', "may not include legacy/conversion"),
-    ("server/a.cc", '#include "tests/fake.h"\n', "may not include tests/"),
-    ("cluster/node/a.cc", '#include "node.h"\n', "written from the root"),
-    ("cluster/node/a.cc", "#include <uv.h>\n", "may not see uv.h"),
-    ("storage/lmdb/a.cc", "#include <uv.h>\n", "may not see uv.h"),
-    ("server/a.cc", "#include <lmdb.h>\n", "may not see lmdb.h"),
-    ("storage/a.cc", "#include <lmdb.h>\n", "may not see lmdb.h"),
-    ("cluster/node/a.cc", "#include <spdlog/spdlog.h>\n", "may not see spdlog"),
-    ("storage/a.cc", "#include <xxhash.h>\n", "may not see xxhash.h"),
-    ("cluster/node/a.cc", "#include <chrono>\n", "may not see chrono"),
-    ("cluster/node/a.cc", "#include <mutex>\n", "may not see mutex"),
-    ("protocol/a.cc", "#include <unistd.h>\n", "may not see unistd.h"),
-    ("cluster/node/a.cc", "auto t = 1;\nvoid F() { int64_t t = std::chrono::seconds(1).count(); }", "a clock"),
-    ("cluster/node/a.cc", "void F() { int64_t t = time(nullptr); }", "a clock"),
-    ("cluster/node/a.cc", "void F() { clock_gettime(0, &t); }", "a clock"),
-    ("storage/a.cc", "void F() { std::random_device device; }", "chance"),
-    ("storage/a.cc", "int F() { return rand(); }", "chance"),
-    ("cluster/node/a.cc", "void F() { std::thread t(G); }", "a thread"),
-    ("cluster/node/a.cc", "void F() { std::lock_guard<std::mutex> g(m); }", "a lock"),
-    ("cluster/node/a.h", "struct A { std::atomic<int> n; };", "a lock or an atomic"),
-    ("base/a.cc", "void F() { usleep(10); }", "a sleep"),
-    ("cluster/node/a.cc", 'void F() { spdlog::info("x"); }', "logging"),
-    ("cluster/node/a.cc", 'void F() { std::fprintf(stderr, "x"); }', "logging"),
-    ("base/a.cc", 'void F() { std::printf("x"); }', "logging"),
-    ("cluster/node/a.cc", 'void F() { const char* h = getenv("HOME"); }', "the environment"),
-    ("storage/a.cc", 'void F() { std::ofstream(path); }', "I/O"),
-    ("cluster/node/a.cc", "void F() {\n  static int calls = 0;\n}", "static state"),
-    ("cluster/node/a.cc", "static std::string last;\n", "static state"),
-    ("cluster/node/a.h", "class A {\n  static int count_;\n};", "static state"),
-    ("cluster/node/a.cc", "int g_calls = 0;\n", "variable of the whole program"),
-    ("cluster/node/a.cc", "std::map<int, int> cache;\n", "variable of the whole program"),
-    ("cluster/node/a.cc", "absl::flat_hash_map<int, std::vector<int>> m;\nvoid F() {\n"
-     "  for (const auto& [k, v] : m) G(k);\n}", "a walk over"),
-    ("cluster/node/a.h", "class A {\n  std::unordered_set<int> seen_;\n  void F() { G(*seen_.begin()); }\n};",
-     "a walk over"),
-    ("cluster/node/a.cc", "using Table = absl::flat_hash_map<int, int>;\nvoid F(const Table& table) {\n"
-     "  for (auto& entry : table) G(entry);\n}", "a walk over"),
-    ("cluster/node/a.cc", "void F(Parts& p) {\n  absl::flat_hash_set<int> links;\n"
-     "  for (auto& entry : p.links) G(entry);\n}", "a walk over"),
-    ("storage/b.cc", TWICE, "kTwice is also in storage/a.cc"),
-    ("storage/b.cc", TWICE.replace("constexpr int kTwice = 1;", "std::string kTwice(int a) {\n}"),
-     "kTwice is also in storage/a.cc"),
-    # These must cause no finding.
-    (many("redis-tests/test_%d.py", 30), "\n" * 500, None),
-    (many("tests/fuzz/corpus/bus/%d", 31), "\n" * 501, None),
-    ("redis-tests/package-lock.json redis-tests/__pycache__/a.pyc", "\n" * 501, None),
-    ("storage/b.cc", hub_function("void Hub::F()", 200), None),
-    ("storage/b.cc", "Hub::Hub(int a)\n    : a_(a) {}\n\n// Why.\nint Hub::A() { return a_; }\n" +
-     hub_function("Hub::Part Free()", 300), None),
-    ("values/b.cc", hub_function("void Hub::F()", 300), None),
-    ("values/b.cc", TWICE, None),
-    ("commands/a.cc cluster/ring/a.cc server/a.cc", '#include "legacy/a.h"\n', None),
-    ("legacy/conversion/a.cc", '#include <lmdb.h>\n#include <filesystem>\n#include "legacy/a.h"\n'
-     '#include "cluster/ring/ring.h"\n#include "storage/lmdb/log/log.h"\n', None),
-    ("storage/b.cc", TWICE.replace("kTwice", "kOnce").replace("F()", "G()"), None),
-    ("cluster/node/a.cc", '#include <absl/container/flat_hash_map.h>\n\n#include "cluster/node/node.h"\n'
-     '#include "storage/engine.h"\n#include "protocol/request_parser.h"\n', None),
-    ("server/a.cc", '#include <uv.h>\n#include <chrono>\n#include "storage/lmdb/log/log.h"\n', None),
-    ("storage/lmdb/a.cc", "#include <lmdb.h>\n#include <thread>\nvoid F() { std::mutex m; }", None),
-    ("cluster/node/a.cc", "// std::thread and time(nullptr)\n/* rand() */\nconst char* kText = \"getenv(\";\n",
-     None),
-    ("cluster/node/a.h", "struct A {\n  uint64_t time() const;\n  int64_t clock = 0;\n};\n"
-     "inline uint64_t F(const A& a) { return a.time(); }", None),
-    ("cluster/node/a.cc", "static int Helper(int a) { return a; }\nstatic constexpr int kA = 1;\n"
-     "constexpr char kB[] = \"x\";\nconst int kC = 2;\nstatic const char* const kNames[] = {};\n"
-     "static_assert(kC == 2);\nusing A = int;\nenum class E { kA };\n", None),
-    ("cluster/node/a.cc", "absl::flat_hash_map<int, int> Make();\nvoid F(std::vector<int>& list) {\n"
-     "  absl::flat_hash_map<int, int> m;\n  for (int i : list) m[i]++;\n"
-     "  for (int i = 0; i < 3; ++i) m.erase(i);\n  if (m.find(1) != m.end()) G();\n}", None),
-    ("cluster/node/a.cc", "void F() {\n  absl::flat_hash_map<int, int> m;\n"
-     "  // order stays inside: a sum does not depend on it\n  for (auto& [k, v] : m) sum += v;\n}", None),
-    ("base/check.cc", 'void F() { std::fprintf(stderr, "x"); }', None),
-    ("cluster/node/a.h", "struct A {\n  explicit A(uint64_t seed) : random(seed) {}\n  Random random;\n};", None),
-    ("cluster/node/a.cc", "const uint64_t kLarge = 1'000'000;\nchar F() { return 'a'; }\n", None),
-]
-
-
 def self_test():
     wrong = 0
-    for path, text, expected in PLANTS:
+    trees = [(dict.fromkeys(paths.split(), text), expected) for paths, text, expected in PLANTS]
+    trees += PLANTED_TREES
+    for files, expected in trees:
         with tempfile.TemporaryDirectory() as directory:
             root = pathlib.Path(directory)
-            files = {"storage/a.cc": TWICE, "storage/hub.h": HUB, **dict.fromkeys(path.split(), text)}
-            for planted, content in files.items():
+            for planted, content in {"storage/a.cc": TWICE, CYCLES: "", **files}.items():
                 (root / planted).parent.mkdir(parents=True, exist_ok=True)
                 (root / planted).write_text(content, encoding="utf-8")
             said = [what for _, _, what in find_all(root)[1]]
             good = not said if expected is None else any(expected in what for what in said)
             if not good:
                 wrong += 1
-                print(f"planted in {path}:\n{text}\n  expected {expected!r}, said {said}")
-    print(f"{len(PLANTS)} planted files, {wrong} judged wrongly")
+                print(f"planted {dict(files)}\n  expected {expected!r}, said {said}")
+    print(f"{len(trees)} plants, {wrong} judged wrongly")
     return 1 if wrong else 0
 
 
