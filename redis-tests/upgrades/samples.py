@@ -1,0 +1,90 @@
+"""Packs and unpacks the data directories in tests/formats, and reads all that a node holds.
+
+docs/internals/formats.md describes the samples."""
+
+import hashlib
+import pathlib
+import subprocess
+from typing import Any, Callable
+
+FORMATS = pathlib.Path(__file__).resolve().parents[2] / "tests" / "formats"
+DATABASES = 16
+LONGEST_TEXT = 200  # a longer reply is kept as its hash
+
+# Sends one command, and returns the value of its reply.
+Call = Callable[..., Any]
+
+
+def pack(directory: pathlib.Path, archive: pathlib.Path) -> None:
+    """Writes a new .tar.xz. The zeros of preallocated files become holes."""
+    with archive.open("xb") as out:
+        subprocess.run(["tar", "--create", "--xz", "--sparse", "--hole-detection=raw",
+                        "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
+                        "--directory", str(directory), "."], stdout=out, check=True)
+
+
+def unpack(archive: pathlib.Path, directory: str | pathlib.Path) -> None:
+    """Makes the directory, and fills it with the archive's files."""
+    pathlib.Path(directory).mkdir(parents=True)
+    subprocess.run(["tar", "--extract", "--touch", "--no-same-owner", "--file", str(archive),
+                    "--directory", str(directory)], check=True)
+
+
+def plain(reply: Any) -> Any:
+    """A RESP2 reply as JSON can hold it. Each byte of a string becomes one character."""
+    if isinstance(reply, list):
+        return [plain(part) for part in reply]
+    return reply.decode("latin-1") if isinstance(reply, bytes) else reply
+
+
+def short(reply: Any) -> str:
+    """One line that differs for different replies."""
+    text = ascii(plain(reply))
+    if len(text) <= LONGEST_TEXT:
+        return text
+    return f"{text[:60]}... sha256 {hashlib.sha256(text.encode()).hexdigest()}"
+
+
+def read_stream(call: Call, key: bytes) -> list[Any]:
+    """The entries, and the state of each group. Idle times are left out, because they grow."""
+    groups = []
+    for fields in call("XINFO", "GROUPS", key):
+        group = dict(zip(fields[::2], fields[1::2]))
+        pending = call("XPENDING", key, group[b"name"], "-", "+", 1000)
+        groups.append([group[b"name"], group[b"consumers"], group[b"last-delivered-id"],
+                       [[entry, owner, count] for entry, owner, _, count in pending]])
+    return [call("XRANGE", key, "-", "+"), groups]
+
+
+def read_value(call: Call, key: bytes, kind: str) -> Any:
+    """The whole value of a key, in an order that no release may change."""
+    if kind == "string":
+        return [call("GET", key), call("DYN.GET", key)[1:]]
+    if kind == "hash":
+        fields = call("HGETALL", key)
+        return sorted([name, value] for name, value in zip(fields[::2], fields[1::2]))
+    if kind == "set":
+        return sorted(call("SMEMBERS", key))
+    if kind == "zset":
+        return call("ZRANGE", key, 0, -1, "WITHSCORES")
+    if kind == "list":
+        return call("LRANGE", key, 0, -1)
+    if kind == "stream":
+        return read_stream(call, key)
+    raise ValueError(f"{key!r} has the unknown type {kind}")
+
+
+def describe(call: Call, key: bytes) -> str:
+    """The type, the expiry and the value of a key in the selected database."""
+    kind = call("TYPE", key)
+    return f"{kind} {call('PEXPIRETIME', key)} {short(read_value(call, key, kind))}"
+
+
+def read_keys(call: Call) -> dict[str, str]:
+    """Describes every key, by database and name. Leaves database 0 selected."""
+    keys = {}
+    for db in reversed(range(DATABASES)):
+        call("SELECT", db)
+        for key in call("KEYS", "*"):
+            keys[f"{db} {plain(key)}"] = describe(call, key)
+    return keys

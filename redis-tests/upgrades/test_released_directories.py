@@ -1,0 +1,86 @@
+"""Today's binary opens the data directories that the binary of each level wrote.
+
+make_directories.py made them. If a test fails, keep the samples and mend the reader: users have
+such directories (docs/internals/formats.md)."""
+
+import contextlib
+import json
+import unittest
+
+import samples
+from cluster import Cluster
+
+LEVELS = sorted(samples.FORMATS.glob("level*"))
+
+
+class ReleasedDirectories(unittest.TestCase):
+    maxDiff = None
+
+    @contextlib.contextmanager
+    def opened(self, level, engine, end):
+        """Yields a ring of one node on the sample, and what that node answered before its end."""
+        answers = json.loads((level / f"{engine}-{end}.json").read_text(encoding="ascii"))
+        ring = Cluster(1, engine=engine)
+        samples.unpack(level / f"{engine}-{end}.tar.xz", ring.nodes[0].directory)
+        with ring:
+            self.assertEqual(ring.nodes[0].id(), answers["id"])
+            yield ring, answers
+
+    def check_token_and_dumps(self, call, answers):
+        call("DYN.PUT", "siblings", answers["token"], "book and lamp")
+        self.assertEqual(samples.plain(call("DYN.GET", "siblings")[1:]), [["book and lamp"]])
+        self.assertTrue(answers["dumps"])
+        for key, dump in answers["dumps"].items():
+            call("RESTORE", "restored " + key, 0, bytes.fromhex(dump))
+            self.assertEqual(samples.describe(call, "restored " + key), answers["keys"]["0 " + key])
+
+    def check_work_goes_on(self, call, answers):
+        self.assertEqual(call("EVALSHA", answers["script"], 1, "k", "a"), [b"k", b"a"])
+        self.assertEqual(call("FCALL", "echo", 0, "a"), b"a")
+        self.assertEqual(call("INCR", "counter"), 43)
+        self.assertEqual(call("PFCOUNT", "sparse"), 3)
+        self.assertEqual(call("HSET", "open", "field 7", "again", "field 100", "back"), 1)
+        self.assertEqual(call("XREADGROUP", "GROUP", "group", "reader", "STREAMS", "stream", ">"),
+                         [[b"stream", [[b"3-1", [b"n", b"3"]]]]])
+
+    def check_lmdb(self, end):
+        for level in LEVELS:
+            with self.subTest(level.name), self.opened(level, "lmdb", end) as (ring, answers):
+                node = ring.nodes[0]
+                self.assertEqual("writes from the log" in node.log(), end == "killed", node.log())
+                with node.connect() as connection:
+                    self.assertEqual(samples.read_keys(connection.call), answers["keys"])
+                    self.check_token_and_dumps(connection.call, answers)
+                    self.check_work_goes_on(connection.call, answers)
+                    written = samples.read_keys(connection.call)
+                node.kill()
+                node.start()
+                ring.wait_ready()
+                with node.connect() as connection:
+                    self.assertEqual(samples.read_keys(connection.call), written)
+
+    def check_memory(self, end):
+        for level in LEVELS:
+            with self.subTest(level.name), self.opened(level, "memory", end) as (ring, answers):
+                with ring.nodes[0].connect() as connection:
+                    self.assertEqual(samples.read_keys(connection.call), {})
+                    self.check_token_and_dumps(connection.call, answers)
+
+    def test_the_first_level_has_samples(self):
+        self.assertIn(samples.FORMATS / "level0", LEVELS)
+
+    def test_a_stopped_lmdb_node_has_every_key(self):
+        self.check_lmdb("stopped")
+
+    def test_a_killed_lmdb_node_replays_its_log_and_has_every_key(self):
+        self.check_lmdb("killed")
+
+    def test_a_stopped_memory_node_keeps_its_identity_and_its_ring(self):
+        self.check_memory("stopped")
+
+    def test_a_killed_memory_node_keeps_its_identity_and_its_ring(self):
+        self.check_memory("killed")
+
+
+if __name__ == "__main__":
+    unittest.main()
