@@ -4,7 +4,7 @@ CCACHE := $(if $(shell command -v ccache),-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
 CONFIGURE = cmake -G Ninja $(CCACHE) -S .
 FUZZ_SECONDS ?= 60
 SOAK_MINUTES ?= 30
-# The time limit for clang-tidy in `make check`. The check reports the files that it did not reach.
+# The time that `make check` gives clang-tidy for changed older files. New files have no limit.
 TIDY_SECONDS ?= 150
 # Labels of tests that `make test` leaves out.
 SKIP ?= soak
@@ -47,13 +47,15 @@ test:
 	$(CONFIGURE) -B $(BUILD) -DTESTS=ON > /dev/null && \
 	exec scripts/run-tests $(BUILD) --installed $$installed -LE '$(SKIP)'
 
-# Run this before a commit. It covers layout, rules, warnings, tidy, unit tests, scripts and a
-# minute of simulation.
+# Run this before a commit. It covers layout, rules, warnings, unit tests, scripts, a minute of
+# simulation, and clang-tidy, flake8 and mypy on the new files.
 check:
 	@scripts/install-deps
 	@scripts/format --check
 	@$(CONFIGURE_STRICT) -B $(BUILD) -DTESTS=ON > /dev/null
-	@scripts/run-tests $(BUILD) -L 'unit|script|rules'
+	@scripts/lint-python $(BUILD)
+	@tests/lint_test.py
+	@scripts/run-tests $(BUILD) -L 'unit|script|rules' $(if $(JOBS),-j $(JOBS))
 	@scripts/simulate $(BUILD) --seconds 60 --first-seed 1001  # `make test` plays the first 200
 	@scripts/tidy $(BUILD) --seconds $(TIDY_SECONDS)
 

@@ -1,0 +1,174 @@
+#!/usr/bin/python3
+"""Plants findings in a small tree, and expects scripts/tidy and scripts/lint-python to fail.
+
+`make check` runs this test. `make test` does not, because it installs none of the three tools.
+The tree has no history unless a test makes one, like a source archive.
+"""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+TOOLS = ("scripts/tidy", "scripts/lint-python", "scripts/source_files.py", ".ci/older-files",
+         ".clang-tidy", ".flake8", "mypy.ini")
+# These paths are in .ci/older-files.
+OLDER_SOURCE, OLDER_HEADER, OLDER_SCRIPT = "base/hash.cc", "base/hash.h", "scripts/simulate"
+
+CLEAN = "inline int One() { return 1; }\n"
+FINDING = "inline double Half(int a) { return 1.0 * (a / 2); }\n"
+FINDING_NAME = "bugprone-integer-division"
+SHEBANG = "#!/usr/bin/env python3\n"
+UNTYPED = "def one():\n    return 1\n"
+
+
+class PlantedTree(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.database = []
+        for name in TOOLS:
+            self.write(name, "")
+            shutil.copy(ROOT / name, self.root / name)
+
+    def write(self, name, text):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text, encoding="utf-8")
+
+    def expect(self, status, said, *command, **options):
+        result = subprocess.run(command, cwd=self.root, stdout=subprocess.PIPE,
+                                stderr=subprocess.STDOUT, text=True, **options)
+        self.assertEqual(result.returncode, status, result.stdout)
+        for piece in said:
+            self.assertIn(piece, result.stdout)
+        return result.stdout
+
+
+class Tidy(PlantedTree):
+    def setUp(self):
+        super().setUp()
+        self.source(OLDER_SOURCE, FINDING)
+
+    def source(self, name, text):
+        """Writes a file, and makes the build compile it."""
+        self.write(name, text)
+        path = self.root / name
+        self.database.append({"file": str(path), "command": f"/usr/bin/c++ -I{self.root} -Wall "
+                              f"-Werror -std=c++20 -fno-gcse -include /no/pch -o a.o -c {path}"})
+        self.write("build/compile_commands.json", json.dumps(self.database))
+
+    def tidy(self, status, *said, seconds=0, **options):
+        return self.expect(status, said, "scripts/tidy", "build", f"--seconds={seconds}", **options)
+
+    def commit(self):
+        for command in ("init", "add .", "-c user.name=t -c user.email=t@localhost commit -m t"):
+            self.expect(0, [], "git", *command.split(), env={"PATH": os.environ["PATH"]})
+
+    def test_every_new_file_is_checked_however_short_the_time(self):
+        names = ["cluster/ring/new.cc", "legacy/new.cpp", "tests/unit/base/new_test.cc"]
+        for name in names:
+            self.source(name, FINDING)
+        self.tidy(1, FINDING_NAME, "3 with findings: " + " ".join(names))
+
+    def test_a_file_in_a_unity_file_is_checked(self):
+        self.write("base/new.cc", FINDING)
+        self.source("build/Unity/unity_0_cxx.cxx", f'#include "{self.root}/base/new.cc"\n')
+        self.tidy(1, FINDING_NAME, "1 with findings: base/new.cc")
+
+    def test_a_header_that_nothing_includes_is_checked(self):
+        self.write("bench/new.h", "#pragma once\n" + CLEAN)
+        self.tidy(0, "1 passed")
+        self.write("bench/new.h", "#pragma once\n" + FINDING)
+        self.tidy(1, FINDING_NAME, "1 with findings: bench/new.h")
+
+    def test_the_analyzer_runs_on_tests(self):
+        self.source("tests/new_test.cc", "int F() {\n  int* p = nullptr;\n  return *p;\n}\n")
+        self.tidy(1, "clang-analyzer-core.NullDereference")
+
+    def test_a_new_file_outside_the_build_fails(self):
+        self.write("base/new.cc", CLEAN)
+        self.tidy(1, "1 could not be checked: base/new.cc")
+
+    def test_a_new_file_that_clang_cannot_read_fails(self):
+        self.source("base/new.cc", '#include "base/missing.h"\n')
+        self.tidy(1, "1 could not be checked: base/new.cc")
+
+    def test_a_clang_tidy_that_dies_silently_fails(self):
+        self.source("base/new.cc", CLEAN)
+        self.write("bin/clang-tidy", '#!/bin/sh\n[ "$1" = --version ]\n')
+        (self.root / "bin/clang-tidy").chmod(0o755)
+        self.tidy(1, "1 could not be checked", env={"PATH": str(self.root / "bin")})
+
+    def test_a_broken_configuration_fails(self):
+        self.source("base/new.cc", CLEAN)
+        self.write(".clang-tidy", "Cheks: '*'\n")
+        self.tidy(1, "1 could not be checked")
+
+    def test_findings_in_an_older_header_do_not_fail_a_new_file(self):
+        self.write(OLDER_HEADER, FINDING + "inline int Read(int* p) { return *p; }\n")
+        self.source("base/new.cc",
+                    f'#include "{OLDER_HEADER}"\nint F() {{ return Read(nullptr); }}\n')
+        self.tidy(0, "1 passed", "none was checked")
+
+    def test_a_renamed_file_is_new(self):
+        (self.root / OLDER_SOURCE).unlink()
+        self.database.clear()
+        self.source("base/renamed.cc", FINDING)
+        self.tidy(1, "1 with findings: base/renamed.cc")
+
+    def test_a_file_cannot_hide_in_the_list_of_older_files(self):
+        self.source("base/new.cc", FINDING)
+        with open(self.root / ".ci/older-files", "a", encoding="utf-8") as file:
+            file.write("base/new.cc\n")
+        self.tidy(1, "older-files is missing or changed")
+
+    def test_a_pass_is_remembered_until_an_included_file_changes(self):
+        self.write(OLDER_HEADER, "using Number = double;\n")
+        self.source("base/new.cc",
+                    f'#include "{OLDER_HEADER}"\n' + FINDING.replace("int", "Number"))
+        self.tidy(0, "1 passed")
+        self.tidy(0, "1 as they were when they passed")
+        self.write(OLDER_HEADER, "using Number = int;\n")
+        self.tidy(1, FINDING_NAME)
+
+    def test_only_changed_lines_of_an_older_file_count(self):
+        self.commit()
+        self.tidy(0, "0 older .cc files", seconds=600)
+        self.write(OLDER_SOURCE, FINDING + CLEAN)
+        self.tidy(0, "1 older .cc files with changes\n  1 passed", seconds=600)
+        self.write(OLDER_SOURCE, FINDING + FINDING.replace("Half", "Other"))
+        self.tidy(0, f"1 not reached in time: {OLDER_SOURCE}")
+        said = self.tidy(1, f"{OLDER_SOURCE}:2:", seconds=600)
+        self.assertNotIn(f"{OLDER_SOURCE}:1:", said)
+
+
+class LintPython(PlantedTree):
+    @classmethod
+    def setUpClass(cls):
+        cls.build = cls.enterClassContext(tempfile.TemporaryDirectory())  # for mypy's cache
+
+    def lint(self, status, *said):
+        return self.expect(status, said, "scripts/lint-python", self.build)
+
+    def test_older_files_and_untyped_tests_pass(self):
+        self.write(OLDER_SCRIPT, SHEBANG + "import os\n" + UNTYPED)
+        self.write("redis-tests/ring/test_new.py", UNTYPED)
+        self.write("build/made.py", "import os\n")
+        self.lint(0, "flake8 on 3 new files, mypy on 2")
+
+    def test_flake8_reaches_tests_and_scripts_without_a_suffix(self):
+        self.write("tests/new_test.py", "#" * 101 + "\n")
+        self.write("tests/new", SHEBANG + "import os\n")
+        self.lint(1, "tests/new_test.py:1:101: E501", "tests/new:2:1: F401")
+
+    def test_mypy_is_strict_with_modules_and_scripts(self):
+        self.write("bench/new.py", UNTYPED)
+        self.write("scripts/new", SHEBANG + UNTYPED)
+        self.lint(1, "bench/new.py:1: error", "scripts/new:2: error", "no-untyped-def")
+
+
+if __name__ == "__main__":
+    unittest.main()
