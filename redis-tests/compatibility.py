@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-"""Writes the table of docs/reference/commands.md, which lists the Redis 7.0 commands that work.
+"""Writes the tables of docs/reference/commands.md and docs/reference/options.md.
 
 A redis-server says which commands exist. A Cartwheel node says which of them it has, and how they
 differ. The program asks with COMMAND INFO and COMMAND DOCS, which read the command table's rows.
 
-    compatibility.py           writes the table
-    compatibility.py --check   writes nothing; exits with 1 if the document has another table
+    compatibility.py           writes the tables
+    compatibility.py --check   writes nothing; exits with 1 if a document has another table
 
 This file gives the reason for each missing command. The status is 2 if a reason is missing, or if
 it explains a command that exists. Without a redis-server the status is 77."""
@@ -13,12 +13,15 @@ it explains a command that exists. Without a redis-server the status is 77."""
 import argparse
 import os
 import shutil
+import subprocess
 import sys
 
 import document
-from cluster import ROOT, Cluster, RedisServer
+import option_table
+from cluster import BINARY, ROOT, Cluster, RedisServer
 
 DOCUMENT = os.path.join(ROOT, "docs", "reference", "commands.md")
+OPTIONS = os.path.join(ROOT, "docs", "reference", "options.md")
 BEGIN = "<!-- The table of `make compatibility` -->"
 END = "<!-- end of that table -->"
 
@@ -132,6 +135,13 @@ def mistakes(redis, ours):
     return found + ["group %s has no title" % group for group in sorted(unknown)]
 
 
+def options(connection):
+    def is_fixed(name):
+        # No option takes so long a value, so the node stays as it is.
+        return "immutable" in str(connection.ask("CONFIG", "SET", name, "?" * 5000))
+    return option_table.table(subprocess.check_output([BINARY, "--help"], text=True), is_fixed)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -144,19 +154,20 @@ def main():
         redis = Server(connection)
     with Cluster(1) as ring, ring.nodes[0].connect() as connection:
         ours = Server(connection)
+        option_rows = options(connection)
     found = mistakes(redis, ours)
     if found:
         print("\n".join(found))
         return 2
-    new = table(redis, ours)
-    if not arguments.check:
-        document.write(DOCUMENT, BEGIN, END, new)
-        return 0
-    old = document.read(DOCUMENT)
-    same = document.put_between(old, BEGIN, END, new) == old
-    if not same:
-        print("docs/reference/commands.md is not what the commands say: run `make compatibility`")
-    return 0 if same else 1
+    status = 0
+    for path, *place in ((DOCUMENT, BEGIN, END, table(redis, ours)),
+                         (OPTIONS, option_table.BEGIN, option_table.END, option_rows)):
+        if not arguments.check:
+            document.write(path, *place)
+        elif document.put_between(document.read(path), *place) != document.read(path):
+            print("%s is not what the server says: run `make compatibility`" % path)
+            status = 1
+    return status
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""docs/reference/commands.md must agree with the servers about every command of Redis 7.0."""
+"""The generated tables of docs/reference/ must be what the servers say today."""
 
 import sys
 

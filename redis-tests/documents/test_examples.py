@@ -1,12 +1,15 @@
 #!/usr/bin/python3
-"""Runs the shopping carts of examples/ against three nodes. CARTWHEEL_CART names the C++ one."""
+"""Runs the shopping carts of examples/ and the clients of docs/applications.md against three nodes.
+CARTWHEEL_CART names the C++ cart."""
 
 import os
+import re
 import subprocess
 import unittest
 
 import cluster
 import node_packages
+from documented import Ports, read_page
 
 PYTHON_CART = ["/usr/bin/python3", os.path.join(cluster.ROOT, "examples/cart/cart.py")]
 CXX_CART = [os.environ.get("CARTWHEEL_CART", os.path.join(cluster.ROOT, "build/examples/cart"))]
@@ -15,7 +18,7 @@ CXX_CART = [os.environ.get("CARTWHEEL_CART", os.path.join(cluster.ROOT, "build/e
 class CartTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.nodes = cluster.Cluster(3).start()
+        cls.nodes = cluster.Cluster(3, replica_timeout=10_000).start()
         cls.addClassCleanup(cls.nodes.stop)
         cls.ports = [str(node.port) for node in cls.nodes.nodes]
 
@@ -25,12 +28,30 @@ class CartTest(unittest.TestCase):
         except node_packages.Missing as missing:
             self.skipTest(str(missing))
 
-    def run_cart(self, program, *arguments):
+    def run_cart(self, program, *arguments, cwd=None):
         modules = dict(os.environ, CART_MODULES=str(node_packages.PACKAGES / "package.json"))
         result = subprocess.run([*program, *arguments], capture_output=True, text=True, timeout=60,
-                                env=modules)
+                                env=modules, cwd=cwd)
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
         return result.stdout
+
+    def clients_in(self, language):
+        ports = Ports(zip((7001, 7002, 7003), map(int, self.ports)))
+        page = read_page("docs/applications.md", ports)
+        found = re.findall(r"^```%s\n(.*?)^```" % language, page, re.M | re.S)
+        self.assertTrue(found)
+        return found
+
+    def test_the_manuals_clients_in_python(self):
+        for text in self.clients_in("python"):
+            self.assertEqual(self.run_cart(["/usr/bin/python3", "-c", text]), "hello\nhello\n")
+
+    def test_the_manuals_clients_in_node_js(self):
+        node = self.node_cart()[0]
+        for text in self.clients_in("js"):
+            said = self.run_cart([node, "--input-type=module", "-e", text],
+                                 cwd=node_packages.PACKAGES)
+            self.assertEqual(said, "hello\nhello\n")
 
     def test_both_additions_survive_in_python(self):
         said = self.run_cart(PYTHON_CART, "demo", *self.ports)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs docs/five-nodes.md command by command, on other ports and under load.
+"""Runs the last section of docs/tutorial.md command by command, on other ports and under load.
 
 Each answer must match the document. The circle must match it too: the test computes the circle anew
 from the nodes' ids."""
@@ -9,22 +9,22 @@ import os
 import re
 import shlex
 import subprocess
-import time
 import unittest
 
-from cluster import BUS, Cluster, Node, pairs
-from documented import Checkout, commands_of
+from cluster import BUS, Cluster, Node, encoded, pairs, wait_until
+from documented import PATIENCE, Checkout, commands_of
 from ring_load import RingLoad
 
 PROFILE = "deploy/profiles/five-nodes.conf"
-DOCUMENT = "docs/five-nodes.md"
+DOCUMENT = "docs/tutorial.md"
+SECTION = "## The paper's ring of five"
 PARTITIONS = 256
 SLOTS = 16384 // PARTITIONS  # of a partition
 KEYS = ["five:%d" % i for i in range(1500)]
 
 
 def places_of(nodes):
-    """Returns the id at each partition that has a token. Of two tokens there, the later moves on."""
+    """Returns the id at each partition that has a token. Of two there, the later moves on."""
     places = {}
     for place, name in sorted((hashlib.md5(b"%s:0" % name[:16].encode()).digest()[:8], name)
                               for name in (node.id() for node in nodes)):
@@ -35,11 +35,23 @@ def places_of(nodes):
     return places
 
 
+def replies(connection, commands):
+    """Sends the commands as one pipeline."""
+    connection.send_bytes(b"".join(encoded(*command) for command in commands))
+    return [connection.read()[1] for _ in commands]
+
+
+def let_work(load):
+    """Waits until the load has done some more."""
+    goal = load.done + 100
+    wait_until(lambda: load.done >= goal or load.failures, "the load goes on", PATIENCE)
+
+
 class DocumentedNode(Node):
     """A node that is started by a command of the document."""
 
     def __init__(self, port, directory, command):
-        super().__init__(port, port + BUS, os.path.join(directory, "data", str(port)), "", {})
+        super().__init__(port, port + BUS, directory, "", {})
         self.command, self.root = command, directory
         self.log_path = os.path.join(directory, "%d.log" % port)
 
@@ -56,14 +68,14 @@ class Terminals(Cluster):
         super().__init__(0)
         checkout = Checkout(self.directory, [PROFILE])
         self.ports = checkout.ports
-        self.commands = commands_of(checkout.read(DOCUMENT))
+        self.commands = commands_of(checkout.read(DOCUMENT).partition(SECTION)[2])
 
     def node(self, number):
-        return next(node for node in self.nodes if node.port == self.ports[str(number)])
+        return next(node for node in self.nodes if node.port == self.ports[7000 + number])
 
     def next_node(self):
         """Starts the node that the document's next command starts."""
-        command, _ = self.commands.pop(0)
+        command = self.commands.pop(0).text
         port = int(re.fullmatch(r"build/cartwheel .*--port (\d+) .*", command)[1])
         node = next((node for node in self.nodes if node.port == port), None)
         if node is None:
@@ -84,9 +96,9 @@ class FiveNodes(unittest.TestCase):
     def say(self, count=1):
         """Runs the document's next commands, and returns the last one's output."""
         for _ in range(count):
-            command, answer = self.terminals.commands.pop(0)
+            _, command, answer = self.terminals.commands.pop(0)
             done = subprocess.run(["bash", "-c", command], capture_output=True, text=True,
-                                  cwd=self.terminals.directory, timeout=30, check=False,
+                                  cwd=self.terminals.directory, timeout=PATIENCE, check=False,
                                   stdin=subprocess.DEVNULL, env=dict(os.environ, FAKETTY="1"))
             self.assertEqual((done.returncode, done.stderr), (0, ""), command)
             self.assertNotIn("(error)", done.stdout, command)
@@ -94,11 +106,8 @@ class FiveNodes(unittest.TestCase):
                 self.assertEqual(done.stdout, answer, command)
         return done.stdout
 
-    def wait_for(self, condition, what, seconds=20):
-        deadline = time.monotonic() + seconds
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.05)
+    def wait_for(self, condition, what):
+        wait_until(condition, what, PATIENCE)
 
     def circle(self):
         """Returns each partition's replica ids. The first is at its hash, or next clockwise."""
@@ -119,16 +128,23 @@ class FiveNodes(unittest.TestCase):
                          for first, last, names in connection.call("DYN.RING")
                          for _ in range(first, last + 1, SLOTS)]
                 self.assertEqual(shown, lists)
-                for key in KEYS[:100]:
-                    slot = connection.call("CLUSTER", "KEYSLOT", key)
-                    nodes = [entry[0].decode() for entry in connection.call("DYN.PREFLIST", key)]
-                    self.assertEqual(nodes, lists[slot // SLOTS])
+                slots = replies(connection, [("CLUSTER", "KEYSLOT", key) for key in KEYS[:100]])
+                found = replies(connection, [("DYN.PREFLIST", key) for key in KEYS[:100]])
+                self.assertEqual([[entry[0].decode() for entry in nodes] for nodes in found],
+                                 [lists[slot // SLOTS] for slot in slots])
         return lists
 
     def write(self, port_of, text):
         with port_of.connect() as connection:
-            for key in KEYS:
-                self.assertEqual(connection.call("SET", key, text + key), "OK")
+            writes = [("SET", key, text + key) for key in KEYS]
+            self.assertEqual(replies(connection, writes), ["OK"] * len(KEYS))
+
+    def copies(self, keys):
+        """For each key: its slot, and the node, role and `same` of each copy."""
+        with self.terminals.nodes[0].connect() as connection:
+            explained = map(pairs, replies(connection, [("DYN.EXPLAIN", key) for key in keys]))
+        return [(each["slot"], {(copy["node"].decode(), copy["role"], copy["same"])
+                                for copy in map(pairs, each["replicas"])}) for each in explained]
 
     def assert_all_same(self, text):
         """Each key must be the same on its three replicas, and exist nowhere else."""
@@ -136,25 +152,20 @@ class FiveNodes(unittest.TestCase):
         for node in self.terminals.nodes:
             self.wait_for(lambda: node.status("hints-pending") == 0, "hints stay")
             self.wait_for(lambda: node.status("left-over-slots") == 0, "left-overs stay")
-        lists = self.circle()
-        with self.terminals.nodes[0].connect() as connection:
-            for key in KEYS[::5]:
-                explained = pairs(connection.call("DYN.EXPLAIN", key))
-                replicas = [pairs(replica) for replica in explained["replicas"]]
-                here = lists[explained["slot"] // SLOTS]
-                self.assertEqual({replica["node"].decode() for replica in replicas}, set(here))
-                for replica in replicas:
-                    self.assertEqual((replica["role"], replica["same"]), (b"primary", 1), key)
-                # A retried write may leave twins. DYN.EXPLAIN counts both, DYN.SIBLINGS only one.
-                self.assertEqual(len(connection.call("DYN.SIBLINGS", key)), 1, key)
+        lists, keys = self.circle(), KEYS[::5]
+        # The third copy of a write may arrive after its reply.
+        self.wait_for(lambda: all(copies == {(node, b"primary", 1) for node in lists[slot // SLOTS]}
+                                  for slot, copies in self.copies(keys)), "three equal copies")
         for node in self.terminals.nodes:
             with node.connect() as connection:
-                for key in KEYS[::5]:
-                    self.assertEqual(connection.call("GET", key), (text + key).encode())
+                self.assertEqual(replies(connection, [("GET", key) for key in keys]),
+                                 [(text + key).encode() for key in keys])
+        with self.terminals.nodes[0].connect() as connection:
+            siblings = replies(connection, [("DYN.SIBLINGS", key) for key in keys])
+        self.assertEqual([len(each) for each in siblings], [1] * len(keys))
 
     def assert_nothing_lost(self, load):
         self.assertEqual(load.failures, [])
-        self.assertGreater(load.done, 100)
         for node in self.terminals.nodes:
             with node.connect() as connection:
                 self.assertEqual(load.lost(connection), [])
@@ -170,7 +181,7 @@ class FiveNodes(unittest.TestCase):
         rest = [node for node in terminals.nodes if node is not victim]
         identity = victim.id()
         with RingLoad(terminals.nodes) as load:
-            time.sleep(0.5)
+            let_work(load)
             load.excuse(victim)
             self.say()
             self.assertEqual(victim.wait_end(), -9)
@@ -184,13 +195,13 @@ class FiveNodes(unittest.TestCase):
                          for node in connection.call("DYN.NODES")}
             self.assertEqual(alive, {node.port: int(node is not victim)
                                      for node in terminals.nodes})
-            time.sleep(0.5)
+            let_work(load)
             self.assertIs(terminals.next_node(), victim)
             terminals.wait_ready()
-            time.sleep(0.5)
+            let_work(load)
         self.say()
         with victim.connect(60) as connection:
-            self.assertEqual(connection.call("DYN.REPAIR"), 0)
+            self.wait_for(lambda: connection.call("DYN.REPAIR") == 0, "nothing is left to repair")
         self.say(2)
         self.assert_all_same("while it is away ")
         self.assert_nothing_lost(load)
@@ -209,7 +220,7 @@ class FiveNodes(unittest.TestCase):
     def add_a_sixth(self):
         before, five = self.assert_circle(), list(self.terminals.nodes)
         with RingLoad(five) as load:
-            time.sleep(0.5)
+            let_work(load)
             sixth = self.terminals.next_node()
             self.wait_for(sixth.serves, "a ring of one")
             load.excused.add(sixth)
@@ -217,10 +228,10 @@ class FiveNodes(unittest.TestCase):
             self.terminals.wait_ready()
             load.excused.clear()
             load.add(sixth)
-            time.sleep(0.5)
+            let_work(load)
         after, new = self.assert_circle(), sixth.id()
         self.say(2)
-        # Once in a hundred runs the new token pushes an old one on, whose node then gains keys, too.
+        # Once in a hundred runs the new token pushes an old one on, whose node then gains keys.
         if places_of(five).items() <= places_of(self.terminals.nodes).items():
             self.assert_only_neighbours_changed(before, after, new)
             self.assertEqual([node.status("transfer-keys") for node in five], [0] * 5)

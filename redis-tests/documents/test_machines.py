@@ -1,0 +1,70 @@
+"""Follows an operator's pages on one ring: deploying, monitoring, moving and operating.
+
+Each machine of the pages is a loopback address and a directory."""
+
+import os
+import re
+import unittest
+
+from cluster import RedisServer, wait_until
+from documented import PATIENCE, PageTest
+
+LIBRARY = "#!lua name=moved\nredis.register_function('answer', function() return 42 end)"
+# Each write, and the read that shows its result.
+DATA = [
+    (("SET", "a 'quoted' name", "text", "EXAT", 4_000_000_000), ("GET", "a 'quoted' name")),
+    (("HSET", "hash", "field", "value"), ("HGETALL", "hash")),
+    (("RPUSH", "list", "a", "b"), ("LRANGE", "list", 0, -1)),
+    (("SADD", "set", "member"), ("SMEMBERS", "set")),
+    (("ZADD", "zset", 1.5, "member"), ("ZRANGE", "zset", 0, -1, "WITHSCORES")),
+    (("XADD", "stream", "1-1", "field", "value"), ("XRANGE", "stream", "-", "+")),
+    (("XGROUP", "CREATE", "stream", "group", 0), ("XINFO", "GROUPS", "stream")),
+    (("MSET", *(word for i in range(250) for word in ("key:%d" % i, i))), ("DBSIZE",)),
+]
+
+
+def contents(connection):
+    return ([connection.call(*read) for _, read in DATA],
+            connection.call("TTL", "a 'quoted' name") > 0)
+
+
+class Machines(PageTest):
+
+    def password(self):
+        path = os.path.join(self.directory, "ring.conf")
+        with open(path, encoding="utf-8") as file:
+            return re.search(r"^requirepass (.*)", file.read(), re.M)[1]
+
+    def assert_ring_has(self, expected):
+        wait_until(self.is_settled, "the ring settles", PATIENCE)
+        with self.connect(min(self.nodes())) as ring:
+            ring.call("SELECT", 1)
+            self.assertEqual(contents(ring), expected)
+            self.assertEqual(ring.call("FCALL", "answer", 0), 42)
+
+    def move(self):
+        """Returns what the ring's database 1 holds afterwards."""
+        with RedisServer() as server, server.connect() as old:
+            self.checkout.ports[6380] = server.port
+            for write, _ in DATA:
+                old.call(*write)
+            old.call("FUNCTION", "LOAD", LIBRARY)
+            expected = contents(old)
+            way_in, _, way_out = self.checkout.read("docs/moving.md").partition("the keys out")
+            self.follow(way_in, least=4)
+            self.assert_ring_has(expected)
+            old.call("FLUSHALL")
+            self.follow(way_out, least=1)
+            self.assertEqual(contents(old), expected)
+        return expected
+
+    def test_the_life_of_a_ring(self):
+        self.follow(self.checkout.read("docs/deploying.md"), least=10)
+        self.follow(self.checkout.read("docs/monitoring.md"), least=3)
+        moved = self.move()
+        self.follow(self.checkout.read("docs/operating.md"), least=15)
+        self.assert_ring_has(moved)
+
+
+if __name__ == "__main__":
+    unittest.main()
