@@ -2,16 +2,20 @@
 
 #include <algorithm>
 #include <bit>
+#include <charconv>
 #include <optional>
 #include <utility>
 
 #include "base/coding.h"
 #include "base/hash.h"
+#include "storage/later_release.h"
 
 namespace cartwheel {
 namespace {
 
 constexpr std::string_view kMagic = "CARTWHEEL NODE 2\n";
+constexpr std::string_view kMagicWords = kMagic.substr(0, kMagic.size() - 2);
+constexpr uint64_t kControlFileFormat = kMagic[kMagicWords.size()] - '0';
 
 struct Version {
   uint64_t number = 0;
@@ -52,6 +56,15 @@ std::optional<Version> Newest(std::string_view file, size_t least_room) {
   return newest;
 }
 
+// The format that the file's first line names, or 0.
+uint64_t FormatOfFile(std::string_view file) {
+  uint64_t format = 0;
+  if (file.starts_with(kMagicWords)) {
+    std::from_chars(file.data() + kMagicWords.size(), file.data() + file.size(), format);
+  }
+  return format;
+}
+
 }  // namespace
 
 ControlFile::ControlFile(FileSystem* files, std::string directory, size_t least_room)
@@ -61,11 +74,9 @@ ControlFile::ControlFile(FileSystem* files, std::string directory, size_t least_
   }
 }
 
-Result<std::string> ControlFile::Read() {
+Result<std::string> ControlFile::Peek() {
   const auto names = files_->List(directory_);
   if (!names) return tl::unexpected(names.error());
-  // A killed process may have created a file that would not survive a power loss yet.
-  if (auto done = files_->SyncDirectory(directory_); !done) return tl::unexpected(done.error());
   std::array<std::string, 2> contents;
   std::array<std::optional<Version>, 2> versions;
   for (size_t i = 0; i < places_.size(); ++i) {
@@ -80,6 +91,10 @@ Result<std::string> ControlFile::Read() {
     contents[i] = std::move(*bytes);
     place.room = std::bit_floor(contents[i].size() / 2);
     versions[i] = Newest(contents[i], least_room_);
+    if (const uint64_t format = FormatOfFile(contents[i]);
+        !versions[i] && format > kControlFileFormat) {
+      return LaterRelease(place.path, "file format", format, kControlFileFormat);
+    }
   }
   // The first write was interrupted in its first version. Its second version has the same bytes.
   if (places_[0].file == nullptr && !versions[1]) return std::string();
@@ -92,10 +107,19 @@ Result<std::string> ControlFile::Read() {
   const Version& last =
       versions[0] && versions[0]->number > versions[1]->number ? *versions[0] : *versions[1];
   number_ = last.number;
+  return std::string(last.bytes);
+}
+
+Result<std::string> ControlFile::Read() {
+  auto bytes = Peek();
+  if (!bytes) return bytes;
+  // A killed process may have created a file that would not survive a power loss yet.
+  if (auto done = files_->SyncDirectory(directory_); !done) return tl::unexpected(done.error());
+  if (number_ == 0) return bytes;
   // A killed process may have left this version in memory only. Write it again: if that process's
   // sync failed, another sync alone would do nothing.
-  if (auto done = Put(last.bytes); !done) return tl::unexpected(std::move(done.error()));
-  return std::string(last.bytes);
+  if (auto done = Put(*bytes); !done) return tl::unexpected(std::move(done.error()));
+  return bytes;
 }
 
 Result<void> ControlFile::Write(std::string_view bytes) {

@@ -13,7 +13,8 @@
 // its version twice, and the copies are synced one after the other. So an interrupted write leaves
 // one complete copy in its file: of this version, or of the last but one. A file without a complete
 // copy is therefore damaged, and an acknowledged version is never lost silently. The first write
-// makes two versions, one for each file.
+// makes two versions, one for each file. The 2 in the first line is the format. Every format begins
+// with such a line.
 #pragma once
 
 #include <array>
@@ -36,6 +37,8 @@ class ControlFile {
 
   ControlFile(FileSystem* files, std::string directory, size_t least_room = kLeastRoom);
 
+  // Returns what Read would, and changes no file. Refuses the files of a later release.
+  Result<std::string> Peek();
   // Returns the last version, which is then on the disk. Empty if there is none yet. Returns
   // kCorrupt if a version was lost. Call it once, before the first Write.
   Result<std::string> Read();

@@ -59,7 +59,7 @@ Result<void> LmdbEngine::Start() {
   auto lock = DirectoryLock::Take(options_.dir);
   if (!lock) return tl::unexpected(lock.error());
   lock_.emplace(std::move(*lock));
-  auto tree = Tree::Open(options_.dir + "/tree.mdb", options_.map_bytes);
+  auto tree = Tree::Open(options_.dir + "/" + kTreeName, options_.map_bytes);
   if (!tree) return tl::unexpected(tree.error());
   tree_ = std::move(*tree);
   if (auto done = layers_.Load(tree_.get()); !done) return done;

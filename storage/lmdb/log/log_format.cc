@@ -10,7 +10,8 @@
 namespace cartwheel {
 namespace {
 
-constexpr uint64_t kSegmentMagic = 0x31474f4c48575443;  // "CTWHLOG1", the 1 being the format
+constexpr std::string_view kMagicPrefix = "CTWHLOG";
+constexpr uint64_t kSegmentMagic = 0x474f4c48575443 | uint64_t{'0' + kLogFormat} << 56;
 constexpr std::string_view kNamePrefix = "log-";
 constexpr size_t kNameDigits = 10;
 constexpr size_t kChecksumBytes = 8;
@@ -58,6 +59,19 @@ std::optional<SegmentHeader> DecodeSegmentHeader(std::string_view segment) {
   const std::string_view covered = segment.substr(0, kSegmentHeaderBytes - kChecksumBytes);
   if (magic != kSegmentMagic || checksum != Hash64(covered)) return std::nullopt;
   return header;
+}
+
+unsigned SegmentFormat(std::string_view segment) {
+  if (segment.size() <= kMagicPrefix.size() || !segment.starts_with(kMagicPrefix)) return 0;
+  const char digit = segment[kMagicPrefix.size()];
+  return digit >= '0' && digit <= '9' ? static_cast<unsigned>(digit - '0') : 0;
+}
+
+bool HasDamagedFormat(std::string_view segment) {
+  if (segment.size() < kSegmentHeaderBytes || SegmentFormat(segment) == kLogFormat) return false;
+  std::string mended(segment.substr(0, kSegmentHeaderBytes));
+  mended[kMagicPrefix.size()] = '0' + kLogFormat;
+  return DecodeSegmentHeader(mended).has_value();
 }
 
 void AppendLogHead(const LogRecord& record, uint64_t salt, std::string* out) {

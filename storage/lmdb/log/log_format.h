@@ -24,6 +24,8 @@
 
 namespace cartwheel {
 
+// The magic is "CTWHLOG" and this digit. Every format begins so.
+inline constexpr unsigned kLogFormat = 1;
 inline constexpr size_t kSegmentHeaderBytes = 32;
 inline constexpr uint16_t kPartSlot = UINT16_MAX;
 inline constexpr uint16_t kChangeSlot = UINT16_MAX - 1;
@@ -48,6 +50,10 @@ std::optional<uint64_t> SegmentNumber(std::string_view name);  // nothing: not a
 
 std::string EncodeSegmentHeader(const SegmentHeader& header);
 std::optional<SegmentHeader> DecodeSegmentHeader(std::string_view segment);
+// The format that the magic names, or 0 if there is no magic.
+unsigned SegmentFormat(std::string_view segment);
+// Whether the header is a valid one of kLogFormat, except for the digit in its magic.
+bool HasDamagedFormat(std::string_view segment);
 
 void AppendLogHead(const LogRecord& record, uint64_t salt, std::string* out);
 // The sequence that a record at the offset would have. Its head must fit in the segment.

@@ -25,7 +25,10 @@ class Replay {
         visit_(visit),
         expected_(mark.sequence + 1) {}
 
+  // Only reads.
   Result<ReplayReport> Run();
+  // After Run: leaves only the replayed records, and syncs them.
+  Result<void> CutAndSync();
 
  private:
   // A place in the log: an index into numbers_ and an offset in that segment.
@@ -42,7 +45,6 @@ class Replay {
   Result<void> HandleBad();
   Result<void> LookBehind(bool* proven, std::optional<Place>* next);
   Result<void> RemoveUnneeded();
-  Result<void> CutAndSync();
 
   std::string PathOf(size_t index) const { return directory_ + "/" + SegmentName(numbers_[index]); }
   std::string Describe(const Place& place) const {
@@ -56,6 +58,7 @@ class Replay {
   const bool recover_;
   const LogVisitor& visit_;
 
+  std::vector<std::string> checkpointed_;  // the segments below the mark
   std::vector<uint64_t> numbers_;
   std::vector<bool> holds_records_;
   bool salt_known_ = false;
@@ -73,7 +76,6 @@ Result<ReplayReport> Replay::Run() {
   while (place_.index < numbers_.size() && !cut_.has_value()) {
     if (auto done = ReadSegment(); !done) return tl::unexpected(done.error());
   }
-  if (auto done = CutAndSync(); !done) return tl::unexpected(done.error());
   report_.last_sequence = expected_ - 1;
   return std::move(report_);
 }
@@ -87,7 +89,7 @@ Result<void> Replay::ListSegments() {
     if (!number.has_value()) continue;
     report_.last_segment = std::max(report_.last_segment, *number);
     if (*number < mark_.segment) {
-      if (auto done = files_->Remove(directory_ + "/" + name); !done) return done;
+      checkpointed_.push_back(name);
     } else {
       numbers_.push_back(*number);
     }
@@ -206,6 +208,9 @@ Result<void> Replay::LookBehind(bool* proven, std::optional<Place>* next) {
 }
 
 Result<void> Replay::RemoveUnneeded() {
+  for (const std::string& name : checkpointed_) {
+    if (auto done = files_->Remove(directory_ + "/" + name); !done) return done;
+  }
   // Remove the last first. After a crash between two removals, the next start decides the same.
   for (size_t index = numbers_.size(); index-- > 0;) {
     if (holds_records_[index]) continue;
@@ -234,6 +239,15 @@ Result<void> Replay::CutAndSync() {
 
 Result<ReplayReport> ReplayLog(FileSystem* files, const std::string& directory, const LogMark& mark,
                                bool recover, const LogVisitor& visit) {
+  Replay replay(files, directory, mark, recover, visit);
+  auto report = replay.Run();
+  if (!report) return report;
+  if (auto done = replay.CutAndSync(); !done) return tl::unexpected(done.error());
+  return report;
+}
+
+Result<ReplayReport> ReadLog(FileSystem* files, const std::string& directory, const LogMark& mark,
+                             bool recover, const LogVisitor& visit) {
   return Replay(files, directory, mark, recover, visit).Run();
 }
 

@@ -36,5 +36,8 @@ using LogVisitor = std::function<Result<void>(const LogRecord&)>;
 // Afterwards the directory holds only the segments with replayed records, and they are synced.
 Result<ReplayReport> ReplayLog(FileSystem* files, const std::string& directory, const LogMark& mark,
                                bool recover, const LogVisitor& visit);
+// The same replay, but it changes no file.
+Result<ReplayReport> ReadLog(FileSystem* files, const std::string& directory, const LogMark& mark,
+                             bool recover, const LogVisitor& visit);
 
 }  // namespace cartwheel

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "storage/later_release.h"
 #include "storage/lmdb/posix_file.h"
 #include "storage/lmdb/tree/leaf_row.h"
 #include "storage/lmdb/tree/page_guard.h"
@@ -17,22 +18,8 @@
 namespace cartwheel {
 namespace {
 
-// The versions of the tree's own layout, and of the records in it.
-constexpr uint64_t kLayout = 2;
-constexpr uint64_t kFormat = kLayout | uint64_t{kRecordVersion} << 8;
-constexpr std::string_view kFormatKey = "format";
 // From this size on a value is read ahead.
 constexpr size_t kLargeBytes = 1 << 20;
-
-tl::unexpected<Status> TreeError(const std::string& path, const char* action, int error) {
-  ErrorCode code = ErrorCode::kIo;
-  if (error == ENOSPC || error == EDQUOT) code = ErrorCode::kFull;
-  if (error == MDB_INVALID || error == MDB_CORRUPTED || error == MDB_PAGE_NOTFOUND ||
-      error == MDB_PANIC || error == MDB_VERSION_MISMATCH) {
-    code = ErrorCode::kCorrupt;
-  }
-  return Error(code, path + ": " + action + ": " + mdb_strerror(error));
-}
 
 // LMDB maps its lock file and writes to it. Without disk space for the file, a signal would end the
 // process.
@@ -43,13 +30,6 @@ Result<void> ReserveLockFile(const std::string& path) {
   const auto file = PosixFileSystem()->Open(path, OpenMode::kCreate);
   if (!file) return tl::unexpected(file.error());
   return (*file)->Allocate(kLockBytes);
-}
-
-// Returns the result of an LMDB call, or kBadPage if the call would have ended the process.
-template <typename Call>
-int Guarded(const Call& call) {
-  int error = 0;
-  return PageGuard::Run([&] { error = call(); }) ? error : kBadPage;
 }
 
 // Under a PageGuard.
@@ -113,6 +93,39 @@ int ComparePositions(const MDB_val* a, const MDB_val* b) {
 
 }  // namespace
 
+tl::unexpected<Status> TreeError(const std::string& path, const char* action, int error) {
+  ErrorCode code = ErrorCode::kIo;
+  if (error == ENOSPC || error == EDQUOT) code = ErrorCode::kFull;
+  if (error == MDB_INVALID || error == MDB_CORRUPTED || error == MDB_PAGE_NOTFOUND ||
+      error == MDB_PANIC || error == MDB_VERSION_MISMATCH) {
+    code = ErrorCode::kCorrupt;
+  }
+  return Error(code, path + ": " + action + ": " + mdb_strerror(error));
+}
+
+void GuardPages(MDB_env* env) {
+  PageGuard::Install();
+  mdb_env_set_assert(env, [](MDB_env*, const char*) { PageGuard::Fault(); });
+}
+
+Result<void> CheckLength(MDB_env* env, const std::string& path, uint64_t file_bytes) {
+  MDB_envinfo env_info;
+  MDB_stat env_stat;
+  mdb_env_info(env, &env_info);
+  mdb_env_stat(env, &env_stat);
+  if ((env_info.me_last_pgno + 1) * env_stat.ms_psize <= file_bytes) return {};
+  return Error(ErrorCode::kCorrupt,
+               path + ": is cut short at offset " + std::to_string(file_bytes));
+}
+
+Result<void> CheckNotLater(const std::string& path, uint64_t format) {
+  const uint64_t layout = format & 0xff;
+  const uint64_t records = format >> 8;
+  if (layout > kTreeLayout) return LaterRelease(path, "layout", layout, kTreeLayout);
+  if (records > kRecordVersion) return LaterRelease(path, "record format", records, kRecordVersion);
+  return {};
+}
+
 tl::unexpected<Status> Tree::Handles::Fail(const char* action, int error) const {
   return TreeError(path, action, error);
 }
@@ -127,31 +140,21 @@ Result<void> Tree::Handles::OpenEnvironment(uint64_t map_bytes) {
   if (int error = mdb_env_create(&env); error != 0) return Fail("cannot open", error);
   mdb_env_set_mapsize(env, map_bytes);
   mdb_env_set_maxdbs(env, 4);
-  PageGuard::Install();
-  mdb_env_set_assert(env, [](MDB_env*, const char*) { PageGuard::Fault(); });
+  GuardPages(env);
   // NOTLS ties the read transaction to its handle. We set NORDAHEAD because reads come in hash
   // order.
   const unsigned flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NORDAHEAD;
   if (int error = mdb_env_open(env, path.c_str(), flags, 0600); error != 0) {
     return Fail("cannot open", error);
   }
-  MDB_envinfo env_info;
-  MDB_stat env_stat;
-  mdb_env_info(env, &env_info);
-  mdb_env_stat(env, &env_stat);
-  // Reading a page beyond the end of a cut file would end the process with a signal.
-  if (exists && (env_info.me_last_pgno + 1) * env_stat.ms_psize > file_bytes) {
-    return Error(ErrorCode::kCorrupt,
-                 path + ": is cut short at offset " + std::to_string(file_bytes));
-  }
-  return {};
+  return exists ? CheckLength(env, path, file_bytes) : Result<void>();
 }
 
 Result<void> Tree::Handles::OpenDatabases() {
   MDB_txn* txn = nullptr;
   int error = mdb_txn_begin(env, nullptr, 0, &txn);
   if (error != 0) return Fail("cannot open", error);
-  MDB_val key = ValueOf(kFormatKey);
+  MDB_val key = ValueOf(kTreeFormatKey);
   MDB_val value;
   error = Guarded([&] {
     int opened = mdb_dbi_open(txn, "data", MDB_CREATE, &data);
@@ -165,10 +168,11 @@ Result<void> Tree::Handles::OpenDatabases() {
   });
   if (error == MDB_NOTFOUND) {
     std::string format;
-    PutFixed64(&format, kFormat);
+    PutFixed64(&format, kTreeFormat);
     value = ValueOf(format);
     error = mdb_put(txn, meta, &key, &value, 0);
-  } else if (error == 0 && (value.mv_size != 8 || GetFixed64(ViewOf(value).data()) != kFormat)) {
+  } else if (error == 0 &&
+             (value.mv_size != 8 || GetFixed64(ViewOf(value).data()) != kTreeFormat)) {
     mdb_txn_abort(txn);
     return Error(ErrorCode::kInvalid, path + ": was written by another version of Cartwheel");
   }

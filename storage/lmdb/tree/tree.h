@@ -26,8 +26,19 @@
 #include "storage/lmdb/object_buffer.h"
 #include "storage/lmdb/tree/leaf_row.h"
 #include "storage/position.h"
+#include "storage/record.h"
 
 namespace cartwheel {
+
+inline constexpr char kTreeName[] = "tree.mdb";  // in the store's directory
+// The versions of the tree's own layout, and of the records in it. Every layout keeps this number
+// under this key in its table "meta", so that any release can tell which one it has met.
+inline constexpr uint64_t kTreeLayout = 2;
+inline constexpr uint64_t kTreeFormat = kTreeLayout | uint64_t{kRecordVersion} << 8;
+inline constexpr std::string_view kTreeFormatKey = "format";
+
+// Refuses the format of a later release.
+Result<void> CheckNotLater(const std::string& path, uint64_t format);
 
 class Tree {
  public:
@@ -87,6 +98,7 @@ class Tree {
     std::span<const ObjectBuffer::Entry* const> entries;  // in order
     const LeafChanges* leaves;
     std::optional<LogMark> mark;
+    bool yields = true;  // to other threads, now and then
   };
   // Writes the entries, their shares in leaf sums and counts, and the mark, if given, in one
   // transaction. It is on the disk when this returns. before_commit may be empty.

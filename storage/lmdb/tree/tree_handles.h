@@ -1,4 +1,4 @@
-// LMDB's handles and keys. Only tree.cc, tree_writer.cc and leaf_writer.cc include this.
+// LMDB's handles and keys. Only the files of this folder include this.
 #pragma once
 
 #include <lmdb.h>
@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "storage/lmdb/tree/page_guard.h"
 #include "storage/lmdb/tree/tree.h"
 #include "storage/position.h"
 
@@ -17,6 +18,19 @@ inline constexpr std::string_view kMarkKey = "mark";
 
 // LMDB has no code of its own for a page that cannot be read or makes no sense.
 inline constexpr int kBadPage = MDB_CORRUPTED;
+
+tl::unexpected<Status> TreeError(const std::string& path, const char* action, int error);
+// Lets Guarded catch the faults and the assertions of this environment.
+void GuardPages(MDB_env* env);
+// Refuses a cut file: reading a page beyond its end would end the process with a signal.
+Result<void> CheckLength(MDB_env* env, const std::string& path, uint64_t file_bytes);
+
+// Returns the result of an LMDB call, or kBadPage if the call would have ended the process.
+template <typename Call>
+int Guarded(const Call& call) {
+  int error = 0;
+  return PageGuard::Run([&] { error = call(); }) ? error : kBadPage;
+}
 
 inline MDB_val ValueOf(std::string_view bytes) {
   return {bytes.size(), const_cast<char*>(bytes.data())};

@@ -134,7 +134,7 @@ int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& b
       ObjectBuffer::LookAhead(batch.entries, i);
       const ObjectBuffer::Entry& entry = *batch.entries[i];
       if (error == 0) error = writer.Write(entry.position(), entry.image);
-      if ((i + 1) % kYieldEvery == 0) std::this_thread::yield();
+      if (batch.yields && (i + 1) % kYieldEvery == 0) std::this_thread::yield();
     }
     if (error == 0) error = writer.leaves().Finish();
     if (error == 0 && batch.mark.has_value()) error = writer.leaves().RecountAll();

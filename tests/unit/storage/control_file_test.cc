@@ -130,6 +130,24 @@ TEST_F(ControlFileTest, DamageToOneCopyDoesNoHarm) {
   }
 }
 
+TEST_F(ControlFileTest, PeekChangesNothing) {
+  WriteVersions(3);
+  Damage(kPaths[1], 20);
+  const FilesOnDisk before = Save();
+  EXPECT_EQ(ControlFile(&files_, "d", kRoom).Peek().value(), "version 3");
+  EXPECT_EQ(Save(), before);
+}
+
+TEST_F(ControlFileTest, AFileOfALaterFormatIsRefusedEvenIfItIsTheOnlyOne) {
+  ASSERT_TRUE(files_.Open(kPaths[1], OpenMode::kCreate));
+  files_.SetContents(kPaths[1], "CARTWHEEL NODE 12\nanything");
+  const auto read = ReadAgain();
+  ASSERT_FALSE(read);
+  EXPECT_EQ(read.error().message,
+            "d/node.1: has file format 12, this version of Cartwheel knows file format 2: start "
+            "the node with the later version that wrote it");
+}
+
 // Otherwise the node would forget its promises. The first write is in both files.
 TEST_F(ControlFileTest, DamageToAllOfAFileIsAnError) {
   for (const int count : {1, 2, 3, 4}) {
