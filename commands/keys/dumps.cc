@@ -1,5 +1,6 @@
 // DUMP and RESTORE: values in Redis's own format (values/rdb/dumped_value.h). If a key has several
-// versions, DUMP writes only the one that clients see.
+// versions, DUMP writes only the one that clients see. RESTORE also takes the dumps of the first
+// release, with all their siblings (legacy/first_dump.h).
 #include <utility>
 
 #include "commands/execution.h"
@@ -7,6 +8,7 @@
 #include "commands/programs.h"
 #include "commands/streams/stream_dumps.h"
 #include "commands/strings/large_strings.h"
+#include "legacy/first_dump.h"
 #include "values/rdb/dump_writer.h"
 #include "values/rdb/dumped_value.h"
 
@@ -89,32 +91,57 @@ void PutDumped(Execution& x, DumpedValue* value, int64_t expires_at_ms) {
   }
 }
 
+// Replies, and replaces the key with what `put` writes. An expired value is not written.
+template <typename Put>
+void ReplaceRestored(Execution& x, bool taken, int64_t expires_at_ms, const Put& put) {
+  const KeyName key = x.Key(1);
+  x.reply().Ok();
+  if (taken) x.Remove(key);
+  if (expires_at_ms != 0 && expires_at_ms <= x.now_ms()) {
+    if (taken) x.Note(kNotifyGeneric, "del", key);
+    return;
+  }
+  put();
+  x.Note(kNotifyGeneric, "restore", key);
+}
+
+void RestoreSiblings(Execution& x, bool taken, int64_t expires_at_ms) {
+  const auto values = legacy::ReadFirstDump(x.word(3), x.settings().siblings_max);
+  if (!values && values.error().code == ErrorCode::kTooMany) {
+    return x.Error("TOOMANYSIBLINGS " + values.error().message);
+  }
+  if (!values) return x.Error(ErrorOf(values.error()));
+  size_t bytes = 0;
+  for (const std::string_view value : *values) {
+    if (value.size() > x.settings().max_value_bytes) return x.Error(kValueTooLong);
+    bytes += value.size();
+  }
+  if (!x.HasRoomFor(bytes)) return;
+  ReplaceRestored(x, taken, expires_at_ms, [&] {
+    Versions versions;
+    for (const std::string_view value : *values) versions.push_back({expires_at_ms, value});
+    x.PutVersions(x.Key(1), std::move(versions));
+  });
+}
+
 // RESTORE key ttl dump [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]. IDLETIME and FREQ
 // are ignored. As in Redis, the check for an existing key comes before reading the dump.
 void Restore(Execution& x) {
   const auto options = ParseRestoreOptions(x.words().subspan(4));
   if (!options) return x.Error(options.error().message);
-  const KeyName key = x.Key(1);
-  const bool taken = x.Exists(key);
+  const bool taken = x.Exists(x.Key(1));
   if (taken && !options->replace) return x.Error("BUSYKEY Target key name already exists.");
   const auto expires_at_ms = RestoreTime(x.word(2), options->absolute_ttl, x.now_ms());
   if (!expires_at_ms) return x.Error(expires_at_ms.error().message);
   if (!x.Affords(x.word(3).size() * kDumpedByteWork)) return;
+  if (legacy::IsFirstDump(x.word(3))) return RestoreSiblings(x, taken, *expires_at_ms);
   const uint64_t most = std::min(x.settings().max_key_bytes, x.settings().max_write_bytes);
   auto value = DumpedValue::Read(x.word(3), most, x.meter());
   if (!value && value.error().code == ErrorCode::kTooMany && !x.HasRoomFor(most + 1)) return;
   if (!value) return x.Error(ErrorOf(value.error()));
   if (value->text().size() > x.settings().max_value_bytes) return x.Error(kValueTooLong);
   if (!x.Affords(value->elements() * kWriteElementWork)) return;
-  x.reply().Ok();
-  if (taken) x.Remove(key);
-  // A value that has already expired is not written.
-  if (*expires_at_ms != 0 && *expires_at_ms <= x.now_ms()) {
-    if (taken) x.Note(kNotifyGeneric, "del", key);
-    return;
-  }
-  PutDumped(x, &*value, *expires_at_ms);
-  x.Note(kNotifyGeneric, "restore", key);
+  ReplaceRestored(x, taken, *expires_at_ms, [&] { PutDumped(x, &*value, *expires_at_ms); });
 }
 
 constexpr CommandRow kDumpPrograms[] = {
