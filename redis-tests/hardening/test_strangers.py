@@ -84,9 +84,8 @@ class StrangersTest(unittest.TestCase):
             self.wait_for(lambda: len(relay.answers) > before, "nobody came by")
             self.assertEqual(set(relay.answers), {b""}, "a live node talks to the stranger")
 
-    def test_a_password_cannot_be_set_without_a_secret(self):
-        cluster = Cluster(1)
-        del cluster.nodes[0].options["cluster_secret"]
+    def test_a_password_cannot_be_set_in_a_ring_without_a_secret(self):
+        cluster = Cluster(2, cluster_secret="")
         with cluster, cluster.nodes[0].connect() as connection:
             refusal = str(connection.ask("CONFIG", "SET", "requirepass", "hunter2"))
             self.assertIn("cluster-secret", refusal)

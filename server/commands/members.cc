@@ -27,11 +27,18 @@ NodeId NodeAt(Call& call, size_t index) {
   return node;
 }
 
+void StartJoin(Call& call, Address peer, NodeId replaced) {
+  if (call.server().options.KeepsBusClosed()) {
+    return call.Error("ERR " + RingNeedsSecret("this node keeps its bus closed").message);
+  }
+  call.Start(JoinOperation{std::move(peer), replaced}, ReplyDone);
+}
+
 // DYN.JOIN host:busport
 void DynJoinCommand(Call& call) {
   auto peer = ParseAddress(call.arg(1));
   if (!peer) return call.Error("ERR invalid address, expected host:busport");
-  call.Start(JoinOperation{*std::move(peer)}, ReplyDone);
+  StartJoin(call, *std::move(peer), 0);
 }
 
 // DYN.REPLACE node-id host:busport
@@ -40,7 +47,7 @@ void DynReplaceCommand(Call& call) {
   if (replaced == 0) return;
   auto peer = ParseAddress(call.arg(2));
   if (!peer) return call.Error("ERR invalid address, expected host:busport");
-  call.Start(JoinOperation{*std::move(peer), replaced}, ReplyDone);
+  StartJoin(call, *std::move(peer), replaced);
 }
 
 void DynLeaveCommand(Call& call) { call.Start(LeaveOperation{}, ReplyDecided); }

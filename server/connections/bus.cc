@@ -307,7 +307,11 @@ void Bus::LogRefusal(const BusLink& link, std::string_view reason) {
   const auto [found, first] = logged_at_us_.try_emplace(kind, now);
   if (!first && now - found->second < kMinuteUs) return;
   found->second = now;
-  LogEvent(LogLevel::kNotice, "bus link {} {} ended: {}", dialled ? "to" : "from", peer, reason);
+  const bool may_be_closed = link_events_.secret.empty() && by_address_.contains(link.address()) &&
+                             reason == uv_strerror(UV_ECONNREFUSED);
+  LogEvent(
+      LogLevel::kNotice, "bus link {} {} ended: {}{}", dialled ? "to" : "from", peer, reason,
+      may_be_closed ? " (no node runs there, or it has requirepass and no cluster-secret)" : "");
 }
 
 void Bus::Sweep() {

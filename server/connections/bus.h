@@ -61,7 +61,9 @@ class Bus {
   bool Drained() const;
   // Ends handshakes that take too long. Call it a few times a second.
   void Sweep();
+  // Closes all links. Until Reopen, the bus dials nobody.
   void CloseAll();
+  void Reopen() { closing_ = false; }
   bool empty() const { return links_.empty(); }
   std::vector<LinkInfo> Links() const;
   // " (from ADDRESS)", of the newest link that the peer dialled, or " (at ADDRESS)" of ours to it.

@@ -135,6 +135,11 @@ void Listener::Close() {
   if (!uv_is_closing(&handle_.any)) uv_close(&handle_.any, nullptr);
 }
 
+void Listener::Discard(std::unique_ptr<Listener> listener) {
+  uv_close(&listener.release()->handle_.any,
+           [](uv_handle_t* closed) { delete static_cast<Listener*>(closed->data); });
+}
+
 std::string PeerAddress(const uv_tcp_t* tcp) {
   sockaddr_storage address{};
   int length = sizeof(address);

@@ -36,6 +36,8 @@ class Listener {
 
   // Stops listening. The loop must run once more before the listener is destroyed.
   void Close();
+  // Stops listening. The loop destroys the listener.
+  static void Discard(std::unique_ptr<Listener> listener);
 
  private:
   Listener(Accept accept, void* context) : accept_(accept), context_(context) {}

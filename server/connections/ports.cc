@@ -13,9 +13,9 @@ Result<void> Ports::Bind(const Options& options) {
   Result<std::vector<int>> clients = BindAll(options.bind, options.port, "port");
   if (!clients) return tl::unexpected(std::move(clients.error()));
   client_descriptors_ = std::move(*clients);
-  Result<std::vector<int>> bus = BindAll(options.bind, options.bus_port, "bus-port");
-  if (!bus) return tl::unexpected(std::move(bus.error()));
-  bus_descriptors_ = std::move(*bus);
+  if (!options.KeepsBusClosed()) {
+    if (Result<void> bound = BindBus(options); !bound) return bound;
+  }
   if (!options.unixsocket.empty()) {
     const Result<int> bound = BindPath(options.unixsocket);
     if (!bound) return tl::unexpected(bound.error());
@@ -25,19 +25,34 @@ Result<void> Ports::Bind(const Options& options) {
   return {};
 }
 
+Result<void> Ports::BindBus(const Options& options) {
+  Result<std::vector<int>> bus = BindAll(options.bind, options.bus_port, "bus-port");
+  if (!bus) return tl::unexpected(std::move(bus.error()));
+  bus_descriptors_ = std::move(*bus);
+  return {};
+}
+
+void Ports::ListenToPeers(uv_loop_t* loop, Bus* bus) {
+  const auto accept_peer = [](uv_stream_t* listener, void* context) {
+    static_cast<Bus*>(context)->Accept(listener);
+  };
+  for (const int fd : std::exchange(bus_descriptors_, {})) {
+    bus_listeners_.push_back(Listener::OnTcp(loop, fd, accept_peer, bus));
+  }
+}
+
+void Ports::CloseBus() {
+  for (auto& listener : std::exchange(bus_listeners_, {})) Listener::Discard(std::move(listener));
+}
+
 void Ports::Listen(uv_loop_t* loop, Clients* clients, Bus* bus) {
   const auto accept_client = [](uv_stream_t* listener, void* context) {
     static_cast<Clients*>(context)->Accept(listener, listener->type == UV_NAMED_PIPE);
   };
-  const auto accept_peer = [](uv_stream_t* listener, void* context) {
-    static_cast<Bus*>(context)->Accept(listener);
-  };
   for (const int fd : std::exchange(client_descriptors_, {})) {
     listeners_.push_back(Listener::OnTcp(loop, fd, accept_client, clients));
   }
-  for (const int fd : std::exchange(bus_descriptors_, {})) {
-    listeners_.push_back(Listener::OnTcp(loop, fd, accept_peer, bus));
-  }
+  ListenToPeers(loop, bus);
   if (unix_path_.empty()) return;
   const int fd = std::exchange(unix_descriptor_, -1);
   listeners_.push_back(Listener::OnUnix(loop, fd, accept_client, clients));
@@ -45,6 +60,7 @@ void Ports::Listen(uv_loop_t* loop, Clients* clients, Bus* bus) {
 
 void Ports::StopListening() {
   for (const auto& listener : listeners_) listener->Close();
+  CloseBus();
 }
 
 void Ports::Unbind() {

@@ -20,10 +20,14 @@ class Clients;
 
 class Ports {
  public:
-  // The error names the option, the port and the address.
+  // Leaves out the port of a closed bus. The error names the option, the port and the address.
   Result<void> Bind(const Options& options);
   // From now on, `clients` and `bus` get the new connections.
   void Listen(uv_loop_t* loop, Clients* clients, Bus* bus);
+  // The same two steps for the bus alone, after it was closed.
+  Result<void> BindBus(const Options& options);
+  void ListenToPeers(uv_loop_t* loop, Bus* bus);
+  void CloseBus();
   void StopListening();
   // Closes the sockets that Listen has not taken, and removes the file of the Unix socket.
   void Unbind();
@@ -32,8 +36,9 @@ class Ports {
   std::vector<int> client_descriptors_;
   std::vector<int> bus_descriptors_;
   int unix_descriptor_ = -1;
-  std::string unix_path_;  // empty: no file is ours to remove
-  std::vector<std::unique_ptr<Listener>> listeners_;
+  std::string unix_path_;                             // empty: no file is ours to remove
+  std::vector<std::unique_ptr<Listener>> listeners_;  // for clients
+  std::vector<std::unique_ptr<Listener>> bus_listeners_;
 };
 
 }  // namespace cartwheel

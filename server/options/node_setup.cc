@@ -17,7 +17,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
   node.self.bus_port = options.announce_bus_port;
   node.self.zone = options.zone;
   node.self.weight_thousandths = options.weight_thousandths;
-  node.seeds = options.seeds;
+  if (!options.KeepsBusClosed()) node.seeds = options.seeds;  // else they all name this node
   node.bootstrap = options.bootstrap;
   node.replaces = options.replace;
   node.cluster_name = options.cluster_name;

@@ -145,7 +145,10 @@ std::string PrintBind(const Options& options) {
 std::string ReadClusterSecret(Options* options, Words words) {
   constexpr size_t kLeastBytes = 16;
   if (words.size() == 1 && !words[0].empty() && words[0].size() < kLeastBytes) {
-    return fmt::format("it has {} bytes, and must have {} or more", words[0].size(), kLeastBytes);
+    return fmt::format(
+        "it has {} bytes, and must have {} or more: give all nodes the same longer one, such as "
+        "the output of `head -c 32 /dev/urandom | base64`",
+        words[0].size(), kLeastBytes);
   }
   return ReadText<&Options::cluster_secret, 4096, true>(options, words);
 }

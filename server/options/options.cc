@@ -87,7 +87,7 @@ constexpr OptionRow kTable[] = {
     {"cluster-name", "cartwheel", "name of the ring; nodes with different names never talk", false,
      ReadText<&Options::cluster_name, 255, false>, PrintText<&Options::cluster_name>},
     {"cluster-secret", "",
-     "16 bytes or more, the same on all nodes; a bus beyond loopback and requirepass need it",
+     "16 bytes or more, the same on all nodes; a ring needs it beyond loopback or with requirepass",
      false, ReadClusterSecret, PrintText<&Options::cluster_secret>},
     {"n", "3", "replicas of each key; applies only to a new ring", false,
      ReadInteger<&Options::n, 1, kMaxReplicas>, PrintInteger<&Options::n>},
@@ -242,8 +242,30 @@ constexpr OptionRow kTable[] = {
 
 bool IsLoopback(const std::string& host) {
   in_addr v4{};
-  if (inet_pton(AF_INET, host.c_str(), &v4) == 1) return ntohl(v4.s_addr) >> 24 == 127;
+  if (inet_aton(host.c_str(), &v4) != 0) return ntohl(v4.s_addr) >> 24 == 127;
   return host == "::1" || host == "localhost";
+}
+
+bool IsWildcard(std::string_view host) { return host == "0.0.0.0" || host == "::"; }
+
+// A node whose bus is closed cannot ask a seed who it is. So the address alone decides.
+bool IsOwnSeed(const Options& complete, const Address& seed) {
+  if (seed == Address{complete.announce_host, complete.announce_bus_port}) return true;
+  const auto plain = [](std::string_view host) { return host == "localhost" ? "127.0.0.1" : host; };
+  const auto reaches = [&](const std::string& bound) {
+    return plain(bound) == plain(seed.host) || (IsWildcard(bound) && IsLoopback(seed.host));
+  };
+  return seed.port == complete.bus_port && std::ranges::any_of(complete.bind, reaches);
+}
+
+Result<void> CheckSeedsAreOwn(Options options) {
+  CompleteOptions(&options);
+  for (const Address& seed : options.seeds) {
+    if (IsOwnSeed(options, seed)) continue;
+    return tl::unexpected(
+        RingNeedsSecret(fmt::format("the seed {} is another node", ToString(seed))));
+  }
+  return {};
 }
 
 // The name at the beginning of `text`, without a value that follows it after '=' or ':'.
@@ -417,18 +439,21 @@ Result<void> CheckOptions(const Options& options) {
     return wrong("bus-port", "", "port + 10000 is past 65535, so it must be given");
   }
   if (options.bus_port == options.port) return wrong("bus-port", options.bus_port, "that is port");
+  if (options.KeepsBusClosed()) return CheckSeedsAreOwn(options);
   for (const std::string& host : options.bind) {
     if (!IsLoopback(host) && options.cluster_secret.empty()) {
       return wrong("bind", host, "beyond loopback the bus needs a cluster-secret");
     }
   }
-  if (!options.requirepass.empty() && options.cluster_secret.empty()) {
-    return Error(
-        ErrorCode::kInvalid,
-        "option 'requirepass': it needs a cluster-secret, or the bus gives everything away "
-        "without the password");
-  }
   return {};
+}
+
+Status RingNeedsSecret(std::string_view cause) {
+  return {ErrorCode::kInvalid,
+          fmt::format("option 'requirepass': {}, and without a secret the bus of a ring gives "
+                      "everything away: start all nodes with the same cluster-secret, of 16 bytes "
+                      "or more",
+                      cause)};
 }
 
 void CompleteOptions(Options* options) {
@@ -437,8 +462,9 @@ void CompleteOptions(Options* options) {
   if (options->bus_port == 0) options->bus_port = static_cast<uint16_t>(options->port + 10000);
   if (options->announce_port == 0) options->announce_port = options->port;
   if (options->announce_bus_port == 0) options->announce_bus_port = options->bus_port;
-  const bool wildcard = options->bind[0] == "0.0.0.0" || options->bind[0] == "::";
-  if (options->announce_host.empty() && !wildcard) options->announce_host = options->bind[0];
+  if (options->announce_host.empty() && !IsWildcard(options->bind[0])) {
+    options->announce_host = options->bind[0];
+  }
 }
 
 std::string HelpText() {

@@ -130,6 +130,8 @@ struct Options {
   std::vector<std::string_view> given;  // names of the options that were set explicitly
 
   bool Given(std::string_view name) const;
+  // Without a secret, the bus would give everything away to somebody who lacks the password.
+  bool KeepsBusClosed() const { return !requirepass.empty() && cluster_secret.empty(); }
   ProgramSettings ForPrograms() const {
     return {.max_value_bytes = proto_max_bulk_bytes,
             .max_key_bytes = object_max_bytes,
@@ -191,6 +193,8 @@ Result<void> SetOption(Options* options, std::string_view name, std::string_view
 std::string TakeValue(Options* options, const OptionRow& row, std::string_view value);
 // Relations between options: r and w at most n, a bus port that exists, ...
 Result<void> CheckOptions(const Options& options);
+// The refusal of a password without a secret. `cause` says why this node is not alone.
+Status RingNeedsSecret(std::string_view cause);
 // Fills in the defaults that depend on other options (bus-port, announce-...).
 void CompleteOptions(Options* options);
 

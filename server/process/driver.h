@@ -63,6 +63,9 @@ class Driver {
   void ConnectServer();
   Hello MakeHello() const;
   std::optional<Address> OtherAddress() const;
+  Result<void> CheckAlone() const;
+  void CloseBus();
+  Result<void> OpenOrCloseBus(const Options& changed);
   Result<void> ChangeOptions(Options changed, std::string_view* name);
 
   // --- the turn ---

@@ -106,6 +106,9 @@ Result<void> Driver::StartNode() {
       engine_.get(), directory_->control(), server_.now, &effects_);
   if (!node) return tl::unexpected(std::move(node.error()));
   node_ = std::move(*node);
+  if (server_.options.KeepsBusClosed()) {
+    if (Result<void> alone = CheckAlone(); !alone) return alone;
+  }
   server_.startup_bytes = MeasureMemory(memory_engine_ != nullptr).allocated;
   if (memory_engine_ != nullptr) memory_bound_.emplace(memory_engine_).Configure(server_.options);
   const auto read_clock = [this] {
@@ -193,6 +196,7 @@ void Driver::Listen() {
                        ToString(address), FormatNodeId(directory_->id()))});
   };
   bus_ = std::make_unique<Bus>(&loop_, &server_, std::move(events));
+  if (server_.options.KeepsBusClosed()) CloseBus();
   if (const auto before = OtherAddress()) bus_->AskFirst(*before);
   server_.list_links = [this] { return bus_->Links(); };
   server_.close_client = [this](uint64_t id) { return clients_->CloseNow(id); };
@@ -239,11 +243,40 @@ void Driver::StartHandles() {
   signals_.Start(&loop_, [this](int number) { OnSignal(number); });
   const Options& options = server_.options;
   LogEvent(LogLevel::kNotice, "Cartwheel {}, node {}, port {}, bus {}, data in {}", Version(),
-           FormatNodeId(directory_->id()), options.port, options.bus_port, options.dir);
+           FormatNodeId(directory_->id()), options.port,
+           options.KeepsBusClosed() ? "closed" : std::to_string(options.bus_port), options.dir);
   if (geteuid() == 0) {
     LogEvent(LogLevel::kWarning,
              "this node runs as root: start it as a user that owns its directory and nothing else");
   }
+}
+
+// Only a ring of one can do without its bus.
+Result<void> Driver::CheckAlone() const {
+  const size_t members = node_->state().members.size();
+  if (node_->ready() && members == 1) return {};
+  return tl::unexpected(
+      RingNeedsSecret(members > 1 ? fmt::format("this node belongs to a ring of {}", members)
+                                  : "this node is joining or leaving a ring"));
+}
+
+void Driver::CloseBus() {
+  ports_.CloseBus();
+  bus_->CloseAll();
+  LogEvent(LogLevel::kNotice,
+           "the bus is closed, because this node has requirepass and no cluster-secret: to let "
+           "other nodes join, start it with a cluster-secret");
+}
+
+Result<void> Driver::OpenOrCloseBus(const Options& changed) {
+  if (changed.KeepsBusClosed() == server_.options.KeepsBusClosed()) return {};
+  if (changed.KeepsBusClosed()) return CheckAlone().map([this] { CloseBus(); });
+  if (stopping_) return {};
+  if (Result<void> bound = ports_.BindBus(changed); !bound) return bound;
+  bus_->Reopen();
+  ports_.ListenToPeers(&loop_, bus_.get());
+  LogEvent(LogLevel::kNotice, "the bus is open on port {}", changed.bus_port);
+  return {};
 }
 
 Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
@@ -254,6 +287,10 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
                  fmt::format("The operating system is not able to handle the specified number of "
                              "clients, try with {}",
                              served));
+  }
+  if (Result<void> done = OpenOrCloseBus(changed); !done) {
+    *name = "requirepass";
+    return done;
   }
   if (memory_bound_) memory_bound_->Configure(changed);
   server_.options = std::move(changed);

@@ -243,23 +243,43 @@ TEST(OptionsTest, OptionsThatContradictEachOtherAreRefused) {
   EXPECT_EQ(ErrorOf({"--bind", "127.1.evil.example"}),
             "option 'bind': bad value '127.1.evil.example': beyond loopback the bus needs a "
             "cluster-secret");
-  EXPECT_EQ(ErrorOf({"--bind", "127.9.9.9", "::1", "localhost"}), "accepted");
+  EXPECT_EQ(ErrorOf({"--bind", "127.9.9.9", "127.1", "::1", "localhost"}), "accepted");
   EXPECT_EQ(ErrorOf({"--bind", "0.0.0.0", "--cluster-secret", "sixteen bytes it"}), "accepted");
 }
 
+TEST(OptionsTest, APasswordWithoutASecretAllowsOnlySeedsThatNameThisNode) {
+  const auto starts = [](const char* bind, const char* seeds) {
+    return Parse({"--requirepass", "p", "--bind", bind, "--seeds", seeds}).has_value();
+  };
+  EXPECT_TRUE(starts("127.0.0.1", ""));
+  EXPECT_TRUE(starts("127.0.0.1", "127.0.0.1:16379,localhost:16379"));
+  EXPECT_TRUE(starts("0.0.0.0", "127.0.0.2:16379"));
+  EXPECT_FALSE(starts("127.0.0.1", "127.0.0.2:16379"));
+  EXPECT_FALSE(starts("127.0.0.1", "127.0.0.1:16379,127.0.0.1:16380"));
+  EXPECT_FALSE(starts("0.0.0.0", "b:16379"));
+  EXPECT_TRUE(Parse({"--requirepass", "p", "--announce-host", "b", "--announce-bus-port", "9",
+                     "--seeds", "b:9"}));
+}
+
 TEST(OptionsTest, APasswordNeedsASecretForTheBusAndNeitherIsRepeated) {
-  EXPECT_EQ(ErrorOf({"--requirepass", "hunter2"}),
-            "option 'requirepass': it needs a cluster-secret, or the bus gives everything away "
-            "without the password");
-  EXPECT_EQ(ErrorOf({"--requirepass", "hunter2", "--cluster-secret", "sixteen bytes it"}),
+  EXPECT_EQ(ErrorOf({"--requirepass", "hunter2", "--seeds", "b:1"}),
+            "option 'requirepass': the seed b:1 is another node, and without a secret the bus of a "
+            "ring gives everything away: start all nodes with the same cluster-secret, of 16 bytes "
+            "or more");
+  EXPECT_EQ(ErrorOf({"--requirepass", "hunter2", "--seeds", "b:1", "--cluster-secret",
+                     "sixteen bytes it"}),
             "accepted");
+  const std::string way_out =
+      ": give all nodes the same longer one, such as the output of `head -c 32 /dev/urandom | "
+      "base64`";
   EXPECT_EQ(ErrorOf({"--cluster-secret", "only fifteen by"}),
-            "option 'cluster-secret': it has 15 bytes, and must have 16 or more");
+            "option 'cluster-secret': it has 15 bytes, and must have 16 or more" + way_out);
   Options options;
   const Result<void> parsed = ParseConfig("Cluster-Secret short\n", "a.conf", &options);
   ASSERT_FALSE(parsed);
-  EXPECT_EQ(parsed.error().message,
-            "a.conf:1: option 'cluster-secret': it has 5 bytes, and must have 16 or more");
+  EXPECT_EQ(
+      parsed.error().message,
+      "a.conf:1: option 'cluster-secret': it has 5 bytes, and must have 16 or more" + way_out);
 }
 
 TEST(OptionsTest, DerivedOptionsAreFilledIn) {
