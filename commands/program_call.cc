@@ -227,6 +227,18 @@ uint64_t GrowthOf(std::string_view bytes, const ProgramSettings& settings) {
   return bytes.size() + ReachOf(call, settings);
 }
 
+uint64_t CountUpdates(std::string_view bytes) {
+  Reader in(bytes);
+  if ((in.Byte() & kIsBatch) != 0) {
+    in.Varint();  // no watched keys
+    return in.Varint();
+  }
+  ProgramCall call;
+  if (!DecodeCall(bytes, &call)) return 0;
+  const auto may_write = [](const auto& command) { return (command.row->flags & kReadonly) == 0; };
+  return static_cast<uint64_t>(std::ranges::count_if(call.commands, may_write));
+}
+
 uint64_t LiveVersion(const Object& object, const View& view) {
   uint64_t hash = 0;
   for (const Sibling& sibling : object.siblings) {

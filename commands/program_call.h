@@ -86,6 +86,8 @@ void EncodeCall(const ProgramCall& call, std::string* out);
 void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out);
 // Whether a command of the encoded call may write a value: a full node refuses those.
 bool NeedsRoom(std::string_view call);
+// How many of its commands may write.
+uint64_t CountUpdates(std::string_view call);
 // Whether it has an XREADGROUP.
 bool MovesGroup(std::string_view call);
 // Whether its client may wait.

@@ -10,6 +10,10 @@ struct StatusCounters {
   uint64_t reads = 0;  // coordinated here
   uint64_t writes = 0;
   uint64_t programs = 0;
+  // These count the commands that may write, in the programs of the three counters of that name.
+  uint64_t updates = 0;
+  uint64_t updates_refused = 0;
+  uint64_t updates_too_late = 0;
   uint64_t no_quorum = 0;
   uint64_t hedges = 0;              // further replicas asked because one was late
   uint64_t hedged_writes = 0;       // minted by another replica because one stalled

@@ -29,6 +29,7 @@ void Forwarder::Drop(const NodeStep& step, Operation* op) {
 
 void Forwarder::Start(const NodeStep& step, uint64_t client, ProgramOperation&& operation) {
   ++context_->counters.programs;
+  if (client != kNobody) context_->counters.updates += CountUpdates(operation.call);
   if (MayWait(operation.call))
     return TryNext(step, clients_->Add(step, client, std::move(operation)));
   PassOn(step, AllocateProgram(step, client, std::move(operation)));

@@ -98,6 +98,7 @@ std::optional<ProgramStatus> PeerPrograms::RefusalOf(const ProgramRequest& reque
   // The asking node has told its client "unknown". The program must not run long after that.
   if (waited_us > ProgramLifeUs(*context_, GrowthOf(request.call, context_->options.programs))) {
     ++context_->counters.programs_too_late;
+    context_->counters.updates_too_late += CountUpdates(request.call);
     return ProgramStatus::kLate;
   }
   if (context_->replica.engine()->Full() && !request.when_full) {
@@ -106,6 +107,7 @@ std::optional<ProgramStatus> PeerPrograms::RefusalOf(const ProgramRequest& reque
   }
   if (operations_->in_flight() >= kMaxInFlight) {
     ++context_->counters.programs_refused;
+    context_->counters.updates_refused += CountUpdates(request.call);
     // The client learns that the program read nothing, and so wrote nothing.
     return ProgramStatus::kNoQuorum;
   }

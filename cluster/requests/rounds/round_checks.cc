@@ -28,6 +28,7 @@ RoundVerdict RoundChecks::Admit(const NodeStep& step, Operation* op) {
   }
   if (operations_->IsOverdue(*op, step.now)) {
     ++context_->counters.programs_too_late;
+    context_->counters.updates_too_late += CountUpdates(op->call);
     return RoundVerdict::Refuse(ProgramStatus::kFailed,
                                 "the program waited too long: nothing is written");
   }
