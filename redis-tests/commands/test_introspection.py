@@ -353,7 +353,7 @@ class ConfigSet(unittest.TestCase):
             self.assertRegex(str(reply), r"argument 'port'\) - can't set immutable config")
             self.assertEqual(client.call("CONFIG", "GET", "timeout"), [b"timeout", b"0"])
 
-    def test_maxmemory_bounds_the_memory_engine_and_no_other(self):
+    def test_maxmemory_bounds_the_memory_engine(self):
         with Cluster(1, engine="memory") as cluster, cluster.nodes[0].connect() as client:
             client.call("SET", "a", "b" * 10_000_000)
             client.call("CONFIG", "SET", "maxmemory", "8mb")
@@ -362,9 +362,6 @@ class ConfigSet(unittest.TestCase):
             self.assertEqual(client.call("CONFIG", "GET", "maxmemory"),
                              [b"maxmemory", b"1073741824"])
             client.call("SET", "a", "c")
-        with Cluster(1) as cluster, cluster.nodes[0].connect() as client:
-            reply = client.ask("CONFIG", "SET", "maxmemory", "1gb")
-            self.assertIn("it bounds the memory engine", str(reply))
 
 
 class ConfigRewrite(unittest.TestCase):

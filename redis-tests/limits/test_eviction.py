@@ -180,7 +180,8 @@ class OneNode(unittest.TestCase):
 class Start(unittest.TestCase):
 
     def test_options_that_cannot_work_are_refused(self):
-        for options, error in [("--engine memory --maxmemory 1mb", "an empty node needs"),
+        for options, error in [("--engine memory --maxmemory 1mb --maxmemory-policy allkeys-lru",
+                                "an empty node needs"),
                                ("--maxmemory-policy allkeys-lru", "only the memory engine")]:
             ports = "--port %d --bus-port %d " % tuple(free_ports(2))
             with tempfile.TemporaryDirectory() as directory:

@@ -32,7 +32,8 @@ void MemoryDoctor(Call& call) {
                 ? "maxmemory is reached: new values are refused.\n"
                 : "The disk is full: new values are refused.\n";
   }
-  if (Share(call.server().ClientBytes(), options.maxmemory.bytes) > 0.25) {
+  if (options.BoundsProcess() &&
+      Share(call.server().ClientBytes(), options.maxmemory.bytes) > 0.25) {
     text += "Clients' buffers take over a quarter of maxmemory: maxmemory-clients bounds them.\n";
   }
   if (text.empty()) text = "Nothing stands out.\n";

@@ -38,6 +38,7 @@ void MemoryBound::Configure(const Options& options) {
 }
 
 uint64_t MemoryBound::Room() const {
+  if (max_bytes_ < kEmptyNodeBytes) return max_bytes_;  // it counts only the records
   const uint64_t records = engine_->stats().memory_bytes;
   const uint64_t used = AllocatedByLoop().value_or(kEmptyNodeBytes + records) + wasted_bytes_;
   return std::max<uint64_t>(Excess(max_bytes_ + records, used), 1);

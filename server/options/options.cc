@@ -46,8 +46,8 @@ constexpr OptionRow kTable[] = {
      ReadText<&Options::dir, 4096, false>, PrintText<&Options::dir>},
     {"engine", "lmdb", "lmdb (durable) or memory (a cache)", false, ReadEngine, PrintEngine},
     {"maxmemory", "0",
-     "memory limit with the memory engine, such as 1gb or 50% (of the machine); 0: none", true,
-     ReadMaxMemory, PrintShare<&Options::maxmemory>},
+     "limit on memory (with lmdb: on the caches), such as 1gb or 50% (of the machine); 0: none",
+     true, ReadMaxMemory, PrintShare<&Options::maxmemory>},
     {"maxmemory-policy", "noeviction",
      "keys to evict: allkeys- or volatile-lru, -lfu, -random; volatile-ttl; noeviction", true,
      ReadMaxMemoryPolicy, PrintMaxMemoryPolicy},
@@ -420,16 +420,14 @@ Result<void> CheckOptions(const Options& options) {
   if (options.replace != 0 && options.seeds.empty()) {
     return wrong("replace", FormatNodeId(options.replace), "it needs seeds");
   }
-  if (options.maxmemory.bytes != 0 && options.engine == EngineKind::kLmdb) {
-    return wrong("maxmemory", options.maxmemory.bytes,
-                 "it bounds the memory engine, and this node's is lmdb");
-  }
-  if (options.maxmemory.bytes != 0 && options.maxmemory.bytes < kEmptyNodeBytes) {
-    return wrong("maxmemory", options.maxmemory.bytes, "an empty node needs 4mb");
-  }
-  if (options.maxmemory_policy.evicts != Evicts::kNothing && options.engine == EngineKind::kLmdb) {
+  const bool evicts = options.maxmemory_policy.evicts != Evicts::kNothing;
+  if (evicts && options.engine == EngineKind::kLmdb) {
     return wrong("maxmemory-policy", PrintMaxMemoryPolicy(options),
-                 "only the memory engine evicts, and this node's is lmdb");
+                 "only the memory engine evicts, and this node's is lmdb: use `engine memory` for "
+                 "a cache, or `noeviction`");
+  }
+  if (evicts && options.maxmemory.bytes != 0 && options.maxmemory.bytes < kEmptyNodeBytes) {
+    return wrong("maxmemory", options.maxmemory.bytes, "an empty node needs 4mb");
   }
   if (options.lazy_free != LazyFree() && options.engine == EngineKind::kLmdb) {
     return wrong("lazyfree-lazy-*", "yes",

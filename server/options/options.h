@@ -149,10 +149,12 @@ struct Options {
             .in_memory = engine == EngineKind::kMemory,
             .counts_uses = maxmemory_policy.order == EvictionOrder::kLeastFrequent};
   }
+  // Whether `maxmemory` bounds the whole process. With lmdb it bounds only the engine's caches.
+  bool BoundsProcess() const { return maxmemory.bytes != 0 && engine == EngineKind::kMemory; }
   // The bound for one command, key or transaction. A write holds a few copies for a moment.
   // Evicting small keys frees no pages for these copies, so they must fit beside a full cache.
   uint64_t MostWriteBytes() const {
-    if (maxmemory.bytes == 0) return UINT64_MAX;
+    if (!BoundsProcess()) return UINT64_MAX;
     const uint64_t room = maxmemory.bytes - std::min(maxmemory.bytes, kEmptyNodeBytes);
     return std::clamp<uint64_t>(room / 4, 1 << 20, maxmemory.bytes / 32 + (6 << 20));
   }

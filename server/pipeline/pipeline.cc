@@ -82,7 +82,7 @@ void Pipeline::Process() {
     --granted_;
   }
   // Under maxmemory, a buffer that waits for the next large command takes the room of keys.
-  if (options.maxmemory.bytes != 0 && !blocked_ && parser_.allocated_bytes() > kKeptInputBytes) {
+  if (options.BoundsProcess() && !blocked_ && parser_.allocated_bytes() > kKeptInputBytes) {
     parser_.Release();
   }
   session_.input_bytes = parser_.pending_bytes();

@@ -293,6 +293,8 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
     return done;
   }
   if (memory_bound_) memory_bound_->Configure(changed);
+  BoundCaches(engine_.get(), changed);
+  if (changed.maxmemory.bytes != server_.options.maxmemory.bytes) LogMaxMemory(changed);
   server_.options = std::move(changed);
   ReconfigureNode(server_.options, server_.now, node_.get());
   SetLogLevel(server_.options.loglevel);

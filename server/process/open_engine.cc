@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "server/memory/large_blocks.h"
 #include "server/process/log.h"
 #include "storage/lmdb/lmdb_engine.h"
@@ -37,6 +39,7 @@ Result<OpenedEngine> OpenDurable(const Options& options, bool is_known,
   lmdb.dir = options.dir + "/store";
   lmdb.fsync = options.fsync;
   lmdb.recover = options.recover;
+  lmdb.max_cache_bytes = options.maxmemory.bytes;
   lmdb.wake = std::move(wake);
   const auto no_room = [&](std::string_view why) {
     return Error(ErrorCode::kFull,
@@ -71,7 +74,25 @@ Result<OpenedEngine> OpenEngine(const Options& options, bool is_known, std::func
     LogEvent(LogLevel::kNotice, "acknowledged writes may be missing here: {}",
              opened->may_have_lost);
   }
+  if (opened) LogMaxMemory(options);
   return opened;
+}
+
+void BoundCaches(StorageEngine* engine, const Options& options) {
+  auto* durable = dynamic_cast<LmdbEngine*>(engine);
+  if (durable != nullptr) durable->BoundCaches(options.maxmemory.bytes);
+}
+
+void LogMaxMemory(const Options& options) {
+  const uint64_t bytes = options.maxmemory.bytes;
+  if (bytes == 0) return;
+  if (options.engine == EngineKind::kLmdb) {
+    LogEvent(LogLevel::kNotice, "maxmemory bounds the caches of lmdb to {}{}; no key is evicted",
+             HumanBytes(std::max(bytes, kLeastCacheBytes)),
+             bytes < kLeastCacheBytes ? ", the least that they need" : "");
+  } else if (bytes < kEmptyNodeBytes) {
+    LogEvent(LogLevel::kWarning, "maxmemory counts only the records: an empty node needs 4mb");
+  }
 }
 
 Result<void> CloseEngine(StorageEngine* engine) {

@@ -1,5 +1,5 @@
-// Opens the storage engine that the options name, and logs the findings of its recovery. It runs
-// once, at the start, and blocks.
+// Opens the storage engine that the options name, and logs the findings of its recovery. The
+// start and the end block.
 #pragma once
 
 #include <functional>
@@ -22,6 +22,11 @@ struct OpenedEngine {
 // `is_known`: the node has run in this directory before. The engine's threads call `wake` when they
 // have news for the loop. The error is one line for the user.
 Result<OpenedEngine> OpenEngine(const Options& options, bool is_known, std::function<void()> wake);
+
+// Gives a changed `maxmemory` to the lmdb engine. MemoryBound does that for the memory engine.
+void BoundCaches(StorageEngine* engine, const Options& options);
+// Logs what `maxmemory` bounds, if that is not the whole process.
+void LogMaxMemory(const Options& options);
 
 // Writes the data of a clean stop to the disk.
 Result<void> CloseEngine(StorageEngine* engine);

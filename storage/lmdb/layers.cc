@@ -173,6 +173,12 @@ void Layers::EndTurn() {
   if (!reads_.empty()) reads_.Trim();
 }
 
+void Layers::Limit(const CacheLimits& limits) {
+  open_.set_most_bytes(limits.open_bytes);
+  if (recent_.ring_bytes() != limits.recent_bytes) recent_ = RecentReads(limits.recent_bytes);
+  if (settled_ != nullptr && settled_->held() > limits.buffer_bytes) settled_.reset();
+}
+
 std::shared_ptr<const ObjectBuffer> Layers::Freeze() {
   open_.SaveAll(active_.get());
   frozen_ = std::exchange(active_, std::make_shared<ObjectBuffer>());

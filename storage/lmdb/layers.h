@@ -13,6 +13,7 @@
 
 #include "storage/engine.h"
 #include "storage/leaf_table.h"
+#include "storage/lmdb/cache_limits.h"
 #include "storage/lmdb/large_reads.h"
 #include "storage/lmdb/object_buffer.h"
 #include "storage/lmdb/open_records.h"
@@ -49,6 +50,8 @@ class Layers {
   void ForgetLastFind() { memo_.reset(); }
   // Invalidates the images that Find has returned.
   void EndTurn();
+  // Drops copies that no longer fit. Call it just before EndTurn.
+  void Limit(const CacheLimits& limits);
 
   const OpenRecord* FindOpen(const Position& position) {
     return open_.empty() ? nullptr : open_.Find(position);

@@ -47,6 +47,20 @@ uint64_t BufferBytesOf(const LmdbOptions& options) {
   return options.buffer_bytes * (IsRoomy(options.dir) ? options.buffer_growth : 1);
 }
 
+CacheLimits LmdbEngine::LimitsNow() const {
+  const CacheLimits unbounded{.buffer_bytes = BufferBytesOf(options_),
+                              .large_bytes = kMostLargeBytes,
+                              .recent_bytes = options_.recent_bytes,
+                              .open_bytes = options_.open_bytes};
+  return unbounded.Within(max_cache_bytes_);
+}
+
+void LmdbEngine::BoundCaches(uint64_t max_bytes) {
+  if (std::exchange(max_cache_bytes_, max_bytes) == max_bytes) return;
+  limits_ = LimitsNow();
+  has_new_bound_ = true;
+}
+
 Result<std::optional<Found>> LmdbEngine::Get(const Position& position) {
   auto found = layers_.Find(position, false);
   if (RecordDraft* const draft = DraftOf(found)) draft->Finish();
@@ -143,6 +157,7 @@ Result<void> LmdbEngine::Failure() {
 
 Result<void> LmdbEngine::Flush() {
   if (auto done = Failure(); !done) return done;
+  if (std::exchange(has_new_bound_, false)) layers_.Limit(limits_);
   layers_.EndTurn();
   // A caller that closes the engine may still not know of a loss.
   if (auto done = closed_ ? Result<void>() : run_notes_.NoteRunning(); !done) return done;
@@ -156,7 +171,7 @@ bool LmdbEngine::MayWritePart() const {
   if (large_->empty() || log_->full()) return false;
   if (closed_) return true;
   if (synced_log_sequence() < parts_wait_for_) return false;
-  return layers_.frozen() == nullptr || layers_.active().large_bytes() < kMostLargeBytes / 2 ||
+  return layers_.frozen() == nullptr || layers_.active().large_bytes() < limits_.large_bytes / 2 ||
          Full();
 }
 
@@ -219,8 +234,8 @@ bool LmdbEngine::WantsFreeze() const {
   // All parts of an image must lie behind the same checkpoint.
   if (layers_.AllFrozen() || !large_->empty()) return false;
   // Leave an eighth of the buffer for the turn that reaches the bound.
-  return layers_.active().held_soon() >= buffer_bytes_ - buffer_bytes_ / 8 || log_->IsUsedUp() ||
-         Clock::now() - active_since_ >= options_.checkpoint_interval;
+  return layers_.active().held_soon() >= limits_.buffer_bytes - limits_.buffer_bytes / 8 ||
+         log_->IsUsedUp() || Clock::now() - active_since_ >= options_.checkpoint_interval;
 }
 
 // On a full disk the old segment may have had no room for the batch. The new one then begins with
@@ -238,7 +253,7 @@ Result<void> LmdbEngine::RollLog() {
 
 void LmdbEngine::StartCheckpoint(const LogMark& mark, bool with_spare) {
   auto retired = layers_.Freeze();
-  buffer_bytes_ = BufferBytesOf(options_);
+  limits_ = LimitsNow();
   frozen_last_ = log_->last_sequence();
   frozen_since_ = last_flush_ = Clock::now();
   checkpointer_->Start({layers_.frozen(),
@@ -256,12 +271,13 @@ Result<void> LmdbEngine::Pace() {
   const uint64_t log_bytes = log_->segment_offset() - large_->logged_bytes();
   // On a full disk the checkpoint stands still, and only tombstones and drops come.
   if (Full()) return {};
-  if (held >= buffer_bytes_ || log_bytes >= 2 * options_.segment_bytes ||
-      layers_.active().large_bytes() >= kMostLargeBytes) {
+  if (held >= limits_.buffer_bytes || log_bytes >= 2 * options_.segment_bytes ||
+      layers_.active().large_bytes() >= limits_.large_bytes) {
     const auto finished = FinishCheckpoint(Clock::duration::zero());
     return finished ? Result<void>() : tl::unexpected(finished.error());
   }
-  const uint64_t room = std::min(buffer_bytes_ - held, 2 * options_.segment_bytes - log_bytes);
+  const uint64_t room =
+      std::min(limits_.buffer_bytes - held, 2 * options_.segment_bytes - log_bytes);
   const ObjectBuffer* const frozen = layers_.frozen().get();
   if (frozen == nullptr || frozen->empty() || turn_bytes_ == 0) return {};
   const auto delay = DelayFor(
@@ -289,7 +305,7 @@ Result<void> LmdbEngine::ServeCheckpointer() {
       }
       // Memory has room for two buffers, so this one stays until the next is frozen. A buffer that
       // outgrew its bound, at a start or on a full disk, does not stay.
-      checkpointer_->CleanUp(layers_.Settle(layers_.frozen()->held() <= buffer_bytes_));
+      checkpointer_->CleanUp(layers_.Settle(layers_.frozen()->held() <= limits_.buffer_bytes));
       cleaning_ = true;
       break;
     case Checkpointer::JobPhase::kIdle: cleaning_ = false; break;
@@ -317,9 +333,11 @@ Result<bool> LmdbEngine::FinishCheckpoint(Clock::duration patience) {
 
 // Both buffers are full, or the log is.
 bool LmdbEngine::TakesNothing() const {
+  // Deletions make room on the disk, so a bound on the caches must not stop them sooner.
+  const uint64_t buffer_bytes = std::max(limits_.buffer_bytes, options_.buffer_bytes);
   return log_->full() ||
          (reserve_->full() &&
-          layers_.active().held() - layers_.active().large_bytes() >= 2 * buffer_bytes_);
+          layers_.active().held() - layers_.active().large_bytes() >= 2 * buffer_bytes);
 }
 
 Sequences LmdbEngine::sequences() const {

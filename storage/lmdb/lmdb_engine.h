@@ -17,6 +17,7 @@
 #include <string>
 
 #include "storage/engine.h"
+#include "storage/lmdb/cache_limits.h"
 #include "storage/lmdb/checkpointer.h"
 #include "storage/lmdb/directory_lock.h"
 #include "storage/lmdb/disk_reserve.h"
@@ -39,6 +40,7 @@ struct LmdbOptions {
   uint64_t buffer_growth = 2;          // on a roomy disk a buffer takes so many times that size
   size_t recent_bytes = 64 << 20;      // of records that were read from the tree
   uint64_t open_bytes = 128 << 20;     // of open records, besides the largest
+  uint64_t max_cache_bytes = 0;        // lowers those limits until all fit; 0: no bound
   size_t opens_from_bytes = 4096;      // smaller collections stay records
   uint64_t segment_bytes = 32 << 20;   // preallocated; there are at least two
   uint64_t segment_growth = 4;         // a segment may grow to so many times that size
@@ -66,6 +68,9 @@ class LmdbEngine final : public StorageEngine {
   // nothing to replay. A failure loses nothing: the log still has the writes. Call nothing else
   // afterwards.
   Result<void> Close();
+
+  // Replaces options.max_cache_bytes. The caches begin to shrink at the next Flush.
+  void BoundCaches(uint64_t max_bytes);
 
   // The start's findings: replayed records, an unsynced tail that it cut off, and skipped damage.
   const ReplayReport& replay() const { return log_->report(); }
@@ -127,7 +132,8 @@ class LmdbEngine final : public StorageEngine {
   using Clock = std::chrono::steady_clock;
 
   explicit LmdbEngine(LmdbOptions options)
-      : options_(std::move(options)), layers_(options_.open_bytes, options_.recent_bytes) {}
+      : options_(std::move(options)), layers_(limits_.open_bytes, limits_.recent_bytes) {}
+  CacheLimits LimitsNow() const;
   Result<void> Start();
   Result<void> StartThreads();
   Result<void> Replay(const LogMark& mark);
@@ -161,7 +167,9 @@ class LmdbEngine final : public StorageEngine {
   uint64_t synced_log_sequence() const;
 
   const LmdbOptions options_;
-  uint64_t buffer_bytes_ = BufferBytesOf(options_);
+  uint64_t max_cache_bytes_ = options_.max_cache_bytes;
+  CacheLimits limits_ = LimitsNow();
+  bool has_new_bound_ = false;  // the layers do not know it yet
   std::optional<DirectoryLock> lock_;
   std::unique_ptr<Tree> tree_;
   std::unique_ptr<DiskReserve> reserve_;

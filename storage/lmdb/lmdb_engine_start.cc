@@ -111,7 +111,8 @@ Result<void> LmdbEngine::StartThreads() {
                                    options_.before_commit, options_.checkpoint_records};
   checkpointer_ = std::make_unique<Checkpointer>(std::move(checkpointer), tree_.get(),
                                                  syncer_.get(), reserve_.get());
-  const bool must_wait = !replay().damaged.empty() || layers_.active().held() > buffer_bytes_;
+  const bool must_wait =
+      !replay().damaged.empty() || layers_.active().held() > limits_.buffer_bytes;
   StartCheckpoint({base_, log_->segment()}, true);
   if (!must_wait) return {};
   // On a full disk the node still starts, and serves reads.

@@ -22,6 +22,7 @@ class OpenRecords {
  public:
   // The largest record does not count against `most_bytes`.
   explicit OpenRecords(uint64_t most_bytes) : most_bytes_(most_bytes) {}
+  void set_most_bytes(uint64_t bytes) { most_bytes_ = bytes; }
 
   bool empty() const { return entries_.empty(); }
   bool AnyAhead() const { return ahead_ > 0; }
@@ -60,7 +61,7 @@ class OpenRecords {
   void Save(const Position& position, Entry* entry, ObjectBuffer* buffer);
   void Shrink(ObjectBuffer* buffer);
 
-  const uint64_t most_bytes_;
+  uint64_t most_bytes_;
   absl::node_hash_map<Position, Entry, HashPosition> entries_;
   std::vector<Position> imaged_;  // by ImageOf, in this turn
   uint64_t bytes_ = 0;

@@ -28,6 +28,7 @@ class RecentReads {
   // their memory as they fill.
   explicit RecentReads(size_t bytes) : ring_bytes_(bytes) {}
 
+  size_t ring_bytes() const { return ring_bytes_; }
   bool empty() const { return head_ == 0; }
   uint64_t held() const;
 
@@ -64,7 +65,7 @@ class RecentReads {
   // The copy that the index names for the position's hash, or nullptr.
   const char* LikelyCopy(const Position& position) const;
 
-  const size_t ring_bytes_;
+  size_t ring_bytes_;
   std::unique_ptr<char, Free> ring_;
   std::unique_ptr<Bucket, Free> buckets_;
   uint64_t head_ = 0;       // the offset of the next copy; it does not wrap with the ring

@@ -230,9 +230,10 @@ TEST(OptionsTest, OptionsThatContradictEachOtherAreRefused) {
       ErrorOf({"--replace", "0123456789abcdef"}),
       "option 'replace': bad value '0123456789abcdef9d0a16a121edc615dc7da558': it needs seeds");
   EXPECT_EQ(ErrorOf({"--replace", "0123456789abcdef", "--seeds", "a:1"}), "accepted");
-  EXPECT_EQ(ErrorOf({"--maxmemory", "1kb"}),
-            "option 'maxmemory': bad value '1024': it bounds the memory engine, and this node's is "
-            "lmdb");
+  EXPECT_EQ(ErrorOf({"--maxmemory", "1kb"}), "accepted");
+  EXPECT_EQ(
+      ErrorOf({"--maxmemory", "1kb", "--engine", "memory", "--maxmemory-policy", "allkeys-lru"}),
+      "option 'maxmemory': bad value '1024': an empty node needs 4mb");
   EXPECT_EQ(ErrorOf({"--maxmemory", "4mb", "--engine", "memory"}), "accepted");
   EXPECT_EQ(ErrorOf({"--port", "60000"}),
             "option 'bus-port': bad value '': port + 10000 is past 65535, so it must be given");
