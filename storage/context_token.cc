@@ -22,7 +22,16 @@ std::string Sign(const ContextKey& secret, const Position& key, std::string_view
 }
 
 tl::unexpected<Status> Bad() {
-  return Error(ErrorCode::kBadContext, "this ring has not given out that context for this key");
+  return Error(ErrorCode::kBadContext,
+               "this ring has not given out that context for this key: read the key again");
+}
+
+// Tokens of version 1 had a checksum of 8 bytes, which any client could compute.
+bool IsUnsigned(std::string_view token) {
+  constexpr size_t kUnsignedHeadBytes = 1 + 8;
+  std::string bytes;
+  return absl::WebSafeBase64Unescape({token.data(), token.size()}, &bytes) &&
+         bytes.size() > kUnsignedHeadBytes && bytes[0] == 1;
 }
 
 // The bytes of a token with a valid spelling and head. Empty for other tokens.
@@ -58,6 +67,11 @@ Result<CausalContext> DecodeToken(const ContextKey& secret, const Position& key,
                                   std::string_view token) {
   if (token.empty()) return CausalContext();
   const std::string bytes = Unpack(token);
+  if (bytes.empty() && IsUnsigned(token)) {
+    return Error(
+        ErrorCode::kBadContext,
+        "that context is from an earlier release, and has no signature: read the key again");
+  }
   if (bytes.empty()) return Bad();
   const std::string_view signature = std::string_view(bytes).substr(1, kSignatureBytes);
   const std::string_view context = std::string_view(bytes).substr(kTokenHeadBytes);
