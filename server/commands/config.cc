@@ -42,6 +42,12 @@ std::string_view NameShown(std::span<const std::string_view> patterns, std::stri
   return name;
 }
 
+// A hidden option shows only whether it is set.
+std::string ValueShown(const OptionRow& row, const Options& options) {
+  const std::string value = row.print(options);
+  return IsHiddenOption(row.name) && !value.empty() ? std::string(kRedacted) : value;
+}
+
 void ConfigGet(Call& call) {
   const Options& options = call.server().options;
   const auto patterns = call.args().subspan(2);
@@ -53,7 +59,7 @@ void ConfigGet(Call& call) {
   };
   ConfigValues found;
   for (const OptionRow& row : OptionTable()) {
-    if (wanted(row.name) && !IsHiddenOption(row.name)) found.emplace(row.name, row.print(options));
+    if (wanted(row.name)) found.emplace(row.name, ValueShown(row, options));
   }
   // As in Redis, tools expect bytes. REWRITE keeps a percentage.
   if (found.contains("maxmemory")) found["maxmemory"] = std::to_string(options.maxmemory.bytes);
@@ -74,10 +80,10 @@ std::string SetFailure(std::string_view name, std::string_view why) {
 }
 
 // A fixed option may be set to its current value, so that a tool can write back all it read. A
-// hidden option always counts as changed, so that a client cannot guess its value.
+// hidden option takes only what GET shows, so that a client cannot guess its value.
 bool Changes(const Options& options, std::string_view name, std::string_view value) {
-  if (IsHiddenOption(name)) return true;
   if (const OptionRow* row = FindOption(name)) {
+    if (IsHiddenOption(name)) return value != ValueShown(*row, options);
     Options trial = options;
     return !TakeValue(&trial, *row, value).empty() || row->print(trial) != row->print(options);
   }

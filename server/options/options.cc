@@ -159,8 +159,8 @@ constexpr OptionRow kTable[] = {
      ReadNotifications, PrintNotifications},
     {"enable-debug-command", "no", "yes: allow DEBUG; local: only for loopback clients", false,
      ReadDebugCommand, PrintDebugCommand},
-    {"databases", "16", "number of databases; SELECT counts them from 0", false,
-     ReadInteger<&Options::databases, 1, kSelectableDatabases>, PrintInteger<&Options::databases>},
+    {"databases", "16", "number of databases; SELECT counts them from 0, up to 65533", false,
+     ReadInteger<&Options::databases, 1, kMaxDatabases>, PrintInteger<&Options::databases>},
     {"siblings-warn", "25", "log a write that leaves more siblings than this", false,
      ReadInteger<&Options::siblings_warn, 1, kMostCopies>, PrintInteger<&Options::siblings_warn>},
     {"siblings-max", "100", "refuse a write that would leave more siblings than this", false,
@@ -310,6 +310,13 @@ Result<std::string> ReadFile(const std::string& path) {
   return text.str();
 }
 
+// A word with one dash is more likely a wrong flag, unless such a file exists.
+bool NamesFile(std::string_view word) {
+  std::error_code error;
+  return !word.starts_with("--") &&
+         (!word.starts_with('-') || std::filesystem::exists(word, error));
+}
+
 Result<void> ParseFlags(std::span<const char* const> arguments, Options* options) {
   for (size_t i = 0; i < arguments.size();) {
     const std::string_view flag = arguments[i++];
@@ -391,7 +398,7 @@ Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
     if (word == "--version" || word == "-v") result.version = true;
   }
   if (result.help || result.version) return result;
-  if (!arguments.empty() && !std::string_view(arguments[0]).starts_with("-")) {
+  if (!arguments.empty() && NamesFile(arguments[0])) {
     const Result<std::string> text = ReadFile(arguments[0]);
     if (!text) return tl::unexpected(text.error());
     std::error_code error;

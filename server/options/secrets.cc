@@ -9,7 +9,6 @@
 namespace cartwheel {
 namespace {
 
-constexpr std::string_view kRedacted = "(redacted)";
 // No other option has one of these in its name.
 constexpr std::string_view kSecretParts[] = {"pas", "pwd", "sec", "cret", "require", "master"};
 

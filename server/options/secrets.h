@@ -9,12 +9,14 @@
 
 namespace cartwheel {
 
-// Writes "(redacted)" over the passwords among a command's words.
+inline constexpr std::string_view kRedacted = "(redacted)";
+
+// Writes kRedacted over the passwords among a command's words.
 void HideSecrets(const CommandRow& command, std::span<std::string> words);
 
 // True if the option holds a password, or if the name may be a misspelling of such an option.
 bool IsSecretOption(std::string_view name);
-// True when not even CONFIG GET shows it. It does show requirepass, as in Redis.
+// True when not even CONFIG GET shows its value. It does show requirepass, as in Redis.
 bool IsHiddenOption(std::string_view name);
 
 // An option's value for an error message, with secrets redacted.

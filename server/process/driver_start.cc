@@ -82,6 +82,12 @@ Result<void> Driver::Bind() {
              options.maxclients, served);
     options.maxclients = served;
   }
+  if (options.databases > kSelectableDatabases) {
+    LogEvent(LogLevel::kWarning,
+             "databases lowered from {} to {}: the rest holds the ring's scripts",
+             options.databases, kSelectableDatabases);
+    options.databases = kSelectableDatabases;
+  }
   if (options.announce_host.empty()) options.announce_host = OwnAddress();
   return {};
 }

@@ -383,6 +383,7 @@ TEST_F(CoordinatorTest, ProgramsOfOthersAreRefusedWhenTooMuchIsInFlight) {
   for (int i = 0; i < 40'000; ++i) Get(1001);
   ask(1002, 8);
   EXPECT_EQ(context_.counters.programs_refused, 1U);
+  EXPECT_EQ(context_.counters.updates_refused, 1U);
   ASSERT_EQ(effects_.outbox.sends.size(), 1U);
   ProgramResponse refusal;
   FrameReader reader(effects_.outbox.FrameOf(effects_.outbox.sends[0]));
