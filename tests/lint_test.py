@@ -79,7 +79,8 @@ class Tidy(PlantedTree):
         self.tidy(1, FINDING_NAME, "1 with findings: base/new.cc")
 
     def test_a_header_that_nothing_includes_is_checked(self):
-        self.write("bench/new.h", "#pragma once\n" + CLEAN)
+        self.write(OLDER_HEADER, "consteval int Two() { return 2; }\n")  # needs the build's flags
+        self.write("bench/new.h", f'#pragma once\n#include "{OLDER_HEADER}"\nconst int kA = 1;\n')
         self.tidy(0, "1 passed")
         self.write("bench/new.h", "#pragma once\n" + FINDING)
         self.tidy(1, FINDING_NAME, "1 with findings: bench/new.h")
