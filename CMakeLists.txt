@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(cartwheel VERSION 0.1.0 LANGUAGES C CXX)
+project(cartwheel LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -160,7 +160,6 @@ cartwheel_library(legacy/conversion cluster legacy)
 file(GLOB server_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/*/*.cc)
 list(REMOVE_ITEM server_sources ${CMAKE_SOURCE_DIR}/server/process/main.cc)
 add_library(server STATIC ${server_sources})
-target_compile_definitions(server PRIVATE CARTWHEEL_VERSION="${PROJECT_VERSION}")
 target_link_libraries(server PUBLIC legacy_conversion cluster PkgConfig::UV spdlog::spdlog
                       Threads::Threads)
 use_headers(server headers)

@@ -112,6 +112,7 @@ struct RemoveOperation {
 struct SettingsOperation {
   QuorumSettings settings;
 };
+struct UpgradeOperation {};
 struct FlushOperation {
   std::optional<uint32_t> db;  // nothing: all
 };
@@ -132,7 +133,7 @@ struct ClientOp {
   std::variant<ReadOperation, PutOperation, DeleteOperation, ProgramOperation, ScanOperation,
                CountOperation, JoinOperation, LeaveOperation, RemoveOperation, SettingsOperation,
                FlushOperation, RepairOperation, PublishOperation, EndWaitOperation,
-               ScriptsOperation>
+               ScriptsOperation, UpgradeOperation>
       operation;
 };
 

@@ -83,7 +83,8 @@ struct NodeContext : KnownRing {
             .epoch = state == nullptr ? 0 : epoch(),
             .stamp = StampOf(now),
             .off_duty = homes.IsOffDuty(self()),
-            .full = !options.programs.in_memory && replica.engine()->Full()};
+            .full = !options.programs.in_memory && replica.engine()->Full(),
+            .release = options.release};
   }
 
   Stamp StampOf(const Now& now) { return {replica.births()->era(), now.mono_us}; }

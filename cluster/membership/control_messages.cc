@@ -82,6 +82,7 @@ bool Layout(auto& frame, Is<SeedProbe> auto& m) {
              .Flags(m.has_data)
              .Flags(m.joining)
              .Fixed(m.replaces)
+             .Runs(m.release)
              .End(m.asked, m.host) &&
          IsLine(m.asked) && IsLine(m.host);
 }
@@ -107,7 +108,10 @@ bool Layout(auto& frame, Is<SeedAnswer> auto& m) {
 }
 
 bool Layout(auto& frame, Is<JoinRequest> auto& m) {
-  return frame.Fixed(m.ring).Fixed(m.replaces).End(Packed(m.member, PackMember, UnpackMember));
+  return frame.Fixed(m.ring)
+      .Fixed(m.replaces)
+      .Runs(m.release)
+      .End(Packed(m.member, PackMember, UnpackMember));
 }
 
 bool Layout(auto& frame, Is<JoinAnswer> auto& m) {
@@ -121,6 +125,16 @@ bool Layout(auto& frame, Is<HearAsk> auto& m) {
 bool Layout(auto& frame, Is<HearAnswer> auto& m) {
   return frame.Fixed(m.request).Fixed(m.heard).End();
 }
+
+bool Layout(auto& frame, Is<LevelAsk> auto& m) {
+  return frame.Fixed(m.request).Fixed(m.ring).Number(m.epoch).Number(m.pledge).End();
+}
+
+bool Layout(auto& frame, Is<LevelAnswer> auto& m) {
+  return frame.Fixed(m.request).Flags(m.waits_for_command).Runs(m.release).End();
+}
+
+bool Layout(auto& frame, Is<Unsupported> auto& m) { return frame.End(m.head) && !m.head.empty(); }
 
 }  // namespace coding
 

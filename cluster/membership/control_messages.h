@@ -1,4 +1,4 @@
-// Control messages: the messages about the cluster state, types 30 to 42. Frames are as in
+// Control messages: the messages about the cluster state, types 30 to 45. Frames are as in
 // cluster/messages/frame.h: a RESP array with the type and the numbers in its first field.
 // Readers ignore unknown trailing numbers and fields. Only cluster/membership reads and writes
 // them.
@@ -11,6 +11,7 @@
 #include <variant>
 
 #include "base/status.h"
+#include "cluster/api/release.h"
 #include "cluster/api/types.h"
 #include "cluster/membership/register.h"
 #include "cluster/ring/cluster_state.h"
@@ -89,6 +90,7 @@ struct SeedProbe {
   bool has_data = false;
   bool joining = false;  // the asker is giving up its ring, so no node should join that ring
   NodeId replaces = 0;   // the member whose place it wants
+  Release release = {};
 };
 struct SeedAnswer {
   static constexpr uint8_t kType = 38;
@@ -109,6 +111,7 @@ struct JoinRequest {
   uint64_t ring = 0;  // the ring to join
   Member member;
   NodeId replaces = 0;  // in the place of that member
+  Release release = {};
 };
 enum class JoinStatus : uint8_t { kJoined = 0, kRefused = 1, kOtherRing = 2 };
 struct JoinAnswer {
@@ -130,12 +133,39 @@ struct HearAnswer {
   NodeId heard = 0;  // one of them; 0: none
 };
 
-using ControlMessage =
-    std::variant<Digest, StatePush, StateAsk, Prepare, Promise, Accept, Accepted, SeedProbe,
-                 SeedAnswer, JoinRequest, JoinAnswer, HearAsk, HearAnswer>;
+// "Which level do you support?" (cluster/membership/changes/level_raiser.h)
+struct LevelAsk {
+  static constexpr uint8_t kType = 43;
+  uint64_t request = 0;
+  uint64_t ring = 0;
+  uint64_t epoch = 0;   // the one that would raise the level
+  uint32_t pledge = 0;  // answer only with a durable pledge of this level; 0: none
+};
+struct LevelAnswer {
+  static constexpr uint8_t kType = 44;
+  uint64_t request = 0;
+  bool waits_for_command = false;  // the sender's upgrade-delay is 0
+  Release release = {};
+};
+
+// Answers a member's frame of an unknown type, so that a later release need not wait for a timeout.
+struct Unsupported {
+  static constexpr uint8_t kType = 45;
+  static constexpr size_t kMostHeadBytes = 128;
+  std::string_view head;  // of that frame: its type and its numbers
+};
+
+using ControlMessage = std::variant<Digest, StatePush, StateAsk, Prepare, Promise, Accept, Accepted,
+                                    SeedProbe, SeedAnswer, JoinRequest, JoinAnswer, HearAsk,
+                                    HearAnswer, LevelAsk, LevelAnswer, Unsupported>;
 
 // A whole frame.
 std::string EncodeControl(const ControlMessage& message);
+
+// Whether this release knows a control message of that type.
+inline bool IsKnownControlType(uint8_t type) {
+  return type >= Digest::kType && type < Digest::kType + std::variant_size_v<ControlMessage>;
+}
 
 // Views of the result point into `fields`. kInvalid when the frame is malformed or of an unknown
 // type.

@@ -6,34 +6,11 @@
 #include <type_traits>
 #include <utility>
 
-#include "base/coding.h"
 #include "cluster/membership/joining/admission.h"
+#include "cluster/membership/membership_image.h"
 
 namespace cartwheel {
 namespace {
-
-// durable = format:varint state:bytes (empty: no ring) acceptor has_target:varint
-//           [ring:8 host:bytes port:varint had_ring:varint] departing:varint
-constexpr uint64_t kDurableFormat = 2;
-
-void PutJoinTarget(std::string* out, const std::optional<JoinTarget>& target) {
-  PutVarint(out, target ? 1 : 0);
-  if (!target) return;
-  PutFixed64(out, target->ring);
-  PutBytes(out, target->peer.host);
-  PutVarint(out, target->peer.port);
-  PutVarint(out, target->had_ring ? 1 : 0);
-}
-
-std::optional<JoinTarget> ReadJoinTarget(Reader* in) {
-  if (in->Varint() == 0) return std::nullopt;
-  JoinTarget target;
-  target.ring = in->Fixed64();
-  target.peer.host = in->Bytes();
-  target.peer.port = static_cast<uint16_t>(in->Varint());
-  target.had_ring = in->Varint() != 0;
-  return target;
-}
 
 template <typename T, typename... Types>
 constexpr bool kIsOneOf = (std::is_same_v<T, Types> || ...);
@@ -49,29 +26,22 @@ Membership::Membership(const NodeOptions& options, Random* random, HybridClock* 
       departure_(options, &ring_, &gossip_),
       decider_(options, {random, clock, &ring_, &gossip_, &judge_, &departure_, &flush_waits_}),
       removals_(options, random, &ring_, &gossip_, &decider_),
-      joiner_(options, random, &ring_, &decider_, &other_rings_) {}
+      joiner_(options, random, &ring_, &decider_, &other_rings_),
+      releases_(&ring_, options.release),
+      pledge_(options, &ring_, &gossip_, &decider_),
+      raiser_(options, {random, &ring_, &gossip_, &flush_waits_, &decider_, &releases_, &pledge_}) {
+}
 
 // --- the durable data ---
 
-Result<void> Membership::Restore(std::string_view durable) {
-  if (durable.empty()) return {};
-  Reader in(durable);
-  const uint64_t format = in.Varint();
-  const std::string_view state = in.Bytes();
-  AcceptorState acceptor;
-  bool good = DecodeAcceptor(&in, &acceptor);
-  if (acceptor.accepted.counter != 0) good = good && DecodeState(acceptor.value).has_value();
-  std::optional<JoinTarget> target = ReadJoinTarget(&in);
-  const bool departing = in.Varint() != 0;
-  if (!good || !in.ok() || format != kDurableFormat) {
-    return Error(ErrorCode::kCorrupt, "the stored cluster state is damaged");
-  }
-  decider_.Restore(std::move(acceptor));
-  joiner_.Restore(std::move(target));
-  if (state.empty()) return {};
-  Result<ClusterState> decoded = DecodeState(state);
-  if (!decoded) return Error(ErrorCode::kCorrupt, decoded.error().message);
-  if (decoded->Find(ring_.self()) == nullptr && !departing) {
+Result<void> Membership::Restore(std::string_view durable, uint32_t level) {
+  Result<MembershipImage> image = DecodeMembershipImage(durable);
+  if (!image) return tl::unexpected(std::move(image.error()));
+  decider_.Restore(std::move(image->acceptor));
+  joiner_.Restore(std::move(image->target));
+  if (image->state.empty()) return {};
+  Result<ClusterState> decoded = DecodeState(image->state);
+  if (decoded->Find(ring_.self()) == nullptr && !image->departing) {
     return Error(
         ErrorCode::kInvalid,
         fmt::format("node {} left its ring or was removed from it (epoch {}): to join one, "
@@ -79,18 +49,14 @@ Result<void> Membership::Restore(std::string_view durable) {
                     FormatNodeId(ring_.self()), decoded->epoch));
   }
   ring_.Restore(*std::move(decoded));
+  pledge_.Restore(level);
   if (removed()) departure_.Restore();
   return {};
 }
 
 std::string Membership::Durable() const {
-  std::string out;
-  PutVarint(&out, kDurableFormat);
-  PutBytes(&out, ring_.encoded());
-  EncodeAcceptor(decider_.acceptor(), &out);
-  PutJoinTarget(&out, joiner_.target());
-  PutVarint(&out, departure_.under_way() ? 1 : 0);
-  return out;
+  return EncodeMembershipImage(
+      {ring_.encoded(), decider_.acceptor(), joiner_.target(), departure_.under_way()});
 }
 
 bool Membership::TakeDirty() {
@@ -99,6 +65,7 @@ bool Membership::TakeDirty() {
   dirty |= departure_.TakeDirty();
   dirty |= decider_.TakeDirty();
   dirty |= joiner_.TakeDirty();
+  dirty |= pledge_.TakeDirty();
   return dirty;
 }
 
@@ -112,8 +79,9 @@ void Membership::Start(Now now, Effects* effects) {
   gossip_.Start(step);
   joiner_.Start(step);
   if (!was_member) return;
-  step.Log(LogLevel::kNotice, fmt::format("member of ring {:016x}, epoch {}, {} members",
-                                          state().ring_id, state().epoch, state().members.size()));
+  step.Log(LogLevel::kNotice,
+           fmt::format("member of ring {:016x}, epoch {}, {} members, level {}", state().ring_id,
+                       state().epoch, state().members.size(), state().level));
   decider_.Adopt(step, state());
   decider_.Propose(step);
 }
@@ -131,13 +99,16 @@ void Membership::Tick(Now now, Effects* effects) {
     if (ring_.IsAlone() || random_->Chance(1, 10)) joiner_.ProbeSomeSeed(step);
     gossip_.TellSomeMember(step);
   }
+  pledge_.Tick(step);
   decider_.Propose(step);
+  raiser_.Advance(step);
 }
 
 int64_t Membership::NextDeadline() const {
   if (removed()) return departure_.NextDeadline();
   return std::min({gossip_.NextDeadline(), flush_waits_.NextDeadline(), decider_.NextDeadline(),
-                   removals_.NextDeadline(), joiner_.NextDeadline()});
+                   removals_.NextDeadline(), joiner_.NextDeadline(), pledge_.NextDeadline(),
+                   raiser_.NextDeadline()});
 }
 
 // --- messages ---
@@ -152,6 +123,7 @@ bool Membership::Receive(Now now, NodeId from, std::span<const std::string_view>
   } else {
     Route(step, from, *message);
     decider_.Propose(step);
+    raiser_.Advance(step);
   }
   return true;
 }
@@ -167,6 +139,10 @@ void Membership::Route(ControlStep step, NodeId from, const ControlMessage& mess
           removals_.Receive(step, from, m);
         } else if constexpr (kIsOneOf<Message, SeedProbe, SeedAnswer>) {
           joiner_.Receive(step, from, m);
+        } else if constexpr (kIsOneOf<Message, LevelAsk>) {
+          pledge_.Receive(step, from, m);
+        } else if constexpr (kIsOneOf<Message, LevelAnswer>) {
+          raiser_.Receive(step, from, m);
         } else {
           On(step, from, m);  // it concerns several parts
         }
@@ -196,6 +172,12 @@ void Membership::On(ControlStep step, NodeId from, const JoinAnswer& answer) {
   if (ready()) return;
   if (answer.status == JoinStatus::kRefused) joiner_.Refused(step, answer.text);
   if (answer.status == JoinStatus::kJoined) Learn(step, from, 0, answer.state);
+}
+
+void Membership::On(ControlStep step, NodeId from, const Unsupported& answer) {
+  unsupported_warning_.Log(
+      step, fmt::format("node {} does not know messages of type {}: see its version in DYN.NODES",
+                        FormatNodeId(from), static_cast<uint8_t>(answer.head[0])));
 }
 
 void Membership::Learn(ControlStep step, NodeId from, uint64_t nonce, std::string_view encoded) {

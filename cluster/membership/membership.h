@@ -26,6 +26,9 @@
 #include "cluster/api/types.h"
 #include "cluster/membership/changes/decider.h"
 #include "cluster/membership/changes/flush_waits.h"
+#include "cluster/membership/changes/level_raiser.h"
+#include "cluster/membership/changes/pledge.h"
+#include "cluster/membership/changes/releases.h"
 #include "cluster/membership/changes/removals.h"
 #include "cluster/membership/control_step.h"
 #include "cluster/membership/departure.h"
@@ -46,10 +49,12 @@ class Membership {
   Membership(const Membership&) = delete;
   Membership& operator=(const Membership&) = delete;
 
-  // Takes the result of Durable(), or nothing at a first start. Fails if the bytes are damaged, or
-  // if this node was removed from its ring.
-  Result<void> Restore(std::string_view durable);
+  // Takes the results of Durable() and NeededLevel(), or nothing at a first start. Fails if the
+  // bytes are damaged, or if this node was removed from its ring.
+  Result<void> Restore(std::string_view durable, uint32_t level = 0);
   std::string Durable() const;
+  // The level that a binary must support to run this node. It must be stored with Durable().
+  uint32_t NeededLevel() const { return pledge_.NeededLevel(); }
   // The durable part changed since the last call.
   bool TakeDirty();
 
@@ -69,6 +74,10 @@ class Membership {
   void Leave(Now now, uint64_t client_op_id, Effects* effects);
   void Remove(Now now, uint64_t client_op_id, const RemoveOperation& operation, Effects* effects);
   void Set(Now now, uint64_t client_op_id, const QuorumSettings& settings, Effects* effects);
+  // DYN.UPGRADE: see LevelRaiser::Raise.
+  void Upgrade(Now now, uint64_t client_op_id, Effects* effects) {
+    raiser_.Raise({now, effects}, client_op_id);
+  }
   // This node knows that the phase of this placement version is over.
   void EndPhase(Now now, uint64_t placement_version, Effects* effects);
   // This node is leaving, and holds nothing any more.
@@ -92,6 +101,14 @@ class Membership {
   void SetHasData(bool has_data) { ring_.SetHasData(has_data); }
   // Members count as alive until this call says otherwise.
   void SetAlive(NodeId member, bool alive) { ring_.SetAlive(member, alive); }
+  // The peer has just said which release it runs.
+  void SetRelease(Now now, NodeId peer, const Release& release) {
+    releases_.Note(peer, release);
+    releases_.Judge(now.mono_us);
+  }
+  const Releases& releases() const { return releases_; }
+  // The level that a peer must support. An empty ring of one may still join an older ring.
+  uint32_t LevelOfPeers() const { return ring_.IsEmptyRingOfOne() ? 0 : state().level; }
 
   // A node that has just left still counts as a member, so that it can finish its clients'
   // requests.
@@ -114,6 +131,7 @@ class Membership {
   void On(ControlStep step, NodeId from, const StatePush& push);
   void On(ControlStep step, NodeId from, const JoinRequest& request);
   void On(ControlStep step, NodeId from, const JoinAnswer& answer);
+  void On(ControlStep step, NodeId from, const Unsupported& answer);
   // Adopts a state that a peer has sent, if the judge believes it.
   void Learn(ControlStep step, NodeId from, uint64_t nonce, std::string_view encoded);
   Wish WishOfClient(Now now, Wish::Kind kind, uint64_t client_op_id) const;
@@ -122,6 +140,7 @@ class Membership {
   Random* const random_;
   bool dirty_ = false;
   RareWarning other_rings_{kOtherRingsLogMs};
+  RareWarning unsupported_warning_{kOtherRingsLogMs};
 
   OwnRing ring_;
   Gossip gossip_;
@@ -131,6 +150,9 @@ class Membership {
   Decider decider_;
   Removals removals_;
   Joiner joiner_;
+  Releases releases_;
+  Pledge pledge_;
+  LevelRaiser raiser_;
 };
 
 }  // namespace cartwheel

@@ -20,7 +20,7 @@ constexpr int64_t kMostFlushAheadMs = 86'400'000;
 std::optional<ClusterState> StateJudge::Believe(ControlStep step, NodeId from, uint64_t nonce,
                                                 std::string_view encoded) {
   const ClusterState& ours = ring_.state();
-  Result<ClusterState> state = DecodeState(encoded);
+  Result<ClusterState> state = Read(encoded);
   if (state && !IsForUs(step, *state)) return std::nullopt;
   if (const Result<void> may = MayFollow(step, state); !may) {
     if (!state || !CheckBranches(ours, *state, LatestFlushMs(step))) {
@@ -46,12 +46,20 @@ std::optional<ClusterState> StateJudge::Believe(ControlStep step, NodeId from, u
 
 bool StateJudge::MayDecide(ControlStep step, NodeId from, std::string_view value) {
   const ClusterState& ours = ring_.state();
-  const Result<ClusterState> state = DecodeState(value);
+  const Result<ClusterState> state = Read(value);
   const bool is_next = state && state->ring_id == ours.ring_id && state->epoch == ours.epoch + 1;
   const Result<void> may =
       state && !is_next ? Error(ErrorCode::kInvalid, "not the next") : MayFollow(step, state);
   if (!may) Refuse(step, from, may.error());
   return may.has_value();
+}
+
+Result<ClusterState> StateJudge::Read(std::string_view encoded) const {
+  const uint32_t level = LevelOfState(encoded);
+  if (level <= options_.release.highest_level) return DecodeState(encoded);
+  return Error(ErrorCode::kInvalid,
+               fmt::format("it is at level {}, and this node supports levels up to {}", level,
+                           options_.release.highest_level));
 }
 
 // If a member has lied, one epoch may have two states. The higher hash then counts as later, so

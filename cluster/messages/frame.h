@@ -8,8 +8,9 @@
 // slot. So a reader can route the frame without parsing it. A response repeats the slot of its
 // request, and no handler reads that copy. A handler computes a key's slot from the key itself.
 //
-// A node ignores unknown trailing fields and numbers. Each message has one layout, which serves to
-// write it and to read it (cluster/messages/message_coding.h).
+// A node ignores unknown trailing fields and numbers. A release of a lower level does not send the
+// later ones, so they must be optional. Each message has one layout, which serves to write it and
+// to read it (cluster/messages/message_coding.h).
 #pragma once
 
 #include <cstdint>

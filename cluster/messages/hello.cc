@@ -1,5 +1,7 @@
 #include "cluster/messages/hello.h"
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -71,6 +73,7 @@ bool Layout(auto& frame, Is<Challenge> auto& m) {
 bool Layout(auto& frame, Is<Hello> auto& m) {
   frame.Number(m.bus_version).Number(m.node).Number(m.ring_id);
   frame.Number(m.started_at_ms).Number(m.up_ms).Number(m.address.port, UINT64_MAX);
+  if (frame.GoesOn(m.level > 0)) frame.Number(m.level);
   return frame.End(m.cluster_name, m.nonce, m.proof, m.address.host) && m.node != 0 &&
          m.nonce.size() == kNonceBytes && m.cluster_name.size() <= kMaxNameBytes &&
          m.address.host.size() <= kMaxNameBytes;
@@ -118,6 +121,24 @@ Result<Hello> DecodeHello(std::span<const std::string_view> fields) {
   return hello;
 }
 
+Result<void> CheckLevels(const Hello& self, const Hello& peer) {
+  const uint64_t ours = self.bus_version - kOldestBusVersion;
+  const uint64_t theirs = peer.bus_version - kOldestBusVersion;
+  if (theirs < self.level) {
+    return Refuse(
+        fmt::format("it supports levels up to {} (bus {}), and this ring is at level {} "
+                    "(bus {}): upgrade that node",
+                    theirs, peer.bus_version, self.level, kOldestBusVersion + self.level));
+  }
+  if (ours < peer.level) {
+    return Refuse(
+        fmt::format("its ring is at level {}, and this node supports levels up to {}: "
+                    "upgrade this node",
+                    peer.level, ours));
+  }
+  return {};
+}
+
 std::string Handshake::Open(const Hello& self) const {
   return Encode(Challenge{.node = self.node, .nonce = nonce_});
 }
@@ -157,12 +178,14 @@ Result<void> Handshake::TakeChallenge(std::span<const std::string_view> fields) 
   if (!version) return version;
   peer_nonce_ = std::move(challenge->nonce);
   peer_.node = challenge->node;
+  peer_.bus_version = challenge->bus_version;
   return {};
 }
 
 // Checks that the sender of peer_ belongs to this cluster.
 Result<void> Handshake::Check(const Hello& self, std::string_view secret) const {
   Result<void> version = CheckVersion(peer_.bus_version);
+  if (version) version = CheckLevels(self, peer_);
   if (!version) return version;
   if (peer_.cluster_name != self.cluster_name) {
     return Refuse("its cluster is '" + Printable(peer_.cluster_name) + "', ours is '" +
@@ -177,6 +200,10 @@ Result<void> Handshake::Check(const Hello& self, std::string_view secret) const 
 void Handshake::SayHello(Hello self, std::string_view secret, bool refuses,
                          std::string* out) const {
   self.nonce = nonce_;
+  // A node of level 0 knows no levels, and would blame the secret. But it logs the cluster's name.
+  if (self.level > 0 && peer_.bus_version == kOldestBusVersion) {
+    self.cluster_name = fmt::format("at level {}; this node is at level 0: upgrade it", self.level);
+  }
   self.proof =
       refuses ? std::string(kRefused) : ProofOf(secret, role_, self, peer_.node, peer_nonce_);
   out->append(Encode(self));

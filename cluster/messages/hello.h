@@ -21,12 +21,14 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "cluster/api/release.h"
 #include "cluster/api/types.h"
 
 namespace cartwheel {
 
-inline constexpr uint64_t kBusVersion = 14;
-inline constexpr uint64_t kOldestBusVersion = 14;  // the oldest that this node still speaks
+inline constexpr uint64_t kOldestBusVersion = 14;  // of level 0
+// Each level has its own version. A node names the highest, and speaks by its ring's level.
+inline constexpr uint64_t kBusVersion = kOldestBusVersion + kHighestLevel;
 inline constexpr size_t kNonceBytes = 32;
 // The error of a handshake with a server that speaks to clients there.
 inline constexpr std::string_view kIsClientPort =
@@ -50,7 +52,12 @@ struct Hello {
   Address address;    // of the acceptor, as the sender knows it
   std::string nonce;  // the sender's
   std::string proof;
+  // The sender refuses peers below this level. The proof lacks it: it only explains a refusal.
+  uint32_t level = 0;
 };
+
+// Checks that each of the two nodes supports the level that the other demands.
+Result<void> CheckLevels(const Hello& self, const Hello& peer);
 
 enum class HelloRole : uint8_t { kDialler = 0, kAcceptor = 1 };
 

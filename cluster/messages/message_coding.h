@@ -19,6 +19,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "cluster/api/release.h"
 #include "cluster/api/types.h"
 #include "cluster/messages/frame.h"
 #include "cluster/messages/transit.h"
@@ -60,6 +61,11 @@ class CommonParts {
   Frame& Micros(auto& us) { return frame().Number(us, kLongestRunUs); }
   Frame& Sent(Is<Stamp> auto& stamp) { return frame().Number(stamp.run).Micros(stamp.sent_us); }
   Frame& Place(Is<Position> auto& at) { return Slot(at.slot).Number(at.high).Number(at.low); }
+  // Optional: a node of level 0 ends its head before this.
+  Frame& Runs(Is<Release> auto& release) {
+    if (!frame().GoesOn(release.highest_level > 0)) return frame();
+    return frame().Number(release.highest_level).Number(release.version);
+  }
 
  private:
   Frame& frame() { return static_cast<Frame&>(*this); }
@@ -87,6 +93,8 @@ class FrameWriter : public CommonParts<FrameWriter> {
   FrameWriter& StatusAndFlags(auto status, auto... flags) {
     return Number(static_cast<uint64_t>(status) | Bits(flags...) << 2);
   }
+  // Whether optional numbers follow. The reader sees that from the head's length.
+  static bool GoesOn(bool has_more) { return has_more; }
   // Writes the frame, with these fields behind its head.
   [[gnu::always_inline]] bool End(const auto&... fields) {
     Append({BytesOf(fields)...});
@@ -145,6 +153,7 @@ class FrameReader : public CommonParts<FrameReader> {
     sound_ = TakeBits(number >> 2, flags...) == 0 && sound_;
     return *this;
   }
+  bool GoesOn(bool /*has_more*/) const { return !head_.done(); }
   [[gnu::always_inline]] bool End(auto&&... fields) {
     if (!sound_ || !head_.ok() || fields_.size() <= sizeof...(fields)) return false;
     [[maybe_unused]] size_t next = 1;

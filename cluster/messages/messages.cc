@@ -145,11 +145,17 @@ bool Layout(auto& frame, Is<Ping> auto& m) {
       .Sent(m.stamp)
       .Flags(m.off_duty)
       .Flags(m.full)
+      .Runs(m.release)
       .End();
 }
 
 bool Layout(auto& frame, Is<Pong> auto& m) {
-  return frame.Number(m.request).Number(m.wall_ms).Sent(m.stamp).Flags(m.off_duty).End();
+  return frame.Number(m.request)
+      .Number(m.wall_ms)
+      .Sent(m.stamp)
+      .Flags(m.off_duty)
+      .Runs(m.release)
+      .End();
 }
 
 bool Layout(auto& frame, Is<Publish> auto& m) {

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cluster/api/release.h"
 #include "cluster/api/types.h"
 #include "cluster/messages/cache_messages.h"
 #include "cluster/messages/change_messages.h"
@@ -213,6 +214,7 @@ struct Ping {
   Stamp stamp;
   bool off_duty = false;  // the sender runs no programs (cluster/requests/home/home_duty.h)
   bool full = false;      // the sender's disk has no room for values
+  Release release = {};
 };
 struct Pong {
   static constexpr uint8_t kType = 25;
@@ -220,6 +222,7 @@ struct Pong {
   uint64_t wall_ms = 0;  // by the answering machine's own clock
   Stamp stamp;
   bool off_duty = false;
+  Release release = {};
 };
 
 // Asks whether a replica's disk has all writes that the context covers. The asker wants to drop its

@@ -1,59 +1,33 @@
 #include "cluster/node/node.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "base/coding.h"
+#include "cluster/membership/membership_image.h"
+#include "cluster/node/control_image.h"
 #include "cluster/node/node_parts.h"
 #include "commands/scripting/script_engine.h"
 
 namespace cartwheel {
-namespace {
 
-constexpr uint8_t kControlVersion = 4;  // raise it when a format inside the image changes
-
-// control := version:byte births:fixed64 may_have_lost:byte membership:bytes
-struct Control {
-  uint64_t births = 0;
-  bool may_have_lost = false;
-  std::string_view membership;
-};
-
-Result<Control> ParseControl(std::string_view image) {
-  if (image.empty()) return Control{};
-  Reader reader(image);
-  const uint8_t version = reader.Byte();
-  if (version != kControlVersion) {
-    return Error(ErrorCode::kCorrupt,
-                 fmt::format("the node's control image has format {}, this version of Cartwheel "
-                             "reads format {}: use the version that wrote it",
-                             version, kControlVersion));
-  }
-  Control control;
-  control.births = reader.Fixed64();
-  control.may_have_lost = reader.Byte() != 0;
-  control.membership = reader.Bytes();
-  if (!reader.ok()) return Error(ErrorCode::kCorrupt, "the node's control image is damaged");
-  return control;
+std::string Node::Parts::EncodedControl() {
+  return EncodeControlImage({.level = membership.NeededLevel(),
+                             .births = context.replica.births()->bound(),
+                             .may_have_lost = context.catch_up.may_have_lost(),
+                             .membership = membership.Durable()});
 }
 
-}  // namespace
-
-std::string Node::Parts::ControlImage() {
-  std::string image(1, static_cast<char>(kControlVersion));
-  PutFixed64(&image, context.replica.births()->bound());
-  image.push_back(context.catch_up.may_have_lost() ? 1 : 0);
-  PutBytes(&image, membership.Durable());
-  return image;
+Result<void> Node::CheckControl(std::string_view control) {
+  const Result<ControlImage> image = DecodeControlImage(control, kThisRelease);
+  if (!image) return tl::unexpected(image.error());
+  return DecodeMembershipImage(image->membership).map([](const MembershipImage&) {});
 }
 
 Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* engine,
                                           std::string_view control, Now now, Effects* effects) {
-  const auto parsed = ParseControl(control);
+  const auto parsed = DecodeControlImage(control, options.release);
   if (!parsed) return tl::unexpected(parsed.error());
   // A new node has nothing to lose.
   options.may_have_lost = !control.empty() && (options.may_have_lost || parsed->may_have_lost);
@@ -63,7 +37,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   options.programs.scripts = scripts.get();
   auto parts = std::make_unique<Parts>(std::move(options), engine,
                                        Births(parsed->births, now.wall_ms, leap), !control.empty());
-  const auto restored = parts->membership.Restore(parsed->membership);
+  const auto restored = parts->membership.Restore(parsed->membership, parsed->level);
   if (!restored) return tl::unexpected(restored.error());
   if (auto found = parts->context.replica.FindHints(); !found) {
     return tl::unexpected(found.error());
@@ -207,6 +181,13 @@ int64_t Node::ClockSkewMs(NodeId node) const {
   const RingClock& clock = parts_->context.ring_clock;
   return node == id() ? clock.OwnSkew() : clock.SkewOf(node).value_or(0);
 }
+std::optional<Release> Node::ReleaseOf(NodeId member) const {
+  return parts_->membership.releases().Of(member);
+}
+uint32_t Node::LevelOfPeers() const {
+  parts_->NoteData();
+  return parts_->membership.LevelOfPeers();
+}
 bool Node::MayHaveLost() const { return parts_->context.catch_up.may_have_lost(); }
 View Node::ViewOf(uint32_t db, Now now) const {
   return parts_->context.state == nullptr ? View{now.wall_ms, 0} : parts_->context.ViewOf(db, now);
@@ -226,6 +207,7 @@ void Node::SetReplicaTimeout(int64_t ms) { parts_->context.options.replica_timeo
 void Node::SetActiveExpire(bool active) { parts_->expiry.set_active(active); }
 void Node::SetEvicts(Evicts evicts, const Now& now) { parts_->cache.SetEvicts(evicts, now); }
 void Node::SetHedgeDelay(int64_t ms) { parts_->context.options.hedge_delay_ms = ms; }
+void Node::SetUpgradeDelay(int64_t ms) { parts_->context.options.upgrade_delay_ms = ms; }
 void Node::SetProgramSettings(const ProgramSettings& settings) {
   parts_->context.options.programs = settings;
   parts_->context.options.programs.scripts = scripts_.get();

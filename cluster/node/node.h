@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -53,6 +54,8 @@ class Node {
   static Result<std::unique_ptr<Node>> Start(NodeOptions options, StorageEngine* engine,
                                              std::string_view control, Now now, Effects* effects);
   ~Node();
+  // Checks that this release can start from the image. Call it before anything writes to the disk.
+  static Result<void> CheckControl(std::string_view control);
 
   // One input each: a client's operation, a peer's message, the time, news of a link.
   void Step(const Now& now, ClientOp&& op, Effects* effects);
@@ -91,6 +94,10 @@ class Node {
   Now Corrected(const Now& own) const;
   // How far that node's clock is ahead of the ring's median. 0 until that node has answered.
   int64_t ClockSkewMs(NodeId id) const;
+  // The release that the member last said it runs. Nothing until that member has spoken.
+  std::optional<Release> ReleaseOf(NodeId member) const;
+  // The bus must refuse peers that do not support this level.
+  uint32_t LevelOfPeers() const;
   // Whether the node may lack writes that it acknowledged before (cluster/context/catch_up.h).
   bool MayHaveLost() const;
   View ViewOf(uint32_t db, Now now) const;
@@ -120,6 +127,7 @@ class Node {
   void SetReplicaTimeout(int64_t ms);
   void SetEvicts(Evicts evicts, const Now& now);
   void SetHedgeDelay(int64_t ms);
+  void SetUpgradeDelay(int64_t ms);
   // Runs the scripts of this node's programs.
   ScriptEngine* scripts() const;
   // Runs this node's long programs, a slice in each Tick.

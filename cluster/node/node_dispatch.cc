@@ -75,6 +75,8 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
           membership.Remove(step.now, op.id, operation, step.effects);
         } else if constexpr (std::is_same_v<Type, SettingsOperation>) {
           membership.Set(step.now, op.id, operation.settings, step.effects);
+        } else if constexpr (std::is_same_v<Type, UpgradeOperation>) {
+          membership.Upgrade(step.now, op.id, step.effects);
         } else if constexpr (std::is_same_v<Type, CountOperation> ||
                              std::is_same_v<Type, ScanOperation>) {
           ranges.Start(step, op.id, operation);
@@ -97,6 +99,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const FrameReceived& frame) {
   const uint8_t type = FrameType(frame.fields);
   const bool may = MaySay(membership.StandingOf(frame.from, step.now.mono_us), type);
   if (IsControlType(type)) {
+    if (!IsKnownControlType(type)) return OnUnknown(step, frame, may);
     if (!may) {
       ++context.counters.messages_bad;
       return;
@@ -131,7 +134,15 @@ void Node::Parts::Dispatch(const NodeStep& step, const FrameReceived& frame) {
     On(step, frame.from, message);
   });
   if (decoding == Decoding::kMalformed) ++context.counters.messages_bad;
-  if (decoding == Decoding::kUnknownType) ++context.counters.messages_unknown;
+  if (decoding == Decoding::kUnknownType) OnUnknown(step, frame, may);
+}
+
+// `may`: the sender is a member.
+void Node::Parts::OnUnknown(const NodeStep& step, const FrameReceived& frame, bool may) {
+  ++context.counters.messages_unknown;
+  if (!may || frame.fields.empty() || frame.fields[0].empty()) return;
+  const Unsupported answer{frame.fields[0].substr(0, Unsupported::kMostHeadBytes)};
+  ControlStep{step.now, step.effects}.Say(frame.from, true, answer);
 }
 
 void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {

@@ -174,14 +174,17 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const Ping& m) {
     duty.OnPing(from, m);
     context.full_disks.Note(from, m.full);
+    membership.SetRelease(step.now, from, m.release);
     const auto wall_ms = static_cast<uint64_t>(step.now.own_wall_ms());
     step.Respond(from, Pong{.request = m.request,
                             .wall_ms = wall_ms,
                             .stamp = context.StampOf(step.now),
-                            .off_duty = context.homes.IsOffDuty(context.self())});
+                            .off_duty = context.homes.IsOffDuty(context.self()),
+                            .release = context.options.release});
   }
   void On(const NodeStep& step, NodeId from, const Pong& m) {
     duty.Note(from, m.off_duty, m.stamp);
+    membership.SetRelease(step.now, from, m.release);
     prober.OnPong(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const HoldsRequest& m) {
@@ -237,7 +240,8 @@ struct Node::Parts {
   void Probe(const NodeStep& step);
   void AdoptState(const NodeStep& step);
   void MovePlacement(const NodeStep& step, uint64_t before);
-  std::string ControlImage();
+  std::string EncodedControl();
+  void OnUnknown(const NodeStep& step, const FrameReceived& frame, bool may);
   void NoticeComplete(const NodeStep& step);
   // This node has lost keys. It fetches them from the other replicas.
   void NoteLost(const NodeStep& step);

@@ -12,7 +12,9 @@
 namespace cartwheel {
 namespace {
 
-// state     = format:varint ring:8 parent:8 epoch context_key:32 settings lowest_w members
+// state     = 4 body                    at level 0
+//           | 5 level key_is_provisional body
+// body      = ring:8 parent:8 epoch context_key:32 settings lowest_w members
 //             serving:placement phase target:placement placement_version removed flushes history
 //                                       numbers are varints, lists begin with their length
 // member    = id:8 host:bytes port bus_port zone:bytes weight status
@@ -20,7 +22,8 @@ namespace {
 // seat      = id:8 zone:bytes weight
 // flush     = db hybrid_time
 // change    = epoch wall_ms proposer:8 what:bytes
-constexpr uint64_t kFormat = 4;
+constexpr uint64_t kStateWithoutLevel = 4;
+constexpr uint64_t kStateWithLevel = 5;
 
 void EncodeSettings(const ClusterSettings& settings, std::string* out) {
   PutVarint(out, settings.n);
@@ -55,6 +58,14 @@ bool DecodeSettings(Reader* in, ClusterSettings* settings) {
   settings->keys = {static_cast<Partitioner>(partitioner), *together};
   settings->tokens = static_cast<uint32_t>(tokens);
   return true;
+}
+
+bool DecodeLevel(Reader* in, ClusterState* state) {
+  const uint64_t level = in->Varint();
+  const uint64_t key_is_provisional = in->Varint();
+  state->level = static_cast<uint32_t>(level);
+  state->key_is_provisional = key_is_provisional == 1;
+  return level >= 1 && level <= UINT32_MAX && key_is_provisional <= 1;
 }
 
 bool DecodeMembers(Reader* in, std::vector<Member>* members) {
@@ -221,7 +232,12 @@ Result<Member> DecodeMember(Reader* in) {
 }
 
 void EncodeState(const ClusterState& state, std::string* out) {
-  PutVarint(out, kFormat);
+  CHECK(state.level > 0 || !state.key_is_provisional);
+  PutVarint(out, state.level == 0 ? kStateWithoutLevel : kStateWithLevel);
+  if (state.level > 0) {
+    PutVarint(out, state.level);
+    PutVarint(out, state.key_is_provisional ? 1 : 0);
+  }
   PutFixed64(out, state.ring_id);
   PutFixed64(out, state.parent_ring_id);
   PutVarint(out, state.epoch);
@@ -250,18 +266,29 @@ void EncodeState(const ClusterState& state, std::string* out) {
   }
 }
 
+uint32_t LevelOfState(std::string_view bytes) {
+  Reader in(bytes);
+  if (in.Varint() < kStateWithLevel) return 0;
+  return static_cast<uint32_t>(std::min<uint64_t>(in.Varint(), UINT32_MAX));
+}
+
 Result<ClusterState> DecodeState(std::string_view bytes) {
   Reader in(bytes);
   ClusterState state;
-  if (const uint64_t format = in.Varint(); format != kFormat) {
-    return Error(ErrorCode::kInvalid, fmt::format("cluster state of unknown format {}", format));
+  const uint64_t format = in.Varint();
+  if (format != kStateWithoutLevel && format != kStateWithLevel) {
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("the cluster state has format {}, and this release reads formats {} "
+                             "and {}: start the release that wrote it",
+                             format, kStateWithoutLevel, kStateWithLevel));
   }
+  bool good = format == kStateWithoutLevel || DecodeLevel(&in, &state);
   state.ring_id = in.Fixed64();
   state.parent_ring_id = in.Fixed64();
   state.epoch = in.Varint();
   const std::string_view key = in.Raw(state.context_key.size());
   std::copy(key.begin(), key.end(), state.context_key.begin());
-  bool good = in.ok() && state.ring_id != 0 && state.epoch != 0;
+  good = good && in.ok() && state.ring_id != 0 && state.epoch != 0;
   good = good && DecodeSettings(&in, &state.settings);
   const uint64_t lowest_w = in.Varint();
   good = good && lowest_w >= 1 && lowest_w <= kMaxReplicas && DecodeMembers(&in, &state.members) &&

@@ -73,7 +73,10 @@ struct ClusterState {
   uint64_t ring_id = 0;         // 0: no ring
   uint64_t parent_ring_id = 0;  // the ring from which FORCE made this one
   uint64_t epoch = 0;
-  ContextKey context_key{};  // made with the ring, never changed, never shown
+  uint32_t level = 0;        // cluster/api/release.h; it never falls
+  ContextKey context_key{};  // made with the ring, never shown
+  // Anybody can compute the key, so the ring replaces it once. From level 1.
+  bool key_is_provisional = false;
   ClusterSettings settings;
   uint8_t lowest_w = 2;         // the lowest W that the ring ever had
   std::vector<Member> members;  // by id
@@ -105,5 +108,7 @@ Result<Member> DecodeMember(Reader* in);
 // A state that decodes is sound (cluster/ring/state_rules.h).
 void EncodeState(const ClusterState& state, std::string* out);
 Result<ClusterState> DecodeState(std::string_view bytes);
+// Reads only the level. Returns 0 for no bytes. Any later release keeps the level in this place.
+uint32_t LevelOfState(std::string_view bytes);
 
 }  // namespace cartwheel

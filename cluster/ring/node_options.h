@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/api/effects.h"
+#include "cluster/api/release.h"
 #include "cluster/api/types.h"
 #include "cluster/ring/cluster_state.h"
 #include "commands/execution.h"
@@ -14,8 +15,9 @@ namespace cartwheel {
 
 struct NodeOptions {
   NodeId id = 0;
-  Member self;                 // id, announced addresses, zone, weight; proposed to the ring
-  std::vector<Address> seeds;  // bus addresses
+  Release release = kThisRelease;  // tests play other releases
+  Member self;                     // id, announced addresses, zone, weight; proposed to the ring
+  std::vector<Address> seeds;      // bus addresses
   bool bootstrap = false;
   NodeId replaces = 0;  // at a first start: the member whose place it takes
   std::string cluster_name = "cartwheel";
@@ -32,6 +34,7 @@ struct NodeOptions {
   int64_t gossip_interval_ms = 1000;
   int64_t node_timeout_ms = 3000;
   int64_t max_clock_skew_ms = 60000;
+  int64_t upgrade_delay_ms = 3'600'000;  // 0: only DYN.UPGRADE raises the level
   uint32_t siblings_warn = 25;
   // Values from this size on wait for memory (Effects::memory_wanted).
   size_t large_value_bytes = MemoryWanted::kLeastBytes;

@@ -210,6 +210,14 @@ Result<void> MayJoin(const ClusterState& state, const Member& joiner, NodeId rep
   return {};
 }
 
+Result<void> MayRun(const ClusterState& state, const Release& release) {
+  if (release.highest_level >= state.level) return {};
+  return RefuseChange(
+      fmt::format("the ring is at level {}, and Cartwheel {} supports levels up to {}: upgrade the "
+                  "joining node",
+                  state.level, VersionText(release), release.highest_level));
+}
+
 Result<ClusterState> WithMember(const ClusterState& state, const Member& joiner, NodeId replaced,
                                 const Author& author) {
   if (Result<void> may = MayJoin(state, joiner, replaced); !may) {
@@ -329,6 +337,23 @@ ClusterState WithFlush(const ClusterState& state, uint32_t db, uint64_t flushed_
   return next;
 }
 
+ClusterState WithLevel(const ClusterState& state, uint32_t level, const Author& author) {
+  CHECK(level >= state.level);
+  ClusterState next =
+      Next(state, author, fmt::format("LEVEL {}{}", level, level == state.level ? " stays" : ""));
+  next.level = level;
+  return next;
+}
+
+Result<ClusterState> WithKey(const ClusterState& state, const ContextKey& key,
+                             const Author& author) {
+  if (!state.key_is_provisional) return RefuseChange("the ring has its key");
+  ClusterState next = Next(state, author, "KEY for contexts");
+  next.context_key = key;
+  next.key_is_provisional = false;
+  return next;
+}
+
 Result<ClusterState> WithNextPhase(const ClusterState& state, uint64_t placement_version,
                                    const Author& author) {
   if (!state.in_motion() || state.placement_version != placement_version) {
@@ -361,6 +386,11 @@ ClusterState WithBranch(const ClusterState& state, const ClusterState& other) {
     known = std::max(known, time);
   }
   joined.lowest_w = std::min(joined.lowest_w, other.lowest_w);
+  joined.level = std::max(joined.level, other.level);
+  if (joined.key_is_provisional && !other.key_is_provisional) {
+    joined.context_key = other.context_key;
+    joined.key_is_provisional = false;
+  }
   if (SeatsOf(joined) != SeatsOf(state)) Replan(&joined);
   NumberAbove(other, &joined);
   if (joined == state && state.epoch > other.epoch) return joined;

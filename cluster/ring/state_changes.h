@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cluster/api/release.h"
 #include "cluster/ring/cluster_state.h"
 
 namespace cartwheel {
@@ -26,12 +27,14 @@ struct Author {
 // The seats of all members that are not leaving.
 std::vector<Seat> SeatsOf(const ClusterState& state);
 
-// The caller must still set context_key.
+// The caller must still set context_key and level.
 ClusterState NewRing(uint64_t ring_id, const ClusterSettings& settings, const Member& founder,
                      int64_t wall_ms);
 
 // Checks that the node may join, in place of `replaced` if that is not 0.
 Result<void> MayJoin(const ClusterState& state, const Member& joiner, NodeId replaced = 0);
+// Checks that a node of this release may be a member.
+Result<void> MayRun(const ClusterState& state, const Release& release);
 Result<ClusterState> WithMember(const ClusterState& state, const Member& joiner, NodeId replaced,
                                 const Author& author);
 // A member that came back with another address, zone or weight.
@@ -50,6 +53,11 @@ Result<ClusterState> WithSettings(const ClusterState& state, const QuorumSetting
                                   const Author& author);
 ClusterState WithFlush(const ClusterState& state, uint32_t db, uint64_t flushed_before,
                        const Author& author);
+// Every member must have pledged a higher level. The same level only ends the pledges.
+ClusterState WithLevel(const ClusterState& state, uint32_t level, const Author& author);
+// Replaces a provisional context key.
+Result<ClusterState> WithKey(const ClusterState& state, const ContextKey& key,
+                             const Author& author);
 // Ends the current phase, if `placement_version` is still current.
 Result<ClusterState> WithNextPhase(const ClusterState& state, uint64_t placement_version,
                                    const Author& author);

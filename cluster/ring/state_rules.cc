@@ -125,7 +125,17 @@ Result<void> CheckFixed(const ClusterState& known, const ClusterState& next) {
       is.tokens != was.tokens) {
     return Wrong("it changes a fixed setting of the ring");
   }
-  if (next.context_key != known.context_key) return Wrong("it does not have the ring's key");
+  const bool one_is_rekeyed = next.key_is_provisional != known.key_is_provisional;
+  if (next.context_key != known.context_key && !one_is_rekeyed) {
+    return Wrong("it does not have the ring's key");
+  }
+  return {};
+}
+
+// These hold in a forced ring, too.
+Result<void> CheckLevel(const ClusterState& known, const ClusterState& next) {
+  if (next.level < known.level) return Wrong("its level has gone back");
+  if (next.key_is_provisional && !known.key_is_provisional) return Wrong("its key is provisional");
   return {};
 }
 
@@ -208,6 +218,7 @@ Result<void> CheckFollows(const ClusterState& known, const ClusterState& next, i
   const uint64_t changes = next.epoch - std::min(next.epoch, known.epoch);
   if (changes > kMostChangesMissed) return Wrong("its epoch leaps");
   follows = CheckFixed(known, next);
+  if (follows) follows = CheckLevel(known, next);
   // A forced ring has its own history, so the other checks do not apply.
   if (!follows || next.ring_id != known.ring_id) return follows;
   if (changes == 0) return Wrong("it is not newer");

@@ -1,5 +1,5 @@
-// The DYN. commands that change the ring: JOIN, LEAVE, REMOVE, REPLACE and SETTINGS. PLAN previews
-// the data that such a change would move.
+// The DYN. commands that change the ring: JOIN, LEAVE, REMOVE, REPLACE, SETTINGS and UPGRADE. PLAN
+// previews the data that such a change would move.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -111,6 +111,8 @@ void DynSettingsCommand(Call& call) {
   call.Start(SettingsOperation{wanted}, ReplyDecided);
 }
 
+void DynUpgradeCommand(Call& call) { call.Start(UpgradeOperation{}, ReplyDone); }
+
 // Estimates the size of a partition's copy, from this node's record count and mean record size.
 uint64_t BytesOfCopy(const Server& server) {
   const Ring& ring = server.node->ring();
@@ -201,6 +203,8 @@ constexpr CommandRow kMemberCommands[] = {
      "Joins this node to the ring of a peer in the place of a member.", "node-id host:busport"},
     {"dyn.settings", -1, kOperator, kNoKeys, DynSettingsCommand, "7.0.0",
      "Shows N, R and W of the ring, or changes them.", "[N n] [R r] [W w]"},
+    {"dyn.upgrade", 1, kOperator, kNoKeys, DynUpgradeCommand, "7.0.0",
+     "Raises the ring's feature level now, or names the members that hold it back."},
 };
 
 }  // namespace

@@ -1,6 +1,7 @@
 // The DYN. commands that show the ring: PREFLIST, NODES, RING, STATUS and HISTORY. REPAIR is here,
 // too. The commands that change the ring are in server/commands/members.cc.
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -39,7 +40,7 @@ void WriteMember(ReplyWriter* reply, const Member& member, const Node& node) {
     owned += placement.OwnerOf(partition) == member.id ? 1 : 0;
   }
   const double share = static_cast<double>(owned) / static_cast<double>(placement.owners.size());
-  reply->Map(11);
+  reply->Map(13);
   reply->Bulk("id");
   reply->Bulk(FormatNodeId(member.id));
   reply->Bulk("host");
@@ -62,6 +63,12 @@ void WriteMember(ReplyWriter* reply, const Member& member, const Node& node) {
   reply->Integer(node.ClockSkewMs(member.id));
   reply->Bulk("owns");
   reply->Double(share);
+  // A member that has not spoken since this node's start supports at least the ring's level.
+  const std::optional<Release> release = node.ReleaseOf(member.id);
+  reply->Bulk("version");
+  reply->Bulk(release ? VersionText(*release) : "unknown");
+  reply->Bulk("highest-level");
+  reply->Integer(release ? release->highest_level : node.state().level);
 }
 
 // DYN.PREFLIST key [ALL]

@@ -315,11 +315,15 @@ void Bus::LogRefusal(const BusLink& link, std::string_view reason) {
 }
 
 void Bus::Sweep() {
+  const Hello own = events_.hello();
   for (size_t i = 0; i < links_.size(); ++i) {
     BusLink* const link = links_[i].get();
     const int64_t age = server_->now.mono_us - link->started_at_us();
-    if (link->up() || link->closed()) continue;
-    if (age > BusLink::kHandshakeTimeoutUs) {
+    if (link->closed()) continue;
+    if (link->up()) {
+      const Result<void> fits = CheckLevels(own, link->peer_hello());
+      if (!fits) link->Close(fits.error().message);
+    } else if (age > BusLink::kHandshakeTimeoutUs) {
       link->Close("no answer");
     } else if (age > BusLink::kKnockAfterUs) {
       link->Knock();

@@ -59,7 +59,8 @@ class Bus {
   void Flush();
   // Nothing waits to be written to a peer that is connected.
   bool Drained() const;
-  // Ends handshakes that take too long. Call it a few times a second.
+  // Ends handshakes that take too long, and links to peers that the ring's level has left behind.
+  // Call it a few times a second.
   void Sweep();
   // Closes all links. Until Reopen, the bus dials nobody.
   void CloseAll();

@@ -38,6 +38,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
   node.gossip_interval_ms = options.gossip_interval_ms;
   node.node_timeout_ms = options.node_timeout_ms;
   node.max_clock_skew_ms = options.max_clock_skew_s * 1000;
+  node.upgrade_delay_ms = options.upgrade_delay_s * 1000;
   node.siblings_warn = options.siblings_warn;
   node.object_max_bytes = options.object_max_bytes;
   node.hints_max_bytes = options.hints_max_bytes;
@@ -60,6 +61,7 @@ void ReconfigureNode(const Options& options, Now now, Node* node) {
   node->SetReplicaTimeout(options.replica_timeout_ms);
   node->SetEvicts(options.maxmemory_policy.evicts, now);
   node->SetHedgeDelay(options.hedge_delay_ms);
+  node->SetUpgradeDelay(options.upgrade_delay_s * 1000);
   node->SetProgramSettings(options.ForPrograms());
   node->SetTransferRate(options.transfer_rate_bytes);
   node->SetRepairRate(options.repair_rate_bytes);

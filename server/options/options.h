@@ -111,6 +111,7 @@ struct Options {
   uint64_t hints_max_bytes = 1ULL << 30;
   int64_t hints_max_age_s = 10'800;
   int64_t tombstone_min_age_s = 600;
+  int64_t upgrade_delay_s = 3600;
   uint64_t transfer_rate_bytes = 64ULL << 20;
   uint64_t repair_rate_bytes = 16ULL << 20;
   int64_t max_clock_skew_s = 60;

@@ -96,6 +96,7 @@ Result<void> Driver::StartNode() {
   Result<DataDirectory> directory = DataDirectory::Open(server_.options.dir);
   if (!directory) return tl::unexpected(std::move(directory.error()));
   directory_.emplace(std::move(*directory));
+  if (Result<void> known = Node::CheckControl(directory_->control()); !known) return known;
 
   Result<OpenedEngine> opened = OpenEngine(server_.options, !directory_->control().empty(), [this] {
     // If libuv 1.44 merges this send with an earlier one, the loop may miss our preceding writes.
@@ -132,6 +133,7 @@ Hello Driver::MakeHello() const {
   hello.ring_id = node_->state().ring_id;
   hello.started_at_ms = server_.started.wall_ms;
   hello.up_ms = (server_.now.mono_us - server_.started.mono_us) / 1000;
+  hello.level = node_->LevelOfPeers();
   hello.cluster_name = server_.options.cluster_name;
   hello.address = {server_.options.announce_host, server_.options.announce_bus_port};
   return hello;

@@ -1,8 +1,9 @@
 #include "server/process/version.h"
 
+#include "cluster/api/release.h"
+
 namespace cartwheel {
 
-// Set by the build from the project's one version.
-std::string_view Version() { return CARTWHEEL_VERSION; }
+std::string Version() { return VersionText(kThisRelease); }
 
 }  // namespace cartwheel

@@ -1,10 +1,10 @@
 // The version of this build.
 #pragma once
 
-#include <string_view>
+#include <string>
 
 namespace cartwheel {
 
-std::string_view Version();
+std::string Version();
 
 }  // namespace cartwheel

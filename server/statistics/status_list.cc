@@ -82,7 +82,8 @@ std::vector<StatusEntry> CountersOf(const Server& server) {
           {"scrub-rot-found", counters.scrub_rot_found},
           {"leaf-sums-mended", counters.leaf_sums_mended},
           {"log-cut-at-start", engine.log_cut},
-          {"damaged-log-records-skipped", engine.damaged_skipped}};
+          {"damaged-log-records-skipped", engine.damaged_skipped},
+          {"level", server.node->state().level}};
 }
 
 }  // namespace cartwheel

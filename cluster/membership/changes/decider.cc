@@ -45,6 +45,9 @@ void Decider::Adopt(ControlStep step, ClusterState state) {
   register_.Open(adopted.ring_id, adopted.epoch + 1, adopted.MemberIds());
   proposed_serial_ = 0;
   WishToUpdateSelf(step);
+  if (adopted.key_is_provisional && !Wishes(Wish::Kind::kKey)) {
+    Add({.kind = Wish::Kind::kKey, .key = options_.context_key});
+  }
   Settle(step);
 }
 

@@ -9,20 +9,31 @@ Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t fl
   const ClusterState& state = ring.state();
   const Author author{ring.self(), wall_ms};
   switch (wish.kind) {
-    case Wish::Kind::kJoin: return WithMember(state, wish.member, wish.replaces, author);
+    case Wish::Kind::kJoin:
+      return MayRun(state, wish.release).and_then([&] {
+        return WithMember(state, wish.member, wish.replaces, author);
+      });
     case Wish::Kind::kUpdate: return WithUpdatedMember(state, wish.member, author);
     case Wish::Kind::kLeave: return WithLeaving(state, ring.self(), author);
     case Wish::Kind::kRemove: return WithRemoved(state, wish.nodes, author);
     case Wish::Kind::kSettings: return WithSettings(state, wish.settings, author);
     case Wish::Kind::kPhase: return WithNextPhase(state, wish.placement_version, author);
     case Wish::Kind::kDepart: return WithDeparted(state, ring.self(), author);
+    case Wish::Kind::kLevel:
+      if (HasComeTrue(ring, wish)) return Error(ErrorCode::kInvalid, "the pledges have ended");
+      return WithLevel(state, wish.level, author);
+    case Wish::Kind::kKey: return WithKey(state, wish.key, author);
     case Wish::Kind::kFlush: break;
   }
   return WithFlush(state, wish.db, flush_time, author);
 }
 
 Result<void> MayWish(const OwnRing& ring, const Wish& wish) {
-  if (wish.kind == Wish::Kind::kJoin) return MayJoin(ring.state(), wish.member, wish.replaces);
+  if (wish.kind == Wish::Kind::kJoin) {
+    return MayRun(ring.state(), wish.release).and_then([&] {
+      return MayJoin(ring.state(), wish.member, wish.replaces);
+    });
+  }
   const Result<ClusterState> next = WithWish(ring, wish, 0, 0);
   if (!next) return tl::unexpected(next.error());
   return {};
@@ -51,6 +62,8 @@ bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
     }
     case Wish::Kind::kPhase: return state.placement_version != wish.placement_version;
     case Wish::Kind::kDepart: return state.Find(ring.self())->status != MemberStatus::kLeaving;
+    case Wish::Kind::kLevel: return ring.hash() != wish.state_hash;
+    case Wish::Kind::kKey: return !state.key_is_provisional;
     case Wish::Kind::kFlush: break;
   }
   return false;

@@ -16,16 +16,31 @@
 namespace cartwheel {
 
 struct Wish {
-  enum class Kind { kJoin, kUpdate, kFlush, kLeave, kRemove, kSettings, kPhase, kDepart } kind;
+  enum class Kind {
+    kJoin,
+    kUpdate,
+    kFlush,
+    kLeave,
+    kRemove,
+    kSettings,
+    kPhase,
+    kDepart,
+    kLevel,
+    kKey
+  } kind;
   uint64_t serial = 0;  // Decider numbers the wishes
   int64_t deadline_us = INT64_MAX;
   std::optional<uint64_t> client_op_id = {};  // the operation that waits for it
   Member member = {};                         // kJoin: the joiner; kUpdate: this node
   NodeId replaces = 0;                        // kJoin
+  Release release = {};                       // kJoin
   uint32_t db = 0;                            // kFlush
   std::vector<NodeId> nodes = {};             // kRemove
   QuorumSettings settings = {};               // kSettings
   uint64_t placement_version = 0;             // kPhase
+  uint32_t level = 0;                         // kLevel
+  uint64_t state_hash = 0;                    // kLevel: the wish ends with this state
+  ContextKey key = {};                        // kKey
 };
 
 // The next state, or why the ring refuses the wish. `flush_time` is a hybrid time, for kFlush.

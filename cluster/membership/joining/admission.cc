@@ -15,7 +15,10 @@ std::string WhyNotAdmitted(const OwnRing& ring, NodeId from, const SeedProbe& pr
   asker.id = from;
   asker.host = probe.host;
   asker.bus_port = probe.bus_port;
-  const Result<void> may = MayJoin(ring.state(), asker, probe.replaces);
+  const Result<void> may = MayWish(ring, {.kind = Wish::Kind::kJoin,
+                                          .member = asker,
+                                          .replaces = probe.replaces,
+                                          .release = probe.release});
   return may ? std::string() : may.error().message;
 }
 
@@ -25,7 +28,8 @@ std::optional<Wish> AdmitJoiner(ControlStep step, const OwnRing& ring, NodeId fr
   Wish wish{.kind = Wish::Kind::kJoin,
             .deadline_us = step.in_ms(kForgetJoinerMs),
             .member = request.member,
-            .replaces = request.replaces};
+            .replaces = request.replaces,
+            .release = request.release};
   if (!ring.IsOurs(request.ring)) {
     step.Say(from, true, JoinAnswer{JoinStatus::kOtherRing, {}, {}});
   } else if (HasComeTrue(ring, wish)) {

@@ -60,6 +60,7 @@ void Joiner::MakeRingOfOne(ControlStep step, std::string_view why) {
   step.Log(LogLevel::kNotice, fmt::format("made a ring of one, {:016x} ({})", ring, why));
   ClusterState state = NewRing(ring, options_.settings, founder, step.now.wall_ms);
   state.context_key = options_.context_key;
+  state.level = options_.release.highest_level;
   decider_.Adopt(step, std::move(state));
 }
 
@@ -77,6 +78,7 @@ void Joiner::Probe(ControlStep step, const Address& address) const {
   probe.has_data = ring_.has_data();
   probe.joining = join_op_.has_value();
   probe.replaces = Replaces();
+  probe.release = options_.release;
   step.SayTo(address, probe);
 }
 
@@ -120,7 +122,8 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
     answer.settings = state.settings;
     refusal = WhyNotAdmitted(ring_, from, probe);
     answer.refusal = refusal;
-    answer.refused_for_good = !refusal.empty() && state.WasRemoved(probe.replaces);
+    answer.refused_for_good =
+        !refusal.empty() && (state.WasRemoved(probe.replaces) || !MayRun(state, probe.release));
   } else {
     answer.candidate = seeds_.IsFirst();
   }
@@ -214,6 +217,7 @@ void Joiner::RequestJoin(ControlStep step, const Address& peer, uint64_t ring) {
   request.member = options_.self;
   request.member.id = ring_.self();
   request.replaces = Replaces();
+  request.release = options_.release;
   step.SayTo(peer, request);
 }
 

@@ -115,6 +115,9 @@ class Forger {
   void Fill(JoinAnswer* m);
   void Fill(HearAsk* m);
   void Fill(HearAnswer* m);
+  void Fill(LevelAsk* m);
+  void Fill(LevelAnswer* m);
+  void Fill(Unsupported* m);
 
   bool Chance(uint64_t numerator, uint64_t denominator) {
     return random_.Chance(numerator, denominator);
@@ -169,6 +172,7 @@ class Forger {
   std::string_view TreeEntries(TreeLevel level);
   std::string_view Objects();
   Member AnyMember();
+  Release AnyRelease();
   std::string Damaged(std::string bytes);
 
   Random random_{0};

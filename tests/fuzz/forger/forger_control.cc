@@ -79,9 +79,14 @@ void Forger::Fill(Accepted* m) {
         AnyBallot()};
 }
 
+Release Forger::AnyRelease() {
+  return {static_cast<uint32_t>(Mostly(kHighestLevel)), static_cast<uint32_t>(Number())};
+}
+
 void Forger::Fill(SeedProbe* m) {
   m->asked = Bytes();
   m->node = Node();
+  m->release = AnyRelease();
   m->bus_port = static_cast<uint16_t>(Number());
   m->host = Bytes();
   m->ring = Mostly(known_.state->ring_id);
@@ -103,7 +108,7 @@ void Forger::Fill(SeedAnswer* m) {
   m->refusal = Bytes();
 }
 void Forger::Fill(JoinRequest* m) {
-  *m = {Mostly(known_.state->ring_id), AnyMember(), Flag() ? 0 : Node()};
+  *m = {Mostly(known_.state->ring_id), AnyMember(), Flag() ? 0 : Node(), AnyRelease()};
 }
 void Forger::Fill(JoinAnswer* m) { *m = {Small(JoinStatus::kOtherRing), Bytes(), EncodedState()}; }
 void Forger::Fill(HearAsk* m) {
@@ -112,5 +117,12 @@ void Forger::Fill(HearAsk* m) {
   *m = {Number(), Keep(std::move(nodes))};
 }
 void Forger::Fill(HearAnswer* m) { *m = {Number(), Node()}; }
+void Forger::Fill(LevelAsk* m) {
+  Prepare open;
+  Fill(&open);
+  *m = {Number(), open.name, open.epoch, static_cast<uint32_t>(random_.Below(3))};
+}
+void Forger::Fill(LevelAnswer* m) { *m = {Number(), Flag(), AnyRelease()}; }
+void Forger::Fill(Unsupported* m) { *m = {Keep(std::to_string(Number()))}; }
 
 }  // namespace cartwheel

@@ -48,7 +48,10 @@ std::vector<ControlMessage> OneOfEach() {
           request,
           JoinAnswer{JoinStatus::kOtherRing, "text", "state"},
           HearAsk{9, "nodes"},
-          HearAnswer{10, UINT64_MAX}};
+          HearAnswer{10, UINT64_MAX},
+          LevelAsk{11, 12, 13, 1},
+          LevelAnswer{14, true, kThisRelease},
+          Unsupported{"head"}};
 }
 
 TEST(ControlMessages, SurviveTheWire) {

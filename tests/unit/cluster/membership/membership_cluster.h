@@ -24,6 +24,7 @@ class Cluster {
     NodeOptions options;
     std::vector<Address> aliases;  // other names of its address
     std::string disk;
+    uint32_t stored_level = 0;
     bool up = false;
     bool has_data = false;
     std::unique_ptr<Random> random;
@@ -68,7 +69,7 @@ class Cluster {
     node.clock = std::make_unique<HybridClock>();
     node.membership =
         std::make_unique<Membership>(node.options, node.random.get(), node.clock.get());
-    ASSERT_TRUE(node.membership->Restore(node.disk).has_value());
+    ASSERT_TRUE(node.membership->Restore(node.disk, node.stored_level).has_value());
     node.up = true;
     node.stopped.reset();
     node.departed = false;
@@ -191,7 +192,10 @@ class Cluster {
 
   void CarryOut(NodeId id, Effects effects) {
     Node& node = nodes_.at(id);
-    if (node.membership->TakeDirty()) node.disk = node.membership->Durable();
+    if (node.membership->TakeDirty()) {
+      node.disk = node.membership->Durable();
+      node.stored_level = node.membership->NeededLevel();
+    }
     const ClusterState& state = node.state();
     if (state.ring_id != 0) {
       const auto at = states_.try_emplace({state.ring_id, state.epoch}, state).first;

@@ -178,6 +178,33 @@ TEST(HandshakeTest, AnOlderBusIsRefusedByItsVersion) {
   EXPECT_EQ(acceptor.end, line);
 }
 
+TEST(HandshakeTest, ANodeOfLevel0IsRefusedOnlyAfterTheRise) {
+  for (const uint32_t level : {0U, 1U}) {
+    Side old = Dialler();
+    old.self.bus_version = kOldestBusVersion;
+    Side acceptor = Acceptor();
+    acceptor.self.level = level;
+    const std::string answer = acceptor.Take(old.Take(acceptor.handshake.Open(acceptor.self)));
+    EXPECT_EQ(acceptor.end, level == 0 ? "sure"
+                                       : "it supports levels up to 0 (bus 14), and this ring is at "
+                                         "level 1 (bus 15): upgrade that node");
+    // The release of level 0 logs this name.
+    EXPECT_EQ(DecodeHello(Wire(answer).fields())->cluster_name,
+              level == 0 ? "carts" : "at level 1; this node is at level 0: upgrade it");
+  }
+}
+
+TEST(HandshakeTest, ANodeBelowTheRingsLevelLearnsWhyItIsRefused) {
+  Side dialler = Dialler();
+  Side later = Acceptor();
+  later.self.bus_version = kBusVersion + 1;
+  later.self.level = kHighestLevel + 1;
+  Converse(&dialler, &later);
+  EXPECT_TRUE(later.end.ends_with("upgrade that node")) << later.end;
+  EXPECT_EQ(dialler.end,
+            "its ring is at level 2, and this node supports levels up to 1: upgrade this node");
+}
+
 TEST(HandshakeTest, AClientPortIsNamedAsOne) {
   for (const std::string reply : {"+PONG\r\n", "-NOAUTH Authentication required.\r\n"}) {
     Side dialler = Dialler();

@@ -1,0 +1,50 @@
+#include "cluster/node/control_image.h"
+
+#include <fmt/format.h>
+
+#include "base/coding.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr uint8_t kImageWithoutLevel = 4;
+constexpr uint8_t kImageWithLevel = 5;
+
+}  // namespace
+
+std::string EncodeControlImage(const ControlImage& image) {
+  std::string bytes(1, static_cast<char>(image.level == 0 ? kImageWithoutLevel : kImageWithLevel));
+  if (image.level != 0) PutVarint(&bytes, image.level);
+  PutFixed64(&bytes, image.births);
+  bytes.push_back(image.may_have_lost ? 1 : 0);
+  PutBytes(&bytes, image.membership);
+  return bytes;
+}
+
+Result<ControlImage> DecodeControlImage(std::string_view bytes, const Release& reader) {
+  ControlImage image;
+  if (bytes.empty()) return image;
+  Reader in(bytes);
+  const uint8_t format = in.Byte();
+  if (format != kImageWithoutLevel && format != kImageWithLevel) {
+    return Error(ErrorCode::kCorrupt,
+                 fmt::format("the node's control image has format {}, and Cartwheel {} reads "
+                             "formats {} and {}: start the release that wrote it",
+                             format, VersionText(reader), kImageWithoutLevel, kImageWithLevel));
+  }
+  const uint64_t level = format == kImageWithLevel ? in.Varint() : 0;
+  if (level > reader.highest_level) {
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("the node's data is at level {}, and Cartwheel {} supports levels up "
+                             "to {}: start the release that wrote it, or a later one",
+                             level, VersionText(reader), reader.highest_level));
+  }
+  image.level = static_cast<uint32_t>(level);
+  image.births = in.Fixed64();
+  image.may_have_lost = in.Byte() != 0;
+  image.membership = in.Bytes();
+  if (!in.ok()) return Error(ErrorCode::kCorrupt, "the node's control image is damaged");
+  return image;
+}
+
+}  // namespace cartwheel
