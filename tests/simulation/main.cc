@@ -29,7 +29,8 @@ struct Arguments {
 constexpr std::string_view kUsage =
     "cartwheel-sim [--seed S] [--seeds COUNT] [--failures 10] [--nodes BY-SEED] [--seconds 120]\n"
     "              [--ops-per-second 50] [--faults all|none|KIND,KIND] [--mutant NAME]\n"
-    "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--trace]\n";
+    "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
+    "              [--trace]\n";
 
 struct MutantName {
   Mutant mutant;
@@ -117,6 +118,10 @@ Arguments Parse(int argc, char** argv) {
       arguments.cache = true;
       continue;
     }
+    if (flag == "--upgrade") {
+      arguments.one.upgrade = true;
+      continue;
+    }
     if (i + 1 == argc) Refuse("no value for", flag);
     const std::string_view value = argv[++i];
     const auto parsed = ParseUnsigned(value);
@@ -150,8 +155,8 @@ Arguments Parse(int argc, char** argv) {
       Refuse("unknown flag, or a value out of range", flag);
     }
   }
-  if (arguments.cache &&
-      (arguments.faults != "all" || arguments.one.cell || arguments.matrix_seeds > 0)) {
+  if (arguments.cache && (arguments.faults != "all" || arguments.one.cell ||
+                          arguments.matrix_seeds > 0 || arguments.one.upgrade)) {
     Refuse("the seed alone chooses the faults with", "--cache");
   }
   return arguments;
@@ -175,6 +180,7 @@ std::string Replay(const Arguments& arguments, uint64_t seed) {
                      std::to_string(one.ops_per_second) + " --faults " + arguments.faults;
   if (!arguments.mutant.empty()) line += " --mutant " + arguments.mutant;
   if (arguments.cache) line += " --cache";
+  if (one.upgrade) line += " --upgrade";
   if (one.cell) line += " --cell " + NameOf(*one.cell);
   return line;
 }
@@ -186,6 +192,7 @@ struct Totals {
   int64_t simulated_us = 0;
   FaultHits hits;
   Checker::Counts counts;
+  Upgrades::Counts upgrades;
 
   void Join(const Totals& other) {
     seeds += other.seeds;
@@ -209,6 +216,10 @@ struct Totals {
     counts.twins += other.counts.twins;
     counts.twins_back += other.counts.twins_back;
     counts.twins_shown += other.counts.twins_shown;
+    upgrades.rose_under_faults += other.upgrades.rose_under_faults;
+    upgrades.rollbacks += other.upgrades.rollbacks;
+    upgrades.pledges += other.upgrades.pledges;
+    upgrades.pledges_ended += other.upgrades.pledges_ended;
   }
 };
 
@@ -219,6 +230,7 @@ void Add(const SimulationResult& result, Totals* totals) {
   one.simulated_us = result.simulated_us;
   one.hits = result.hits;
   one.counts = result.counts;
+  one.upgrades = result.upgrades;
   totals->Join(one);
 }
 
@@ -244,6 +256,13 @@ void PrintTotals(const Totals& totals, double seconds) {
   print("twins", totals.counts.twins);
   print("twins-back", totals.counts.twins_back);
   print("twins-shown", totals.counts.twins_shown);
+  if (totals.upgrades.pledges > 0) {
+    std::printf("\nupgrades:");
+    print("rose-under-faults", totals.upgrades.rose_under_faults);
+    print("rollbacks", totals.upgrades.rollbacks);
+    print("pledges", totals.upgrades.pledges);
+    print("pledges-ended", totals.upgrades.pledges_ended);
+  }
   const double simulated = static_cast<double>(totals.simulated_us) / 1e6;
   std::printf("\nseeds %llu, failed %llu, %.1f simulated hours in %.1f s (%.0f times real time)\n",
               static_cast<unsigned long long>(totals.seeds),

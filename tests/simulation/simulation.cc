@@ -107,6 +107,7 @@ class Run : public WorldObserver {
       feeds_.Lost(since_us);
       queues_.Lost(since_us);
     });
+    if (options.upgrade) upgrades_.emplace(&world_, random_.Next());
     if (options.seed % 5 == 0) workload_.UsePipelines();
     checker_.set_ripe_ms([this](size_t key) { return RipeMs(key); });
     if (options.trace) {
@@ -121,9 +122,13 @@ class Run : public WorldObserver {
   SimulationResult Go() {
     Form();
     if (Fine()) Safety();
+    if (Fine() && upgrades_) CompleteUpgrade();
     if (Fine()) Liveness();
+    if (Fine() && upgrades_) upgrades_->CheckRisen();
     SimulationResult result;
     result.failure = checker_.failure();
+    if (upgrades_ && upgrades_->failure()) result.failure = upgrades_->failure();
+    if (upgrades_) result.upgrades = upgrades_->counts();
     if (world_.broken()) result.failure = world_.broken();
     result.trace_hash = world_.trace_hash();
     result.simulated_us = world_.now_us();
@@ -142,6 +147,7 @@ class Run : public WorldObserver {
       world_.Trace("client " + std::to_string(answer.id) + " answered by " +
                    std::to_string(node + 1) + ": " + std::to_string(answer.result.index()));
     }
+    if (upgrades_ && upgrades_->OnAnswer(answer)) return;
     if (!nemesis_.OnAnswer(answer) && !carts_.OnAnswer(node, answer) && !feeds_.OnAnswer(answer) &&
         !queues_.OnAnswer(node, answer)) {
       workload_.OnAnswer(node, answer);
@@ -196,7 +202,9 @@ class Run : public WorldObserver {
     world_.Trace("node " + std::to_string(node + 1) + what + std::string(record->key) + " " +
                  world_.describer().Of(*DecodeObject(record->object)));
   }
-  bool Fine() const { return !checker_.failed() && !world_.broken(); }
+  bool Fine() const {
+    return !checker_.failed() && !world_.broken() && !(upgrades_ && upgrades_->failure());
+  }
 
   std::vector<int> Members() const {
     std::vector<int> members;
@@ -244,13 +252,20 @@ class Run : public WorldObserver {
     feeds_.Begin();
     queues_.Begin();
     options_.cell ? nemesis_.Begin(*options_.cell) : nemesis_.Begin();
+    if (upgrades_) upgrades_->Begin();
     RunFor(options_.seconds * kSecond);
+    if (upgrades_) upgrades_->Stop();
     nemesis_.Stop();
     RunFor(5 * kSecond);
     workload_.Stop();
     carts_.Stop();
     feeds_.Stop();
     queues_.Stop();
+  }
+
+  void CompleteUpgrade() {
+    RunFor(25 * kSecond);
+    upgrades_->Complete();
   }
 
   // Runs in pieces, so that a failure ends the run.
@@ -453,6 +468,7 @@ class Run : public WorldObserver {
   Carts carts_;
   Feeds feeds_;
   Queues queues_;
+  std::optional<Upgrades> upgrades_;
   const CausalContext* given_ = nullptr;
   bool failure_traced_ = false;
 };

@@ -11,6 +11,7 @@
 #include "tests/simulation/checks/checker.h"
 #include "tests/simulation/faults/cell.h"
 #include "tests/simulation/faults/fault_kind.h"
+#include "tests/simulation/faults/upgrades.h"
 #include "tests/simulation/world/world.h"
 
 namespace cartwheel::sim {
@@ -23,6 +24,7 @@ struct SimulationOptions {
   FaultSet faults = FaultSet::All();
   std::optional<Cell> cell;  // replaces `faults`
   bool swarm = true;         // a random subset of the faults for each seed; else all of them
+  bool upgrade = false;      // the ring begins at level 0, and its nodes are upgraded
   Mutant mutant = Mutant::kNone;
   std::function<void(const std::string&)> trace;  // lines with the time in front
 };
@@ -34,6 +36,7 @@ struct SimulationResult {
   uint64_t events = 0;
   FaultHits hits;
   Checker::Counts counts;
+  Upgrades::Counts upgrades;
 };
 
 SimulationResult Simulate(const SimulationOptions& options);

@@ -115,6 +115,7 @@ void World::Start(int node) {
   n.was_started = true;
   const bool forgotten = options_.mutant == Mutant::kControlForgotten;
   n.options.seed = random_.Next();
+  n.options.release = ReleaseToStart(node);
   if (forgotten) n.options.seed = 1;
   network_.NodeUp(node);
   effects_.Clear();
@@ -216,7 +217,7 @@ void World::Happen(const Event& event) {
         const bool always = n.engine.policy() == SyncPolicy::kAlways;
         n.engine.MarkSynced(always ? event.c : n.engine.written());
       }
-      Release(node);
+      SendStored(node);
       PlanSync(node);
       PlanEarlySync(node);
       return;
@@ -326,7 +327,7 @@ void World::Apply(int node, Deferred input) {
   if (!tamper_ && !slot_watch_.Note(delivery.from, node, fields) && !broken_) {
     broken_ = "a response names another slot than its request: " + describer_.OfFrame(fields);
   }
-  if (IsIgnored(fields)) return;
+  if (IsIgnored(fields) || IsKeptOut(delivery, fields)) return;
   Note(4, static_cast<uint64_t>(delivery.from), static_cast<uint64_t>(node),
        Hash64(delivery.frame));
   if (trace_) {

@@ -135,6 +135,19 @@ class World {
   bool RunOne();
   void Call(int64_t time_us, std::function<void()> call);
 
+  // --- releases (world_releases.cc) ---
+  // The node runs this release from its next start on, if that can open its directory.
+  void Install(int node, const Release& release, std::optional<int64_t> upgrade_delay_ms = {});
+  const Release& ReleaseOf(int node) const { return at(node).options.release; }
+  // The level that a release must support to open the node's directory.
+  uint32_t StoredLevel(int node) const;
+  // Whether an older copy has ever replaced the node's directory.
+  bool WasRestored(int node) const { return at(node).was_restored; }
+  // `on_control` runs whenever a node has stored a control image.
+  void set_on_control(std::function<void(int node)> on_control) {
+    on_control_ = std::move(on_control);
+  }
+
   // --- faults ---
   Network& network() { return network_; }
   SimClock& clock(int node) { return at(node).clock; }
@@ -205,6 +218,8 @@ class World {
   struct SimNode {
     SimNode(SyncPolicy policy, int64_t mono_offset_us) : engine(policy), clock(mono_offset_us) {}
     NodeOptions options;
+    Release installed = kThisRelease;
+    uint32_t level_of_peers = 0;  // Node::LevelOfPeers, also while the node is down
     SimEngine engine;
     SimClock clock;
     std::string control;
@@ -229,6 +244,7 @@ class World {
     bool ends = false;  // the node was told to end
     bool was_started = false;
     bool is_gone = false;
+    bool was_restored = false;
     bool went_with_losses = false;  // the node died with losses that were not repaired yet
   };
 
@@ -254,8 +270,10 @@ class World {
   // The fields of a whole frame, valid until the next call. Empty if the frame does not parse.
   std::span<const std::string_view> FieldsOf(std::string_view frame);
   bool IsIgnored(std::span<const std::string_view> fields) const;
+  Release ReleaseToStart(int node) const;
+  bool IsKeptOut(const Delivery& delivery, std::span<const std::string_view> fields) const;
   void Dispatch(int node, Packet packet);
-  void Release(int node);
+  void SendStored(int node);
   void PlanTick(int node);
   void PlanSync(int node);
   void PlanEarlySync(int node);
@@ -279,6 +297,8 @@ class World {
   uint64_t steps_ = 0;
   std::function<void(const std::string&)> trace_;
   std::function<void(Delivery*)> tamper_;
+  std::function<void(int)> on_control_;
+  bool is_mixed_ = false;
   Describer describer_;
   SlotWatch slot_watch_;
   std::optional<std::string> broken_;

@@ -47,6 +47,7 @@ std::vector<std::string> World::Crash(int node, Loss loss) {
   std::vector<std::string> lost_for_others = n.engine.Crash(
       loss, [&](uint16_t slot) { return ring && !WillHold(*ring, slot, IdOf(node)); });
   if (loss == Loss::kSinceCopy) n.control = n.copied_control;
+  n.was_restored = n.was_restored || loss == Loss::kSinceCopy;
   n.options.may_have_lost = n.engine.TakeDroppedDamaged() || loss != Loss::kNothing;
   n.went_with_losses = was_behind || n.options.may_have_lost;
   n.waiting.clear();

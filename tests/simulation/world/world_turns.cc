@@ -36,6 +36,8 @@ void World::EndTurn(int node) {
   if (effects_.control && stage != 0) {
     n.control = *std::move(effects_.control);
     if (n.first_control.empty()) n.first_control = n.control;
+    if (is_mixed_) n.level_of_peers = n.node->LevelOfPeers();
+    if (on_control_) on_control_(node);
   }
   const bool early = options_.mutant == Mutant::kAckBeforeStored;
   if (!dies || stage == 2) CHECK(n.engine.Flush().has_value());
@@ -99,7 +101,7 @@ void World::Dispatch(int node, Packet packet) {
   if (to >= 0) network_.Send(now_us_, node, to, packet.response, std::move(packet.frame));
 }
 
-void World::Release(int node) {
+void World::SendStored(int node) {
   SimNode& n = at(node);
   const Sequences reached = n.engine.sequences();
   std::vector<Answer> answers;

@@ -1,0 +1,39 @@
+// The part of World that lets nodes run different releases. A node of level 0 is today's code
+// with that level as its highest, and without the messages that it cannot know.
+#include "cluster/membership/control_messages.h"
+#include "cluster/messages/messages.h"
+#include "cluster/node/control_image.h"
+#include "tests/simulation/world/world.h"
+
+namespace cartwheel::sim {
+
+void World::Install(int node, const Release& release, std::optional<int64_t> upgrade_delay_ms) {
+  at(node).installed = release;
+  if (upgrade_delay_ms) at(node).options.upgrade_delay_ms = *upgrade_delay_ms;
+  is_mixed_ = true;
+}
+
+uint32_t World::StoredLevel(int node) const {
+  return DecodeControlImage(at(node).control, kThisRelease)->level;
+}
+
+// An operator whose old release refuses the directory starts the new one.
+Release World::ReleaseToStart(int node) const {
+  const SimNode& n = at(node);
+  return DecodeControlImage(n.control, n.installed) ? n.installed : kThisRelease;
+}
+
+// The handshake is not simulated, so this applies its rule to every frame.
+bool World::IsKeptOut(const Delivery& delivery, std::span<const std::string_view> fields) const {
+  if (!is_mixed_) return false;
+  const SimNode& from = at(delivery.from);
+  const SimNode& to = at(delivery.to);
+  const uint32_t reads = to.options.release.highest_level;
+  if (reads == 0 && IsControlType(FrameType(fields)) && FrameType(fields) >= LevelAsk::kType) {
+    return true;
+  }
+  return reads < from.level_of_peers ||
+         from.options.release.highest_level < to.node->LevelOfPeers();
+}
+
+}  // namespace cartwheel::sim
