@@ -226,9 +226,10 @@ class Node:
         self.process = None
         self.log_path = directory + ".log"
         self.environment = {}  # added to this process's environment
+        self.binary = BINARY
 
     def start(self):
-        command = [BINARY, "--port", str(self.port), "--bus-port", str(self.bus_port),
+        command = [self.binary, "--port", str(self.port), "--bus-port", str(self.bus_port),
                    "--dir", self.directory]
         if self.seeds:
             command += ["--seeds", self.seeds]

@@ -1,0 +1,67 @@
+"""The level of a ring rises, by command or by itself. The ring grows from a directory of level 0.
+
+rolling_upgrade.py does the same with the old binary, in `make soak`."""
+
+import unittest
+
+import samples
+from cluster import Cluster, ReplyError, pairs, wait_until
+
+
+def ask(node, *command):
+    with node.connect() as connection:
+        return connection.ask(*command)
+
+
+class Levels(unittest.TestCase):
+
+    def ring_of_level_0(self, **options):
+        ring = Cluster(1, engine="memory", **options)
+        samples.unpack(samples.FORMATS / "level0" / "memory-stopped.tar.xz",
+                       ring.nodes[0].directory)
+        ring.start()
+        self.addCleanup(ring.stop)
+        for _ in range(2):
+            ring.add(engine="memory", **options)
+        ring.wait_ready()
+        self.assertEqual([node.status("level") for node in ring.nodes], [0, 0, 0])
+        return ring
+
+    def test_a_new_ring_is_at_the_highest_level(self):
+        with Cluster(1, engine="memory") as ring:
+            node = ring.nodes[0]
+            member = pairs(ask(node, "DYN.NODES")[0])
+            self.assertGreater(member["highest-level"], 0)
+            self.assertEqual(node.status("level"), member["highest-level"])
+            self.assertIn(b"cartwheel_version:%s\r\n" % member["version"], ask(node, "INFO"))
+            self.assertEqual(ask(node, "CONFIG", "GET", "upgrade-delay")[1], b"3600")
+            self.assertEqual(ask(node, "DYN.UPGRADE"), "OK")
+            self.assertIsInstance(ask(node, "DYN.UPGRADE", "now"), ReplyError)
+
+    def test_the_command_names_a_member_that_is_down_and_then_raises_the_level(self):
+        ring = self.ring_of_level_0(upgrade_delay=0)
+        first, _, third = ring.nodes
+        third.kill()
+        self.assertRegex(str(ask(first, "DYN.UPGRADE")),
+                         rf"^ERR the ring cannot rise from level 0 to 1: node \w{{40}} "
+                         rf"\(127.0.0.1:{third.port}\) does not answer: start it, or use DYN.REMOVE")
+        third.start()
+        ring.wait_ready()
+        self.assertEqual(third.status("level"), 0)
+        self.assertEqual(ask(first, "DYN.UPGRADE"), "OK")
+        highest = pairs(ask(first, "DYN.NODES")[0])["highest-level"]
+        self.assertEqual([node.status("level") for node in ring.nodes], [highest] * 3)
+        for node in ring.nodes:
+            node.kill()
+        third.start()
+        wait_until(lambda: f"3 members, level {highest}" in third.log(), "the level is durable")
+
+    def test_the_level_rises_by_itself_after_the_delay(self):
+        ring = self.ring_of_level_0()
+        ask(ring.nodes[1], "CONFIG", "SET", "upgrade-delay", 1)
+        wait_until(lambda: all(node.status("level") > 0 for node in ring.nodes), "the rise")
+        self.assertRegex(ask(ring.nodes[0], "DYN.HISTORY")[0][3], rb"^LEVEL \d+$")
+
+
+if __name__ == "__main__":
+    unittest.main()
