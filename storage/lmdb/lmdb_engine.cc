@@ -199,6 +199,18 @@ Result<void> LmdbEngine::WriteLog() {
   return {};
 }
 
+// A checkpoint begins only between large writes. If they overlap until the buffer is past its
+// limits, the loop waits for those that are left.
+Result<void> LmdbEngine::FinishLargeWrites() {
+  const uint64_t most = limits_.buffer_bytes + limits_.large_bytes + large_->WaitingBytes();
+  if (layers_.active().held() < most) return {};
+  while (!large_->empty() && !Full()) {
+    if (auto done = syncer_->WaitSynced(std::min(parts_wait_for_, written_)); !done) return done;
+    if (auto done = WriteLog(); !done) return done;
+  }
+  return {};
+}
+
 Result<void> LmdbEngine::MoveCheckpoint() {
   if (auto done = ServeCheckpointer(); !done) return done;
   if (checkpoints_now()) {
@@ -206,6 +218,7 @@ Result<void> LmdbEngine::MoveCheckpoint() {
     last_flush_ = Clock::now();
   }
   if (checkpoints_now()) return {};
+  if (auto done = FinishLargeWrites(); !done) return done;
   // If the disk refuses, the segment stays used up, and a checkpoint begins.
   if (log_->IsUsedUp() && MayExtendLog()) (void)log_->Extend();
   const auto all_written = [this] { return written_ == log_->last_sequence(); };
@@ -271,8 +284,11 @@ Result<void> LmdbEngine::Pace() {
   const uint64_t log_bytes = log_->segment_offset() - large_->logged_bytes();
   // On a full disk the checkpoint stands still, and only tombstones and drops come.
   if (Full()) return {};
+  // Writes that wait for the log are commands in flight. A bound on the caches leaves them out.
+  const uint64_t most_large =
+      std::min(kMostLargeBytes, limits_.large_bytes + large_->WaitingBytes());
   if (held >= limits_.buffer_bytes || log_bytes >= 2 * options_.segment_bytes ||
-      layers_.active().large_bytes() >= limits_.large_bytes) {
+      layers_.active().large_bytes() >= most_large) {
     const auto finished = FinishCheckpoint(Clock::duration::zero());
     return finished ? Result<void>() : tl::unexpected(finished.error());
   }

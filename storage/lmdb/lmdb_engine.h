@@ -154,6 +154,7 @@ class LmdbEngine final : public StorageEngine {
   Result<void> Failure();
   bool MayWritePart() const;
   Result<void> WriteLog();
+  Result<void> FinishLargeWrites();
   Result<void> MoveCheckpoint();
   bool MayExtendLog() const;
   bool WantsFreeze() const;

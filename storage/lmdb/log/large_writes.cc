@@ -83,6 +83,14 @@ size_t LargeWrites::AppendPart(Log* log) {
   return bytes.size();
 }
 
+uint64_t LargeWrites::WaitingBytes() const {
+  uint64_t bytes = 0;
+  for (const Waiting& waiting : waiting_) {
+    if (waiting.draft != nullptr) bytes += waiting.draft->image().size();
+  }
+  return bytes;
+}
+
 uint64_t LargeWrites::SequenceOf(uint64_t log_sequence) const {
   const auto step = std::find_if(steps_.rbegin(), steps_.rend(), [log_sequence](const Step& s) {
     return s.log_sequence <= log_sequence;

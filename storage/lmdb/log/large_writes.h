@@ -44,6 +44,8 @@ class LargeWrites {
   // Fills a part of the next draft. If the draft is complete, appends its next part instead.
   // Returns the bytes appended.
   size_t AppendPart(Log* log);
+  // Bytes of the images that are not yet whole in the log.
+  uint64_t WaitingBytes() const;
   // Bytes of parts in the log's present segment.
   uint64_t logged_bytes() const { return logged_bytes_; }
   void SegmentEnded() { logged_bytes_ = 0; }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
 
@@ -71,6 +72,26 @@ TEST_F(BoundedCachesTest, HoldATinyBoundUnderWritesAndReads) {
   const auto engine = Open(WithBound(1));
   EXPECT_LE(WriteAll(engine.get()), kLeastCacheBytes);
   EXPECT_LE(ReadAll(engine.get()), kLeastCacheBytes);
+}
+
+TEST_F(BoundedCachesTest, HoldTheBoundWhileLargeWritesOverlap) {
+  constexpr int kWriters = 3;
+  constexpr size_t kLargeBytes = 1 << 20;
+  LmdbOptions options = WithBound(1);
+  options.part_bytes = kLargeBytes / 4;
+  const auto engine = Open(std::move(options));
+  std::vector<uint64_t> sequences;
+  uint64_t most = 0;
+  for (int i = 0; i < 30; ++i) {
+    while (i >= kWriters && engine->sequences().stored < sequences[i - kWriters]) {
+      ASSERT_TRUE(engine->Flush());
+    }
+    Put(engine.get(), i, 1, kLargeBytes);
+    sequences.push_back(engine->sequences().applied);
+    most = std::max(most, engine->stats().memory_bytes);
+  }
+  EXPECT_LE(most, kLeastCacheBytes + kLargeBytes * 2 * kWriters);  // in each of the two buffers
+  EXPECT_EQ(AllRecords(*engine).size(), sequences.size());
 }
 
 TEST_F(BoundedCachesTest, FollowABoundThatFallsAndRises) {
