@@ -366,6 +366,22 @@ TEST_F(CoordinatorTest, AProgramWhoseOwnCopyIsGoneMeanwhileAsksAnew) {
   EXPECT_EQ(ReplyOf(answers_[1]), ":42\r\n");
 }
 
+TEST_F(CoordinatorTest, AProgramThatWaitedTooLongCountsAsALateUpdate) {
+  const ProgramOperation increment = Increment(KeyWhere(0), 2);
+  for (const int64_t ms : {1000, 21'000}) {
+    EXPECT_EQ(context_.counters.updates_too_late, 0U);
+    At(ms, [&](const NodeStep& step) {
+      ProgramRequest program;
+      program.request = static_cast<uint64_t>(ms);
+      program.slot = PositionOf(0, increment.key.bytes, Partitioner::kSlot).slot;
+      program.stamp = {1, 1000 * kMs};
+      program.call = increment.call;
+      coordinator_.OnProgramRequest(step, 2, program);
+    });
+  }
+  EXPECT_EQ(context_.counters.updates_too_late, 1U);
+}
+
 TEST_F(CoordinatorTest, ProgramsOfOthersAreRefusedWhenTooMuchIsInFlight) {
   const ProgramOperation increment = Increment(KeyWhere(0), 2);
   const auto ask = [&](int64_t ms, uint64_t request) {
