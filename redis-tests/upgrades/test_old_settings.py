@@ -7,7 +7,7 @@ from cluster import SECRET, Cluster, ReplyError, pairs, wait_until
 
 MIB = 1 << 20
 WAY_OUT = "start all nodes with the same cluster-secret"
-UNSIGNED_CONTEXT = "ASP_e9ntoRb-Xa4K0MP-ZdoaE9pn_l6NOV-m"  # as the first release gave it out for the key k
+UNSIGNED_CONTEXT = "AZmuMtqyQ7yZAYpURy9rLZYPLb1oeq-1ogEBAA"  # the first release gave it out for k
 
 
 def listens(port):

@@ -1,0 +1,185 @@
+"""This build offers all that the releases offered: options, commands, and fields of replies.
+
+offered/COMMIT/ has the lists of a release. A line has a subject, a tab, and facts about it. This
+build may have more facts, but must lack none. Never edit a list. For a new release, run:
+
+    CARTWHEEL=its/binary PYTHONPATH=redis-tests python3 test_offered.py --write COMMIT"""
+
+import glob
+import itertools
+import os
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from cluster import (BINARY, Cluster, Connection, ReplyError, free_ports, pairs, port_with_bus,
+                     wait_until)
+
+LISTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "offered")
+FIELDS_IN_TEXT = ("INFO", "CLUSTER INFO", "CLIENT INFO", "CLIENT LIST", "DEBUG OBJECT")
+MOST_WORDS = 6  # of a command that takes any number, the lists have the counts up to this
+
+
+def lines_of(name):
+    with open(os.path.join(LISTS, name), encoding="utf-8") as file:
+        return [line.rstrip("\n") for line in file if not line.startswith("#")]
+
+
+class Lone:
+    """A node with these arguments and a port. `client` is None if the node refuses to start."""
+
+    def __init__(self, *arguments, port):
+        self.directory = tempfile.TemporaryDirectory(prefix="cartwheel-test-")
+        self.port = port
+        self.client = None
+        self.process = subprocess.Popen([BINARY, *arguments, "--port", str(port)],
+                                        cwd=self.directory.name, stdout=subprocess.DEVNULL,
+                                        stderr=subprocess.DEVNULL)
+
+    def __enter__(self):
+        try:
+            wait_until(self._has_decided, "the node starts or ends")
+        except AssertionError:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *unused):
+        if self.client is not None:
+            self.client.close()
+        self.process.kill()
+        self.process.wait()
+        self.directory.cleanup()
+
+    def _has_decided(self):
+        try:
+            self.client = Connection(self.port)
+            self.client.ask("PING")
+        except OSError:
+            self.client = None
+        return self.client is not None or self.process.poll() is not None
+
+
+def starts():
+    for line in lines_of("starts.txt"):
+        port, bus_port = free_ports(2)
+        with Lone(*shlex.split(line), "--bus-port", str(bus_port), port=port) as node:
+            if node.client is not None:
+                yield "cartwheel " + line, {"starts"}
+
+
+def options():
+    port = port_with_bus()
+    with Lone(port=port) as node:
+        relative = {str(port): "PORT", str(port + 10000): "PORT+10000"}
+        for name, value in pairs(node.client.call("CONFIG", "GET", "*")).items():
+            text = value.decode()
+            if name.endswith("port"):
+                text = relative.get(text, text)
+            # A machine's limit of open files may lower maxclients. --help has its default.
+            facts = set() if name == "maxclients" else {"value=" + text.replace(" ", "_")}
+            if "immutable" not in str(node.client.ask("CONFIG", "SET", name, "?" * 5000)):
+                facts.add("changeable")
+            yield "CONFIG GET " + name, facts
+    usage = subprocess.run([BINARY, "--help"], capture_output=True, text=True, check=True).stdout
+    for name, default in re.findall(r"^  (--\S+) .*\(default: (.*)\)$", usage, re.MULTILINE):
+        yield name, {"exists"} if " " in default else {"exists", "default=" + default}
+
+
+def tokens_in(arguments):
+    for argument in map(pairs, arguments):
+        if "token" in argument:
+            yield argument["token"].decode()
+        yield from tokens_in(argument.get("arguments", []))
+
+
+def commands(rows, documents):
+    for name, arity, _, first, last, step, *_, subcommands in rows:
+        document = pairs(documents[name])
+        counts = [arity] if arity > 0 else range(-arity, max(MOST_WORDS, -arity) + 1)
+        facts = {"keys=%d,%d,%d" % (first, last, step), *map(str, counts)}
+        yield name.decode(), facts | set(tokens_in(document.get("arguments", [])))
+        yield from commands(subcommands, document.get("subcommands", {}))
+
+
+def shape_of(reply, path=""):
+    """The type of each part of a reply, with the names and places that lead to it."""
+    if isinstance(reply, dict) and reply:
+        for key, value in pairs(reply).items():
+            yield from shape_of(value, path + "/" + re.sub("^[0-9a-f]{40}$", "NODE", str(key)))
+    elif isinstance(reply, list) and reply:
+        is_tuple = len({type(element) for element in reply}) > 1
+        for index, element in enumerate(reply):
+            yield from shape_of(element, path + "/" + (str(index) if is_tuple else "*"))
+    if isinstance(reply, str):
+        yield "%s:+%s" % (path, reply.replace(" ", "_"))
+    elif not path or not isinstance(reply, (dict, list)):
+        yield "%s:%s" % (path, type(reply).__name__)
+
+
+def replies(client):
+    node = client.call("CLUSTER", "MYID")
+    for line in lines_of("calls.txt"):
+        reply = client.ask(*[node if word == "NODE" else word for word in shlex.split(line)])
+        if isinstance(reply, ReplyError):
+            continue
+        facts = set(shape_of(reply))
+        if line.startswith(FIELDS_IN_TEXT):
+            text = reply if isinstance(reply, str) else reply.decode()
+            facts = set(re.findall(r"(?:^|(?<=[ ,:]))[a-z][\w|.-]*[:=]|(?<=^# )\w+", text, re.M))
+        if line == "CLUSTER NODES":
+            own = next(row for row in reply.decode().splitlines() if "myself" in row)
+            facts.add("_".join(re.sub(r"[0-9a-f]{40}|\d+", "0", own).split()[:8]))
+        yield line, facts
+
+
+def by_subject(found):
+    facts = {}
+    for subject, some in found:
+        facts.setdefault(subject, set()).update(some)
+    return facts
+
+
+def offered():
+    """This build's facts, by list and subject."""
+    lists = {"options.txt": by_subject([*starts(), *options()])}
+    with Cluster(2, enable_debug_command="yes") as ring, ring.nodes[0].connect() as client:
+        client.call("HELLO", "3")
+        rows = commands(client.call("COMMAND"), client.call("COMMAND", "DOCS"))
+        lists["commands.txt"] = by_subject(rows)
+        lists["replies.txt"] = by_subject(replies(client))
+    return lists
+
+
+def write_lists(commit):
+    os.mkdir(os.path.join(LISTS, commit))
+    for name, subjects in offered().items():
+        with open(os.path.join(LISTS, commit, name), "w", encoding="utf-8") as file:
+            for subject, facts in sorted(subjects.items()):
+                if facts:
+                    print(subject + "\t" + " ".join(sorted(facts)), file=file)
+
+
+class Offered(unittest.TestCase):
+    maxDiff = None
+
+    def test_nothing_that_a_release_offered_is_gone(self):
+        releases = glob.glob("*/", root_dir=LISTS)
+        self.assertGreaterEqual(len(releases), 2)
+        gone = []
+        for (name, now), release in itertools.product(offered().items(), releases):
+            for subject, facts in (line.split("\t") for line in lines_of(release + name)):
+                missing = set(facts.split()) - now.get(subject, set())
+                if missing:
+                    gone.append("%s: %s: %s" % (release + name, subject, " ".join(sorted(missing))))
+        self.assertEqual(gone, [])
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["--write"]:
+        write_lists(sys.argv[2])
+    else:
+        unittest.main()
