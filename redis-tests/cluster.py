@@ -6,6 +6,7 @@ of each reply, so that tests can compare them exactly.
 
 CARTWHEEL names the binary (default: build/cartwheel of this checkout)."""
 
+import contextlib
 import errno
 import os
 import random
@@ -17,9 +18,15 @@ import tempfile
 import time
 import unittest
 
+import speed
+
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BINARY = os.environ.get("CARTWHEEL", os.path.join(ROOT, "build", "cartwheel"))
-START_SECONDS = 30
+# A wait for something that must happen fails after this time. It only ends a test that hangs.
+PATIENT_SECONDS = 60
+START_SECONDS = PATIENT_SECONDS
+DEFAULT_REPLICA_TIMEOUT = 500
+REPLICA_TIMEOUT = DEFAULT_REPLICA_TIMEOUT * speed.STRETCH
 SECRET = "the tests' own secret"
 # Linux gives higher ports to any socket, even between free_ports and the start of a node.
 PORTS = range(20000, 32768)
@@ -60,12 +67,14 @@ def port_with_bus():
             return port
 
 
-def wait_until(true, what="that", seconds=20):
-    """Calls `true` until it returns true. After `seconds`, fails with the message `what`."""
+def wait_until(true, what="that", seconds=PATIENT_SECONDS):
+    """Calls `true` until it returns true. After `seconds`, fails with the message `what`, which
+    may be a function."""
     deadline = time.monotonic() + seconds
     while not true():
         if time.monotonic() > deadline:
-            raise AssertionError("not within %d s: %s" % (seconds, what))
+            text = what() if callable(what) else what
+            raise AssertionError("not within %d s: %s" % (seconds, text))
         time.sleep(0.05)
 
 
@@ -116,7 +125,7 @@ class Connection:
         """True when the server closes the connection without another byte."""
         try:
             self._fill()
-        except (ConnectionError, OSError):
+        except ConnectionError:
             return True
         return False
 
@@ -223,6 +232,8 @@ class Node:
         self.directory = directory
         self.seeds = seeds
         self.options = {"cluster_secret": SECRET, **options}
+        if not speed.TIMED and "replica-timeout" not in options:
+            self.options.setdefault("replica_timeout", REPLICA_TIMEOUT)
         self.process = None
         self.log_path = directory + ".log"
         self.environment = {}  # added to this process's environment
@@ -261,7 +272,7 @@ class Node:
         self.process.send_signal(signal.SIGTERM)
         return self.wait_end()
 
-    def wait_end(self, seconds=15):
+    def wait_end(self, seconds=PATIENT_SECONDS):
         """Returns the exit status. If the process outlasts `seconds`, kills it and returns None."""
         try:
             status = self.process.wait(seconds)
@@ -364,6 +375,20 @@ class Cluster:
                     raise RuntimeError("no ring of %d after %d s:\n%s" % (
                         len(self.nodes), START_SECONDS, "\n".join(n.log() for n in self.nodes)))
                 time.sleep(0.05)
+
+    def set_replica_timeout(self, milliseconds):
+        """Holds at once, and after a restart. All nodes must run."""
+        for node in self.nodes:
+            node.options["replica_timeout"] = milliseconds
+            with node.connect() as connection:
+                connection.call("CONFIG", "SET", "replica-timeout", milliseconds)
+
+    @contextlib.contextmanager
+    def default_deadlines(self):
+        """For short faults that must outlast a deadline. In the block, any request may time out."""
+        self.set_replica_timeout(DEFAULT_REPLICA_TIMEOUT)
+        yield
+        self.set_replica_timeout(REPLICA_TIMEOUT)
 
     def stop(self):
         for node in self.nodes:
