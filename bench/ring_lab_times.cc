@@ -15,9 +15,12 @@ namespace cartwheel {
 namespace {
 
 constexpr uint32_t kMembers = 1000;
+// The loop serves no client during such a step.
+constexpr double kMostMs = 120;
 
+// Returns the median.
 template <typename Work>
-void Time(std::string_view what, Work work) {
+double Time(std::string_view what, Work work) {
   constexpr size_t kTimes = 21;
   std::vector<double> times_ms;
   for (size_t i = 0; i < kTimes; ++i) {
@@ -27,6 +30,7 @@ void Time(std::string_view what, Work work) {
   }
   std::sort(times_ms.begin(), times_ms.end());
   fmt::print("{:<44} {:>10.2f} {:>10.2f}\n", what, times_ms[kTimes / 2], times_ms.back());
+  return times_ms[kTimes / 2];
 }
 
 void PrintTimesOf(PlacementStrategy strategy, std::string_view name) {
@@ -47,15 +51,16 @@ void PrintTimesOf(PlacementStrategy strategy, std::string_view name) {
   fmt::print("## times placement={} members={} partitions={}\n", name, kMembers,
              settings.partitions);
   fmt::print("{:<44} {:>10} {:>10}\n", "what", "median_ms", "most_ms");
-  Time("Ring, settled", [&] { CHECK(Ring(settled).n() == 3); });
-  Time("Ring, fetching", [&] { CHECK(Ring(fetching).in_motion()); });
+  const double settled_ms = Time("Ring, settled", [&] { CHECK(Ring(settled).n() == 3); });
+  const double fetching_ms = Time("Ring, fetching", [&] { CHECK(Ring(fetching).in_motion()); });
   Time("Ring, switching", [&] { CHECK(Ring(switching).in_motion()); });
   Time("Place, one joins",
        [&] { CHECK(With(rule, settled.serving, joiner.id).seats.size() == kMembers + 1); });
   Time("Place, one leaves", [&] {
     CHECK(Without(rule, settled.serving, settled.members[500].id).seats.size() == kMembers - 1);
   });
-  Time("WithMember", [&] { CHECK(WithMember(settled, joiner, 0, author).has_value()); });
+  const double join_ms =
+      Time("WithMember", [&] { CHECK(WithMember(settled, joiner, 0, author).has_value()); });
   Time("WithLeaving",
        [&] { CHECK(WithLeaving(settled, settled.members[500].id, author).has_value()); });
   Time("WithNextPhase, all is fetched",
@@ -73,6 +78,10 @@ void PrintTimesOf(PlacementStrategy strategy, std::string_view name) {
   });
   Time("DecodeState", [&] { CHECK(DecodeState(bytes).has_value()); });
   fmt::print("\n");
+  // For bench/run_bounds, in the form of redis-tests/speed.py.
+  const double most_ms = std::max({settled_ms, fetching_ms, join_ms});
+  fmt::print(stderr, "figure: {:6} {:9.4g}  at most {:<5}  ms for a step of {} members, {}\n",
+             most_ms <= kMostMs ? "ok" : "MISSED", most_ms, kMostMs, kMembers, name);
 }
 
 }  // namespace
