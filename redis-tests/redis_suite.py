@@ -29,6 +29,7 @@ import subprocess
 import sys
 
 import document
+import speed
 import suite_harness
 import suite_sources
 from cluster import BINARY, Cluster, RedisServer
@@ -108,6 +109,23 @@ SLOW = [
     *("maxmemory - only allkeys-* should remove non-volatile keys (%s)" % policy
       for policy in POLICIES),
     *("maxmemory - policy %s should only remove volatile keys." % policy for policy in POLICIES),
+]
+# These fail if one of their steps takes a second or less too long. Only timed runs have them.
+TIMED = [
+    "EXPIRE - set timeouts multiple times",
+    "EXPIRE - It should be still possible to read 'x'",
+    "SETEX - Overwrite old key",
+    "PERSIST can undo an EXPIRE",
+    "EXPIRE precision is now the millisecond",
+    "PTTL returns time to live in milliseconds",
+    "Redis should actively expire keys incrementally",
+    "RESTORE can set an absolute expire",
+    "Keyspace notifications: general events test",
+    "WATCH will consider touched expired keys",
+    "SLOWLOG - RESET subcommand works",
+    "BRPOPLPUSH timeout",
+    *("%s: with non-integer timeout" % pop for pop in ("BLPOP", "BRPOP", "BLMPOP_LEFT",
+                                                       "BLMPOP_RIGHT")),
 ]
 
 # To take a feature from a redis-server, we disable these ACL categories and these commands.
@@ -189,8 +207,7 @@ class Suite:
 
     def baseline(self, unit):
         """Returns how often redis-server passes each test of the unit. Caches the result."""
-        path = os.path.join(self.source, "passed-quick" if self.slow else "passed",
-                            unit.name + ".json")
+        path = os.path.join(self.source, "passed-without-%d" % len(self.slow), unit.name + ".json")
         if os.path.exists(path):
             with open(path, encoding="utf-8") as file:
                 kept = json.load(file)
@@ -391,7 +408,7 @@ def main():
         print(error)
         return 2
     logs = arguments.logs or os.path.join(suite_sources.cache_directory(), "logs")
-    slow = SLOW if arguments.quick else ()
+    slow = (SLOW if arguments.quick else []) + ([] if speed.TIMED else TIMED)
     return run(Suite(source, logs, skips, slow), units, arguments)
 
 

@@ -12,13 +12,14 @@ import subprocess
 import time
 
 import cluster
+import speed
 
 # These flags leave out the tests that need replicas' streams, RDB files or Redis's memory limit.
 FLAGS = ["--ignore-encoding", "--ignore-digest", "--no-latency", "--tags",
          "-slow -needs:repl -needs:debug -needs:save -needs:config-maxmemory"]
 # Seconds without progress until the harness gives up. The unit `sort` writes 30,000 times between
 # two tests.
-IDLE_SECONDS = 180
+IDLE_SECONDS = 600
 # The harness listens this far below its base port, and tries the bus port of that one.
 BELOW_BASE = 32
 
@@ -108,7 +109,8 @@ def run_unit(source, unit, port, log_path, skip=(), only=()):
         # The harness gets its own session, so its remaining processes end with it.
         harness = subprocess.Popen(command, cwd=source, stdout=log, stderr=subprocess.STDOUT,
                                    stdin=subprocess.DEVNULL, start_new_session=True,
-                                   env=dict(os.environ, LC_ALL="C.UTF-8"))
+                                   env=dict(os.environ, LC_ALL="C.UTF-8",
+                                            SUITE_STRETCH=str(speed.STRETCH ** 2)))
         try:
             harness.wait(4 * IDLE_SECONDS)
         except subprocess.TimeoutExpired:

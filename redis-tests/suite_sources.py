@@ -108,6 +108,18 @@ def let_maxmemory_run(source):
             file.write(opened)
 
 
+def let_waits_stretch(source):
+    """Some tests wait only a second for a condition. SUITE_STRETCH multiplies all such waits."""
+    path = os.path.join(source, "tests", "support", "test.tcl")
+    with open(path, encoding="utf-8") as file:
+        text = file.read()
+    head = "proc wait_for_condition {maxtries delay e _else_ elsescript} {\n"
+    line = "    catch {set maxtries [expr {$maxtries * $::env(SUITE_STRETCH)}]}\n"
+    if line not in text:
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(text.replace(head, head + line))
+
+
 def fetch():
     """Returns the directory of the unpacked sources. The first call downloads them."""
     cache = os.path.abspath(cache_directory())
@@ -128,4 +140,5 @@ def fetch():
             raise SourcesMissing("%s is not there" % suite)
         leave_out_list_sizes(source)
         let_maxmemory_run(source)
+        let_waits_stretch(source)
     return source

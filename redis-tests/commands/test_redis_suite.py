@@ -12,6 +12,7 @@ import unittest
 
 import document
 import redis_suite
+import speed
 import suite_harness
 
 PRINTED = """Cleanup: may take some time... OK
@@ -114,7 +115,8 @@ def main():
     runner = unittest.main(exit=False)
     if not runner.result.wasSuccessful():
         return 1
-    return subprocess.call([sys.executable, redis_suite.__file__, "--quick", "--jobs", "2"])
+    return subprocess.call([sys.executable, redis_suite.__file__, "--quick", "--jobs", "2"],
+                           env=dict(os.environ, CARTWHEEL_TIMED=str(int(speed.TIMED))))
 
 
 if __name__ == "__main__":
