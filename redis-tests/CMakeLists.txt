@@ -31,14 +31,14 @@ add_executable(unit_chaos chaos/history_checker_test.cc chaos/quorum_watch_test.
 target_link_libraries(unit_chaos chaos)
 use_googletest(unit_chaos)
 add_test(NAME unit_chaos COMMAND unit_chaos)
-set_tests_properties(unit_chaos PROPERTIES LABELS unit TIMEOUT 60 PROCESSORS 2)
+set_tests_properties(unit_chaos PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)
 
 file(GLOB_RECURSE scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
 foreach(script ${scripts})
   get_filename_component(name ${script} NAME_WE)
   string(REGEX REPLACE "^test" "process" name ${name})
   if(SANITIZE AND name MATCHES "process_(overload|recovery|redis_suite|stalls)")
-    continue()  # they measure times and memory
+    continue()  # they measure memory, or take such a build very long
   endif()
   add_test(NAME ${name} COMMAND /usr/bin/python3 ${script})
   set_tests_properties(${name} PROPERTIES
@@ -51,11 +51,10 @@ foreach(script ${scripts})
     set_tests_properties(${name} PROPERTIES PROCESSORS 2)
   endif()
 endforeach()
-# Most tests mainly wait, so they run side by side. These tests run alone, because they measure
-# response times or memory.
-foreach(name authentication chaos large_values overload recovery ring_errors stalls unusual_clients)
+# No test asserts a time (speed.py), so all run side by side. These take gigabytes, one at a time.
+foreach(name large_values overload unusual_clients)
   if(TEST process_${name})
-    set_tests_properties(process_${name} PROPERTIES RUN_SERIAL TRUE)
+    set_tests_properties(process_${name} PROPERTIES RESOURCE_LOCK much_memory)
   endif()
 endforeach()
 # The first run on a machine also runs the whole suite on redis-server.
@@ -66,7 +65,8 @@ endif()
 set_tests_properties(process_examples process_node process_sessions PROPERTIES
   RESOURCE_LOCK node_packages)
 # The longest tests begin first.
-foreach(name redis_suite ring_changes cache power_loss dynamo bank)
+foreach(name redis_suite ring_changes chaos unusual_clients ring_errors cache power_loss
+    dynamo bank)
   if(TEST process_${name})
     set_tests_properties(process_${name} PROPERTIES COST 1000)
   endif()

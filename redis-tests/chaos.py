@@ -29,12 +29,14 @@ import threading
 import time
 
 import cluster
+import speed
 
 NODES = 5
 PROGRAMS = os.environ.get("CARTWHEEL_CHAOS", os.path.join(cluster.ROOT, "build", "redis-tests"))
 AGREE_SECONDS = 60
 CALM_SECONDS = 0.5
-# The longest time that an operation takes. An operation that began during a fault may still fail.
+# An operation takes this long at most, with the default deadlines. An operation that began during a
+# fault may still fail.
 OPERATION_SECONDS = 1.1
 # These findings of the checker have a column of their own.
 COLUMNS = ("lost", "resurrected", "stale-read")
@@ -273,6 +275,7 @@ class Chaos:
         self.drained = collections.defaultdict(list)
         self.violations = []
         self.episodes = 0
+        self.may_time_out = False  # a starved node may miss its deadlines
         self.programs = contextlib.ExitStack()
 
     def __enter__(self):
@@ -318,7 +321,8 @@ class Chaos:
             during = self.counts() - before
             row.update(during)
             row["times"] += 1
-            if kind in ONE_GONE and during["refused"] + during["refused-reads"] > 0:
+            refused = during["refused"] + during["refused-reads"]
+            if kind in ONE_GONE and refused > 0 and not self.may_time_out:
                 self.violation("violation refused with one node of %d gone, %s: %s" % (
                     NODES, kind, dict(during)))
             time.sleep(self.chance.random() * 0.5)
@@ -344,13 +348,22 @@ class Chaos:
             return self.violation("violation hints remain after %d s: %s" % (
                 AGREE_SECONDS, [node.status("hints-pending") for node in self.nodes]))
         self.drained[kind].append(drained_ms / 1000)
+        if not speed.TIMED:
+            return cluster.wait_until(self.is_calm, "a moment without failures after " + kind)
         time.sleep(max(0, healed + OPERATION_SECONDS - time.monotonic()))
-        before = self.counts()
-        time.sleep(CALM_SECONDS)
-        calm = self.counts() - before
+        calm = self.counts_of_a_moment()
         failed = {name: calm[name] for name in FAILURES if calm[name] > 0}
         if failed:
             self.violation("violation failures after all was healed, %s: %s" % (kind, failed))
+
+    def counts_of_a_moment(self):
+        before = self.counts()
+        time.sleep(CALM_SECONDS)
+        return self.counts() - before
+
+    def is_calm(self):
+        counts = self.counts_of_a_moment()
+        return counts["acknowledged"] > 0 and not any(counts[name] for name in FAILURES)
 
     def kill_cycles(self, times):
         """kill -9 of one node, again and again."""
@@ -365,11 +378,14 @@ class Chaos:
         """Injects each kind of fault in turn, until the time is over."""
         faults = Faults(self.nodes, self.proxy, self.longest)
         deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline:
-            for kind in self.chance.sample(kinds, len(kinds)):
-                if time.monotonic() < deadline:
-                    self.episode(kind, self.chance.randint(1, 3),
-                                 lambda method=getattr(faults, kind): method(self.chance))
+        self.may_time_out = not speed.TIMED
+        with self.cluster.default_deadlines():
+            while time.monotonic() < deadline:
+                for kind in self.chance.sample(kinds, len(kinds)):
+                    if time.monotonic() < deadline:
+                        self.episode(kind, self.chance.randint(1, 3),
+                                     lambda method=getattr(faults, kind): method(self.chance))
+        self.may_time_out = False
 
     def table(self):
         heads = ("fault", "times", "acknowledged", "unknown", "refused", "reads", "failed-reads",

@@ -10,7 +10,8 @@ the peers keep no hints for it, and DYN.REPAIR finds nothing to repair. The prog
 bytes that hints and anti-entropy sent with the keys and objects that differed. Then it reads from
 that node alone every key that was written in its absence.
 
-If the recovery took too long or sent too much, the exit status is 1.
+If the recovery took too long or sent too much, the exit status is 1. Both figures depend on the
+machine's speed: a slow node misses more writes while it returns.
 
     redis-tests/recovery.py [--nodes 5] [--keys 100000] [--rate 2000] [--away 30]
                             [--db 0] [--value-bytes 1024]
@@ -23,7 +24,8 @@ import sys
 import threading
 import time
 
-from cluster import Cluster, ReplyError, pairs
+import speed
+from cluster import Cluster, ReplyError, pairs, wait_until
 
 VALUE_BYTES = 1024
 VERSION_BYTES = 41  # an object's least overhead: a context, a dot, a time
@@ -61,11 +63,12 @@ class Writer:
         self.stopping = False
         self.thread = threading.Thread(target=self.work)
 
-    def fill(self):
-        """Writes every key once, as fast as possible."""
+    def fill(self, step=1):
+        """Writes every `step`th key once, as fast as possible."""
+        keys = self.keys[::step]
         with connect(self.node, self.db) as connection:
-            for first in range(0, len(self.keys), 200):
-                self.write(connection, self.keys[first:first + 200])
+            for first in range(0, len(keys), 200):
+                self.write(connection, keys[first:first + 200])
 
     def work(self):
         try:
@@ -134,17 +137,17 @@ class Recovery:
         before = {name: sum(node.status(name) for node in self.others) for name in COUNTERS}
         began = time.monotonic()
         self.victim.start()
-        serves = self.wait_until(began, self.victim.serves)
+        serves = self.seconds_until(began, self.victim.serves)
         missed = self.missed_since(killed)
-        drained = self.wait_until(
+        drained = self.seconds_until(
             began, lambda: all(node.status("hints-pending") == 0 for node in self.others))
-        time.sleep(max(0, began + UNDISTURBED_SECONDS - time.monotonic()))
-        agreed = self.wait_until(began, self.nothing_to_repair)
+        if speed.TIMED:
+            time.sleep(max(0, began + UNDISTURBED_SECONDS - time.monotonic()))
+        else:
+            self.stop_writers()  # on a slow machine, every comparison meets a write on its way
+        agreed = self.seconds_until(began, self.nothing_to_repair)
         after = self.counters()
-        for writer in self.writers:
-            writer.stopping = True
-        for writer in self.writers:
-            writer.thread.join()
+        self.stop_writers()
         copies = self.copies_of_victim(missed)
         self.check_reads(copies)
         sent = {name: after[name] - before[name] for name in COUNTERS}
@@ -161,11 +164,37 @@ class Recovery:
             "serves-after": serves,
             "drained-after": drained,
             "agreed-after": agreed,
-            # The nodes count the answer to a comparison as a read repair.
-            "bytes": sent["hints-bytes-sent"] + sent["anti-entropy-bytes-sent"] +
-                     sent["read-repairs"] * self.value_bytes,
+            "bytes": self.bytes_of(sent),
             **sent,
         }
+
+    def stop_writers(self):
+        for writer in self.writers:
+            writer.stopping = True
+        for writer in self.writers:
+            writer.thread.join()
+
+    def bytes_of(self, sent):
+        # The nodes count the answer to a comparison as a read repair.
+        return (sent["hints-bytes-sent"] + sent["anti-entropy-bytes-sent"] +
+                sent["read-repairs"] * self.value_bytes)
+
+    def miss_without_load(self, step):
+        """The victim misses a write of every `step`th key, and returns to an idle ring. Returns the
+        bytes that the nodes sent until they agreed."""
+        self.victim.kill()
+        killed = [dict(writer.last) for writer in self.writers]
+        for writer in self.writers:
+            writer.fill(step)
+        before = {name: sum(node.status(name) for node in self.others) for name in COUNTERS}
+        self.victim.start()
+        wait_until(self.victim.serves, "the node is back")
+        wait_until(lambda: all(node.status("hints-pending") == 0 for node in self.others),
+                   "no hints")
+        wait_until(self.nothing_to_repair, "the nodes agree")
+        after = self.counters()
+        self.check_reads(self.copies_of_victim(self.missed_since(killed)))
+        return self.bytes_of({name: after[name] - before[name] for name in COUNTERS})
 
     def time_scans(self):
         """Returns the times in ms of consecutive SCANs of ten keys."""
@@ -178,11 +207,8 @@ class Recovery:
                 times.append((time.perf_counter() - began) * 1000)
         return times
 
-    def wait_until(self, began, condition):
-        while not condition():
-            if time.monotonic() - began > 6 * AGREE_SECONDS:
-                raise RuntimeError("not agreed after %d s" % (6 * AGREE_SECONDS))
-            time.sleep(0.05)
+    def seconds_until(self, began, condition):
+        wait_until(condition, "the node catches up")
         return time.monotonic() - began
 
     def nothing_to_repair(self):
@@ -231,22 +257,13 @@ class Recovery:
         return answers
 
 
-def run(nodes, keys, rate, away, db=0, value_bytes=VALUE_BYTES):
-    """Returns (figures, complaints about them)."""
-    with Cluster(nodes) as cluster:
-        recovery = Recovery(cluster, keys, rate, db, value_bytes)
-        recovery.fill()
-        figures = recovery.measure(away)
-    wrong = []
-    if figures["failed-writes"] > 0:
-        wrong.append("%d writes failed" % figures["failed-writes"])
-    if figures["agreed-after"] > AGREE_SECONDS:
-        wrong.append("it agreed after %.1f s, not %d" % (figures["agreed-after"], AGREE_SECONDS))
-    times = figures["bytes"] / max(1, figures["differing-bytes"])
-    figures["times-the-difference"] = times
-    if times > MOST_TIMES_THE_DIFFERENCE:
-        wrong.append("%.1f times the bytes that differed were sent" % times)
-    return figures, wrong
+def report(figures, what):
+    """Hands the figures that have bounds to speed.py."""
+    figures["times-the-difference"] = figures["bytes"] / max(1, figures["differing-bytes"])
+    speed.at_most("seconds until a returned node agrees, " + what, figures["agreed-after"],
+                  AGREE_SECONDS)
+    speed.at_most("times the differing bytes that it gets, " + what,
+                  figures["times-the-difference"], MOST_TIMES_THE_DIFFERENCE)
 
 
 def text_of(figures):
@@ -263,15 +280,17 @@ def main():
     parser.add_argument("--db", type=int, default=0)
     parser.add_argument("--value-bytes", type=int, default=VALUE_BYTES)
     arguments = parser.parse_args()
-    figures, wrong = run(arguments.nodes, arguments.keys, arguments.rate, arguments.away,
-                         arguments.db, arguments.value_bytes)
+    with Cluster(arguments.nodes) as cluster:
+        recovery = Recovery(cluster, arguments.keys, arguments.rate, arguments.db,
+                            arguments.value_bytes)
+        recovery.fill()
+        figures = recovery.measure(arguments.away)
+    report(figures, "%d nodes" % arguments.nodes)
     print("recovery: %d nodes, %d keys of %d bytes in db %d, %d writes/s, away for %g s" % (
         arguments.nodes, arguments.keys, arguments.value_bytes, arguments.db, arguments.rate,
         arguments.away))
     print(text_of(figures))
-    for line in wrong:
-        print("recovery: " + line)
-    sys.exit(1 if wrong else 0)
+    sys.exit(1 if figures["failed-writes"] or speed.missed else 0)
 
 
 if __name__ == "__main__":

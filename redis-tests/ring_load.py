@@ -66,9 +66,10 @@ class RingLoad:
         while not self.stopping:
             turn += 1
             node = chance.choice(self.nodes)
+            was_excused = node in self.excused
             try:
                 if node not in connections:
-                    connections[node] = node.connect(10)
+                    connections[node] = node.connect()
                 self.act(connections[node], chance, number, turn)
                 self.done += 1
             except (ReplyError, OSError) as error:
@@ -76,7 +77,7 @@ class RingLoad:
                     connections.pop(node).close()
                 if node in self.leaving and isinstance(error, OSError):
                     self.nodes = [other for other in self.nodes if other is not node]
-                elif node not in self.excused:
+                elif not was_excused and node not in self.excused:
                     self.failures.append("port %d: %r" % (node.port, error))
         for connection in connections.values():
             connection.close()

@@ -1,7 +1,9 @@
 """Runs commands against redis-server and Cartwheel. The replies must be the same bytes."""
 
+import collections
 import re
 import shlex
+import time
 
 
 def words_of(line):
@@ -28,8 +30,17 @@ UNORDERED = {"HGETALL", "HKEYS", "HVALS", "HRANDFIELD", "HSCAN", "SDIFF", "SINTE
              "SMEMBERS", "SPOP", "SRANDMEMBER", "SSCAN", "SUNION"}
 
 
-def is_same(command, expected, got):
-    """Whether two replies to a command say the same."""
+# A table reads a TTL at most this many commands after it has set the expiry.
+TTL_DISTANCE = 20
+
+
+def is_same(command, expected, got, seconds):
+    """Whether two replies to a command say the same. Each server has counted a TTL down for at
+    most `seconds`."""
+    if re.search(r"(?i)^ttl\b|'ttl'", " ".join(map(text_of, command[:2]))):
+        ttls = [re.fullmatch(rb":(\d+)\r\n", reply) for reply in (expected, got)]
+        if all(ttls):
+            return abs(int(ttls[0][1]) - int(ttls[1][1])) <= seconds + 0.5
     if text_of(command[0]).upper() not in UNORDERED:
         return got == expected
     return got[:2] == expected[:2] and sorted(got.splitlines()) == sorted(expected.splitlines())
@@ -42,13 +53,27 @@ def differences(theirs, ours, commands, others=(), compared=lambda reply: reply)
     theirs.call("FLUSHALL")
     ours.call("FLUSHALL")
     found = []
+    began = collections.deque(maxlen=TTL_DISTANCE)
     for command in commands:
+        began.append(time.monotonic())
         expected = compared(theirs.raw(*command))
         if command[:2] == [b"CONFIG", b"SET"]:
             for other in others:
                 other.call(*command)
         got = compared(ours.raw(*command))
-        if not is_same(command, expected, got):
+        if not is_same(command, expected, got, time.monotonic() - began[0]):
             found.append("%r\n  redis     %r\n  cartwheel %r" % (
                 " ".join(map(text_of, command))[:300], expected[:300], got[:300]))
     return found
+
+
+def pipelined_differences(theirs, ours, commands):
+    """Sends all commands at once. Returns (command, their reply, our reply) for each difference."""
+    began = time.monotonic()
+    for connection in (theirs, ours):
+        connection.call("FLUSHALL")
+        for command in commands:
+            connection.send(*command)
+    replies = [(command, theirs.read()[0], ours.read()[0]) for command in commands]
+    seconds = time.monotonic() - began
+    return [row for row in replies if not is_same(*row, seconds)]

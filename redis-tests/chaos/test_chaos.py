@@ -7,6 +7,7 @@ import unittest
 
 import chaos
 import cluster
+import speed
 
 # The seed changes each day, and a failure prints it. CHAOS_SEED repeats it.
 SEED = int(os.environ.get("CHAOS_SEED", int(time.time()) // 86400))
@@ -32,14 +33,17 @@ class ChaosTest(unittest.TestCase):
         with chaos.Chaos(SEED) as run:
             asker, answerer = self.pair_with_two_links(run)
             # Answers take the newest link. On healing, the proxy resets links that lost bytes.
-            run.proxy.ask("swallow", answerer, asker)
             with run.nodes[asker].connect() as connection:
-                for i in range(20):
-                    connection.ask("DYN.GET", "key:%d" % i, "R", "3")
+                def refusals():
+                    answers = [connection.ask("DYN.GET", "key:%d" % i, "R", "3") for i in range(20)]
+                    return [answer for answer in answers if isinstance(answer, cluster.ReplyError)]
+                with run.cluster.default_deadlines():
+                    run.proxy.ask("swallow", answerer, asker)
+                    refusals()
                 run.proxy.ask("heal", answerer, asker)
-                time.sleep(2)
-                for i in range(20):
-                    connection.call("DYN.GET", "key:%d" % i, "R", "3")
+                with speed.within("until a peer is answered on its older link", 2):
+                    cluster.wait_until(lambda: run.nodes[asker].ready(chaos.NODES), "answers")
+                self.assertEqual(refusals(), [])
 
     def pair_with_two_links(self, run):
         """Returns (from, to), where `from` has dialled `to` both as a member and as a seed."""

@@ -50,7 +50,7 @@ class FaultProxyTest(unittest.TestCase):
         self.connection = self.connect()
 
     def connect(self):
-        connection = socket.create_connection(("127.0.0.1", self.port), timeout=5)
+        connection = socket.create_connection(("127.0.0.1", self.port), cluster.PATIENT_SECONDS)
         self.addCleanup(connection.close)
         return connection
 
@@ -72,7 +72,7 @@ class FaultProxyTest(unittest.TestCase):
         self.connection.settimeout(0.2)
         with self.assertRaises(TimeoutError):
             self.echoed(b"kept")
-        self.connection.settimeout(5)
+        self.connection.settimeout(cluster.PATIENT_SECONDS)
 
     def test_bytes_pass_in_order(self):
         self.echoed(b"".join(b"%d," % i for i in range(100000)))

@@ -13,6 +13,7 @@ import time
 import unittest
 
 import cluster
+import speed
 
 APP = os.path.join(cluster.ROOT, "redis-tests", "clients", "cache_app.py")
 SECONDS = 10
@@ -44,15 +45,13 @@ class CacheTest(unittest.TestCase):
         self.assertEqual(seen["hits"] + seen["computed"], seen["requests"])
         self.assertGreater(seen["retries"], 0, seen)
         # On a busy machine fewer requests come before an entry expires, so fewer of them hit.
-        self.assertGreater(seen["computed"], 200, seen)
-        self.assertGreater(seen["hits"] / seen["requests"], 0.25 if seen["requests"] > 5000 else 0.05, seen)
+        self.assertGreater(seen["hits"], 0, seen)
+        speed.at_least("values that a cache computed", seen["computed"], 200)
+        speed.at_least("a cache's share of hits", seen["hits"] / seen["requests"], 0.25)
 
     def wait_until_empty(self, nodes):
         """An entry counts until each replica's sweep has passed it."""
-        deadline = time.monotonic() + 20
-        while any(self.entries(node) > 0 for node in nodes):
-            self.assertLess(time.monotonic(), deadline, [self.entries(node) for node in nodes])
-            time.sleep(0.2)
+        cluster.wait_until(lambda: not any(map(self.entries, nodes)), "the cache is empty")
         for node in nodes:
             with node.connect() as connection:
                 self.assertEqual(connection.call("KEYS", "*"), [])

@@ -12,9 +12,11 @@ import subprocess
 import time
 import unittest
 
-from cluster import Cluster, WithThreeNodes
+import speed
+from cluster import PATIENT_SECONDS, Cluster, WithThreeNodes, wait_until
 
 HAVE_CLI = shutil.which("redis-cli") is not None
+CRAWL = "2kb"  # at this transfer-rate, a test is over long before its ring is at rest
 
 
 class Terminal:
@@ -38,7 +40,7 @@ class Terminal:
     def type(self, line):
         os.write(self.master, line.encode() + b"\n")
 
-    def expect(self, pattern, seconds=10):
+    def expect(self, pattern, seconds=PATIENT_SECONDS):
         """Returns the output up to and including the pattern. Later calls skip that output."""
         deadline = time.monotonic() + seconds
         while True:
@@ -128,7 +130,8 @@ class Modes(WithCli):
     def test_latency(self):
         out = self.cli(self.ports[0], "--latency", "--raw", "-i", "0.5")
         least, most, _, count = (float(number) for number in out.split())
-        self.assertTrue(least <= most and count > 5, out)
+        self.assertTrue(least <= most and count > 0, out)
+        speed.at_least("PINGs of redis-cli --latency in half a second", count, 6)
 
     def test_cluster_mode(self):
         for i in range(30):
@@ -182,13 +185,11 @@ class ARingInMotion(unittest.TestCase):
                 self.assertIn(words, done.stdout)
 
     def phase(self, cluster, wanted):
-        deadline = time.monotonic() + 20
-        while any(node.status("ring-phase") != wanted for node in cluster.nodes):
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.05)
+        wait_until(lambda: all(node.status("ring-phase") == wanted for node in cluster.nodes),
+                   "phase %d" % wanted)
 
     def test_check_and_info_accept_it(self):
-        with Cluster(3, gossip_interval=300, transfer_rate="100kb") as cluster:
+        with Cluster(3, gossip_interval=300, transfer_rate=CRAWL) as cluster:
             with cluster.nodes[0].connect() as connection:
                 for i in range(1000):
                     connection.call("SET", "slow:%d" % i, "x" * 2000)
@@ -197,7 +198,7 @@ class ARingInMotion(unittest.TestCase):
                 for node in cluster.nodes:
                     with node.connect() as connection:
                         connection.call("CONFIG", "SET", "transfer-rate", rate)
-            joiner = cluster.add(transfer_rate="100kb")
+            joiner = cluster.add(transfer_rate=CRAWL)
             self.phase(cluster, 1)
             self.check(cluster, 4)  # one without slots
             with cluster.nodes[1].connect() as connection:
@@ -208,13 +209,13 @@ class ARingInMotion(unittest.TestCase):
             hurry("0")
             cluster.wait_ready()
             self.check(cluster, 4)
-            hurry("100kb")
+            hurry(CRAWL)
             with joiner.connect() as connection:
                 connection.call("DYN.LEAVE")
             self.phase(cluster, 1)
             self.check(cluster, 4)
             hurry("0")
-            self.assertEqual(joiner.wait_end(20), 0)
+            self.assertEqual(joiner.wait_end(), 0)
             cluster.nodes.remove(joiner)
             cluster.wait_ready()
             self.check(cluster, 3)
@@ -249,7 +250,7 @@ class OnATerminal(WithCli):
                 terminal.type("GET tty")
                 terminal.expect(r"\(nil\)")
                 terminal.type("QUIT")
-                self.assertEqual(terminal.process.wait(10), 0)
+                self.assertEqual(terminal.process.wait(PATIENT_SECONDS), 0)
 
     def test_connects_again_after_client_kill(self):
         with self.terminal(0) as terminal:

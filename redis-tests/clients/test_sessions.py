@@ -95,6 +95,11 @@ class SessionsTest(unittest.TestCase):
             keys = connection.call("KEYS", "session:*")
             return [connection.call("PTTL", key) for key in keys]
 
+    def session_end(self):
+        with self.nodes[2].connect() as connection:
+            key, = connection.call("KEYS", "session:*")
+            return connection.call("PEXPIRETIME", key)
+
     def test_a_session_from_login_to_logout(self):
         for client in ("one", "cluster"):
             alice, bob = Browser(), Browser()
@@ -117,15 +122,15 @@ class SessionsTest(unittest.TestCase):
     def test_each_visit_refreshes_the_ttl(self):
         browser = Browser()
         with App(self.node, "one", self.ports[1:]) as app:
+            began = time.time()
             browser.ask(app, "/login/carol", post=True)
-            first, = self.session_ttls()
-            self.assertTrue(590_000 < first <= 600_000)
+            ttl, = self.session_ttls()
+            self.assertTrue(600 - (time.time() - began) - 1 < ttl / 1000 <= 600, ttl)
+            first = self.session_end()
             time.sleep(1.5)
-            before, = self.session_ttls()
+            self.assertEqual(self.session_end(), first)
             browser.ask(app, "/who")
-            after, = self.session_ttls()
-            self.assertLess(before, first - 1400)
-            self.assertGreater(after, before + 1000)
+            self.assertGreater(self.session_end(), first + 1000)
             # An expired session behaves as if it never existed.
             with self.nodes[0].connect() as connection:
                 key, = connection.call("KEYS", "session:*")

@@ -12,9 +12,10 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, Node, RedisServer, ReplyError, free_ports, pairs
+from cluster import (REPLICA_TIMEOUT, Cluster, Node, RedisServer, ReplyError, free_ports, pairs,
+                     wait_until)
 from one_node import OneNode
-from same_bytes import commands_of, differences
+from same_bytes import commands_of, differences, pipelined_differences
 from tables.commands import FAR, TABLE
 
 # The first six fields of COMMAND INFO must be Redis's for these: clients route by them.
@@ -52,12 +53,7 @@ class SameBytesAsRedis(OneNode):
     def test_pipelined(self):
         """All at once: replies must come in the order of the commands."""
         with self.redis.connect() as theirs, self.node.connect() as ours:
-            for connection in (theirs, ours):
-                connection.call("FLUSHALL")
-                for command in commands_of(TABLE):
-                    connection.send(*command)
-            for command in commands_of(TABLE):
-                self.assertEqual(ours.read()[0], theirs.read()[0], command)
+            self.assertEqual(pipelined_differences(theirs, ours, commands_of(TABLE)), [])
 
     def test_command_info_of_what_clients_route_by(self):
         with self.redis.connect() as theirs:
@@ -152,8 +148,9 @@ class Connections(OneNode):
         self.assertTrue(self.c.raw("CLIENT", "INFO").startswith(b"="))
 
     def test_time(self):
+        before = time.time()
         seconds, micros = self.c.call("TIME")
-        self.assertLess(abs(int(seconds) - time.time()), 5)
+        self.assertTrue(before - 2 < int(seconds) < time.time() + 1)
         self.assertLess(int(micros), 1000000)
 
     def test_help_of_containers(self):
@@ -214,7 +211,7 @@ class Connections(OneNode):
                                  "CONFIG", "SET", "replica-timeout", "800", "hedge-delay", "x")
         self.assertEqual(pairs(self.c.call("CONFIG", "GET", "replica-timeout")),
                          {"replica-timeout": b"700"})
-        self.c.call("CONFIG", "SET", "replica-timeout", "500", "hedge-delay", "20")
+        self.c.call("CONFIG", "SET", "replica-timeout", REPLICA_TIMEOUT, "hedge-delay", "20")
 
     def test_info_sections(self):
         text = self.c.call("INFO", "server", "Cluster").decode()
@@ -229,18 +226,22 @@ class Connections(OneNode):
 class Keys(OneNode):
 
     def test_ttl_counts_down(self):
-        self.c.call("SET", "ttl:a", "v", "PX", "10000")
-        self.assertEqual(self.c.call("TTL", "ttl:a"), 10)
-        self.assertTrue(9000 < self.c.call("PTTL", "ttl:a") <= 10000)
+        began = time.monotonic()
+        self.c.call("SET", "ttl:a", "v", "PX", "100000")
+        ttl, pttl = self.c.call("TTL", "ttl:a"), self.c.call("PTTL", "ttl:a")
+        least = 100 - (time.monotonic() - began) - 0.002
+        self.assertTrue(round(least) <= ttl <= 100 and least <= pttl / 1000 <= 100, (ttl, pttl))
         self.c.call("PEXPIREAT", "ttl:a", FAR * 1000)
         self.assertGreater(self.c.call("TTL", "ttl:a"), 10 ** 9)
 
     def test_a_key_expires(self):
-        self.c.call("SET", "exp:a", "v", "PX", "2000")
+        began = time.monotonic()
+        self.c.call("SET", "exp:a", "v", "PX", "500")
         self.c.call("SET", "exp:b", "v")
-        self.c.call("PEXPIRE", "exp:b", "2000")
-        self.assertEqual(self.c.call("EXISTS", "exp:a", "exp:b"), 2)
-        time.sleep(2.06)
+        self.c.call("PEXPIRE", "exp:b", "500")
+        exist = self.c.call("EXISTS", "exp:a", "exp:b")
+        self.assertTrue(exist == 2 or time.monotonic() - began > 0.49, "expired early")
+        time.sleep(0.56)
         self.assertEqual(self.c.call("EXISTS", "exp:a", "exp:b"), 0)
         self.assertEqual(self.c.call("TTL", "exp:a"), -2)
         self.assertEqual(self.c.call("SET", "exp:a", "w", "NX"), "OK")
@@ -332,10 +333,7 @@ class Expiry(OneNode):
         self.c.call("SET", "stays", "1")
         for i in range(50):
             self.c.call("SET", "goes:%d" % i, "1", "PX", "50")
-        deadline = time.monotonic() + 10
-        while self.c.call("DBSIZE") != 1:
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.1)
+        wait_until(lambda: self.c.call("DBSIZE") == 1, "the sweep")
 
 
 class ValueLimits(OneNode):

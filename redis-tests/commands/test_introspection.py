@@ -13,7 +13,8 @@ import tempfile
 import time
 import unittest
 
-from cluster import BINARY, Cluster, Connection, RedisServer, ReplyError, encoded, free_ports, pairs
+from cluster import (BINARY, Cluster, Connection, RedisServer, ReplyError, encoded, free_ports,
+                     pairs, wait_until)
 from tables.introspection import COMMAND, CONFIG, LOGS, REST
 
 
@@ -58,16 +59,16 @@ class Compared(unittest.TestCase):
     def test_a_histogram_reads_as_redis_s(self):
         """The numbers differ, the bounds do not."""
         with self.cluster.nodes[0].connect() as ours, self.redis.connect() as theirs:
-            bounds = []
             for connection in (ours, theirs):
                 connection.call("CONFIG", "RESETSTAT")
-                # The bucket spans 0.27 to 0.54 s, so a server may wake late.
+                began = time.monotonic()
                 connection.call("DEBUG", "SLEEP", "0.275")
                 found = pairs(connection.call("LATENCY", "HISTOGRAM", "debug"))["debug"]
                 self.assertEqual(found[:3], [b"calls", 1, b"histogram_usec"])
-                bounds.append(found[3])
-            self.assertEqual(bounds[0], bounds[1])
-            self.assertEqual(bounds[0], [541065, 1])
+                if time.monotonic() - began < 0.53:  # the bucket spans 0.27 to 0.54 s
+                    self.assertEqual(found[3], [541065, 1])
+                else:
+                    self.assertGreaterEqual(found[3], [541065, 1])
 
 
 class Counted(unittest.TestCase):
@@ -138,8 +139,8 @@ class Counted(unittest.TestCase):
         self.assertEqual(self.client.read()[1], b"v")
         slow = self.client.call("SLOWLOG", "GET")
         self.client.call("CONFIG", "SET", "slowlog-log-slower-than", "10000")
-        self.assertEqual([entry[3] for entry in slow], [[b"GET", b"k"]])
-        self.assertGreater(slow[0][2], 100000)
+        took, = [entry[2] for entry in slow if entry[3] == [b"GET", b"k"]]
+        self.assertGreater(took, 100000)
         p50 = info(self.client, "latencystats")["latency_percentiles_usec_get"].split(",")[0]
         self.assertGreater(float(p50[4:]), 100000)
 
@@ -155,6 +156,7 @@ class Counted(unittest.TestCase):
         self.client.call("CONFIG", "SET", "latency-tracking-info-percentiles", "50 99 99.9")
 
     def test_the_slow_log_keeps_the_newest_and_hides_secrets(self):
+        began = time.time()
         self.client.call("CLIENT", "SETNAME", "tester")
         self.client.call("CONFIG", "SET", "slowlog-max-len", "4", "slowlog-log-slower-than", "0")
         self.client.call("SLOWLOG", "RESET")
@@ -174,7 +176,7 @@ class Counted(unittest.TestCase):
         self.assertEqual(ids, list(range(ids[0], ids[0] - 4, -1)))
         self.assertTrue(entries[0][4].startswith(b"127.0.0.1:"))
         self.assertEqual(entries[0][5], b"tester")
-        self.assertLess(abs(entries[0][1] - time.time()), 5)
+        self.assertTrue(began - 2 < entries[0][1] < time.time() + 1)
         self.assertEqual(self.client.call("SLOWLOG", "GET", 0), [])
         self.assertEqual(len(self.client.call("SLOWLOG", "GET", 1)), 1)
         self.assertEqual(self.client.call("SLOWLOG", "LEN"), 4)
@@ -184,19 +186,21 @@ class Counted(unittest.TestCase):
     def test_latency_events(self):
         self.client.call("LATENCY", "RESET")
         self.assertIn(b"latency-monitor-threshold", self.client.call("LATENCY", "DOCTOR"))
-        self.client.call("CONFIG", "SET", "latency-monitor-threshold", "50")
+        self.addCleanup(self.client.call, "CONFIG", "SET", "latency-monitor-threshold", "0")
         begun = time.monotonic()
+        self.client.call("CONFIG", "SET", "latency-monitor-threshold", "50")
         self.client.call("DEBUG", "SLEEP", "0.08")
-        self.client.call("PING")
+        self.client.call("CONFIG", "SET", "latency-monitor-threshold", "600000")
         most_ms = 1000 * (time.monotonic() - begun)
         latest = self.client.call("LATENCY", "LATEST")
         self.assertEqual([event[0] for event in latest], [b"command"])
-        self.assertTrue(80 <= latest[0][2] <= most_ms and latest[0][2] == latest[0][3], latest)
-        self.assertEqual(self.client.call("LATENCY", "HISTORY", "command"), [latest[0][1:3]])
+        self.assertTrue(80 <= latest[0][3] <= most_ms, latest)
+        # On a busy machine, CONFIG SET may be a slow command too.
+        history = self.client.call("LATENCY", "HISTORY", "command")
+        self.assertEqual([*history[-1], max(ms for _, ms in history)], latest[0][1:])
         self.assertIn(b"command - high ", self.client.call("LATENCY", "GRAPH", "command"))
-        self.assertIn(b"command: 1 times", self.client.call("LATENCY", "DOCTOR"))
+        self.assertIn(b"command: %d times" % len(history), self.client.call("LATENCY", "DOCTOR"))
         self.assertEqual(self.client.call("LATENCY", "RESET", "command"), 1)
-        self.client.call("CONFIG", "SET", "latency-monitor-threshold", "0")
 
     def test_histograms_by_command_and_container(self):
         self.client.call("CLIENT", "ID")
@@ -218,13 +222,11 @@ class Counted(unittest.TestCase):
         self.assertEqual(self.stat("get"), "")
 
     def test_commands_a_second(self):
-        deadline = time.monotonic() + 10
-        rate = 0
-        while rate < 100 and time.monotonic() < deadline:
+        def rate():
             for _ in range(100):
                 self.client.call("PING")
-            rate = int(info(self.client, "stats")["instantaneous_ops_per_sec"])
-        self.assertGreaterEqual(rate, 100)
+            return int(info(self.client, "stats")["instantaneous_ops_per_sec"])
+        wait_until(lambda: rate() >= 100, "the rate follows the commands")
 
     def test_memory_usage_grows_with_the_value(self):
         self.client.call("SET", "small", "x")
@@ -257,9 +259,7 @@ class Counted(unittest.TestCase):
             self.addCleanup(client.close)
             client.call("DEBUG", "SET-ACTIVE-EXPIRE", "0")
         self.client.call("FLUSHALL")
-        deadline = time.monotonic() + 10
-        while self.client.call("DBSIZE") > 0 and time.monotonic() < deadline:
-            time.sleep(0.1)
+        wait_until(lambda: self.client.call("DBSIZE") == 0, "no keys")
         for key in ("a", "b"):
             self.client.call("SET", key, "v", "PX", "200")
         time.sleep(2.5)
@@ -268,9 +268,7 @@ class Counted(unittest.TestCase):
         self.assertEqual(self.client.call("DEL", "b"), 0)
         for client in everywhere:
             client.call("DEBUG", "SET-ACTIVE-EXPIRE", "1")
-        while self.client.call("DBSIZE") > 0 and time.monotonic() < deadline:
-            time.sleep(0.1)
-        self.assertEqual(self.client.call("DBSIZE"), 0)
+        wait_until(lambda: self.client.call("DBSIZE") == 0, "no keys")
 
     def test_info_sections(self):
         def titles(*sections):

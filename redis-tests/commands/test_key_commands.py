@@ -13,9 +13,9 @@ import time
 import unittest
 
 import cluster as processes
-from cluster import Cluster, RedisServer, ReplyError, pairs
+from cluster import Cluster, RedisServer, ReplyError, pairs, wait_until
 from disks import power_loss
-from same_bytes import commands_of, differences
+from same_bytes import commands_of, differences, pipelined_differences
 from tables.key_commands import TABLE
 
 SHIM = os.environ.get("CARTWHEEL_POWER_LOSS", os.path.join(
@@ -72,12 +72,7 @@ class SameBytesAsRedis(RingOfThree):
     def test_pipelined(self):
         """Sends all at once. Each command must see earlier changes, also in another database."""
         with self.redis.connect() as theirs:
-            for connection in (theirs, self.nodes[2]):
-                connection.call("FLUSHALL")
-                for command in commands_of(TABLE):
-                    connection.send(*command)
-            for command in commands_of(TABLE):
-                self.assertEqual(self.nodes[2].read()[0], theirs.read()[0], command)
+            self.assertEqual(pipelined_differences(theirs, self.nodes[2], commands_of(TABLE)), [])
 
     def test_command_info_of_what_clients_route_by(self):
         with self.redis.connect() as theirs:
@@ -302,10 +297,7 @@ class Saving(unittest.TestCase):
             time.sleep(1.1)
             connection.call("SET", "k", "v")
             self.assertEqual(connection.call("BGSAVE"), "Background saving started")
-            deadline = time.monotonic() + 20
-            while connection.call("LASTSAVE") == saved:
-                self.assertLess(time.monotonic(), deadline)
-                time.sleep(0.01)
+            wait_until(lambda: connection.call("LASTSAVE") != saved, "BGSAVE ends")
             self.assertEqual(connection.call("BGSAVE", "SCHEDULE"), "Background saving started")
 
     def test_the_memory_engine_has_nothing_to_save(self):

@@ -1,9 +1,8 @@
 """Pub/Sub: the same bytes as redis-server on one node, and across the nodes of a ring."""
 
-import time
 import unittest
 
-from cluster import Cluster, RedisServer, pairs
+from cluster import Cluster, RedisServer, pairs, wait_until
 
 # Lines of one connection and how many replies each brings; `>` is a second connection.
 CONVERSATIONS = {
@@ -158,10 +157,7 @@ class AcrossNodes(unittest.TestCase):
                 for _ in range(400):
                     publisher.call("PUBLISH", "flood", b"x" * 65536)
                     quick.read()
-            deadline = time.monotonic() + 10
-            while b"name=slow" in other.call("CLIENT", "LIST"):
-                self.assertLess(time.monotonic(), deadline)
-                time.sleep(0.05)
+            wait_until(lambda: b"name=slow" not in other.call("CLIENT", "LIST"), "it is closed")
             self.assertGreaterEqual(pairs(other.call("DYN.STATUS"))["output-limit-closes"], 1)
             other.call("CONFIG", "SET", "client-output-buffer-limit", "pubsub 32mb 8mb 60")
 

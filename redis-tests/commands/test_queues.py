@@ -2,11 +2,11 @@
 bytes. A ring serves the longest-waiting client first, through any node, whatever happens to the
 nodes."""
 
-import os
 import select
 import time
 import unittest
 
+import speed
 from cluster import Cluster, RedisServer, ReplyError, WithThreeNodes, wait_until
 
 # The commands of one connection. A line with ">" goes over a second one, which may wait. Its reply
@@ -102,7 +102,7 @@ def keep_gates_closed(test, nodes):
     for node in nodes:
         connection = test.enterContext(node.connect())
         usual = connection.call("CONFIG", "GET", "hedge-delay")
-        connection.call("CONFIG", "SET", "hedge-delay", 5000)
+        connection.call("CONFIG", "SET", "hedge-delay", 60_000)
         test.addCleanup(connection.call, "CONFIG", "SET", *usual)
 
 
@@ -195,18 +195,20 @@ class InARing(WithThreeNodes):
             self.assertEqual(pusher.call("BLPOP", "c", "a", "b", "0"), [b"b", b"y"])
 
     def test_timeouts_hold(self):
-        def is_on_time(node, words):
+        def seconds_of(node, words):
             with node.connect() as connection:
                 begin = time.monotonic()
                 self.assertIsNone(connection.call(*words, "0.3"))
-                seconds = time.monotonic() - begin
-            self.assertTrue(0.3 <= seconds < 1 + SLACK, (words, seconds))
-            return seconds <= 0.35 + SLACK
+                return time.monotonic() - begin
 
         for words in (["BLPOP", "a"], ["BLPOP", "a", "b", "c"], ["BZPOPMIN", "z"]):
-            for node in self.cluster.nodes:
-                # A busy machine delays single replies. A late timer delays all of them.
-                self.assertTrue(any(is_on_time(node, words) for _ in range(4)), words)
+            took = [[seconds_of(node, words) for _ in range(4 if speed.TIMED else 1)]
+                    for node in self.cluster.nodes]
+            self.assertGreaterEqual(min(map(min, took)), 0.3, words)
+            what = "seconds of %s 0.3" % " ".join(words)
+            # A busy machine delays single replies. A late timer delays all of them.
+            speed.at_most(what + ", best of four", max(map(min, took)), 0.35)
+            speed.at_most(what, max(map(max, took)), 1)
 
     def test_a_client_that_went_away_takes_nothing(self):
         for i in range(6):
@@ -301,16 +303,13 @@ class WhenNodesGo(unittest.TestCase):
             wait_until(lambda: blocked_clients(leaver) == 1, "the client waits")
             with leaver.connect() as connection:
                 self.assertEqual(connection.call("DYN.LEAVE"), "OK")
-            self.assertEqual(leaver.wait_end(30), 0)
+            self.assertEqual(leaver.wait_end(), 0)
             answer = own.read()[1]
             self.assertIsInstance(answer, ReplyError)
             self.assertTrue(str(answer).startswith("UNBLOCKED"), answer)
             ring.nodes.remove(leaver)
             self.serve(ring.nodes[0], waiting)
 
-
-# A slow build answers later.
-SLACK = 0.5 if os.environ.get("CARTWHEEL_SANITIZE") else 0
 
 if __name__ == "__main__":
     unittest.main()

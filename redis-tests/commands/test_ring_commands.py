@@ -46,22 +46,25 @@ class Dyn(OneNode):
         self.assertEqual(self.c.call("DYN.GET", "d:2")[1], [b"z"])
 
     def test_expiry_of_a_put(self):
-        self.c.call("DYN.PUT", "d:3", "", "short", "PX", "2000")
+        began = time.monotonic()
+        self.c.call("DYN.PUT", "d:3", "", "short", "PX", "500")
         self.c.call("DYN.PUT", "d:3", "", "long", "EX", "100", "W", "1")
         self.c.call("DYN.PUT", "d:3", "", "later", "EXAT", FAR)
         self.c.call("DYN.PUT", "d:3", "", "latest", "W", "1", "PXAT", FAR * 1000)
-        self.assertEqual(len(self.c.call("DYN.GET", "d:3")[1]), 4)
-        time.sleep(2.06)
+        values = self.c.call("DYN.GET", "d:3")[1]
+        self.assertTrue(len(values) == 4 or time.monotonic() - began > 0.49, "expired early")
+        time.sleep(0.56)
         self.assertEqual(self.c.call("DYN.GET", "d:3")[1], [b"latest", b"later", b"long"])
 
     def test_expire_keeps_siblings(self):
         for value in "ab":
             self.c.call("DYN.PUT", "d:4", "", value)
+        began = time.monotonic()
         self.assertEqual(self.c.call("EXPIRE", "d:4", "100"), 1)
         siblings = [pairs(sibling) for sibling in self.c.call("DYN.SIBLINGS", "d:4")]
         self.assertEqual({sibling["value"] for sibling in siblings}, {b"a", b"b"})
         for sibling in siblings:
-            self.assertTrue(99000 < sibling["ttl"] <= 100000)
+            self.assertTrue(99.99 - (time.monotonic() - began) < sibling["ttl"] / 1000 <= 100)
         self.assertEqual(self.c.call("GETEX", "d:4", "PERSIST"), b"b")
         siblings = [pairs(sibling) for sibling in self.c.call("DYN.SIBLINGS", "d:4")]
         self.assertEqual([sibling["ttl"] for sibling in siblings], [-1, -1])

@@ -5,7 +5,7 @@ import struct
 import time
 import unittest
 
-from cluster import Cluster, RedisServer
+from cluster import Cluster, RedisServer, wait_until
 
 # The commands of one connection. A line that begins with ">" goes over a second one.
 CONVERSATIONS = {
@@ -165,10 +165,7 @@ class InARing(unittest.TestCase):
                 leaving.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER,
                                           struct.pack("ii", 1, 0))  # a reset
                 leaving.close()
-                deadline = time.monotonic() + 20
-                while other.call("EXISTS", *keys) < len(keys):
-                    self.assertLess(time.monotonic(), deadline)
-                    time.sleep(0.05)
+                wait_until(lambda: other.call("EXISTS", *keys) == len(keys), "the EXEC is whole")
 
     def test_a_client_that_disconnects_while_held_up_is_gone(self):
         node = self.ring.nodes[1]
@@ -182,10 +179,7 @@ class InARing(unittest.TestCase):
                 time.sleep(0.2)
                 for connection in leaving:
                     connection.close()
-                deadline = time.monotonic() + 10
-                while other.call("CLIENT", "LIST").count(b"\n") > before:
-                    self.assertLess(time.monotonic(), deadline)
-                    time.sleep(0.05)
+                wait_until(lambda: other.call("CLIENT", "LIST").count(b"\n") <= before, "they go")
 
             leave("WAIT", 9, 0)
             other.call("CLIENT", "PAUSE", 100000, "WRITE")
@@ -195,7 +189,7 @@ class InARing(unittest.TestCase):
     def test_wait_counts_the_replicas_of_the_last_write(self):
         with self.ring.nodes[0].connect() as connection:
             connection.call("SET", "waited", "v")
-            self.assertEqual(connection.call("WAIT", 2, 5000), 2)
+            self.assertEqual(connection.call("WAIT", 2, 0), 2)
             self.assertEqual(connection.call("WAIT", 7, 100), 2)
             connection.call("MULTI")
             connection.call("SET", "waited", "w")
@@ -206,6 +200,7 @@ class InARing(unittest.TestCase):
         with self.ring.nodes[0].connect() as waiting, self.ring.nodes[0].connect() as other:
             number = waiting.call("CLIENT", "ID")
             waiting.call("SET", "blocked", "v")
+            waiting.call("WAIT", 2, 0)
             for reason, expected in (("TIMEOUT", ":2"), ("ERROR", "-UNBLOCKED")):
                 waiting.send("WAIT", 7, 0)
                 while other.call("CLIENT", "UNBLOCK", number, reason) == 0:

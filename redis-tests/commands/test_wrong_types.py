@@ -50,7 +50,8 @@ def outcome(connection, maker, call):
     connection.call(*maker)
     refused = str(connection.ask(*call)).startswith("WRONGTYPE")
     # After EXPIRE and its family the key lives only a moment, so its type is not compared.
-    return refused, None if "expire" in call[0] or call[0] == "psetex" else connection.call("TYPE", "k")
+    is_brief = "expire" in call[0] or call[0].endswith("setex")
+    return refused, None if is_brief else connection.call("TYPE", "k")
 
 
 @unittest.skipUnless(shutil.which("redis-server"), "redis-server is not installed")

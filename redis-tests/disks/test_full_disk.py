@@ -176,7 +176,7 @@ class FullDiskTest(unittest.TestCase):
         del node.options["logfile"]
         for _ in range(2):
             node.start()
-            self.assertEqual(node.process.wait(10), 1)
+            self.assertEqual(node.process.wait(cluster.PATIENT_SECONDS), 1)
             line = node.log().splitlines()[-1]
             self.assertTrue(line.startswith("cartwheel: option 'dir': bad value '%s': " %
                                             node.directory), line)

@@ -1,8 +1,8 @@
 """Real nodes lose power again and again.
 
 After a kill -9, power_loss.py takes from the disk the changes that no sync had reached. With `fsync
-always`, every acknowledged SET must survive. With `everysec`, a SET must survive if it is older
-than a second plus one sync. The log and the tree must always open.
+always`, every acknowledged SET must survive. With `everysec`, the node must sync by itself, and
+every SET from before a sync must survive. The log and the tree must always open.
 
 POWER_LOSS_SECONDS sets the length of the run (default 20). POWER_LOSS_SEED sets the seed.
 """
@@ -17,6 +17,7 @@ import unittest
 
 import cluster
 import power_loss
+import speed
 
 SHIM = os.environ.get("CARTWHEEL_POWER_LOSS", os.path.join(
     cluster.ROOT, "build", "redis-tests", "libpower_loss.so"))
@@ -24,7 +25,7 @@ SECONDS = float(os.environ.get("POWER_LOSS_SECONDS", "20"))
 SEED = int(os.environ.get("POWER_LOSS_SEED", "0")) or random.SystemRandom().randrange(1, 1 << 32)
 KEYS = 400
 PIPELINE = 40
-# everysec may lose the writes of one second, plus the time of a sync on a busy machine.
+# everysec may lose the writes of one second, plus the time of a sync.
 WEAK_SECONDS = 2.5
 SKIPPED = 77
 
@@ -84,6 +85,11 @@ class Model:
 
     def must_have(self, key, until):
         return max(number for at, number in self.acknowledged[key] if at <= until)
+
+    def first_lost(self, found):
+        """Returns when the first write that did not survive was acknowledged, or None."""
+        return min((at for key, kept in found.items() for at, number in self.acknowledged[key]
+                    if number > kept), default=None)
 
     def no_prefix(self, found):
         """Returns the keys that differ from their state after the last surviving write."""
@@ -148,24 +154,42 @@ class PowerLossTest(unittest.TestCase):
                    for key, number in found.items() if number < model.must_have(key, until)]
         if not missing:
             self.assertEqual(model.no_prefix(found), [], "seed %d" % SEED)
+        self.first_lost = model.first_lost(found)
         model.go_on_from(found)
         return missing
 
-    def load_for(self, node, model, seconds, padding=6000):
+    def load_for(self, node, model, seconds, padding=6000, first=lambda: None):
+        """The `seconds` begin once a write is acknowledged and `first` has returned."""
         load = Load(node, model, padding, self.random.random())
+        count = model.count
         load.start()
-        time.sleep(seconds)
-        killed = time.monotonic()
-        lost = self.lose_power(node)
-        load.join()
+        try:
+            cluster.wait_until(lambda: model.count > count, "a write is acknowledged")
+            first()
+            time.sleep(seconds)
+        finally:
+            killed = time.monotonic()
+            lost = self.lose_power(node)
+            load.join()
         return killed, lost
+
+    def wait_for_a_sync(self, node):
+        """Sets `synced` to a time before which all acknowledged writes are synced."""
+        with node.connect() as connection:
+            def syncs():
+                text = connection.call("INFO", "persistence")
+                return int(text.split(b"cartwheel_log_syncs:")[1].split()[0])
+            self.synced = time.monotonic()
+            before = syncs()
+            # The next sync to end may have begun earlier.
+            cluster.wait_until(lambda: syncs() >= before + 2, "the node syncs by itself")
 
     def test_fsync_always_loses_no_acknowledged_write(self):
         nodes, node = self.make("always")
         nodes.start()
         model, lost, rounds = Model(), 0, 0
         end = time.monotonic() + SECONDS * 0.6
-        while time.monotonic() < end:
+        while time.monotonic() < end or rounds < 3 or model.count <= 100:
             rounds += 1
             killed, more = self.load_for(node, model, self.random.uniform(0.1, 1))
             lost += more
@@ -176,7 +200,6 @@ class PowerLossTest(unittest.TestCase):
                 lost += self.lose_power(node)
             missing = self.check(nodes, node, model, killed)
             self.assertEqual(missing, [], "seed %d round %d" % (SEED, rounds))
-        self.assertGreater(model.count, 100)
         print("always: %d rounds, %d writes acknowledged, %d sectors and sizes lost" % (
             rounds, model.count, lost))
 
@@ -185,16 +208,20 @@ class PowerLossTest(unittest.TestCase):
         nodes.start()
         model, lost, rounds = Model(), 0, 0
         end = time.monotonic() + SECONDS * 0.4
-        while time.monotonic() < end:
+        while time.monotonic() < end or rounds < 2 or lost == 0:
+            self.assertLess(time.monotonic(), end + 2 * cluster.PATIENT_SECONDS, "nothing is lost")
             rounds += 1
             # Large values fill buffers, and checkpoints sync the log; small ones wait for the second.
-            killed, more = self.load_for(node, model, self.random.uniform(2.6, 4),
-                                         padding=60 if rounds % 2 else 6000)
+            killed, more = self.load_for(node, model,
+                                         self.random.uniform(0, 1) + WEAK_SECONDS * speed.TIMED,
+                                         padding=60 if rounds % 2 else 6000,
+                                         first=lambda: self.wait_for_a_sync(node))
             lost += more
-            missing = self.check(nodes, node, model, killed - WEAK_SECONDS)
+            missing = self.check(nodes, node, model, self.synced)
+            speed.at_most("seconds of writes that everysec lost",
+                          killed - (self.first_lost or killed), WEAK_SECONDS)
             self.assertEqual(missing, [], "seed %d round %d" % (SEED, rounds))
             self.assertEqual(node.log().count("acknowledged writes may be missing here"), rounds)
-        self.assertGreater(lost, 0)
         print("everysec: %d rounds, %d writes acknowledged, %d sectors and sizes lost" % (
             rounds, model.count, lost))
 

@@ -20,12 +20,12 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, ReplyError
+from cluster import DEFAULT_REPLICA_TIMEOUT, PATIENT_SECONDS, Cluster, wait_until
 
 ACCOUNTS = ["account:%d" % i for i in range(100)]
 BALANCE = 1000
 CLIENTS = 20
-SECOND_HOME_SECONDS = 0.5  # replica-timeout
+SECOND_HOME_SECONDS = DEFAULT_REPLICA_TIMEOUT / 1000
 SECONDS = float(os.environ.get("BANK_SECONDS", "20"))
 
 
@@ -170,12 +170,14 @@ class Bank(unittest.TestCase):
     def audit(self, clients):
         """Compares the accounts with the clients' replies. The clients must be idle."""
         found = None
-        for _ in range(10):
+
+        def is_read():
+            nonlocal found
             clients[0].connection.close()
             clients[0].connect()
-            if found := clients[0].read_all():
-                break
-        self.assertIsNotNone(found)
+            found = clients[0].read_all()
+            return found
+        wait_until(is_read, "all accounts are read")
         total = sum(self.balances.values())
         totals, in_doubt = [], []
         for client in clients:
@@ -198,6 +200,10 @@ class Bank(unittest.TestCase):
         self.reads += len(totals)
         self.halves += sum(found) != total
 
+    def has_seen_enough(self, clients):
+        return min(self.reads, sum(client.moved for client in clients),
+                   sum(client.moved_watched for client in clients)) > 10
+
     def test_transfers_stay_whole_while_the_slot_has_one_home(self):
         chance = random.Random(1)
         is_open = threading.Event()
@@ -206,12 +212,14 @@ class Bank(unittest.TestCase):
                 connection.call("SELECT", 1)
                 connection.call("MSET", *[word for account in ACCOUNTS
                                           for word in (account, BALANCE)])
+            ring.set_replica_timeout(DEFAULT_REPLICA_TIMEOUT)  # the pauses must outlast it
             clients = [Client(ring.nodes, i, is_open) for i in range(CLIENTS)]
             for client in clients:
                 client.start()
             until = time.monotonic() + SECONDS
             try:
-                while time.monotonic() < until:
+                while time.monotonic() < until or not self.has_seen_enough(clients):
+                    self.assertLess(time.monotonic(), until + PATIENT_SECONDS, "few transfers")
                     is_open.set()
                     time.sleep(chance.uniform(0.3, 1))
                     self.disturb(ring, chance)
@@ -233,7 +241,6 @@ class Bank(unittest.TestCase):
             print(counts)
             print("all accounts were read %d times" % self.reads)
             print("after %d faults, a transfer in doubt had survived in part" % self.halves)
-            self.assertGreater(min(self.reads, counts["moved"], counts["moved_watched"]), 10)
 
 
 if __name__ == "__main__":

@@ -80,14 +80,19 @@ class Jobs:
         if job is not None:
             (self.unanswered if job is UNKNOWN else self.taken).append(job)
 
+    def has_worked(self):
+        return self.taken
+
     def check(self, test, client):
+        def find_lost():
+            return set(self.acknowledged) - set(self.taken) - set(self.unfinished(client))
+        wait_until(lambda: not find_lost(), lambda: "these jobs go back: %s" % find_lost())
         runs = collections.Counter(self.taken)
-        lost = set(self.acknowledged) - set(runs) - set(self.unfinished(client))
+        lost = find_lost()
         print("%-9s %d acknowledged, %d taken, %d twice, %d lost; %d takes without an answer, %d of them "
               "at a killed node" % (type(self).__name__, len(self.acknowledged), len(runs),
                                     len(self.taken) - len(runs), len(lost), len(self.unanswered),
                                     len(self.broken)))
-        test.assertGreater(len(runs), 0)
         test.assertEqual(lost, set())
 
 
@@ -171,6 +176,9 @@ class Cart:
             if count is not UNKNOWN:
                 (self.removed if count == 1 else self.missed).append(name)
 
+    def has_worked(self):
+        return self.present
+
     def check(self, test, client):
         there = set(client.call(*self.read))
         lost = set(self.missed) | (set(self.present) - there)
@@ -188,6 +196,9 @@ class Sum:
 
     def add(self, client):
         self.replies.append(client.call("HINCRBY", "sums", "sum", 1))
+
+    def has_worked(self):
+        return any(reply is not UNKNOWN for reply in self.replies)
 
     def check(self, test, client):
         unknown = self.replies.count(UNKNOWN)
@@ -244,16 +255,17 @@ class FaultyRing(unittest.TestCase):
             thread.start()
 
         end = time.monotonic() + SECONDS
-        for faults, fault in enumerate(itertools.cycle(FAULTS), 1):
-            time.sleep(1)
-            victim = random.choice([home, home, 0, 1, 2])
-            getattr(self, fault)(victim, random.uniform(0.3, min(5, SECONDS / 5)))
-            self.ring.wait_ready()
-            time.sleep(1)  # nodes look for lost pops once a second
-            if time.monotonic() > end:
-                print("%d faults in %d s" % (faults, SECONDS))
-                break
-        time.sleep(2)  # the last lost pops go back
+        with self.ring.default_deadlines():
+            for faults, fault in enumerate(itertools.cycle(FAULTS), 1):
+                time.sleep(1)
+                victim = random.choice([home, home, 0, 1, 2])
+                getattr(self, fault)(victim, random.uniform(0.3, min(5, SECONDS / 5)))
+                self.ring.wait_ready()
+                time.sleep(1)  # nodes look for lost pops once a second
+                if time.monotonic() > end:
+                    print("%d faults in %d s" % (faults, SECONDS))
+                    break
+        wait_until(lambda: all(load.has_worked() for load in loads), "every load has worked")
         self.over.set()
         for thread in threads:
             thread.join()

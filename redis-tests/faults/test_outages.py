@@ -4,6 +4,7 @@ If one node is killed or stands still, no read or write fails. While two nodes l
 lack of a key's replicas. This is sloppy quorums and hinted handoff (Dynamo, section 4.6)."""
 
 import random
+import re
 import signal
 import threading
 import time
@@ -38,10 +39,15 @@ class Load:
         for thread in self.threads:
             thread.join()
 
+    def go_on(self, operations=100):
+        """Waits until so many more operations are done."""
+        goal = self.done + operations
+        wait_until(lambda: self.done >= goal or self.failures, "the clients go on")
+
     def work(self, number, node):
         chance = random.Random(number)
         try:
-            with node.connect(10) as connection:
+            with node.connect() as connection:
                 while not self.stopping:
                     self.act(connection, chance, node.port)
         except OSError as error:
@@ -72,7 +78,6 @@ class OutagesTest(unittest.TestCase):
 
     def check(self, load, unknown):
         self.assertEqual(load.failures, [])
-        self.assertGreater(load.done, 200)
         self.assertLessEqual(load.unknown, unknown)
 
     def test_nobody_notices_one_node_of_five_that_is_killed(self):
@@ -81,9 +86,9 @@ class OutagesTest(unittest.TestCase):
             clients = 4 * others  # many, so that some are at work at the victim
             with Load(clients) as load:
                 for _ in range(3):
-                    time.sleep(0.3)
+                    load.go_on(500)
                     victim.kill()
-                    time.sleep(0.5)
+                    load.go_on(500)
                     victim.start()
                     cluster.wait_ready()
             # Each client has at most one command in flight at the node that dies.
@@ -95,27 +100,30 @@ class OutagesTest(unittest.TestCase):
             victim, *others = cluster.nodes
             with Load(others) as load:
                 for pause in (0.1, 0.7, 3.5):
-                    time.sleep(0.5)
+                    load.go_on(500)
                     victim.process.send_signal(signal.SIGSTOP)
                     time.sleep(pause)
+                    if pause > 3:
+                        wait_until(lambda: others[0].status("nodes-lost"), "it counts as down")
+                        load.go_on()
                     victim.process.send_signal(signal.SIGCONT)
                 cluster.wait_ready()
             self.check(load, 3 * len(others))
-            self.assertIn("this node stood still for 3", victim.log())
+            wait_until(lambda: re.search(r"this node stood still for ([3-9]|\d\d+)\d{3} ms",
+                                         victim.log()), victim.log)
             with victim.connect() as connection:
                 self.assertGreaterEqual(pairs(connection.call("DYN.STATUS"))["pauses"], 1)
-            with others[0].connect() as connection:
-                self.assertGreaterEqual(pairs(connection.call("DYN.STATUS"))["nodes-lost"], 1)
 
     def test_nobody_notices_one_killed_while_another_stands_still(self):
         with Cluster(5) as cluster:
             dead, still, *others = cluster.nodes
             with Load(others) as load:
-                time.sleep(0.3)
+                load.go_on()
                 still.process.send_signal(signal.SIGSTOP)
                 time.sleep(1)
                 dead.kill()
                 time.sleep(2)
+                load.go_on()
                 dead.start()
                 still.process.send_signal(signal.SIGCONT)
                 cluster.wait_ready()
@@ -202,10 +210,8 @@ class OutagesTest(unittest.TestCase):
         for node in replicas:
             node.start()
         cluster.wait_ready()
-        deadline = time.monotonic() + 15
-        while any(node.status("hints-pending") > 0 for node in cluster.nodes):
-            self.assertLess(time.monotonic(), deadline, "hints remain")
-            time.sleep(0.1)
+        wait_until(lambda: not any(node.status("hints-pending") for node in cluster.nodes),
+                   "no hints remain")
         for node in cluster.nodes:
             with node.connect() as connection:
                 self.assertEqual(connection.call("DYN.GET", "cart", "R", 3)[1], [value])

@@ -7,7 +7,8 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, ReplyError
+import speed
+from cluster import PATIENT_SECONDS, REPLICA_TIMEOUT, Cluster, ReplyError, wait_until
 
 CLIENTS = 20
 RATE = 500  # requests a second, of all together
@@ -41,6 +42,22 @@ class Paced(threading.Thread):
 
 class ANodeThatStandsStill(unittest.TestCase):
 
+    def test_clients_of_the_others_wait_for_no_timeout(self):
+        """If a request waited for either timeout, its client would give up."""
+        with Cluster(3, node_timeout=600_000) as cluster:
+            *others, still = cluster.nodes
+            cluster.set_replica_timeout(600_000)
+            still.process.send_signal(signal.SIGSTOP)
+            try:
+                for node in others:
+                    with node.connect() as connection:
+                        for key in range(100):
+                            self.assertEqual(connection.call("SET", key, node.port), "OK")
+                            self.assertEqual(connection.call("GET", key), b"%d" % node.port)
+            finally:
+                still.process.send_signal(signal.SIGCONT)
+
+    @speed.benchmark
     def test_clients_of_the_others_hardly_notice(self):
         with Cluster(3) as cluster:
             *others, still = cluster.nodes
@@ -61,17 +78,17 @@ class ANodeThatStandsStill(unittest.TestCase):
                 len(took), 1e3 * took[len(took) // 2], 1e3 * took[len(took) * 999 // 1000], late))
             self.assertEqual(sum((client.errors for client in clients), []), [])
             # If peers suspected the node only after replica-timeout, nearly 100 would be late.
-            self.assertLess(late, 10)
+            speed.at_most("requests over 250 ms while a node stands still", late, 9)
 
     def test_a_paused_node_answers_its_requests_in_flight(self):
-        with Cluster(3) as cluster:
+        with Cluster(3, node_timeout=3000 * speed.STRETCH) as cluster:
             node = cluster.nodes[0]
             errors = []
             stop = threading.Event()
 
             def work(number):
                 chance = random.Random(number)
-                with node.connect() as connection:
+                with node.connect(PATIENT_SECONDS) as connection:
                     while not stop.is_set():
                         key = "%d:%d" % (number, chance.randrange(50))
                         command = chance.choice([("SET", key, 1), ("GET", key), ("INCR", key),
@@ -84,10 +101,10 @@ class ANodeThatStandsStill(unittest.TestCase):
             for thread in threads:
                 thread.start()
             try:
-                for _ in range(4):
+                for _ in range(4 if speed.TIMED else 1):
                     time.sleep(0.5)
                     node.process.send_signal(signal.SIGSTOP)
-                    time.sleep(1.5)
+                    time.sleep(2.5 * REPLICA_TIMEOUT / 1000)  # a request has two timeouts
                     node.process.send_signal(signal.SIGCONT)
                 time.sleep(0.5)
             finally:
@@ -96,7 +113,7 @@ class ANodeThatStandsStill(unittest.TestCase):
                 for thread in threads:
                     thread.join()
             self.assertEqual(errors, [])
-            self.assertIn("this node stood still", node.log())
+            wait_until(lambda: "this node stood still" in node.log(), node.log)
 
 
 if __name__ == "__main__":

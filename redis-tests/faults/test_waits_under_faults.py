@@ -14,7 +14,7 @@ class WaitsUnderFaults(WithThreeNodes):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(3, replica_timeout=1500).start()  # leaves time on a busy machine
+        cls.cluster = Cluster(3, replica_timeout=3000).start()  # outlasts first_try's pause
 
     def setUp(self):
         self.cluster.wait_ready()
@@ -62,7 +62,7 @@ class WaitsUnderFaults(WithThreeNodes):
 
     def expect_list(self, *elements):
         wait_until(lambda: self.other.call("LRANGE", self.key, 0, -1) == list(elements),
-                   "the list is %r" % (elements,), 5)
+                   "the list is %r" % (elements,))
 
     def test_a_client_that_is_killed_during_its_first_try_takes_nothing(self):
         with self.first_try() as (_, number):
@@ -85,12 +85,12 @@ class WaitsUnderFaults(WithThreeNodes):
         client = self.wait(self.third, "BLPOP", self.key, 0)
         client.send_bytes(b"PING\r\n" * 200_000)
         client.close()
-        wait_until(lambda: blocked_clients(self.third) == 0, "nobody waits", 5)
+        wait_until(lambda: blocked_clients(self.third) == 0, "nobody waits")
         self.other.call("RPUSH", self.key, "a")
         self.assertEqual(self.other.call("LPOP", self.key), b"a")
 
     def wait_in_group(self, node, group):
-        return self.wait(node, "XREADGROUP", "GROUP", group, "c", "COUNT", 1, "BLOCK", 5000,
+        return self.wait(node, "XREADGROUP", "GROUP", group, "c", "COUNT", 1, "BLOCK", 0,
                          "STREAMS", self.key, ">")
 
     def test_each_group_serves_its_longest_waiter_first(self):
@@ -115,11 +115,11 @@ class WaitsUnderFaults(WithThreeNodes):
 
     def check_order_after(self, end):
         keep_gates_closed(self, [self.second])
-        first = self.wait(self.third, "BLPOP", self.key, 5)
+        first = self.wait(self.third, "BLPOP", self.key, 0)
         later = self.connect(self.second)
         self.addCleanup(self.home.start)
         end()
-        later.send("BLPOP", self.key, 5)
+        later.send("BLPOP", self.key, 0)
         for _ in range(5):  # meanwhile both nodes notice the new home
             self.other.call("LPOP", self.key)
         self.other.call("RPUSH", self.key, "a", "b")

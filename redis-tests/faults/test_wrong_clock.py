@@ -6,7 +6,7 @@ import sys
 import time
 import unittest
 
-from cluster import ROOT, Cluster, pairs
+from cluster import ROOT, Cluster, pairs, wait_until
 
 SHIM = os.path.join(os.environ.get("CARTWHEEL_BUILD", os.path.join(ROOT, "build")),
                     "redis-tests", "libwrong_clock.so")
@@ -15,24 +15,21 @@ HOURS = 2 * 3600
 
 
 class WrongClockTest(unittest.TestCase):
-    def wait_until(self, holds, what):
-        deadline = time.monotonic() + 10
-        while not holds():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.05)
-
     def assert_expiries(self, connections):
         for through, connection in enumerate(connections):
             key = "k%d" % through
-            at = int(time.time()) + 60
-            self.assertEqual(connection.call("SET", key, "v", "EX", "60"), "OK")
+            began = int(time.time())
+            at = began + 600
+            self.assertEqual(connection.call("SET", key, "v", "EX", "600"), "OK")
             self.assertEqual(connection.call("SET", key + "at", "v", "EXAT", at), "OK")
             self.assertEqual(connection.call("SET", key + "soon", "v", "PX", "1500"), "OK")
             for reader in connections:
                 for name in (key, key + "at"):
                     self.assertEqual(reader.call("GET", name), b"v")
-                    self.assertIn(reader.call("TTL", name), range(57, 62))
-                    self.assertLess(abs(reader.call("EXPIRETIME", name) - at), 3)
+                    ttl, ends = reader.call("TTL", name), reader.call("EXPIRETIME", name)
+                    passed = int(time.time()) - began
+                    self.assertIn(ttl, range(598 - passed, 602))
+                    self.assertIn(ends, range(at - 2, at + passed + 3))
         time.sleep(3)
         for connection in connections:
             for through in range(len(connections)):
@@ -43,7 +40,7 @@ class WrongClockTest(unittest.TestCase):
         wrong = cluster.nodes[1]
         wrong.environment = {"LD_PRELOAD": SHIM, "WRONG_CLOCK": str(HOURS)}
         with cluster:
-            self.wait_until(lambda: "ahead of the ring's median" in wrong.log(), wrong.log_path)
+            wait_until(lambda: "ahead of the ring's median" in wrong.log(), wrong.log_path)
             connections = [node.connect() for node in cluster.nodes]
 
             def all_see(connection):
@@ -52,8 +49,9 @@ class WrongClockTest(unittest.TestCase):
                 return all(abs(skews[node.port] - (HOURS * 1000 if node is wrong else 0)) < 500
                            for node in cluster.nodes)
             for connection in connections:
-                self.wait_until(lambda seen_by=connection: all_see(seen_by), "clock-skew")
-                self.assertLess(abs(int(connection.call("TIME")[0]) - time.time()), 3)
+                wait_until(lambda seen_by=connection: all_see(seen_by), "clock-skew")
+                before = time.time()
+                self.assertTrue(before - 3 < int(connection.call("TIME")[0]) < time.time() + 3)
             self.assert_expiries(connections)
             for connection in connections:
                 connection.close()

@@ -6,7 +6,8 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, ReplyError, encoded, pairs
+import speed
+from cluster import Cluster, ReplyError, encoded, pairs, wait_until
 
 PASSWORD = "the right password"
 NONSENSE = 4000 * encoded("x")  # each is answered with six times its bytes
@@ -74,21 +75,17 @@ class Strangers(unittest.TestCase):
         client, = self.connections(1)
         client.call("AUTH", PASSWORD)
         client.send("GET", "large")
-        deadline = time.monotonic() + 10
-        while queued(self.node.port)[1] < 100_000:
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.01)
+        wait_until(lambda: queued(self.node.port)[1] >= 100_000, "the kernel holds much of it")
 
     def test_a_client_that_does_not_authenticate_is_closed(self):
-        self.owner.call("CONFIG", "SET", "auth-timeout", "1")
         silent, talking, guest, leaver = self.connections(4)
         for connection in (guest, leaver):
             connection.call("AUTH", PASSWORD)
         self.assertIsInstance(talking.ask("PING"), ReplyError)
-        begun = time.monotonic()
-        self.assertTrue(silent.closed_by_server())
-        self.assertTrue(talking.closed_by_server())
-        self.assertLess(time.monotonic() - begun, 5)
+        self.owner.call("CONFIG", "SET", "auth-timeout", "1")
+        with speed.within("until auth-timeout 1 closes a client", 5):
+            self.assertTrue(silent.closed_by_server())
+            self.assertTrue(talking.closed_by_server())
         self.assertEqual(guest.call("PING"), "PONG")
         leaver.call("RESET")
         self.assertTrue(leaver.closed_by_server())
@@ -138,7 +135,7 @@ class Strangers(unittest.TestCase):
             self.owner.call("PING")
             slowest = max(slowest, time.monotonic() - begun)
             time.sleep(0.005)
-        self.assertLess(slowest, 0.5)
+        speed.at_most("seconds for a PING beside 40 guessers", slowest, 0.5)
 
     def test_few_passwords_can_be_tried(self):
         numbers = iter(range(1 << 30))
@@ -152,21 +149,23 @@ class Strangers(unittest.TestCase):
         self.assertLess(len(answers), 40 * seconds)
         # The node soon admits an honest client from the same address.
         late, = self.connections(1)
-        begun = time.monotonic()
-        self.assertEqual(late.call("AUTH", PASSWORD), "OK")
-        self.assertLess(time.monotonic() - begun, 1)
+        with speed.within("for an honest AUTH after the guessers", 1):
+            self.assertEqual(late.call("AUTH", PASSWORD), "OK")
+        wait_until(lambda: "wrong passwords" in self.node.log(), self.node.log)
         lines = [line for line in self.node.log().splitlines() if "wrong passwords" in line]
         self.assertRegex(lines[0], r"warning: wrong passwords: \d+ from 127\.0\.0\.1$")
-        self.assertLessEqual(len(lines), seconds + 2)
+        self.assertLessEqual(len(lines), time.monotonic() - begun + 2)
         self.assertNotIn("guess", self.node.log())
 
     def test_clients_with_an_old_password_keep_nobody_out(self):
         def let_in():
+            slowest = 0
             for connection in self.connections(10):
                 begun = time.monotonic()
                 self.assertEqual(connection.call("HELLO", "2", "AUTH", "default", PASSWORD)[1],
                                  b"redis")
-                self.assertLess(time.monotonic() - begun, 0.5)
+                slowest = max(slowest, time.monotonic() - begun)
+            speed.at_most("seconds for an AUTH beside 40 old passwords", slowest, 0.5)
         answers = self.attack(2, 40, lambda: "the old password", let_in)
         self.assertEqual({answer.split()[0] for answer in answers}, {"WRONGPASS"})
 

@@ -1,9 +1,9 @@
-"""Commands that once aborted a node, filled its memory, or held it. No test measures the time on
-the clock: a node must answer, or must need little processor time."""
+"""Commands that once aborted a node, filled its memory, or held it. The node must answer."""
 
 import os
 import unittest
 
+import speed
 from cluster import Cluster, pairs, wait_until
 
 MEGABYTE = "x" * 1_000_000
@@ -105,7 +105,7 @@ class Commands(WithNode):
         self.assertEqual(self.client.call("XTRIM", "{k}2", "MAXLEN", 1), 5999)
         self.assertEqual(self.client.call("XADD", "k", "MAXLEN", 1, 7000, "f", "v"), b"7000-0")
 
-    @unittest.skipIf(os.environ.get("CARTWHEEL_SANITIZE"), "it measures processor time")
+    @unittest.skipIf(os.environ.get("CARTWHEEL_SANITIZE"), "takes those builds very long")
     def test_many_keys_take_linear_time(self):
         keys = ["k%07d" % i for i in range(40000)]
         self.client.call("RPUSH", keys[0], *keys)
@@ -113,7 +113,8 @@ class Commands(WithNode):
                         ("SORT", keys[0], "BY", "{%s}*" % keys[0], "LIMIT", 0, 1)):
             before = self.processor_seconds()
             self.client.call(*command)
-            self.assertLess(self.processor_seconds() - before, 2, command[0])
+            speed.at_most("processor seconds for %s of 40,000 keys" % command[0],
+                          self.processor_seconds() - before, 2)
 
     def test_a_costly_pattern_is_an_error(self):
         self.enterContext(self.node.connect()).call("SUBSCRIBE", "a" * 100000)

@@ -10,7 +10,7 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, ReplyError, encoded, pairs
+from cluster import Cluster, ReplyError, encoded, pairs, wait_until
 
 # "Are you there?" (cluster/messages/messages.h). A node answers it only if it takes the sender for
 # another node.
@@ -56,12 +56,6 @@ class Relay:
 
 class StrangersTest(unittest.TestCase):
 
-    def wait_for(self, condition, what, seconds=15):
-        deadline = time.monotonic() + seconds
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.05)
-
     def test_a_stranger_at_a_dead_members_address_gets_nothing(self):
         with Cluster(3, gossip_interval=300, node_timeout=1500) as cluster:
             first, second, dead = cluster.nodes
@@ -69,19 +63,19 @@ class StrangersTest(unittest.TestCase):
             relay = Relay(dead.bus_port, second.bus_port)
             self.addCleanup(relay.close)
             # The first node dials the dead one at its address in the ring.
-            self.wait_for(lambda: "bus link to 127.0.0.1:%d ended: it announces another address, "
-                          "127.0.0.1:%d" % (dead.bus_port, second.bus_port) in first.log(), first.log)
+            wait_until(lambda: "bus link to 127.0.0.1:%d ended: it announces another address, "
+                       "127.0.0.1:%d" % (dead.bus_port, second.bus_port) in first.log(), first.log)
             line = "it dialled 127.0.0.1:%d, and this node announces 127.0.0.1:%d" % (
                 dead.bus_port, second.bus_port)
-            self.wait_for(lambda: line in second.log(), second.log)
+            wait_until(lambda: line in second.log(), second.log)
             # A new node has the dead node's address as a seed. It finds the ring, without the
             # stranger.
             before = len(relay.answers)
             new = cluster.new_node(seeds="127.0.0.1:%d" % dead.bus_port)
             new.start()
             self.addCleanup(new.stop)
-            self.wait_for(lambda: "joined ring" in new.log(), new.log)
-            self.wait_for(lambda: len(relay.answers) > before, "nobody came by")
+            wait_until(lambda: "joined ring" in new.log(), new.log)
+            wait_until(lambda: len(relay.answers) > before, "nobody came by")
             self.assertEqual(set(relay.answers), {b""}, "a live node talks to the stranger")
 
     def test_a_password_cannot_be_set_in_a_ring_without_a_secret(self):
@@ -99,8 +93,8 @@ class StrangersTest(unittest.TestCase):
             first, _, dead = cluster.nodes
             line = "messages to 127.0.0.1:%d are dropped" % dead.bus_port
             with first.connect() as connection:
-                self.wait_for(lambda: not isinstance(connection.ask("DYN.PUT", "k", "", "v", "W", 3),
-                                                     ReplyError), "all links are up")
+                wait_until(lambda: not isinstance(connection.ask("DYN.PUT", "k", "", "v", "W", 3),
+                                                  ReplyError), "all links are up")
                 before = first.log().count(line)
                 dead.kill()
                 for _ in range(20):
@@ -129,9 +123,9 @@ class StrangersTest(unittest.TestCase):
             other.kill()
             crowd(crowded.port, 50)
             other.start()
-            self.wait_for(lambda: all(pairs(node)["alive"] == 1 for node in client.call("DYN.NODES")),
-                          crowded.log)
-            self.wait_for(lambda: client.ask("SET", "k", "v" * 1000) == "OK", crowded.log)
+            wait_until(lambda: all(pairs(node)["alive"] == 1 for node in client.call("DYN.NODES")),
+                       crowded.log)
+            wait_until(lambda: client.ask("SET", "k", "v" * 1000) == "OK", crowded.log)
             for number in range(500):
                 self.assertEqual(client.call("SET", number, "v" * 10000), "OK")
 
@@ -139,12 +133,14 @@ class StrangersTest(unittest.TestCase):
                 with open("/proc/%d/stat" % pid, encoding="utf-8") as stat:
                     fields = stat.read().rsplit(")", 1)[1].split()
                 return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-            time.sleep(0.5)
-            before = busy()
-            time.sleep(1)
-            self.assertLess(busy() - before, 0.5, "it spins")
+
+            def rests():
+                before = busy()
+                time.sleep(1)
+                return busy() - before < 0.1
+            wait_until(rests, "it does not spin")
             opened.close()
-            self.wait_for(crowded.serves, crowded.log)
+            wait_until(crowded.serves, crowded.log)
 
     def test_a_seed_that_is_a_client_port_is_named_as_one(self):
         with Cluster(1) as cluster:
@@ -163,7 +159,7 @@ class StrangersTest(unittest.TestCase):
             node = cluster.new_node(seeds="127.0.0.1:%d,127.0.0.1:%d" % (first.port, first.bus_port))
             node.start()
             self.addCleanup(node.stop)
-            self.wait_for(node.serves, node.log)
+            wait_until(node.serves, node.log)
 
 
 if __name__ == "__main__":

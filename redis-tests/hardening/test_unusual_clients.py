@@ -9,7 +9,8 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, ReplyError, encoded
+import speed
+from cluster import Cluster, ReplyError, encoded, wait_until
 
 MIB = 1 << 20
 SANITIZED = bool(os.environ.get("CARTWHEEL_SANITIZE"))
@@ -20,7 +21,7 @@ class Beside(threading.Thread):
 
     def __init__(self, node):
         super().__init__()
-        self.connection = node.connect(60)
+        self.connection = node.connect(240)
         self.worst = 0
         self.asked = 0
         self.done = threading.Event()
@@ -32,7 +33,8 @@ class Beside(threading.Thread):
     def __exit__(self, *unused):
         self.done.set()
         self.join()
-        self.connection.close()
+        with self.connection:
+            assert self.connection.call("PING") == "PONG"
 
     def run(self):
         while self.asked == 0 or not self.done.wait(0.005):
@@ -81,8 +83,7 @@ class UnusualClients(unittest.TestCase):
 
     def end(self):
         self.beside.__exit__()
-        # The other client usually waits some milliseconds, but the machine may be busy.
-        self.assertLess(self.beside.worst, 2)
+        speed.at_most("seconds for a PING beside " + self._testMethodName, self.beside.worst, 2)
 
     def dial(self):
         return socket.create_connection(("127.0.0.1", self.node.port), 60)
@@ -164,10 +165,7 @@ class UnusualClients(unittest.TestCase):
             except OSError:
                 pass  # the node closed the connection for those bytes
             connection.close()
-        deadline = time.monotonic() + 10
-        while self.clients() > 2:
-            self.assertLess(time.monotonic(), deadline, "connections stay")
-            time.sleep(0.05)
+        wait_until(lambda: self.clients() <= 2, "the connections are gone")
 
     def clients(self):
         with self.node.connect() as connection:
@@ -226,9 +224,9 @@ class HalfAGigabyte(unittest.TestCase):
             print("a SET of 512 MiB, %s: %.1f s, %d MiB held then; beside it %d asked, the longest "
                   "waited %.2f s" % (options["engine"], took, held / MIB, beside.asked, beside.worst))
             # The node copies, hashes and stores the value in one piece
-            # (docs/guarantees.md). That takes 2 to 5 s on an idle machine. It took 17 s
-            # beside six compilers.
-            self.assertLess(beside.worst, 40)
+            # (docs/guarantees.md). That takes 2 to 5 s on an idle machine.
+            speed.at_most("seconds for a PING beside 512 MiB, " + options["engine"],
+                          beside.worst, 40)
             with node.connect() as connection:
                 self.assertEqual(self.ask(connection, "SET", "large", "small"), "OK")
                 self.assertEqual(connection.call("GET", "large"), b"small")
@@ -258,7 +256,7 @@ class SmallLimit(unittest.TestCase):
                     self.assertIsInstance(connection.read()[1], ReplyError)
                 self.assertEqual(connection.call("DBSIZE"), 0)
                 self.assertEqual(connection.call("SET", "k", value[:2 * MIB]), "OK")
-            self.assertLess(beside.worst, 1)
+            speed.at_most("seconds for a PING beside values over the limit", beside.worst, 1)
             if not SANITIZED:
                 self.assertLess(rss(node) - before, 64 * MIB)
             self.assertEqual(node.status("output-limit-closes"), 0)

@@ -11,9 +11,9 @@ import os
 import sys
 import time
 import unittest
-import zlib
 
-from cluster import Cluster, Connection, ReplyError
+import speed
+from cluster import DEFAULT_REPLICA_TIMEOUT, Cluster, Connection, ReplyError
 
 LONGEST_WAIT = 0.5
 # A command's remaining work counts as well, such as copies for the last replica.
@@ -158,7 +158,8 @@ def measured(megabytes):
 def main(megabytes, wanted):
     print("%-12s %7s   %-22s   %-22s   errors" % (
         "%d MB" % megabytes, "seconds", "longest wait per node", "processor per node"))
-    with Cluster(3) as cluster, Watchers(cluster.nodes) as watchers:
+    ring = Cluster(3, replica_timeout=DEFAULT_REPLICA_TIMEOUT)
+    with ring as cluster, Watchers(cluster.nodes) as watchers:
         with LargeClient(cluster.nodes[0]) as client:
             for name, words, pieces in measured(megabytes):
                 if wanted and name not in wanted:
@@ -182,35 +183,25 @@ def main(megabytes, wanted):
                     answers[0]), flush=True)
 
 
-def contention():
-    """Returns the factor by which other processes slow this one down now."""
-    began, used = time.monotonic(), time.process_time()
-    while time.process_time() - used < 0.2:
-        zlib.crc32(PIECE)
-    return (time.monotonic() - began) / (time.process_time() - used)
-
-
 class LargeValues(unittest.TestCase):
 
-    def too_long_waits(self):
-        """Runs two commands on a new ring. Returns the waits that were too long, by command."""
+    def longest_wait(self):
+        """Runs two commands on a new ring. Returns the longest wait of another client."""
         commands = {name: words for name, words, _ in measured(256)}
-        too_long = {}
+        waits = []
         with Cluster(3) as cluster, Watchers(cluster.nodes) as watchers:
             with LargeClient(cluster.nodes[0]) as client:
                 for name in ("SETBIT-new", "GETBIT"):
-                    before = contention()
-                    waits = watchers.during(lambda: client.run(*commands[name]))
-                    if max(waits) >= LONGEST_WAIT * max(1, before, contention()):
-                        too_long[name] = waits
+                    waits += watchers.during(lambda: client.run(*commands[name]))
                     self.assertEqual(sum(watchers.errors), 0, name)
                 self.assertEqual(client.run("GET", "bits"), 256 << 20)
-        return too_long
+        return max(waits)
 
-    @unittest.skipIf(os.environ.get("CARTWHEEL_SANITIZE"), "it measures times")
+    @speed.benchmark
     def test_others_wait_half_a_second_at_most(self):
         # A virtual machine sometimes stalls on fresh memory. A defect of ours stalls every time.
-        self.assertFalse(self.too_long_waits() and self.too_long_waits() and self.too_long_waits())
+        speed.at_most("seconds of waiting beside a value of 256 MB, best of three",
+                      min(self.longest_wait() for _ in range(3)), LONGEST_WAIT)
 
     def test_a_large_value_stays_whole_through_any_node_and_on_the_disk(self):
         value = os.urandom(1_000_003) * 68  # over 64 MiB, and no two pieces are alike

@@ -1,9 +1,9 @@
 """A long script stops nobody else. The scripts here run until they are killed, so no test depends on
 how fast the machine is."""
 
-import time
 import unittest
 
+import speed
 from cluster import Cluster, pairs, wait_until
 
 ENDLESS = "for _, key in ipairs(KEYS) do redis.call('set', key, 'trace') end while true do end"
@@ -36,6 +36,11 @@ class OneNode(unittest.TestCase):
         self.assertRegex(str(self.caller.read()[1]), "^ERR Script killed by user")
         self.assertRegex(str(self.other.ask(family, "KILL")), "^NOTBUSY")
         self.assertEqual(self.other.call("APPEND", "k", ""), len("old"))
+
+    def kill_loop(self, start, loop):
+        with speed.within("to kill a loop of %s, ring of %d" % (loop, self.NODES), 10):
+            self.begin("EVAL", start + "while true do %s end" % loop, 1, "k")
+            self.kill()
 
     def expect_busy(self, writes):
         """If the home answers a plain write late, another replica mints it. Then tries the next."""
@@ -78,18 +83,12 @@ class OneNode(unittest.TestCase):
         start = "local t = {} for i = 1, 1000 do t[i] = i end local s = cjson.encode(t) "
         for loop in ("cjson.decode(s)", "cmsgpack.unpack(s)", "table.sort(t)", "s:gsub('1', '2')",
                      "collectgarbage()", "load(math.random)", "load(function() while true do end end)"):
-            began = time.monotonic()
-            self.begin("EVAL", start + "while true do %s end" % loop, 1, "k")
-            self.kill()
-            self.assertLess(time.monotonic() - began, 10, loop)
+            self.kill_loop(start, loop)
 
     def test_a_loop_of_slow_steps_stops_nobody(self):
         start = "local s = ('1'):rep(1e6) local a, b, t = s .. 'a', s .. 'b', {s:byte(1, 7000)} "
         for loop in ("tonumber(s)", "local less = a < b", "unpack(t)"):
-            began = time.monotonic()
-            self.begin("EVAL", start + "while true do %s end" % loop, 1, "k")
-            self.kill()
-            self.assertLess(time.monotonic() - began, 10, loop)
+            self.kill_loop(start, loop)
 
     def test_a_script_names_many_keys_late(self):
         self.caller.call("SELECT", 1)

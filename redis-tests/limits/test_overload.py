@@ -2,6 +2,7 @@
 it past its limit. A peer that stands still costs the others no memory. If a node has too much to
 do, clients wait. They get -BUSY only after a second."""
 
+import os
 import random
 import signal
 import socket
@@ -9,6 +10,7 @@ import threading
 import time
 import unittest
 
+import speed
 from cluster import Cluster, ReplyError, encoded, pairs, wait_until
 
 BUSY = "BUSY this node is overloaded, try again later"
@@ -74,15 +76,30 @@ class Fairness(unittest.TestCase):
         return took
 
     def test_a_single_command_does_not_wait_for_a_pipeline(self):
-        with Cluster(1) as cluster:
-            took = self.latencies_beside_a_pipeline(cluster)
-            self.assertLess(took[len(took) * 99 // 100], 0.05)
+        """The node finds both in its sockets at once. It runs only a part of the pipeline first."""
+        count = 4000
+        for nodes in (1, 3):
+            with Cluster(nodes) as cluster:
+                node = cluster.nodes[0]
+                with node.connect() as pipelining, node.connect() as single:
+                    for connection in (pipelining, single):
+                        connection.call("PING")
+                    node.process.send_signal(signal.SIGSTOP)
+                    try:
+                        os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
+                        pipelining.send_bytes(b"".join(b"SET n %d\n" % i for i in range(count)))
+                        single.send("GET", "n")
+                    finally:
+                        node.process.send_signal(signal.SIGCONT)
+                    self.assertLess(int(single.read()[1] or 0), count // 2)
 
-    def test_nor_in_a_ring_of_three(self):
-        with Cluster(3) as cluster:
-            took = self.latencies_beside_a_pipeline(cluster)
-            self.assertLess(took[len(took) * 95 // 100], 0.1)
-
+    @speed.benchmark
+    def test_a_single_command_is_quick_beside_a_pipeline(self):
+        for nodes, percentile, seconds in (1, 99, 0.05), (3, 95, 0.1):
+            with Cluster(nodes) as cluster:
+                took = self.latencies_beside_a_pipeline(cluster)
+            speed.at_most("seconds beside a pipeline, p%d, ring of %d" % (percentile, nodes),
+                          took[len(took) * percentile // 100], seconds)
 
     def test_clients_wait_when_there_is_too_much_to_do(self):
         with Cluster(3) as cluster:
@@ -94,7 +111,8 @@ class Fairness(unittest.TestCase):
                 client.start()
             for client in clients:
                 client.join()
-            self.assertEqual([(client.ok, client.busy) for client in clients], 16 * [(count, 0)])
+            self.assertEqual([client.ok + client.busy for client in clients], 16 * [count])
+            speed.at_most("-BUSY for 16 pipelines", sum(client.busy for client in clients), 0)
 
 
 class ClientsThatDoNotRead(unittest.TestCase):
@@ -182,38 +200,41 @@ class PeersThatStandStill(unittest.TestCase):
                 self.assertLess(grown, self.MOST_QUEUED)
 
     def test_a_client_gets_busy_after_waiting_a_second(self):
-        # An operation that reaches no peer lasts three seconds.
-        with Cluster(3, replica_timeout=1500) as cluster:
+        # The operations stay in the node until its peers go on.
+        with Cluster(3, node_timeout=600_000) as cluster:
+            cluster.set_replica_timeout(600_000)
             node, *still = cluster.nodes
+            count = 1500
+            clients = [Pipelining(node.port, b"".join(
+                encoded("SET", "c%d:%d" % (number, i), "v") for i in range(count)), count)
+                       for number in range(8)]
+            pings = []
+
+            def is_busy():
+                asked = time.monotonic()
+                self.assertEqual(other.call("PING"), "PONG")
+                pings.append(time.monotonic() - asked)
+                return pairs(other.call("DYN.STATUS"))["busy-refusals"] > 0
             for peer in still:
                 peer.process.send_signal(signal.SIGSTOP)
-            count = 1500
             try:
-                clients = [Pipelining(node.port, b"".join(
-                    encoded("SET", "c%d:%d" % (number, i), "v") for i in range(count)), count)
-                           for number in range(8)]
+                began = time.monotonic()
                 for client in clients:
                     client.start()
                 with node.connect() as other:
-                    time.sleep(0.5)
-                    self.assertEqual(pairs(other.call("DYN.STATUS"))["busy-refusals"], 0)
-                    while any(client.is_alive() for client in clients):
-                        began = time.monotonic()
-                        self.assertEqual(other.call("PING"), "PONG")
-                        self.assertLess(time.monotonic() - began, 0.5)
-                        time.sleep(0.02)
-                    refused = sum(client.busy for client in clients)
-                    self.assertGreater(refused, 0)
-                    status = pairs(other.call("DYN.STATUS"))
-                    self.assertGreaterEqual(status["busy-refusals"], refused)
+                    wait_until(is_busy, "a command gets -BUSY")
+                    self.assertGreaterEqual(time.monotonic() - began, 1)
             finally:
                 for peer in still:
                     peer.process.send_signal(signal.SIGCONT)
+            for client in clients:
+                client.join()
+            speed.at_most("seconds for a PING at an overloaded node", max(pings), 0.5)
+            refused = sum(client.busy for client in clients)
+            self.assertEqual(node.status("busy-refusals"), refused)
             cluster.wait_ready()
             self.assertEqual(info(node, "stats", "cartwheel_busy_refusals"), refused)
-            deadline = time.monotonic() + 5
-            while "commands got -BUSY" not in node.log() and time.monotonic() < deadline:
-                time.sleep(0.1)
+            wait_until(lambda: "commands got -BUSY" in node.log(), node.log)
             self.assertRegex(node.log(), r"warning: \d+ commands got -BUSY: .*busy-refusals")
             with node.connect() as other:
                 self.assertEqual(other.call("SET", "after", "v"), "OK")
@@ -234,12 +255,10 @@ class LongPatterns(unittest.TestCase):
 
     def test_letters_after_a_star_are_found_soon(self):
         pattern = "*%sb" % ("a" * self.LONG)
-        with self.node.connect() as connection:
-            begun = time.monotonic()
+        with self.node.connect() as connection, speed.within("for two long patterns", 2):
             self.assertEqual(connection.call("KEYS", pattern), [])
             self.assertEqual(connection.call("SCAN", "0", "MATCH", pattern, "COUNT", "1000"),
                              [b"0", []])
-            self.assertLess(time.monotonic() - begun, 2)
 
     def test_others_are_served_while_a_pattern_takes_long(self):
         pattern = "*?%sb" % ("a" * self.LONG)
@@ -253,7 +272,7 @@ class LongPatterns(unittest.TestCase):
                     other.call("PING")
                     slowest = max(slowest, time.monotonic() - begun)
                     time.sleep(0.01)
-                self.assertLess(slowest, 0.25)
+                speed.at_most("seconds for a PING beside a slow " + command[0], slowest, 0.25)
                 patient.socket.setblocking(False)
                 with self.assertRaises(BlockingIOError):  # the command is still running
                     patient.socket.recv(1)

@@ -9,7 +9,7 @@ import threading
 import time
 import unittest
 
-from cluster import Cluster, ReplyError, pairs, wait_until
+from cluster import REPLICA_TIMEOUT, Cluster, ReplyError, pairs, wait_until
 
 
 class ThreeNodes(unittest.TestCase):
@@ -26,12 +26,6 @@ class ThreeNodes(unittest.TestCase):
         self.nodes = [node.connect() for node in self.cluster.nodes]
         for connection in self.nodes:
             self.addCleanup(connection.close)
-
-    def wait_for(self, condition, what, seconds=10):
-        deadline = time.monotonic() + seconds
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.02)
 
     def test_blind_puts_are_siblings_and_a_context_merges_them(self):
         a, b, c = self.nodes
@@ -179,9 +173,9 @@ class ThreeNodes(unittest.TestCase):
         self.assertEqual(found, names)
         # A majority has a second to sync its promise and its vote. A busy disk may take longer.
         # Then the reply says that the outcome is unknown.
-        self.wait_for(lambda: self.nodes[1].ask("FLUSHDB") == "OK", "FLUSHDB is decided")
+        wait_until(lambda: self.nodes[1].ask("FLUSHDB") == "OK", "FLUSHDB is decided")
         for node in self.nodes:
-            self.wait_for(lambda n=node: n.call("DBSIZE") == 0, "FLUSHDB reaches every node")
+            wait_until(lambda n=node: n.call("DBSIZE") == 0, "FLUSHDB reaches every node")
             self.assertEqual(node.call("KEYS", "*"), [])
             self.assertIsNone(node.call("GET", "ring:1"))
 
@@ -288,9 +282,7 @@ class Crashes(unittest.TestCase):
                     self.assertEqual(connection.call("SET", "missed:%d" % i, "v" * i), "OK")
             third.start()
             cluster.wait_ready()
-            deadline = time.monotonic() + 30
-            while copies(third) < 300 and time.monotonic() < deadline:
-                time.sleep(0.1)
+            wait_until(lambda: copies(third) >= 300, "the missed writes arrive")
             self.assertEqual(copies(third), 300)
             repaired = 0
             for node in cluster.nodes:
@@ -316,13 +308,8 @@ class Crashes(unittest.TestCase):
                         sum_of_all += pairs(connection.call("DYN.STATUS"))[name]
             return sum_of_all
 
-        def wait_for(condition, what):
-            deadline = time.monotonic() + 30
-            while not condition():
-                self.assertLess(time.monotonic(), deadline, what)
-                time.sleep(0.05)
-
-        with Cluster(5, node_timeout=500, tombstone_min_age=2) as cluster:
+        # A node refuses data that was delayed for half of tombstone-min-age.
+        with Cluster(5, tombstone_min_age=2 * REPLICA_TIMEOUT // 1000 + 1) as cluster:
             first, down = cluster.nodes[0], cluster.nodes[4]
             with first.connect() as connection:
                 missed = sum(entry[2] == down.port for i in range(200)
@@ -331,7 +318,7 @@ class Crashes(unittest.TestCase):
                 for i in range(200):
                     self.assertEqual(connection.call("SET", "kept:%d" % i, i), "OK")
             # A live node that was slow may have hints, too. Those do not stay.
-            wait_for(lambda: total("hints-pending") >= missed, "a missed write has no hint")
+            wait_until(lambda: total("hints-pending") >= missed, "a missed write has no hint")
             self.assertGreater(total("sloppy-writes"), 0)
             self.assertGreater(total("hints-pending"), 50)
             self.assertGreater(total("hints-pending-bytes"), 50 * 10)
@@ -339,18 +326,18 @@ class Crashes(unittest.TestCase):
                 node.kill()
                 node.start()
             for node in cluster.nodes[:4]:
-                wait_for(node.serves, "it does not start")
-            wait_for(lambda: total("hints-pending") >= missed, "hints do not survive a kill")
+                wait_until(node.serves, "it does not start")
+            wait_until(lambda: total("hints-pending") >= missed, "hints do not survive a kill")
             down.start()
             cluster.wait_ready()
-            wait_for(lambda: total("hints-pending") == 0, "hints were not handed over")
+            wait_until(lambda: total("hints-pending") == 0, "hints were not handed over")
             self.assertGreater(total("hints-delivered"), 50)
             with down.connect() as connection:
                 for i in range(200):
                     key = "kept:%d" % i
                     self.assertEqual(connection.call("DYN.GET", key, "R", 1)[1][0], b"%d" % i)
                     self.assertEqual(connection.call("DEL", key), 1)
-            wait_for(lambda: total("tombstones-dropped") >= 3 * 200, "dead versions stay")
+            wait_until(lambda: total("tombstones-dropped") >= 3 * 200, "dead versions stay")
             with first.connect() as connection:
                 self.assertEqual(connection.call("DYN.REPAIR"), 0)
                 self.assertIsNone(connection.call("GET", "kept:0"))

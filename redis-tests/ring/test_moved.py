@@ -69,7 +69,7 @@ class Moved(unittest.TestCase):
         self.assertTrue(out.endswith("OK\nfollowed\n"), out)
 
     def test_a_dead_first_replica_is_not_pointed_at(self):
-        with Cluster(3, moved="yes", node_timeout=500) as ring:
+        with Cluster(3, moved="yes") as ring:
             with ring.nodes[0].connect() as connection, ring.nodes[0].connect() as plain:
                 connection.call("CLUSTER", "SLOTS")
                 dead = ring.nodes[2]

@@ -26,7 +26,7 @@ class ReadOrder(unittest.TestCase):
 
         def count():
             value = 0
-            while time.monotonic() < end:
+            while time.monotonic() < end or value < 10:
                 value += 1
                 writer.call("SET", key, value)
 

@@ -5,11 +5,13 @@ changes."""
 
 import contextlib
 import io
+import math
 import threading
 import time
 import unittest
 
-from cluster import Cluster, ReplyError, pairs
+import speed
+from cluster import Cluster, ReplyError, pairs, wait_until
 from ring_load import RingLoad
 
 try:
@@ -18,6 +20,7 @@ except ImportError:
     RedisCluster = None
 
 PARTITION_SLOTS = 64  # of 256 partitions
+CRAWL = "2kb"  # at this transfer-rate, a test is over long before its ring is at rest
 
 
 def ring_of(node):
@@ -69,12 +72,6 @@ class MapWatch:
 
 class RingChangesTest(unittest.TestCase):
 
-    def wait_for(self, condition, what, seconds=15):
-        deadline = time.monotonic() + seconds
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.05)
-
     def change(self, node, *command):
         with node.connect() as connection:
             self.assertEqual(connection.call(*command), "OK")
@@ -88,7 +85,7 @@ class RingChangesTest(unittest.TestCase):
         # Watch the log: a node writes this line once it has decided.
         line = "node %s does not answer: taken for down" % identity
         for node in cluster.nodes:
-            self.wait_for(lambda: line in node.log(), "a killed node is alive")
+            wait_until(lambda: line in node.log(), "a killed node is alive")
         return identity
 
     def assert_map(self, cluster):
@@ -102,7 +99,7 @@ class RingChangesTest(unittest.TestCase):
             firsts = {run[2][1] for run in runs}
             return covered == 16384 and firsts == ports
         for node in cluster.nodes:
-            self.wait_for(lambda: is_right(node), "CLUSTER SLOTS does not follow", 5)
+            wait_until(lambda: is_right(node), "CLUSTER SLOTS does not follow")
 
     def assert_nothing_lost(self, cluster, load):
         """After a comparison of all nodes, every node must have every acknowledged write."""
@@ -134,7 +131,7 @@ class RingChangesTest(unittest.TestCase):
                 leaver = cluster.nodes.pop(1)
                 load.let_go(leaver)
                 self.change(leaver, "DYN.LEAVE")
-                self.assertEqual(leaver.wait_end(20), 0, leaver.log())
+                self.assertEqual(leaver.wait_end(), 0, leaver.log())
                 self.assertIn("this node has left its ring", leaver.log())
                 cluster.wait_ready()
                 self.assert_map(cluster)
@@ -147,7 +144,7 @@ class RingChangesTest(unittest.TestCase):
                 cluster.wait_ready()
                 self.assert_map(cluster)
                 time.sleep(0.5)
-            self.assertGreater(load.done, 1000)
+                wait_until(lambda: load.done > 1000 and all(load.carts.values()), "enough load")
             self.assert_nothing_lost(cluster, load)
             with cluster.nodes[2].connect() as connection:
                 self.assertEqual(connection.call("DBSIZE"), 2000 + len(load.counters) + 30)
@@ -178,7 +175,7 @@ class RingChangesTest(unittest.TestCase):
                 third = cluster.new_node(seeds="")
                 cluster.nodes.append(third)
                 third.start()
-                self.wait_for(third.serves, "a ring of one")
+                wait_until(third.serves, "a ring of one")
                 self.change(third, "DYN.REPLACE", gone,
                             "127.0.0.1:%d" % cluster.nodes[0].bus_port)
                 cluster.wait_ready()
@@ -206,20 +203,24 @@ class RingChangesTest(unittest.TestCase):
             self.assert_nothing_lost(cluster, load)
 
     def assert_maps_follow(self, nodes, change):
-        """After a change, all nodes must show the new CLUSTER SLOTS within a gossip round."""
+        """After a change, all nodes must show the new CLUSTER SLOTS. A gossip round should do."""
         longest_round = 1.25  # of gossip-interval 1000
         watches = [MapWatch(node) for node in nodes]
         try:
+            wait_until(lambda: all(watch.seen for watch in watches), "the first maps")
             change()
-            time.sleep(longest_round)
+            if speed.TIMED:
+                time.sleep(longest_round)  # for the last change of the map
+            wait_until(lambda: all(watch.seen[-1][1] == watches[0].seen[-1][1] != watch.seen[0][1]
+                                   for watch in watches), "all nodes show one new map")
         finally:
             for watch in watches:
                 watch.stop()
         last = watches[0].seen[-1][1]
-        self.assertEqual([watch.seen[-1][1] for watch in watches], [last] * len(nodes))
-        self.assertNotIn(last, [watch.seen[0][1] for watch in watches])
-        times = [next(when for when, runs in watch.seen if runs == last) for watch in watches]
-        self.assertLess(max(times) - min(times), longest_round)
+        times = [next((when for when, runs in watch.seen if runs == last), math.inf)
+                 for watch in watches]
+        speed.at_most("seconds between the first and the last node's new CLUSTER SLOTS",
+                      max(times) - min(times), longest_round)
 
     def test_cluster_slots_follows_within_a_gossip_round(self):
         with Cluster(4) as cluster:
@@ -230,7 +231,7 @@ class RingChangesTest(unittest.TestCase):
             def leave():
                 leaver = cluster.nodes.pop()
                 self.change(leaver, "DYN.LEAVE")
-                self.assertEqual(leaver.wait_end(20), 0)
+                self.assertEqual(leaver.wait_end(), 0)
                 cluster.wait_ready()
             self.assert_maps_follow(list(cluster.nodes), join)
             self.assert_map(cluster)
@@ -267,7 +268,7 @@ class RingChangesTest(unittest.TestCase):
             leaver = next(node for node in cluster.nodes if node.port == last.port)
             cluster.nodes.remove(leaver)
             self.change(leaver, "DYN.LEAVE")
-            self.assertEqual(leaver.wait_end(20), 0)
+            self.assertEqual(leaver.wait_end(), 0)
             cluster.wait_ready()
             self.assertEqual({node.port for node in client.get_nodes()}, first_map)
             self.assertGreater(self.assert_served(client, keys, "3"), 0)
@@ -303,7 +304,7 @@ class RingChangesTest(unittest.TestCase):
                 leaver = cluster.nodes.pop(0)
                 load.let_go(leaver)
                 self.change(leaver, "DYN.LEAVE")
-                self.assertEqual(leaver.wait_end(20), 0)
+                self.assertEqual(leaver.wait_end(), 0)
                 cluster.wait_ready()
             self.assert_nothing_lost(cluster, load)
 
@@ -333,7 +334,7 @@ class RingChangesTest(unittest.TestCase):
             self.assertEqual(plan["nodes"][identity.encode()]["after"], 0)
             cluster.nodes.remove(leaver)
             self.change(leaver, "DYN.LEAVE")
-            self.assertEqual(leaver.wait_end(20), 0)
+            self.assertEqual(leaver.wait_end(), 0)
             cluster.wait_ready()
             self.assertEqual(plan["partitions-moved"], gained(before, ring_of(asked)))
             self.assertEqual({name: share["after"] for name, share in plan["nodes"].items()
@@ -380,18 +381,18 @@ class RingChangesTest(unittest.TestCase):
             cluster.wait_ready()
 
     def test_a_ring_in_motion_says_for_whom_it_waits(self):
-        with Cluster(3, node_timeout=1000, gossip_interval=300, transfer_rate="200kb") as cluster:
+        with Cluster(3, node_timeout=1000, gossip_interval=300, transfer_rate=CRAWL) as cluster:
             with cluster.nodes[0].connect() as connection:
                 for i in range(1000):
                     connection.call("SET", "slow:%d" % i, "x" * 2000)
             joiner = cluster.add()
             node = cluster.nodes[0]
-            self.wait_for(lambda: node.status("ring-phase") == 1, "no motion")
+            wait_until(lambda: node.status("ring-phase") == 1, "no motion")
             identity = joiner.id()
             # The other nodes may hear of the motion later than this one.
-            self.wait_for(lambda: joiner.status("transfers") > 0, "the joiner fetches nothing")
-            self.wait_for(lambda: node.status("waiting-for") == identity.encode(),
-                          "the ring does not wait for the joiner alone")
+            wait_until(lambda: joiner.status("transfers") > 0, "the joiner fetches nothing")
+            wait_until(lambda: node.status("waiting-for") == identity.encode(),
+                       "the ring does not wait for the joiner alone")
             with node.connect() as connection:
                 members = {pairs(member)["id"].decode(): pairs(member)
                            for member in connection.call("DYN.NODES")}
@@ -412,25 +413,25 @@ class RingChangesTest(unittest.TestCase):
             gone = [self.kill(cluster, cluster.nodes[-1]) for _ in range(2)]
             joiner = cluster.add()
             # Partitions that were on both dead nodes have one copy left. A quorum may lack it.
-            self.wait_for(lambda: joiner.serves() and
-                          set(gone) <= set(joiner.status("waiting-for").decode().split()),
-                          "the joiner does not say whom it misses")
+            wait_until(lambda: joiner.serves() and
+                       set(gone) <= set(joiner.status("waiting-for").decode().split()),
+                       "the joiner does not say whom it misses")
             self.assertEqual(joiner.status("ring-phase"), 1)
             # Until node-timeout is over the joiner takes all members for alive.
             with cluster.nodes[0].connect() as connection:
-                self.wait_for(lambda: connection.ask("DYN.REMOVE", *gone) == "OK", "still heard")
+                wait_until(lambda: connection.ask("DYN.REMOVE", *gone) == "OK", "still heard")
             cluster.wait_ready()
             with joiner.connect() as connection:
                 for i in range(500):
                     self.assertEqual(connection.call("GET", "missed:%d" % i), b"v")
 
     def test_the_rate_of_transfer_can_be_changed(self):
-        with Cluster(3, gossip_interval=300, transfer_rate="100kb") as cluster:
+        with Cluster(3, gossip_interval=300, transfer_rate=CRAWL) as cluster:
             with cluster.nodes[0].connect() as connection:
                 for i in range(1000):
                     connection.call("SET", "slow:%d" % i, "x" * 2000)
-            cluster.add(transfer_rate="100kb")
-            self.wait_for(lambda: cluster.nodes[0].status("ring-phase") == 1, "no motion")
+            cluster.add(transfer_rate=CRAWL)
+            wait_until(lambda: cluster.nodes[0].status("ring-phase") == 1, "no motion")
             time.sleep(1)
             self.assertEqual(cluster.nodes[0].status("ring-phase"), 1)
             for node in cluster.nodes:

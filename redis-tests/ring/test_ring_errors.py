@@ -11,12 +11,13 @@ import threading
 import time
 import unittest
 
-from cluster import BINARY, Cluster, ReplyError, free_ports, pairs
+import speed
+from cluster import BINARY, PATIENT_SECONDS, Cluster, ReplyError, free_ports, pairs, wait_until
 
 NOBODY = "0123456789abcdef"  # an id in its short form, of no node
 
 
-def run(*flags, seconds=15):
+def run(*flags, seconds=PATIENT_SECONDS):
     """(status, standard output, standard error) of a node that is to end by itself."""
     done = subprocess.run([BINARY, *(str(flag) for flag in flags)], capture_output=True, text=True,
                           timeout=seconds, check=False, stdin=subprocess.DEVNULL)
@@ -24,12 +25,6 @@ def run(*flags, seconds=15):
 
 
 class RingErrors(unittest.TestCase):
-
-    def wait_for(self, condition, what, seconds=15):
-        deadline = time.monotonic() + seconds
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.05)
 
     def assert_refused(self, line, connection, *command):
         reply = connection.ask(*command)
@@ -106,14 +101,14 @@ class BadJoins(RingErrors):
     def tearDown(self):
         # The ring has not changed.
         self.assertEqual(self.c.call("DYN.HISTORY")[0][0], self.before)
-        self.assertTrue(all(node.ready(3) for node in self.cluster.nodes))
+        self.cluster.wait_ready()
 
     def alone(self, **options):
         """A node with a ring of its own."""
         node = self.cluster.new_node(seeds="", **options)
         node.start()
         self.addCleanup(node.stop)
-        self.wait_for(node.serves, "a ring of one")
+        wait_until(node.serves, "a ring of one")
         return node
 
     def test_other_settings_that_were_given(self):
@@ -131,20 +126,23 @@ class BadJoins(RingErrors):
     def slowest_write(self, node):
         """Writes through the node in the background, and returns a function that stops the writes.
         That function returns the seconds of the slowest write. No write may fail."""
-        times, done = [0], threading.Event()
+        times, failures, done = [0], [], threading.Event()
 
         def write():
             with node.connect() as connection:
                 while not done.is_set():
                     began = time.monotonic()
                     reply = connection.ask("SET", "k%d" % len(times), "v")
-                    times.append(time.monotonic() - began if reply == "OK" else float("inf"))
+                    times.append(time.monotonic() - began)
+                    if reply != "OK":
+                        failures.append(reply)
         writer = threading.Thread(target=write)
         writer.start()
 
         def slowest():
             done.set()
             writer.join()
+            self.assertEqual(failures, [])
             return max(times)
         self.addCleanup(done.set)
         return slowest
@@ -162,13 +160,13 @@ class BadJoins(RingErrors):
                              r"node [0-9a-f]{40} already: was its directory copied\?\n$" %
                              original.bus_port)
             time.sleep(0.5)
-            self.assertLess(slowest(), 0.5, "the original noticed")
+            speed.at_most("seconds for a write while a copy of its node starts", slowest(), 0.5)
             cluster.wait_ready()
             with cluster.nodes[0].connect() as connection:
                 def ports():
                     return sorted(pairs(member)["bus-port"] for member in
                                   connection.call("DYN.NODES"))
-                self.wait_for(lambda: ports() == sorted(n.bus_port for n in cluster.nodes), ports)
+                wait_until(lambda: ports() == sorted(n.bus_port for n in cluster.nodes), ports)
 
     def test_a_copy_that_starts_while_its_original_stands_still(self):
         with Cluster(3, gossip_interval=300, node_timeout=1500) as cluster:
@@ -186,14 +184,15 @@ class BadJoins(RingErrors):
                     time.sleep(0.5)
                     copy.start()
                     self.addCleanup(copy.kill)
-                    self.wait_for(lambda: copy.bus_port in ports(), "the copy takes the place")
+                    wait_until(lambda: copy.bus_port in ports(), "the copy takes the place")
                 finally:
                     original.process.send_signal(signal.SIGCONT)
                 self.assertEqual(copy.wait_end(), 1, copy.log())
-                self.wait_for(lambda: original.bus_port in ports(), original.log)
-            with original.connect() as connection:
-                self.wait_for(lambda: all(connection.ask("SET", key, "v") == "OK" for key in range(20)),
-                              original.log, seconds=6)
+                wait_until(lambda: original.bus_port in ports(), original.log)
+            with original.connect() as connection, speed.within("until the original serves", 6):
+                wait_until(lambda: all(connection.ask("SET", key, "v") == "OK"
+                                       for key in range(20)),
+                           original.log)
 
     def test_a_node_whose_data_is_of_nobody(self):
         node = self.alone(fsync="always")
@@ -222,7 +221,7 @@ class BadJoins(RingErrors):
         node.stop()
         node.seeds = self.peer
         node.start()
-        self.wait_for(lambda: "they are not mixed (neither is empty)" in node.log(), node.log)
+        wait_until(lambda: "they are not mixed (neither is empty)" in node.log(), node.log)
         with node.connect() as connection:
             self.assertEqual(connection.call("GET", "mine"), b"v")
             self.assertEqual(len(connection.call("DYN.NODES")), 1)
@@ -238,7 +237,7 @@ class BadJoins(RingErrors):
         node = self.cluster.new_node(announce_bus_port=self.cluster.nodes[2].bus_port)
         node.start()
         self.addCleanup(node.stop)
-        self.wait_for(lambda: "to take its place use DYN.REPLACE" in node.log(), node.log)
+        wait_until(lambda: "to take its place use DYN.REPLACE" in node.log(), node.log)
 
     def test_a_place_that_is_not_free(self):
         living = self.cluster.nodes[2].id()
@@ -248,7 +247,7 @@ class BadJoins(RingErrors):
             node = self.cluster.new_node(replace=replaced)
             node.start()
             self.addCleanup(node.stop)
-            self.wait_for(lambda: "not taken into a ring" in node.log(), node.log)
+            wait_until(lambda: "not taken into a ring" in node.log(), node.log)
             self.assertRegex(node.log(), "not taken into a ring: " + why)
             with node.connect() as connection:
                 self.assert_refused("LOADING", connection, "GET", "k")
@@ -333,9 +332,9 @@ class WhoIsOut(RingErrors):
             a, b, c, d = cluster.nodes
             gone = b.id()
             b.kill()
-            self.wait_for(lambda: "node %s does not answer" % gone in a.log() and
-                          "node %s does not answer" % gone in c.log() and
-                          "node %s does not answer" % gone in d.log(), "a killed node is alive")
+            wait_until(lambda: "node %s does not answer" % gone in a.log() and
+                       "node %s does not answer" % gone in c.log() and
+                       "node %s does not answer" % gone in d.log(), "a killed node is alive")
             with a.connect() as connection:
                 self.assertEqual(connection.call("DYN.REMOVE", gone), "OK")
             cluster.nodes.remove(b)
@@ -377,10 +376,10 @@ class Seeds(RingErrors):
             late = cluster.new_node(seeds="127.0.0.1:%d,nowhere.invalid:17001" % node.bus_port)
             late.start()
             self.addCleanup(late.stop)
-            self.wait_for(lambda: "waiting for a ring" in late.log(), late.log)
+            wait_until(lambda: "waiting for a ring" in late.log(), late.log)
             self.assertIn("127.0.0.1:%d (no answer), nowhere.invalid:17001 (no answer)" %
                           node.bus_port, late.log())
-            self.wait_for(lambda: "bus link to nowhere.invalid:17001 ended" in late.log(), late.log)
+            wait_until(lambda: "bus link to nowhere.invalid:17001 ended" in late.log(), late.log)
             with late.connect() as connection:
                 self.assert_refused("LOADING", connection, "GET", "k")
                 self.assert_refused("LOADING", connection, "DYN.SETTINGS")

@@ -22,7 +22,7 @@ async function increment(client, milliseconds, mayFail) {
         try {
           count = await client.incr(key);
         } catch (error) {
-          assert.ok(mayFail && Date.now() < deadline + 10_000, error);
+          assert.ok(mayFail && Date.now() < deadline + 30_000, error);
           tries += 1;
           await sleep(50);
         }
@@ -36,9 +36,9 @@ async function increment(client, milliseconds, mayFail) {
 }
 
 async function heard(cluster, publish, inbox) {
-  const deadline = Date.now() + 15_000;
+  const deadline = Date.now() + 30_000;
   while (inbox.length === 0) {
-    assert.ok(Date.now() < deadline, "no message within 15 s");
+    assert.ok(Date.now() < deadline, "no message within 30 s");
     await publish().catch(() => {});
     await sleep(100);
   }

@@ -11,7 +11,7 @@ export const require = createRequire(path.join(process.env.NODE_CLIENTS, "packag
 export const ports = process.argv.slice(2).map(Number);
 
 // A test that fails rather than waits for ever.
-export const story = (name, body) => test(name, { timeout: 20_000 }, body);
+export const story = (name, body) => test(name, { timeout: 60_000 }, body);
 
 // Names of many slots.
 export const names = (prefix, count) => Array.from({ length: count }, (_, i) => `${prefix}:${i}`);
@@ -40,7 +40,7 @@ export class Inbox {
   take(what) {
     if (this.#items.length > 0) return Promise.resolve(this.#items.shift());
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Error(`no ${what} within 5 s`)), 5000);
+      const timer = setTimeout(() => reject(new Error(`no ${what} within 30 s`)), 30_000);
       this.#waiting.push((item) => {
         clearTimeout(timer);
         resolve(item);

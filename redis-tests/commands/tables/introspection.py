@@ -95,9 +95,11 @@ LOGS = """
     slowlog nosuch
     slowlog
     slowlog help x
+    config set slowlog-log-slower-than -1
     slowlog reset
     slowlog len
     slowlog get
+    config set slowlog-log-slower-than 10000
     latency history
     latency history x
     latency graph
@@ -110,10 +112,10 @@ LOGS = """
     latency help x
     config set latency-monitor-threshold 50
     debug sleep 0.06
+    config set latency-monitor-threshold 0
     latency history COMMAND
     latency reset command
     latency reset command
-    config set latency-monitor-threshold 0
 """
 
 REST = """
