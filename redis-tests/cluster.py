@@ -115,11 +115,14 @@ class Connection:
     def send(self, *arguments):
         self.socket.sendall(encoded(*arguments))
 
-    def _fill(self):
+    def _receive(self):
         data = self.socket.recv(1 << 16)
         if not data:
             raise ConnectionError("closed by the server")
-        self.buffer += data
+        return data
+
+    def _fill(self):
+        self.buffer += self._receive()
 
     def closed_by_server(self):
         """True when the server closes the connection without another byte."""
@@ -136,8 +139,11 @@ class Connection:
         return line
 
     def _take(self, count):
-        while len(self.buffer) < count:
-            self._fill()
+        if len(self.buffer) < count:
+            grown = bytearray(self.buffer)  # appending to bytes would take quadratic time
+            while len(grown) < count:
+                grown += self._receive()
+            self.buffer = bytes(grown)
         data, self.buffer = self.buffer[:count], self.buffer[count:]
         return data
 
