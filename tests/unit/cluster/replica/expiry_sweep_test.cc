@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "storage/collection/collection.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/times.h"
 
