@@ -36,7 +36,7 @@ struct SimulationResult {
   uint64_t events = 0;
   FaultHits hits;
   Checker::Counts counts;
-  Upgrades::Counts upgrades;
+  Upgrades::Counts upgrades = {};
 };
 
 SimulationResult Simulate(const SimulationOptions& options);

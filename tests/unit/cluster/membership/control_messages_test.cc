@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tests/unit/cluster/messages/frame_reader.h"
+#include "tests/unit/cluster/messages/level0_form.h"
 
 namespace cartwheel {
 namespace {
@@ -21,6 +22,7 @@ std::vector<ControlMessage> OneOfEach() {
   probe.members = 3;
   probe.has_data = probe.joining = true;
   probe.replaces = 77;
+  probe.release = kThisRelease;
   SeedAnswer answer;
   answer.asked = "seed:1";
   answer.ring = 6;
@@ -36,6 +38,7 @@ std::vector<ControlMessage> OneOfEach() {
   request.member.zone = "rack";
   request.member.weight_thousandths = 1500;
   request.replaces = 78;
+  request.release = kThisRelease;
   return {Digest{1, 2, 3, true, 4},
           StatePush{true, true, "state"},
           StateAsk{true},
@@ -86,10 +89,11 @@ TEST(ControlMessages, CutOrUnknownFramesAreRefused) {
     const std::string frame = EncodeControl(message);
     const FrameReader reader(frame);
     const std::vector<std::string_view> fields(reader.fields().begin(), reader.fields().end());
+    const size_t shortest = FrameReader(EncodeControl(AsOfLevel0(message))).fields()[0].size();
     for (size_t length = 0; length < fields[0].size(); ++length) {
       std::vector<std::string_view> cut = fields;
       cut[0] = fields[0].substr(0, length);
-      EXPECT_FALSE(DecodeControl(cut).has_value());
+      EXPECT_EQ(DecodeControl(cut).has_value(), length == shortest);
     }
     for (size_t count = 0; count < fields.size(); ++count) {
       EXPECT_FALSE(DecodeControl(std::span(fields).first(count)).has_value());

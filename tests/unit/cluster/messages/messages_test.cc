@@ -7,6 +7,7 @@
 
 #include "base/random.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
+#include "tests/unit/cluster/messages/level0_form.h"
 
 namespace cartwheel {
 namespace {
@@ -111,8 +112,8 @@ std::vector<DataMessage> Samples() {
       scanned,
       CountRequest{12, 13, 14, "partitions"},
       CountResponse{15, 305, "\x10\x01"},
-      Ping{17, 18, {19, 20}, true, true},
-      Pong{19, 20, {21, 22}, true},
+      Ping{17, 18, {19, 20}, true, true, kThisRelease},
+      Pong{19, 20, {21, 22}, true, kThisRelease},
       HoldsRequest{20, 21, 22, "key", "context"},
       HoldsResponse{23, true, 306},
       LeavesRequest{31, 32, "leaves"},
@@ -178,10 +179,11 @@ TEST(MessagesTest, ShortFramesAreRefused) {
   for (const DataMessage& message : Samples()) {
     const std::string frame = FrameOf(message);
     const FrameReader reader(frame);
+    const size_t shortest = FrameReader(FrameOf(AsOfLevel0(message))).fields()[0].size();
     for (size_t length = 0; length < reader.fields()[0].size(); ++length) {
       std::vector<std::string_view> cut(reader.fields().begin(), reader.fields().end());
       cut[0] = cut[0].substr(0, length);
-      EXPECT_FALSE(ReadAndWrite(cut).has_value()) << message.index() << " at " << length;
+      EXPECT_EQ(ReadAndWrite(cut).has_value(), length == shortest) << message.index();
     }
     if (reader.fields().size() > 1) {
       EXPECT_FALSE(ReadAndWrite(reader.fields().first(reader.fields().size() - 1)).has_value());

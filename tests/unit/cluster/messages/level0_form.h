@@ -1,0 +1,20 @@
+// The form in which a node of level 0 sends a message: without the optional end of its head.
+#pragma once
+
+#include <variant>
+
+#include "cluster/api/release.h"
+
+namespace cartwheel {
+
+template <typename... Messages>
+std::variant<Messages...> AsOfLevel0(std::variant<Messages...> message) {
+  std::visit(
+      [](auto& m) {
+        if constexpr (requires { m.release; }) m.release = Release();
+      },
+      message);
+  return message;
+}
+
+}  // namespace cartwheel
