@@ -254,13 +254,21 @@ class Run : public WorldObserver {
     options_.cell ? nemesis_.Begin(*options_.cell) : nemesis_.Begin();
     if (upgrades_) upgrades_->Begin();
     RunFor(options_.seconds * kSecond);
-    if (upgrades_) upgrades_->Stop();
+    if (upgrades_) AwaitRise();
     nemesis_.Stop();
     RunFor(5 * kSecond);
     workload_.Stop();
     carts_.Stop();
     feeds_.Stop();
     queues_.Stop();
+  }
+
+  // A rise needs a moment in which all members answer. So the faults go on for a while.
+  void AwaitRise() {
+    for (int64_t i = 0; Fine() && !upgrades_->has_risen() && i < options_.seconds; ++i) {
+      RunFor(3 * kSecond);
+    }
+    upgrades_->Stop();
   }
 
   void CompleteUpgrade() {

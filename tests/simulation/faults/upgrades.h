@@ -26,6 +26,7 @@ class Upgrades {
   Upgrades(World* world, uint64_t seed);
 
   void Begin();
+  bool has_risen() const { return !risen_.empty(); }
   // From now on every node keeps its release.
   void Stop() { stopped_ = true; }
   // Call this once the ring has been calm for a while. Upgrades the remaining nodes.
