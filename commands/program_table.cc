@@ -19,15 +19,15 @@ void AddPrograms(std::span<const CommandRow> rows, Rows* all) {
   }
 }
 
-Rows AllPrograms() {
+}  // namespace
+
+std::vector<const CommandRow*> AllPrograms() {
   Rows rows;
   for (const CommandFamily& family : ProgramFamilies()) AddPrograms(family.rows, &rows);
   rows.push_back(&kMemoryUsage);
   for (const CommandRow* row : {&kOverwrite, &kChangeElements, &kExpireKey}) rows.push_back(row);
   return rows;
 }
-
-}  // namespace
 
 std::span<const CommandFamily> ProgramFamilies() {
   static const CommandFamily kFamilies[] = {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "commands/command_row.h"
 
@@ -94,6 +95,8 @@ inline constexpr CommandRow kMemoryUsage = {
     "key [SAMPLES count]",
     "the size of the stored record with all its versions; nothing is sampled"};
 
+// All rows that a home can run, with subcommands and the programs that only nodes start.
+std::vector<const CommandRow*> AllPrograms();
 // Finds a row by its full name in lower case, such as "object|encoding". Returns nullptr if there
 // is none.
 const CommandRow* FindProgram(std::string_view name);
