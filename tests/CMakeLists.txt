@@ -33,6 +33,8 @@ unit_test(commands)
 unit_test(cluster)
 unit_test(legacy legacy_conversion)
 unit_test(server)
+add_library(formats INTERFACE)  # no folder of the server has this name
+unit_test(formats server)
 foreach(test unit_storage unit_server)
   if(TEST ${test})
     set_tests_properties(${test} PROPERTIES LABELS "unit;threads")

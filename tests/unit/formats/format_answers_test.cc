@@ -1,0 +1,216 @@
+// Many fields of messages have a grammar of their own, which only their handler knows. This test
+// spells such fields by the grammar, gives the requests to a node, and freezes the node's answers.
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+
+#include "base/coding.h"
+#include "cluster/messages/messages.h"
+#include "cluster/node/node.h"
+#include "cluster/requests/waiting/waiting_room.h"
+#include "commands/notification.h"
+#include "storage/memory/memory_engine.h"
+#include "tests/unit/cluster/messages/frame_reader.h"
+#include "tests/unit/formats/frozen_values.h"
+#include "tests/unit/formats/samples.h"
+
+namespace cartwheel::frozen {
+namespace {
+
+constexpr uint64_t kSettledEpoch = 3;
+constexpr uint64_t kSettledPlacement = 5;
+constexpr Stamp kSent = {1, 1};
+
+std::string BytesOfObject(const Object& object) {
+  std::string bytes;
+  EncodeObject(object, &bytes);
+  return bytes;
+}
+
+std::string Varints(std::initializer_list<uint64_t> numbers) {
+  std::string bytes;
+  for (const uint64_t number : numbers) PutVarint(&bytes, number);
+  return bytes;
+}
+
+// db:varint key:bytes, in database 1
+std::string Named(std::string_view key) { return Varints({1, key.size()}).append(key); }
+
+std::string WithLength(std::string_view bytes) {
+  std::string out;
+  PutFixed32(&out, static_cast<uint32_t>(bytes.size()));
+  return out.append(bytes);
+}
+
+std::string Placed(const Position& position) {
+  std::string bytes;
+  PutPosition(position, &bytes);
+  return bytes;
+}
+
+// Node A of the settled ring. Database 1 has a string and a set.
+class FormatOfAnswers : public testing::Test {
+ protected:
+  void Start(Evicts evicts = Evicts::kNothing) {
+    NodeOptions options;
+    options.id = kNodeA;
+    options.self = SettledRing().members[0];
+    options.evicts = evicts;
+    Effects effects;
+    auto node =
+        Node::Start(options, &engine_, ImageOf({.state = BytesOf(SettledRing())}), now_, &effects);
+    ASSERT_TRUE(node) << node.error().message;
+    node_ = *std::move(node);
+  }
+
+  void Fill() {
+    engine_.Put(string_place_, RecordOf(1, "string", string_));
+    engine_.Put(PlaceOf(1, "set"), RecordOf(1, "set", set_));
+  }
+
+  // Lets the node begin its background work.
+  void Wait() {
+    Effects effects;
+    for (int i = 0; i < 100; ++i) {
+      now_.mono_us += 1000;
+      node_->Step(now_, Tick(), &effects);
+    }
+  }
+
+  // Returns the frames that answer the request.
+  template <typename Request>
+  std::string Ask(const Request& request, NodeId from = kNodeB) {
+    std::string frame;
+    Encode(request, &frame);
+    Effects effects;
+    now_.mono_us += 1000;
+    node_->Step(now_, FrameReceived{from, FrameReader(frame).fields()}, &effects);
+    std::string answers;
+    for (const Send& send : effects.outbox.sends) {
+      if (send.response) answers += effects.outbox.CopyFrame(send);
+    }
+    EXPECT_NE(answers, "") << "no answer to type " << int{Request::kType};
+    EXPECT_EQ(node_->counters().messages_bad, 0U) << "after type " << int{Request::kType};
+    return answers;
+  }
+
+  // The sample has the request, and then its answers.
+  template <typename Request>
+  void Check(Samples* samples, const std::string& name, const Request& request) {
+    std::string frame;
+    Encode(request, &frame);
+    samples->Check(name, frame + Ask(request));
+  }
+
+  const Object string_ = StringOf("value");
+  const Object set_ = After({{"sadd", "k", "member"}}).object;
+  const Position string_place_ = PlaceOf(1, "string");
+  const uint64_t string_hash_ = VersionHash(string_place_, string_);
+  const uint16_t slot_ = string_place_.slot;
+  Now now_ = {.mono_us = 1'000'000, .wall_ms = kWallMs + 1000};
+  MemoryEngine engine_;
+  std::unique_ptr<Node> node_;
+};
+
+TEST_F(FormatOfAnswers, ToRoundsAndReadsStayAsFrozen) {
+  Samples samples(0, "answers_to_requests");
+  ASSERT_NO_FATAL_FAILURE(Start());
+  // The asker has the string, lacks the set, and has a key that the node lacks.
+  const std::string keys = Named("string") + BytesOfNumbers({string_hash_}) + Named("set") +
+                           BytesOfNumbers({0}) + Named("other") + BytesOfNumbers({7});
+  const std::string name = BytesOfNumbers({0x7172737475767778});
+  ProgramOutcome outcome;
+  outcome.reply = ":1\r\n";
+  outcome.changed = true;
+  outcome.events = {{{1, "set"}, "sadd", kNotifySet}};
+  outcome.ends = {4};
+  outcome.published = {{"channel", "message"}};
+  std::string receipt;
+  EncodeOutcome(outcome, &receipt);
+  samples.Check("outcome", receipt, [&](const std::string& bytes) {
+    ProgramOutcome decoded;
+    return DecodeOutcome(bytes, &decoded) && decoded == outcome;
+  });
+
+  Check(&samples, "writes",
+        WritesRequest{.request = 1,
+                      .epoch = kSettledEpoch,
+                      .stamp = kSent,
+                      .writes = Named("string") + WithLength(BytesOfObject(string_)) +
+                                Named("set") + WithLength(BytesOfObject(set_)),
+                      .receipts = name + WithLength(receipt),
+                      .slot = slot_});
+  Check(&samples, "confirm",
+        ConfirmRequest{
+            .request = 2, .epoch = kSettledEpoch, .keys = keys, .names = name, .slot = slot_});
+  Check(&samples, "inquiry", InquiryRequest{kSettledEpoch, name + BytesOfNumbers({9})});
+  Check(&samples, "same", SameRequest{3, kSettledEpoch, keys});
+  Check(&samples, "scan", ScanRequest{10, kSettledEpoch, 1, CursorOfSlot(slot_), slot_, 10});
+  Check(&samples, "count", CountRequest{11, kSettledEpoch, 1, Varints({0, 1, 2, 3, 4, 5, 6, 7})});
+  Check(&samples, "tickets", TicketsRequest{kSettledEpoch, true, 0, Varints({5, 300})});
+  samples.Check("ticket_sum", BytesOfNumbers({TicketSum(300)}));
+
+  const KeyChange change = {{300, "key"}, string_hash_};
+  std::string changes;
+  AppendKeyChange(change, &changes);
+  samples.Check("key_change", changes, [&](const std::string& bytes) {
+    const auto decoded = DecodeKeyChanges(bytes).value_or(std::vector<KeyChange>());
+    return decoded.size() == 1 && decoded[0].key == change.key &&
+           decoded[0].version == change.version;
+  });
+}
+
+TEST_F(FormatOfAnswers, ToRepairStayAsFrozen) {
+  Samples samples(0, "answers_to_repair");
+  Fill();
+  ASSERT_NO_FATAL_FAILURE(Start());
+  const uint64_t leaf = Bucket(string_place_, 1).number();
+  const auto check_tree = [&](const std::string& name, TreeLevel level, uint64_t index,
+                              bool brief) {
+    const std::string entries = Varints({index}) + BytesOfNumbers({7});
+    Check(&samples, name,
+          TreeRequest{1, kSettledEpoch, level, true, kSettledPlacement, brief, {}, entries});
+  };
+  check_tree("root", TreeLevel::kRoot, 0, false);
+  check_tree("slot", TreeLevel::kSlot, slot_, false);
+  check_tree("brief_bucket", TreeLevel::kBucket, leaf, true);
+  check_tree("leaf", TreeLevel::kLeaf, leaf, false);
+
+  Check(&samples, "leaves",
+        LeavesRequest{2, kSettledEpoch,
+                      Varints({leaf}) + BytesOfNumbers({SumOf(engine_, Bucket(string_place_, 1))}) +
+                          Varints({leaf}) + BytesOfNumbers({7})});
+
+  // The gainer has nothing in the slot. Then it has all but the string's leaf.
+  const auto check_transfer = [&](const std::string& name, const std::string& slots) {
+    Check(&samples, name, TransferRequest{4, kSettledEpoch, kSettledPlacement, {}, 1 << 20, slots});
+  };
+  check_transfer("transfer_of_empty_slot", Varints({slot_, 0, 1}));
+  check_transfer(
+      "transfer_by_sums",
+      Varints({slot_, 1, string_place_.leaf() % kBucketsPerSlot, 1}) + BytesOfNumbers({7}));
+
+  Wait();  // until the node knows that it has no left-overs
+  Check(&samples, "reap",
+        ReapRequest{3, kSettledEpoch,
+                    Placed(string_place_) + BytesOfNumbers({7}) + Placed(PlaceOf(1, "other")) +
+                        BytesOfNumbers({7})});
+}
+
+TEST_F(FormatOfAnswers, OfACacheStayAsFrozen) {
+  Samples samples(0, "answers_of_cache");
+  ASSERT_NO_FATAL_FAILURE(Start(Evicts::kAll));
+  // B says that C has missed a write, and C then asks.
+  const std::string note = BytesOfNumbers({kNodeC}) + Varints({300}) + BytesOfNumbers({kTime});
+  Wait();
+  Ask(MissesRequest{kSettledEpoch, kSent, 0, note});
+  const FrameReader answer(Ask(MissesRequest{kSettledEpoch, kSent, 0, ""}, kNodeC));
+  MissesResponse response;
+  ASSERT_TRUE(Decode(answer.fields(), &response));
+  samples.Check("miss_note", response.notes,
+                [&](const std::string& bytes) { return bytes == note; });
+}
+
+}  // namespace
+}  // namespace cartwheel::frozen

@@ -1,0 +1,306 @@
+// The files of a data directory: the tree, the log, the note of the last run, the control file.
+#include <gtest/gtest.h>
+#include <lmdb.h>
+
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/coding.h"
+#include "server/process/data_directory.h"
+#include "storage/control_file.h"
+#include "storage/lmdb/lmdb_engine.h"
+#include "storage/lmdb/log/logged_changes.h"
+#include "storage/lmdb/tree/tree_handles.h"
+#include "tests/unit/formats/frozen_values.h"
+#include "tests/unit/formats/samples.h"
+#include "tests/unit/storage/engine_harness.h"
+
+namespace cartwheel::frozen {
+namespace {
+
+constexpr uint64_t kMapBytes = 16 << 20;
+constexpr uint64_t kSegmentBytes = 256 << 10;
+
+// Whether the engine opens the directory, and then has exactly these records and hints.
+bool OpensWith(const std::string& directory, const RecordMap& expected) {
+  LmdbOptions options;
+  options.dir = directory;
+  options.segment_bytes = kSegmentBytes;
+  options.reserve_bytes = 64 << 10;
+  const auto engine = LmdbEngine::Open(std::move(options));
+  EXPECT_TRUE(engine) << engine.error().message;
+  if (!engine) return false;
+  RecordMap found = AllRecords(**engine);
+  CheckSums(**engine, found);
+  const auto add = [&found](const Position& position, std::string_view image) {
+    return found.emplace(position, image).second;
+  };
+  return (*engine)->Scan(HintPosition(0, {}), HintPosition(UINT64_MAX, kLastPosition), add) &&
+         found == expected;
+}
+
+// --- the tree ---
+
+// Reads and writes an LMDB file without Tree. The sample has the rows, and not LMDB's pages.
+//   tables := { name:bytes rows:bytes }
+//   rows   := { key:bytes value:bytes }
+class RawTree {
+ public:
+  explicit RawTree(const std::string& path) {
+    CHECK(mdb_env_create(&env_) == 0 && mdb_env_set_maxdbs(env_, 16) == 0);
+    CHECK(mdb_env_set_mapsize(env_, kMapBytes) == 0);
+    CHECK(mdb_env_open(env_, path.c_str(), MDB_NOSUBDIR, 0600) == 0);
+    CHECK(mdb_txn_begin(env_, nullptr, 0, &txn_) == 0);
+  }
+  RawTree(const RawTree&) = delete;
+  RawTree& operator=(const RawTree&) = delete;
+  ~RawTree() {
+    EXPECT_EQ(mdb_txn_commit(txn_), 0);
+    mdb_env_close(env_);
+  }
+
+  std::string Tables() {
+    std::string tables;
+    const std::string names = Rows(nullptr);
+    for (Reader in(names); !in.done(); in.Bytes()) {
+      const std::string name(in.Bytes());
+      PutBytes(&tables, name);
+      PutBytes(&tables, Rows(name.c_str()));
+    }
+    return tables;
+  }
+
+  void SetTables(std::string_view tables) {
+    for (Reader in(tables); in.ok() && !in.done();) {
+      const MDB_dbi table = Open(std::string(in.Bytes()).c_str());
+      for (Reader rows(in.Bytes()); !rows.done();) {
+        MDB_val key = ValueOf(rows.Bytes());
+        MDB_val value = ValueOf(rows.Bytes());
+        CHECK(mdb_put(txn_, table, &key, &value, 0) == 0);
+      }
+    }
+  }
+
+ private:
+  MDB_dbi Open(const char* name) {
+    MDB_dbi table = 0;
+    CHECK(mdb_dbi_open(txn_, name, MDB_CREATE, &table) == 0);
+    return table;
+  }
+
+  std::string Rows(const char* name) {
+    MDB_cursor* cursor = nullptr;
+    CHECK(mdb_cursor_open(txn_, Open(name), &cursor) == 0);
+    std::string rows;
+    MDB_val key;
+    MDB_val value;
+    while (mdb_cursor_get(cursor, &key, &value, MDB_NEXT) == 0) {
+      PutBytes(&rows, ViewOf(key));
+      PutBytes(&rows, ViewOf(value));
+    }
+    mdb_cursor_close(cursor);
+    return rows;
+  }
+
+  MDB_env* env_ = nullptr;
+  MDB_txn* txn_ = nullptr;
+};
+
+RecordMap RecordsAndHints() {
+  RecordMap records;
+  for (const char* key : {"a", "b", "{a}c"}) {
+    for (const uint32_t db : {0, 1}) records[PlaceOf(db, key)] = RecordOf(db, key, StringOf(key));
+  }
+  const Object deleted = After({{"sadd", "k", "a"}, {"srem", "k", "a"}}).object;
+  records[PlaceOf(1, "deleted")] = RecordOf(1, "deleted", deleted);
+  for (const NodeId node : {kNodeB, kNodeC}) {
+    records[HintPosition(node, PlaceOf(0, "hinted"))] = RecordOf(0, "hinted", StringOf("hint"));
+  }
+  return records;
+}
+
+std::string TablesAfterCheckpoint(const RecordMap& records, const LeafChanges& leaves,
+                                  const LogMark& mark) {
+  const ScratchDirectory directory;
+  const std::string path = directory.path() + "/tree.mdb";
+  ObjectBuffer buffer;
+  for (const auto& [position, image] : records) buffer.Copy(position, image, 1);
+  {
+    const auto tree = Tree::Open(path, kMapBytes);
+    EXPECT_TRUE(tree && (*tree)->WriteBatch({buffer.InOrder(), &leaves, mark}, {}));
+  }
+  return RawTree(path).Tables();
+}
+
+TEST(FormatOfTree, StaysAsFrozen) {
+  const RecordMap records = RecordsAndHints();
+  const Position fine = PlaceOf(1, "a");
+  const LogMark mark = {.sequence = 1234, .segment = 56};
+  const auto reads = [&](const std::string& tables) {
+    const ScratchDirectory directory;
+    const std::string path = directory.path() + "/tree.mdb";
+    RawTree(path).SetTables(tables);
+    {
+      const auto tree = Tree::Open(path, kMapBytes);
+      LeafTable leaves;
+      if (!tree || !(*tree)->LoadLeaves(&leaves)) return false;
+      const LogMark found = (*tree)->LoadMark().value_or(LogMark());
+      if (found.sequence != mark.sequence || found.segment != mark.segment) return false;
+      const auto sum = leaves.SumOfFine(fine.slot, fine.fine_leaf(), fine.fine_leaf() + 1);
+      if (sum != HeadOf(records.at(fine)).version_hash) return false;
+    }
+    return OpensWith(directory.path(), records);
+  };
+  Samples(0, "tree").Check(
+      "tables", TablesAfterCheckpoint(records, {.recounted = {}, .fine_slots = {fine.slot}}, mark),
+      reads);
+}
+
+// --- the log ---
+
+// `write` fills a new log. Its replay must leave `expected`.
+void CheckLog(Samples* samples, const std::string& name, const RecordMap& expected,
+              const std::function<void(Log*)>& write) {
+  const std::string segment = "/log-0000000001";
+  const ScratchDirectory written;
+  LogOptions options;
+  options.files = PosixFileSystem();
+  options.directory = written.path();
+  options.segment_bytes = kSegmentBytes;
+  options.salt = 0x5a175a175a175a17;
+  const auto log = Log::Open(options, {}, [](const LogRecord&) { return Result<void>(); });
+  ASSERT_TRUE(log) << log.error().message;
+  write(log->get());
+  ASSERT_TRUE((*log)->Write());
+  // The number of zeros behind the records is no part of the format.
+  const std::string used = ContentsOf(written.path() + segment).substr(0, (*log)->segment_offset());
+  samples->Check(name, used, [&](const std::string& bytes) {
+    const ScratchDirectory directory;
+    SetContents(directory.path() + segment, bytes + std::string(4096, '\0'));
+    return OpensWith(directory.path(), expected);
+  });
+}
+
+TEST(FormatOfLog, StaysAsFrozen) {
+  Samples samples(0, "log");
+  const Position place = PlaceOf(0, "k");
+  const std::string string = RecordOf(0, "k", StringOf("value"));
+  CheckLog(&samples, "records_and_hints", RecordsAndHints(), [](Log* log) {
+    for (const auto& [position, image] : RecordsAndHints()) log->Append(position, image);
+  });
+  CheckLog(&samples, "drop_after_sync", {{place, string}}, [&](Log* log) {
+    log->Append(place, string);
+    const uint64_t sequence = log->Append(PlaceOf(0, "gone"), RecordOf(0, "gone", StringOf("v")));
+    EXPECT_TRUE(log->Write());
+    log->NoteSynced(sequence);
+    log->Append(PlaceOf(0, "gone"), {});
+  });
+
+  const std::string large = RecordOf(0, "k", StringOf(std::string(100'000, 'v')));
+  CheckLog(&samples, "parts", {{place, large}}, [&](Log* log) {
+    LargeWrites writes(0, 40'000);
+    writes.Add(place, RecordDraft(Bytes(large)));
+    while (!writes.empty()) writes.AppendPart(log);
+  });
+
+  const Copy hash = LargeHash();
+  const auto open = [&place](const Object& object, uint64_t mark) {
+    return OpenRecord{VersionHash(place, object), mark, 0, "k", object};
+  };
+  const OpenRecord before = open(hash.object, 0);
+  const Copy changed =
+      After({{"hset", "k", "3", "changed", "new", "v"}, {"hdel", "k", "30"}}, hash);
+  const OpenRecord after = open(changed.object, kActorA.birth);
+  CheckLog(&samples, "change", {{place, after.Encode()}}, [&](Log* log) {
+    std::string change;
+    EXPECT_TRUE(EncodeLoggedChange(place, before, after, SIZE_MAX, &change));
+    log->Append(place, before.Encode());
+    log->Append(kChangePosition, change);
+  });
+}
+
+// --- small files ---
+
+// The note of the last run has its own inode, which differs from run to run. So this file system
+// keeps a single file in a string.
+class OneFile final : public FileSystem {
+ public:
+  Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode) override {
+    EXPECT_EQ(path, "store/run");
+    return std::make_unique<Handle>(&bytes);
+  }
+  Result<std::vector<std::string>> List(const std::string&) override {
+    return std::vector<std::string>{"run"};
+  }
+  Result<void> Remove(const std::string&) override { return {}; }
+  Result<void> SyncDirectory(const std::string&) override { return {}; }
+
+  std::string bytes;
+
+ private:
+  class Handle final : public File {
+   public:
+    explicit Handle(std::string* contents) : contents_(contents) {}
+    Result<void> Write(uint64_t offset, std::string_view part) override {
+      contents_->replace(offset, part.size(), part);
+      return {};
+    }
+    Result<std::string> ReadAll() override { return *contents_; }
+    Result<void> Allocate(uint64_t) override { return {}; }
+    Result<void> Truncate(uint64_t) override { return {}; }
+    Result<FileIdentity> Identity() override { return FileIdentity{.inode = 0x123456}; }
+    Result<void> Sync() override { return {}; }
+
+   private:
+    std::string* contents_;
+  };
+};
+
+TEST(FormatOfLastRun, StaysAsFrozen) {
+  Samples samples(0, "last_run");
+  const auto check = [&samples](const std::string& name, const LastRun& run) {
+    OneFile written;
+    ASSERT_TRUE(WriteLastRun(&written, "store", run));
+    samples.Check(name, written.bytes, [&](const std::string& bytes) {
+      OneFile file;
+      file.bytes = bytes;
+      const auto read = ReadLastRun(&file, "store").value_or(std::nullopt);
+      return read && read->closed == run.closed && read->synced == run.synced &&
+             read->dropped == run.dropped && read->boot == run.boot && !read->copied;
+    });
+  };
+  const std::string boot = "01234567-89ab-cdef-0123-456789abcdef";
+  check("closed", {.closed = true, .boot = boot});
+  check("synced", {.synced = true, .boot = boot});
+  check("dropped_in_unknown_boot", {.dropped = true, .boot = ""});
+}
+
+// The sample has both files, as { contents:bytes }.
+TEST(FormatOfControlFile, StaysAsFrozen) {
+  const std::string first = ImageOf({});
+  const std::string last = ImageOf({.state = BytesOf(SettledRing())});
+  const ScratchDirectory written;
+  {
+    ControlFile file(PosixFileSystem(), written.path());
+    ASSERT_TRUE(file.Read() && file.Write(BytesOfNumbers({kNodeA}) + first));
+    auto directory = DataDirectory::Open(written.path());
+    ASSERT_TRUE(directory && directory->WriteControl(last));
+  }
+  std::string files;
+  for (const char* name : {"/node.0", "/node.1"}) {
+    PutBytes(&files, ContentsOf(written.path() + name));
+  }
+  Samples(0, "control_file").Check("both_files", files, [&](const std::string& bytes) {
+    const ScratchDirectory scratch;
+    Reader in(bytes);
+    for (const char* name : {"/node.0", "/node.1"}) SetContents(scratch.path() + name, in.Bytes());
+    const auto directory = DataDirectory::Open(scratch.path());
+    return directory && directory->id() == kNodeA && directory->control() == last;
+  });
+}
+
+}  // namespace
+}  // namespace cartwheel::frozen

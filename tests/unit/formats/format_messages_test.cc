@@ -1,0 +1,412 @@
+// The frames of the bus, one sample for each type at least. Within a message all numbers differ,
+// and each flag has its own pattern over the samples. So no two parts can change places unnoticed.
+#include <gtest/gtest.h>
+
+#include <set>
+#include <string>
+#include <variant>
+
+#include "cluster/membership/control_messages.h"
+#include "cluster/messages/hello.h"
+#include "cluster/messages/messages.h"
+#include "commands/notification.h"
+#include "tests/unit/cluster/messages/frame_reader.h"
+#include "tests/unit/formats/frozen_values.h"
+#include "tests/unit/formats/samples.h"
+
+namespace cartwheel::frozen {
+namespace {
+
+// Numbers of several bytes: a varint then differs from a byte, and from a fixed number.
+constexpr uint64_t kRequest = 0x1001;
+constexpr uint64_t kEpoch = 0x1002;
+constexpr uint64_t kPlacement = 0x1003;
+constexpr uint16_t kSlot = 0x1004;
+constexpr uint32_t kDb = 0x1005;
+constexpr uint64_t kHash = 0xf1e2d3c4b5a69788;
+constexpr uint64_t kRing = 0x0102030405060708;
+constexpr Stamp kStamp = {0x1006, 0x1007};
+constexpr Position kPlace = {0x1008, 0xa1a2a3a4a5a6a7a8, 0xb1b2b3b4b5b6b7b8};
+constexpr Ballot kBallot = {0x1009, kNodeA};
+
+// The samples of one level. `types` collects the type numbers that have one.
+class Frames {
+ public:
+  Frames(int level, std::set<uint8_t>* types) : samples_(level, "messages"), types_(types) {}
+
+  void Check(const std::string& name, const DataMessage& message) {
+    std::string written;
+    std::visit([&written](const auto& m) { Encode(m, &written); }, message);
+    CheckFrame(name, written, [](Fields fields) {
+      std::string again;
+      DecodeData(fields, [&again](const auto& m) { Encode(m, &again); });
+      return again;
+    });
+  }
+
+  void Check(const std::string& name, const ControlMessage& message) {
+    CheckFrame(name, EncodeControl(message), [](Fields fields) {
+      const Result<ControlMessage> decoded = DecodeControl(fields);
+      return decoded ? EncodeControl(*decoded) : "";
+    });
+  }
+
+ private:
+  // Messages have no operator==. Two of them are equal if they encode alike.
+  void CheckFrame(const std::string& name, const std::string& written,
+                  std::string (*encode_again)(Fields)) {
+    types_->insert(FrameType(FrameReader(written).fields()));
+    samples_.Check(name, written, [&](const std::string& frame) {
+      return encode_again(FrameReader(frame).fields()) == written;
+    });
+  }
+
+  Samples samples_;
+  std::set<uint8_t>* types_;
+};
+
+// clang-format off
+void CheckReads(Frames* frames) {
+  for (const bool one : {false, true}) {
+    const std::string n = one ? ".1" : ".0";
+    frames->Check("ReadRequest" + n, ReadRequest{.request = kRequest, .epoch = kEpoch,
+        .have = kHash, .fallback = one, .db = kDb, .key = "key", .peeks = !one, .slot = kSlot});
+  }
+  frames->Check("ReadResponse.object", ReadResponse{.request = kRequest,
+      .status = ReadStatus::kObject, .behind = true, .placement = kPlacement, .object = "object",
+      .slot = kSlot});
+  frames->Check("ReadResponse.of_cache", ReadResponse{.request = kRequest,
+      .status = ReadStatus::kSame, .placement = kPlacement, .floor = kTime, .use = {300, 200},
+      .slot = kSlot});
+  frames->Check("SameRequest", SameRequest{.request = kRequest, .epoch = kEpoch, .keys = "keys"});
+  frames->Check("SameResponse", SameResponse{.request = kRequest, .placement = kPlacement,
+      .same = "same"});
+  frames->Check("LargeAnswer", LargeAnswer{.request = kRequest, .bytes = 1 << 30, .slot = kSlot});
+  frames->Check("CompareRequest", CompareRequest{.epoch = kEpoch, .have = kHash, .holder = kNodeB,
+      .db = kDb, .key = "key", .slot = kSlot});
+  frames->Check("ScanRequest", ScanRequest{.request = kRequest, .epoch = kEpoch, .db = kDb,
+      .cursor = uint64_t{1} << 50, .last_slot = kSlot, .count = 300});
+  frames->Check("ScanResponse", ScanResponse{.request = kRequest, .failed = true,
+      .next = uint64_t{1} << 50, .placement = kPlacement,
+      .entries = {{"one", KeyType::kString, "object"}, {"two", KeyType::kHash, ""}}});
+  frames->Check("CountRequest", CountRequest{.request = kRequest, .epoch = kEpoch, .db = kDb,
+      .partitions = "partitions"});
+  frames->Check("CountResponse", CountResponse{.request = kRequest, .placement = kPlacement,
+      .counts = "counts"});
+}
+
+void CheckWrites(Frames* frames) {
+  for (const bool one : {false, true}) {
+    const std::string n = one ? ".1" : ".0";
+    frames->Check("MintRequest" + n, MintRequest{.request = kRequest, .epoch = kEpoch,
+        .operation = kHash, .plain = one, .may_pass = !one, .warm = true, .attempt = 200,
+        .kind = one ? Kind::kTombstone : Kind::kValue, .expires_at_ms = kFarMs,
+        .patience_us = 500'000, .hint_for = kNodeB, .db = kDb, .stamp = kStamp, .key = "key",
+        .context = "context", .replaces = "replaces", .bytes = "bytes", .slot = kSlot});
+    frames->Check("MergeRequest" + n, MergeRequest{.request = kRequest, .epoch = kEpoch,
+        .exchange = one, .synced = !one, .compared = true, .hint_for = kNodeB, .stamp = kStamp,
+        .db = kDb, .key = "key", .object = "object", .slot = kSlot});
+  }
+  frames->Check("MintResponse", MintResponse{.request = kRequest, .status = MintStatus::kPrepared,
+      .fresh = true, .placement = kPlacement, .object = "object", .error = "error", .slot = kSlot});
+  frames->Check("MergeResponse", MergeResponse{.request = kRequest, .stored = true,
+      .placement = kPlacement, .slot = kSlot});
+  frames->Check("WritesRequest", WritesRequest{.request = kRequest, .epoch = kEpoch,
+      .hint_for = kNodeB, .stamp = kStamp, .writes = "writes", .receipts = "receipts",
+      .pops = "pops", .slot = kSlot});
+}
+
+void CheckPrograms(Frames* frames) {
+  frames->Check("ProgramRequest", ProgramRequest{.request = kRequest, .epoch = kEpoch,
+      .slot = kSlot, .r = 2, .w = 3, .passed = 4, .when_full = true, .stamp = kStamp,
+      .call = "call", .ticket = {kNodeB, 300}, .since = kTime, .name = kHash, .age_us = 400,
+      .placement = kPlacement});
+  for (const bool one : {false, true}) {
+    const std::string n = one ? ".1" : ".0";
+    ProgramOutcome outcome;
+    outcome.reply = "reply";
+    outcome.changed = !one;
+    outcome.hits = 300;
+    outcome.misses = 400;
+    outcome.events = {{{kDb, "key"}, "event", kNotifyStream}};
+    outcome.ends = {2, 500};
+    outcome.published = {{"channel", "message"}};
+    frames->Check("ProgramResponse" + n, ProgramResponse{.request = kRequest,
+        .status = ProgramStatus::kBusy, .which = 'W', .needed = 3, .answered = 2, .sloppy = one,
+        .placement = kPlacement, .bytes = 600, .outcome = outcome, .home = kNodeB, .since = kTime,
+        .timeout_ms = 700, .slot = kSlot});
+    frames->Check("ConfirmResponse" + n, ConfirmResponse{.request = kRequest, .failed = one,
+        .behind = !one, .knows_all = true, .placement = kPlacement, .objects = "objects",
+        .denied = "denied", .denied_for_us = 300, .slot_sum = kHash, .floors = "floors",
+        .slot = kSlot});
+    frames->Check("ScriptsResponse" + n, ScriptsResponse{.request = kRequest, .killed = one,
+        .oldest = {.kind = ScriptKind::kFunction, .is_busy = !one, .duration_us = 300,
+                   .name = "name", .words = {"fcall", "0"}}});
+  }
+  frames->Check("ConfirmRequest", ConfirmRequest{.request = kRequest, .epoch = kEpoch,
+      .fallback = true, .keys = "keys", .names = "names", .slot = kSlot});
+  frames->Check("ScriptsRequest", ScriptsRequest{.request = kRequest, .epoch = kEpoch,
+      .kill = ScriptKind::kFunction});
+  frames->Check("InquiryRequest", InquiryRequest{.epoch = kEpoch, .names = "names"});
+  frames->Check("InquiryResponse", InquiryResponse{.placement = kPlacement, .noted_for_us = 300,
+      .denied = "denied", .receipts = "receipts"});
+  frames->Check("DutyNotice", DutyNotice{.epoch = kEpoch, .off_duty = true, .stamp = kStamp});
+  frames->Check("DutyHeard", DutyHeard{.epoch = kEpoch, .stamp = kStamp});
+}
+
+void CheckWaiting(Frames* frames) {
+  frames->Check("TicketWake", TicketWake{.epoch = kEpoch, .ticket = 300});
+  frames->Check("TicketReturn", TicketReturn{.epoch = kEpoch, .ticket = 300});
+  frames->Check("TicketsRequest", TicketsRequest{.epoch = kEpoch, .listed = true, .sum = kHash,
+      .tickets = "tickets"});
+  frames->Check("TicketsResponse", TicketsResponse{.same = true, .missing = "missing"});
+  frames->Check("PopsSettled", PopsSettled{.epoch = kEpoch, .names = "names"});
+  frames->Check("SilenceRequest", SilenceRequest{.epoch = kEpoch, .node = kNodeB});
+  frames->Check("SilenceResponse", SilenceResponse{.node = kNodeB,
+      .silent_us = SilenceResponse::kNeverHeard});
+}
+
+void CheckRepair(Frames* frames) {
+  frames->Check("HoldsRequest", HoldsRequest{.request = kRequest, .epoch = kEpoch, .db = kDb,
+      .key = "key", .context = "context", .slot = kSlot});
+  frames->Check("HoldsResponse", HoldsResponse{.request = kRequest, .holds = true,
+      .placement = kPlacement, .slot = kSlot});
+  frames->Check("LeavesRequest", LeavesRequest{.request = kRequest, .epoch = kEpoch,
+      .leaves = "leaves"});
+  frames->Check("LeavesResponse", LeavesResponse{.request = kRequest, .placement = kPlacement,
+      .same = "same"});
+  frames->Check("ReapRequest", ReapRequest{.request = kRequest, .epoch = kEpoch,
+      .entries = "entries"});
+  frames->Check("ReapResponse", ReapResponse{.request = kRequest, .votes = "votes"});
+  frames->Check("ReapCommit", ReapCommit{.epoch = kEpoch, .stamp = kStamp, .entries = "entries"});
+  for (const bool one : {false, true}) {
+    const std::string n = one ? ".1" : ".0";
+    frames->Check("TreeRequest" + n, TreeRequest{.request = kRequest, .epoch = kEpoch,
+        .level = TreeLevel::kMissed, .catching_up = one, .placement = kPlacement, .brief = !one,
+        .from = kPlace, .entries = "entries"});
+    frames->Check("TransferResponse" + n, TransferResponse{.request = kRequest,
+        .status = TransferStatus::kLater, .behind = one, .more = !one, .next = kPlace,
+        .objects = "objects"});
+  }
+  frames->Check("TreeResponse", TreeResponse{.request = kRequest, .status = TreeStatus::kBusy,
+      .more = true, .next = kPlace, .groups = "groups"});
+  frames->Check("FetchRequest", FetchRequest{.request = kRequest, .epoch = kEpoch,
+      .placement = kPlacement, .positions = "positions"});
+  frames->Check("TransferRequest", TransferRequest{.request = kRequest, .epoch = kEpoch,
+      .placement = kPlacement, .from = kPlace, .most_bytes = 300, .slots = "slots"});
+  frames->Check("MotionReport", MotionReport{.epoch = kEpoch, .placement = kPlacement});
+}
+
+void CheckNews(Frames* frames) {
+  for (const bool one : {false, true}) {
+    const std::string n = one ? ".1" : ".0";
+    frames->Check("Ping" + n, Ping{.request = kRequest, .epoch = kEpoch, .stamp = kStamp,
+        .off_duty = one, .full = !one});
+  }
+  frames->Check("Pong", Pong{.request = kRequest, .wall_ms = kWallMs, .stamp = kStamp,
+      .off_duty = true});
+  frames->Check("Publish", Publish{.epoch = kEpoch, .sharded = true, .channel = "channel",
+      .message = "message"});
+  frames->Check("FollowRequest", FollowRequest{.epoch = kEpoch});
+  frames->Check("ChangeReport", ChangeReport{.number = 300, .known_epoch = kEpoch,
+      .changes = "changes"});
+  frames->Check("MissesRequest", MissesRequest{.epoch = kEpoch, .stamp = kStamp, .taken = 300,
+      .notes = "notes"});
+  frames->Check("MissesResponse", MissesResponse{.asked = kStamp, .number = 300, .notes = "notes",
+      .informed_ago_us = 400, .lapses = "lapses", .key_notes = "key notes", .given_up = kTime});
+}
+
+void CheckRegister(Frames* frames) {
+  frames->Check("Digest", Digest{.ring = kRing, .epoch = kEpoch, .hash = kHash, .response = true,
+      .parent = 300});
+  for (const bool one : {false, true}) {
+    frames->Check(one ? "StatePush.1" : "StatePush.0", StatePush{.response = one,
+        .acknowledge = !one, .state = "state", .nonce = kHash});
+  }
+  frames->Check("StateAsk", StateAsk{.response = true, .nonce = kHash});
+  frames->Check("Prepare", Prepare{.name = kRing, .epoch = kEpoch, .ballot = kBallot});
+  frames->Check("Promise", Promise{.name = kRing, .epoch = kEpoch, .ballot = kBallot,
+      .granted = true, .promised = {300, kNodeB}, .accepted = {400, kNodeC}, .clock = kTime,
+      .value = "value"});
+  frames->Check("Accept", Accept{.name = kRing, .epoch = kEpoch, .ballot = kBallot,
+      .value = "value"});
+  frames->Check("Accepted", Accepted{.name = kRing, .epoch = kEpoch, .ballot = kBallot,
+      .granted = true, .promised = {300, kNodeB}});
+}
+
+void CheckJoining(Frames* frames) {
+  const ClusterState ring = RingInMotion(MotionPhase::kFetch);
+  for (const bool one : {false, true}) {
+    const std::string n = one ? ".1" : ".0";
+    frames->Check("SeedProbe" + n, SeedProbe{.asked = "asked", .node = kNodeA, .bus_port = 17001,
+        .host = "host", .ring = kRing, .members = 300, .has_data = one, .joining = !one,
+        .replaces = kNodeB});
+    ClusterSettings settings = ring.settings;
+    if (one) settings.placement = PlacementStrategy::kEqual;
+    frames->Check("SeedAnswer" + n, SeedAnswer{.asked = "asked", .ring = kRing, .epoch = kEpoch,
+        .members = 300, .has_data = one, .joining = !one, .candidate = true, .settings = settings,
+        .refusal = "refusal", .refused_for_good = false});
+  }
+  frames->Check("SeedAnswer.for_good", SeedAnswer{.asked = "asked", .settings = ring.settings,
+      .refusal = "refusal", .refused_for_good = true});
+  frames->Check("JoinRequest", JoinRequest{.ring = kRing, .member = ring.members[1],
+      .replaces = kNodeC});
+  frames->Check("JoinAnswer", JoinAnswer{.status = JoinStatus::kOtherRing, .text = "text",
+      .state = "state"});
+  frames->Check("HearAsk", HearAsk{.request = kRequest, .nodes = "8 bytes."});
+  frames->Check("HearAnswer", HearAnswer{.request = kRequest, .heard = kNodeB});
+}
+
+// Nodes of level 1 add their release to some messages. Nodes of level 0 ignore it.
+void CheckLevel1(Frames* frames) {
+  const Release release = {.highest_level = 300, .version = VersionNumber(1, 2, 3)};
+  frames->Check("Ping", Ping{.request = kRequest, .epoch = kEpoch, .stamp = kStamp,
+      .off_duty = true, .release = release});
+  frames->Check("Pong", Pong{.request = kRequest, .wall_ms = kWallMs, .stamp = kStamp,
+      .off_duty = true, .release = release});
+  frames->Check("SeedProbe", SeedProbe{.asked = "asked", .node = kNodeA, .bus_port = 17001,
+      .host = "host", .ring = kRing, .replaces = kNodeB, .release = release});
+  frames->Check("JoinRequest", JoinRequest{.ring = kRing, .member = SettledRing().members[1],
+      .replaces = kNodeC, .release = release});
+  frames->Check("LevelAsk", LevelAsk{.request = kRequest, .ring = kRing, .epoch = kEpoch,
+      .pledge = 400});
+  frames->Check("LevelAnswer", LevelAnswer{.request = kRequest, .waits_for_command = true,
+      .release = release});
+  frames->Check("Unsupported", Unsupported{.head = "head"});
+}
+// clang-format on
+
+template <typename... Messages>
+std::set<uint8_t> TypesOf(const std::variant<Messages...>& /*any*/) {
+  return {Messages::kType...};
+}
+
+TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
+  std::set<uint8_t> sampled;
+  Frames level0(0, &sampled);
+  for (const auto check : {CheckReads, CheckWrites, CheckPrograms, CheckWaiting, CheckRepair,
+                           CheckNews, CheckRegister, CheckJoining}) {
+    check(&level0);
+  }
+  Frames level1(1, &sampled);
+  CheckLevel1(&level1);
+
+  std::set<uint8_t> types = TypesOf(DataMessage());
+  types.merge(TypesOf(ControlMessage()));
+  for (const uint8_t type : types) {
+    EXPECT_TRUE(sampled.contains(type))
+        << "The message of type " << int{type} << " has no sample. Add a check for it to this "
+        << "file, under the newest level (docs/internals/formats.md).";
+  }
+}
+
+// A sample above has only one enumerator of each list.
+TEST(FormatOfMessages, EnumeratorsKeepTheirNumbers) {
+  Samples samples(0, "enumerators");
+  const auto check = [&samples](const std::string& name, auto... values) {
+    samples.Check(name, BytesOfNumbers({static_cast<uint64_t>(values)...}));
+  };
+  check("ReadStatus", ReadStatus::kObject, ReadStatus::kSame, ReadStatus::kNothing,
+        ReadStatus::kFailed);
+  check("MintStatus", MintStatus::kMinted, MintStatus::kTooMany, MintStatus::kFull,
+        MintStatus::kFailed, MintStatus::kPassed, MintStatus::kCollection, MintStatus::kHeld,
+        MintStatus::kBusy, MintStatus::kPrepared);
+  check("ProgramStatus", ProgramStatus::kDone, ProgramStatus::kNoQuorum, ProgramStatus::kFailed,
+        ProgramStatus::kTooMany, ProgramStatus::kFull, ProgramStatus::kElsewhere,
+        ProgramStatus::kLate, ProgramStatus::kScattered, ProgramStatus::kUnderWay,
+        ProgramStatus::kWaits, ProgramStatus::kBusy);
+  check("TreeLevel", TreeLevel::kRoot, TreeLevel::kPartition, TreeLevel::kSlot, TreeLevel::kBucket,
+        TreeLevel::kLeaf, TreeLevel::kMissed);
+  check("TreeStatus", TreeStatus::kHere, TreeStatus::kRefused, TreeStatus::kBusy);
+  check("TransferStatus", TransferStatus::kGiven, TransferStatus::kRefused, TransferStatus::kLater);
+  check("JoinStatus", JoinStatus::kJoined, JoinStatus::kRefused, JoinStatus::kOtherRing);
+  check("ScriptKind", ScriptKind::kNone, ScriptKind::kScript, ScriptKind::kFunction);
+  check("KeyType", KeyType::kNone, KeyType::kHash, KeyType::kSet, KeyType::kSortedSet,
+        KeyType::kList, KeyType::kStream, KeyType::kString);
+  check("Notification", kNotifyGeneric, kNotifyString, kNotifyList, kNotifySet, kNotifyHash,
+        kNotifySortedSet, kNotifyExpired, kNotifyEvicted, kNotifyStream, kNotifyMiss, kNotifyNew);
+}
+
+// --- the handshake ---
+
+constexpr std::string_view kClusterSecret = "a secret of 16 bytes or more";
+constexpr uint64_t kBusOfLevel0 = 14;
+constexpr uint64_t kBusOfLevel1 = 15;
+
+Hello HelloOf(NodeId node, uint64_t bus_version) {
+  Hello hello;
+  hello.bus_version = bus_version;
+  hello.node = node;
+  hello.ring_id = kRing;
+  hello.started_at_ms = kWallMs;
+  hello.up_ms = 300;
+  hello.cluster_name = "name";
+  hello.address = {"127.0.0.1", 17001};
+  return hello;
+}
+
+// One side of a connection. The acceptor is node A, and the dialler is node B.
+struct Side {
+  Side(HelloRole role, Hello hello, std::string_view cluster_secret)
+      : handshake(role, std::string(kNonceBytes, role == HelloRole::kAcceptor ? 'a' : 'd')),
+        self(std::move(hello)),
+        secret(cluster_secret) {}
+
+  // Returns whether the peer has proven itself.
+  Result<bool> Take(const std::string& frame) {
+    return handshake.Receive(FrameReader(frame).fields(), self, secret, &said);
+  }
+
+  Handshake handshake;
+  Hello self;
+  std::string_view secret;
+  std::string said;
+};
+
+// Two nodes that say these hellos write the samples. A node of today accepts each sample.
+void CheckHandshake(Samples* samples, const std::string& name, const Hello& of_acceptor,
+                    const Hello& of_dialler, std::string_view secret) {
+  const std::string challenge = Encode(Challenge{.bus_version = of_acceptor.bus_version,
+                                                 .node = of_acceptor.node,
+                                                 .nonce = std::string(kNonceBytes, 'a')});
+  Side dialler(HelloRole::kDialler, of_dialler, secret);
+  Side acceptor(HelloRole::kAcceptor, of_acceptor, secret);
+  ASSERT_TRUE(dialler.Take(challenge) && acceptor.Take(dialler.said));
+
+  Side dialler_now(HelloRole::kDialler, HelloOf(kNodeB, kBusVersion), secret);
+  Side acceptor_now(HelloRole::kAcceptor, HelloOf(kNodeA, kBusVersion), secret);
+  const auto proves = [](Side* side, const std::string& frame, Hello expected) {
+    if (!side->Take(frame).value_or(false)) return false;
+    expected.nonce = side->handshake.peer().nonce;
+    expected.proof = side->handshake.peer().proof;
+    return Encode(side->handshake.peer()) == Encode(expected);
+  };
+  samples->Check(name + ".challenge", challenge,
+                 [&](const std::string& frame) { return dialler_now.Take(frame).has_value(); });
+  samples->Check(name + ".dialler", dialler.said, [&](const std::string& frame) {
+    return proves(&acceptor_now, frame, of_dialler);
+  });
+  samples->Check(name + ".acceptor", acceptor.said, [&](const std::string& frame) {
+    return proves(&dialler_now, frame, of_acceptor);
+  });
+}
+
+TEST(FormatOfHandshake, AtLevel0StaysAsFrozen) {
+  Samples samples(0, "handshake");
+  const Hello acceptor = HelloOf(kNodeA, kBusOfLevel0);
+  const Hello dialler = HelloOf(kNodeB, kBusOfLevel0);
+  CheckHandshake(&samples, "with_secret", acceptor, dialler, kClusterSecret);
+  CheckHandshake(&samples, "without_secret", acceptor, dialler, "");
+}
+
+TEST(FormatOfHandshake, AtLevel1StaysAsFrozen) {
+  Samples samples(1, "handshake");
+  Hello acceptor = HelloOf(kNodeA, kBusOfLevel1);
+  Hello dialler = HelloOf(kNodeB, kBusOfLevel1);
+  CheckHandshake(&samples, "before_the_rise", acceptor, dialler, kClusterSecret);
+  acceptor.level = dialler.level = 1;
+  CheckHandshake(&samples, "after_the_rise", acceptor, dialler, kClusterSecret);
+}
+
+}  // namespace
+}  // namespace cartwheel::frozen

@@ -1,0 +1,274 @@
+// Records and their objects, and all that replicas compute from them.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "base/coding.h"
+#include "cluster/repair/merkle_tree.h"
+#include "storage/bucket.h"
+#include "storage/context_token.h"
+#include "storage/memory/memory_engine.h"
+#include "storage/object_outline.h"
+#include "storage/record.h"
+#include "tests/unit/formats/frozen_values.h"
+#include "tests/unit/formats/samples.h"
+
+namespace cartwheel::frozen {
+namespace {
+
+// A record begins with its version hash, so this freezes the hash, too.
+void CheckRecord(Samples* samples, const std::string& name, const Object& object, uint32_t db = 0,
+                 uint64_t mark = 0) {
+  samples->Check(name, RecordOf(db, "k", object, mark), [&](const std::string& image) {
+    const auto record = ReadIntact(image);
+    if (!record) return false;
+    const Result<Object> decoded = DecodeObject(record->object);
+    Object trusted;
+    Object outline;
+    return record->db == db && record->key == "k" && record->mark == mark &&
+           record->has_value == HoldsValue(object) && decoded && *decoded == object &&
+           record->version_hash == VersionHash(PlaceOf(db, "k"), *decoded) &&
+           DecodeIntactObject(record->object, &trusted) && trusted == object &&
+           DecodeOutline(record->outline, &outline) && outline.context == object.context &&
+           outline.siblings.size() == object.siblings.size();
+  });
+}
+
+Object Merged(Object mine, const Object& theirs) {
+  MergeInto(&mine, theirs);
+  return mine;
+}
+
+Sibling NumberAt(const Dot& dot, std::string_view shown, const CounterParts& parts) {
+  Sibling sibling = ValueAt(dot, shown);
+  sibling.counter = Counter{.base = 0x0badcafe, .parts = parts};
+  return sibling;
+}
+
+TEST(FormatOfRecords, StringsStayAsFrozen) {
+  Samples samples(0, "string_records");
+  CheckRecord(&samples, "string", StringOf("value"));
+  CheckRecord(&samples, "empty", StringOf(""));
+  CheckRecord(&samples, "marked_in_db_300", StringOf("value"), 300, kActorA.birth);
+
+  Sibling expiring = ValueAt({kActorB, 9}, "until then");
+  expiring.expires_at_ms = kFarMs;
+  CheckRecord(&samples, "expiry_and_gaps", DeltaOf(ContextWithGaps(), expiring));
+  CheckRecord(&samples, "siblings", Merged(StringOf("book"), DeltaOf({}, expiring)));
+
+  Sibling tombstone = ValueAt({kActorA, 2}, "");
+  tombstone.kind = Kind::kTombstone;
+  const Object deleted = Merged(StringOf("v"), DeltaOf(StringOf("v").context, tombstone));
+  CheckRecord(&samples, "tombstone", deleted);
+  CheckRecord(&samples, "tombstone_beside_value", Merged(deleted, DeltaOf({}, expiring)));
+
+  Sibling retried = ValueAt({kActorC, 1}, "again");
+  retried.attempt = 2;
+  retried.replaces = {{0x1111222233334444, 1}, {0x5555, 3}};
+  CheckRecord(&samples, "retried", DeltaOf({}, retried));
+
+  Object emptied = DeltaOf({}, expiring);
+  DropDeadBytes(&emptied, {kFarMs, 0});
+  CheckRecord(&samples, "expired", emptied);
+}
+
+TEST(FormatOfRecords, CountersStayAsFrozen) {
+  Samples samples(0, "counter_records");
+  const CounterPart of_a = {{kActorA, 2}, 4, AmountOf(1000)};
+  const CounterPart of_b = {{kActorB, 1}, 1, -AmountOf(5) / 4};
+  const CounterPart added_up = {{kActorC, 3}, 0, AmountOf(INT64_MAX / 2)};
+  CausalContext seen;
+  seen.AddRun({kActorA, 1, 3});
+  const Object counted = DeltaOf(seen, NumberAt({kActorA, 4}, "1000", {of_a}));
+  CheckRecord(&samples, "integer", counted);
+  CheckRecord(&samples, "two_sides",
+              Merged(counted, DeltaOf({}, NumberAt({kActorB, 1}, "-1.25", {of_b}))));
+  CheckRecord(&samples, "part_of_forgotten_actor",
+              DeltaOf(seen, NumberAt({kActorA, 4}, "4611686018427388903", {of_a, added_up})));
+
+  Object flushed = counted;
+  DropDeadBytes(&flushed, {kWallMs, kTime + 100});
+  CheckRecord(&samples, "flushed", flushed);
+  Object expired = counted;
+  expired.siblings[0].expires_at_ms = kWallMs;
+  DropDeadBytes(&expired, {kWallMs, 0});
+  CheckRecord(&samples, "expired", expired);
+}
+
+TEST(FormatOfRecords, OutlinesStayAsFrozen) {
+  Samples samples(0, "large_records");
+  CheckRecord(&samples, "largest_without_outline", StringOf(std::string((64 << 10) - 1, 'a')));
+  CheckRecord(&samples, "one_piece", StringOf(std::string(64 << 10, 'a')));
+  const Object other = DeltaOf({}, ValueAt({kActorB, 1}, std::string(2 << 20, 'b')));
+  CheckRecord(&samples, "siblings_in_pieces", Merged(StringOf(std::string(1 << 20, 'a')), other), 1,
+              kActorA.birth);
+}
+
+TEST(FormatOfRecords, CollectionsStayAsFrozen) {
+  Samples samples(0, "collection_records");
+  const auto check = [&samples](const std::string& name, const Copy& copy) {
+    CheckRecord(&samples, name, copy.object);
+    CheckRecord(&samples, name + ".last_delta", copy.delta);
+  };
+  const Copy hash = After({{"hset", "k", "a", "1", "b", "", "gone", "x"}, {"hdel", "k", "gone"}});
+  check("hash", hash);
+  check("hash_with_counters",
+        After({{"hincrby", "k", "a", "5"}, {"hincrbyfloat", "k", "f", "-0.5"}}, hash));
+  check("hash_with_expiry",
+        After({{"pexpireat", "k", "32503680000000"}, {"hset", "k", "later", "v"}}, hash));
+  check("hash_of_blocks", LargeHash());
+  check("set", After({{"sadd", "k", "a", "b", "3"}, {"srem", "k", "b"}}));
+  check("sorted_set",
+        After({{"zadd", "k", "-inf", "low", "1.5", "a", "0", "b"}, {"zincrby", "k", "2", "a"}}));
+  check("geo", After({{"geoadd", "k", "13.361389", "38.115556", "Palermo"}}));
+  check("list", After({{"rpush", "k", "b", "d"},
+                       {"lpush", "k", "a"},
+                       {"lset", "k", "0", "A"},
+                       {"linsert", "k", "before", "d", "c"}}));
+  check("stream", BusyStream());
+  check("last_element_removed", After({{"hdel", "k", "a", "b"}}, hash));
+  CheckRecord(&samples, "hyperloglog", After({{"pfadd", "k", "a", "b", "c"}}).object);
+}
+
+// Every replica must merge the same objects into the same bytes.
+TEST(FormatOfRecords, MergedCollectionsStayAsFrozen) {
+  Samples samples(0, "merged_records");
+  const Copy both = After({{"hset", "k", "a", "1", "b", "2", "n", "10"}});
+  const Copy other = {.home = kActorB, .object = both.object};
+  const Copy left = After({{"hset", "k", "a", "left"}, {"hincrby", "k", "n", "1"}}, both);
+  const Copy right =
+      After({{"hset", "k", "a", "right"}, {"hincrby", "k", "n", "2"}, {"hdel", "k", "b"}}, other);
+  CheckRecord(&samples, "concurrent_fields", Merged(left.object, right.object));
+  CheckRecord(&samples, "delta_before_its_past", Merged({}, left.delta));
+  CheckRecord(&samples, "removal_before_its_element",
+              Merged(After({{"hset", "k", "c", "3"}}, {.home = kActorC}).object, right.delta));
+  CheckRecord(&samples, "two_kinds",
+              Merged(both.object, After({{"sadd", "k", "m"}}, {.home = kActorC}).object));
+  CheckRecord(&samples, "string_beside_elements",
+              Merged(both.object, DeltaOf({}, ValueAt({kActorC, 1}, "v"))));
+
+  Object deleted = both.object;
+  Events events{.next = {kActorC, 1}, .time = kTime + 50, .operation = 0xde1};
+  DeleteAll(0, &deleted, &events);
+  CheckRecord(&samples, "deleted", deleted);
+  CheckRecord(&samples, "deleted.delta", events.delta);
+  CheckRecord(&samples, "deleted_beside_write", Merged(deleted, right.object));
+
+  // This replica knows dots that its context lacks, so its tombstone gets a cover.
+  Object with_gaps = Merged({}, left.delta);
+  Events later{.next = {kActorC, 1}, .time = kTime + 50, .operation = 0xde1};
+  DeleteAll(0, &with_gaps, &later);
+  CheckRecord(&samples, "deleted_with_cover", with_gaps);
+  CheckRecord(&samples, "cover_beside_write", Merged(with_gaps, right.object));
+
+  const Copy stream = BusyStream();
+  const Copy added = After({{"xadd", "k", "1700000000124-0", "side", "b"},
+                            {"xreadgroup", "group", "group", "b", "streams", "k", ">"}},
+                           {.home = kActorB, .object = stream.object});
+  const Copy ahead = After({{"xadd", "k", "1700000000999-0", "side", "a"},
+                            {"xreadgroup", "group", "group", "a", "streams", "k", ">"}},
+                           stream);
+  CheckRecord(&samples, "stream_of_two_sides", Merged(added.object, ahead.object));
+}
+
+std::string BytesOfPosition(const Position& position) {
+  std::string bytes(kPositionBytes, '\0');
+  EncodePosition(position, bytes.data());
+  return bytes;
+}
+
+TEST(FormatOfPositions, StaysAsFrozen) {
+  Samples samples(0, "positions");
+  const auto check = [&samples](const std::string& name, const Position& position) {
+    samples.Check(name, BytesOfPosition(position), [&](const std::string& bytes) {
+      return DecodePosition(bytes.data()) == position;
+    });
+  };
+  check("key", PlaceOf(0, "key"));
+  check("empty_key", PlaceOf(0, ""));
+  check("long_key", PlaceOf(0, std::string(1000, 'k')));
+  check("hash_tag", PlaceOf(0, "a{tag}b{other}"));
+  check("empty_hash_tag", PlaceOf(0, "a{}{tag}"));
+  check("together_in_db_1", PlaceOf(1, "key"));
+  check("spread_in_db_16", PlaceOf(16, "key"));
+  check("script", PlaceOf(kScriptsDb, "key"));
+  check("library", PlaceOf(kLibrariesDb, "key"));
+  check("md5", PositionOf(0, "key", Partitioner::kMd5));
+  check("md5_with_hash_tag", PositionOf(0, "a{tag}b", Partitioner::kMd5));
+  check("hint", HintPosition(kNodeB, PlaceOf(0, "key")));
+
+  const Position place = PlaceOf(0, "key");
+  samples.Check("leaves", BytesOfNumbers({place.leaf(), place.fine_leaf()}));
+  samples.Check("scan_cursor", BytesOfNumbers({ToCursor(place)}));
+  samples.Check("buckets", BytesOfNumbers({Bucket(place, 1).number(), Bucket(place, 4).number(),
+                                           Bucket(place, 7).number()}));
+}
+
+TEST(FormatOfPositions, PreferenceListsStayAsFrozen) {
+  Samples samples(0, "preference_lists");
+  const auto check = [&samples](const std::string& name, const ClusterState& state) {
+    const Ring ring(state);
+    std::string lists;
+    for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
+      const uint16_t slot = ring.FirstSlot(partition);
+      PutVarint(&lists, slot);
+      for (const auto nodes :
+           {ring.Replicas(slot), ring.PreferenceList(slot), ring.OtherReplicas(slot)}) {
+        PutVarint(&lists, nodes.size());
+        for (const NodeId node : nodes) lists.push_back(static_cast<char>(node));
+      }
+    }
+    samples.Check(name, lists);
+  };
+  ClusterState two_of_three = SettledRing();
+  two_of_three.settings.n = two_of_three.serving.n = 2;
+  check("settled", SettledRing());
+  check("two_of_three", two_of_three);
+  check("fetch", RingInMotion(MotionPhase::kFetch));
+  check("switch", RingInMotion(MotionPhase::kSwitch));
+}
+
+TEST(FormatOfSums, StaysAsFrozen) {
+  Samples samples(0, "sums");
+  MemoryEngine engine;
+  for (int i = 0; i < 100; ++i) {
+    const std::string key = std::to_string(i);
+    for (const uint32_t db : {0, 1}) engine.Put(PlaceOf(db, key), RecordOf(db, key, StringOf(key)));
+  }
+  const Position place = PlaceOf(1, "7");
+  engine.Put(HintPosition(kNodeB, place), RecordOf(1, "7", StringOf("hints have no share")));
+  const Ring ring(SettledRing());
+  const MerkleTree tree(&engine, &ring, kNodeA, kNodeB);
+  const auto check = [&](const std::string& name, TreeLevel level, uint64_t index) {
+    samples.Check(name, BytesOfNumbers({tree.Sum(level, index)}));
+  };
+  check("root", TreeLevel::kRoot, 0);
+  check("partition", TreeLevel::kPartition, ring.PartitionOf(place.slot));
+  check("slot", TreeLevel::kSlot, place.slot);
+  check("leaf", TreeLevel::kBucket, Bucket(place, 1).number());
+  check("fine_leaf", TreeLevel::kBucket, Bucket(place, 4).number());
+
+  // WATCH takes these at one node, and EXEC compares them at another.
+  const View view{kWallMs, 0};
+  const View flushed{kWallMs, kTime + 1000};
+  samples.Check("watched_versions", BytesOfNumbers({WatchedVersion(StringOf("v"), view),
+                                                    WatchedVersion(BusyStream().object, view),
+                                                    WatchedVersion(StringOf("v"), flushed)}));
+}
+
+TEST(FormatOfTokens, StaysAsFrozen) {
+  Samples samples(0, "tokens");
+  const Position place = PlaceOf(0, "key");
+  const auto check = [&](const std::string& name, const CausalContext& context) {
+    samples.Check(name, EncodeToken(Secret(), place, context), [&](const std::string& token) {
+      const Result<CausalContext> decoded = DecodeToken(Secret(), place, token);
+      return decoded && *decoded == context;
+    });
+  };
+  check("empty", {});
+  check("one_dot", StringOf("v").context);
+  check("gaps", ContextWithGaps());
+}
+
+}  // namespace
+}  // namespace cartwheel::frozen

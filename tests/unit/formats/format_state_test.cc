@@ -1,0 +1,111 @@
+// The cluster state, and the control image in which a node keeps it.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "base/coding.h"
+#include "cluster/membership/own_ring.h"
+#include "cluster/node/node.h"
+#include "storage/memory/memory_engine.h"
+#include "tests/unit/formats/frozen_values.h"
+#include "tests/unit/formats/samples.h"
+
+namespace cartwheel::frozen {
+namespace {
+
+// Gossip compares the hash. If it differs within one epoch, the nodes take the ring for split.
+void CheckState(Samples* samples, const std::string& name, const ClusterState& state) {
+  samples->Check(name, BytesOf(state), [&](const std::string& bytes) {
+    const Result<ClusterState> decoded = DecodeState(bytes);
+    EXPECT_TRUE(decoded) << decoded.error().message;
+    return decoded && *decoded == state;
+  });
+  OwnRing ring(kNodeA);
+  ring.Restore(state);
+  samples->Check(name + ".hash", BytesOfNumbers({ring.hash()}));
+}
+
+TEST(FormatOfStates, AtLevel0StaysAsFrozen) {
+  Samples samples(0, "states");
+  CheckState(&samples, "settled", SettledRing());
+  CheckState(&samples, "fetch", RingInMotion(MotionPhase::kFetch));
+  CheckState(&samples, "switch", RingInMotion(MotionPhase::kSwitch));
+}
+
+ClusterState AtLevel1(ClusterState state) {
+  state.level = 1;
+  return state;
+}
+
+TEST(FormatOfStates, AtLevel1StaysAsFrozen) {
+  Samples samples(1, "states");
+  ClusterState provisional = AtLevel1(SettledRing());
+  provisional.key_is_provisional = true;
+  CheckState(&samples, "settled", AtLevel1(SettledRing()));
+  CheckState(&samples, "provisional_key", provisional);
+  CheckState(&samples, "fetch", AtLevel1(RingInMotion(MotionPhase::kFetch)));
+}
+
+ClusterState InNextEpoch(ClusterState state) {
+  state.history.insert(state.history.begin(), {++state.epoch, kWallMs, kNodeB, "fourth"});
+  return state;
+}
+
+// The image that a node writes when it starts from `image`, with the old bound of births. Empty if
+// it does not start, or does not find the state, or lowers the bound.
+std::string ImageAfterStart(const std::string& image, NodeId id, const ClusterState& state) {
+  NodeOptions options;
+  options.id = id;
+  options.self = state.Find(id) != nullptr ? *state.Find(id) : Member{.id = id, .host = "::1"};
+  options.seeds = {{"127.0.0.1", 17009}};
+  MemoryEngine engine;
+  Effects effects;
+  // The clock was set back, so only the image knows which births are used.
+  const Now now = {.mono_us = 1, .wall_ms = kWallMs - 1000'000};
+  const auto node = Node::Start(options, &engine, image, now, &effects);
+  EXPECT_TRUE(node) << node.error().message;
+  std::string written = effects.control.value_or("");
+  const size_t births = image[0] == 4 ? 1 : 2;  // the offset, behind the format and the level
+  if (!node || (*node)->state() != state || written.size() < births + sizeof(uint64_t)) return {};
+  if (GetFixed64(&written[births]) < GetFixed64(&image[births])) return {};
+  return written.replace(births, sizeof(uint64_t), image, births, sizeof(uint64_t));
+}
+
+void CheckImage(Samples* samples, const std::string& name, const std::string& image, NodeId id,
+                const ClusterState& state) {
+  samples->Check(name, ImageAfterStart(image, id, state), [&](const std::string& bytes) {
+    return !bytes.empty() && ImageAfterStart(bytes, id, state) == image;
+  });
+}
+
+TEST(FormatOfControlImages, AtLevel0StaysAsFrozen) {
+  Samples samples(0, "control_images");
+  const ClusterState ring = SettledRing();
+  const std::string state = BytesOf(ring);
+  const ClusterState next = InNextEpoch(ring);
+  const ClusterState moving = RingInMotion(MotionPhase::kFetch);
+  CheckImage(&samples, "member", ImageOf({.state = state}), kNodeA, ring);
+  CheckImage(&samples, "behind", ImageOf({.may_have_lost = true, .state = state}), kNodeA, ring);
+  CheckImage(&samples, "has_voted", ImageOf({.state = state, .accepted = BytesOf(next)}), kNodeA,
+             ring);
+  CheckImage(&samples, "in_motion", ImageOf({.state = BytesOf(moving)}), kNodeA, moving);
+  CheckImage(&samples, "without_ring", ImageOf({}), kNodeA, {});
+  CheckImage(&samples, "joining", ImageOf({.joins = true}), kNodeA, {});
+  CheckImage(&samples, "departing", ImageOf({.state = BytesOf(moving), .departs = true}), kNodeGone,
+             moving);
+}
+
+TEST(FormatOfControlImages, AtLevel1StaysAsFrozen) {
+  Samples samples(1, "control_images");
+  const ClusterState before = SettledRing();
+  const ClusterState after = AtLevel1(InNextEpoch(before));
+  CheckImage(&samples, "pledged", ImageOf({.level = 1, .state = BytesOf(before)}), kNodeA, before);
+  CheckImage(&samples, "has_voted_for_the_rise",
+             ImageOf({.level = 1, .state = BytesOf(before), .accepted = BytesOf(after)}), kNodeA,
+             before);
+  CheckImage(&samples, "member_behind",
+             ImageOf({.level = 1, .may_have_lost = true, .state = BytesOf(after)}), kNodeA, after);
+}
+
+}  // namespace
+}  // namespace cartwheel::frozen
