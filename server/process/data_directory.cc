@@ -9,9 +9,12 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <functional>
 #include <utility>
 
 #include "base/coding.h"
+#include "legacy/conversion/conversion.h"
+#include "server/process/log.h"
 #include "server/process/random_bytes.h"
 #include "storage/lmdb/posix_file.h"
 
@@ -25,6 +28,19 @@ tl::unexpected<Status> FailedAt(const std::string& path, std::string_view what) 
 
 }  // namespace
 
+Result<DataDirectory> DataDirectory::Prepare(const Options& options) {
+  Result<DataDirectory> directory = Open(options.dir);
+  if (!directory) return directory;
+  const std::string store = options.engine == EngineKind::kLmdb ? options.dir + "/store" : "";
+  auto conversion = legacy::Conversion::Plan(
+      {store, options.cluster_secret, options.recover, LogText}, directory->control());
+  if (!conversion) return tl::unexpected(std::move(conversion.error()));
+  Result<void> done = directory->Claim();
+  if (done) done = conversion->Run(std::bind_front(&DataDirectory::WriteControl, &*directory));
+  if (!done) return tl::unexpected(std::move(done.error()));
+  return directory;
+}
+
 Result<DataDirectory> DataDirectory::Open(std::string path) {
   std::error_code error;
   std::filesystem::create_directories(path, error);
@@ -33,11 +49,17 @@ Result<DataDirectory> DataDirectory::Open(std::string path) {
                                              path, error.message()));
   }
   DataDirectory directory(std::move(path));
-  Result<void> locked = directory.Lock();
+  Result<void> locked = directory.Lock(false);
   if (!locked) return tl::unexpected(std::move(locked.error()));
-  Result<void> read = directory.Read();
-  if (!read) return tl::unexpected(std::move(read.error()));
+  const Result<std::string> stored = directory.file_.Peek();
+  if (!stored) return tl::unexpected(stored.error());
+  directory.Take(*stored);
   return directory;
+}
+
+Result<void> DataDirectory::Claim() {
+  if (auto locked = Lock(true); !locked) return locked;
+  return file_.Read().map([this](const std::string& stored) { Take(stored); });
 }
 
 DataDirectory::DataDirectory(std::string path)
@@ -54,8 +76,10 @@ DataDirectory::~DataDirectory() {
   if (lock_fd_ >= 0) close(lock_fd_);
 }
 
-Result<void> DataDirectory::Lock() {
-  lock_fd_ = open((path_ + "/lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+Result<void> DataDirectory::Lock(bool creates) {
+  if (lock_fd_ >= 0) return {};
+  lock_fd_ = open((path_ + "/lock").c_str(), O_RDWR | O_CLOEXEC | (creates ? O_CREAT : 0), 0644);
+  if (lock_fd_ < 0 && errno == ENOENT && !creates) return {};
   if (lock_fd_ < 0) return FailedAt(path_, "option 'dir': cannot be written");
   if (flock(lock_fd_, LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return FailedAt(path_, "option 'dir': cannot be locked");
@@ -65,16 +89,13 @@ Result<void> DataDirectory::Lock() {
   return {};
 }
 
-Result<void> DataDirectory::Read() {
-  const Result<std::string> bytes = file_.Read();
-  if (!bytes) return tl::unexpected(bytes.error());
-  if (bytes->empty()) {
+void DataDirectory::Take(const std::string& stored) {
+  if (stored.empty()) {
     while (id_ == 0) id_ = RandomNumber();
-    return {};
+    return;
   }
-  id_ = GetFixed64(bytes->data());
-  control_ = bytes->substr(8);
-  return {};
+  id_ = GetFixed64(stored.data());
+  control_ = stored.substr(8);
 }
 
 Result<void> DataDirectory::WriteControl(std::string_view control) {

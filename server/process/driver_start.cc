@@ -93,10 +93,9 @@ Result<void> Driver::Bind() {
 }
 
 Result<void> Driver::StartNode() {
-  Result<DataDirectory> directory = DataDirectory::Open(server_.options.dir);
+  Result<DataDirectory> directory = DataDirectory::Prepare(server_.options);
   if (!directory) return tl::unexpected(std::move(directory.error()));
   directory_.emplace(std::move(*directory));
-  if (Result<void> known = Node::CheckControl(directory_->control()); !known) return known;
 
   Result<OpenedEngine> opened = OpenEngine(server_.options, !directory_->control().empty(), [this] {
     // If libuv 1.44 merges this send with an earlier one, the loop may miss our preceding writes.

@@ -9,6 +9,13 @@
 namespace cartwheel {
 namespace {
 
+Result<DataDirectory> OpenAndClaim(std::string path) {
+  Result<DataDirectory> directory = DataDirectory::Open(std::move(path));
+  if (!directory) return directory;
+  if (const auto claimed = directory->Claim(); !claimed) return tl::unexpected(claimed.error());
+  return directory;
+}
+
 class DataDirectoryTest : public testing::Test {
  protected:
   void SetUp() override {
@@ -26,7 +33,7 @@ class DataDirectoryTest : public testing::Test {
 TEST_F(DataDirectoryTest, ANodeKeepsItsIdAndItsLastControlImage) {
   NodeId id = 0;
   {
-    Result<DataDirectory> first = DataDirectory::Open(path_);
+    Result<DataDirectory> first = OpenAndClaim(path_);
     ASSERT_TRUE(first) << first.error().message;
     id = first->id();
     EXPECT_NE(id, 0u);
@@ -35,23 +42,23 @@ TEST_F(DataDirectoryTest, ANodeKeepsItsIdAndItsLastControlImage) {
     ASSERT_TRUE(first->WriteControl(std::string(100000, 'x')));
     ASSERT_TRUE(first->WriteControl(std::string_view("two\0three", 9)));
   }
-  const Result<DataDirectory> second = DataDirectory::Open(path_);
+  const Result<DataDirectory> second = OpenAndClaim(path_);
   ASSERT_TRUE(second) << second.error().message;
   EXPECT_EQ(second->id(), id);
   EXPECT_EQ(second->control(), std::string_view("two\0three", 9));
 }
 
 TEST_F(DataDirectoryTest, TwoDirectoriesAreTwoNodes) {
-  const Result<DataDirectory> one = DataDirectory::Open(root_ + "/one");
-  const Result<DataDirectory> two = DataDirectory::Open(root_ + "/two");
+  const Result<DataDirectory> one = OpenAndClaim(root_ + "/one");
+  const Result<DataDirectory> two = OpenAndClaim(root_ + "/two");
   ASSERT_TRUE(one && two);
   EXPECT_NE(one->id(), two->id());
 }
 
 TEST_F(DataDirectoryTest, OnlyOneMayUseADirectory) {
-  const Result<DataDirectory> first = DataDirectory::Open(path_);
+  const Result<DataDirectory> first = OpenAndClaim(path_);
   ASSERT_TRUE(first);
-  const Result<DataDirectory> second = DataDirectory::Open(path_);
+  const Result<DataDirectory> second = OpenAndClaim(path_);
   ASSERT_FALSE(second);
   EXPECT_EQ(second.error().message,
             "option 'dir': bad value '" + path_ + "': another process uses it");
@@ -59,7 +66,7 @@ TEST_F(DataDirectoryTest, OnlyOneMayUseADirectory) {
 
 TEST_F(DataDirectoryTest, ADirectoryThatCannotBeMadeIsNamed) {
   std::ofstream(root_ + "/file") << "x";
-  const Result<DataDirectory> opened = DataDirectory::Open(root_ + "/file/below");
+  const Result<DataDirectory> opened = OpenAndClaim(root_ + "/file/below");
   ASSERT_FALSE(opened);
   EXPECT_NE(opened.error().message.find("option 'dir': bad value '" + root_ + "/file/below'"),
             std::string::npos);
@@ -67,12 +74,12 @@ TEST_F(DataDirectoryTest, ADirectoryThatCannotBeMadeIsNamed) {
 
 TEST_F(DataDirectoryTest, DamagedFilesAreRefused) {
   {
-    Result<DataDirectory> directory = DataDirectory::Open(path_);
+    Result<DataDirectory> directory = OpenAndClaim(path_);
     ASSERT_TRUE(directory);
     ASSERT_TRUE(directory->WriteControl("control"));
   }
   for (const char* name : {"/node.0", "/node.1"}) std::ofstream(path_ + name) << "CARTWHEEL";
-  const Result<DataDirectory> again = DataDirectory::Open(path_);
+  const Result<DataDirectory> again = OpenAndClaim(path_);
   ASSERT_FALSE(again);
   EXPECT_EQ(again.error().message, path_ + "/node.0: it is damaged");
 }
