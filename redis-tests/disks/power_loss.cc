@@ -21,7 +21,8 @@
 //   sync  syncs fail
 //   read  pread fails
 // $POWER_LOSS_BOOT names a file that replaces the kernel's boot id. With $POWER_LOSS_LIES=1 the
-// disk lies: the shim notes no syncs.
+// disk lies: the shim notes no syncs. With $POWER_LOSS_KILL_AT=n the process gets a kill -9 at its
+// nth entry, not counting those of kind 'F'.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -29,6 +30,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <csignal>
 #include <cstdarg>
 #include <cstdint>
 #include <cstdlib>
@@ -55,6 +57,7 @@ struct Shim {
   int journal = -1;
   bool lies = false;
   uint64_t entries = 0;
+  uint64_t until_kill = 0;  // entries; 0: never
   uint64_t links = 0;
   uint32_t files = 0;
   std::map<int, uint32_t> numbers;  // by descriptor
@@ -68,6 +71,7 @@ struct Shim {
     directory = dir;
     journal_path = path;
     lies = getenv("POWER_LOSS_LIES") != nullptr;
+    if (const char* at = getenv("POWER_LOSS_KILL_AT")) until_kill = strtoull(at, nullptr, 10);
     journal = REAL(open)(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
   }
 };
@@ -102,6 +106,7 @@ void Note(char kind, uint32_t file, uint64_t a, uint64_t b, std::string_view old
   if (REAL(write)(shim.journal, entry.data(), entry.size()) != static_cast<ssize_t>(entry.size())) {
     abort();  // an incomplete journal would make the test lie
   }
+  if (kind != 'F' && shim.until_kill > 0 && --shim.until_kill == 0) raise(SIGKILL);
 }
 
 bool Fails(std::string_view what) {
