@@ -1,60 +1,135 @@
 #!/usr/bin/python3
-"""Checks that the commands, linked files and make targets in the documents exist.
+"""Checks the documents without a server: their links, the things that they name, and their form.
 
     docs_test.py SOURCE_DIRECTORY
+
+redis-tests/documents/ compares the reference with the binary, and runs the pages' commands.
 """
 
 import pathlib
 import re
 import sys
 
+FOLDERS = ("base protocol storage values commands cluster legacy server tests redis-tests bench "
+           "deploy examples docs scripts .ci").split()
+MOST_LINES = 400
+MOST_COLUMNS = 120
+GENERATED = "<!-- The table of"
+# This page tells the released commits apart.
+NAMES_COMMITS = "upgrading.md"
+
+
+def read(path):
+    return path.read_text(encoding="utf-8", errors="replace")
+
+
+def prose(text):
+    """The text without its fenced blocks."""
+    return re.sub(r"^```.*?^```", "", text, flags=re.M | re.S)
+
 
 def commands(root):
-    families = [*sorted((root / "commands").rglob("*.cc")), *sorted((root / "server/commands").glob("*.cc"))]
+    families = [*sorted((root / "commands").rglob("*.cc")),
+                *sorted((root / "server/commands").glob("*.cc"))]
     return [name for family in families
-            for name in re.findall(r'^    \{"([a-z._]+)",\s+-?\d', family.read_text(encoding="utf-8"), re.M)]
+            for name in re.findall(r'^    \{"([a-z._]+)",\s+-?\d', read(family), re.M)]
 
 
 def missing_commands(root):
     """Both ways: rows that the document lacks, and names in its table that have no row."""
-    text = (root / "docs/reference/commands.md").read_text(encoding="utf-8")
+    page = "docs/reference/commands.md"
     known = set(commands(root))
-    rows = re.findall(r"^\| `([A-Z._]+)` \| (\w+)", text, re.M)
+    rows = re.findall(r"^\| `([A-Z._]+)` \| (\w+)", read(root / page), re.M)
     listed = {name.lower() for name, works in rows if works != "no"}
     for name in sorted(known - listed):
-        yield f"docs/reference/commands.md does not name {name.upper()}"
+        yield f"{page} does not name {name.upper()}"
     for name in sorted(listed - known):
-        yield f"docs/reference/commands.md names {name.upper()}, which is not in the command table"
+        yield f"{page} names {name.upper()}, which is not in the command table"
 
 
-def broken_links(root):
-    for document in [*root.glob("*.md"), *root.glob("docs/**/*.md")]:
-        for target in re.findall(r"\]\((?!https?:)([^)#]+)", document.read_text(encoding="utf-8")):
-            if not (document.parent / target).exists():
-                yield f"{document.relative_to(root)} links to {target}, which is not there"
-        # Paths in backquotes, such as `cluster/ring/ring.h`.
-        for path in re.findall(r"`((?:base|protocol|storage|values|commands|cluster|server|tests|redis-tests|"
-                               r"bench|deploy|examples|docs|scripts)/[\w./-]*)`",
-                               document.read_text(encoding="utf-8")):
-            if not (root / path).exists():
-                yield f"{document.relative_to(root)} names {path}, which is not there"
+def anchors(page):
+    """The anchors of a page's headings, as GitHub makes them."""
+    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
+            for heading in re.findall(r"^#+ (.*)", prose(read(page)), re.M)}
 
 
-def missing_targets(root):
-    makefile = (root / "Makefile").read_text(encoding="utf-8")
-    targets = set(re.findall(r"^([a-z-]+):", makefile, re.M))
-    for document in ("README.md", "CONTRIBUTING.md"):
-        for name in re.findall(r"`make ([a-z-]+)", (root / document).read_text(encoding="utf-8")):
-            if name not in targets:
-                yield f"{document} names `make {name}`, which is not in the Makefile"
+def links(page):
+    """Yields the file and the anchor of each link within the repository."""
+    for path, anchor in re.findall(r"\]\((?!https?:)([^)#]*)#?([^)]*)\)", prose(read(page))):
+        yield (page.parent / path).resolve() if path else page, anchor
+
+
+def broken_references(root, page):
+    text = read(page)
+    for target, anchor in links(page):
+        if not target.exists():
+            yield f"links to {target}, which is not there"
+        elif anchor and anchor not in anchors(target):
+            yield f"links to {target.name}#{anchor}, which has no such heading"
+    # Paths in backquotes, such as `cluster/ring/ring.h`.
+    for path in re.findall(r"`((?:%s)/[\w./-]*)[` ]" % "|".join(FOLDERS), text):
+        if not (root / path).exists():
+            yield f"names {path}, which is not there"
+    targets = re.findall(r"^([a-z-]+):", read(root / "Makefile"), re.M)
+    for name in re.findall(r"(?:`|^    )make ([a-z-]+)", text, re.M):
+        if name not in targets:
+            yield f"names `make {name}`, which is not in the Makefile"
+
+
+def bad_form(root, page):
+    text = read(page)
+    if text.count("\n") > MOST_LINES and GENERATED not in text:
+        yield f"has more than {MOST_LINES} lines"
+    for number, line in enumerate(text.splitlines(), 1):
+        if len(line) > MOST_COLUMNS and not line.startswith("|"):
+            yield f"has more than {MOST_COLUMNS} columns in line {number}"
+    for date in re.findall(r"\b20\d\d-\d\d-\d\d\b", text):
+        yield f"has the date {date}"
+    if page.name != NAMES_COMMITS:
+        released = "".join(map(read, root.glob("docs/" + NAMES_COMMITS)))
+        for commit in re.findall(r"(?<![\w/,.])(?=[a-f]*\d)[0-9a-f]{7}(?![\w/])", prose(text)):
+            if not commit.isdigit() or commit in released:
+                yield f"names the commit {commit}"
+
+
+def unreachable(root, pages):
+    """Pages to which no chain of links leads from the README."""
+    reached, todo = set(), [root / "README.md"]
+    while todo:
+        page = todo.pop()
+        if page in pages and page not in reached:
+            reached.add(page)
+            todo += [target for target, _ in links(page)]
+    for page in sorted(set(pages) - reached):
+        yield f"no link leads from README.md to {page.relative_to(root)}"
+
+
+def citations(root, pages):
+    """Source files must cite pages that exist. A page with commands needs a test that cites it."""
+    tested = set()
+    for folder in set(FOLDERS) - {"docs"}:
+        for file in (root / folder).rglob("*"):
+            if not file.is_file() or "corpus" in file.parts or file.suffix == ".pyc":
+                continue
+            for cited in re.findall(r"(?<![\w/])(?:docs/[\w/-]+|README)\.md", read(file)):
+                if not (root / cited).exists():
+                    yield f"{file.relative_to(root)} cites {cited}, which is not there"
+                elif folder == "redis-tests":
+                    tested.add(root / cited)
+    for page in set(pages) - tested:
+        if re.search(r"^    \w*\$ ", read(page), re.M):
+            yield f"no test runs the commands of {page.relative_to(root)}"
 
 
 def main():
     root = pathlib.Path(sys.argv[1]).resolve()
-    findings = [*missing_commands(root), *broken_links(root), *missing_targets(root)]
+    pages = sorted([*root.glob("*.md"), *root.glob("docs/**/*.md")])
+    findings = [*missing_commands(root), *unreachable(root, pages), *citations(root, pages)]
+    findings += [f"{page.relative_to(root)} {finding}" for page in pages
+                 for finding in (*broken_references(root, page), *bad_form(root, page))]
     for finding in findings:
         print(finding)
-    print(f"{len(commands(root))} commands, {len(findings)} findings")
+    print(f"{len(pages)} pages, {len(commands(root))} commands, {len(findings)} findings")
     sys.exit(1 if findings or len(commands(root)) < 10 else 0)
 
 
