@@ -65,7 +65,7 @@ add_compile_options(-fno-exceptions -fno-plt)
 # g++ need not collect its own garbage below 1 GB.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  # These passes take a tenth of the compile time, and we measure no gain from them (decision 28).
+  # These passes take a tenth of the compile time, and gain nothing (docs/internals/build.md).
   set(idle_passes code-hoisting crossjumping devirtualize-speculatively expensive-optimizations gcse
       ipa-bit-cp ipa-icf ipa-modref ipa-vrp rerun-cse-after-loop schedule-insns2 tree-slp-vectorize
       tree-tail-merge)
