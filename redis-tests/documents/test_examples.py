@@ -18,7 +18,7 @@ CXX_CART = [os.environ.get("CARTWHEEL_CART", os.path.join(cluster.ROOT, "build/e
 class CartTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.nodes = cluster.Cluster(3, replica_timeout=10_000).start()
+        cls.nodes = cluster.Cluster(3).start()
         cls.addClassCleanup(cls.nodes.stop)
         cls.ports = [str(node.port) for node in cls.nodes.nodes]
 
