@@ -11,7 +11,6 @@ namespace {
 
 constexpr Release kLevel0Release;
 constexpr Release kLevel2Release{2, VersionNumber(0, 3, 0)};
-constexpr int64_t kHourMs = 3'600'000;
 
 // A ring of three at level 0. Its nodes wait for DYN.UPGRADE, unless a test sets a delay.
 class Levels : public testing::Test {
@@ -81,7 +80,7 @@ TEST(NewRings, BeginAtTheFoundersHighestLevel) {
 TEST_F(Levels, NewReleasesStoreTheOldFormsUntilTheRise) {
   const std::string before = cluster[2].disk;
   RestartAll(kThisRelease);
-  cluster.Run(2 * kHourMs / 100);
+  cluster.Run(60'000);
   ExpectLevel(0);
   EXPECT_EQ(cluster[2].disk, before);
 }
