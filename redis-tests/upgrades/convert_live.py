@@ -10,6 +10,7 @@ import itertools
 import os
 import pathlib
 import random
+import re
 import sys
 import time
 from typing import Any, Iterable, Iterator
@@ -22,7 +23,7 @@ import first_release  # noqa: E402
 HARNESS: Any = cluster  # it has no annotations
 PIPELINE = 200
 PATIENT_MS = 20_000  # no request shall fail because the machine is busy
-MOST_KILLS = 50  # of one node
+MOST_KILLS = 60  # of one node
 
 Command = tuple[Any, ...]
 
@@ -68,23 +69,35 @@ def read(node: Any, keys: list[str]) -> dict[tuple[int, str], bytes]:
     return found
 
 
-def convert(node: Any, chance: random.Random) -> tuple[int, float]:
-    """Kills the node at ever later random times, until it has started. Returns the number of kills
-    before that, and the seconds that the last start took."""
-    seconds = 0.02
-    for kills in range(MOST_KILLS):
+def heap_megabytes(node: Any) -> float:
+    """The node's memory, without the pages of its files."""
+    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+    found = re.search(r"RssAnon:\s*(\d+) kB", status)
+    return int(found[1]) / 1000 if found else 0
+
+
+def convert(node: Any, chance: random.Random) -> str:
+    """Kills the node at ever later random times, until it has started. Returns the figures."""
+    seconds, heap, longest = 0.02, 0.0, 0.0
+    logs: list[str] = []
+    while not logs or "data in" not in logs[-1]:
+        assert len(logs) < MOST_KILLS, logs[-1]
         pathlib.Path(node.log_path).write_text("")
         began = time.monotonic()
         node.start()
         deadline = began + chance.uniform(seconds / 2, seconds)
         while time.monotonic() < deadline and "data in" not in node.log():
+            heap = max(heap, heap_megabytes(node))
             time.sleep(0.005)
-        assert node.process is not None and node.process.poll() is None, node.log()
+        assert node.process.poll() is None, node.log()
+        longest = max(longest, time.monotonic() - began)
         node.kill()
-        if "data in" in node.log():
-            return kills, time.monotonic() - began
-        seconds *= 1.3
-    raise AssertionError(f"no start after {MOST_KILLS} kills:\n{node.log()}")
+        logs.append(node.log())
+        seconds *= 1.2
+    writing = [log for log in logs if "conversion: writing" in log]
+    assert writing, "nothing was converted"
+    return (f"{len(logs) - 1} kills, {sum('conversion: done' not in log for log in writing)} while "
+            f"it wrote; its longest start took {longest:.1f} s, and {heap:.0f} MB of heap")
 
 
 def tree_megabytes(node: Any) -> float:
@@ -112,8 +125,10 @@ def main() -> None:
     print(f"seed {arguments.seed}", flush=True)
     chance = random.Random(arguments.seed)
     keys = [f"key:{number}" for number in range(arguments.keys)]
-    today, cluster.BINARY = cluster.BINARY, os.environ["CARTWHEEL_FIRST_RELEASE"]
-    with HARNESS.Cluster(3, replica_timeout=PATIENT_MS, **first_release.WITH_FALLBACK) as ring:
+    ring = HARNESS.Cluster(3, replica_timeout=PATIENT_MS, **first_release.WITH_FALLBACK)
+    for node in ring.nodes:
+        node.binary = os.environ["CARTWHEEL_FIRST_RELEASE"]
+    with ring:
         fill(ring, keys, chance)
         before = read(ring.nodes[0], keys)
         hints = sum(node.status("hints-pending") for node in ring.nodes[:2])
@@ -122,12 +137,11 @@ def main() -> None:
         for node in ring.nodes:
             node.kill()
 
-        cluster.BINARY = today
         for number, node in enumerate(ring.nodes):
+            node.binary = cluster.BINARY
             size = tree_megabytes(node)
-            kills, seconds = convert(node, chance)
-            print(f"node {number}: {kills} kills, then a start in {seconds:.1f} s; its tree went "
-                  f"from {size:.0f} to {tree_megabytes(node):.0f} MB", flush=True)
+            print(f"node {number}: {convert(node, chance)}; its tree went from {size:.0f} to "
+                  f"{tree_megabytes(node):.0f} MB", flush=True)
         ring.start()
         HARNESS.wait_until(lambda: not any(node.status("hints-pending") for node in ring.nodes),
                            "the hints' delivery", 600)

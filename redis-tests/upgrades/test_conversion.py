@@ -74,6 +74,17 @@ class ConversionTest(unittest.TestCase):
             self.assertEqual(other.call("FLUSHDB"), "OK")
             self.assertEqual(other.call("DBSIZE"), 0)
 
+    def test_a_ring_without_a_secret_decides_on_a_key_for_its_contexts(self):
+        ring, _ = self.install("ring", 3)
+        for node in ring.nodes:
+            node.options["cluster_secret"] = ""
+        ring.start()
+        with ring.nodes[0].connect() as one, ring.nodes[1].connect() as other:
+            for connection in (one, other):
+                cluster.wait_until(lambda: b"KEY for contexts" in connection.raw("DYN.HISTORY"))
+            one.call("DYN.PUT", "gaps", other.call("DYN.GET", "gaps")[0], "merged")
+            self.assertEqual(other.call("DYN.GET", "gaps", "R", 2)[1], [b"merged"])
+
     def test_a_lone_node_keeps_its_id_and_converts_only_once(self):
         for name in ("killed", "stopped", "memory", "waiting"):
             with self.subTest(name):
