@@ -1,6 +1,7 @@
 // redis-tests/upgrades/ converts real directories, and kills the conversion at each of its steps.
 #include "legacy/conversion/store_conversion.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <lmdb.h>
 
