@@ -63,9 +63,10 @@ Result<ClusterState> StateJudge::Read(std::string_view encoded) const {
 }
 
 // If a member has lied, one epoch may have two states. The higher hash then counts as later, so
-// that exactly one of two nodes joins them.
-bool StateJudge::IsLater(const ClusterState& state) const {
+// that exactly one of two nodes joins them. Provisional keys may differ without a lie.
+bool StateJudge::IsLater(ClusterState state) const {
   const ClusterState& ours = ring_.state();
+  if (state.key_is_provisional && ours.key_is_provisional) state.context_key = ours.context_key;
   if (state.epoch != ours.epoch || state == ours) return state.epoch > ours.epoch;
   std::string encoded;
   EncodeState(state, &encoded);

@@ -34,7 +34,7 @@ class StateJudge {
   static constexpr int64_t kRefusedLogMs = 10'000;
 
   Result<ClusterState> Read(std::string_view encoded) const;
-  bool IsLater(const ClusterState& state) const;
+  bool IsLater(ClusterState state) const;
   bool IsForUs(ControlStep step, const ClusterState& state);
   int64_t LatestFlushMs(ControlStep step) const;
   Result<void> MayFollow(ControlStep step, const Result<ClusterState>& state) const;

@@ -75,7 +75,7 @@ struct ClusterState {
   uint64_t epoch = 0;
   uint32_t level = 0;        // cluster/api/release.h; it never falls
   ContextKey context_key{};  // made with the ring, never shown
-  // Anybody can compute the key, so the ring replaces it once. From level 1.
+  // Each member has derived the key by itself, so the ring replaces it once. From level 1.
   bool key_is_provisional = false;
   ClusterSettings settings;
   uint8_t lowest_w = 2;         // the lowest W that the ring ever had

@@ -125,8 +125,8 @@ Result<void> CheckFixed(const ClusterState& known, const ClusterState& next) {
       is.tokens != was.tokens) {
     return Wrong("it changes a fixed setting of the ring");
   }
-  const bool one_is_rekeyed = next.key_is_provisional != known.key_is_provisional;
-  if (next.context_key != known.context_key && !one_is_rekeyed) {
+  const bool key_is_fixed = !known.key_is_provisional && !next.key_is_provisional;
+  if (key_is_fixed && next.context_key != known.context_key) {
     return Wrong("it does not have the ring's key");
   }
   return {};

@@ -93,7 +93,7 @@ Result<std::string> ConvertFirstState(std::string_view bytes, std::string_view s
   if (!state) return Error(ErrorCode::kCorrupt, "the stored cluster state is damaged");
   state->level = kConvertedLevel;
   state->context_key = DeriveContextKey(*state, secret);
-  state->key_is_provisional = secret.empty();
+  state->key_is_provisional = true;
   EncodeState(*state, &converted);
   if (const auto sound = DecodeState(converted); !sound) {
     return Error(ErrorCode::kCorrupt,

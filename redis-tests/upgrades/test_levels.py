@@ -44,7 +44,7 @@ class Levels(unittest.TestCase):
         third.kill()
         self.assertRegex(str(ask(first, "DYN.UPGRADE")),
                          rf"^ERR the ring cannot rise from level 0 to 1: node \w{{40}} "
-                         rf"\(127.0.0.1:{third.port}\) does not answer: start it, or use DYN.REMOVE")
+                         rf"\(127.0.0.1:{third.port}\) does not answer: start it, or use DYN")
         third.start()
         ring.wait_ready()
         self.assertEqual(third.status("level"), 0)

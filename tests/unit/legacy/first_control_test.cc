@@ -88,6 +88,7 @@ TEST(FirstControlTest, AStateInMotionKeepsEveryFieldAndNoKeyMoves) {
   expected.epoch = 2;
   expected.level = 1;
   expected.context_key = state.context_key;
+  expected.key_is_provisional = true;
   expected.settings = {3, 1, 2, 2, PlacementStrategy::kTokens, {Partitioner::kMd5, {}}, 7};
   expected.lowest_w = 1;
   expected.members = {{1, "one", 7001, 17001, "east", 1000, MemberStatus::kNormal},

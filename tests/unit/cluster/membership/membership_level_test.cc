@@ -249,18 +249,21 @@ TEST_F(Levels, AStateAboveTheReleaseIsRefused) {
   ExpectLevel(0);
 }
 
-TEST(ProvisionalKeys, AreReplacedOnceByAMembersOwn) {
+TEST(ProvisionalKeys, AreReplacedOnceEvenIfTheyDiffer) {
   Cluster cluster;
   MakeThree(cluster);
   ClusterState provisional = cluster[1].state();
-  provisional.context_key.fill('p');
   provisional.key_is_provisional = true;
-  MembershipImage image;
-  EncodeState(provisional, &image.state);
   cluster.ExpectLies();
-  for (NodeId id = 1; id <= 3; ++id) cluster[id].disk = EncodeMembershipImage(image);
+  for (NodeId id = 1; id <= 3; ++id) {
+    provisional.context_key.fill(static_cast<char>('p' + id));
+    MembershipImage image;
+    EncodeState(provisional, &image.state);
+    cluster[id].disk = EncodeMembershipImage(image);
+  }
+  cluster.SetLossPercent(30);
   for (NodeId id = 1; id <= 3; ++id) cluster.Boot(id);
-  cluster.Run(10'000);
+  cluster.Run(30'000);
   ASSERT_TRUE(cluster.OneRing({1, 2, 3}));
   const ClusterState& keyed = cluster[1].state();
   EXPECT_EQ(keyed.epoch, provisional.epoch + 1);
