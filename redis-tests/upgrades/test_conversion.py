@@ -66,6 +66,8 @@ class ConversionTest(unittest.TestCase):
             self.assertNotIn("may be missing", node.log())
 
         with holders[0].connect() as one, absent.connect() as other:
+            cluster.wait_until(lambda: all(client.call("DYN.HISTORY")[0][3] == b"KEY for contexts"
+                                           for client in (one, other)), "the ring's own key")
             one.call("DYN.PUT", "siblings", other.call("DYN.GET", "siblings")[0], "merged")
             self.assertEqual(other.call("DYN.GET", "siblings")[1], [b"merged"])
             self.assertEqual(one.call("INCR", "counter"), 43)

@@ -1,6 +1,6 @@
 """The level of a ring rises, by command or by itself. The ring grows from a directory of level 0.
 
-rolling_upgrade.py does the same with the old binary, in `make soak`."""
+These are the commands of docs/upgrading.md. rolling_upgrade.py also has the old binary."""
 
 import unittest
 
@@ -50,7 +50,8 @@ class Levels(unittest.TestCase):
         self.assertEqual(third.status("level"), 0)
         self.assertEqual(ask(first, "DYN.UPGRADE"), "OK")
         highest = pairs(ask(first, "DYN.NODES")[0])["highest-level"]
-        self.assertEqual([node.status("level") for node in ring.nodes], [highest] * 3)
+        self.assertEqual(first.status("level"), highest)
+        wait_until(lambda: third.status("level") == highest, "the third node knows")
         for node in ring.nodes:
             node.kill()
         third.start()

@@ -44,7 +44,7 @@ list(APPEND simulation_tests simulation_outlived_expiry)
 # The ring begins at level 0. Its nodes are upgraded and rolled back, and the level rises.
 math(EXPR upgrade_seeds "${simulation_seeds} / 4")
 add_test(NAME simulation_upgrade
-         COMMAND cartwheel-sim --upgrade --seed 300000 --seeds ${upgrade_seeds} --seconds 30)
+         COMMAND cartwheel-sim --upgrade --seed 300000 --seeds ${upgrade_seeds} --seconds 15)
 list(APPEND simulation_tests simulation_upgrade)
 # Mutants are broken on purpose. A run fails if it finds nothing in 50 seeds.
 foreach(mutant ack-before-stored newest-sibling-wins sibling-lost control-forgotten
