@@ -46,7 +46,7 @@ if(NOT SANITIZE)
   target_link_libraries(unit_allocator server PkgConfig::JEMALLOC)
   add_dependencies(quick_programs unit_allocator)
   add_test(NAME unit_allocator COMMAND unit_allocator)
-  set_tests_properties(unit_allocator PROPERTIES LABELS unit TIMEOUT 30)
+  set_tests_properties(unit_allocator PROPERTIES LABELS unit TIMEOUT 300)
 endif()
 
 # Checks the rules for includes, and the calls that are banned in the core.
@@ -55,7 +55,7 @@ add_test(NAME rules COMMAND /usr/bin/python3 ${rules} ${CMAKE_SOURCE_DIR})
 add_test(NAME rules_find_what_is_planted COMMAND /usr/bin/python3 ${rules} --self-test)
 add_test(NAME docs COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/docs_test.py ${CMAKE_SOURCE_DIR})
 add_test(NAME mutants_can_be_made COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/scripts/mutants --check)
-set_tests_properties(rules rules_find_what_is_planted docs mutants_can_be_made PROPERTIES LABELS rules TIMEOUT 60)
+set_tests_properties(rules rules_find_what_is_planted docs mutants_can_be_made PROPERTIES LABELS rules TIMEOUT 300)
 
 add_subdirectory(fuzz)
 

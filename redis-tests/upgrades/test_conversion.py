@@ -25,6 +25,11 @@ def keys_of(node):
         return first_release.read_keys(connection.call)
 
 
+def await_own_key(*clients):
+    cluster.wait_until(lambda: all(client.call("DYN.HISTORY")[0][3] == b"KEY for contexts"
+                                   for client in clients), "the ring has decided on its key")
+
+
 class ConversionTest(unittest.TestCase):
     maxDiff = None
 
@@ -36,6 +41,21 @@ class ConversionTest(unittest.TestCase):
         for node in ring.nodes:
             node.options.update(sample.get("options", {}))
         return ring, sample
+
+    def test_a_node_that_was_converted_with_a_wrong_secret_gets_the_rings_key(self):
+        ring, _ = self.install("ring", 3)
+        mistyped = ring.nodes[0]
+        right = mistyped.options["cluster_secret"]
+        mistyped.options["cluster_secret"] = right + "?"
+        mistyped.start()
+        cluster.wait_until(lambda: "conversion: done" in mistyped.log(), mistyped.log)
+        mistyped.kill()
+        mistyped.options["cluster_secret"] = right
+        ring.start()
+        with mistyped.connect() as one, ring.nodes[1].connect() as other:
+            await_own_key(one, other)
+            one.call("DYN.PUT", "siblings", other.call("DYN.GET", "siblings")[0], "merged")
+        self.assertEqual([node.status("states-refused") for node in ring.nodes], [0, 0, 0])
 
     def test_a_ring_keeps_its_keys_and_delivers_its_hints(self):
         ring, sample = self.install("ring", 3)
@@ -66,8 +86,7 @@ class ConversionTest(unittest.TestCase):
             self.assertNotIn("may be missing", node.log())
 
         with holders[0].connect() as one, absent.connect() as other:
-            cluster.wait_until(lambda: all(client.call("DYN.HISTORY")[0][3] == b"KEY for contexts"
-                                           for client in (one, other)), "the ring's own key")
+            await_own_key(one, other)
             one.call("DYN.PUT", "siblings", other.call("DYN.GET", "siblings")[0], "merged")
             self.assertEqual(other.call("DYN.GET", "siblings")[1], [b"merged"])
             self.assertEqual(one.call("INCR", "counter"), 43)
