@@ -131,7 +131,8 @@ bool Layout(auto& frame, Is<LevelAsk> auto& m) {
 }
 
 bool Layout(auto& frame, Is<LevelAnswer> auto& m) {
-  return frame.Fixed(m.request).Flags(m.waits_for_command).Runs(m.release).End();
+  frame.Fixed(m.request).Flags(m.waits_for_command, m.waits_for_delay);
+  return frame.Runs(m.release).End();
 }
 
 bool Layout(auto& frame, Is<Unsupported> auto& m) { return frame.End(m.head) && !m.head.empty(); }

@@ -145,6 +145,7 @@ struct LevelAnswer {
   static constexpr uint8_t kType = 44;
   uint64_t request = 0;
   bool waits_for_command = false;  // the sender's upgrade-delay is 0
+  bool waits_for_delay = false;    // the sender's upgrade-delay is not over
   Release release = {};
 };
 

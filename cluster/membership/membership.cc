@@ -28,7 +28,7 @@ Membership::Membership(const NodeOptions& options, Random* random, HybridClock* 
       removals_(options, random, &ring_, &gossip_, &decider_),
       joiner_(options, random, &ring_, &decider_, &other_rings_),
       releases_(&ring_, options.release),
-      pledge_(options, &ring_, &gossip_, &decider_),
+      pledge_(options, &ring_, &releases_, &gossip_, &decider_),
       raiser_(options, {random, &ring_, &gossip_, &flush_waits_, &decider_, &releases_, &pledge_}) {
 }
 

@@ -59,7 +59,8 @@ class Levels(unittest.TestCase):
 
     def test_the_level_rises_by_itself_after_the_delay(self):
         ring = self.ring_of_level_0()
-        ask(ring.nodes[1], "CONFIG", "SET", "upgrade-delay", 1)
+        for node in ring.nodes:
+            ask(node, "CONFIG", "SET", "upgrade-delay", 1)
         wait_until(lambda: all(node.status("level") > 0 for node in ring.nodes), "the rise")
         self.assertRegex(ask(ring.nodes[0], "DYN.HISTORY")[0][3], rb"^LEVEL \d+$")
 

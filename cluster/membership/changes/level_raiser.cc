@@ -28,12 +28,10 @@ LevelRaiser::LevelRaiser(const NodeOptions& options, const Uses& uses)
       pledge_(*uses.pledge) {}
 
 int64_t LevelRaiser::DueUs() const {
+  const int64_t ripe_us = releases_.RipeAtUs(options_.upgrade_delay_ms);
+  if (ripe_us == INT64_MAX || !ring_.ready()) return INT64_MAX;
   const ClusterState& state = ring_.state();
-  if (releases_.common_level() <= state.level || options_.upgrade_delay_ms == 0 || !ring_.ready()) {
-    return INT64_MAX;
-  }
   const int64_t rank = state.Find(ring_.self()) - state.members.data();
-  const int64_t ripe_us = releases_.common_since_us() + options_.upgrade_delay_ms * 1000;
   return std::max(ripe_us, retry_at_us_) + rank * kStaggerUs;
 }
 
@@ -55,7 +53,7 @@ void LevelRaiser::Raise(ControlStep step, uint64_t client_op_id) {
 }
 
 void LevelRaiser::Begin(ControlStep step, uint32_t to_level) {
-  rise_.emplace();
+  rise_ = Rise();
   rise_->from_level = ring_.state().level;
   rise_->to_level = to_level;
   rise_->deadline_us = step.in_ms(LevelStageMs(options_));
@@ -118,6 +116,8 @@ void LevelRaiser::Receive(ControlStep step, NodeId from, const LevelAnswer& answ
   if (answer.waits_for_command && rise_->clients.empty()) {
     return Fail(step, NameOf(from) + " has upgrade-delay 0: raise the level with DYN.UPGRADE");
   }
+  // That member begins a rise itself when its delay is over.
+  if (answer.waits_for_delay && rise_->clients.empty()) return GiveUp(step);
   if (rise_->stage == Stage::kSurvey) {
     rise_->to_level = std::min(rise_->to_level, answer.release.highest_level);
   }
@@ -136,14 +136,19 @@ void LevelRaiser::Succeed(ControlStep step) {
   flush_waits_.Tick(step);
 }
 
-void LevelRaiser::Fail(ControlStep step, const std::string& why) {
-  const Rise rise = *std::exchange(rise_, std::nullopt);
+void LevelRaiser::GiveUp(ControlStep step) {
+  if (rise_->stage != Stage::kSurvey) pledge_.Withdraw(step);
+  rise_.reset();
   retry_at_us_ = step.in_ms(kRetryRiseMs);
-  if (rise.stage != Stage::kSurvey) pledge_.Withdraw(step);
+}
+
+void LevelRaiser::Fail(ControlStep step, const std::string& why) {
+  const Rise& rise = *rise_;
   const std::string text = fmt::format("the ring cannot rise from level {} to {}: {}",
                                        rise.from_level, rise.from_level + 1, why);
   if (rise.clients.empty()) failure_warning_.Log(step, text);
   for (const uint64_t client : rise.clients) step.Reply(client, Status{ErrorCode::kInvalid, text});
+  GiveUp(step);
 }
 
 std::string LevelRaiser::WhoHoldsBack() const {

@@ -1,5 +1,5 @@
-// LevelRaiser: raises the ring's feature level (cluster/api/release.h), for DYN.UPGRADE or after
-// upgrade-delay. A rise has three stages, all within one epoch of the register:
+// LevelRaiser: raises the ring's feature level (cluster/api/release.h), for DYN.UPGRADE or when the
+// upgrade-delay of every member is over. A rise has three stages, all in one epoch of the register:
 //
 //   survey   Every member says which level it supports now. A failure here changes nothing.
 //   pledge   Every member makes its directory refuse older binaries (pledge.h).
@@ -69,6 +69,7 @@ class LevelRaiser {
   void EnterStage(ControlStep step, Stage stage);
   void Ask(ControlStep step);
   void Succeed(ControlStep step);
+  void GiveUp(ControlStep step);
   void Fail(ControlStep step, const std::string& why);
   std::string WhoHoldsBack() const;
   std::string NameOf(NodeId member) const;

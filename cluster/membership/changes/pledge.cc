@@ -28,7 +28,9 @@ void Pledge::Receive(ControlStep step, NodeId from, const LevelAsk& ask) {
   if (!gossip_.IsCurrent(step, from, ask.ring, ask.epoch)) return;
   if (ask.pledge > options_.release.highest_level) return;
   if (ask.pledge > ring_.state().level) Give(step, ask.pledge);
-  step.Say(from, true, LevelAnswer{ask.request, options_.upgrade_delay_ms == 0, options_.release});
+  const int64_t delay_ms = options_.upgrade_delay_ms;
+  const bool waits = step.now.mono_us < releases_.RipeAtUs(delay_ms);
+  step.Say(from, true, LevelAnswer{ask.request, delay_ms == 0, waits, options_.release});
 }
 
 void Pledge::Tick(ControlStep step) {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "cluster/membership/changes/decider.h"
+#include "cluster/membership/changes/releases.h"
 #include "cluster/membership/control_step.h"
 #include "cluster/membership/gossip.h"
 #include "cluster/membership/own_ring.h"
@@ -25,8 +26,13 @@ inline int64_t LevelStageMs(const NodeOptions& options) {
 class Pledge {
  public:
   // All of these outlive this.
-  Pledge(const NodeOptions& options, const OwnRing* ring, Gossip* gossip, Decider* decider)
-      : options_(options), ring_(*ring), gossip_(*gossip), decider_(*decider) {}
+  Pledge(const NodeOptions& options, const OwnRing* ring, const Releases* releases, Gossip* gossip,
+         Decider* decider)
+      : options_(options),
+        ring_(*ring),
+        releases_(*releases),
+        gossip_(*gossip),
+        decider_(*decider) {}
 
   // Takes the level of the control image, once the ring has its stored state.
   void Restore(uint32_t level);
@@ -48,6 +54,7 @@ class Pledge {
 
   const NodeOptions& options_;
   const OwnRing& ring_;
+  const Releases& releases_;
   Gossip& gossip_;
   Decider& decider_;
   uint32_t level_ = 0;

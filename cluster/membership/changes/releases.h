@@ -48,9 +48,13 @@ class Releases {
     if (common != common_level_) common_since_us_ = mono_us;
     common_level_ = common;
   }
-  // The highest level that every member supports, and since when this node has known that.
+  // The highest level that every member supports.
   uint32_t common_level() const { return common_level_; }
-  int64_t common_since_us() const { return common_since_us_; }
+  // When this node will have known of a higher common level for `delay_ms`. INT64_MAX: never.
+  int64_t RipeAtUs(int64_t delay_ms) const {
+    if (common_level_ <= ring_.state().level || delay_ms == 0) return INT64_MAX;
+    return common_since_us_ + delay_ms * 1000;
+  }
 
  private:
   const OwnRing& ring_;

@@ -272,6 +272,8 @@ void CheckLevel1(Frames* frames) {
       .pledge = 400});
   frames->Check("LevelAnswer", LevelAnswer{.request = kRequest, .waits_for_command = true,
       .release = release});
+  frames->Check("LevelAnswer-waits", LevelAnswer{.request = kRequest, .waits_for_delay = true,
+      .release = release});
   frames->Check("Unsupported", Unsupported{.head = "head"});
 }
 // clang-format on

@@ -190,6 +190,18 @@ TEST_F(Levels, OneMemberWithoutADelayKeepsTheLevelForTheCommand) {
   ExpectLevel(1);
 }
 
+TEST_F(Levels, TheLongestDelayCountsAndARestartBeginsItAgain) {
+  RestartAll(kThisRelease, 1000);
+  cluster[2].options.upgrade_delay_ms = 60'000;
+  cluster.Run(50'000);
+  Restart(2, kThisRelease);
+  cluster.Run(59'000);
+  ExpectLevel(0);
+  EXPECT_FALSE(cluster[1].Logged("cannot rise"));
+  cluster.Run(2000);
+  ExpectLevel(1);
+}
+
 TEST_F(Levels, TheRingRisesAsFarAsItsOldestMemberCan) {
   RestartAll(kLevel2Release);
   Restart(2, kThisRelease);
