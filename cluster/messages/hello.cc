@@ -30,8 +30,10 @@ tl::unexpected<Status> Refuse(std::string why) {
 
 Result<void> CheckVersion(uint64_t theirs) {
   if (theirs >= kOldestBusVersion) return {};
-  return Refuse("it speaks bus version " + std::to_string(theirs) + ", the oldest known here is " +
-                std::to_string(kOldestBusVersion));
+  return Refuse(
+      fmt::format("it speaks bus version {}, the oldest known here is {}: stop all nodes of that "
+                  "release, and upgrade them together",
+                  theirs, kOldestBusVersion));
 }
 
 // Returns the proof that `hello` must carry. Its sender has `role`, and talks to `peer` with the

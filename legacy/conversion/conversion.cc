@@ -13,10 +13,10 @@ namespace cartwheel::legacy {
 namespace {
 
 // The image has passed Node::CheckControl.
-std::map<uint32_t, uint64_t> FlushTimesIn(std::string_view control) {
+ClusterState StateIn(std::string_view control) {
   const std::string membership = DecodeControlImage(control, kThisRelease)->membership;
   const std::string state = DecodeMembershipImage(membership)->state;
-  return state.empty() ? std::map<uint32_t, uint64_t>() : DecodeState(state)->flushed_before;
+  return state.empty() ? ClusterState() : *DecodeState(state);
 }
 
 }  // namespace
@@ -30,11 +30,13 @@ Result<Conversion> Conversion::Plan(ConversionOptions options, std::string_view 
     control = conversion.control_.emplace(std::move(*converted));
   }
   if (auto known = Node::CheckControl(control); !known) return tl::unexpected(known.error());
+  const ClusterState state = StateIn(control);
+  if (has_first_control) conversion.members_ = state.members.size();
   if (options.store.empty()) return conversion;
   auto store = StoreConversion::Plan({.directory = std::move(options.store),
                                       .recover = options.recover,
                                       .has_first_control = has_first_control,
-                                      .flushed_before = FlushTimesIn(control),
+                                      .flushed_before = state.flushed_before,
                                       .log = std::move(options.log)});
   if (!store) return tl::unexpected(store.error());
   conversion.store_ = std::move(*store);
@@ -49,6 +51,9 @@ Result<void> Conversion::Run(const std::function<Result<void>(std::string_view)>
     done = PosixFileSystem()->SyncDirectory(options_.store);
   }
   if (done && control_) done = write_control(*control_);
+  if (done && members_ > 0) {
+    options_.log(LogLevel::kNotice, "conversion: no key moves, so this ring has `together none`");
+  }
   if (done && (store_ || control_)) options_.log(LogLevel::kNotice, "conversion: done");
   return done;
 }

@@ -27,6 +27,9 @@ class Conversion {
   // Changes no file. The error is one line for the user.
   static Result<Conversion> Plan(ConversionOptions options, std::string_view control);
 
+  // The members of the ring whose control image Run converts. 0 if there is none to convert.
+  size_t members() const { return members_; }
+
   // `write_control` makes an image durable.
   Result<void> Run(const std::function<Result<void>(std::string_view)>& write_control);
 
@@ -36,6 +39,7 @@ class Conversion {
   ConversionOptions options_;
   std::optional<StoreConversion> store_;
   std::optional<std::string> control_;  // the converted image
+  size_t members_ = 0;
 };
 
 }  // namespace cartwheel::legacy

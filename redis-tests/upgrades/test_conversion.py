@@ -95,6 +95,13 @@ class ConversionTest(unittest.TestCase):
             self.assertEqual(other.call("FLUSHDB"), "OK")
             self.assertEqual(other.call("DBSIZE"), 0)
 
+    def test_a_ring_with_a_password_and_no_secret_is_refused_unconverted(self):
+        ring, _ = self.install("ring", 3)
+        node = ring.nodes[0]
+        node.seeds = ""
+        node.options.update(cluster_secret="", requirepass="word")
+        expect_refusal(node, "belongs to a ring of 3.*the same cluster-secret")
+
     def test_a_ring_without_a_secret_decides_on_a_key_for_its_contexts(self):
         ring, _ = self.install("ring", 3)
         for node in ring.nodes:

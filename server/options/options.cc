@@ -465,6 +465,10 @@ Status RingNeedsSecret(std::string_view cause) {
                       cause)};
 }
 
+Status RingNeedsSecret(size_t members) {
+  return RingNeedsSecret(fmt::format("this node belongs to a ring of {}", members));
+}
+
 void CompleteOptions(Options* options) {
   options->r = std::min(options->r, options->n);
   options->w = std::min(options->w, options->n);

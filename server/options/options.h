@@ -198,6 +198,7 @@ std::string TakeValue(Options* options, const OptionRow& row, std::string_view v
 Result<void> CheckOptions(const Options& options);
 // The refusal of a password without a secret. `cause` says why this node is not alone.
 Status RingNeedsSecret(std::string_view cause);
+Status RingNeedsSecret(size_t members);
 // Fills in the defaults that depend on other options (bus-port, announce-...).
 void CompleteOptions(Options* options);
 

@@ -35,6 +35,10 @@ Result<DataDirectory> DataDirectory::Prepare(const Options& options) {
   auto conversion = legacy::Conversion::Plan(
       {store, options.cluster_secret, options.recover, LogText}, directory->control());
   if (!conversion) return tl::unexpected(std::move(conversion.error()));
+  // After the conversion, the first release could no longer serve the directory.
+  if (options.KeepsBusClosed() && conversion->members() > 1) {
+    return tl::unexpected(RingNeedsSecret(conversion->members()));
+  }
   Result<void> done = directory->Claim();
   if (done) done = conversion->Run(std::bind_front(&DataDirectory::WriteControl, &*directory));
   if (!done) return tl::unexpected(std::move(done.error()));

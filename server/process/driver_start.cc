@@ -262,9 +262,8 @@ void Driver::StartHandles() {
 Result<void> Driver::CheckAlone() const {
   const size_t members = node_->state().members.size();
   if (node_->ready() && members == 1) return {};
-  return tl::unexpected(
-      RingNeedsSecret(members > 1 ? fmt::format("this node belongs to a ring of {}", members)
-                                  : "this node is joining or leaving a ring"));
+  return tl::unexpected(members > 1 ? RingNeedsSecret(members)
+                                    : RingNeedsSecret("this node is joining or leaving a ring"));
 }
 
 void Driver::CloseBus() {

@@ -166,7 +166,8 @@ TEST(HandshakeTest, AnotherNameOrSecretIsRefusedWithItsReasonOnBothSides) {
 
 TEST(HandshakeTest, AnOlderBusIsRefusedByItsVersion) {
   const std::string line =
-      "it speaks bus version 1, the oldest known here is " + std::to_string(kOldestBusVersion);
+      "it speaks bus version 1, the oldest known here is 14: stop all nodes of that release, and "
+      "upgrade them together";
   const std::string nonce = Nonce('a');
   // As version 1 wrote them.
   Side dialler = Dialler();
