@@ -161,7 +161,8 @@ class Dyn(OneNode):
     def test_nodes_status_and_history(self):
         node = pairs(self.c.call("DYN.NODES")[0])
         self.assertEqual(set(node), {"id", "host", "port", "bus-port", "zone", "weight", "tokens",
-                                     "status", "alive", "clock-skew", "owns"})
+                                     "status", "alive", "clock-skew", "owns", "version",
+                                     "highest-level"})
         self.assertEqual((node["port"], node["bus-port"], node["alive"], node["status"]),
                          (self.node.port, self.node.bus_port, 1, b"normal"))
         self.assertEqual(node["owns"], b"1")
