@@ -122,7 +122,7 @@ void Forger::Fill(LevelAsk* m) {
   Fill(&open);
   *m = {Number(), open.name, open.epoch, static_cast<uint32_t>(random_.Below(3))};
 }
-void Forger::Fill(LevelAnswer* m) { *m = {Number(), Flag(), AnyRelease()}; }
+void Forger::Fill(LevelAnswer* m) { *m = {Number(), Flag(), Flag(), AnyRelease()}; }
 void Forger::Fill(Unsupported* m) { *m = {Keep(std::to_string(Number()))}; }
 
 }  // namespace cartwheel

@@ -53,7 +53,7 @@ std::vector<ControlMessage> OneOfEach() {
           HearAsk{9, "nodes"},
           HearAnswer{10, UINT64_MAX},
           LevelAsk{11, 12, 13, 1},
-          LevelAnswer{14, true, kThisRelease},
+          LevelAnswer{14, true, true, kThisRelease},
           Unsupported{"head"}};
 }
 
