@@ -175,7 +175,9 @@ TEST_F(Levels, AMemberThatIsDownBlocksTheRiseUntilItReturns) {
   ExpectLevel(0);
   EXPECT_EQ(cluster[1].Count("(10.0.0.1:7003) does not answer"), 1);
   Restart(3, kThisRelease);
-  cluster.Run(8000);
+  cluster.Run(9000);
+  ExpectLevel(0);
+  cluster.Run(9000);
   ExpectLevel(1);
 }
 
