@@ -1,5 +1,5 @@
 // CLUSTER and related commands show the ring in the terms of Redis Cluster, for cluster clients and
-// redis-cli. A node is "master" of the slots whose preference list it heads. N - 1 other nodes hold
+// redis-cli. A node is "master" of the slots whose first live replica it is. N - 1 other nodes hold
 // copies of them, too. Any node serves any key, so nothing here moves a client.
 #include <fmt/format.h>
 
@@ -24,13 +24,17 @@ constexpr int64_t kBusPortOffset = 10000;
 
 bool IsPort(int64_t number) { return number > 0 && number <= 65535; }
 
+auto AliveAt(const Node& node) {
+  return [&node](NodeId id) { return node.IsAlive(id); };
+}
+
 // With fewer than W live members no write can succeed, so the state is "fail". Some clients then
 // refuse to connect. With fewer than R, no read can succeed.
 void ClusterInfo(Call& call) {
   const Node& node = *call.server().node;
   const ClusterState& state = node.state();
   const bool ready = node.ready();
-  const auto alive = [&node](NodeId id) { return node.IsAlive(id); };
+  const auto alive = AliveAt(node);
   const auto live = std::count_if(state.members.begin(), state.members.end(),
                                   [&](const Member& member) { return alive(member.id); });
   const bool writes = ready && live >= node.ring().w();
@@ -58,13 +62,12 @@ void ClusterInfo(Call& call) {
 
 void ClusterMyId(Call& call) { call.Reply().Bulk(FormatNodeId(call.server().node->id())); }
 
-// One line per member. The flags and the link state are this node's opinion. The rest is the same
-// on every node.
+// One line per member. Who is down is this node's opinion.
 void ClusterNodes(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
   const Node& node = *call.server().node;
-  const auto runs = FirstReplicaRuns(node.ring());
+  const auto runs = FirstReplicaRuns(node.ring(), AliveAt(node));
   std::string text;
   for (const Member& member : node.state().members) {
     const bool alive = node.IsAlive(member.id);
@@ -84,13 +87,11 @@ void ClusterNodes(Call& call) {
   call.Reply().Verbatim("txt", text);
 }
 
-// Unlike NODES and SHARDS, SLOTS lists live nodes first. So a client that follows the map reaches a
-// live node.
 void ClusterSlots(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
   const Node& node = *call.server().node;
-  const auto runs = ReplicaRuns(node.ring(), [&node](NodeId id) { return node.IsAlive(id); });
+  const auto runs = ReplicaRuns(node.ring(), AliveAt(node));
   ReplyWriter reply = call.Reply();
   reply.Array(runs.size());
   for (const SlotRun& run : runs) {
@@ -136,13 +137,13 @@ void WriteShard(ReplyWriter* reply, const Member& member, bool alive,
   reply->Bulk(alive ? "online" : "fail");
 }
 
-// A shard is one node, with the slots whose preference list it heads. Their copies are spread over
+// A shard is one node, with the slots whose first live replica it is. Their copies are spread over
 // all other nodes. A node belongs to only one shard, so none is listed as a replica.
 void ClusterShards(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
   const Node& node = *call.server().node;
-  const auto runs = FirstReplicaRuns(node.ring());
+  const auto runs = FirstReplicaRuns(node.ring(), AliveAt(node));
   ReplyWriter reply = call.Reply();
   reply.Array(node.state().members.size());
   for (const Member& member : node.state().members) {
@@ -303,13 +304,13 @@ constexpr CommandRow kClusterTable[] = {
      "joins this node, whose ring must be empty, to that node's ring; takes host names, too"},
     {"cluster|myid", 2, kStale, kNoKeys, ClusterMyId, "3.0.0", "The id of this node."},
     {"cluster|nodes", 2, kStale, kNoKeys, ClusterNodes, "3.0.0",
-     "A line for each node, with the slots whose first replica it is.", "",
-     "every node is a master; a slot's master is its first replica"},
+     "A line for each node, with the slots whose first live replica it is.", "",
+     "every node is a master; a slot's master is its first live replica"},
     {"cluster|replicas", 3, kAdmin | kStale, kNoKeys, ClusterReplicas, "5.0.0",
      "An empty list: every node is a master.", "node-id", "always empty: every node is a master"},
     {"cluster|shards", 2, kStale, kNoKeys, ClusterShards, "7.0.0",
-     "Each node, with the slots whose first replica it is.", "",
-     "every node is a shard of its own; a slot belongs to the shard of its first replica"},
+     "Each node, with the slots whose first live replica it is.", "",
+     "every node is a shard of its own; a slot belongs to the shard of its first live replica"},
     {"cluster|slaves", 3, kAdmin | kStale, kNoKeys, ClusterReplicas, "3.0.0",
      "The old name of REPLICAS.", "node-id", "always empty: every node is a master"},
     {"cluster|slots", 2, kStale, kNoKeys, ClusterSlots, "3.0.0",

@@ -21,15 +21,16 @@ std::vector<SlotRun> ReplicaRuns(const Ring& ring, const std::function<bool(Node
   return runs;
 }
 
-std::map<NodeId, std::vector<SlotRun>> FirstReplicaRuns(const Ring& ring) {
+std::map<NodeId, std::vector<SlotRun>> FirstReplicaRuns(const Ring& ring,
+                                                        const std::function<bool(NodeId)>& alive) {
   std::map<NodeId, std::vector<SlotRun>> by_node;
-  for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
-    const uint16_t first = ring.FirstSlot(partition);
-    std::vector<SlotRun>& runs = by_node[ring.Replicas(first).front()];
-    if (!runs.empty() && runs.back().last + 1 == first) {
-      runs.back().last = ring.LastSlot(partition);
+  for (const SlotRun& run : ReplicaRuns(ring, alive)) {
+    if (run.nodes.empty()) continue;
+    std::vector<SlotRun>& runs = by_node[run.nodes.front()];
+    if (!runs.empty() && runs.back().last + 1 == run.first) {
+      runs.back().last = run.last;
     } else {
-      runs.push_back({first, ring.LastSlot(partition), {}});
+      runs.push_back({run.first, run.last, {}});
     }
   }
   return by_node;

@@ -26,8 +26,9 @@ std::vector<SlotRun> ReplicaRuns(const Ring& ring,
                                  const std::function<bool(NodeId)>& alive = nullptr);
 
 // Returns for each node the runs of slots whose first replica it is. `nodes` stays empty. A node
-// without such slots has no entry.
-std::map<NodeId, std::vector<SlotRun>> FirstReplicaRuns(const Ring& ring);
+// without such slots has no entry. With `alive`, the first replica is that of ReplicaRuns.
+std::map<NodeId, std::vector<SlotRun>> FirstReplicaRuns(
+    const Ring& ring, const std::function<bool(NodeId)>& alive = nullptr);
 
 // The number of slots without a live replica. Their data is out of reach.
 uint32_t SlotsOutOfReach(const Ring& ring, const std::function<bool(NodeId)>& alive);

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "tests/unit/cluster/ring/ring_states.h"
 
 namespace cartwheel {
@@ -62,10 +64,22 @@ TEST(RingViewTest, SlotsAreOutOfReachOnceAllTheirReplicasAreDown) {
 }
 
 TEST(RingViewTest, EveryNodeIsFirstForWhatItOwns) {
-  const auto runs = FirstReplicaRuns(MakeRing(2, {1, 2, 2, 1}));
+  const auto runs = FirstReplicaRuns(MakeRing(2, {1, 2, 2, 1}), [](NodeId) { return true; });
   ASSERT_EQ(runs.size(), 2U);  // node 3 is first nowhere
   EXPECT_EQ(runs.at(1), (std::vector<SlotRun>{{0, 4095, {}}, {12288, 16383, {}}}));
   EXPECT_EQ(runs.at(2), (std::vector<SlotRun>{{4096, 12287, {}}}));
+}
+
+TEST(RingViewTest, AllMapsGiveADeadNodesSlotsToTheSameLiveOne) {
+  const Ring ring = MakeRing(2, {1, 2, 3, 1});
+  const auto alive = [](NodeId id) { return id != 2; };
+  const auto by_node = FirstReplicaRuns(ring, alive);
+  EXPECT_FALSE(by_node.contains(2));
+  for (const SlotRun& run : ReplicaRuns(ring, alive)) {
+    EXPECT_TRUE(std::ranges::any_of(by_node.at(run.nodes.front()), [&run](const SlotRun& own) {
+      return own.first <= run.first && run.last <= own.last;
+    }));
+  }
 }
 
 }  // namespace
