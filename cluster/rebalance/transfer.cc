@@ -163,8 +163,13 @@ void Transfer::OnPlacementChanged(const NodeStep& step, uint64_t before) {
     for (const NodeId source : sources.nodes) {
       if (source != context_->self()) flows_.try_emplace(source);
     }
+    const auto target = ring.OtherReplicas(ring.FirstSlot(partition));
+    gain.target.assign(target.begin(), target.end());
+    std::sort(gain.target.begin(), gain.target.end());
     const auto known = gained.find(partition);
-    if (known != gained.end() && missed_none) gain.compared = known->second.compared;
+    if (known != gained.end() && missed_none && known->second.target == gain.target) {
+      gain.compared = known->second.compared;
+    }
   }
   next_us_ = step.now.mono_us;
   NoteFetched();

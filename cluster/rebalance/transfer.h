@@ -35,7 +35,9 @@ class Transfer {
   void SetRate(uint64_t bytes_per_second);
 
   // `before`: the placement version that this node knew until now. Earlier comparisons still count
-  // only if no version was skipped. In a skipped one, this node may have held nothing.
+  // only if no version was skipped. In a skipped one, this node may have held nothing. They also
+  // end if the partition's target changes. A write since then has W copies in the old target, but
+  // may have missed this node. The new target may lack the nodes that have it.
   void OnPlacementChanged(const NodeStep& step, uint64_t before);
   void OnRequest(const NodeStep& step, NodeId from, const TransferRequest& request);
   void OnResponse(const NodeStep& step, NodeId from, const TransferResponse& response);
@@ -53,6 +55,7 @@ class Transfer {
   using Partition = uint32_t;
 
   struct Gain {
+    absl::InlinedVector<NodeId, 4> target;  // the partition's replicas after the motion, sorted
     absl::InlinedVector<NodeId, 4> compared;
     NodeId busy = 0;  // the source that is asked for it now
   };

@@ -281,6 +281,30 @@ TEST(TransferTest, AComparisonCountsInTheNextVersionAndInNoLaterOne) {
   EXPECT_GT(peers.sent[TransferRequest::kType], 0U);
 }
 
+// Such a write had its W copies in the old target. The new one may lack those nodes.
+TEST(TransferTest, AWriteThatMissedTheGainerComesWhenTheTargetMoves) {
+  const ClusterState first = *WithMember(RingOf(3), MemberOf(4), 0, kAuthor);
+  const ClusterState second = *WithMember(first, MemberOf(5), 0, kAuthor);
+  TransferPeers peers(first);
+  ASSERT_TRUE(peers.Completes(4));
+  constexpr int kKeys = 200;
+  for (int i = 0; i < kKeys; ++i) peers.Set({1, 2, 3}, KeyOf(i), "value");
+  for (const NodeId id : {1, 2, 3, 4}) peers.Adopt(id, second);
+  ASSERT_TRUE(peers.Completes(4));
+  const Ring before(first);
+  const Ring after(second);
+  int at_risk = 0;
+  for (int i = 0; i < kKeys; ++i) {
+    const uint16_t slot = PositionOf(0, KeyOf(i), Partitioner::kSlot).slot;
+    const auto target = after.OtherReplicas(slot);
+    if (!Contains(before.OtherReplicas(slot), 4) || !Contains(target, 4) || !Contains(target, 5))
+      continue;
+    ++at_risk;
+    EXPECT_TRUE(peers.Has(4, KeyOf(i))) << i;
+  }
+  EXPECT_GT(at_risk, 0);
+}
+
 TEST(TransferTest, AnAnswerOfAnEarlierPlacementIsNoAnswer) {
   const ClusterState first = OneSource();
   TransferPeers peers(first);
