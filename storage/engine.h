@@ -13,13 +13,16 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
 #include "storage/collection/open_record.h"
+#include "storage/due.h"
 #include "storage/key.h"
 #include "storage/position.h"
 #include "storage/record.h"
 #include "storage/scanned_record.h"
+#include "storage/stretch.h"
 
 namespace cartwheel {
 
@@ -87,6 +90,13 @@ class StorageEngine {
     });
   }
 
+  // Visits the index of due times behind `after` in order, until `visit` returns false. It reads no
+  // record. An entry that is not current belongs to a version that has been replaced.
+  using DueVisitor = std::function<bool(const Due&, bool is_current)>;
+  virtual Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const = 0;
+  // The earliest times of all records that were stored or indexed since the caller reset them.
+  virtual DueTimes& new_due() = 0;
+
   // The sum mod 2^64 of the version hashes of all records of a Merkle leaf.
   virtual uint64_t LeafSum(uint32_t leaf) const = 0;
   // LeafSum of all leaves from `first` to before `end`, added up.
@@ -111,6 +121,15 @@ class StorageEngine {
   // True while Full() holds and tombstones must be refused, too: they would only pile up in memory.
   // Drops are still allowed.
   virtual bool TakesNothing() const { return false; }
+
+  // --- for background work on an engine with a disk ---
+  // A thread reads these records into the page cache. Returns a ticket, or 0 if there is no need.
+  virtual uint64_t ReadAhead(std::vector<Stretch>&&) { return 0; }
+  virtual bool HasRead(uint64_t /*ticket*/) const { return true; }
+  // Names the flushes whose records are all dropped. A note becomes durable some time after the
+  // writes before it. 0: unknown.
+  virtual uint64_t swept_flushes() const { return 0; }
+  virtual void NoteSweptFlushes(uint64_t /*hash*/) {}
 
   // --- for engines that evict ---
   // A client reads the record, or is about to replace it.

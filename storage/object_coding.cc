@@ -291,6 +291,33 @@ bool DecodeOutline(std::string_view bytes, Object* object) {
   return Decode(bytes, nullptr, true, object);
 }
 
+bool GlanceAt(std::string_view bytes, size_t most_context, Glance* glance) {
+  Reader reader(bytes);
+  const uint64_t actors = reader.Varint();
+  if (actors > most_context) return false;
+  for (uint64_t i = 0; i < actors; ++i) {
+    reader.Raw(sizeof(Actor));
+    reader.Varint();
+  }
+  if (reader.Varint() != 0) return false;
+  const uint64_t siblings = reader.Varint();
+  if (siblings > 1) return false;
+  if (siblings == 1) {
+    reader.Varint();
+    reader.Varint();
+    glance->time = reader.Fixed64();
+    reader.Fixed64();
+    glance->expires_at_ms = static_cast<int64_t>(reader.Varint());
+    const uint8_t kind = reader.Byte();
+    reader.Bytes();
+    if ((kind & ~kCounts) > static_cast<int>(Kind::kTombstone)) return false;
+    glance->kind = static_cast<Kind>(kind & ~kCounts);
+    if ((kind & kCounts) != 0) SkipCounter(&reader, actors);
+  }
+  glance->elements = reader.rest();
+  return reader.ok();
+}
+
 bool Supersedes(const Object& next, std::string_view bytes) {
   if (next.elements) return false;
   Reader reader(bytes);

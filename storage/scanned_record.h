@@ -17,6 +17,11 @@ class ScannedRecord {
   explicit ScannedRecord(std::string_view image, const OpenRecord* open = nullptr)
       : image_(image), open_(open) {}
 
+  // Whether the record claims to hold a value of the db. This checks nothing, and costs little.
+  bool HoldsValueOf(uint32_t db) const {
+    const RecordHead head = open_ != nullptr ? open_->head() : HeadOf(image_);
+    return head.has_value && head.db == db;
+  }
   // Nothing if the record is damaged. The caller must not use `object` and `outline`.
   const std::optional<RecordView>& Head() {
     if (open_ == nullptr) return head_ = ReadOutline(image_);

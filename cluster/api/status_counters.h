@@ -77,7 +77,7 @@ struct StatusCounters {
   uint64_t operations_in_flight = 0;
   uint64_t hints_pending = 0;
   uint64_t hints_pending_bytes = 0;
-  uint64_t tombstones_pending = 0;  // old enough, but without agreement at the last check
+  uint64_t tombstones_pending = 0;  // old enough, but without agreement so far
 };
 
 }  // namespace cartwheel

@@ -114,13 +114,10 @@ bool Layout(auto& frame, Is<MergeResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<ScanRequest> auto& m) {
-  return frame.Number(m.request)
-      .Number(m.epoch)
-      .Db(m.db)
-      .Number(m.cursor, kCursorEnd)
-      .Slot(m.last_slot)
-      .Number(m.count)
-      .End();
+  frame.Number(m.request).Number(m.epoch).Db(m.db);
+  frame.Number(m.cursor, kCursorEnd).Slot(m.last_slot).Number(m.count);
+  if (frame.GoesOn(m.lean)) frame.Flags(m.lean);
+  return frame.End();
 }
 
 bool Layout(auto& frame, Is<ScanResponse> auto& m) {

@@ -176,6 +176,7 @@ struct ScanRequest {
   uint64_t cursor = 0;
   uint16_t last_slot = 0;
   uint32_t count = 0;
+  bool lean = false;  // the answer may leave out the records without a value
 };
 struct ScanResponse {
   static constexpr uint8_t kType = 21;

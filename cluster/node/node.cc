@@ -33,7 +33,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   options.may_have_lost = !control.empty() && (options.may_have_lost || parsed->may_have_lost);
   const uint64_t leap = Random(options.seed + 1).Below(Births::kMaxLeap);
   auto scripts = std::make_unique<ScriptEngine>();
-  scripts->set_stopwatch(options.script_stopwatch);
+  scripts->set_stopwatch(options.stopwatch);
   options.programs.scripts = scripts.get();
   auto parts = std::make_unique<Parts>(std::move(options), engine,
                                        Births(parsed->births, now.wall_ms, leap), !control.empty());

@@ -53,9 +53,9 @@ struct Node::Parts {
         cache(&context),
         prober(&context, &membership),
         replica_log(&context.replica),
-        expiry(&context.replica),
-        flushes(&context.replica),
-        scrub(&context.replica, &context.counters) {}
+        expiry(&context.replica, context.options.stopwatch),
+        flushes(&context.replica, context.options.stopwatch),
+        scrub(&context.replica, &context.counters, context.options.stopwatch) {}
 
   void Dispatch(const NodeStep& step, ClientOp&& op);
   void Dispatch(const NodeStep& step, const FrameReceived& frame);

@@ -111,8 +111,10 @@ void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& r
   // A cache gives only the keys that must stay. The others count a little, so that a step is short.
   constexpr uint64_t kSkippedBytes = 32;
   uint64_t skipped_bytes = 0;
+  const SliceTimer timer(context_->options.stopwatch);
   const StorageEngine::Visitor append = [&](const Position& position, std::string_view image) {
-    if (objects->size() + skipped_bytes >= most_bytes) {
+    const uint64_t bytes = objects->size() + skipped_bytes;
+    if (bytes >= most_bytes || (bytes > 0 && timer.IsOver())) {
       response->more = true;
       response->next = position;
       return false;

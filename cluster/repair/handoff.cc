@@ -86,24 +86,28 @@ void Handoff::Go(const NodeStep& step, NodeId target, Walk* walk) {
   walk->from = Position();
 }
 
-bool Handoff::Collect(const Position& first, const Position& last,
+bool Handoff::Collect(const Position& first, const Position& last, const SliceTimer& timer,
                       std::vector<Found>* found) const {
+  const auto is_full = [&] {
+    return found->size() >= kSliceRecords || (!found->empty() && timer.IsOver());
+  };
   // An unreadable copy stays where it is.
   const StorageEngine& engine = *context_->replica.engine();
   (void)engine.Scan(first, last, [&](const Position& position, std::string_view image) {
     if (engine.Fetch(image)) found->push_back({position, std::string(image)});
-    return found->size() < kSliceRecords;
+    return !is_full();
   });
-  return found->size() >= kSliceRecords;
+  return is_full();
 }
 
 bool Handoff::NextHints(NodeId target, Walk* walk, std::vector<Found>* found) const {
   const auto& slots = context_->replica.hints().targets().at(target).slots;
+  const SliceTimer timer(context_->options.stopwatch);
   for (auto it = slots.lower_bound(walk->from.slot); it != slots.end(); ++it) {
     const bool within = it->first == walk->from.slot;
     const Position key{it->first, 0, within ? walk->from.low : 0};
     const Position last = HintPosition(target, {it->first, 0, UINT64_MAX});
-    if (Collect(HintPosition(target, key), last, found)) break;
+    if (Collect(HintPosition(target, key), last, timer, found)) break;
   }
   if (found->empty()) return true;
   const Position& seen = found->back().place;

@@ -154,10 +154,11 @@ bool LeftOvers::Collect(const Leaf& leaf, size_t most, Slice* slice) {
   const size_t end = slice->differing.size() + most;
   const Position first = std::max(leaf.bucket.first(), from_);
   bool done = true;
+  const SliceTimer timer(context_->options.stopwatch);
   // An unreadable copy stays where it is.
   const StorageEngine& engine = *context_->replica.engine();
   (void)engine.Scan(first, leaf.bucket.last(), [&](const Position& place, std::string_view image) {
-    if (slice->differing.size() == end) {
+    if (slice->differing.size() == end || (place != first && timer.IsOver())) {
       from_ = place;
       done = false;
       return false;

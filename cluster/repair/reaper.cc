@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "cluster/api/hybrid_clock.h"
+#include "cluster/replica/sweeps.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -34,7 +35,7 @@ CausalContext PrunedContext(const Object& object) {
 
 // A context may be long because of many siblings. Pruning cannot shorten that.
 bool CanBePruned(const Object& object) {
-  return object.context.size() > Reaper::kLongContext &&
+  return object.context.size() > kLongContext &&
          PrunedContext(object).size() < object.context.size();
 }
 
@@ -65,10 +66,9 @@ std::optional<std::vector<Reaper::Entry>> Reaper::Decode(std::string_view bytes)
 
 // A dead copy may go once its last write and its expiry are both old enough. A long context may be
 // pruned once the key has had no write for as long.
-bool Reaper::MayGo(const Now& now, const RecordView& record, const Object& object,
-                   int64_t patience) const {
-  const View view = context_->ViewOf(record.db, now);
-  const int64_t before_ms = now.wall_ms - patience * context_->options.tombstone_min_age_ms;
+bool Reaper::MayGo(const Now& now, uint32_t db, const Object& object) const {
+  const View view = context_->ViewOf(db, now);
+  const int64_t before_ms = now.wall_ms - context_->options.tombstone_min_age_ms;
   // The home deletes a collection by an event, which leaves only a tombstone.
   if (object.siblings.empty() || object.elements) return false;
   for (const Sibling& sibling : object.siblings) {
@@ -105,7 +105,7 @@ Reaper::Vote Reaper::VoteOn(const NodeStep& step, const Entry& entry) const {
   if (!record || record->version_hash != entry.hash || !DecodeObject(record->object, &object)) {
     return Vote::kAgainst;
   }
-  return MayGo(step.now, *record, object) ? Vote::kFor : Vote::kAgainst;
+  return MayGo(step.now, record->db, object) ? Vote::kFor : Vote::kAgainst;
 }
 
 // A replica without the key agrees to drop a dead version, but cannot agree to prune a live one.
@@ -114,126 +114,184 @@ bool Reaper::Allows(Vote vote, const Entry& entry) {
 }
 
 void Reaper::OnRequest(const NodeStep& step, NodeId from, const ReapRequest& request) {
-  const auto entries = Decode(request.entries);
+  auto entries = Decode(request.entries);
   if (!entries || request.epoch != context_->epoch()) return;
+  FollowEpoch();
+  Question question{from, request.request, *std::move(entries)};
+  if (questions_.size() == kMostQuestions || AnswerPeer(step, &question)) return;
+  questions_.push_back(std::move(question));
+  next_us_ = std::min(next_us_, step.now.mono_us + ReadTicket::kPollUs);
+}
+
+bool Reaper::AnswerPeer(const NodeStep& step, Question* question) {
+  StorageEngine* const engine = context_->replica.engine();
+  if (!question->ticket.AreReady(engine, question->entries)) return false;
   std::string votes;
-  for (const Entry& entry : *entries) votes.push_back(static_cast<char>(VoteOn(step, entry)));
+  for (const Entry& entry : question->entries) {
+    votes.push_back(static_cast<char>(VoteOn(step, entry)));
+  }
   // The votes leave only when the data behind them is on the disk.
-  step.RespondSynced(from, ReapResponse{.request = request.request, .votes = votes},
-                     context_->replica.engine()->sequences().applied);
+  const ReapResponse response{.request = question->request, .votes = votes};
+  step.RespondSynced(question->from, response, engine->sequences().applied);
+  return true;
+}
+
+// A new epoch ends all polls. It may also bring other replicas or a flush, so the walks begin anew.
+void Reaper::FollowEpoch() {
+  if (std::exchange(epoch_, context_->epoch()) == epoch_ && !walks_.empty()) return;
+  walks_.assign(context_->ring->n(), DueWalk(context_->replica.engine(), DueKind::kReaping));
+  found_.clear();
+  polls_.clear();
+  waiting_.clear();
+  waiting_entries_ = 0;
+  questions_.clear();
+}
+
+bool Reaper::MayPoll() const {
+  const auto is_alive = [this](const Member& member) {
+    return context_->liveness.IsAlive(member.id);
+  };
+  return !context_->state->in_motion() && std::ranges::all_of(context_->state->members, is_alive);
+}
+
+size_t Reaper::InProcess() const {
+  size_t entries = found_.size() + waiting_entries_;
+  for (const auto& [request, poll] : polls_) entries += poll.batch.entries.size();
+  return entries;
+}
+
+void Reaper::PutOff(const Entry& entry) {
+  const auto walk = static_cast<size_t>(Patience(entry.position.slot).value_or(1) - 1);
+  walks_[std::min(walk, walks_.size() - 1)].PutOff({entry.due_ms, entry.position});
 }
 
 void Reaper::Tick(const NodeStep& step) {
   const int64_t now_us = step.now.mono_us;
   if (now_us < next_us_) return;
-  next_us_ = now_us + kSliceUs;
   context_->replica.reaped()->Forget(now_us);
-  if (asked_) {
-    FinishWhenAllSaidSo(step);
-    // A member is away. A later walk finds the proposed entries again.
-    if (asked_ && now_us >= deadline_us_) asked_.reset();
-    return;
+  FollowEpoch();
+  if (!questions_.empty() && AnswerPeer(step, &questions_.front())) questions_.pop_front();
+  for (auto at = polls_.begin(); at != polls_.end();) {
+    at = FinishWhenAllSaidSo(step, &at->second) ? polls_.erase(at) : std::next(at);
   }
-  if (!waiting_.empty() && waiting_.front().due_us <= now_us) {
+  const auto is_due = [&] { return !waiting_.empty() && waiting_.front().due_us <= now_us; };
+  if (polls_.size() < kMostPolls && is_due()) {
     Batch batch = std::move(waiting_.front());
     waiting_.pop_front();
+    waiting_entries_ -= batch.entries.size();
     Ask(step, std::move(batch));
-    return;
   }
-  if (waiting_.size() < kMaxWaiting) Find(step);
+  const bool may_find = polls_.size() < kMostPolls && waiting_entries_ < kMostWaiting;
+  if (may_find && now_us >= find_at_us_) Find(step);
+
+  next_us_ = std::max(find_at_us_, now_us + (may_find ? 1 : kSliceUs));
+  if (!waiting_.empty()) next_us_ = std::min(next_us_, waiting_.front().due_us);
+  if (is_due() || !questions_.empty()) next_us_ = now_us + ReadTicket::kPollUs;
+  if (!polls_.empty()) next_us_ = std::min(next_us_, now_us + kPollingUs);
+  uint64_t pending = InProcess();
+  for (const DueWalk& walk : walks_) pending += walk.put_off();
+  context_->counters.tombstones_pending = pending;
 }
 
-// Runs one slice of the walk. Proposes when a batch is full, or at the walk's end.
+// Runs one slice of each walk. Proposes when a batch is full, or when the walks have caught up.
+// While no poll can succeed, it reads no record, and only counts.
 void Reaper::Find(const NodeStep& step) {
-  uint32_t looked = 0;
-  bool at_end = true;
-  (void)context_->replica.engine()->ScanOutlines(
-      from_, kLastPosition, [&](const Position& position, ScannedRecord& met) {
-        if (found_.size() == kBatchEntries || looked++ == kSliceRecords) {
-          from_ = position;
-          at_end = false;
-          return false;
-        }
-        const std::optional<int64_t> patience = Patience(position.slot);
-        if (!patience) return true;
-        const auto& record = met.Head();
-        const Object* const outline = record ? met.Outline() : nullptr;
-        if (outline == nullptr) return true;
-        const Object& object = *outline;
-        if (!MayGo(step.now, *record, object, *patience)) return true;
-        const bool lives = !AllDead(object, context_->ViewOf(record->db, step.now));
-        found_.push_back({position, record->version_hash, lives});
-        ++met_;
-        return true;
-      });
-  if (at_end) {
-    context_->counters.tombstones_pending = std::exchange(met_, 0);
-    from_ = Position();
-    const int64_t pause_us = context_->options.tombstone_min_age_ms * 1000 / 10;
-    next_us_ = step.now.mono_us + std::clamp(pause_us, kSliceUs, kMaxPauseUs);
+  const bool may_poll = MayPoll();
+  const bool begins = !std::exchange(finds_, true);
+  const int64_t age_ms = context_->options.tombstone_min_age_ms;
+  const int64_t new_ms =
+      std::exchange(context_->replica.engine()->new_due()[DueKind::kReaping], kNotDue);
+  const SliceTimer timer(context_->options.stopwatch);
+  int64_t pause_us = kMaxPauseUs;
+  int64_t patience = 0;
+  for (DueWalk& walk : walks_) {
+    walk.NoteNew(new_ms);
+    if (begins && may_poll) walk.BeginSecondPass();
+    const auto wants = [&, own = ++patience](const Due& due) {
+      if (Patience(due.position.slot) != own) return false;
+      if (!may_poll) walk.PutOff(due);
+      return may_poll;
+    };
+    const auto consider = [&](const Due& due) { Consider(step.now, due); };
+    const Due until = Due::LastAt(step.now.wall_ms - patience * age_ms);
+    const auto soon_us = walk.Slice(step.now.mono_us, timer, {until, consider, wants});
+    pause_us = std::min(pause_us, soon_us.value_or(kMaxPauseUs));
   }
-  if (found_.empty() || (!at_end && found_.size() < kBatchEntries)) return;
-  Ask(step, {.epoch = context_->epoch(), .entries = std::exchange(found_, {})});
+  finds_ = pause_us < kMaxPauseUs;
+  if (!finds_) pause_us = std::clamp(age_ms * 1000 / 10, kSliceUs, kMaxPauseUs);
+  find_at_us_ = step.now.mono_us + pause_us;
+  if (found_.empty() || (finds_ && found_.size() < kBatchEntries)) return;
+  Ask(step, {.entries = std::exchange(found_, {})});
+}
+
+// A record that may not go now needs a write first, and the walks hear of that.
+void Reaper::Consider(const Now& now, const Due& due) {
+  const auto record = OutlineAt(context_->replica.engine(), due.position);
+  if (!record || !MayGo(now, record->key.db, record->object)) return;
+  const bool lives = !AllDead(record->object, context_->ViewOf(record->key.db, now));
+  found_.push_back({due.position, record->version_hash, due.at_ms, lives});
 }
 
 void Reaper::Ask(const NodeStep& step, Batch batch) {
-  if (batch.epoch != context_->epoch()) return;
-  std::erase_if(batch.entries,
-                [&](const Entry& entry) { return !Allows(VoteOn(step, entry), entry); });
+  const bool may_poll = MayPoll();
+  std::erase_if(batch.entries, [&](const Entry& entry) {
+    if (may_poll && Allows(VoteOn(step, entry), entry)) return false;
+    PutOff(entry);
+    return true;
+  });
   if (batch.entries.empty()) return;
-  silent_.clear();
-  for (const Member& member : context_->state->members) {
-    if (member.id == context_->self()) continue;
-    if (!context_->liveness.IsAlive(member.id)) return;
-    silent_.insert(member.id);
-  }
   std::string entries;
   Encode(batch.entries, &entries);
+  Poll poll{.batch = std::move(batch), .silent = {}};
   ++request_;
-  for (const NodeId node : silent_) {
-    step.Request(node, ReapRequest{.request = request_, .epoch = batch.epoch, .entries = entries});
+  for (const Member& member : context_->state->members) {
+    if (member.id == context_->self()) continue;
+    poll.silent.insert(member.id);
+    step.Request(member.id, ReapRequest{.request = request_, .epoch = epoch_, .entries = entries});
   }
-  asked_ = std::move(batch);
   // The data behind this node's own vote must be on its disk, too.
-  own_after_ = context_->replica.engine()->sequences().applied;
-  context_->replica.engine()->SyncSoon(own_after_);
-  deadline_us_ = step.now.mono_us + 4 * context_->timeouts.ReplicaUs();
-  FinishWhenAllSaidSo(step);
+  poll.own_after = context_->replica.engine()->sequences().applied;
+  context_->replica.engine()->SyncSoon(poll.own_after);
+  poll.deadline_us = step.now.mono_us + 4 * context_->timeouts.ReplicaUs();
+  if (!FinishWhenAllSaidSo(step, &poll)) polls_.emplace(request_, std::move(poll));
 }
 
 void Reaper::OnResponse(const NodeStep& step, NodeId from, const ReapResponse& response) {
-  if (!asked_ || response.request != request_ || silent_.count(from) == 0) return;
-  if (response.votes.size() != asked_->entries.size()) {
-    asked_.reset();
-    return;
-  }
+  FollowEpoch();
+  const auto found = polls_.find(response.request);
+  if (found == polls_.end()) return;
+  Poll& poll = found->second;
+  if (response.votes.size() != poll.batch.entries.size() || poll.silent.erase(from) == 0) return;
   // A vote against an entry removes it for good. But all votes go by index, so the entry keeps its
   // place until all members have answered.
   for (size_t i = 0; i < response.votes.size(); ++i) {
-    Entry& entry = asked_->entries[i];
+    Entry& entry = poll.batch.entries[i];
     if (!Allows(static_cast<Vote>(response.votes[i]), entry)) entry.hash = 0;
   }
-  silent_.erase(from);
-  FinishWhenAllSaidSo(step);
+  if (FinishWhenAllSaidSo(step, &poll)) polls_.erase(found);
 }
 
-void Reaper::FinishWhenAllSaidSo(const NodeStep& step) {
-  const bool own_vote_counts = context_->replica.engine()->sequences().synced >= own_after_;
-  if (silent_.empty() && own_vote_counts) Finish(step);
-}
-
-// A poll is over. Keeps the entries that no member has voted against.
-void Reaper::Finish(const NodeStep& step) {
-  Batch batch = *std::exchange(asked_, std::nullopt);
-  std::erase_if(batch.entries, [](const Entry& entry) { return entry.hash == 0; });
-  if (batch.entries.empty() || batch.epoch != context_->epoch()) return;
+// Keeps the entries that no member has voted against. If a member is away, it keeps none.
+bool Reaper::FinishWhenAllSaidSo(const NodeStep& step, Poll* poll) {
+  const bool own_vote_counts = context_->replica.engine()->sequences().synced >= poll->own_after;
+  const bool is_complete = poll->silent.empty() && own_vote_counts;
+  if (!is_complete && step.now.mono_us < poll->deadline_us) return false;
+  Batch& batch = poll->batch;
+  std::erase_if(batch.entries, [&](const Entry& entry) {
+    if (is_complete && entry.hash != 0) return false;
+    PutOff(entry);
+    return true;
+  });
+  if (batch.entries.empty()) return true;
   if (batch.poll == 1) {
     batch.poll = 2;
     batch.due_us = step.now.mono_us + context_->timeouts.OldestDataUs() + kSliceUs;
+    waiting_entries_ += batch.entries.size();
     waiting_.push_back(std::move(batch));
-    return;
+  } else {
+    Commit(step, batch);
   }
-  Commit(step, batch);
+  return true;
 }
 
 void Reaper::Commit(const NodeStep& step, const Batch& batch) {
@@ -243,7 +301,7 @@ void Reaper::Commit(const NodeStep& step, const Batch& batch) {
     if (member.id == context_->self()) continue;
     step.Request(
         member.id,
-        ReapCommit{.epoch = batch.epoch, .stamp = context_->StampOf(step.now), .entries = entries});
+        ReapCommit{.epoch = epoch_, .stamp = context_->StampOf(step.now), .entries = entries});
   }
   Apply(step, batch.entries);
 }

@@ -14,10 +14,13 @@
 // Then the replicas drop the versions that are unchanged. They refuse them for a while, because
 // other replicas may still have them (cluster/replica/reaped_versions.h). A member that is down, or
 // a new epoch, delays reaping. Nothing else depends on it.
+//
+// The reaper finds its records in the engine's index of due times (storage/due.h).
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -26,15 +29,12 @@
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/repair/handoff.h"
-#include "storage/record.h"
+#include "cluster/replica/due_walk.h"
 
 namespace cartwheel {
 
 class Reaper {
  public:
-  // Contexts longer than this are pruned.
-  static constexpr size_t kLongContext = 50;
-
   Reaper(NodeContext* context, const Handoff* handoff)
       : context_(context), handoff_(handoff), request_(context->random.Below(uint64_t{1} << 62)) {}
 
@@ -49,55 +49,77 @@ class Reaper {
   struct Entry {
     Position position;
     uint64_t hash;
-    bool prunes = false;  // the object has a live value; not on the wire
+    // Not on the wire.
+    int64_t due_ms = 0;
+    bool prunes = false;  // the object has a live value
   };
   // A member's vote on an entry, as a ReapResponse carries it.
   enum class Vote : char { kAgainst = 0, kFor = 1, kHasNothing = 2 };
-  // Proposed entries, on their way through the two polls.
+  // Proposed entries, on their way through the two polls. All are of the current epoch.
   struct Batch {
-    uint64_t epoch = 0;
     std::vector<Entry> entries;
     int poll = 1;
     int64_t due_us = 0;  // of the second poll
   };
+  struct Poll {
+    Batch batch;
+    std::set<NodeId> silent;  // the members that have not answered
+    uint64_t own_after = 0;   // the sequence that this node's own vote rests on
+    int64_t deadline_us = 0;
+  };
+  // A peer's poll, whose records a thread reads.
+  struct Question {
+    NodeId from = 0;
+    uint64_t request = 0;
+    std::vector<Entry> entries;
+    ReadTicket ticket = {};
+  };
 
+  void FollowEpoch();
+  bool MayPoll() const;
+  // Returns false if the records are not read yet.
+  bool AnswerPeer(const NodeStep& step, Question* question);
   void Find(const NodeStep& step);
+  void Consider(const Now& now, const Due& due);
   void Ask(const NodeStep& step, Batch batch);
-  void Finish(const NodeStep& step);
+  // Returns whether the poll is over.
+  bool FinishWhenAllSaidSo(const NodeStep& step, Poll* poll);
   void Commit(const NodeStep& step, const Batch& batch);
-  void FinishWhenAllSaidSo(const NodeStep& step);
+  // A later pass proposes the entry again.
+  void PutOff(const Entry& entry);
+  // Entries that are found or proposed, and not yet settled.
+  size_t InProcess() const;
   void Apply(const NodeStep& step, const std::vector<Entry>& entries);
   // How long this node waits before it proposes, in multiples of tombstone-min-age.
   std::optional<int64_t> Patience(uint16_t slot) const;
-  bool MayGo(const Now& now, const RecordView& record, const Object& object,
-             int64_t patience = 1) const;
+  bool MayGo(const Now& now, uint32_t db, const Object& object) const;
   Vote VoteOn(const NodeStep& step, const Entry& entry) const;
   static bool Allows(Vote vote, const Entry& entry);
   static void Encode(const std::vector<Entry>& entries, std::string* out);
   static std::optional<std::vector<Entry>> Decode(std::string_view bytes);
 
   static constexpr size_t kBatchEntries = 1000;
-  // How many batches may wait for their second poll, which comes a minute after the first.
-  static constexpr size_t kMaxWaiting = 128;
-  static constexpr uint32_t kSliceRecords = 1000;
+  static constexpr size_t kMostPolls = 8;  // at a time
+  static constexpr size_t kMostQuestions = 256;
+  // The second poll comes a minute after the first. So this allows 33,000 a second.
+  static constexpr size_t kMostWaiting = 2'000'000;
   static constexpr int64_t kSliceUs = 100'000;
+  static constexpr int64_t kPollingUs = 5'000;
   static constexpr int64_t kMaxPauseUs = 60'000'000;
 
   NodeContext* context_;
   const Handoff* handoff_;
-  // The batch under vote, and the members that have not answered.
-  std::optional<Batch> asked_;
-  std::set<NodeId> silent_;
+  uint64_t epoch_ = 0;
+  std::vector<DueWalk> walks_;  // one for each patience
+  int64_t find_at_us_ = 0;
+  bool finds_ = false;  // a search is under way
+  std::vector<Entry> found_;
   // Starts at random, so that answers to an earlier run of this node match no request.
   uint64_t request_;
-  uint64_t own_after_ = 0;  // the sequence that this node's own vote rests on
-  int64_t deadline_us_ = 0;
-  std::deque<Batch> waiting_;  // for their second poll
-  // The state of the walk: entries that it has found and not proposed, its next position, and how
-  // many it has found.
-  std::vector<Entry> found_;
-  Position from_;
-  uint64_t met_ = 0;
+  std::map<uint64_t, Poll> polls_;  // by request
+  std::deque<Batch> waiting_;       // for their second poll
+  size_t waiting_entries_ = 0;
+  std::deque<Question> questions_;
   int64_t next_us_ = 0;
 };
 

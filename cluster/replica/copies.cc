@@ -221,7 +221,6 @@ uint64_t Copies::Store(const KeyRef& key, const Object& object, uint64_t hash, u
   if (evicts_ == Evicts::kExpiring && before.hash != 0 && MayEvict(key.db, object)) {
     NoteIfStaying(key, object.LatestTime());
   }
-  first_end_ms_ = std::min(first_end_ms_, FirstEndOf(object));
   const Position place = key.place();
   CountSinceFlush(key, &object);
   if (!missing_.empty()) missing_.erase(place);

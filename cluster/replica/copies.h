@@ -108,10 +108,6 @@ class Copies {
   // they are swept.
   uint64_t ValueCount(uint32_t db, uint16_t slot) const;
   ValuesSinceFlush* since_flush() { return &since_flush_; }
-  // The first time at which SweepExpired has work on an object that was stored since the last
-  // reset.
-  int64_t first_end_ms() const { return first_end_ms_; }
-  void ResetFirstEnd() { first_end_ms_ = kNoEnd; }
 
   // While this is set, the replica notes each version of a client's key that it stores, except
   // hints.
@@ -187,7 +183,6 @@ class Copies {
   MissNotes miss_notes_;
   KeyNotes key_notes_;
   ValuesSinceFlush since_flush_;
-  int64_t first_end_ms_ = kNoEnd;
   bool notes_changes_ = false;
   std::vector<KeyChange> changes_;
   std::vector<Position> set_aside_;

@@ -12,7 +12,17 @@ namespace cartwheel {
 
 void Scrub::Tick(const Now& now, Effects* effects) {
   if (now.mono_us < next_us_) return;
-  next_us_ = now.mono_us + (Slice(effects) ? kSlicePauseUs : kPassPauseUs);
+  const bool is_read = ticket_.IsReady(replica_->engine(), [this] {
+    return std::vector<Stretch>{{from_, LastOfSlice(), kSliceRecords + 1, kSliceBytes, piece_}};
+  });
+  next_us_ = now.mono_us + 5 * ReadTicket::kPollUs;
+  if (is_read) next_us_ = now.mono_us + (Slice(effects) ? kSlicePauseUs : kPassPauseUs);
+}
+
+Position Scrub::LastOfSlice() const {
+  const uint32_t end =
+      IsHint(from_) ? kEngineSlots : std::min<uint32_t>(from_.slot + kSliceSlots, kSlotCount);
+  return {static_cast<uint16_t>(end - 1), UINT64_MAX, UINT64_MAX};
 }
 
 bool Scrub::Slice(Effects* effects) {
@@ -20,10 +30,8 @@ bool Scrub::Slice(Effects* effects) {
     unreadable_ = false;
     BeginLeaf({});
   }
-  const uint32_t last_slot = IsHint(from_)
-                                 ? kEngineSlots - 1
-                                 : std::min<uint32_t>(from_.slot + kSliceSlots, kSlotCount) - 1;
-  const Position last{static_cast<uint16_t>(last_slot), UINT64_MAX, UINT64_MAX};
+  const Position last = LastOfSlice();
+  const SliceTimer timer(stopwatch_);
   uint32_t records = 0;
   uint64_t bytes = 0;
   bool cut_short = false;
@@ -33,7 +41,8 @@ bool Scrub::Slice(Effects* effects) {
         // Judge the leaves that the scan has passed now. A write may enter them before the next
         // slice.
         if (!IsHint(position)) EnterLeaf(position);
-        cut_short = records == kSliceRecords || bytes >= kSliceBytes;
+        cut_short =
+            records == kSliceRecords || bytes >= kSliceBytes || (records > 0 && timer.IsOver());
         if (cut_short) return false;
         const bool is_intact = CheckNextPiece(image);
         cut_short = piece_ != 0;
@@ -46,7 +55,7 @@ bool Scrub::Slice(Effects* effects) {
         return true;
       });
   counters_->scrub_records += records;
-  uint32_t next_slot = last_slot + 1;
+  uint32_t next_slot = last.slot + 1U;
   if (!scanned) {
     // The scan cannot reach the rest of the slot, so the current leaf is not judged.
     if (!std::exchange(unreadable_, true)) {

@@ -4,7 +4,7 @@
 // sums. Hints come after the ring's slots and have no sums, so it checks only their records.
 //
 // Dynamo, section 4.7, trusts its trees. The scrub justifies that trust. It has no clock: the
-// caller gives the time, and the scrub works in slices.
+// caller gives the time, and the scrub works in slices. A thread reads each slice first.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,9 @@
 
 #include "base/clock.h"
 #include "cluster/api/effects.h"
+#include "cluster/api/slice_timer.h"
 #include "cluster/api/status_counters.h"
+#include "cluster/replica/read_ticket.h"
 #include "cluster/replica/replica.h"
 #include "storage/bucket.h"
 
@@ -21,7 +23,8 @@ namespace cartwheel {
 
 class Scrub {
  public:
-  Scrub(Replica* replica, StatusCounters* counters) : replica_(replica), counters_(counters) {}
+  Scrub(Replica* replica, StatusCounters* counters, Stopwatch stopwatch = nullptr)
+      : replica_(replica), counters_(counters), stopwatch_(stopwatch) {}
 
   void Tick(const Now& now, Effects* effects);
   int64_t NextDeadline() const { return next_us_; }  // in mono_us
@@ -34,6 +37,7 @@ class Scrub {
   static constexpr int64_t kPassPauseUs = 600'000'000;
 
  private:
+  Position LastOfSlice() const;
   // Returns false at the end of a pass.
   bool Slice(Effects* effects);
   bool CheckNextPiece(std::string_view image);
@@ -45,6 +49,8 @@ class Scrub {
 
   Replica* replica_;
   StatusCounters* counters_;
+  Stopwatch stopwatch_;
+  ReadTicket ticket_;
   int64_t next_us_ = 0;
   Position from_;
   size_t piece_ = 0;  // of the large record at from_

@@ -1,18 +1,23 @@
 #include "cluster/replica/sweeps.h"
 
 #include <algorithm>
+#include <string>
+#include <vector>
+
+#include "cluster/api/types.h"
+#include "cluster/replica/ends.h"
 
 namespace cartwheel {
 
 bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, uint32_t budget,
-                  Position* from, const Position& last) {
+                  Position* from, const Position& last, const SliceTimer& timer) {
   if (engine->TakesNothing()) return true;
   constexpr uint32_t kDropCost = 10;
   std::vector<Position> dead;
   bool more = false;
   const auto scanned =
       engine->ScanOutlines(*from, last, [&](const Position& position, ScannedRecord& met) {
-        if (budget-- == 0) {
+        if (budget-- == 0 || (position != *from && timer.IsOver())) {
           *from = position;
           more = true;
           return false;
@@ -34,60 +39,19 @@ bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, u
   return scanned.has_value() && more;
 }
 
-bool SweepExpired(Replica* replica, int64_t wall_ms, uint32_t budget, ExpiryWalk* walk,
-                  std::vector<Key>* gone, std::vector<EndedKey>* ended) {
-  StorageEngine* const engine = replica->engine();
-  if (engine->TakesNothing()) return true;
-  const auto leave = [walk](int64_t end_ms) {
-    walk->first_end_ms = std::min(walk->first_end_ms, end_ms);
-  };
-  struct Over {
-    Position position;
-    Key key;
-    bool is_all;  // no string of the key lives
-  };
-  std::vector<Over> over;
-  bool more = false;
-  const auto scanned = engine->ScanOutlines(
-      walk->from, kLastPosition, [&](const Position& position, ScannedRecord& met) {
-        if (budget-- == 0) {
-          walk->from = position;
-          more = true;
-          return false;
-        }
-        const auto& record = met.Head();
-        const Object* const outline = record ? met.Outline() : nullptr;
-        if (outline == nullptr) return true;
-        const Object& object = *outline;
-        const bool is_empty = LacksTombstone(object);
-        if (!record->has_value && !is_empty) return true;
-        const int64_t over_ms = object.elements && !is_empty ? KeyExpiryOf(*object.elements) : 0;
-        if (!IsHint(position) && (is_empty || over_ms != 0)) {
-          leave(over_ms);
-          // A concurrent write may outlive the expiry. The home would then delete nothing.
-          if (over_ms <= wall_ms && !IsAlive(object, {wall_ms, 0})) {
-            ended->push_back({{record->db, std::string(record->key)}, over_ms});
-          }
-        }
-        bool any_over = false;
-        for (const Sibling& sibling : object.siblings) {
-          const int64_t end_ms = EndOf(object, sibling);
-          if (end_ms > wall_ms) leave(end_ms);
-          any_over = any_over || (end_ms != 0 && end_ms <= wall_ms);
-        }
-        if (any_over) {
-          over.push_back({position,
-                          {record->db, std::string(record->key)},
-                          object.Newest({wall_ms, 0}) == nullptr});
-        }
-        return true;
-      });
-  for (const auto& [position, name, is_all] : over) {
-    if (replica->EmptyExpired({position, name.db, name.bytes}, is_all, wall_ms))
-      gone->push_back(name);
+std::optional<KeyOutline> OutlineAt(StorageEngine* engine, const Position& position) {
+  if (const OpenRecord* const open = engine->FindOpen(position)) {
+    return KeyOutline{{open->db, open->key}, open->object, open->version_hash};
   }
-  if (!scanned) leave(0);  // the next walk tries again
-  return scanned.has_value() && more;
+  auto found = engine->Peek(position);
+  if (found && found->has_value() && (*found)->unread && !HasOutline((*found)->image)) {
+    found = engine->Get(position);
+  }
+  const auto record = found && found->has_value() ? ReadOutline((*found)->image) : std::nullopt;
+  if (!record) return std::nullopt;
+  KeyOutline outline{{record->db, std::string(record->key)}, {}, record->version_hash};
+  if (!DecodeOutline(record->outline, &outline.object)) return std::nullopt;
+  return outline;
 }
 
 }  // namespace cartwheel

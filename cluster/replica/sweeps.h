@@ -1,32 +1,27 @@
-// The sweeps walk over the records of this node, some at a time, and drop the values that have
-// ended. FlushSweep and ExpirySweep decide when. Both pause while the engine takes nothing.
+// What the sweeps and the reaper do with the engine's records.
 #pragma once
 
 #include <cstdint>
-#include <vector>
+#include <optional>
 
-#include "cluster/replica/ends.h"
-#include "cluster/replica/replica.h"
+#include "cluster/api/slice_timer.h"
+#include "storage/engine.h"
 
 namespace cartwheel {
 
 // Drops the records of a db (kAllDbs: of all) that were written before `flushed_before`. Looks at
 // up to `budget` records from `*from` to `last`. A dropped record counts as ten, because it takes
-// that much longer. Returns false at the end.
+// that much longer. Returns false at the end. It pauses while the engine takes nothing.
 bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, uint32_t budget,
-                  Position* from, const Position& last = kLastPosition);
+                  Position* from, const Position& last = kLastPosition,
+                  const SliceTimer& timer = SliceTimer());
 
-// One walk of SweepExpired over all records.
-struct ExpiryWalk {
-  Position from;
-  int64_t first_end_ms = kNoEnd;  // of the work that the walk has seen and left
+struct KeyOutline {
+  Key key;
+  Object object;  // perhaps without its strings
+  uint64_t version_hash = 0;
 };
-
-// Empties the values that had expired at `wall_ms`, so that they count as deleted. Looks at up to
-// `budget` records, and returns false at the end. Adds the keys that lost their last value to
-// *gone. Adds the collections that have expired or lack a tombstone to *ended: only an event can
-// empty those.
-bool SweepExpired(Replica* replica, int64_t wall_ms, uint32_t budget, ExpiryWalk* walk,
-                  std::vector<Key>* gone, std::vector<EndedKey>* ended);
+// Nothing if there is no record, or if it cannot be read.
+std::optional<KeyOutline> OutlineAt(StorageEngine* engine, const Position& position);
 
 }  // namespace cartwheel

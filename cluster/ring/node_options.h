@@ -7,6 +7,7 @@
 
 #include "cluster/api/effects.h"
 #include "cluster/api/release.h"
+#include "cluster/api/slice_timer.h"
 #include "cluster/api/types.h"
 #include "cluster/ring/cluster_state.h"
 #include "commands/execution.h"
@@ -49,7 +50,7 @@ struct NodeOptions {
   uint64_t seed = 0;                           // of the node's own generator
   // The driver calls Node::EndTurn, so the programs of one turn run together.
   bool has_turns = false;
-  int64_t (*script_stopwatch)() = nullptr;  // ScriptEngine::set_stopwatch
+  Stopwatch stopwatch = nullptr;  // for scripts and slices
   // Writes that this node acknowledged may be missing from the engine.
   bool may_have_lost = false;
 };

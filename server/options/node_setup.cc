@@ -49,7 +49,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
   node.programs = options.ForPrograms();
   node.evicts = options.maxmemory_policy.evicts;
   node.has_turns = true;
-  node.script_stopwatch = MonotonicUs;
+  node.stopwatch = MonotonicUs;
   node.seed = RandomNumber();
   const std::string key = RandomBytes(node.context_key.size());
   std::copy(key.begin(), key.end(), node.context_key.begin());

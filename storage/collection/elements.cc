@@ -205,6 +205,24 @@ bool Elements::DecodeHead(Reader* reader) {
          DecodeRuns(reader, actors_, &cover) && DecodeRuns(reader, actors_, &sibling_cover);
 }
 
+bool Elements::MayExpire(std::string_view encoded) {
+  Reader reader(encoded);
+  const auto actors = ReadCount(&reader, sizeof(Actor));
+  reader.Raw(actors.value_or(0) * sizeof(Actor) + 2 * sizeof(uint64_t));
+  reader.Varint();
+  return (reader.Byte() & kMayExpire) != 0;
+}
+
+bool Elements::DecodeExpiry(Reader* reader) {
+  if (!DecodeHead(reader)) return false;
+  if (reader->done() || reader->Byte() != static_cast<uint8_t>(ElementKind::kExpiry)) return true;
+  Group group{.kind = ElementKind::kExpiry};
+  group.bare = reader->Varint();
+  if (!group.table.DecodeIntact(reader)) return false;
+  AddGroup(std::move(group));
+  return true;
+}
+
 bool Elements::DecodeIntact(Reader* reader) {
   if (!DecodeHead(reader)) return false;
   while (!reader->done()) {

@@ -99,6 +99,7 @@ class Elements {
   void NoteTime(uint64_t time) { latest_ = std::max(latest_, time); }
   // Whether an entry may have noted an expiry.
   bool MayExpire() const { return expires_; }
+  static bool MayExpire(std::string_view encoded);
 
   // For VersionHash: does not depend on how the elements are stored.
   uint64_t Hash() const;
@@ -115,6 +116,8 @@ class Elements {
   bool Decode(Reader* reader, const CausalContext& context);
   // For bytes that this node has written and that are intact: does not look at single elements.
   bool DecodeIntact(Reader* reader);
+  // Like DecodeIntact, but takes only the head and the key's own expiry.
+  bool DecodeExpiry(Reader* reader);
   // Like Encode, with the changes since `old` in place of each table. Gives up and returns false
   // once `out` has more than `most` bytes.
   bool EncodeChanges(const Elements& old, size_t most, std::string* out) const;

@@ -67,6 +67,11 @@ std::string_view NameOf(KeyType type) {
   return kNames[static_cast<size_t>(type)];
 }
 
+std::optional<int64_t> OwnExpiryOf(const Elements& elements) {
+  const OwnExpiry own(elements);
+  return own.LeavesItToEntries() ? std::nullopt : std::optional(own.at_ms);
+}
+
 int64_t KeyExpiryOf(const Elements& elements) {
   if (!elements.MayExpire()) return 0;
   const OwnExpiry own(elements);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "storage/collection/elements.h"
@@ -36,6 +37,8 @@ inline bool IsAlive(const Object& object, const View& view) {
 // When the last element ends, 0: never. Among concurrent EXPIREs the latest expiry wins. Any expiry
 // beats none.
 int64_t KeyExpiryOf(const Elements& elements);
+// The same, if the key's own expiry decides. That needs no other element.
+std::optional<int64_t> OwnExpiryOf(const Elements& elements);
 // The same for a collection, or for a string's newest version.
 inline int64_t KeyExpiryOf(const Object& object) {
   if (object.elements) return KeyExpiryOf(*object.elements);

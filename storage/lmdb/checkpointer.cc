@@ -112,9 +112,9 @@ void Checkpointer::Run() {
     const auto has_work = [this] {
       return stop_ || phase_ == JobPhase::kWriting || phase_ == JobPhase::kCleaning;
     };
-    if (!reserve_->made()) {
+    if (!reserve_->made() || index_lacks_room_) {
       changed_.wait_for(lock, kRoomInterval, has_work);
-    } else {
+    } else if (tree_->IsIndexed()) {
       changed_.wait(lock, has_work);
     }
     if (stop_) return;
@@ -126,6 +126,8 @@ void Checkpointer::Run() {
       done = WriteBuffer(&mark);
     } else if (phase == JobPhase::kCleaning) {
       done = RemoveSegments(mark);
+    } else if (!tree_->IsIndexed() && reserve_->made()) {
+      done = IndexSome();
     }
     if (done && !reserve_->made()) done = reserve_->Restore(tree_->FreeBytes());
     if (!done) return Fail(std::move(done));
@@ -141,6 +143,16 @@ void Checkpointer::Fail(Result<void> failure) {
   }
   changed_.notify_all();
   options_.wake();
+}
+
+// If the map or the disk is full, the step waits for a checkpoint to make room.
+Result<void> Checkpointer::IndexSome() {
+  const auto outcome = tree_->IndexSome();
+  if (!outcome) return tl::unexpected(outcome.error());
+  index_lacks_room_ = *outcome != Tree::BatchOutcome::kDone;
+  indexed_ = true;
+  options_.wake();
+  return {};
 }
 
 Result<void> Checkpointer::WriteBuffer(LogMark* mark) {
@@ -176,6 +188,7 @@ Result<void> Checkpointer::MakeSpare(const SegmentPlan& plan, const LogMark& mar
 }
 
 Result<void> Checkpointer::WriteAll(const CheckpointJob& job) {
+  const bool finds_journal = tree_->HasDueJournal();  // of a checkpoint that a crash has ended
   const auto entries = job.buffer->InOrder();
   std::span<const ObjectBuffer::Entry* const> left(entries);
   do {
@@ -187,21 +200,27 @@ Result<void> Checkpointer::WriteAll(const CheckpointJob& job) {
     }
     const bool last = count == left.size();
     const Tree::Batch batch{left.first(count), &job.leaves,
-                            last ? std::optional(job.mark) : std::nullopt};
+                            last ? std::optional(job.mark) : std::nullopt, job.swept_flushes};
     left = left.subspan(count);
-    if (auto done = WriteOne(batch); !done) return done;
+    while (last && tree_->HasDueJournal()) {
+      auto done = WriteOne([this] { return tree_->ApplySomeDue(options_.before_commit); });
+      if (!done) return done;
+    }
+    auto done = WriteOne([&] { return tree_->WriteBatch(batch, options_.before_commit); });
+    if (!done) return done;
     progress_ += count;
   } while (!left.empty());
+  if (finds_journal) indexed_ = true;
   return {};
 }
 
-Result<void> Checkpointer::WriteOne(const Tree::Batch& batch) {
+Result<void> Checkpointer::WriteOne(const std::function<Result<Tree::BatchOutcome>()>& write) {
   for (;;) {
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       if (stop_) return Stopped();
     }
-    const auto outcome = tree_->WriteBatch(batch, options_.before_commit);
+    const auto outcome = write();
     if (!outcome) return tl::unexpected(outcome.error());
     Result<void> done;
     switch (*outcome) {

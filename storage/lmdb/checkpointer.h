@@ -4,6 +4,8 @@
 //
 //   idle --Start--> writing --(written)--> CleanUp --> cleaning --> idle
 //
+// While it is idle, it builds the tree's index of due times anew, if that is needed.
+//
 // While it writes, it may need the loop: the map grows only while no thread reads (wants_growth).
 #pragma once
 
@@ -34,6 +36,7 @@ struct CheckpointJob {
   std::optional<SegmentPlan> spare;  // made after the buffer is written
   LeafChanges leaves;
   std::shared_ptr<const ObjectBuffer> retired;  // no longer needed; freed first
+  uint64_t swept_flushes = 0;
 };
 
 struct CheckpointerOptions {
@@ -66,15 +69,20 @@ class Checkpointer {
 
   // How many entries of the current buffer are in the tree.
   uint64_t progress() const { return progress_.load(std::memory_order_relaxed); }
+  // Whether the index has grown since the last call, other than by a checkpoint.
+  bool TakeIndexed() {
+    return indexed_.load(std::memory_order_relaxed) && indexed_.exchange(false);
+  }
   uint64_t checkpoints() const { return checkpoints_.load(std::memory_order_relaxed); }
 
  private:
   void Run();
   void Fail(Result<void> failure);
+  Result<void> IndexSome();
   Result<void> WriteBuffer(LogMark* mark);
   Result<void> MakeSpare(const SegmentPlan& plan, const LogMark& mark);
   Result<void> WriteAll(const CheckpointJob& job);
-  Result<void> WriteOne(const Tree::Batch& batch);
+  Result<void> WriteOne(const std::function<Result<Tree::BatchOutcome>()>& write);
   Result<void> RemoveSegments(const LogMark& mark);
   Result<void> WaitForGrowth();
   Result<void> WaitForRoom();
@@ -86,6 +94,8 @@ class Checkpointer {
   DiskReserve* const reserve_;
   std::atomic<uint64_t> progress_{0};
   std::atomic<uint64_t> checkpoints_{0};
+  std::atomic<bool> indexed_{false};
+  bool index_lacks_room_ = false;  // for the thread alone
 
   std::mutex mutex_;  // guards all below
   std::condition_variable changed_;

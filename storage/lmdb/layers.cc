@@ -120,8 +120,23 @@ bool Layers::CopySome(const Position& position, std::string_view image, size_t b
   return reads_.CopySome(position, image, bytes);
 }
 
+// Call this before the position gets its next record.
+void Layers::IndexNext(const Position& position, const DueTimes& next) {
+  DueTimes before;
+  if (active_due_.empty()) {
+    if (!next.any()) return;
+  } else if (const OpenRecord* const open = FindAhead(position)) {
+    before = DueOf(open->object);
+  } else if (const ObjectBuffer::Entry* const entry = active_->Find(position)) {
+    before = DueOf(entry->image.view());
+  }
+  active_due_.Replace(position, before, next);
+  new_due_.Lower(next);
+}
+
 Result<bool> Layers::Set(const Position& position, std::string_view image, uint64_t sequence,
                          Image adopted) {
+  IndexNext(position, DueOf(image));
   if (!reads_.empty()) reads_.Forget(position);
   if (!open_.empty()) {
     if (const OpenRecord* const open = FindAhead(position)) memo_ = Memo{position, open->head()};
@@ -159,6 +174,7 @@ Result<bool> Layers::Set(const Position& position, std::string_view image, uint6
 }
 
 void Layers::SetOpen(const Position& position, OpenRecord&& record) {
+  IndexNext(position, DueOf(record.object));
   leaves_.Replace(position, open_.Find(position)->head(), record.head());
   open_.Set(position, std::move(record), true);
   recent_.Forget(position);
@@ -182,12 +198,14 @@ void Layers::Limit(const CacheLimits& limits) {
 std::shared_ptr<const ObjectBuffer> Layers::Freeze() {
   open_.SaveAll(active_.get());
   frozen_ = std::exchange(active_, std::make_shared<ObjectBuffer>());
+  frozen_due_ = std::exchange(active_due_, {});
   memo_.reset();
   return std::exchange(settled_, nullptr);
 }
 
 std::shared_ptr<const ObjectBuffer> Layers::Settle(bool keep) {
   if (keep) settled_ = frozen_;
+  frozen_due_ = {};
   return std::exchange(frozen_, nullptr);
 }
 
@@ -246,8 +264,40 @@ Result<void> Layers::ScanOutlines(const Position& first, const Position& last,
   });
 }
 
+// An entry of the frozen buffer or of the tree is current unless a newer layer has its position.
+Result<void> Layers::ScanDue(DueKind kind, const Due& after,
+                             const StorageEngine::DueVisitor& visit) const {
+  const auto is_active = [this](const Position& position) {
+    return active_->Find(position) != nullptr || FindAhead(position) != nullptr;
+  };
+  std::optional<Due> fresh = active_due_.Next(kind, after);
+  std::optional<Due> old = frozen_due_.Next(kind, after);
+  bool goes_on = true;
+  // Visits the entries in memory up to `last`. Returns whether `last` was one of them.
+  const auto visit_buffered = [&](const Due& last) {
+    std::optional<Due> visited;
+    while (goes_on && (fresh || old)) {
+      const Due least = fresh && (!old || *fresh <= *old) ? *fresh : *old;
+      if (least > last) break;
+      goes_on = visit(least, fresh == least || !is_active(least.position));
+      if (fresh == least) fresh = active_due_.Next(kind, least);
+      if (old == least) old = frozen_due_.Next(kind, least);
+      visited = least;
+    }
+    return visited == last;
+  };
+  auto done = tree_->ScanDue(kind, after, [&](const Due& due) {
+    if (visit_buffered(due) || !goes_on) return goes_on;
+    const bool is_frozen = frozen_ != nullptr && frozen_->Find(due.position) != nullptr;
+    return goes_on = visit(due, !is_frozen && !is_active(due.position));
+  });
+  if (done) visit_buffered(Due::LastAt(kNotDue));
+  return done;
+}
+
 uint64_t Layers::memory_bytes() const {
   uint64_t bytes = open_.bytes() + recent_.held() + active_->held();
+  bytes += active_due_.held() + frozen_due_.held();
   for (const auto& buffer : {frozen_, settled_}) {
     if (buffer != nullptr) bytes += buffer->held();
   }

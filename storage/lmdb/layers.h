@@ -11,6 +11,7 @@
 #include <string_view>
 #include <utility>
 
+#include "storage/due_index.h"
 #include "storage/engine.h"
 #include "storage/leaf_table.h"
 #include "storage/lmdb/cache_limits.h"
@@ -32,13 +33,20 @@ class Layers {
   Result<std::optional<Found>> Find(const Position& position, bool peek) {
     return Locate(position, Source::kCopies, peek);
   }
-  // These four are those of StorageEngine.
+  // These are those of StorageEngine.
   void LookAhead(std::span<const Position> positions) const;
   Bytes Share(const Position& position) const;
   Result<void> Scan(const Position& first, const Position& last,
                     const StorageEngine::Visitor& visit) const;
   Result<void> ScanOutlines(const Position& first, const Position& last,
                             const StorageEngine::OutlineVisitor& visit) const;
+  Result<void> ScanDue(DueKind kind, const Due& after,
+                       const StorageEngine::DueVisitor& visit) const;
+  DueTimes& new_due() { return new_due_; }
+  // Whether a read of the position would not go to the tree.
+  bool IsBuffered(const Position& position) const {
+    return FindBuffered(position, settled_.get()) != nullptr || open_.Peek(position) != nullptr;
+  }
   // Copies about `bytes` more of a large image out of the tree. Returns true when none are left.
   bool CopySome(const Position& position, std::string_view image, size_t bytes);
 
@@ -73,6 +81,7 @@ class Layers {
 
   const ObjectBuffer& active() const { return *active_; }
   const std::shared_ptr<const ObjectBuffer>& frozen() const { return frozen_; }
+  uint64_t active_index_bytes() const { return active_due_.held(); }
   LeafTable* leaves() { return &leaves_; }
   const LeafTable& leaves() const { return leaves_; }
   // The node's own, without hints.
@@ -91,6 +100,7 @@ class Layers {
   const OpenRecord* FindAhead(const Position& position) const {
     return open_.AnyAhead() ? open_.FindAhead(position) : nullptr;
   }
+  void IndexNext(const Position& position, const DueTimes& next);
   // Scan over the buffers and the tree. A record that is ahead shows an older image there.
   template <typename Visit>
   Result<void> ScanImages(const Position& first, const Position& last, const Visit& visit) const;
@@ -108,6 +118,9 @@ class Layers {
   std::shared_ptr<ObjectBuffer> active_ = std::make_shared<ObjectBuffer>();
   std::shared_ptr<const ObjectBuffer> frozen_;   // a checkpoint writes it
   std::shared_ptr<const ObjectBuffer> settled_;  // already in the tree, but faster to search
+  DueIndex active_due_;  // of the active buffer, and of the open records that are ahead
+  DueIndex frozen_due_;
+  DueTimes new_due_;
   RecentReads recent_;
   LargeReads reads_;
   LeafTable leaves_;

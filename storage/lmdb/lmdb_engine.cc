@@ -89,6 +89,13 @@ bool LmdbEngine::Prepare(const Position& position) {
   return layers_.CopySome(position, image, options_.part_bytes);
 }
 
+uint64_t LmdbEngine::ReadAhead(std::vector<Stretch>&& stretches) {
+  std::erase_if(stretches, [this](const Stretch& stretch) {
+    return stretch.first == stretch.last && layers_.IsBuffered(stretch.first);
+  });
+  return stretches.empty() ? 0 : reader_->Begin(std::move(stretches));
+}
+
 void LmdbEngine::Apply(const Position& position, std::string_view image, uint64_t sequence,
                        Image adopted) {
   if (layers_.AllFrozen()) active_since_ = Clock::now();
@@ -159,6 +166,9 @@ Result<void> LmdbEngine::Flush() {
   if (auto done = Failure(); !done) return done;
   if (std::exchange(has_new_bound_, false)) layers_.Limit(limits_);
   layers_.EndTurn();
+  if (checkpointer_->TakeIndexed()) {
+    for (const DueKind kind : kDueKinds) new_due()[kind] = 0;
+  }
   // A caller that closes the engine may still not know of a loss.
   if (auto done = closed_ ? Result<void>() : run_notes_.NoteRunning(); !done) return done;
   if (auto done = WriteLog(); !done) return done;
@@ -245,10 +255,11 @@ bool LmdbEngine::MayExtendLog() const {
 
 bool LmdbEngine::WantsFreeze() const {
   // All parts of an image must lie behind the same checkpoint.
-  if (layers_.AllFrozen() || !large_->empty()) return false;
+  if (!HasNews() || !large_->empty()) return false;
   // Leave an eighth of the buffer for the turn that reaches the bound.
-  return layers_.active().held_soon() >= limits_.buffer_bytes - limits_.buffer_bytes / 8 ||
-         log_->IsUsedUp() || Clock::now() - active_since_ >= options_.checkpoint_interval;
+  const uint64_t held = layers_.active().held_soon() + layers_.active_index_bytes();
+  return held >= limits_.buffer_bytes - limits_.buffer_bytes / 8 || log_->IsUsedUp() ||
+         Clock::now() - active_since_ >= options_.checkpoint_interval;
 }
 
 // On a full disk the old segment may have had no room for the batch. The new one then begins with
@@ -269,12 +280,14 @@ void LmdbEngine::StartCheckpoint(const LogMark& mark, bool with_spare) {
   limits_ = LimitsNow();
   frozen_last_ = log_->last_sequence();
   frozen_since_ = last_flush_ = Clock::now();
+  frozen_flushes_ = swept_flushes_;
   checkpointer_->Start({layers_.frozen(),
                         mark,
                         frozen_last_,
                         with_spare ? std::optional(log_->PlanSpare()) : std::nullopt,
                         {std::exchange(recounted_, {}), layers_.leaves()->FineSlots()},
-                        std::move(retired)});
+                        std::move(retired),
+                        frozen_flushes_});
 }
 
 // Bounds the buffers: writes come no faster than the checkpoint makes room for them. Each turn

@@ -3,7 +3,7 @@
 // the last checkpoint. See docs/internals/storage.md. This is Dynamo, section 6.1, made
 // crash-safe.
 //
-// The loop's thread owns the engine. One helper thread syncs the log, and one writes checkpoints.
+// The loop's thread owns the engine. Helper threads sync the log, write checkpoints and read ahead.
 // They touch only the data that their headers name. When sequences() or the state may have changed,
 // they call options.wake from their own threads. The loop should then call Flush soon.
 #pragma once
@@ -15,6 +15,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "storage/engine.h"
 #include "storage/lmdb/cache_limits.h"
@@ -27,6 +28,7 @@
 #include "storage/lmdb/log/log.h"
 #include "storage/lmdb/log/log_syncer.h"
 #include "storage/lmdb/posix_file.h"
+#include "storage/lmdb/read_ahead.h"
 #include "storage/lmdb/tree/tree.h"
 
 namespace cartwheel {
@@ -112,6 +114,14 @@ class LmdbEngine final : public StorageEngine {
                             const OutlineVisitor& visit) const override {
     return layers_.ScanOutlines(first, last, visit);
   }
+  Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override {
+    return layers_.ScanDue(kind, after, visit);
+  }
+  DueTimes& new_due() override { return layers_.new_due(); }
+  uint64_t ReadAhead(std::vector<Stretch>&& stretches) override;
+  bool HasRead(uint64_t ticket) const override { return reader_->HasRead(ticket); }
+  uint64_t swept_flushes() const override { return swept_flushes_; }
+  void NoteSweptFlushes(uint64_t hash) override { swept_flushes_ = hash; }
   uint64_t LeafSum(uint32_t leaf) const override { return layers_.leaves().sum(leaf); }
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override {
     return layers_.leaves().SumOf(first, end);
@@ -157,6 +167,8 @@ class LmdbEngine final : public StorageEngine {
   Result<void> FinishLargeWrites();
   Result<void> MoveCheckpoint();
   bool MayExtendLog() const;
+  // Whether a checkpoint would have anything to write.
+  bool HasNews() const { return !layers_.AllFrozen() || swept_flushes_ != frozen_flushes_; }
   bool WantsFreeze() const;
   void StartCheckpoint(const LogMark& mark, bool with_spare);
   Result<void> RollLog();
@@ -180,12 +192,14 @@ class LmdbEngine final : public StorageEngine {
   size_t unsynced_parts_ = 0;    // bytes of large writes since the last sync that they asked for
   uint64_t parts_wait_for_ = 0;  // the log's sequence of that sync
   Layers layers_;
-  bool cleaning_ = false;          // old segments are being removed
-  std::set<Position> recounted_;   // the next checkpoint recounts these leaves
-  uint64_t base_ = 0;              // the log's last sequence at the start
-  uint64_t written_ = 0;           // in the log file
-  uint64_t checkpointed_ = 0;      // in the tree
-  uint64_t frozen_last_ = 0;       // the frozen buffer's last sequence
+  bool cleaning_ = false;         // old segments are being removed
+  std::set<Position> recounted_;  // the next checkpoint recounts these leaves
+  uint64_t base_ = 0;             // the log's last sequence at the start
+  uint64_t written_ = 0;          // in the log file
+  uint64_t checkpointed_ = 0;     // in the tree
+  uint64_t frozen_last_ = 0;      // the frozen buffer's last sequence
+  uint64_t swept_flushes_ = 0;
+  uint64_t frozen_flushes_ = 0;    // swept_flushes_ at the last checkpoint
   std::optional<LogMark> rolled_;  // after a roll of the log: the next checkpoint's mark
   uint64_t turn_bytes_ = 0;        // of log since the last Flush
   Clock::time_point active_since_;
@@ -202,6 +216,7 @@ class LmdbEngine final : public StorageEngine {
   // Declared last, so that their threads end before the members that they use.
   std::unique_ptr<LogSyncer> syncer_;
   std::unique_ptr<Checkpointer> checkpointer_;
+  std::unique_ptr<ReadAheadThread> reader_;
 };
 
 }  // namespace cartwheel

@@ -62,6 +62,7 @@ Result<void> LmdbEngine::Start() {
   auto tree = Tree::Open(options_.dir + "/" + kTreeName, options_.map_bytes);
   if (!tree) return tl::unexpected(tree.error());
   tree_ = std::move(*tree);
+  swept_flushes_ = tree_->swept_flushes();
   if (auto done = layers_.Load(tree_.get()); !done) return done;
   const auto mark = tree_->LoadMark();
   if (!mark) return tl::unexpected(mark.error());
@@ -111,6 +112,7 @@ Result<void> LmdbEngine::StartThreads() {
                                    options_.before_commit, options_.checkpoint_records};
   checkpointer_ = std::make_unique<Checkpointer>(std::move(checkpointer), tree_.get(),
                                                  syncer_.get(), reserve_.get());
+  reader_ = std::make_unique<ReadAheadThread>(tree_.get());
   const bool must_wait =
       !replay().damaged.empty() || layers_.active().held() > limits_.buffer_bytes;
   StartCheckpoint({base_, log_->segment()}, true);
@@ -125,6 +127,7 @@ Result<void> LmdbEngine::Close() {
   Result<void> done = Flush();
   while (done && !large_->empty() && !log_->full()) done = Flush();
   if (done) done = CheckpointAll();
+  reader_.reset();
   checkpointer_.reset();
   syncer_.reset();
   tree_.reset();
@@ -137,7 +140,7 @@ Result<void> LmdbEngine::Close() {
 Result<void> LmdbEngine::CheckpointAll() {
   auto finished = FinishCheckpoint(kFullDiskPatience);
   const bool all_written = written_ == log_->last_sequence() && large_->empty();
-  if (finished.value_or(false) && all_written && (!layers_.AllFrozen() || !recounted_.empty())) {
+  if (finished.value_or(false) && all_written && (HasNews() || !recounted_.empty())) {
     // The spare segment goes as well.
     StartCheckpoint({log_->last_sequence(), log_->segment() + 2}, false);
     finished = FinishCheckpoint(kFullDiskPatience);

@@ -9,6 +9,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "storage/lmdb/slow_syncs.h"
+
 namespace cartwheel {
 namespace {
 
@@ -80,6 +82,7 @@ class PosixFile final : public File {
   }
 
   Result<void> Sync() override {
+    const SyncNote note(path_);
     if (::fdatasync(descriptor_) != 0) return SystemError(path_, "cannot sync");
     return {};
   }
@@ -122,6 +125,7 @@ class PosixFiles final : public FileSystem {
   Result<void> SyncDirectory(const std::string& directory) override {
     const int descriptor = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (descriptor < 0) return SystemError(directory, "cannot open");
+    const SyncNote note(directory);
     const bool synced = ::fsync(descriptor) == 0;
     const int error = errno;
     ::close(descriptor);

@@ -52,11 +52,12 @@ bool MemoryEngine::IsLazy(const Position& position, const RecordHead& old,
   return next.version_hash == old.version_hash ? lazy_.expire : lazy_.user_del;
 }
 
-void MemoryEngine::Retire(const Position& position, const HeldRecord& record,
-                          const RecordHead& next) {
+DueTimes MemoryEngine::Retire(const Position& position, const HeldRecord& record,
+                              const RecordHead& next) {
   std::string buffer;
   const std::string_view known = std::exchange(memo_->image, {});
-  const RecordHead old = HeadOf(known.empty() ? packer_.ImageOf(record, &buffer) : known);
+  const std::string_view image = known.empty() ? packer_.ImageOf(record, &buffer) : known;
+  const RecordHead old = HeadOf(image);
   leaves_.Replace(position, old, next);
   if (record.bytes().size() >= Bytes::kLarge && IsLazy(position, old, next)) ++lazily_freed_;
   // The image has ended with its record, so its buffer is free.
@@ -64,10 +65,14 @@ void MemoryEngine::Retire(const Position& position, const HeldRecord& record,
   image_bytes_ -= record.held();
   evictor_.Count(position.slot, record, -1);
   if (oversized_ == position) oversized_.reset();
+  return due_.empty() ? DueTimes() : DueOf(image);
 }
 
-uint64_t MemoryEngine::Store(const Position& position, const RecordHead& head,
+uint64_t MemoryEngine::Store(const Position& position, std::string_view image,
                              HeldRecord&& record) {
+  const RecordHead head = HeadOf(image);
+  const DueTimes due = DueOf(image);
+  new_due_.Lower(due);
   const auto place = Locate(position);
   const size_t held = record.held();
   if (!IsHint(position) && head.db < options_.evictable_dbs) record.Set(HeldRecord::kOfClient);
@@ -77,10 +82,11 @@ uint64_t MemoryEngine::Store(const Position& position, const RecordHead& head,
   HeldRecord* const old = records_.At(place, position);
   record.set_use(old == nullptr || old->Is(HeldRecord::kDead) ? evictor_.FirstUse() : old->use());
   if (old != nullptr) {
-    Retire(position, *old, head);
+    due_.Replace(position, Retire(position, *old, head), due);
     *old = std::move(record);
   } else {
     leaves_.Replace(position, {}, head);
+    due_.Replace(position, {}, due);
     memo_ = Memo{position, records_.Insert(place, position, std::move(record))};
     hints_ += IsHint(position) ? 1 : 0;
   }
@@ -92,7 +98,7 @@ uint64_t MemoryEngine::Store(const Position& position, const RecordHead& head,
 uint64_t MemoryEngine::Drop(const Position& position) {
   const auto place = Locate(position);
   if (const HeldRecord* old = records_.At(place, position); old != nullptr) {
-    Retire(position, *old, {});
+    due_.Replace(position, Retire(position, *old, {}), {});
     records_.Erase(place, position);
     hints_ -= IsHint(position) ? 1 : 0;
     memo_.reset();
@@ -138,7 +144,7 @@ std::optional<Position> MemoryEngine::NextVictim() {
 }
 
 uint64_t MemoryEngine::memory_bytes() const {
-  return image_bytes_ + records_.size() * kMapBytesPerRecord;
+  return image_bytes_ + records_.size() * kMapBytesPerRecord + due_.held();
 }
 
 EngineStats MemoryEngine::stats() const {

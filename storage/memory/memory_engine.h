@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "storage/due_index.h"
 #include "storage/engine.h"
 #include "storage/leaf_table.h"
 #include "storage/memory/evictor.h"
@@ -30,11 +31,11 @@ class MemoryEngine final : public StorageEngine {
 
   Result<std::optional<Found>> Get(const Position& position) override;
   uint64_t Put(const Position& position, std::string_view image) override {
-    return Store(position, HeadOf(image), packer_.Pack(image));
+    return Store(position, image, packer_.Pack(image));
   }
   uint64_t PutLarge(const Position& position, RecordDraft&& draft) override {
     const Bytes& image = draft.Finish();
-    return Store(position, HeadOf(image), HeldRecord::Adopt(image));
+    return Store(position, image, HeldRecord::Adopt(image));
   }
   Bytes Share(const Position& position) override {
     const HeldRecord* const record = Find(position);
@@ -46,6 +47,11 @@ class MemoryEngine final : public StorageEngine {
   void SyncSoon(uint64_t) override {}
   Result<void> Scan(const Position& first, const Position& last,
                     const Visitor& visit) const override;
+  Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override {
+    due_.Scan(kind, after, visit);
+    return {};
+  }
+  DueTimes& new_due() override { return new_due_; }
   uint64_t LeafSum(uint32_t leaf) const override { return leaves_.sum(leaf); }
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override {
     return leaves_.SumOf(first, end);
@@ -79,9 +85,9 @@ class MemoryEngine final : public StorageEngine {
   // follows a read of the same position does not search again.
   Map::Place Locate(const Position& position);
   HeldRecord* Find(const Position& position) { return records_.At(Locate(position), position); }
-  uint64_t Store(const Position& position, const RecordHead& head, HeldRecord&& record);
-  // The record goes, and one with this head takes its place.
-  void Retire(const Position& position, const HeldRecord& record, const RecordHead& next);
+  uint64_t Store(const Position& position, std::string_view image, HeldRecord&& record);
+  // The record goes, and one with this head takes its place. Returns its due times.
+  DueTimes Retire(const Position& position, const HeldRecord& record, const RecordHead& next);
   bool IsLazy(const Position& position, const RecordHead& old, const RecordHead& next) const;
   bool IsOver() const { return options_.max_bytes != 0 && memory_bytes() >= options_.max_bytes; }
   uint64_t memory_bytes() const;
@@ -89,6 +95,8 @@ class MemoryEngine final : public StorageEngine {
   MemoryOptions options_;
   Map records_;
   LeafTable leaves_;
+  DueIndex due_;
+  DueTimes new_due_;
   RecordPacker packer_;
   Evictor evictor_{&records_, &packer_};
   std::optional<Position> oversized_;  // a record that alone is past the bound

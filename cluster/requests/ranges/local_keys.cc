@@ -1,46 +1,84 @@
 #include "cluster/requests/ranges/local_keys.h"
 
+#include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "storage/collection/merge.h"
 #include "storage/record.h"
 
 namespace cartwheel {
+namespace {
 
-LocalPage ScanLocally(const StorageEngine& engine, uint32_t db, uint64_t cursor, uint16_t last_slot,
-                      uint32_t count, const View& view) {
-  // Dead records and records of other databases cost time, too. So a page looks at this many at
-  // most.
-  const uint64_t look_at_most = uint64_t{count} * 10 + 1000;
+// Skipping a record costs this much less than listing it.
+constexpr uint64_t kSkipsPerLook = 16;
+
+// Lists the records of one run of slots after another.
+class PageFiller {
+ public:
+  PageFiller(const ScanRequest& request, const View& view, LocalPage* page)
+      : request_(request), view_(view), page_(page) {}
+
+  bool is_full() const { return is_full_; }
+  bool Visit(const Position& position, ScannedRecord& met) {
+    // Dead records and records of other databases cost time, too.
+    const uint64_t most_spent = (uint64_t{request_.count} * 10 + 1000) * kSkipsPerLook;
+    const uint64_t at = ToCursor(position);
+    // A page never ends inside a cursor's prefix.
+    if ((alive_ >= request_.count || spent_ >= most_spent) && at != last_cursor_) {
+      page_->next = at;
+      is_full_ = true;
+      return false;
+    }
+    last_cursor_ = at;
+    const bool skips = request_.lean && !met.HoldsValueOf(request_.db);
+    spent_ += skips ? 1 : kSkipsPerLook;
+    if (!skips) List(met);
+    return true;
+  }
+
+ private:
+  void List(ScannedRecord& met) {
+    const auto& record = met.Head();
+    const Object* const object = record && record->db == request_.db ? met.Outline() : nullptr;
+    if (object == nullptr) return;
+    const KeyType type = TypeOf(*object, view_);
+    if (type != KeyType::kNone) ++alive_;
+    page_->entries.push_back(
+        {std::string(record->key), type,
+         object->elements ? Object{.context = SeenIn(*object), .siblings = {}} : *object});
+  }
+
+  const ScanRequest& request_;
+  const View view_;
+  LocalPage* const page_;
+  uint64_t spent_ = 0;
+  uint32_t alive_ = 0;
+  uint64_t last_cursor_ = kCursorEnd;
+  bool is_full_ = false;
+};
+
+}  // namespace
+
+LocalPage ScanLocally(const StorageEngine& engine, const ScanRequest& request, const View& view) {
+  // Bounds the search for the end of a run: most pages end long before that.
+  constexpr uint32_t kLongestRun = 64;
+  const auto is_wanted = [&](uint32_t slot) {
+    return slot <= request.last_slot &&
+           (!request.lean || engine.ValueCount(request.db, static_cast<uint16_t>(slot)) > 0);
+  };
   LocalPage page;
-  page.next = CursorAfterSlot(last_slot);
-  uint64_t looked = 0;
-  uint32_t alive = 0;
-  uint64_t last_cursor = kCursorEnd;
-  const Position last{last_slot, UINT64_MAX, UINT64_MAX};
-  const auto scanned = engine.ScanOutlines(
-      FromCursor(cursor), last, [&](const Position& position, ScannedRecord& met) {
-        const uint64_t at = ToCursor(position);
-        // A page never ends inside a cursor's prefix.
-        if ((alive >= count || looked >= look_at_most) && at != last_cursor) {
-          page.next = at;
-          return false;
-        }
-        last_cursor = at;
-        ++looked;
-        const auto& record = met.Head();
-        if (!record || record->db != db) return true;
-        const Object* const outline = met.Outline();
-        if (outline == nullptr) return true;
-        const Object& object = *outline;
-        const KeyType type = TypeOf(object, view);
-        if (type != KeyType::kNone) ++alive;
-        page.entries.push_back(
-            {std::string(record->key), type,
-             object.elements ? Object{.context = SeenIn(object), .siblings = {}} : object});
-        return true;
-      });
-  page.failed = !scanned.has_value();
+  page.next = CursorAfterSlot(request.last_slot);
+  PageFiller filler(request, view, &page);
+  const Position from = FromCursor(request.cursor);
+  for (uint32_t slot = from.slot; slot <= request.last_slot; ++slot) {
+    if (!is_wanted(slot)) continue;
+    const Position first = std::max(from, {static_cast<uint16_t>(slot), 0, 0});
+    while (slot + 1 < first.slot + kLongestRun && is_wanted(slot + 1)) ++slot;
+    page.failed = !engine.ScanOutlines(first, {static_cast<uint16_t>(slot), UINT64_MAX, UINT64_MAX},
+                                       std::bind_front(&PageFiller::Visit, &filler));
+    if (page.failed || filler.is_full()) break;
+  }
   return page;
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/messages/messages.h"
 #include "cluster/replica/replica.h"
 #include "cluster/ring/ring.h"
 #include "storage/collection/liveness.h"
@@ -12,8 +13,8 @@
 namespace cartwheel {
 
 // One page of this node's own keys, from a cursor up to the end of last_slot. It has about `count`
-// live keys, and the dead keys between them. Where many keys are dead, the page is shorter. All
-// keys before the cursor `next` are listed.
+// live keys, and the dead keys between them unless it is lean. Where many keys are dead, the page
+// is shorter. All keys before the cursor `next` are listed.
 struct LocalPage {
   struct Entry {
     std::string key;
@@ -24,8 +25,7 @@ struct LocalPage {
   uint64_t next = 0;
   std::vector<Entry> entries;
 };
-LocalPage ScanLocally(const StorageEngine& engine, uint32_t db, uint64_t cursor, uint16_t last_slot,
-                      uint32_t count, const View& view);
+LocalPage ScanLocally(const StorageEngine& engine, const ScanRequest& request, const View& view);
 
 // Counts the database's values that this node stores in the partition.
 uint64_t CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uint32_t partition);

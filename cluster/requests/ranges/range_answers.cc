@@ -11,8 +11,7 @@ namespace cartwheel {
 void AnswerScan(NodeContext* context, const NodeStep& step, NodeId from,
                 const ScanRequest& request) {
   const LocalPage page =
-      ScanLocally(*context->replica.engine(), request.db, request.cursor, request.last_slot,
-                  request.count, context->ViewOf(request.db, step.now));
+      ScanLocally(*context->replica.engine(), request, context->ViewOf(request.db, step.now));
   ScanResponse response{.request = request.request,
                         .failed = page.failed,
                         .next = page.next,

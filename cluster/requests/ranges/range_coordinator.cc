@@ -20,6 +20,7 @@ void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
   scan.cursor = std::clamp(operation.cursor, slot ? CursorOfSlot(*slot) : 0,
                            CursorAfterSlot(scan.end_slot) - 1);
   scan.count = std::max<uint32_t>(operation.count, 1);
+  scan.lean = context_->state->level >= 1;
   scan.r = context_->ROf(operation.r);
   scan.final_us = step.now.mono_us + 2 * timeout_us;
   AskRun(step, &scan);
@@ -63,24 +64,25 @@ void RangeCoordinator::AskRun(const NodeStep& step, Scan* scan) {
   scan->pages.clear();
   const std::vector<NodeId> nodes = ChooseRun(scan);
   scan->asked = nodes.size();
-  const uint32_t wanted = scan->count - static_cast<uint32_t>(scan->keys.size());
+  const ScanRequest request{.request = scan->request,
+                            .epoch = context_->epoch(),
+                            .db = scan->db,
+                            .cursor = scan->cursor,
+                            .last_slot = scan->last_slot,
+                            .count = scan->count - static_cast<uint32_t>(scan->keys.size()),
+                            .lean = scan->lean};
   for (const NodeId node : nodes) {
-    if (node == context_->self()) {
-      scan->pages.emplace_back(
-          node, ScanLocally(*context_->replica.engine(), scan->db, scan->cursor, scan->last_slot,
-                            wanted, context_->ViewOf(scan->db, step.now)));
+    if (node != context_->self()) {
+      step.Request(node, request);
       continue;
     }
-    step.Request(node, ScanRequest{.request = scan->request,
-                                   .epoch = context_->epoch(),
-                                   .db = scan->db,
-                                   .cursor = scan->cursor,
-                                   .last_slot = scan->last_slot,
-                                   .count = wanted});
+    scan->pages.emplace_back(node, ScanLocally(*context_->replica.engine(), request,
+                                               context_->ViewOf(scan->db, step.now)));
   }
 }
 
-// Merges the R pages of a run, up to the end of the shortest one.
+// Merges the R pages of a run, up to the end of the shortest one. A lean page that lacks a key
+// may have left out its tombstone. The scan then goes on from that key, with whole pages.
 void RangeCoordinator::MergePages(const NodeStep& step, Scan* scan) {
   uint64_t next = kCursorEnd;
   for (const auto& [node, page] : scan->pages) next = std::min(next, page.next);
@@ -90,6 +92,7 @@ void RangeCoordinator::MergePages(const NodeStep& step, Scan* scan) {
       const uint64_t at = ToCursor(context_->Locate(scan->db, entry.key).position);
       if (at >= next) continue;
       Replicas& replicas = found[{at, std::move(entry.key)}];
+      ++replicas.pages;
       if (entry.type == KeyType::kNone || entry.type == KeyType::kString) {
         MergeInto(&replicas.others, std::move(entry.object));
       } else {
@@ -98,12 +101,21 @@ void RangeCoordinator::MergePages(const NodeStep& step, Scan* scan) {
     }
   }
   const View view = context_->ViewOf(scan->db, step.now);
+  const auto is_in_doubt = [&](const auto& key) {
+    return key.second.pages < scan->pages.size() && key.second.Type(view) != KeyType::kNone;
+  };
+  const auto doubt = scan->lean ? std::ranges::find_if(found, is_in_doubt) : found.end();
+  if (doubt != found.end()) {
+    next = std::max(doubt->first.first, scan->cursor);
+    scan->lean = false;
+  }
   for (auto& [place, replicas] : found) {
+    if (place.first >= next) break;
     const KeyType type = replicas.Type(view);
     if (type != KeyType::kNone) scan->keys.push_back({place.second, type});
   }
   scan->cursor = next;
-  if (next < CursorAfterSlot(scan->last_slot)) ++scan->full_pages;
+  if (doubt == found.end() && next < CursorAfterSlot(scan->last_slot)) ++scan->full_pages;
 }
 
 // A collection is alive if the replicas without it have not seen all of its events.
@@ -117,7 +129,9 @@ KeyType RangeCoordinator::Replicas::Type(const View& view) const {
 bool RangeCoordinator::Advance(const NodeStep& step, Scan* scan) {
   MergePages(step, scan);
   const bool over = scan->cursor >= CursorAfterSlot(scan->end_slot);
-  const bool late = step.now.mono_us > scan->final_us - context_->timeouts.ReplicaUs();
+  // Cursor 0 would tell the client that the scan is over.
+  const bool late =
+      scan->cursor > 0 && step.now.mono_us > scan->final_us - context_->timeouts.ReplicaUs();
   const bool enough = scan->keys.size() >= scan->count || scan->full_pages >= kMostFullPages;
   if (over || late || enough) {
     step.effects->answers.push_back({scan->client, context_->replica.engine()->sequences().applied,

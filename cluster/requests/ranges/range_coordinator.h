@@ -44,6 +44,7 @@ class RangeCoordinator {
     uint16_t end_slot = kSlotCount - 1;  // the last slot that may hold keys of the db
     uint32_t count = 0;
     int full_pages = 0;  // pages that ended within their run of slots
+    bool lean = false;   // ScanRequest::lean
     uint8_t r = 0;
     int64_t retry_us = 0;  // when to ask other replicas for the run
     int64_t final_us = 0;
@@ -67,6 +68,7 @@ class RangeCoordinator {
   struct Replicas {
     Object others;  // the merge of the answers with a string, or without a live value
     std::vector<std::pair<KeyType, CausalContext>> collections;
+    size_t pages = 0;  // that list the key
 
     KeyType Type(const View& view) const;
   };

@@ -10,6 +10,7 @@
 #include "base/coding.h"
 #include "storage/later_release.h"
 #include "storage/lmdb/posix_file.h"
+#include "storage/lmdb/slow_syncs.h"
 #include "storage/lmdb/tree/leaf_row.h"
 #include "storage/lmdb/tree/page_guard.h"
 #include "storage/lmdb/tree/tree_handles.h"
@@ -38,14 +39,24 @@ void ReadPages(std::string_view bytes) {
   PageGuard::Touch(bytes);
 }
 
-// The same, without the pieces of a large record.
-void ReadFirstPages(std::string_view image) {
+// The same, without the pieces of a large record. Returns how many bytes that were.
+size_t ReadFirstPages(std::string_view image) {
   if (HasOutline(image)) {
     if (const auto record = ParseRecord(image); record && record->CountPieces() > 0) {
       image.remove_suffix(record->object.size());
     }
   }
   ReadPages(image);
+  return image.size();
+}
+
+// Under a PageGuard.
+size_t ReadPiece(std::string_view image, size_t index) {
+  if (!HasOutline(image)) return 0;
+  const auto record = ParseRecord(image);
+  if (!record || index >= record->CountPieces()) return 0;
+  ReadPages(record->Piece(index));
+  return record->Piece(index).size();
 }
 
 // Returns false if the key and value are no row of leaves (storage/lmdb/tree/leaf_row.h).
@@ -139,7 +150,7 @@ Result<void> Tree::Handles::OpenEnvironment(uint64_t map_bytes) {
   while (map_bytes < 2 * file_bytes) map_bytes *= 2;
   if (int error = mdb_env_create(&env); error != 0) return Fail("cannot open", error);
   mdb_env_set_mapsize(env, map_bytes);
-  mdb_env_set_maxdbs(env, 4);
+  mdb_env_set_maxdbs(env, 5);
   GuardPages(env);
   // NOTLS ties the read transaction to its handle. We set NORDAHEAD because reads come in hash
   // order.
@@ -176,13 +187,30 @@ Result<void> Tree::Handles::OpenDatabases() {
     mdb_txn_abort(txn);
     return Error(ErrorCode::kInvalid, path + ": was written by another version of Cartwheel");
   }
+  if (error == 0) error = Guarded([&] { return due.Open(txn, data, &due_state); });
   if (error != 0) {
     mdb_txn_abort(txn);
     return Fail("cannot open", error);
   }
-  error = mdb_txn_commit(txn);
+  error = Commit(txn);
   if (error != 0) return Fail("cannot open", error);
   return {};
+}
+
+int Tree::Handles::WithCursor(MDB_dbi table, const std::function<void(MDB_cursor*)>& use) const {
+  MDB_txn* txn = nullptr;
+  MDB_cursor* cursor = nullptr;
+  int error = mdb_txn_begin(env, nullptr, MDB_RDONLY, &txn);
+  if (error != 0) return error;
+  error = Guarded([&] { return mdb_cursor_open(txn, table, &cursor); });
+  if (error == 0) use(OwnedCursor(cursor).get());
+  mdb_txn_abort(txn);
+  return error;
+}
+
+int Tree::Handles::Commit(MDB_txn* txn) const {
+  const SyncNote note(path);
+  return mdb_txn_commit(txn);
 }
 
 Tree::Tree(std::unique_ptr<Handles> handles) : handles_(std::move(handles)) {}
@@ -239,8 +267,30 @@ bool Tree::Fetch(std::string_view bytes) {
   return PageGuard::Run([bytes] { ReadPages(bytes); });
 }
 
+void Tree::ReadAhead(const Stretch& stretch) {
+  const std::lock_guard<std::mutex> lock(handles_->remapping);
+  const auto read = [&stretch](MDB_cursor* cursor) {
+    PositionKey first(stretch.first);
+    MDB_val key = first.value();
+    MDB_val value;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < stretch.most_records && bytes < stretch.most_bytes; ++i) {
+      if (mdb_cursor_get(cursor, &key, &value, i == 0 ? MDB_SET_RANGE : MDB_NEXT) != 0) return;
+      if (key.mv_size != kPositionBytes) return;
+      if (DecodePosition(static_cast<const char*>(key.mv_data)) > stretch.last) return;
+      bytes += ReadFirstPages(ViewOf(value));
+      if (stretch.piece) bytes += ReadPiece(ViewOf(value), i == 0 ? *stretch.piece : 0);
+    }
+  };
+  // The loop meets every error again, and reports it.
+  (void)handles_->WithCursor(handles_->DatabaseOf(stretch.first), [&](MDB_cursor* cursor) {
+    (void)PageGuard::Run([&] { read(cursor); });
+  });
+}
+
 Result<void> Tree::Grow() {
   CHECK(!handles_->reading);
+  const std::lock_guard<std::mutex> lock(handles_->remapping);
   MDB_envinfo info;
   mdb_env_info(handles_->env, &info);
   const int error = mdb_env_set_mapsize(handles_->env, info.me_mapsize * 2);

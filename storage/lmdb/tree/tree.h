@@ -4,12 +4,13 @@
 //
 // The loop's thread reads (tree.cc). Its read transaction begins with the first read of a turn, and
 // ends with EndTurn. An older transaction would keep LMDB from reusing pages. The checkpoint thread
-// writes (tree_writer.cc).
+// writes (tree_writer.cc). Another thread reads ahead.
 //
 //   data:   position:18 bytes -> record (storage/record.h)
 //   hints:  the same, of positions behind the ring's slots
 //   leaves: storage/lmdb/tree/leaf_row.h
 //   meta:   "format" -> fixed64; "mark" -> sequence:fixed64 segment:fixed64
+//   due:    storage/lmdb/tree/due_table.h
 #pragma once
 
 #include <functional>
@@ -21,12 +22,14 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "storage/due.h"
 #include "storage/leaf_table.h"
 #include "storage/lmdb/log/log_replay.h"
 #include "storage/lmdb/object_buffer.h"
 #include "storage/lmdb/tree/leaf_row.h"
 #include "storage/position.h"
 #include "storage/record.h"
+#include "storage/stretch.h"
 
 namespace cartwheel {
 
@@ -64,6 +67,11 @@ class Tree {
   Result<void> LoadLeaves(LeafTable* leaves);
   Result<uint64_t> CountRecords();
   uint64_t disk_bytes() const;
+  // Visits the index of due times behind `after`, until `visit` returns false.
+  Result<void> ScanDue(DueKind kind, const Due& after,
+                       const std::function<bool(const Due&)>& visit);
+  // As the file had it. Call it before the first WriteBatch.
+  uint64_t swept_flushes() const;
 
   // Reads on from a position in order. Lives within one turn.
   class Cursor {
@@ -92,17 +100,30 @@ class Tree {
   // The free bytes within the file. LMDB uses them before the file grows. Any thread.
   uint64_t FreeBytes() const;
 
+  // Brings the records' pages into the page cache, as far as they can be read. Any thread.
+  void ReadAhead(const Stretch& stretch);
+
   // The checkpoint thread.
   enum class BatchOutcome { kDone, kMapFull, kDiskFull };  // nothing was changed unless kDone
   struct Batch {
     std::span<const ObjectBuffer::Entry* const> entries;  // in order
     const LeafChanges* leaves;
     std::optional<LogMark> mark;
-    bool yields = true;  // to other threads, now and then
+    uint64_t swept_flushes = 0;  // stored with the mark
+    bool yields = true;          // to other threads, now and then
+    bool indexes = true;  // false: the index of due times begins anew when the file is next opened
   };
   // Writes the entries, their shares in leaf sums and counts, and the mark, if given, in one
   // transaction. It is on the disk when this returns. before_commit may be empty.
   Result<BatchOutcome> WriteBatch(const Batch& batch, const std::function<void()>& before_commit);
+  // Whether batches without a mark have left changes of the index of due times. A batch with a
+  // mark must wait until ApplySomeDue has applied them all.
+  bool HasDueJournal() const;
+  Result<BatchOutcome> ApplySomeDue(const std::function<void()>& before_commit);
+  // Whether the index covers all records.
+  bool IsIndexed() const;
+  // Adds some more records to it.
+  Result<BatchOutcome> IndexSome();
 
  private:
   struct Handles;

@@ -5,9 +5,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "storage/lmdb/tree/due_table.h"
 #include "storage/lmdb/tree/page_guard.h"
 #include "storage/lmdb/tree/tree.h"
 #include "storage/position.h"
@@ -45,6 +49,11 @@ struct PositionKey {
   MDB_val value() { return {kPositionBytes, bytes}; }
 };
 
+struct CloseCursor {
+  void operator()(MDB_cursor* cursor) const { mdb_cursor_close(cursor); }
+};
+using OwnedCursor = std::unique_ptr<MDB_cursor, CloseCursor>;
+
 struct Tree::Handles {
   std::string path;
   MDB_env* env = nullptr;
@@ -52,6 +61,11 @@ struct Tree::Handles {
   MDB_dbi hints = 0;
   MDB_dbi leaves = 0;
   MDB_dbi meta = 0;
+  DueTable due;
+  DueTable::State due_state;
+  std::vector<DueTable::Change> due_journal;  // while it is being applied
+  size_t due_applied = 0;
+  std::mutex remapping;  // the map may not grow while a thread reads ahead
   MDB_txn* read = nullptr;
   bool reading = false;
   bool made_new = false;
@@ -62,6 +76,14 @@ struct Tree::Handles {
   }
   MDB_dbi DatabaseOf(const Position& position) const { return IsHint(position) ? hints : data; }
   tl::unexpected<Status> Fail(const char* action, int error) const;
+  // Calls `use` in a read transaction of its own. Returns 0, or LMDB's error.
+  int WithCursor(MDB_dbi table, const std::function<void(MDB_cursor*)>& use) const;
+  int Commit(MDB_txn* txn) const;
+  // Runs a write transaction, which returns 0 or LMDB's error. Repeats it after some errors.
+  Result<BatchOutcome> TryWriting(const std::function<int()>& transaction) const;
+  // A transaction on the table of due times alone. `state` holds after it.
+  Result<BatchOutcome> WriteDue(const DueTable::State& state,
+                                const std::function<int(MDB_txn*)>& write);
   // One transaction: 0, or LMDB's error.
   int TryToWrite(const Batch& batch, const std::function<void()>& before_commit);
   Result<void> OpenEnvironment(uint64_t map_bytes);

@@ -70,7 +70,7 @@ Result<void> TreeReader::ForEach(const char* table, const Visitor& visit) {
   MDB_cursor* cursor = nullptr;
   int error = OpenTable(table, &opened);
   if (error == 0) error = mdb_cursor_open(txn_, opened, &cursor);
-  const std::unique_ptr<MDB_cursor, void (*)(MDB_cursor*)> closes(cursor, mdb_cursor_close);
+  const OwnedCursor closes(cursor);
   uint64_t visited = 0;
   while (error == 0 && visited <= *count) {
     MDB_val key = {};

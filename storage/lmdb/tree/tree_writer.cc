@@ -6,7 +6,9 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "storage/lmdb/tree/leaf_writer.h"
 #include "storage/lmdb/tree/paced_writes.h"
@@ -46,6 +48,7 @@ class BatchWriter {
     MDB_dbi hints;
     MDB_dbi leaves;
     MDB_dbi meta;
+    const DueTable* due;  // nullptr: it is not kept
   };
   BatchWriter(MDB_env* env, const Databases& databases) : env_(env), databases_(databases) {}
   BatchWriter(const BatchWriter&) = delete;
@@ -66,10 +69,18 @@ class BatchWriter {
   LeafWriter& leaves() { return *leaves_; }
   // After a fault the transaction cannot even be aborted. The process is about to end.
   void Abandon() { txn_ = nullptr; }
-  int Commit() {
-    // LMDB frees the transaction even if the commit fails.
-    return mdb_txn_commit(std::exchange(txn_, nullptr));
+  // With `is_last`, the journal must be empty.
+  int FinishDue(bool is_last, DueTable::State* state) {
+    const DueTable* const due = databases_.due;
+    if (due == nullptr) return 0;
+    CHECK(!is_last || !state->has_journal);
+    state->has_journal = state->has_journal || (!is_last && !due_changes_.empty());
+    const int error =
+        is_last ? due->Apply(txn_, due_changes_) : due->AddToJournal(txn_, due_changes_);
+    return error == 0 ? due->Seal(txn_, *state) : error;
   }
+  // For the commit, which frees the transaction even if it fails.
+  MDB_txn* Release() { return std::exchange(txn_, nullptr); }
 
  private:
   MDB_env* const env_;
@@ -78,6 +89,7 @@ class BatchWriter {
   MDB_cursor* data_cursor_ = nullptr;
   MDB_cursor* hints_cursor_ = nullptr;
   std::optional<LeafWriter> leaves_;
+  std::vector<DueTable::Change> due_changes_;
 };
 
 int BatchWriter::Write(const Position& position, const Image& image) {
@@ -92,6 +104,10 @@ int BatchWriter::Write(const Position& position, const Image& image) {
   if (!hint) {
     const RecordHead before = existed ? HeadOf(ViewOf(old)) : RecordHead{};
     error = leaves_->Replace(position, before, HeadOf(image.view()));
+    if (error == 0 && databases_.due != nullptr) {
+      const DueTimes was_due = existed ? DueOf(ViewOf(old)) : DueTimes();
+      DueTable::NoteChanges(position, was_due, DueOf(image.view()), &due_changes_);
+    }
     if (error != 0) return error;
   }
   if (image.empty()) return existed ? mdb_cursor_del(cursor, 0) : 0;
@@ -112,21 +128,28 @@ int BatchWriter::WriteMark(const LogMark& mark) {
 
 Result<Tree::BatchOutcome> Tree::WriteBatch(const Batch& batch,
                                             const std::function<void()>& before_commit) {
-  int error = handles_->TryToWrite(batch, before_commit);
+  return handles_->TryWriting([&] { return handles_->TryToWrite(batch, before_commit); });
+}
+
+Result<Tree::BatchOutcome> Tree::Handles::TryWriting(
+    const std::function<int()>& transaction) const {
+  int error = transaction();
   for (int tries = 1; error == EIO && tries < kMostTries; ++tries) {
-    if (IsDiskFull(handles_->env)) return BatchOutcome::kDiskFull;
+    if (IsDiskFull(env)) return BatchOutcome::kDiskFull;
     // There may have been no room a moment ago. All pages of the transaction are written again.
-    error = handles_->TryToWrite(batch, before_commit);
+    error = transaction();
   }
   if (error == MDB_MAP_FULL) return BatchOutcome::kMapFull;
   if (error == ENOSPC || error == EDQUOT) return BatchOutcome::kDiskFull;
-  if (error != 0) return handles_->Fail("cannot write a checkpoint", error);
+  if (error != 0) return Fail("cannot write a checkpoint", error);
   return BatchOutcome::kDone;
 }
 
 int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& before_commit) {
   const PacedWrites paced;
-  BatchWriter writer(env, {data, hints, leaves, meta});
+  BatchWriter writer(env, {data, hints, leaves, meta, batch.indexes ? &due : nullptr});
+  DueTable::State state = due_state;
+  if (batch.mark.has_value()) state.swept_flushes = batch.swept_flushes;
   int error = 0;
   const bool whole = PageGuard::Run([&] {
     error = writer.Begin(batch.leaves);
@@ -139,13 +162,15 @@ int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& b
     if (error == 0) error = writer.leaves().Finish();
     if (error == 0 && batch.mark.has_value()) error = writer.leaves().RecountAll();
     if (error == 0 && batch.mark.has_value()) error = writer.WriteMark(*batch.mark);
+    if (error == 0) error = writer.FinishDue(batch.mark.has_value(), &state);
     if (error == 0 && before_commit) before_commit();
-    if (error == 0) error = writer.Commit();
+    if (error == 0) error = Commit(writer.Release());
   });
   if (!whole) {
     writer.Abandon();
     error = kBadPage;
   }
+  if (error == 0) due_state = state;
   return error;
 }
 

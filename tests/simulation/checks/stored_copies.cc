@@ -1,7 +1,7 @@
 #include "tests/simulation/checks/stored_copies.h"
 
 #include "base/check.h"
-#include "cluster/repair/reaper.h"
+#include "storage/due.h"
 #include "storage/record.h"
 
 namespace cartwheel::sim {
@@ -38,8 +38,7 @@ bool IsPruned(std::string_view old, std::string_view image) {
   if (old.size() <= image.size()) return false;
   const auto before = DecodeObject(ParseRecord(old)->object);
   const auto after = DecodeObject(ParseRecord(image)->object);
-  return before->context.size() > Reaper::kLongContext &&
-         after->context.size() < before->context.size();
+  return before->context.size() > kLongContext && after->context.size() < before->context.size();
 }
 
 }  // namespace cartwheel::sim

@@ -82,6 +82,11 @@ Result<void> SimEngine::Scan(const Position& first, const Position& last,
   return {};
 }
 
+Result<void> SimEngine::ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const {
+  contents_.due.Scan(kind, after, visit);
+  return {};
+}
+
 uint64_t SimEngine::LeafSum(uint32_t leaf) const {
   if (!contents_.used_slots[leaf / kBucketsPerSlot]) return 0;
   const auto it = contents_.leaf_sums.find(leaf);
@@ -196,7 +201,11 @@ std::vector<std::string> SimEngine::Crash(Loss loss,
   // Before it serves, the node replays the surviving writes from the log and syncs them.
   undo_.clear();
   open_.clear();
-  for (auto& [position, stored] : contents_.records) stored.sequence = 0;
+  new_due_ = {};
+  for (auto& [position, stored] : contents_.records) {
+    stored.sequence = 0;
+    if (!IsHint(position)) new_due_.Lower(DueOf(stored.whole()));
+  }
   applied_ = written_ = synced_ = wanted_ = 0;
   return lost;
 }
@@ -208,6 +217,9 @@ void SimEngine::Account(const Position& position, std::string_view image, bool a
     contents_.hints += add ? 1 : -1;
     return;
   }
+  const DueTimes due = DueOf(image);
+  contents_.due.Replace(position, add ? DueTimes() : due, add ? due : DueTimes());
+  if (add) new_due_.Lower(due);
   contents_.used_slots.set(position.slot);
   uint64_t& sum = contents_.leaf_sums[position.leaf()];
   sum += add ? record->version_hash : -record->version_hash;

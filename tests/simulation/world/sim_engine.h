@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/due_index.h"
 #include "storage/engine.h"
 
 namespace cartwheel::sim {
@@ -49,6 +50,9 @@ class SimEngine : public StorageEngine {
   void SyncSoon(uint64_t sequence) override { wanted_ = std::max(wanted_, sequence); }
   Result<void> Scan(const Position& first, const Position& last,
                     const Visitor& visit) const override;
+  // A damaged record keeps its entries until it is dropped or replaced.
+  Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override;
+  DueTimes& new_due() override { return new_due_; }
   uint64_t LeafSum(uint32_t leaf) const override;
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override;
   std::optional<uint64_t> SumOfFineLeaves(uint16_t slot, uint32_t first,
@@ -117,6 +121,7 @@ class SimEngine : public StorageEngine {
 
   struct Contents {
     absl::btree_map<Position, Stored> records;
+    DueIndex due;
     absl::btree_map<uint32_t, uint64_t> leaf_sums;
     absl::flat_hash_map<uint64_t, uint64_t> value_counts;  // by db << 16 | slot
     uint64_t hints = 0;                                    // how many of the records are hints
@@ -135,6 +140,7 @@ class SimEngine : public StorageEngine {
   uint64_t synced_ = 0;
   uint64_t wanted_ = 0;  // by SyncSoon
   uint64_t syncs_ = 0;
+  DueTimes new_due_;
   std::optional<Position> victim_;
   bool full_ = false;
   bool dropped_damaged_ = false;

@@ -62,11 +62,13 @@ class RawTree {
     mdb_env_close(env_);
   }
 
-  std::string Tables() {
+  // The derived table has a sample of its own.
+  std::string Tables(bool derived) {
     std::string tables;
     const std::string names = Rows(nullptr);
     for (Reader in(names); !in.done(); in.Bytes()) {
       const std::string name(in.Bytes());
+      if ((name == "due") != derived) continue;
       PutBytes(&tables, name);
       PutBytes(&tables, Rows(name.c_str()));
     }
@@ -123,7 +125,7 @@ RecordMap RecordsAndHints() {
 }
 
 std::string TablesAfterCheckpoint(const RecordMap& records, const LeafChanges& leaves,
-                                  const LogMark& mark) {
+                                  const LogMark& mark, bool derived = false) {
   const ScratchDirectory directory;
   const std::string path = directory.path() + "/tree.mdb";
   ObjectBuffer buffer;
@@ -132,7 +134,7 @@ std::string TablesAfterCheckpoint(const RecordMap& records, const LeafChanges& l
     const auto tree = Tree::Open(path, kMapBytes);
     EXPECT_TRUE(tree && (*tree)->WriteBatch({buffer.InOrder(), &leaves, mark}, {}));
   }
-  return RawTree(path).Tables();
+  return RawTree(path).Tables(derived);
 }
 
 TEST(FormatOfTree, StaysAsFrozen) {
@@ -157,6 +159,14 @@ TEST(FormatOfTree, StaysAsFrozen) {
   Samples(0, "tree").Check(
       "tables", TablesAfterCheckpoint(records, {.recounted = {}, .fine_slots = {fine.slot}}, mark),
       reads);
+}
+
+// A change needs a new kDueFormat, which makes older tables begin anew. So none has to read.
+TEST(FormatOfDueTable, StaysAsFrozen) {
+  RecordMap records = RecordsAndHints();
+  records[PlaceOf(0, "expires")] =
+      RecordOf(0, "expires", After({{"set", "k", "v", "px", "5000"}}).object);
+  Samples(1, "tree").Check("due.1", TablesAfterCheckpoint(records, {}, {}, true));
 }
 
 // --- the log ---

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <filesystem>
@@ -12,6 +13,7 @@
 #include <mutex>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "storage/engine.h"
 #include "storage/leaf_table.h"
@@ -87,6 +89,25 @@ inline RecordMap AllRecords(const StorageEngine& engine) {
   });
   EXPECT_TRUE(done);
   return records;
+}
+
+// Whether the current entries of the index of due times are those of the records, in order.
+inline bool IndexMatches(const StorageEngine& engine) {
+  const RecordMap records = AllRecords(engine);
+  return std::ranges::all_of(kDueKinds, [&](DueKind kind) {
+    std::vector<Due> expected;
+    for (const auto& [position, image] : records) {
+      const int64_t at_ms = DueOf(image)[kind];
+      if (at_ms != kNotDue && !IsHint(position)) expected.push_back({at_ms, position});
+    }
+    std::sort(expected.begin(), expected.end());
+    std::vector<Due> found;
+    const auto done = engine.ScanDue(kind, {}, [&found](const Due& due, bool is_current) {
+      if (is_current) found.push_back(due);
+      return true;
+    });
+    return done && found == expected;
+  });
 }
 
 // Leaf sums and value counts equal those computed anew from the records (of dbs 0 and 1).

@@ -4,6 +4,7 @@
 
 #include "cluster/replica/sweeps.h"
 #include "tests/unit/cluster/repair/replica_peers.h"
+#include "tests/unit/cluster/replica/sweep_expired.h"
 
 namespace cartwheel {
 namespace {
@@ -401,10 +402,7 @@ TEST(AntiEntropyTest, AnExpiryIsNoDifference) {
   ReplicaPeers peers;
   peers.SetAll("soon", "v", peers.now().wall_ms + 100);
   peers.Run(5000);
-  ExpiryWalk walk;
-  std::vector<Key> gone;
-  std::vector<EndedKey> ended;
-  SweepExpired(&peers[1].context.replica, peers.now().wall_ms, 1000, &walk, &gone, &ended);
+  SweepExpired(&peers[1].context.replica, peers.now().wall_ms);
   ASSERT_EQ(peers.Get(1, "soon"), "");
   ASSERT_EQ(peers.Get(2, "soon"), "v");
   EXPECT_TRUE(peers.Equal());

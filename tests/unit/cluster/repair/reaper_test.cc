@@ -188,6 +188,34 @@ TEST_F(ReaperTest, ManyTombstonesOfOneSlotGoAtOnce) {
   EXPECT_EQ(Dropped(), 3 * kKeys);
 }
 
+TEST_F(ReaperTest, ReadsNoRecordWhileNoneIsDue) {
+  for (NodeId id = 1; id <= 3; ++id) Merge(id, WithLongContext(1, 0));
+  (*this)[1].engine.reads = 0;
+  Run(10 * kAgeMs);
+  EXPECT_EQ((*this)[1].engine.reads, 0U);
+}
+
+TEST_F(ReaperTest, CountsWhatWaitsForAMemberAndDropsItLater) {
+  constexpr uint64_t kKeys = 5000;
+  const Object object = WithLongContext(1, 0, Kind::kTombstone);
+  for (NodeId id = 1; id <= 3; ++id) {
+    for (uint64_t i = 0; i < kKeys; ++i) {
+      const std::string key = std::to_string(i);
+      ASSERT_TRUE((*this)[id].context.replica.Merge(At(key), Object(object), {now().wall_ms, 0}));
+    }
+    (*this)[id].context.liveness.Suspect(id % 3 + 1);
+  }
+  Run(4 * kAgeMs);
+  EXPECT_EQ(Counters(1).tombstones_pending, kKeys);
+  EXPECT_EQ(Dropped(), 0U);
+  for (NodeId id = 1; id <= 3; ++id) {
+    (*this)[id].context.liveness.Answered(id % 3 + 1, now().mono_us);
+  }
+  Run(2 * kAgeMs);
+  EXPECT_EQ(Dropped(), 3 * kKeys);
+  EXPECT_EQ(Counters(1).tombstones_pending, 0U);
+}
+
 TEST_F(ReaperTest, ManySiblingsAreNotPrunedAgainAndAgain) {
   const Object object = WithLongContext(60, 1);
   for (NodeId id = 1; id <= 3; ++id) Merge(id, object);

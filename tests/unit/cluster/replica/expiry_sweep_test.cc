@@ -4,9 +4,10 @@
 
 #include <string>
 
+#include "cluster/replica/flush_sweep.h"
 #include "storage/collection/collection.h"
-#include "storage/memory/memory_engine.h"
 #include "tests/times.h"
+#include "tests/unit/cluster/replica/fragile_engine.h"
 
 namespace cartwheel {
 namespace {
@@ -41,7 +42,7 @@ class ExpirySweepTest : public testing::Test {
     now_us_ = ms * 1000;
   }
 
-  MemoryEngine engine_;
+  FragileEngine engine_;
   HybridClock clock_;
   StatusCounters counters_;
   Replica replica_{7, &engine_, &clock_, Births(0, kWall), {}, &counters_};
@@ -59,11 +60,12 @@ TEST_F(ExpirySweepTest, IsIdleWhenNothingExpires) {
   EXPECT_EQ(Values(), 1U);
 }
 
-TEST_F(ExpirySweepTest, WalksOnlyOnceSomethingIsDue) {
+TEST_F(ExpirySweepTest, ReadsOnlyOnceSomethingIsDue) {
   RunUntil(1000);
   Set("late", kWall + 60'000);
+  engine_.reads = 0;
   RunUntil(30'000);
-  EXPECT_EQ(replica_.first_end_ms(), kWall + 60'000) << "a walk has reset it";
+  EXPECT_EQ(engine_.reads, 0U);
   Set("early", kWall + 31'000);
   RunUntil(33'000);
   EXPECT_EQ(Values(), 1U);
@@ -84,6 +86,80 @@ TEST_F(ExpirySweepTest, EmptiesWhatIsOverWithinSecondsAndRestsThen) {
   RunUntil(12'000);
   EXPECT_EQ(Values(), 2500U);
   EXPECT_EQ(sweep_.NextDeadline(), kNever);
+}
+
+TEST_F(ExpirySweepTest, ReportsAKeyAtItsExpiryAndReadsNoOther) {
+  for (int i = 0; i < 20'000; ++i) Set("stays" + std::to_string(i), 0);
+  Set("goes", kWall + 3000);
+  engine_.reads = 0;
+  RunUntil(2999);
+  EXPECT_TRUE(gone_.empty());
+  RunUntil(3200);
+  EXPECT_EQ(gone_, (std::vector<Key>{{0, "goes"}}));
+  RunUntil(10'000);
+  EXPECT_EQ(gone_.size(), 1U);
+  EXPECT_LT(engine_.reads, 10U);
+}
+
+TEST_F(ExpirySweepTest, KeepsUpWithManyKeys) {
+  constexpr int kKeys = 50'000;
+  for (int i = 0; i < kKeys; ++i) Set("k" + std::to_string(i), kWall + 1000 + i % 1000);
+  RunUntil(2200);
+  EXPECT_EQ(gone_.size(), size_t{kKeys});
+  RunUntil(2200 + ExpirySweep::kGraceMs);
+  EXPECT_EQ(Values(), 0U);
+}
+
+TEST_F(ExpirySweepTest, ReturnsForAKeyThatArrivesAfterItsExpiry) {
+  Set("first", kWall + 5000);
+  RunUntil(10'000);
+  Set("late", kWall + 1000);
+  RunUntil(11'000);
+  EXPECT_EQ(Values(), 0U);
+  EXPECT_EQ(gone_, (std::vector<Key>{{0, "first"}, {0, "late"}}));
+}
+
+TEST_F(ExpirySweepTest, ForgetsAnExpiryThatWasReplaced) {
+  Set("k", kWall + 1000);
+  Set("k", 0);
+  engine_.reads = 0;
+  RunUntil(5000);
+  EXPECT_EQ(engine_.reads, 0U);
+  EXPECT_EQ(Values(), 1U);
+}
+
+TEST_F(ExpirySweepTest, TouchesNoRecordBeforeAThreadHasReadIt) {
+  Set("k", kWall + 100);
+  engine_.is_cold = true;
+  engine_.reads = 0;
+  RunUntil(5000);
+  EXPECT_EQ(engine_.reads, 0U);
+  engine_.is_cold = false;
+  RunUntil(5500);
+  EXPECT_EQ(Values(), 0U);
+}
+
+TEST_F(ExpirySweepTest, GoesOnAfterTheIndexCouldNotBeRead) {
+  Set("k", kWall + 100);
+  engine_.fails = true;
+  RunUntil(5000);
+  EXPECT_EQ(Values(), 1U);
+  engine_.fails = false;
+  RunUntil(6000);
+  EXPECT_EQ(Values(), 0U);
+}
+
+TEST_F(ExpirySweepTest, AStartSweepsNoFlushAgainThatTheEngineHasNoted) {
+  Set("flushed", 0);
+  const std::map<uint32_t, uint64_t> flushes = {{0, clock_.Tick(kWall)}};
+  Set("stays", 0);
+  FlushSweep(&replica_).SetFlushes(flushes, {});
+  EXPECT_EQ(Values(), 1U);
+  engine_.reads = 0;
+  FlushSweep(&replica_).SetFlushes(flushes, {});
+  EXPECT_EQ(engine_.reads, 0U);
+  FlushSweep(&replica_).SetFlushes({{0, clock_.Tick(kWall)}}, {});
+  EXPECT_EQ(Values(), 0U);
 }
 
 // A node whose clock is ahead has emptied the sibling that has the expiry.

@@ -11,6 +11,7 @@ class FragileEngine final : public StorageEngine {
   static constexpr uint64_t kUnstored = UINT64_MAX;  // the sequence of the record at `unstored`
 
   Result<std::optional<Found>> Get(const Position& position) override {
+    ++reads;
     if (unreadable == position) return Error(ErrorCode::kIo, "the page cannot be read");
     auto found = inner_.Get(position);
     if (found && found->has_value() && unstored == position) (*found)->sequence = kUnstored;
@@ -30,8 +31,18 @@ class FragileEngine final : public StorageEngine {
   Result<void> Scan(const Position& first, const Position& last,
                     const Visitor& visit) const override {
     if (fails) return Error(ErrorCode::kIo, "the disk is gone");
+    ++reads;
     return inner_.Scan(first, last, visit);
   }
+  Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override {
+    if (fails) return Error(ErrorCode::kIo, "the disk is gone");
+    return inner_.ScanDue(kind, after, visit);
+  }
+  DueTimes& new_due() override { return inner_.new_due(); }
+  uint64_t ReadAhead(std::vector<Stretch>&& /*stretches*/) override { return 1; }
+  bool HasRead(uint64_t /*ticket*/) const override { return !is_cold; }
+  uint64_t swept_flushes() const override { return swept_flushes_; }
+  void NoteSweptFlushes(uint64_t hash) override { swept_flushes_ = hash; }
   uint64_t LeafSum(uint32_t leaf) const override { return inner_.LeafSum(leaf); }
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override {
     return inner_.SumOfLeaves(first, end);
@@ -52,10 +63,13 @@ class FragileEngine final : public StorageEngine {
   std::optional<Position> unreadable;
   bool disk_is_late = false;
   bool takes_nothing = false;
+  bool is_cold = false;        // no reading ahead ends
+  mutable uint64_t reads = 0;  // of single records, and scans
   std::optional<Position> unstored;
 
  private:
   MemoryEngine inner_;
+  uint64_t swept_flushes_ = 0;
 };
 
 }  // namespace cartwheel

@@ -14,6 +14,7 @@
 #include "tests/times.h"
 #include "tests/unit/cluster/replica/fragile_engine.h"
 #include "tests/unit/cluster/replica/replica_fixture.h"
+#include "tests/unit/cluster/replica/sweep_expired.h"
 
 namespace cartwheel {
 namespace {
@@ -411,10 +412,7 @@ TEST(ReplicaOnAFullDisk, RefusesTombstonesAndDropsNothing) {
     ASSERT_FALSE(minted);
     EXPECT_EQ(minted.error().code, ErrorCode::kFull);
   }
-  ExpiryWalk walk;
-  std::vector<Key> gone;
-  std::vector<EndedKey> ended;
-  EXPECT_TRUE(SweepExpired(&replica, kWall + 5000, 1000, &walk, &gone, &ended));
+  SweepExpired(&replica, kWall + 5000);
   Position from;
   EXPECT_TRUE(SweepFlushed(&engine, 0, UINT64_MAX, 1000, &from));
   EXPECT_EQ(engine.sequences().applied, before);

@@ -48,6 +48,10 @@ class RottingEngine final : public StorageEngine {
     }
     return engine_.Scan(first, last, visit);
   }
+  Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override {
+    return engine_.ScanDue(kind, after, visit);
+  }
+  DueTimes& new_due() override { return engine_.new_due(); }
   uint64_t LeafSum(uint32_t leaf) const override {
     const auto spoiled = spoiled_.find(leaf);
     return engine_.LeafSum(leaf) + (spoiled == spoiled_.end() ? 0 : spoiled->second);

@@ -6,6 +6,7 @@
 
 #include "storage/record.h"
 #include "tests/unit/cluster/replica/replica_fixture.h"
+#include "tests/unit/cluster/replica/sweep_expired.h"
 
 namespace cartwheel {
 namespace {
@@ -17,16 +18,9 @@ TEST_F(ReplicaTest, SweepEmptiesWhatExpiredAndKeepsTheVersion) {
     Put("k" + std::to_string(i), std::move(version));
   }
   const uint64_t before = Get("k20").hash;
-  EXPECT_EQ(replica_->first_end_ms(), kWall);
-  ExpiryWalk walk;
-  int slices = 1;
-  std::vector<Key> gone;
-  std::vector<EndedKey> ended;
-  while (SweepExpired(&*replica_, kWall + 500, 30, &walk, &gone, &ended)) ++slices;
-  EXPECT_EQ(gone.size(), 26U);
+  const std::vector<Key> gone = SweepExpired(&*replica_, kWall + 500);
+  EXPECT_EQ(gone.size(), 50U) << "a key is reported before its grace is over";
   EXPECT_NE(std::find(gone.begin(), gone.end(), Key{0, "k20"}), gone.end());
-  EXPECT_EQ(slices, 4);
-  EXPECT_EQ(walk.first_end_ms, kWall + 520);
   for (int i = 0; i < 100; ++i) {
     const StoredVersion version = Get("k" + std::to_string(i));
     const bool emptied = i % 2 == 0 && i <= 50;
@@ -38,10 +32,7 @@ TEST_F(ReplicaTest, SweepEmptiesWhatExpiredAndKeepsTheVersion) {
     values += engine_.ValueCount(0, static_cast<uint16_t>(slot));
   }
   EXPECT_EQ(values, 74U);
-  walk = {};
-  EXPECT_FALSE(SweepExpired(&*replica_, kWall + 5000, 1000, &walk, &gone, &ended));
-  EXPECT_EQ(gone.size(), 50U);
-  EXPECT_EQ(walk.first_end_ms, kNoEnd);
+  EXPECT_EQ(SweepExpired(&*replica_, kWall + 5000).size(), 24U);
 }
 
 TEST_F(ReplicaTest, FlushedRecordsAreSweptAndDoNotComeBack) {
@@ -67,6 +58,21 @@ TEST_F(ReplicaTest, SweepingGoesInSlices) {
   EXPECT_EQ(engine_.stats().records, 0U);
 }
 
+// A stopwatch on which each look takes a whole slice.
+int64_t SlowStopwatch() {
+  static int64_t us = 0;
+  return us += SliceTimer::kSliceUs;
+}
+
+TEST_F(ReplicaTest, ASliceEndsByTimeButMakesProgress) {
+  for (int i = 0; i < 10; ++i) Put("k" + std::to_string(i), Value("1"));
+  Position from;
+  EXPECT_TRUE(SweepFlushed(&engine_, 0, clock_.Tick(kWall), 1000, &from, kLastPosition,
+                           SliceTimer(SlowStopwatch)));
+  EXPECT_GE(engine_.stats().records, 9U);
+  EXPECT_NE(from, Position());
+}
+
 // Two sides of a network partition have given a counter an expiry. The later one holds.
 TEST_F(ReplicaTest, ASweepLeavesANumberAloneUntilAllOfItIsOver) {
   Object object;
@@ -74,23 +80,16 @@ TEST_F(ReplicaTest, ASweepLeavesANumberAloneUntilAllOfItIsOver) {
     Sibling sibling;
     sibling.dot = {{node, 1}, 1};
     sibling.time = sibling.operation = node;
-    sibling.expires_at_ms = kWall + (node == 8 ? 10 : 1000);
+    sibling.expires_at_ms = kWall + (node == 8 ? 10 : 2000);
     sibling.bytes = "1";
     sibling.counter = Counter{.base = 5};
     PutInto(&object, {}, std::move(sibling));
   }
   ASSERT_TRUE(replica_->Merge(Ref("k"), std::move(object), view_));
   const uint64_t stored = engine_.sequences().applied;
-  ExpiryWalk walk;
-  std::vector<Key> gone;
-  std::vector<EndedKey> ended;
-  SweepExpired(&*replica_, kWall + 500, 30, &walk, &gone, &ended);
-  EXPECT_EQ(walk.first_end_ms, kWall + 1000);
-  EXPECT_TRUE(gone.empty());
+  EXPECT_TRUE(SweepExpired(&*replica_, kWall + 500).empty());
   EXPECT_EQ(engine_.sequences().applied, stored) << "nothing was written";
-  walk = {};
-  SweepExpired(&*replica_, kWall + 1000, 30, &walk, &gone, &ended);
-  EXPECT_EQ(gone.size(), 1U);
+  EXPECT_EQ(SweepExpired(&*replica_, kWall + 2000).size(), 1U);
 }
 
 TEST_F(ReplicaTest, ASweepDoesNotGiveDamageAFreshChecksum) {
@@ -101,10 +100,7 @@ TEST_F(ReplicaTest, ASweepDoesNotGiveDamageAFreshChecksum) {
   std::string image((*found)->image);
   image[image.find("bytes")] ^= 1;
   engine_.Put(Ref("k").position, image);
-  ExpiryWalk walk;
-  std::vector<Key> gone;
-  std::vector<EndedKey> ended;
-  SweepExpired(&*replica_, kWall + 500, 30, &walk, &gone, &ended);
+  SweepExpired(&*replica_, kWall + 500);
   EXPECT_EQ((*engine_.Get(Ref("k").position))->image, image);
 }
 

@@ -6,12 +6,30 @@
 #include <string>
 
 #include "base/coding.h"
+#include "cluster/requests/ranges/range_answers.h"
 #include "tests/times.h"
 #include "tests/unit/cluster/messages/frame_reader.h"
 #include "tests/unit/cluster/node/ring_of_three.h"
 
 namespace cartwheel {
 namespace {
+
+class OtherReplica : public RingOfThree {
+ public:
+  // Stores a tombstone over the version that `holder` has.
+  void Delete(const KeyRef& key, Replica* holder) {
+    StoredVersion version;
+    ASSERT_TRUE(holder->Load(key, &version));
+    Sibling tombstone;
+    tombstone.dot = {{2, 1}, 1};
+    tombstone.time = version.object.LatestTime() + 1;
+    tombstone.kind = Kind::kTombstone;
+    ASSERT_TRUE(context_.replica.Merge(key, DeltaOf(version.object.context, tombstone), {1, 0}));
+  }
+  void Answer(const NodeStep& step, const ScanRequest& request) {
+    AnswerScan(&context_, step, 1, request);
+  }
+};
 
 class RangeCoordinatorTest : public testing::Test, public RingOfThree {
  protected:
@@ -88,6 +106,33 @@ TEST_F(RangeCoordinatorTest, AScanOverManyDeadKeysIsAnsweredPieceByPiece) {
   EXPECT_EQ(found, 5U);
   EXPECT_GE(answers, 3);
   EXPECT_LE(answers, 5);
+}
+
+// This node has missed a DEL, and the peer's lean page leaves the tombstone out.
+TEST_F(RangeCoordinatorTest, ALeanScanBringsNoDeletedKeyBack) {
+  state_.level = 1;
+  Set(1, "deleted", Kind::kValue);
+  Set(1, "missed by the peer", Kind::kValue);
+  OtherReplica peer;
+  peer.Delete(context_.Locate(1, "deleted"), &context_.replica);
+  At(0, [&](const NodeStep& step) { ranges_.Start(step, 7, ScanOperation{1, 0, 10, 2}); });
+  for (const bool lean : {true, false}) {
+    ASSERT_EQ(effects_.outbox.sends.size(), 1U);
+    const NodeId asked = effects_.outbox.sends[0].to;
+    const FrameReader question(effects_.outbox.FrameOf(effects_.outbox.sends[0]));
+    ScanRequest request;
+    ASSERT_TRUE(Decode(question.fields(), &request));
+    EXPECT_EQ(request.lean, lean);
+    At(0, [&](const NodeStep& step) { peer.Answer(step, request); });
+    const std::string frame(effects_.outbox.FrameOf(effects_.outbox.sends.at(0)));
+    const FrameReader answer(frame);
+    ScanResponse response;
+    ASSERT_TRUE(Decode(answer.fields(), &response));
+    At(0, [&](const NodeStep& step) { ranges_.OnScanResponse(step, asked, response); });
+  }
+  const auto& page = std::get<ScanAnswer>(effects_.answers.at(0).result);
+  ASSERT_EQ(page.keys.size(), 1U);
+  EXPECT_EQ(page.keys[0].key, "missed by the peer");
 }
 
 }  // namespace

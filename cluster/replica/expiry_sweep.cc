@@ -1,0 +1,76 @@
+#include "cluster/replica/expiry_sweep.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "cluster/replica/sweeps.h"
+#include "storage/collection/liveness.h"
+
+namespace cartwheel {
+
+int64_t ExpirySweep::NextDeadline() const {
+  if (!active_ || !replica_->knows_time()) return INT64_MAX;
+  const bool is_idle =
+      emptying_.IsIdle() && replica_->engine()->new_due()[DueKind::kExpiry] == kNotDue;
+  return is_idle ? INT64_MAX : next_us_;
+}
+
+void ExpirySweep::Tick(const Now& now, std::vector<Key>* gone, std::vector<EndedKey>* ended) {
+  if (now.mono_us < NextDeadline()) return;
+  next_us_ = now.mono_us + kPauseUs;
+  StorageEngine* const engine = replica_->engine();
+  if (engine->TakesNothing()) return;
+  const int64_t new_ms = std::exchange(engine->new_due()[DueKind::kExpiry], kNotDue);
+  telling_.NoteNew(new_ms);
+  emptying_.NoteNew(new_ms);
+  if (now.mono_us >= next_pass_us_) {
+    next_pass_us_ = now.mono_us + kPauseUs;
+    emptying_.BeginSecondPass();
+  }
+  const auto slice = [&](DueWalk* walk, const DueWalk::Work& work) {
+    const auto soon_us = walk->Slice(now.mono_us, SliceTimer(stopwatch_), work);
+    next_us_ = std::min(next_us_, now.mono_us + soon_us.value_or(kPauseUs));
+  };
+  if (told_.size() < kMostTold) {
+    slice(&telling_, {Due::LastAt(now.wall_ms), [&](const Due& due) { Tell(due, gone); }});
+  }
+  const int64_t wall_ms = now.wall_ms - kGraceMs;
+  const size_t ended_before = ended->size();
+  slice(&emptying_, {std::min(Due::LastAt(wall_ms), telling_.passed()),
+                     [&](const Due& due) { Empty(due, wall_ms, gone, ended); }});
+  told_.erase(told_.begin(), told_.upper_bound(emptying_.passed()));
+  const auto deletions = static_cast<int64_t>(ended->size() - ended_before);
+  next_us_ = std::max(next_us_, now.mono_us + deletions * kDeletionUs);
+}
+
+void ExpirySweep::Tell(const Due& due, std::vector<Key>* gone) {
+  auto record = OutlineAt(replica_->engine(), due.position);
+  if (!record || !HoldsValue(record->object) || IsAlive(record->object, {due.at_ms, 0})) return;
+  if (told_.insert(due).second) gone->push_back(std::move(record->key));
+}
+
+void ExpirySweep::Empty(const Due& due, int64_t wall_ms, std::vector<Key>* gone,
+                        std::vector<EndedKey>* ended) {
+  const auto record = OutlineAt(replica_->engine(), due.position);
+  if (!record) return;
+  const auto& [key, object, hash] = *record;
+  const bool is_empty = LacksTombstone(object);
+  const int64_t over_ms = object.elements && !is_empty ? KeyExpiryOf(*object.elements) : 0;
+  if ((is_empty || over_ms != 0) && over_ms <= wall_ms) {
+    emptying_.PutOff(due);
+    // A concurrent write may outlive the expiry. The home would then delete nothing.
+    if (!IsAlive(object, {wall_ms, 0})) ended->push_back({key, over_ms});
+  }
+  const View view{wall_ms, 0};
+  const bool any_over = std::ranges::any_of(object.siblings, [&](const Sibling& sibling) {
+    return sibling.kind == Kind::kValue && !record->object.IsLive(sibling, view);
+  });
+  if (any_over) {
+    const bool is_all = object.Newest(view) == nullptr;
+    const bool is_gone = replica_->EmptyExpired({due.position, key.db, key.bytes}, is_all, wall_ms);
+    if (is_gone && !told_.contains(due)) gone->push_back(key);
+  }
+}
+
+}  // namespace cartwheel

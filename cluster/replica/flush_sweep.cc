@@ -1,0 +1,66 @@
+#include "cluster/replica/flush_sweep.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/coding.h"
+#include "base/hash.h"
+#include "cluster/replica/sweeps.h"
+
+namespace cartwheel {
+namespace {
+
+uint64_t HashOfFlushes(const std::map<uint32_t, uint64_t>& flushed_before) {
+  std::string bytes;
+  for (const auto& [db, time] : flushed_before) {
+    PutFixed32(&bytes, db);
+    PutFixed64(&bytes, time);
+  }
+  return Hash64(bytes);
+}
+
+}  // namespace
+
+void FlushSweep::SetFlushes(const std::map<uint32_t, uint64_t>& flushed_before,
+                            const KeyPlacement& keys) {
+  const bool is_start = !std::exchange(started_, true);
+  if (is_start && replica_->engine()->swept_flushes() == HashOfFlushes(flushed_before)) {
+    known_ = flushed_before;
+  }
+  for (const auto& [db, time] : flushed_before) {
+    uint64_t& known = known_[db];
+    if (known >= time) continue;
+    known = time;
+    std::erase_if(sweeps_, [db = db](const Sweep& sweep) { return sweep.db == db; });
+    if (!is_start) replica_->since_flush()->Begin(db, time);
+    const std::optional<uint16_t> slot = keys.SlotOfAll(db);
+    const Position first{slot.value_or(0), 0, 0};
+    const Position last{slot.value_or(kSlotCount - 1), UINT64_MAX, UINT64_MAX};
+    sweeps_.push_back({db, time, first, last});
+  }
+  if (!sweeps_.empty()) Slice();
+}
+
+void FlushSweep::Tick(const Now& now) {
+  if (now.mono_us < NextDeadline()) return;
+  const Sweep& sweep = sweeps_.back();
+  const bool is_read = ticket_.IsReady(replica_->engine(), [&sweep] {
+    return std::vector<Stretch>{{sweep.from, sweep.last, kSliceRecords, kSliceBytes}};
+  });
+  if (is_read) Slice();
+  next_us_ = now.mono_us + ReadTicket::kPollUs;
+}
+
+void FlushSweep::Slice() {
+  Sweep& sweep = sweeps_.back();
+  if (SweepFlushed(replica_->engine(), sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from,
+                   sweep.last, SliceTimer(stopwatch_))) {
+    return;
+  }
+  replica_->since_flush()->End(sweep.db);
+  sweeps_.pop_back();
+  if (sweeps_.empty()) replica_->engine()->NoteSweptFlushes(HashOfFlushes(known_));
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,85 @@
+#include "storage/due.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "storage/collection/liveness.h"
+#include "storage/object_outline.h"
+#include "storage/record.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr int64_t kAtOnceMs = kDueStepMs;
+
+int64_t RoundedUp(int64_t ms) {
+  if (ms > kLatestDueMs - kDueStepMs) return kNotDue;
+  return std::max(kAtOnceMs, (ms + kDueStepMs - 1) / kDueStepMs * kDueStepMs);
+}
+
+void NoteEnd(int64_t expires_at_ms, DueTimes* times) {
+  int64_t& first_ms = (*times)[DueKind::kExpiry];
+  if (expires_at_ms != 0) first_ms = std::min(first_ms, RoundedUp(expires_at_ms));
+}
+
+int64_t LastEventOf(uint64_t hybrid_time, int64_t expires_at_ms) {
+  return RoundedUp(std::max(static_cast<int64_t>(hybrid_time >> 16), expires_at_ms));
+}
+
+DueTimes DueOfDecoded(std::string_view image) {
+  const auto record = ReadOutline(image);
+  Object object;
+  return record && DecodeOutline(record->outline, &object) ? DueOf(object) : DueTimes();
+}
+
+// Returns nothing if only the whole collection can tell.
+std::optional<int64_t> ExpiryOfEncoded(std::string_view image, std::string_view elements) {
+  if (!Elements::MayExpire(elements)) return 0;
+  Elements head;
+  Reader reader(elements);
+  if (!ReadOutline(image) || !head.DecodeExpiry(&reader)) return 0;
+  return OwnExpiryOf(head);
+}
+
+}  // namespace
+
+void DueTimes::Lower(const DueTimes& other) {
+  for (const DueKind kind : kDueKinds) (*this)[kind] = std::min((*this)[kind], other[kind]);
+}
+
+DueTimes DueOf(const Object& object) {
+  DueTimes times;
+  if (LacksTombstone(object)) NoteEnd(kAtOnceMs, &times);
+  if (object.elements) NoteEnd(KeyExpiryOf(*object.elements), &times);
+  bool may_go = object.context.size() > kLongContext;
+  int64_t last_ms = 0;
+  for (const Sibling& sibling : object.siblings) {
+    if (sibling.kind == Kind::kValue) NoteEnd(object.ExpiryOf(sibling), &times);
+    may_go = may_go || sibling.kind == Kind::kTombstone;
+    last_ms = std::max(last_ms, LastEventOf(sibling.time, sibling.expires_at_ms));
+  }
+  if (may_go && !object.siblings.empty() && !object.elements) times[DueKind::kReaping] = last_ms;
+  return times;
+}
+
+// Every write passes here, so the usual objects are not decoded.
+DueTimes DueOf(std::string_view image) {
+  if (image.empty()) return {};
+  const auto record = ParseRecord(image);
+  if (!record) return {};
+  Glance glance;
+  if (!GlanceAt(record->outline, kLongContext, &glance)) return DueOfDecoded(image);
+  if (!glance.kind && !record->has_value) return DueOfDecoded(image);
+  DueTimes times;
+  if (glance.kind == Kind::kValue) NoteEnd(glance.expires_at_ms, &times);
+  if (!glance.elements.empty()) {
+    const std::optional<int64_t> expires_at_ms = ExpiryOfEncoded(image, glance.elements);
+    if (!expires_at_ms) return DueOfDecoded(image);
+    NoteEnd(*expires_at_ms, &times);
+  } else if (glance.kind == Kind::kTombstone) {
+    times[DueKind::kReaping] = LastEventOf(glance.time, glance.expires_at_ms);
+  }
+  return times;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,166 @@
+#include "storage/lmdb/tree/due_table.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/coding.h"
+#include "storage/lmdb/tree/tree_handles.h"
+
+namespace cartwheel {
+namespace {
+
+// Raise this when the keys or DueOf change. The table then begins anew.
+constexpr uint8_t kDueFormat = 1;
+constexpr std::string_view kSealKey = "\xff";
+constexpr std::string_view kJournalKey = "\xfe";
+constexpr size_t kTimeBytes = 6;
+constexpr size_t kChangesPerPart = 48;
+
+std::string_view KeyIn(const DueTable::Change& change) {
+  return {change.key.data(), change.key.size()};
+}
+
+void PutBigEndian(std::string* out, uint64_t number) {
+  for (int shift = 56; shift >= 0; shift -= 8) out->push_back(static_cast<char>(number >> shift));
+}
+
+std::optional<DueTable::State> ReadSeal(std::string_view bytes, uint64_t last_transaction) {
+  Reader in(bytes);
+  if (in.Byte() != kDueFormat || in.Fixed64() != last_transaction) return std::nullopt;
+  DueTable::State state;
+  state.swept_flushes = in.Fixed64();
+  if (in.rest().size() == kPositionBytes) {
+    state.unindexed = DecodePosition(in.Raw(kPositionBytes).data());
+  }
+  return in.done() ? std::optional(state) : std::nullopt;
+}
+
+}  // namespace
+
+int DueTable::Open(MDB_txn* txn, MDB_dbi records, State* state) {
+  MDB_val key = ValueOf(kSealKey);
+  MDB_val value = {};
+  int error = mdb_dbi_open(txn, "due", MDB_CREATE, &table_);
+  if (error == 0) error = mdb_get(txn, table_, &key, &value);
+  if (error != 0 && error != MDB_NOTFOUND) return error;
+  if (const auto sealed = ReadSeal(ViewOf(value), mdb_txn_id(txn) - 1)) {
+    *state = *sealed;
+    std::string first(kJournalKey);
+    std::string_view part;
+    error = FindInJournal(txn, &first, &part);
+    state->has_journal = error == 0;
+    return error == MDB_NOTFOUND ? 0 : error;
+  }
+  MDB_stat stat = {};
+  error = mdb_stat(txn, records, &stat);
+  if (stat.ms_entries > 0) state->unindexed = Position();
+  if (error == 0) error = mdb_drop(txn, table_, 0);
+  return error == 0 ? Seal(txn, *state) : error;
+}
+
+void DueTable::NoteChanges(const Position& position, const DueTimes& before, const DueTimes& after,
+                           std::vector<Change>* changes) {
+  for (const DueKind kind : kDueKinds) {
+    for (const bool adds : {false, true}) {
+      const int64_t at_ms = adds ? after[kind] : before[kind];
+      if (at_ms == kNotDue || before[kind] == after[kind]) continue;
+      Change& change = changes->emplace_back();
+      KeyOf(kind, {at_ms, position}).copy(change.key.data(), change.key.size());
+      change.adds = static_cast<char>(adds);
+    }
+  }
+}
+
+int DueTable::Apply(MDB_txn* txn, std::span<const Change> changes) const {
+  for (const Change& change : changes) {
+    MDB_val key = ValueOf(KeyIn(change));
+    MDB_val nothing = ValueOf("");
+    const int error = change.adds != 0 ? mdb_put(txn, table_, &key, &nothing, 0)
+                                       : mdb_del(txn, table_, &key, nullptr);
+    if (error != 0 && error != MDB_NOTFOUND) return error;
+  }
+  return 0;
+}
+
+// Each part fits into a leaf. Larger ones would need runs of free pages, which a busy file lacks.
+int DueTable::AddToJournal(MDB_txn* txn, std::span<const Change> changes) const {
+  for (uint64_t part = 0; !changes.empty(); ++part) {
+    const size_t count = std::min(changes.size(), kChangesPerPart);
+    std::string bytes(kJournalKey);
+    PutBigEndian(&bytes, mdb_txn_id(txn));
+    PutBigEndian(&bytes, part);
+    MDB_val key = ValueOf(bytes);
+    MDB_val value =
+        ValueOf({reinterpret_cast<const char*>(changes.data()), count * sizeof(Change)});
+    if (const int error = mdb_put(txn, table_, &key, &value, 0); error != 0) return error;
+    changes = changes.subspan(count);
+  }
+  return 0;
+}
+
+int DueTable::FindInJournal(MDB_txn* txn, std::string* key, std::string_view* changes) const {
+  MDB_cursor* cursor = nullptr;
+  if (const int error = mdb_cursor_open(txn, table_, &cursor); error != 0) return error;
+  MDB_val found = ValueOf(*key);
+  MDB_val value = {};
+  const int error = mdb_cursor_get(cursor, &found, &value, MDB_SET_RANGE);
+  mdb_cursor_close(cursor);
+  if (error != 0) return error;
+  if (!ViewOf(found).starts_with(kJournalKey)) return MDB_NOTFOUND;
+  *key = ViewOf(found);
+  *changes = ViewOf(value);
+  return 0;
+}
+
+int DueTable::ReadJournal(MDB_txn* txn, std::vector<Change>* changes) const {
+  std::string_view part;
+  int error = 0;
+  for (std::string key(kJournalKey); (error = FindInJournal(txn, &key, &part)) == 0; key += '\0') {
+    for (; part.size() >= sizeof(Change); part.remove_prefix(sizeof(Change))) {
+      std::memcpy(&changes->emplace_back(), part.data(), sizeof(Change));
+    }
+  }
+  std::ranges::stable_sort(*changes, {}, KeyIn);
+  return error == MDB_NOTFOUND ? 0 : error;
+}
+
+int DueTable::DropJournal(MDB_txn* txn) const {
+  std::string_view part;
+  for (std::string bytes(kJournalKey);;) {
+    int error = FindInJournal(txn, &bytes, &part);
+    MDB_val key = ValueOf(bytes);
+    if (error == 0) error = mdb_del(txn, table_, &key, nullptr);
+    if (error != 0) return error == MDB_NOTFOUND ? 0 : error;
+  }
+}
+
+int DueTable::Seal(MDB_txn* txn, const State& state) const {
+  std::string bytes(1, kDueFormat);
+  PutFixed64(&bytes, mdb_txn_id(txn));
+  PutFixed64(&bytes, state.swept_flushes);
+  if (state.unindexed) bytes.append(PositionKey(*state.unindexed).bytes, kPositionBytes);
+  MDB_val key = ValueOf(kSealKey);
+  MDB_val value = ValueOf(bytes);
+  return mdb_put(txn, table_, &key, &value, 0);
+}
+
+std::string DueTable::KeyOf(DueKind kind, const Due& due) {
+  std::string key(1 + kTimeBytes + kPositionBytes, static_cast<char>(kind));
+  auto ms = static_cast<uint64_t>(std::clamp<int64_t>(due.at_ms, 0, kLatestDueMs));
+  for (size_t i = kTimeBytes; i > 0; --i, ms >>= 8) key[i] = static_cast<char>(ms);
+  EncodePosition(due.position, &key[1 + kTimeBytes]);
+  return key;
+}
+
+std::optional<Due> DueTable::EntryOf(DueKind kind, std::string_view key) {
+  if (key.size() != 1 + kTimeBytes + kPositionBytes || key[0] != static_cast<char>(kind)) {
+    return std::nullopt;
+  }
+  Due due{0, DecodePosition(&key[1 + kTimeBytes])};
+  for (const char byte : key.substr(1, kTimeBytes)) {
+    due.at_ms = due.at_ms << 8 | static_cast<uint8_t>(byte);
+  }
+  return IsHint(due.position) ? std::nullopt : std::optional(due);
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,71 @@
+// DueTable: the tree's index of due times (storage/due.h). It is derived from the records.
+//
+//   due:  kind:byte at_ms:6 bytes, big-endian position:18 bytes -> nothing
+//         0xfe transaction:8 bytes part:8 bytes, big-endian -> { key:25 bytes adds:byte }*
+//         0xff -> format:byte transaction:fixed64 swept_flushes:fixed64 [unindexed:18 bytes]
+//
+// A release without this table ignores it. So each of our transactions notes its own number, and
+// any other last number shows that somebody else has written. The table then begins anew. The
+// records from `unindexed` on may still lack their entries.
+//
+// The records of one transaction are neighbours, but their entries lie all over the table. So a
+// checkpoint of several transactions first notes its changes in a journal, under 0xfe. It then
+// applies them in the table's order, and writes each page once. Until then the buffers hide the
+// outdated entries.
+//
+// Open runs first. After it only the checkpoint thread writes. Functions return 0 or LMDB's error.
+#pragma once
+
+#include <lmdb.h>
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "storage/due.h"
+
+namespace cartwheel {
+
+class DueTable {
+ public:
+  struct State {
+    uint64_t swept_flushes = 0;  // StorageEngine::swept_flushes
+    std::optional<Position> unindexed;
+    bool has_journal = false;
+  };
+  struct Change {
+    std::array<char, 1 + 6 + kPositionBytes> key;
+    char adds;  // 0: it removes the entry
+  };
+
+  // `txn` is a write transaction. It stays clean if the table can be trusted.
+  int Open(MDB_txn* txn, MDB_dbi records, State* state);
+  MDB_dbi table() const { return table_; }
+
+  static void NoteChanges(const Position& position, const DueTimes& before, const DueTimes& after,
+                          std::vector<Change>* changes);
+  // Applying changes again does no harm.
+  int Apply(MDB_txn* txn, std::span<const Change> changes) const;
+  int AddToJournal(MDB_txn* txn, std::span<const Change> changes) const;
+  // Sorts the changes by their keys. Those of one key keep their order.
+  int ReadJournal(MDB_txn* txn, std::vector<Change>* changes) const;
+  int DropJournal(MDB_txn* txn) const;
+  // Every transaction that keeps the table true must end with this.
+  int Seal(MDB_txn* txn, const State& state) const;
+
+  static std::string KeyOf(DueKind kind, const Due& due);
+  // Nothing if the key is no entry of that kind.
+  static std::optional<Due> EntryOf(DueKind kind, std::string_view key);
+
+ private:
+  // Finds the oldest part of the journal from `*key` on, and sets both.
+  int FindInJournal(MDB_txn* txn, std::string* key, std::string_view* changes) const;
+
+  MDB_dbi table_ = 0;
+};
+
+}  // namespace cartwheel
