@@ -163,7 +163,7 @@ add_library(server STATIC ${server_sources})
 target_link_libraries(server PUBLIC legacy_conversion cluster PkgConfig::UV spdlog::spdlog
                       Threads::Threads)
 use_headers(server headers)
-# spdlog throws.
+# spdlog's headers have try blocks.
 set_source_files_properties(server/process/log.cc PROPERTIES COMPILE_OPTIONS -fexceptions
                             SKIP_PRECOMPILE_HEADERS ON)
 add_executable(cartwheel server/process/main.cc)

@@ -30,6 +30,7 @@ void Effects::Clear() {
   control.reset();
   outbox.Clear();
   sends_to_address.clear();
+  silent_links.clear();
   answers.clear();
   log.clear();
   published.clear();

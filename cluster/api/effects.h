@@ -99,6 +99,7 @@ struct Effects {
   std::optional<std::string> control;  // the node's whole control image, replacing the last one
   Outbox outbox;
   std::vector<SendToAddress> sends_to_address;
+  std::vector<NodeId> silent_links;  // close the links that this node has dialled to these peers
   std::vector<Answer> answers;
   std::vector<LogLine> log;
   std::vector<Published> published;

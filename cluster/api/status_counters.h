@@ -74,6 +74,7 @@ struct StatusCounters {
   // Gauges.
   uint64_t transfers = 0;      // partitions that this node has still to fetch
   uint64_t may_have_lost = 0;  // 1: this node's answers count only if too few others answer
+  uint64_t foreign_rings = 0;  // of this name, which this node has met lately
   uint64_t operations_in_flight = 0;
   uint64_t hints_pending = 0;
   uint64_t hints_pending_bytes = 0;

@@ -57,6 +57,10 @@ std::optional<Address> ParseAddress(std::string_view text) {
   return Address{std::string(host), static_cast<uint16_t>(*port)};
 }
 
+bool IsNumericHost(std::string_view host) {
+  return host.find(':') != host.npos || host.find_first_not_of("0123456789.") == host.npos;
+}
+
 bool IsPrintable(std::string_view text) {
   return std::none_of(text.begin(), text.end(),
                       [](char c) { return static_cast<unsigned char>(c) < ' ' || c == 0x7f; });

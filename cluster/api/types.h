@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "storage/key.h"
 
@@ -43,6 +44,16 @@ struct Address {
 std::string ToString(const Address& address);
 // "host:port" or "[::1]:port".
 std::optional<Address> ParseAddress(std::string_view text);
+
+// Whether the host is an IP address, and so needs no look-up.
+bool IsNumericHost(std::string_view host);
+
+// The addresses of a name among the seeds.
+struct SeedLookUp {
+  std::string name;
+  std::vector<std::string> hosts;
+  std::string failure = {};  // why there are none
+};
 
 // Whether the text is safe to print in a line of a log or a reply.
 bool IsPrintable(std::string_view text);

@@ -1,9 +1,12 @@
 // Homes says which node is the home of a slot, in this node's view. It remembers the nodes that are
 // off duty (cluster/requests/home/home_duty.h). It also remembers those that have switched their
-// reads (cluster/rebalance/motion.h). It sends nothing.
+// reads (cluster/rebalance/motion.h), and what the peers say of a node that seems down
+// (cluster/requests/home/hearsay.h). It sends nothing.
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <utility>
 #include <vector>
 
 #include "cluster/context/known_ring.h"
@@ -15,13 +18,38 @@ class Homes {
  public:
   Homes(const KnownRing* known, const Liveness* liveness) : known_(known), liveness_(liveness) {}
 
-  // The home of the slot: the first live node of its preference list that is on duty.
+  // The home of the slot: the first node of its preference list that may be one.
   NodeId Of(uint16_t slot) const {
     for (const NodeId node : known_->ring->PreferenceList(slot)) {
-      if (liveness_->IsAlive(node) && !IsOffDuty(node)) return node;
+      if (MayBeHome(node)) return node;
     }
     return FirstLive(slot);
   }
+  // The node is on duty, and this node or a peer reaches it. Or that is still in doubt.
+  bool MayBeHome(NodeId node) const {
+    if (liveness_->IsAlive(node)) return !IsOffDuty(node);
+    return WayTo(node) != 0 || (IsInDoubt(node) && !IsOffDuty(node));
+  }
+  // Where to send the node's programs: to itself, or to a peer that hears it. 0: there is no way.
+  NodeId WayTo(NodeId node) const {
+    if (liveness_->IsAlive(node)) return node;
+    const auto found = hearers_.find(node);
+    return found != hearers_.end() && liveness_->IsAlive(found->second) ? found->second : 0;
+  }
+  // The node seems down, and the peers have yet to say whether they hear it.
+  bool IsInDoubt(NodeId node) const {
+    if (!AsksPeers() || WayTo(node) != 0 || known_->state->Find(node) == nullptr) return false;
+    const auto found = hearers_.find(node);
+    return found == hearers_.end() || found->second != 0;
+  }
+  // Nodes of level 0 do not know the question.
+  bool AsksPeers() const { return known_->state->level >= 1; }
+  // `hearer` is 0 if no peer hears the node. Returns whether that is news.
+  bool NoteVerdict(NodeId node, NodeId hearer) {
+    const auto [at, is_new] = hearers_.try_emplace(node, hearer);
+    return std::exchange(at->second, hearer) != hearer || is_new;
+  }
+  void ForgetVerdict(NodeId node) { hearers_.erase(node); }
   // Returns the first live node of the preference list, or its first node if none lives.
   NodeId FirstLive(uint16_t slot) const {
     const auto list = known_->ring->PreferenceList(slot);
@@ -56,6 +84,7 @@ class Homes {
   const Liveness* liveness_;
   std::vector<NodeId> off_duty_;
   std::vector<NodeId> switched_;
+  std::map<NodeId, NodeId> hearers_;
 };
 
 }  // namespace cartwheel

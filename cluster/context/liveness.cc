@@ -10,31 +10,56 @@ void Liveness::SetMembers(const std::vector<Member>& members, int64_t mono_us) {
   for (const Member& member : members) {
     if (member.id == self_) continue;
     const Peer* known = Find(member.id);
-    peers.push_back(known != nullptr ? *known : Peer{.id = member.id, .heard_us = mono_us});
+    peers.push_back(
+        known != nullptr ? *known : Peer{.id = member.id, .heard_us = mono_us, .link_us = mono_us});
   }
   peers_ = std::move(peers);
+  changed_ = true;
 }
 
 void Liveness::Heard(NodeId peer, int64_t mono_us) {
   Peer* known = Find(peer);
   if (known == nullptr) return;
   known->heard_us = mono_us;
-  known->silent = false;
+  changed_ |= std::exchange(known->silent, false);
 }
 
 void Liveness::Answered(NodeId peer, int64_t mono_us) {
   Peer* known = Find(peer);
   if (known == nullptr) return;
-  known->heard_us = mono_us;
-  known->silent = false;
-  known->suspect = false;
+  known->heard_us = known->link_us = mono_us;
+  changed_ |= std::exchange(known->silent, false);
+  changed_ |= std::exchange(known->suspect, false);
   known->stalls = false;
   known->doubted_us = 0;
 }
 
 void Liveness::Suspect(NodeId peer) {
   Peer* known = Find(peer);
-  if (known != nullptr) known->suspect = true;
+  if (known != nullptr) changed_ |= !std::exchange(known->suspect, true);
+}
+
+void Liveness::NoteLink(NodeId peer, int64_t mono_us) {
+  if (Peer* known = Find(peer)) known->link_us = mono_us;
+}
+
+std::vector<NodeId> Liveness::TakeSilentLinks(int64_t mono_us) {
+  std::vector<NodeId> silent;
+  for (Peer& peer : peers_) {
+    if (mono_us - peer.link_us <= node_timeout_us_) continue;
+    peer.link_us = mono_us;
+    silent.push_back(peer.id);
+  }
+  return silent;
+}
+
+// Two nodes that take each other for down must not ping without a pause.
+bool Liveness::WantsPingBack(NodeId peer, int64_t mono_us) {
+  Peer* known = Find(peer);
+  if (known == nullptr || !known->suspect || mono_us - known->pinged_back_us < kPingBackUs)
+    return false;
+  known->pinged_back_us = mono_us;
+  return true;
 }
 
 Liveness::Doubted Liveness::Doubt(NodeId peer, int64_t patience_us, int64_t mono_us) {
@@ -89,7 +114,7 @@ int64_t Liveness::HeardUs(NodeId peer) const {
 
 void Liveness::Expire(int64_t mono_us) {
   for (Peer& peer : peers_) {
-    if (mono_us - peer.heard_us > node_timeout_us_) peer.silent = true;
+    if (mono_us - peer.heard_us > node_timeout_us_) changed_ |= !std::exchange(peer.silent, true);
   }
 }
 
@@ -107,6 +132,7 @@ std::vector<Liveness::Transition> Liveness::TakeTransitions() {
 void Liveness::Forgive(int64_t us) {
   for (Peer& peer : peers_) {
     peer.heard_us += us;
+    peer.link_us += us;
     if (peer.doubted_us != 0) peer.doubted_us += us;
   }
 }

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "cluster/api/types.h"
@@ -52,6 +53,15 @@ class Liveness {
     bool alive;
   };
   std::vector<Transition> TakeTransitions();
+  // Whether IsAlive may have changed for any peer since the last call.
+  bool TakeChanged() { return std::exchange(changed_, false); }
+
+  // This node's link to the peer is new.
+  void NoteLink(NodeId peer, int64_t mono_us);
+  // Returns the peers whose links have brought no answer for node-timeout, and counts anew.
+  std::vector<NodeId> TakeSilentLinks(int64_t mono_us);
+  // Whether to ping the peer now, because it is down and has just spoken.
+  bool WantsPingBack(NodeId peer, int64_t mono_us);
 
   // Returns the peers that are due for a ping. All peers get pings, which measure their round
   // trips.
@@ -60,13 +70,16 @@ class Liveness {
  private:
   static constexpr int64_t kLeastPatienceUs = 30'000;
   static constexpr int64_t kFirstPatienceUs = 400'000;  // until a ping was answered
+  static constexpr int64_t kPingBackUs = 100'000;
   // Pings that waited for the same stall are answered together and count once.
   static constexpr int64_t kMeasureUs = 250'000;
 
   struct Peer {
     NodeId id;
     int64_t heard_us;
+    int64_t link_us;  // its last answer, or the beginning of its link
     int64_t probed_us = 0;
+    int64_t pinged_back_us = 0;
     int64_t doubted_us = 0;   // when Doubt asked for a ping; any answer clears it
     int64_t measured_us = 0;  // when usual_us last changed
     int64_t usual_us = 0;     // the usual round trip of a ping; 0: unknown
@@ -82,6 +95,7 @@ class Liveness {
   NodeId self_;
   int64_t node_timeout_us_;
   std::vector<Peer> peers_;  // by id
+  bool changed_ = false;
 };
 
 }  // namespace cartwheel

@@ -88,22 +88,15 @@ bool Layout(auto& frame, Is<SeedProbe> auto& m) {
 }
 
 bool Layout(auto& frame, Is<SeedAnswer> auto& m) {
-  return frame.Fixed(m.ring)
-             .Number(m.epoch)
-             .Number(m.members)
-             .Flags(m.has_data)
-             .Flags(m.joining)
-             .Flags(m.candidate)
-             .Number(m.settings.n)
-             .Number(m.settings.r)
-             .Number(m.settings.w)
-             .Number(m.settings.partitions)
-             .Number(m.settings.placement, UINT8_MAX)
-             .Number(m.settings.keys.partitioner, UINT8_MAX)
-             .Number(m.settings.tokens)
-             .Flags(m.refused_for_good)
-             .End(m.asked, m.refusal,
-                  Packed(m.settings.keys.together, PackTogether, UnpackTogether)) &&
+  frame.Fixed(m.ring).Number(m.epoch).Number(m.members);
+  frame.Flags(m.has_data).Flags(m.joining).Flags(m.candidate);
+  auto& settings = m.settings;
+  frame.Number(settings.n).Number(settings.r).Number(settings.w).Number(settings.partitions);
+  frame.Number(settings.placement, UINT8_MAX).Number(settings.keys.partitioner, UINT8_MAX);
+  frame.Number(settings.tokens).Flags(m.refused_for_good);
+  if (frame.GoesOn(m.occupant != 0)) frame.Fixed(m.occupant);
+  return frame.End(m.asked, m.refusal,
+                   Packed(settings.keys.together, PackTogether, UnpackTogether)) &&
          IsLine(m.asked) && IsLine(m.refusal);
 }
 

@@ -104,6 +104,7 @@ struct SeedAnswer {
   ClusterSettings settings;
   std::string_view refusal;       // why this ring would not take the asker; empty: it would
   bool refused_for_good = false;  // the ring will never take the asker
+  NodeId occupant = 0;  // another member with the asker's address; a node of level 0 names none
 };
 
 struct JoinRequest {

@@ -26,7 +26,8 @@ Membership::Membership(const NodeOptions& options, Random* random, HybridClock* 
       departure_(options, &ring_, &gossip_),
       decider_(options, {random, clock, &ring_, &gossip_, &judge_, &departure_, &flush_waits_}),
       removals_(options, random, &ring_, &gossip_, &decider_),
-      joiner_(options, random, &ring_, &decider_, &other_rings_),
+      sightings_(options, &ring_, &decider_),
+      joiner_(options, random, &ring_, &decider_, &sightings_, &other_rings_),
       releases_(&ring_, options.release),
       pledge_(options, &ring_, &releases_, &gossip_, &decider_),
       raiser_(options, {random, &ring_, &gossip_, &flush_waits_, &decider_, &releases_, &pledge_}) {
@@ -96,7 +97,8 @@ void Membership::Tick(Now now, Effects* effects) {
   decider_.TickRegister(step);
   joiner_.Tick(step);
   if (gossip_.TakeDue(step)) {
-    if (ring_.IsAlone() || random_->Chance(1, 10)) joiner_.ProbeSomeSeed(step);
+    sightings_.Tick(step);
+    joiner_.LookAround(step);
     gossip_.TellSomeMember(step);
   }
   pledge_.Tick(step);

@@ -34,6 +34,7 @@
 #include "cluster/membership/departure.h"
 #include "cluster/membership/gossip.h"
 #include "cluster/membership/joining/joiner.h"
+#include "cluster/membership/joining/sightings.h"
 #include "cluster/membership/own_ring.h"
 #include "cluster/membership/standing.h"
 #include "cluster/membership/state_judge.h"
@@ -97,6 +98,11 @@ class Membership {
     gossip_.SawPlacement({now, effects}, from, placement_version);
   }
 
+  // What the driver has found out about the seeds.
+  void NoteLookUp(Now now, const SeedLookUp& found) { joiner_.NoteLookUp(now, found); }
+  void NoteRefusal(Now now, const Address& address) { joiner_.NoteRefusal(now, address); }
+  const Sightings& sightings() const { return sightings_; }
+
   // Whether this node holds records. Only an empty ring of one may join another ring.
   void SetHasData(bool has_data) { ring_.SetHasData(has_data); }
   // Members count as alive until this call says otherwise.
@@ -149,6 +155,7 @@ class Membership {
   FlushWaits flush_waits_;
   Decider decider_;
   Removals removals_;
+  Sightings sightings_;
   Joiner joiner_;
   Releases releases_;
   Pledge pledge_;

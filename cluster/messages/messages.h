@@ -385,7 +385,7 @@ using DataMessage =
                  TreeResponse, FetchRequest, TransferRequest, TransferResponse, MotionReport,
                  Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
                  FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer,
-                 PopsSettled, SilenceRequest, SilenceResponse>;
+                 PopsSettled, SilenceRequest, SilenceResponse, ReachRequest, ReachResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -162,6 +162,14 @@ bool Layout(auto& frame, Is<SilenceResponse> auto& m) {
   return frame.Number(m.node).Number(m.silent_us, SilenceResponse::kNeverHeard).End();
 }
 
+bool Layout(auto& frame, Is<ReachRequest> auto& m) {
+  return frame.Fixed(m.request).Number(m.epoch).Fixed(m.node).End();
+}
+
+bool Layout(auto& frame, Is<ReachResponse> auto& m) {
+  return frame.Fixed(m.request).Fixed(m.node).Flags(m.hears).End();
+}
+
 bool Layout(auto& frame, Is<InquiryRequest> auto& m) { return frame.Number(m.epoch).End(m.names); }
 
 bool Layout(auto& frame, Is<InquiryResponse> auto& m) {
@@ -200,6 +208,8 @@ template struct Codec<WritesRequest>;
 template struct Codec<PopsSettled>;
 template struct Codec<SilenceRequest>;
 template struct Codec<SilenceResponse>;
+template struct Codec<ReachRequest>;
+template struct Codec<ReachResponse>;
 template struct Codec<InquiryRequest>;
 template struct Codec<InquiryResponse>;
 template struct Codec<DutyNotice>;

@@ -178,6 +178,20 @@ struct SilenceResponse {
   uint64_t silent_us = 0;
 };
 
+// "I cannot reach this node. Can you, and is it on duty?" (cluster/requests/home/hearsay.h)
+struct ReachRequest {
+  static constexpr uint8_t kType = 85;
+  uint64_t request = 0;
+  uint64_t epoch = 0;
+  NodeId node = 0;
+};
+struct ReachResponse {
+  static constexpr uint8_t kType = 86;
+  uint64_t request = 0;
+  NodeId node = 0;
+  bool hears = false;
+};
+
 // The sender stops or resumes running programs as a home (cluster/requests/home/home_duty.h).
 struct DutyNotice {
   static constexpr uint8_t kType = 66;

@@ -152,6 +152,16 @@ std::string Node::Opening(const Now& now) const {
   return frame;
 }
 
+void Node::NoteLookUp(const Now& now, const SeedLookUp& found) {
+  parts_->membership.NoteLookUp(now, found);
+}
+void Node::NoteRefusal(const Now& now, const Address& address) {
+  parts_->membership.NoteRefusal(now, address);
+}
+std::optional<Address> Node::AddressOf(NodeId member) const {
+  return parts_->membership.sightings().AddressOf(member);
+}
+
 int64_t Node::NextDeadline() const {
   const int64_t always = std::min(
       {parts_->membership.NextDeadline(), slicer()->NextDeadline(), parts_->survey.NextDeadline()});

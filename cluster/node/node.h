@@ -79,6 +79,11 @@ class Node {
   // answered. Its stamp tells the peer which messages were sent earlier
   // (cluster/messages/transit.h).
   std::string Opening(const Now& now) const;
+  // The driver looks up the names among the seeds, and tells which addresses refuse connections.
+  void NoteLookUp(const Now& now, const SeedLookUp& found);
+  void NoteRefusal(const Now& now, const Address& address);
+  // Where to dial a member. Nothing if it is none.
+  std::optional<Address> AddressOf(NodeId member) const;
   // When Step(Tick) is due next, in mono_us.
   int64_t NextDeadline() const;
 

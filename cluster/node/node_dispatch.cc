@@ -148,6 +148,7 @@ void Node::Parts::OnUnknown(const NodeStep& step, const FrameReceived& frame, bo
 void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   NoteData();
   membership.Tick(step.now, step.effects);
+  AdoptState(step);  // the node may just have founded its ring, which the parts below read
   context.slicer.Tick(step.now.mono_us);
   survey.Tick(step);
   if (!membership.ready() && !OnlyCoordinates()) return;
@@ -183,6 +184,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const MemoryReady& ready) {
 }
 
 void Node::Parts::Dispatch(const NodeStep& step, const LinkUp& link) {
+  context.liveness.NoteLink(link.peer, step.now.mono_us);
   coordinator.ForgetCompared();
   if (membership.ready() && context.ring_clock.may_be_ahead()) {
     step.Request(link.peer, prober.MakePing(step.now));

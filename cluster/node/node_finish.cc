@@ -107,6 +107,7 @@ void Node::Parts::Finish(const NodeStep& step) {
   }
   if (membership.TakeDirty()) control_dirty = true;
   context.counters.states_refused = membership.refused_states();
+  context.counters.foreign_rings = membership.sightings().foreign_rings();
   context.counters.may_have_lost = context.catch_up.may_have_lost() ? 1 : 0;
   if (control_dirty) step.effects->control = EncodedControl();
   control_dirty = false;

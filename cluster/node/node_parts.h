@@ -175,6 +175,9 @@ struct Node::Parts {
     duty.OnPing(from, m);
     context.full_disks.Note(from, m.full);
     membership.SetRelease(step.now, from, m.release);
+    if (context.liveness.WantsPingBack(from, step.now.mono_us)) {
+      step.Request(from, prober.MakePing(step.now));
+    }
     const auto wall_ms = static_cast<uint64_t>(step.now.own_wall_ms());
     step.Respond(from, Pong{.request = m.request,
                             .wall_ms = wall_ms,
@@ -186,6 +189,15 @@ struct Node::Parts {
     duty.Note(from, m.off_duty, m.stamp);
     membership.SetRelease(step.now, from, m.release);
     prober.OnPong(step, from, m);
+    coordinator.hearsay().OnPong(step, from, m);
+    // A node that has just started is about to be a home again. It should have its hints by then.
+    if (m.off_duty && membership.ready()) handoff.OnAlive(from, step.now);
+  }
+  void On(const NodeStep& step, NodeId from, const ReachRequest& m) {
+    coordinator.hearsay().OnRequest(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const ReachResponse& m) {
+    coordinator.hearsay().OnResponse(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const HoldsRequest& m) {
     service.OnHolds(step, from, m);

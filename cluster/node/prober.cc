@@ -17,6 +17,9 @@ Ping Prober::MakePing(const Now& now) {
 void Prober::Probe(const NodeStep& step) {
   next_us_ = step.now.mono_us + context_.options.node_timeout_ms * 1000 / 6;
   context_.liveness.Expire(step.now.mono_us);
+  for (const NodeId node : context_.liveness.TakeSilentLinks(step.now.mono_us)) {
+    step.effects->silent_links.push_back(node);
+  }
   for (const NodeId node : context_.liveness.ToProbe(step.now.mono_us)) {
     step.Request(node, MakePing(step.now));
   }

@@ -22,7 +22,7 @@ class Prober {
 
   void Start(const Now& now) { next_us_ = now.mono_us; }
   int64_t NextDeadline() const { return next_us_; }
-  // Call this at the deadline. Takes silent members for down, and pings those in doubt.
+  // Call this at the deadline. Takes silent members for down, ends silent links, and pings.
   void Probe(const NodeStep& step);
   // Pings the next two members for their time. After a start or a clock jump, pings enough to
   // judge.

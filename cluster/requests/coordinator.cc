@@ -143,6 +143,11 @@ void Coordinator::GoOn(const NodeStep& step) {
 
 // One task may add others. The loop runs them in sequence, so that none runs inside another.
 void Coordinator::FinishWaits(const NodeStep& step) {
+  if (hearsay_.Finish(step)) {
+    peer_programs_.PassOnHeld(step);
+    forwarder_.ResumeAll(step);
+    clients_.RenewSoon();
+  }
   LocalWrites& local = context_->local_writes;
   while (true) {
     if (local.has_changed()) {
@@ -177,6 +182,7 @@ void Coordinator::SendWake(const NodeStep& step, const TicketId& ticket) {
 }
 
 void Coordinator::Tick(const NodeStep& step) {
+  hearsay_.Tick(step);
   tickets_.Tick(step);
   keeper_.Tick(step);
   inquiries_.Tick(step);
@@ -188,10 +194,11 @@ void Coordinator::Tick(const NodeStep& step) {
 int64_t Coordinator::NextDeadline() const {
   return std::min({operations_.NextDeadline(), clients_.NextDeadline(), keeper_.NextDeadline(),
                    inquiries_.NextDeadline(), gates_.NextDeadline(),
-                   reads_.batches().NextDeadline()});
+                   reads_.batches().NextDeadline(), hearsay_.NextDeadline()});
 }
 
 void Coordinator::Forgive(int64_t us) {
+  hearsay_.Forgive(us);
   gates_.Forgive(us);
   reads_.batches().Forgive(us);
   operations_.Forgive(us);
@@ -213,8 +220,14 @@ void Coordinator::OnHedge(const NodeStep& step, Operation* op) {
   const int64_t late_us = step.now.mono_us - std::exchange(op->hedge_us, kNoDeadline);
   if (op->stage == Stage::kForwarded) {
     operations_.Schedule(*op);
-    if (op->peer == 0 || op->parked) return forwarder_.OnPauseOver(step, op->slot());
-    if (peer_programs_.HasSilentHome(*op, step.now.mono_us)) OnTimeout(step, op);
+    if (op->parked) return forwarder_.OnPauseOver(step, op->slot());
+    if (op->peer != 0) {
+      if (peer_programs_.HasSilentHome(*op, step.now.mono_us)) OnTimeout(step, op);
+    } else if (const NodeId home = op->asked.back().node;
+               step.now.mono_us - context_->liveness.HeardUs(home) >=
+               context_->timeouts.ReplicaUs() / 4) {
+      hearsay_.AskAbout(step, home);
+    }
   } else if (op->is_round() && op->round->stored) {
     // The clients that the round has woken take too long.
     operations_.Schedule(*op);

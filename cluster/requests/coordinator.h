@@ -19,6 +19,7 @@
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/requests/home/hand_over.h"
+#include "cluster/requests/home/hearsay.h"
 #include "cluster/requests/home/home.h"
 #include "cluster/requests/operations/operation_table.h"
 #include "cluster/requests/programs/forwarder.h"
@@ -90,11 +91,12 @@ class Coordinator {
   Reads& reads() { return reads_; }
   WaitingClients& waiting_clients() { return clients_; }
   TicketService& tickets() { return tickets_; }
+  Hearsay& hearsay() { return hearsay_; }
   PopKeeper& keeper() { return keeper_; }
   // Keys may have been flushed, so clients that wait for any change of a key must look again.
   void NoteFlushes() { waker_.NoteFlushes(); }
-  // Runs at the end of a step. Sends the programs of woken clients, and of clients with something
-  // new to try.
+  // Runs at the end of a step. Sends the programs that have waited for the peers' verdict on a
+  // home, those of woken clients, and those of clients with something new to try.
   void FinishWaits(const NodeStep& step);
 
   // With NodeOptions::has_turns: begins the rounds that this turn has collected.
@@ -139,6 +141,7 @@ class Coordinator {
 
   RoundLines lines_{context_, &operations_};
   HandOver hand_over_{context_, &operations_, &lines_};
+  Hearsay hearsay_{context_};
 
   WaitTasks tasks_;
   WaitingRoom room_;
@@ -160,7 +163,8 @@ class Coordinator {
 
   Forwarder forwarder_{context_,  &operations_, &hand_over_, &home_,
                        &clients_, &lost_pops_,  &keeper_};
-  PeerPrograms peer_programs_{context_, &operations_, &hand_over_, &answers_, &home_, &forwarder_};
+  PeerPrograms peer_programs_{context_,  &operations_, &hand_over_, &hearsay_,
+                              &answers_, &home_,       &forwarder_};
   Inquiries inquiries_{context_, &operations_, &clients_, &lost_pops_, &forwarder_};
 };
 

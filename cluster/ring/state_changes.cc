@@ -269,6 +269,33 @@ Result<ClusterState> WithUpdatedMember(const ClusterState& state, const Member& 
   return next;
 }
 
+Result<ClusterState> WithAddresses(const ClusterState& state, std::map<NodeId, Address> addresses,
+                                   const Author& author) {
+  // A member that is left out keeps its old address, which may block the next one.
+  for (size_t left_out = 1; left_out > 0;) {
+    std::map<Address, int> holders;
+    for (const Member& member : state.members) {
+      const auto moved = addresses.find(member.id);
+      ++holders[moved != addresses.end() ? moved->second : Address{member.host, member.bus_port}];
+    }
+    left_out = std::erase_if(addresses, [&](const auto& entry) {
+      return state.Find(entry.first) == nullptr || holders[entry.second] > 1;
+    });
+  }
+  if (addresses.empty()) return RefuseChange("other members have these addresses");
+  std::string what = "ADDRESSES";
+  for (const auto& [id, address] : addresses) {
+    what += fmt::format(" {} {}", FormatNodeId(id), ToString(address));
+  }
+  ClusterState next = Next(state, author, std::move(what));
+  for (const auto& [id, address] : addresses) {
+    Member* const member = FindIn(&next, id);
+    member->host = address.host;
+    member->bus_port = address.port;
+  }
+  return next;
+}
+
 Result<ClusterState> WithLeaving(const ClusterState& state, NodeId leaver, const Author& author) {
   const NodeId gone[] = {leaver};
   if (Result<void> may = MayGo(state, gone); !may) return tl::unexpected(may.error());

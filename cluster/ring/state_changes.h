@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -40,6 +41,9 @@ Result<ClusterState> WithMember(const ClusterState& state, const Member& joiner,
 // A member that came back with another address, zone or weight.
 Result<ClusterState> WithUpdatedMember(const ClusterState& state, const Member& member,
                                        const Author& author);
+// New bus addresses for several members at once. Leaves out those that another member keeps.
+Result<ClusterState> WithAddresses(const ClusterState& state, std::map<NodeId, Address> addresses,
+                                   const Author& author);
 // A leaving member first hands over its data. It departs when it holds nothing.
 Result<ClusterState> WithLeaving(const ClusterState& state, NodeId leaver, const Author& author);
 Result<ClusterState> WithDeparted(const ClusterState& state, NodeId leaver, const Author& author);

@@ -377,9 +377,8 @@ class Seeds(RingErrors):
             late.start()
             self.addCleanup(late.stop)
             wait_until(lambda: "waiting for a ring" in late.log(), late.log)
-            self.assertIn("127.0.0.1:%d (no answer), nowhere.invalid:17001 (no answer)" %
-                          node.bus_port, late.log())
-            wait_until(lambda: "bus link to nowhere.invalid:17001 ended" in late.log(), late.log)
+            self.assertRegex(late.log(), r"nowhere\.invalid:17001 \((does not resolve|not looked)"
+                             r".*, 127\.0\.0\.1:%d \(no answer" % node.bus_port)
             with late.connect() as connection:
                 self.assert_refused("LOADING", connection, "GET", "k")
                 self.assert_refused("LOADING", connection, "DYN.SETTINGS")

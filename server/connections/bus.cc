@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/network/hosts.h"
 #include "server/process/log.h"
 
 namespace cartwheel {
@@ -28,10 +29,17 @@ bool StartedEarlier(const Hello& other, const Hello& own) {
 
 }  // namespace
 
-Bus::Bus(uv_loop_t* loop, Server* server, BusEvents events)
-    : loop_(loop), server_(server), events_(std::move(events)) {
+Bus::Bus(uv_loop_t* loop, Server* server, Resolver* resolver, BusEvents events)
+    : loop_(loop), server_(server), resolver_(resolver), events_(std::move(events)) {
   link_events_.hello = events_.hello;
   link_events_.secret = server->options.cluster_secret;
+  link_events_.now_us = [this] { return server_->now.mono_us; };
+  // The core finds silent links to members. This is for all others.
+  link_events_.unacknowledged_ms = static_cast<unsigned>(2 * server->options.node_timeout_ms);
+  link_events_.ip_failed = [this](BusLink* link) {
+    events_.activity();
+    resolver_->Demote(link->address().host, link->ip());
+  };
   link_events_.opening = events_.opening;
   link_events_.up = [this](BusLink* link) { OnUp(link); };
   link_events_.frame = [this](BusLink* link, std::span<const std::string_view> fields,
@@ -60,6 +68,35 @@ BusLink* Bus::Add(HelloRole role) {
   return links_.back().get();
 }
 
+void Bus::Dial(BusLink* link, const Address& address) {
+  link->Dial(address);
+  std::vector<std::string> ips = IsNumericHost(address.host)
+                                     ? LookUpHost(address.host).value_or(std::vector{address.host})
+                                     : resolver_->Find(address.host, server_->now.mono_us);
+  if (!ips.empty()) link->Connect(std::move(ips));
+}
+
+void Bus::OnFound(const SeedLookUp& found) {
+  for (size_t i = 0; i < links_.size(); ++i) {
+    BusLink* const link = links_[i].get();
+    if (link->up() || link->closed() || link->address().host != found.name) continue;
+    if (link->awaits_ips()) {
+      found.hosts.empty() ? link->Close(found.failure) : link->Connect(found.hosts);
+    } else if (!found.hosts.empty() && std::ranges::count(found.hosts, link->ip()) == 0) {
+      link->GiveUpIp("the name no longer has this address");
+    }
+  }
+}
+
+void Bus::HangUp(NodeId peer) {
+  for (size_t i = 0; i < links_.size(); ++i) {
+    BusLink* const link = links_[i].get();
+    if (link->up() && link->role() == HelloRole::kDialler && link->peer() == peer) {
+      link->Close("it has been silent for node-timeout");
+    }
+  }
+}
+
 void Bus::Accept(uv_stream_t* listener) {
   BusLink* const link = Add(HelloRole::kAcceptor);
   const int error = link->Accept(listener);
@@ -85,7 +122,7 @@ void Bus::AskFirst(const Address& before) {
 void Bus::LookForClone(const Address& address) {
   if (clone_search_ != nullptr || closing_) return;
   clone_search_ = Add(HelloRole::kDialler);
-  clone_search_->Dial(address);
+  Dial(clone_search_, address);
 }
 
 void Bus::Send(NodeId to, bool response, std::string_view frame) {
@@ -128,7 +165,7 @@ bool Bus::SendOn(Route* route, AddressOf address_of, Frame frame) {
     // Queued first: a dial that fails at once takes the frame with it.
     route->link->Send(std::move(frame));
     ++server_->bus.frames_out;
-    route->link->Dial(*address);
+    Dial(route->link, *address);
     return true;
   }
   ++server_->bus.frames_out;
@@ -196,6 +233,17 @@ bool Bus::IsClone(BusLink* link) {
   return true;
 }
 
+// A machine that vanishes closes no links. Its node's next process shows that they are dead.
+void Bus::CloseLinksToOtherRuns(const Hello& peer) {
+  for (size_t i = 0; i < links_.size(); ++i) {
+    BusLink* const link = links_[i].get();
+    if (link->up() && link->role() == HelloRole::kDialler && link->peer() == peer.node &&
+        link->peer_hello().started_at_ms != peer.started_at_ms) {
+      link->Close("that node has started again");
+    }
+  }
+}
+
 void Bus::OnUp(BusLink* link) {
   const NodeId peer = link->peer();
   LogEvent(LogLevel::kVerbose, "bus link {} {} ({}) is up",
@@ -204,9 +252,15 @@ void Bus::OnUp(BusLink* link) {
   link->was_up = true;
   if (IsClone(link)) return;
   if (link == clone_search_) return link->Close("another node is there now");
+  CloseLinksToOtherRuns(link->peer_hello());
   WantFlush(link);
   if (link->role() == HelloRole::kAcceptor) {
     accepted_[peer] = link;  // a newer one takes over
+    // The peer is there, so the next frame need not wait for the pause after a failure.
+    for (auto* const routes : {&by_node_, &large_by_node_}) {
+      if (const auto route = routes->find(peer); route != routes->end())
+        route->second.next_dial_us = 0;
+    }
     // With a correct baseline, replica_service.cc refuses a write that has waited this long.
     const int64_t timeout_us = server_->options.replica_timeout_ms * 1000 / 2;
     link->opening_due_us = server_->now.mono_us + std::max(timeout_us, kMinOpeningUs);
@@ -265,7 +319,7 @@ void Bus::OnDown(BusLink* link, std::string_view reason) {
     }
     return;
   }
-  if (reason == kIsClientPort) events_.client_port(link->address());
+  if (!link->was_up && !closing_) events_.dial_failed(link->address(), reason);
   if (link == clone_search_) {
     clone_search_ = nullptr;
     asks_first_ = false;
@@ -273,6 +327,11 @@ void Bus::OnDown(BusLink* link, std::string_view reason) {
   for (auto& [address, route] : by_address_) {
     if (route.link != link) continue;
     route.elsewhere = link->elsewhere();
+    // On this machine, such an address would lead to another node, or to this one.
+    const auto is_vague = [](const Address& to) {
+      return IsLoopback(to.host) || IsWildcard(to.host);
+    };
+    if (route.elsewhere && !link->is_local() && is_vague(*route.elsewhere)) route.elsewhere.reset();
     BackOff(&route);
   }
   for (auto& [node, route] : large_by_node_) {
@@ -297,34 +356,63 @@ void Bus::OnReleased(BusLink* link) {
   server_->bus.links = links_.size();
 }
 
+// Whether the end of this link is to be expected in a healthy ring.
+bool Bus::IsRoutine(const BusLink& link, std::string_view reason) const {
+  if (link.was_up) return false;
+  // A seed is dialled by its IP address first. It then tells the name that it announces.
+  const auto is_name_for = [](const Address& announced, const Address& dialled) {
+    return announced.port == dialled.port && !IsNumericHost(announced.host) &&
+           IsNumericHost(dialled.host);
+  };
+  if (link.role() == HelloRole::kAcceptor) {
+    return reason.starts_with("it dialled ") &&
+           is_name_for(events_.hello().address, link.peer_hello().address);
+  }
+  const auto is_its_route = [&link](const auto& entry) { return entry.second.link == &link; };
+  if (std::ranges::any_of(by_node_, is_its_route)) return false;
+  if (link.elsewhere()) return is_name_for(*link.elsewhere(), link.address());
+  // A member goes on probing its seeds, also those addresses at which no node listens.
+  return link.bytes_in() == 0 && server_->node->state().members.size() > 1;
+}
+
 // Once per peer, minute and kind of reason: a peer that is down is dialled again and again.
 void Bus::LogRefusal(const BusLink& link, std::string_view reason) {
   const bool dialled = link.role() == HelloRole::kDialler;
   const std::string peer = dialled ? ToString(link.address()) : link.address().host;
   const int64_t now = server_->now.mono_us;
   if (logged_at_us_.size() > kMaxLoggedPeers) logged_at_us_.clear();
-  const std::string kind = fmt::format("{} {}", peer, reason.substr(0, kReasonKindBytes));
+  const bool is_routine = IsRoutine(link, reason);
+  const LogLevel level = is_routine ? LogLevel::kVerbose : LogLevel::kNotice;
+  const std::string kind =
+      fmt::format("{} {} {}", is_routine, peer, reason.substr(0, kReasonKindBytes));
   const auto [found, first] = logged_at_us_.try_emplace(kind, now);
   if (!first && now - found->second < kMinuteUs) return;
   found->second = now;
   const bool may_be_closed = link_events_.secret.empty() && by_address_.contains(link.address()) &&
                              reason == uv_strerror(UV_ECONNREFUSED);
   LogEvent(
-      LogLevel::kNotice, "bus link {} {} ended: {}{}", dialled ? "to" : "from", peer, reason,
+      level, "bus link {} {} ended: {}{}", dialled ? "to" : "from", peer, reason,
       may_be_closed ? " (no node runs there, or it has requirepass and no cluster-secret)" : "");
 }
 
 void Bus::Sweep() {
+  std::vector<BusLink*> outdated;
+  for (const auto& [node, route] : by_node_) {
+    if (route.link == nullptr || route.link->up()) continue;
+    if (events_.address_of(node) != route.link->address()) outdated.push_back(route.link);
+  }
+  for (BusLink* const link : outdated) link->Close("the ring no longer has this address");
   const Hello own = events_.hello();
   for (size_t i = 0; i < links_.size(); ++i) {
     BusLink* const link = links_[i].get();
     const int64_t age = server_->now.mono_us - link->started_at_us();
-    if (link->closed()) continue;
+    if (link->closed() || link->awaits_ips()) continue;
     if (link->up()) {
       const Result<void> fits = CheckLevels(own, link->peer_hello());
       if (!fits) link->Close(fits.error().message);
-    } else if (age > BusLink::kHandshakeTimeoutUs) {
-      link->Close("no answer");
+    } else if (age >
+               (link->has_next_ip() ? BusLink::kNextAddressUs : BusLink::kHandshakeTimeoutUs)) {
+      link->GiveUpIp("no answer");
     } else if (age > BusLink::kKnockAfterUs) {
       link->Knock();
     }

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "server/connections/bus_link.h"
+#include "server/network/resolver.h"
 #include "server/process/server.h"
 
 namespace cartwheel {
@@ -31,14 +32,14 @@ struct BusEvents {
   std::function<void(NodeId)> link_up;                       // one that this node dialled
   std::function<void(NodeId)> link_lost;                     // likewise, or it could not be dialled
   std::function<void()> activity;                            // the time moves on
-  std::function<void(const Address&)> client_port;           // this node has dialled one
+  std::function<void(const Address&, std::string_view reason)> dial_failed;
   // Another process has this node's id, and had it before this one was started.
   std::function<void(const Address&)> clone;
 };
 
 class Bus {
  public:
-  Bus(uv_loop_t* loop, Server* server, BusEvents events);
+  Bus(uv_loop_t* loop, Server* server, Resolver* resolver, BusEvents events);
   ~Bus();
 
   void Accept(uv_stream_t* listener);
@@ -48,6 +49,11 @@ class Bus {
   // The same at the start. The bus sends nothing else until it knows. Otherwise peers would think
   // that the original has ended.
   void AskFirst(const Address& before);
+
+  // A look-up of the resolver has ended.
+  void OnFound(const SeedLookUp& found);
+  // Closes the links that this node has dialled to the peer. The next frame dials again.
+  void HangUp(NodeId peer);
 
   // From this size on a frame goes by SendLarge.
   static constexpr size_t kLargeFrame = 4 << 20;
@@ -59,8 +65,8 @@ class Bus {
   void Flush();
   // Nothing waits to be written to a peer that is connected.
   bool Drained() const;
-  // Ends handshakes that take too long, and links to peers that the ring's level has left behind.
-  // Call it a few times a second.
+  // Ends handshakes that take too long, dials of a member's old address, and links to peers that
+  // the ring's level has left behind. Call it a few times a second.
   void Sweep();
   // Closes all links. Until Reopen, the bus dials nobody.
   void CloseAll();
@@ -87,6 +93,8 @@ class Bus {
   bool SendOn(Route* route, AddressOf address_of, Frame frame);
   bool CarriesLarge(const BusLink* link) const;
   BusLink* Add(HelloRole role);
+  void Dial(BusLink* link, const Address& address);
+  void CloseLinksToOtherRuns(const Hello& peer);
   void OnUp(BusLink* link);
   void OnDown(BusLink* link, std::string_view reason);
   void OnReleased(BusLink* link);
@@ -94,10 +102,12 @@ class Bus {
   void BackOff(Route* route);
   void CloseOldestStranger();
   void NoteDropped(NodeId to);
+  bool IsRoutine(const BusLink& link, std::string_view reason) const;
   void LogRefusal(const BusLink& link, std::string_view reason);
 
   uv_loop_t* loop_;
   Server* server_;
+  Resolver* resolver_;
   BusEvents events_;
   BusLinkEvents link_events_;
   std::vector<std::unique_ptr<BusLink>> links_;

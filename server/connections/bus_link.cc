@@ -1,11 +1,14 @@
 #include "server/connections/bus_link.h"
 
+#include <netinet/tcp.h>
+
 #include <algorithm>
 #include <cstring>
 #include <utility>
 
 #include "base/check.h"
 #include "server/connections/listener.h"
+#include "server/network/hosts.h"
 #include "server/process/random_bytes.h"
 
 namespace cartwheel {
@@ -49,7 +52,7 @@ BusLink::BusLink(uv_loop_t* loop, const BusLinkEvents* events, HelloRole role,
         Flush();
       }) {
   CHECK(uv_tcp_init(loop, &tcp_) == 0);
-  tcp_.data = connect_.data = lookup_.data = this;
+  tcp_.data = connect_.data = this;
 }
 
 int BusLink::Accept(uv_stream_t* listener) {
@@ -62,57 +65,63 @@ int BusLink::Accept(uv_stream_t* listener) {
   return 0;
 }
 
-void BusLink::Dial(const Address& address) {
-  address_ = address;
-  sockaddr_in v4{};
-  sockaddr_in6 v6{};
-  if (uv_ip4_addr(address.host.c_str(), address.port, &v4) == 0) {
-    Connect(reinterpret_cast<const sockaddr*>(&v4));
-  } else if (uv_ip6_addr(address.host.c_str(), address.port, &v6) == 0) {
-    Connect(reinterpret_cast<const sockaddr*>(&v6));
-  } else {
-    Resolve();
-  }
+void BusLink::Connect(std::vector<std::string> ips) {
+  ips_ = std::move(ips);
+  ConnectToFirst();
 }
 
-void BusLink::Resolve() {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  const auto found = [](uv_getaddrinfo_t* lookup, int status, addrinfo* result) {
-    auto* self = static_cast<BusLink*>(lookup->data);
-    self->looking_up_ = false;
-    if (self->closed()) {
-      self->Release();
-    } else if (status != 0) {
-      self->Close(uv_strerror(status));
-    } else {
-      self->Connect(result->ai_addr);
-    }
-    uv_freeaddrinfo(result);
+void BusLink::ConnectToFirst() {
+  state_ = LinkState::kConnecting;
+  started_at_us_ = events_->now_us();
+  sockaddr_storage to{};
+  const char* const ip = ips_.front().c_str();
+  int error = IsIpv6(ip) ? uv_ip6_addr(ip, address_.port, reinterpret_cast<sockaddr_in6*>(&to))
+                         : uv_ip4_addr(ip, address_.port, reinterpret_cast<sockaddr_in*>(&to));
+  const auto connected = [](uv_connect_t* request, int status) {
+    auto* self = static_cast<BusLink*>(request->data);
+    if (self->state_ != LinkState::kConnecting) return;
+    status == 0 ? self->Begin() : self->GiveUpIp(uv_strerror(status));
   };
-  const std::string port = std::to_string(address_.port);
-  const int error =
-      uv_getaddrinfo(loop_, &lookup_, found, address_.host.c_str(), port.c_str(), &hints);
-  if (error != 0) return Close(uv_strerror(error));
-  looking_up_ = true;
+  if (error == 0) {
+    error = uv_tcp_connect(&connect_, &tcp_, reinterpret_cast<sockaddr*>(&to), connected);
+  }
+  if (error != 0) GiveUpIp(uv_strerror(error));
 }
 
-void BusLink::Connect(const sockaddr* address) {
-  const int error =
-      uv_tcp_connect(&connect_, &tcp_, address, [](uv_connect_t* request, int status) {
-        auto* self = static_cast<BusLink*>(request->data);
-        if (self->closed()) return;
-        if (status != 0) return self->Close(uv_strerror(status));
-        self->Begin();
-      });
-  if (error != 0) Close(uv_strerror(error));
+// A socket connects only once, so the next address needs another.
+void BusLink::GiveUpIp(std::string_view reason) {
+  if (state_ == LinkState::kReopening) return;
+  if (!has_next_ip()) return Close(reason);
+  events_->ip_failed(this);
+  ips_.erase(ips_.begin());
+  state_ = LinkState::kReopening;
+  uv_close(handle(), [](uv_handle_t* old) { static_cast<BusLink*>(old->data)->OnHandleClosed(); });
+}
+
+void BusLink::OnHandleClosed() {
+  if (closed()) return events_->released(this);
+  CHECK(uv_tcp_init(loop_, &tcp_) == 0);
+  tcp_.data = this;
+  ConnectToFirst();
 }
 
 // Connected: the handshake begins.
 void BusLink::Begin() {
   state_ = LinkState::kHandshake;
+  const auto host_of = [](const std::string& address) {
+    return address.substr(0, address.rfind(':'));
+  };
+  is_local_ = PeerIsLoopback(&tcp_) || host_of(PeerAddress(&tcp_)) == host_of(LocalAddress(&tcp_));
+  if (const std::string own = events_->hello().address.host;
+      role_ == HelloRole::kDialler && !is_local_ && IsLoopback(own)) {
+    return Close("this node announces " + own +
+                 ", which that machine cannot dial: see `bind` and `announce-host`");
+  }
   uv_tcp_nodelay(&tcp_, 1);
   uv_tcp_keepalive(&tcp_, 1, kKeepaliveSeconds);
+  uv_os_fd_t socket = -1;
+  uv_fileno(handle(), &socket);
+  setsockopt(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, &events_->unacknowledged_ms, sizeof(unsigned));
   StartReading();
   if (!closed()) events_->activity(this);
 }
@@ -225,7 +234,7 @@ void BusLink::Send(Rope frame) {
 }
 
 void BusLink::Flush() {
-  if (closed() || state_ == LinkState::kConnecting || writer_.busy()) return;
+  if (closed() || state_ < LinkState::kHandshake || writer_.busy()) return;
   std::string* source = &output_;
   if (!greeting_.empty()) {
     if (up()) {
@@ -263,19 +272,12 @@ void BusLink::FlushShared() {
 
 void BusLink::Close(std::string_view reason) {
   if (closed()) return;
-  state_ = LinkState::kClosed;
-  if (looking_up_) uv_cancel(reinterpret_cast<uv_req_t*>(&lookup_));
-  uv_close(handle(), [](uv_handle_t* closing) {
-    auto* self = static_cast<BusLink*>(closing->data);
-    self->handle_closed_ = true;
-    self->Release();
-  });
+  if (!up()) events_->ip_failed(this);
+  if (std::exchange(state_, LinkState::kClosed) != LinkState::kReopening) {
+    uv_close(handle(),
+             [](uv_handle_t* old) { static_cast<BusLink*>(old->data)->OnHandleClosed(); });
+  }
   events_->down(this, reason);
-}
-
-// Releases the link when the handle is closed and no look-up is pending.
-void BusLink::Release() {
-  if (handle_closed_ && !looking_up_) events_->released(this);
 }
 
 }  // namespace cartwheel

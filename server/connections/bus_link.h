@@ -29,8 +29,12 @@ struct BusLinkEvents {
   // Returns this node's current identity and announced address, without nonce and proof.
   std::function<Hello()> hello;
   std::string secret;
-  std::function<std::string()> opening;  // the first frame on a link that was dialled
-  std::function<void(BusLink*)> up;      // the handshake is done, peer() is known
+  std::function<int64_t()> now_us;
+  // The kernel ends a connection whose data gets no acknowledgement for this long.
+  unsigned unacknowledged_ms = 0;
+  std::function<void(BusLink*)> ip_failed;  // ip() was of no use
+  std::function<std::string()> opening;     // the first frame on a link that was dialled
+  std::function<void(BusLink*)> up;         // the handshake is done, peer() is known
   std::function<void(BusLink*, std::span<const std::string_view> fields, const Bytes& source)>
       frame;
   std::function<void(std::span<const FrameFields>)> coming;  // these frames follow now
@@ -47,14 +51,19 @@ class BusLink {
   static constexpr size_t kMaxQueuedBytes = 256 << 20;
   static constexpr size_t kMaxSharedBytes = size_t{1200} << 20;  // two of the largest values
   static constexpr int64_t kHandshakeTimeoutUs = 2'000'000;
-  static constexpr int64_t kKnockAfterUs = 1'500'000;  // of silence from the dialled side
+  static constexpr int64_t kNextAddressUs = 1'000'000;  // of silence, if a name has more addresses
+  static constexpr int64_t kKnockAfterUs = 1'500'000;   // of silence from the dialled side
 
   BusLink(uv_loop_t* loop, const BusLinkEvents* events, HelloRole role, uint64_t max_value_bytes,
           int64_t now_us);
 
-  // Call one of these two to start the link.
+  // Call one of these two to start the link. A dialled link then waits for Connect.
   int Accept(uv_stream_t* listener);
-  void Dial(const Address& address);
+  void Dial(const Address& address) { address_ = address; }
+  // Tries the host's IP addresses in turn. The time for the handshake begins with each.
+  void Connect(std::vector<std::string> ips);
+  // Gives up the current IP address. Closes the link if it was the last, or has connected.
+  void GiveUpIp(std::string_view reason);
 
   // Queues a frame. If the queue grows too long, the link fails.
   void Send(std::string_view frame);
@@ -68,6 +77,12 @@ class BusLink {
 
   bool up() const { return state_ == LinkState::kUp; }
   bool closed() const { return state_ == LinkState::kClosed; }
+  bool awaits_ips() const { return state_ == LinkState::kLookingUp; }
+  bool has_next_ip() const { return state_ == LinkState::kConnecting && ips_.size() > 1; }
+  // The IP address that is dialled now. Empty if there is none.
+  std::string ip() const { return ips_.empty() ? "" : ips_.front(); }
+  // Whether the other end is on this machine. False until it is connected.
+  bool is_local() const { return is_local_; }
   HelloRole role() const { return role_; }
   NodeId peer() const { return handshake_.peer().node; }
   const Hello& peer_hello() const { return handshake_.peer(); }
@@ -86,10 +101,10 @@ class BusLink {
   int64_t opening_due_us = 0;  // an accepted link's deadline for its first frame; then 0
 
  private:
-  enum class LinkState : uint8_t { kConnecting, kHandshake, kUp, kClosed };
+  enum class LinkState : uint8_t { kLookingUp, kConnecting, kReopening, kHandshake, kUp, kClosed };
 
-  void Resolve();
-  void Connect(const sockaddr* address);
+  void ConnectToFirst();
+  void OnHandleClosed();
   void Begin();
   void StartReading();
   void OnRead(ssize_t count);
@@ -97,24 +112,22 @@ class BusLink {
   void WarmUpForLarge();
   void OnHandshake(std::span<const std::string_view> fields);
   void FlushShared();
-  void Release();
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&tcp_); }
   uv_handle_t* handle() { return reinterpret_cast<uv_handle_t*>(&tcp_); }
 
   uv_loop_t* loop_;
   const BusLinkEvents* events_;
   const HelloRole role_;  // ours on this connection
-  LinkState state_ = LinkState::kConnecting;
-  const int64_t started_at_us_;
+  LinkState state_ = LinkState::kLookingUp;
+  int64_t started_at_us_;
   Address address_;
   Handshake handshake_;
   bool knocked_ = false;
 
   uv_tcp_t tcp_{};
   uv_connect_t connect_{};
-  uv_getaddrinfo_t lookup_{};
-  bool looking_up_ = false;
-  bool handle_closed_ = false;
+  std::vector<std::string> ips_;  // the current one, and those to try after it
+  bool is_local_ = false;
 
   const uint64_t max_bulk_bytes_;  // once the handshake is done
   RequestParser parser_;

@@ -1,6 +1,5 @@
 #include "server/options/options.h"
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,6 +13,7 @@
 #include "base/text.h"
 #include "cluster/ring/cluster_state.h"
 #include "protocol/inline_command.h"
+#include "server/network/hosts.h"
 #include "server/options/option_values.h"
 #include "server/options/secrets.h"
 #include "storage/sibling_copy.h"
@@ -34,7 +34,7 @@ constexpr OptionRow kTable[] = {
      PrintBind},
     {"bus-port", "port + 10000", "port of the cluster bus", false,
      ReadInteger<&Options::bus_port, 1, 65535>, PrintInteger<&Options::bus_port>},
-    {"announce-host", "the first address of bind",
+    {"announce-host", "an address of bind, beyond loopback if it has one",
      "host that this node announces to nodes and clients", false,
      ReadName<&Options::announce_host, 255>, PrintText<&Options::announce_host>},
     {"announce-port", "the value of port", "port that this node announces to clients", false,
@@ -243,14 +243,6 @@ constexpr OptionRow kTable[] = {
     {"logfile", "", "file to log to, reopened at SIGHUP; empty: standard output", false,
      ReadText<&Options::logfile, 4096, true>, PrintText<&Options::logfile>},
 };
-
-bool IsLoopback(const std::string& host) {
-  in_addr v4{};
-  if (inet_aton(host.c_str(), &v4) != 0) return ntohl(v4.s_addr) >> 24 == 127;
-  return host == "::1" || host == "localhost";
-}
-
-bool IsWildcard(std::string_view host) { return host == "0.0.0.0" || host == "::"; }
 
 // A node whose bus is closed cannot ask a seed who it is. So the address alone decides.
 bool IsOwnSeed(const Options& complete, const Address& seed) {
@@ -475,8 +467,11 @@ void CompleteOptions(Options* options) {
   if (options->bus_port == 0) options->bus_port = static_cast<uint16_t>(options->port + 10000);
   if (options->announce_port == 0) options->announce_port = options->port;
   if (options->announce_bus_port == 0) options->announce_bus_port = options->bus_port;
-  if (options->announce_host.empty() && !IsWildcard(options->bind[0])) {
-    options->announce_host = options->bind[0];
+  // The start chooses in all other cases (server/network/own_host.h).
+  const auto& bind = options->bind;
+  const bool has_no_choice = !IsLoopback(bind[0]) || std::ranges::all_of(bind, IsLoopback);
+  if (options->announce_host.empty() && !IsWildcard(bind[0]) && has_no_choice) {
+    options->announce_host = bind[0];
   }
 }
 

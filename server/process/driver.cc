@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <ctime>
 #include <utility>
 
@@ -54,8 +53,8 @@ void Driver::Deliver() {
 bool Driver::HasWork() const {
   return clients_->AnyWoken() || effects_.control || !effects_.answers.empty() ||
          !effects_.blocked.empty() || !effects_.outbox.sends.empty() ||
-         !effects_.sends_to_address.empty() || !effects_.log.empty() ||
-         !effects_.memory_wanted.empty() || !effects_.published.empty() ||
+         !effects_.sends_to_address.empty() || !effects_.silent_links.empty() ||
+         !effects_.log.empty() || !effects_.memory_wanted.empty() || !effects_.published.empty() ||
          !effects_.expired.empty() || !effects_.evicted.empty() || !effects_.changed.empty() ||
          effects_.stop || effects_.departed;
 }
@@ -107,6 +106,7 @@ void Driver::CarryOut() {
   const Result<void> flushed = engine_->Flush();
   if (!flushed) Fatal(flushed.error());
   const Sequences reached = engine_->sequences();
+  for (const NodeId peer : std::exchange(effects_.silent_links, {})) bus_->HangUp(peer);
   frame_sender_->Release(reached, &effects_);
   ReleaseSyncs(reached);
   bus_->Flush();
@@ -126,7 +126,7 @@ void Driver::CarryOut() {
   effects_.log.clear();
   if (effects_.stop) {
     const std::string why = *std::exchange(effects_.stop, std::nullopt);
-    std::fprintf(stderr, "cartwheel: %s\n", why.c_str());
+    PrintFailure({ErrorCode::kInvalid, why});
     BeginStop(1, why);
   }
   if (std::exchange(effects_.departed, false)) {
@@ -198,6 +198,7 @@ void Driver::CloseLoop() {
     if (!uv_is_closing(handle)) uv_close(handle, nullptr);
   };
   Signals::Block();
+  if (resolver_) resolver_->Stop();
   uv_walk(&loop_, close, nullptr);
   uv_run(&loop_, UV_RUN_DEFAULT);
   CHECK(uv_loop_close(&loop_) == 0);
@@ -206,8 +207,7 @@ void Driver::CloseLoop() {
 // The process cannot keep its promises any more. The ring goes on without it.
 void Driver::Fatal(const Status& status) {
   LogEvent(LogLevel::kWarning, "{}", status.message);
-  std::fprintf(stderr, "cartwheel: %s\n", status.message.c_str());
-  std::fflush(nullptr);
+  PrintFailure(status);
   _exit(1);
 }
 

@@ -8,7 +8,6 @@
 
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -23,11 +22,13 @@
 #include "server/memory/lazy_purge.h"
 #include "server/memory/memory_bound.h"
 #include "server/memory/value_preparer.h"
+#include "server/network/resolver.h"
 #include "server/options/options.h"
 #include "server/process/chores.h"
 #include "server/process/data_directory.h"
 #include "server/process/deadline_timer.h"
 #include "server/process/frame_sender.h"
+#include "server/process/seed_watch.h"
 #include "server/process/server.h"
 #include "server/process/signals.h"
 #include "server/process/wake_policy.h"
@@ -58,7 +59,6 @@ class Driver {
   Result<void> Bind();
   Result<void> StartNode();
   void Listen();
-  void NoteClientPort(const Address& address);
   void StartHandles();
   void ConnectServer();
   Hello MakeHello() const;
@@ -110,8 +110,9 @@ class Driver {
   std::optional<MemoryBound> memory_bound_;  // of that engine
   LazyPurge lazy_purge_{&loop_, &server_.lazyfree_pending, &server_.counters.lazyfreed_objects};
   std::unique_ptr<Node> node_;
+  std::optional<Resolver> resolver_;
+  std::optional<SeedWatch> seed_watch_;
   std::unique_ptr<Bus> bus_;
-  std::set<Address> client_ports_;  // dialled addresses that turned out to be ports for clients
   std::unique_ptr<Clients> clients_;
   Conversations conversations_{&loop_};
 

@@ -11,6 +11,7 @@
 #include "commands/scripting/script_engine.h"
 #include "server/execution/command_table.h"
 #include "server/memory/process_memory.h"
+#include "server/network/own_host.h"
 #include "server/options/node_setup.h"
 #include "server/process/driver.h"
 #include "server/process/file_limit.h"
@@ -21,26 +22,6 @@
 #include "server/scripts/ring_scripts.h"
 
 namespace cartwheel {
-namespace {
-
-// The first address of this machine that others could dial.
-std::string OwnAddress() {
-  uv_interface_address_t* interfaces = nullptr;
-  int count = 0;
-  if (uv_interface_addresses(&interfaces, &count) != 0) return "127.0.0.1";
-  std::string found = "127.0.0.1";
-  for (int i = 0; i < count; ++i) {
-    if (interfaces[i].is_internal || interfaces[i].address.address4.sin_family != AF_INET) continue;
-    char text[64] = "";
-    uv_ip4_name(&interfaces[i].address.address4, text, sizeof(text));
-    found = text;
-    break;
-  }
-  uv_free_interface_addresses(interfaces, count);
-  return found;
-}
-
-}  // namespace
 
 Driver::Driver(CommandLine command_line) {
   server_.options = std::move(command_line.options);
@@ -88,8 +69,8 @@ Result<void> Driver::Bind() {
              options.databases, kSelectableDatabases);
     options.databases = kSelectableDatabases;
   }
-  if (options.announce_host.empty()) options.announce_host = OwnAddress();
-  return {};
+  return ChooseOwnHost(options.announce_host, options.bind, options.seeds)
+      .map([&options](std::string host) { options.announce_host = std::move(host); });
 }
 
 Result<void> Driver::StartNode() {
@@ -182,11 +163,7 @@ void Driver::Listen() {
   BusEvents events;
   events.hello = [this] { return MakeHello(); };
   events.opening = [this] { return node_->Opening(server_.now); };
-  events.address_of = [this](NodeId id) -> std::optional<Address> {
-    const Member* const member = node_->state().Find(id);
-    if (member == nullptr) return std::nullopt;
-    return Address{member->host, member->bus_port};
-  };
+  events.address_of = [this](NodeId id) { return node_->AddressOf(id); };
   events.frame = [this](NodeId from, std::span<const std::string_view> fields,
                         const Bytes& source) {
     Step(FrameReceived{from, fields, source});
@@ -195,14 +172,22 @@ void Driver::Listen() {
   events.link_up = [this](NodeId peer) { Step(LinkUp{peer}); };
   events.link_lost = [this](NodeId peer) { Step(LinkLost{peer}); };
   events.activity = [this] { RefreshTime(); };
-  events.client_port = [this](const Address& address) { NoteClientPort(address); };
+  events.dial_failed = [this](const Address& address, std::string_view reason) {
+    if (auto error = seed_watch_->OnFailure(address, reason)) effects_.stop = std::move(error);
+  };
   events.clone = [this](const Address& address) {
     // An orderly stop would tell the peers that this node is off duty.
     Fatal({ErrorCode::kInvalid,
            fmt::format("another process, at {}, is node {} already: was its directory copied?",
                        ToString(address), FormatNodeId(directory_->id()))});
   };
-  bus_ = std::make_unique<Bus>(&loop_, &server_, std::move(events));
+  resolver_.emplace(&loop_, [this](const SeedLookUp& found) {
+    RefreshTime();
+    seed_watch_->OnFound(found);
+    bus_->OnFound(found);
+  });
+  bus_ = std::make_unique<Bus>(&loop_, &server_, &*resolver_, std::move(events));
+  seed_watch_.emplace(&server_, &*resolver_).LookUpNames();
   if (server_.options.KeepsBusClosed()) CloseBus();
   if (const auto before = OtherAddress()) bus_->AskFirst(*before);
   server_.list_links = [this] { return bus_->Links(); };
@@ -210,20 +195,6 @@ void Driver::Listen() {
   frame_sender_.emplace(bus_.get(), engine_.get(), &server_.bus);
   chores_.emplace(&server_, bus_.get(), clients_.get(), &*frame_sender_);
   ports_.Listen(&loop_, clients_.get(), bus_.get());
-}
-
-// If all other seeds are ports for clients, a node without a ring would wait for ever.
-void Driver::NoteClientPort(const Address& address) {
-  client_ports_.insert(address);
-  const auto leads_nowhere = [this, own = MakeHello().address](const Address& seed) {
-    return seed == own || client_ports_.contains(seed);
-  };
-  const std::vector<Address>& seeds = server_.options.seeds;
-  if (!node_->state().members.empty() || std::ranges::count(seeds, address) == 0 ||
-      !std::ranges::all_of(seeds, leads_nowhere))
-    return;
-  effects_.stop =
-      fmt::format("option 'seeds': bad value '{}': {}", ToString(address), kIsClientPort);
 }
 
 void Driver::StartHandles() {
@@ -245,6 +216,7 @@ void Driver::StartHandles() {
     auto* self = static_cast<Driver*>(timer->data);
     self->RefreshTime();
     self->chores_->Run();
+    self->seed_watch_->LookUpNames();
   };
   uv_timer_start(&chores_timer_, run_chores, Chores::kIntervalMs, Chores::kIntervalMs);
   signals_.Start(&loop_, [this](int number) { OnSignal(number); });

@@ -1,10 +1,11 @@
 // Log writes the process's log lines to standard output or a file, through spdlog. Each line is
-// short, reports one event, and is written at once. The loop's thread opens the log. Any thread may
-// write.
+// short, reports one event, and goes to a thread that writes it (log_writer.h). The loop's thread
+// opens the log. Any thread may write.
 #pragma once
 
 #include <fmt/format.h>
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,6 +20,11 @@ Result<void> OpenLog(const std::string& path, LogLevel level);
 void SetLogLevel(LogLevel level);
 
 void LogText(LogLevel level, std::string_view text);
+uint64_t DroppedLogLines();
+// Before the process ends: waits up to a second for the lines that are not written yet.
+void DrainLog();
+// Says on standard error why the process ends, unless that takes nothing for a second.
+void PrintFailure(const Status& status);
 
 template <typename... Arguments>
 void LogEvent(LogLevel level, fmt::format_string<Arguments...> format, Arguments&&... arguments) {

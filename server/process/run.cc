@@ -2,19 +2,22 @@
 
 #include <fmt/format.h>
 
+#include <csignal>
 #include <cstdio>
 #include <span>
 
 #include "server/memory/large_blocks.h"
 #include "server/options/options.h"
 #include "server/process/driver.h"
+#include "server/process/log.h"
+#include "server/process/sync_alarm.h"
 #include "server/process/version.h"
 
 namespace cartwheel {
 namespace {
 
 int ExitWith(const Status& status) {
-  std::fputs(fmt::format("cartwheel: {}\n", status.message).c_str(), stderr);
+  PrintFailure(status);
   return 1;
 }
 
@@ -31,10 +34,16 @@ int RunCommandLine(int argc, char** argv) {
     std::fputs(fmt::format("cartwheel {}\n", Version()).c_str(), stdout);
     return 0;
   }
+  // The call that meets these then fails, and its caller can say why.
+  std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN);
   SetUpLargeBlocks();
+  const SyncAlarm alarm;
   Result<std::unique_ptr<Driver>> driver = Driver::Open(std::move(*command_line));
   if (!driver) return ExitWith(driver.error());
-  return (*driver)->Run();
+  const int status = (*driver)->Run();
+  DrainLog();
+  return status;
 }
 
 }  // namespace cartwheel

@@ -6,7 +6,6 @@ namespace cartwheel {
 
 void Signals::Start(uv_loop_t* loop, std::function<void(int number)> handle) {
   handle_ = std::move(handle);
-  signal(SIGPIPE, SIG_IGN);
   const auto on_signal = [](uv_signal_t* from, int number) {
     static_cast<Signals*>(from->data)->handle_(number);
   };

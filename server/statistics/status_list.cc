@@ -1,5 +1,7 @@
 #include "server/statistics/status_list.h"
 
+#include "server/process/log.h"
+
 namespace cartwheel {
 
 std::vector<StatusEntry> CountersOf(const Server& server) {
@@ -83,7 +85,9 @@ std::vector<StatusEntry> CountersOf(const Server& server) {
           {"leaf-sums-mended", counters.leaf_sums_mended},
           {"log-cut-at-start", engine.log_cut},
           {"damaged-log-records-skipped", engine.damaged_skipped},
-          {"level", server.node->state().level}};
+          {"level", server.node->state().level},
+          {"foreign-rings", counters.foreign_rings},
+          {"log-lines-dropped", DroppedLogLines()}};
 }
 
 }  // namespace cartwheel

@@ -163,10 +163,11 @@ class Stage : public WorldObserver {
     options.min_latency_us = options.max_latency_us = kMs;
     world_ = std::make_unique<World>(options, this);
     world_->set_trace([this](const std::string& trace) {
-      if (tracing_ && trace.find("message ") == std::string::npos &&
-          trace.find("control ") == std::string::npos) {
-        Say("  " + trace);
+      // Pings, gossip and hearsay go on all the time, and concern no key.
+      for (const std::string_view background : {"message ", "control ", "hearsay: "}) {
+        if (trace.find(background) != std::string::npos) return;
       }
+      if (tracing_) Say("  " + trace);
     });
     for (int i = 0; i < options.nodes; ++i) world_->Start(i);
     for (int i = 0; i < 600 && !Formed(); ++i) world_->RunUntil(world_->now_us() + 100 * kMs);

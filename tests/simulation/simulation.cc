@@ -234,7 +234,7 @@ class Run : public WorldObserver {
         return others;
       }
     }
-    return std::nullopt;
+    return world_.Unreached();
   }
   bool Formed() const { return !Unformed(); }
 

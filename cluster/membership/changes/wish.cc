@@ -23,6 +23,7 @@ Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t fl
       if (HasComeTrue(ring, wish)) return Error(ErrorCode::kInvalid, "the pledges have ended");
       return WithLevel(state, wish.level, author);
     case Wish::Kind::kKey: return WithKey(state, wish.key, author);
+    case Wish::Kind::kMove: return WithAddresses(state, wish.addresses, author);
     case Wish::Kind::kFlush: break;
   }
   return WithFlush(state, wish.db, flush_time, author);
@@ -62,6 +63,7 @@ bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
     }
     case Wish::Kind::kPhase: return state.placement_version != wish.placement_version;
     case Wish::Kind::kDepart: return state.Find(ring.self())->status != MemberStatus::kLeaving;
+    case Wish::Kind::kMove:
     case Wish::Kind::kLevel: return ring.hash() != wish.state_hash;
     case Wish::Kind::kKey: return !state.key_is_provisional;
     case Wish::Kind::kFlush: break;

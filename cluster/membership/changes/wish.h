@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -26,7 +27,8 @@ struct Wish {
     kPhase,
     kDepart,
     kLevel,
-    kKey
+    kKey,
+    kMove
   } kind;
   uint64_t serial = 0;  // Decider numbers the wishes
   int64_t deadline_us = INT64_MAX;
@@ -39,8 +41,9 @@ struct Wish {
   QuorumSettings settings = {};               // kSettings
   uint64_t placement_version = 0;             // kPhase
   uint32_t level = 0;                         // kLevel
-  uint64_t state_hash = 0;                    // kLevel: the wish ends with this state
+  uint64_t state_hash = 0;                    // kLevel, kMove: the wish ends with this state
   ContextKey key = {};                        // kKey
+  std::map<NodeId, Address> addresses = {};   // kMove
 };
 
 // The next state, or why the ring refuses the wish. `flush_time` is a hybrid time, for kFlush.

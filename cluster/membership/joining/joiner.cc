@@ -14,6 +14,8 @@ constexpr int64_t kProbeMs = 200;    // between probes of a node without a ring
 constexpr int64_t kEagerMs = 10000;  // after that only every gossip-interval
 constexpr int64_t kRequestMs = 500;  // between two JoinRequests
 constexpr int64_t kFirstWaitLogMs = 1000;
+constexpr int kCalmIntervals = 10;
+constexpr size_t kMostProbed = 8;
 
 }  // namespace
 
@@ -21,7 +23,7 @@ void Joiner::Start(ControlStep step) {
   started_us_ = step.now.mono_us;
   if (ring_.ready()) return;
   next_wait_log_us_ = step.in_ms(kFirstWaitLogMs);
-  if (options_.bootstrap) {
+  if (options_.bootstrap && options_.replaces == 0) {
     target_.reset();
     return MakeRingOfOne(step, "bootstrap yes");
   }
@@ -66,8 +68,7 @@ void Joiner::MakeRingOfOne(ControlStep step, std::string_view why) {
 
 // --- probes ---
 
-void Joiner::Probe(ControlStep step, const Address& address) const {
-  const std::string asked = ToString(address);
+SeedProbe Joiner::MakeProbe(std::string_view asked) const {
   SeedProbe probe;
   probe.asked = asked;
   probe.node = ring_.self();
@@ -79,7 +80,18 @@ void Joiner::Probe(ControlStep step, const Address& address) const {
   probe.joining = join_op_.has_value();
   probe.replaces = Replaces();
   probe.release = options_.release;
-  step.SayTo(address, probe);
+  return probe;
+}
+
+void Joiner::Probe(ControlStep step, const Address& address) const {
+  step.SayTo(address, MakeProbe(ToString(address)));
+}
+
+void Joiner::ProbeSome(ControlStep step, std::vector<Address> addresses, size_t most) const {
+  for (size_t i = 0; i < std::min(addresses.size(), most); ++i) {
+    std::swap(addresses[i], addresses[i + random_->Below(addresses.size() - i)]);
+    Probe(step, addresses[i]);
+  }
 }
 
 void Joiner::ProbeAll(ControlStep step) {
@@ -89,20 +101,44 @@ void Joiner::ProbeAll(ControlStep step) {
   if (join_op_) Probe(step, join_op_->peer);
   if (ring_.ready()) return;
   if (target_ && !(join_op_ && join_op_->peer == target_->peer)) Probe(step, target_->peer);
-  for (const Address& seed : seeds_.Others()) {
+  for (const Address& seed : seeds_.Others(step.now.mono_us)) {
     if (!target_ || target_->peer != seed) Probe(step, seed);
   }
 }
 
-void Joiner::ProbeSomeSeed(ControlStep step) {
-  if (const std::optional<Address> seed = seeds_.Pick(random_)) Probe(step, *seed);
+void Joiner::LookAround(ControlStep step) {
+  const bool has_moved = sightings_.HasMoved();
+  const bool is_amiss =
+      has_moved || ring_.IsAlone() || !ring_.down().empty() || sightings_.foreign_rings() > 0;
+  if (!is_amiss && calm_intervals_-- > 0) return;
+  calm_intervals_ = kCalmIntervals - 1;
+  const std::vector<Address> seeds = seeds_.Others(step.now.mono_us);
+  std::vector<Address> silent;
+  for (const Member& member : ring_.state().members) {
+    if (member.id == ring_.self()) continue;
+    Address address = *sightings_.AddressOf(member.id);
+    if (has_moved) step.Say(member.id, false, MakeProbe(ToString(address)));
+    const bool is_seed = std::ranges::find(seeds, address) != seeds.end();
+    if (ring_.IsDown(member.id) && !is_seed) silent.push_back(std::move(address));
+  }
+  ProbeSome(step, seeds, is_amiss ? kMostProbed : 1);
+  ProbeSome(step, std::move(silent), kMostProbed);
+}
+
+void Joiner::NoteLookUp(Now now, const SeedLookUp& found) {
+  seeds_.NoteLookUp(found);
+  if (!ring_.ready()) next_probe_us_ = std::min(next_probe_us_, now.mono_us);
 }
 
 void Joiner::LogWaiting(ControlStep step) {
   next_wait_log_us_ = step.in_ms(kRepeatLogMs);
   std::vector<std::string> whom = seeds_.Describe(step.now.mono_us);
   if (target_) {
-    whom.insert(whom.begin(), ToString(target_->peer) + " (asked to be taken into its ring)");
+    whom.insert(
+        whom.begin(),
+        ToString(target_->peer) +
+            " (asked to be taken into its ring: that needs a majority of its members; start "
+            "them, or take the lost ones out with DYN.REMOVE and FORCE)");
   }
   step.Log(LogLevel::kNotice, fmt::format("waiting for a ring: {}", fmt::join(whom, ", ")));
 }
@@ -110,6 +146,8 @@ void Joiner::LogWaiting(ControlStep step) {
 void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
   if (from == ring_.self()) return AnsweredSelf(step, probe.asked);
   const ClusterState& state = ring_.state();
+  const Address asker{std::string(probe.host), probe.bus_port};
+  sightings_.NoteProbe(step, from, probe);
   SeedAnswer answer;
   answer.asked = probe.asked;
   answer.has_data = ring_.has_data();
@@ -124,14 +162,19 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
     answer.refusal = refusal;
     answer.refused_for_good =
         !refusal.empty() && (state.WasRemoved(probe.replaces) || !MayRun(state, probe.release));
+    const Member* const occupant = state.FindByBus(asker);
+    if (occupant != nullptr && !ring_.HasMember(from)) answer.occupant = occupant->id;
   } else {
+    seeds_.NoteAsker(step.now.mono_us, from, probe);
     answer.candidate = seeds_.IsFirst();
   }
   step.Say(from, true, answer);
+  if (probe.ring == 0 || probe.ring == state.ring_id || !ring_.ready() || probe.joining) return;
   // This node may have to join the asker's ring. Probe it to find out.
-  if (probe.ring != 0 && probe.ring != state.ring_id && ring_.ready() && !probe.joining &&
-      ShouldYieldTo(probe.ring, probe.members, probe.has_data)) {
-    Probe(step, {std::string(probe.host), probe.bus_port});
+  if (ShouldYieldTo(probe.ring, probe.members, probe.has_data)) return Probe(step, asker);
+  const bool it_yields = probe.members == 1 && !probe.has_data && refusal.empty();
+  if (!it_yields && !ring_.HasMember(from)) {
+    WarnOfRing(step, asker, probe.ring, refusal.empty() ? "neither is empty" : refusal);
   }
 }
 
@@ -140,7 +183,8 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedProbe& probe) {
 void Joiner::Receive(ControlStep step, NodeId from, const SeedAnswer& answer) {
   if (from == ring_.self()) return AnsweredSelf(step, answer.asked);
   const Address asked = ParseAddress(answer.asked).value_or(Address());
-  seeds_.NoteAnswer(step.now.mono_us, from, answer);
+  if (!ring_.ready()) seeds_.NoteAnswer(step.now.mono_us, from, asked, answer);
+  if (!answer.joining) sightings_.NoteRing(step, from, answer.ring);
   if (join_op_ && join_op_->peer == asked && AnsweredJoinOp(step, from, asked, answer)) return;
   if (!ring_.ready() && answer.ring == 0) {
     AnsweredWithoutRing(step, asked);
@@ -152,7 +196,7 @@ void Joiner::Receive(ControlStep step, NodeId from, const SeedAnswer& answer) {
 }
 
 void Joiner::AnsweredSelf(ControlStep step, std::string_view asked) {
-  seeds_.NoteSelf(asked);
+  seeds_.NoteSelf(ParseAddress(asked).value_or(Address()));
   if (join_op_ && ToString(join_op_->peer) == asked) {
     FinishJoinOp(step, Status{ErrorCode::kInvalid, fmt::format("{} is this node itself", asked)});
   }
@@ -177,6 +221,7 @@ void Joiner::AnsweredWithRing(ControlStep step, const Address& asked, const Seed
   give_up_join_us_ = INT64_MAX;
   if (target_ && target_->peer != asked && target_->ring != answer.ring) return;
   if (!target_ && join_op_ && join_op_->peer != asked) return;
+  if (LearnsOccupant(step, answer)) return;
   if (!answer.refusal.empty()) {
     if (answer.refused_for_good && !join_op_) step.effects->stop = answer.refusal;
     Refused(step, answer.refusal);
@@ -202,8 +247,24 @@ void Joiner::AnsweredWithRing(ControlStep step, const Address& asked, const Seed
 
 // --- joining ---
 
-// The member that this node wants to replace, from the current command or else from its options.
-NodeId Joiner::Replaces() const { return join_op_ ? join_op_->replaces : options_.replaces; }
+// A node of the memory engine has lost nothing with its directory but its id. So it takes the place
+// of the member at its address. Returns true if the answer was to a probe that did not say so.
+bool Joiner::LearnsOccupant(ControlStep step, const SeedAnswer& answer) {
+  if (!options_.programs.in_memory || options_.replaces != 0 || join_op_) return false;
+  if (answer.occupant == occupant_ || (answer.occupant == 0 && !answer.refused_for_good))
+    return false;
+  occupant_ = answer.occupant;
+  if (occupant_ == 0) return true;  // the ring has removed that member
+  step.Log(LogLevel::kNotice, fmt::format("member {} has this node's address: asking to replace it",
+                                          FormatNodeId(occupant_)));
+  return true;
+}
+
+// The member that this node wants to replace, from the current command or else from its start.
+NodeId Joiner::Replaces() const {
+  if (join_op_) return join_op_->replaces;
+  return options_.replaces != 0 ? options_.replaces : occupant_;
+}
 
 void Joiner::RequestJoin(ControlStep step, const Address& peer, uint64_t ring) {
   if (step.now.mono_us < next_request_us_) return;
@@ -225,6 +286,8 @@ void Joiner::Enter(ControlStep step, ClusterState state) {
   step.Log(LogLevel::kNotice, fmt::format("joined ring {:016x}, epoch {}, {} members",
                                           state.ring_id, state.epoch, state.members.size()));
   target_.reset();
+  occupant_ = 0;
+  calm_intervals_ = kCalmIntervals;
   decider_.Adopt(step, std::move(state));
   FinishJoinOp(step, Done{});
 }
@@ -255,8 +318,9 @@ bool Joiner::ShouldYieldTo(uint64_t ring, uint64_t members, bool has_data) const
 void Joiner::MetOtherRing(ControlStep step, const Address& asked, const SeedAnswer& answer) {
   const bool it_yields = answer.members == 1 && !answer.has_data &&
                          !(ring_.IsEmptyRingOfOne() && answer.ring < ring_.state().ring_id);
-  if (it_yields || answer.joining) return;
-  std::string why = "neither is empty";
+  const bool is_kept_out = ring_.state().FindByBus(asked) != nullptr;
+  if ((it_yields && !is_kept_out) || answer.joining) return;
+  std::string why = it_yields ? "it has the address of a member" : "neither is empty";
   if (ShouldYieldTo(answer.ring, answer.members, answer.has_data)) {
     why = answer.refusal.empty() ? SettingsConflict(options_, answer.settings) : answer.refusal;
     if (why.empty()) {
@@ -264,10 +328,14 @@ void Joiner::MetOtherRing(ControlStep step, const Address& asked, const SeedAnsw
       return;
     }
   }
+  WarnOfRing(step, asked, answer.ring, why);
+}
+
+void Joiner::WarnOfRing(ControlStep step, const Address& at, uint64_t ring, std::string_view why) {
   other_rings_->Log(
       step, fmt::format("{} is of another ring, {:016x}, than this node, {:016x}: they are not "
                         "mixed ({})",
-                        ToString(asked), answer.ring, ring_.state().ring_id, why));
+                        ToString(at), ring, ring_.state().ring_id, why));
 }
 
 // Gives up the ring of one: the node has no ring until the other one has taken it.

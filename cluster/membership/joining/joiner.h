@@ -7,12 +7,14 @@
 #include <optional>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/random.h"
 #include "base/status.h"
 #include "cluster/membership/changes/decider.h"
 #include "cluster/membership/control_step.h"
 #include "cluster/membership/joining/seeds.h"
+#include "cluster/membership/joining/sightings.h"
 #include "cluster/membership/own_ring.h"
 #include "cluster/ring/node_options.h"
 
@@ -30,11 +32,12 @@ class Joiner {
  public:
   // All of these outlive this. `other_rings` limits the warnings about rings that differ from ours.
   Joiner(const NodeOptions& options, Random* random, const OwnRing* ring, Decider* decider,
-         RareWarning* other_rings)
+         Sightings* sightings, RareWarning* other_rings)
       : options_(options),
         random_(random),
         ring_(*ring),
         decider_(*decider),
+        sightings_(*sightings),
         other_rings_(other_rings),
         seeds_(options) {}
 
@@ -47,8 +50,11 @@ class Joiner {
   void Start(ControlStep step);
   // DYN.JOIN, DYN.REPLACE.
   void Join(ControlStep step, uint64_t client_op_id, const JoinOperation& operation);
-  // A member does this now and then. That reveals a ring that was founded twice.
-  void ProbeSomeSeed(ControlStep step);
+  // A member calls this once in each gossip interval. Its probes reveal a ring that was founded
+  // twice, tell the others its new address, and find a node that replaces a member.
+  void LookAround(ControlStep step);
+  void NoteLookUp(Now now, const SeedLookUp& found);
+  void NoteRefusal(Now now, const Address& address) { seeds_.NoteRefusal(now.mono_us, address); }
 
   void Receive(ControlStep step, NodeId from, const SeedProbe& probe);
   void Receive(ControlStep step, NodeId from, const SeedAnswer& answer);
@@ -73,16 +79,20 @@ class Joiner {
 
   void ApplyStartRules(ControlStep step);
   void MakeRingOfOne(ControlStep step, std::string_view why);
+  SeedProbe MakeProbe(std::string_view asked) const;
   void Probe(ControlStep step, const Address& address) const;
+  void ProbeSome(ControlStep step, std::vector<Address> addresses, size_t most) const;
   void ProbeAll(ControlStep step);
   void LogWaiting(ControlStep step);
   void AnsweredSelf(ControlStep step, std::string_view asked);
   void AnsweredWithoutRing(ControlStep step, const Address& asked);
   void AnsweredWithRing(ControlStep step, const Address& asked, const SeedAnswer& answer);
+  bool LearnsOccupant(ControlStep step, const SeedAnswer& answer);
   NodeId Replaces() const;
   void RequestJoin(ControlStep step, const Address& peer, uint64_t ring);
   bool ShouldYieldTo(uint64_t ring, uint64_t members, bool has_data) const;
   void MetOtherRing(ControlStep step, const Address& asked, const SeedAnswer& answer);
+  void WarnOfRing(ControlStep step, const Address& at, uint64_t ring, std::string_view why);
   void Yield(ControlStep step, const Address& peer, uint64_t ring);
   bool AnsweredJoinOp(ControlStep step, NodeId from, const Address& asked,
                       const SeedAnswer& answer);
@@ -92,12 +102,15 @@ class Joiner {
   Random* const random_;
   const OwnRing& ring_;
   Decider& decider_;
+  Sightings& sightings_;
   RareWarning* const other_rings_;
 
   Seeds seeds_;
   std::optional<JoinTarget> target_;
   bool dirty_ = false;
   std::optional<JoinOp> join_op_;
+  NodeId occupant_ = 0;     // the member that this node replaces because it has its address
+  int calm_intervals_ = 0;  // until the next probes, if nothing is amiss
   int64_t started_us_ = 0;
   int64_t next_probe_us_ = INT64_MAX;
   int64_t next_request_us_ = 0;

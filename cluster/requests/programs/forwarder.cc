@@ -67,19 +67,20 @@ Operation* Forwarder::AllocateProgram(const NodeStep& step, uint64_t client,
 }
 
 // Sends the program to the first live node that has room. The nodes in `asked` have refused it, and
-// have written nothing.
+// have written nothing. A node that only a peer reaches gets the program through that peer.
 void Forwarder::PassOn(const NodeStep& step, Operation* op) {
   const uint16_t slot = op->slot();
+  const Homes& homes = context_->homes;
   const auto may_act = [&](NodeId node) {
-    if (op->FindAsked(node) != nullptr) return false;
-    if (node != context_->self()) return context_->liveness.IsAlive(node);
+    const NodeId way = homes.WayTo(node);
+    if (op->FindAsked(way != 0 ? way : node) != nullptr) return false;
+    if (node != context_->self()) return way != 0 || homes.MayBeHome(node);
     return op->when_full || !context_->replica.engine()->Full();
   };
   op->stage = Stage::kForwarded;
   const auto list = context_->ring->PreferenceList(slot);
-  auto able = std::find_if(list.begin(), list.end(), [&](NodeId node) {
-    return may_act(node) && !context_->homes.IsOffDuty(node);
-  });
+  auto able = std::find_if(list.begin(), list.end(),
+                           [&](NodeId node) { return may_act(node) && homes.MayBeHome(node); });
   if (able == list.end()) able = std::find_if(list.begin(), list.end(), may_act);
   if (able == list.end() && !op->asked.empty() && !op->when_full && !NeedsRoom(op->call)) {
     op->when_full = true;
@@ -91,17 +92,22 @@ void Forwarder::PassOn(const NodeStep& step, Operation* op) {
     return Finish(step, op, 0,
                   Status{ErrorCode::kFull, "no room on the nodes that store this key"});
   }
-  const NodeId first = context_->homes.Of(slot);
+  const NodeId first = homes.Of(slot);
   NodeId home = able != list.end() ? *able : first;
   if (first == context_->self() && home != first) ++context_->counters.disk_full_refusals;
   op->passed = home != first;  // the slot's usual home has no room
   if (home == context_->self() && !op->cleared) {
     // While reads switch, the old home may still be at work, so ask it first. It runs the program,
     // or says that it has stopped.
-    const NodeId before = context_->homes.OldHomeOf(slot);
+    const NodeId before = homes.OldHomeOf(slot);
     if (before != 0) home = before;
   }
   if (home == context_->self() && hand_over_->holds()) return Park(step, op, false);
+  if (const NodeId way = homes.WayTo(home); way != 0) {
+    home = way;
+  } else if (homes.IsInDoubt(home)) {
+    return Park(step, op, false);
+  }
   Lane& lane = lanes_[slot];
   if (!lane.waiting.empty() || (lane.in_flight > 0 && lane.home != home)) {
     // If nothing is in flight, only a deadline resumes the lane.
@@ -142,6 +148,8 @@ void Forwarder::SendProgram(const NodeStep& step, Operation* op, NodeId node) {
   }
   if (op->peer == 0) op->placement = context_->ring->in_motion() ? 0 : context_->placement();
   op->timeout_us = step.now.mono_us + operations_->StageUs(*op);
+  // If the home stays silent, the peers' verdict on it should be there at the timeout.
+  if (op->peer == 0) op->hedge_us = op->timeout_us - context_->timeouts.ReplicaUs() / 2;
   operations_->Schedule(*op);
   step.RequestWith(node,
                    ProgramRequest{.request = op->id,

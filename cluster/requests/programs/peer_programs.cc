@@ -32,7 +32,7 @@ void PeerPrograms::OnRequest(const NodeStep& step, NodeId from, const ProgramReq
   // The link may deliver a request twice: the first answer counts.
   if (!RememberProgram(from, request.request)) return;
   const bool hands_over = hand_over_->IsHandingOver(slot);
-  if (!hands_over && BelongsElsewhere(slot)) return refuse(ProgramStatus::kElsewhere);
+  if (!hands_over && BelongsElsewhere(request)) return refuse(ProgramStatus::kElsewhere);
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   if (const auto refusal = RefusalOf(request, waited_us)) return refuse(*refusal);
   const uint8_t r = std::clamp<uint8_t>(request.r, 1, context_->ring->n());
@@ -42,7 +42,9 @@ void PeerPrograms::OnRequest(const NodeStep& step, NodeId from, const ProgramReq
   const NodeId before = context_->homes.OldHomeOf(slot);
   const NodeId home = before != 0 ? before : context_->homes.Of(slot);
   const int most_passed = context_->homes.IsOffDuty(context_->self()) ? kMostPassed : 1;
-  const bool is_home = home == context_->self() || (before == 0 && request.passed >= most_passed);
+  const bool reaches = context_->liveness.IsAlive(home);
+  const bool is_home =
+      home == context_->self() || (before == 0 && reaches && request.passed >= most_passed);
   const int64_t sent_us = step.now.mono_us - waited_us - request.age_us;
   if (!hands_over && (!is_home || hand_over_->holds())) {
     Operation* op = operations_->AllocateAt(step, OperationType::kProgram, {slot, 0, 0});
@@ -60,12 +62,13 @@ void PeerPrograms::OnRequest(const NodeStep& step, NodeId from, const ProgramReq
     op->placement = request.placement;
     op->started_us = sent_us;
     operations_->AllowTransfer(op, op->call.size());
-    if (!is_home) {
+    if (!is_home && reaches) {
       forwarder_->SendProgram(step, op, home);
       return ProbeHome(step, op);
     }
     op->parked = true;
     held_.push_back(op->id);
+    if (!reaches) hearsay_->AskAbout(step, home);
     return;
   }
   home_->Run(step, slot, r, w,
@@ -84,11 +87,15 @@ bool PeerPrograms::RememberProgram(NodeId from, uint64_t request) {
   return true;
 }
 
-// While reads switch, only the new home takes the programs of a slot that moves.
-bool PeerPrograms::BelongsElsewhere(uint16_t slot) const {
+// While reads switch, only the new home takes the programs of a slot that moves. A coordinator
+// that knows this ring may send a program through any node, if it has no link to the home.
+bool PeerPrograms::BelongsElsewhere(const ProgramRequest& request) const {
   const Ring& ring = *context_->ring;
+  const uint16_t slot = request.slot;
+  const bool may_relay =
+      request.passed == 0 && request.epoch == context_->epoch() && context_->homes.AsksPeers();
   const bool moves = ring.phase() == MotionPhase::kSwitch && !ring.OtherReplicas(slot).empty();
-  return !Contains(ring.PreferenceList(slot), context_->self()) ||
+  return (!may_relay && !Contains(ring.PreferenceList(slot), context_->self())) ||
          (moves && context_->homes.Of(slot) != context_->self());
 }
 
@@ -138,8 +145,12 @@ void PeerPrograms::PassOnHeld(const NodeStep& step) {
   for (const uint64_t id : std::exchange(held_, {})) {
     Operation* const op = operations_->Find(id);
     if (op == nullptr) continue;
-    op->parked = false;
     const NodeId home = context_->homes.Of(op->slot());
+    if (home == context_->self() ? hand_over_->holds() : !context_->liveness.IsAlive(home)) {
+      held_.push_back(id);
+      continue;
+    }
+    op->parked = false;
     home == context_->self() ? forwarder_->RunForPeer(step, op)
                              : forwarder_->SendProgram(step, op, home);
   }

@@ -1,5 +1,6 @@
 // PeerPrograms receives the programs of peers that take this node for the home. It refuses a
-// program, gives it to the Home, passes it on to another home, or holds it during a hand-over.
+// program, gives it to the Home, or passes it on to another home. It holds the program during a
+// hand-over, and while it has no link to a home that may still be at work.
 #pragma once
 
 #include <absl/container/flat_hash_set.h>
@@ -12,6 +13,7 @@
 
 #include "cluster/context/node_context.h"
 #include "cluster/requests/home/hand_over.h"
+#include "cluster/requests/home/hearsay.h"
 #include "cluster/requests/home/home.h"
 #include "cluster/requests/operations/operation_table.h"
 #include "cluster/requests/programs/forwarder.h"
@@ -22,16 +24,17 @@ namespace cartwheel {
 class PeerPrograms {
  public:
   PeerPrograms(NodeContext* context, OperationTable* operations, const HandOver* hand_over,
-               RoundAnswers* answers, Home* home, Forwarder* forwarder)
+               Hearsay* hearsay, RoundAnswers* answers, Home* home, Forwarder* forwarder)
       : context_(context),
         operations_(operations),
         hand_over_(hand_over),
+        hearsay_(hearsay),
         answers_(answers),
         home_(home),
         forwarder_(forwarder) {}
 
   void OnRequest(const NodeStep& step, NodeId from, const ProgramRequest& request);
-  // The hand-over has ended. Sends the held programs to the homes that their slots have now.
+  // Sends the held programs to the homes that their slots have now, if they can go there.
   void PassOnHeld(const NodeStep& step);
   // Whether a peer's program that this node has passed on still lacks its answer.
   bool ServesPeers() const;
@@ -40,13 +43,14 @@ class PeerPrograms {
 
  private:
   bool RememberProgram(NodeId from, uint64_t request);
-  bool BelongsElsewhere(uint16_t slot) const;
+  bool BelongsElsewhere(const ProgramRequest& request) const;
   std::optional<ProgramStatus> RefusalOf(const ProgramRequest& request, int64_t waited_us);
   void ProbeHome(const NodeStep& step, Operation* op);
 
   NodeContext* context_;
   OperationTable* operations_;
   const HandOver* hand_over_;
+  Hearsay* hearsay_;
   RoundAnswers* answers_;
   Home* home_;
   Forwarder* forwarder_;

@@ -205,7 +205,8 @@ void WaitingClients::RenewTickets(const NodeStep& step) {
       const NodeId home =
           context_->homes.Of(context_->Locate(wait.key.db, wait.key.bytes).position.slot);
       const bool is_lost = home == context_->self() && room_->Find({home, ticket}) == nullptr;
-      if (wait.home == home && !is_lost) {
+      // A home that only a peer reaches cannot wake the client.
+      if (wait.home == home && !is_lost && context_->liveness.IsAlive(home)) {
         if (home != context_->self()) sums[home] += TicketSum(ticket);
         continue;
       }

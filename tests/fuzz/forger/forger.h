@@ -71,6 +71,8 @@ class Forger {
   void Fill(PopsSettled* m);
   void Fill(SilenceRequest* m);
   void Fill(SilenceResponse* m);
+  void Fill(ReachRequest* m);
+  void Fill(ReachResponse* m);
   void Fill(InquiryRequest* m);
   void Fill(InquiryResponse* m);
   void Fill(TicketsRequest* m);

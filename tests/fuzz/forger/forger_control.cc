@@ -106,6 +106,7 @@ void Forger::Fill(SeedAnswer* m) {
   m->settings.partitions = static_cast<uint32_t>(Number());
   m->settings.placement = static_cast<PlacementStrategy>(Number());
   m->refusal = Bytes();
+  m->occupant = Flag() ? 0 : Node();
 }
 void Forger::Fill(JoinRequest* m) {
   *m = {Mostly(known_.state->ring_id), AnyMember(), Flag() ? 0 : Node(), AnyRelease()};

@@ -150,6 +150,8 @@ std::string_view Forger::Pops() {
 void Forger::Fill(PopsSettled* m) { *m = {Epoch(), Names()}; }
 void Forger::Fill(SilenceRequest* m) { *m = {Epoch(), Node()}; }
 void Forger::Fill(SilenceResponse* m) { *m = {Node(), Mostly(UINT32_MAX)}; }
+void Forger::Fill(ReachRequest* m) { *m = {Request(), Epoch(), Node()}; }
+void Forger::Fill(ReachResponse* m) { *m = {Request(), Node(), Flag()}; }
 void Forger::Fill(DutyNotice* m) { *m = {Epoch(), Flag(), SentNow()}; }
 void Forger::Fill(DutyHeard* m) { *m = {Epoch(), SentNow()}; }
 void Forger::Fill(TicketWake* m) { *m = {Epoch(), Flag() ? 0 : Ticket()}; }
@@ -187,7 +189,8 @@ void Forger::Fill(ScanRequest* m) {
         Db(),
         Number() % (kCursorEnd + 2),
         Small<uint16_t>(kSlotCount - 1),
-        Flag() ? 10 : static_cast<uint32_t>(Number())};
+        Flag() ? 10 : static_cast<uint32_t>(Number()),
+        Flag()};
 }
 void Forger::Fill(ScanResponse* m) {
   m->request = Request();

@@ -34,20 +34,49 @@ enum class FaultKind : uint8_t {
   kBlackout,
   kOutage,
   kRestoredCopy,
+  kSilentLink,
+  kNewAddress,
+  kAllNewAddresses,
+  kSwappedAddresses,
   // The ring's operators.
   kJoin,
   kLeave,
   kRemove,
   kReplace,
 };
-inline constexpr size_t kFaultKinds = 27;
+inline constexpr size_t kFaultKinds = 31;
 
-inline constexpr std::array<std::string_view, kFaultKinds> kFaultNames = {
-    "delay",       "loss",       "duplicate", "reorder",      "one-way-cut",   "two-way-cut",
-    "bridge-cut",  "clog",       "half-open", "pause",        "slow-node",     "clock-jump",
-    "clock-drift", "crash",      "restart",   "commit-crash", "tail-loss",     "flipped-record",
-    "disk-full",   "wiped-data", "blackout",  "outage",       "restored-copy", "join",
-    "leave",       "remove",     "replace"};
+inline constexpr std::array<std::string_view, kFaultKinds> kFaultNames = {"delay",
+                                                                          "loss",
+                                                                          "duplicate",
+                                                                          "reorder",
+                                                                          "one-way-cut",
+                                                                          "two-way-cut",
+                                                                          "bridge-cut",
+                                                                          "clog",
+                                                                          "half-open",
+                                                                          "pause",
+                                                                          "slow-node",
+                                                                          "clock-jump",
+                                                                          "clock-drift",
+                                                                          "crash",
+                                                                          "restart",
+                                                                          "commit-crash",
+                                                                          "tail-loss",
+                                                                          "flipped-record",
+                                                                          "disk-full",
+                                                                          "wiped-data",
+                                                                          "blackout",
+                                                                          "outage",
+                                                                          "restored-copy",
+                                                                          "silent-link",
+                                                                          "new-address",
+                                                                          "all-new-addresses",
+                                                                          "swapped-addresses",
+                                                                          "join",
+                                                                          "leave",
+                                                                          "remove",
+                                                                          "replace"};
 
 inline std::string_view Name(FaultKind kind) { return kFaultNames[static_cast<size_t>(kind)]; }
 
@@ -63,16 +92,18 @@ class FaultSet {
  public:
   static FaultSet All() {
     FaultSet set;
-    set.bits_ = (1U << kFaultKinds) - 1;
+    set.bits_ = (uint64_t{1} << kFaultKinds) - 1;
     return set;
   }
-  void Add(FaultKind kind) { bits_ |= 1U << static_cast<uint32_t>(kind); }
-  void Remove(FaultKind kind) { bits_ &= ~(1U << static_cast<uint32_t>(kind)); }
-  bool Has(FaultKind kind) const { return (bits_ >> static_cast<uint32_t>(kind) & 1U) != 0; }
+  void Add(FaultKind kind) { bits_ |= BitOf(kind); }
+  void Remove(FaultKind kind) { bits_ &= ~BitOf(kind); }
+  bool Has(FaultKind kind) const { return (bits_ & BitOf(kind)) != 0; }
   bool empty() const { return bits_ == 0; }
 
  private:
-  uint32_t bits_ = 0;
+  static uint64_t BitOf(FaultKind kind) { return uint64_t{1} << static_cast<uint32_t>(kind); }
+
+  uint64_t bits_ = 0;
 };
 
 // Whether no fault of the set can give a slot two homes. All nodes then agree which nodes are down.

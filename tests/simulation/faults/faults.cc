@@ -91,6 +91,14 @@ void Nemesis::Strike(FaultKind kind) {
       Say(kind, Numbered(a) + "->" + Numbered(b));
       world_->network().HalfOpen(world_->now_us(), a, b, Between(2 * kSecond, 20 * kSecond));
       return;
+    case FaultKind::kSilentLink:
+      Say(kind, Numbered(a) + "->" + Numbered(b));
+      world_->network().Silence(a, b);
+      if (random_.Chance(1, 2)) world_->network().Silence(b, a);
+      return;
+    case FaultKind::kNewAddress: MoveOne(a); return;
+    case FaultKind::kAllNewAddresses: MoveAll(); return;
+    case FaultKind::kSwappedAddresses: Swap(a, b); return;
     case FaultKind::kPause:
       world_->Pause(a, world_->now_us() + LogBetween(10 * kMs, 60 * kSecond));
       return;
@@ -289,7 +297,9 @@ void Nemesis::Stop() {
   world_->ResumeAll();
   // A starting node checks all its records at once, so it finds any remaining damage.
   for (int i = 0; i < world_->size(); ++i) {
-    const bool restarts = world_->engine(i).HasDamaged() || world_->Ends(i);
+    // A node that still waits for a ring may have only outdated seeds.
+    const bool is_astray = has_moved_ && world_->IsUp(i) && !world_->node(i).serves();
+    const bool restarts = world_->engine(i).HasDamaged() || world_->Ends(i) || is_astray;
     if (restarts && world_->IsUp(i)) world_->Crash(i, Loss::kNothing);
   }
   for (int i = 0; i < world_->size(); ++i) {

@@ -51,6 +51,11 @@ class Nemesis {
   void BeginOutage();
   uint64_t HintsDelivered() const;
   void Worsen(FaultKind kind);
+  // Machines that change their addresses (moves.cc).
+  void MoveOne(int node);
+  void MoveAll();
+  void Swap(int a, int b);
+  void StartSoon(int node);
   // The ring's operators (ring_changes.cc).
   void StartSpare();
   void TellToLeave();
@@ -77,6 +82,7 @@ class Nemesis {
   Losses losses_;
   Random random_;
   bool over_ = false;
+  bool has_moved_ = false;  // some node has changed its address
   std::function<void()> on_loss_;
   std::vector<int64_t> away_until_us_;  // by node: the earliest time of its next start
   int64_t outage_until_us_ = 0;

@@ -60,5 +60,28 @@ TEST_F(APlannedRestart, RefusesNoProgramAndRunsNoneTwice) {
   EXPECT_EQ(sum, asked_);
 }
 
+// With R = 1 a home reads only its own copy. Its peers' regular pings come at any moment.
+TEST(AReturningHome, HasItsHintsBeforeItRunsPrograms) {
+  WorldOptions options;
+  options.nodes = 4;
+  options.settings.r = 1;
+  options.settings.w = 3;
+  options.anti_entropy = false;
+  SmallWorld ring(options);
+  const Key key{0, "counter"};
+  const uint16_t slot = PositionOf(key.db, key.bytes, ring.world.keys()).slot;
+  const int home = ring.world.IndexOf(ring.world.node(0).ring().Replicas(slot).front());
+  const int other = (home + 1) % options.nodes;
+  for (int count = 1; count <= 5; ++count) {
+    ring.world.Crash(home, Loss::kNothing);
+    ring.Run(2000 + 100 * count);
+    ring.Ask(other, {0, MakeProgram(key, {"incr", key.bytes})});
+    ring.world.Start(home);
+    ring.Run(100);
+    const Answer answer = ring.Ask(other, {0, MakeProgram(key, {"get", key.bytes})});
+    EXPECT_EQ(TextOf(std::get<ProgramAnswer>(answer.result).outcome.reply), std::to_string(count));
+  }
+}
+
 }  // namespace
 }  // namespace cartwheel::sim

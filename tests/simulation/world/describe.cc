@@ -7,12 +7,18 @@
 #include "commands/program_call.h"
 
 namespace cartwheel::sim {
+namespace {
+
+// Stories count nodes from 1.
+std::string NumberOf(NodeId node) { return std::to_string(node / 0x1111111111111111ULL); }
+
+}  // namespace
 
 std::string Describer::Name(const Actor& actor) {
   auto [it, fresh] = names_.try_emplace(actor);
   if (fresh) {
     const int birth = births_of_node_[actor.node]++;
-    it->second = std::to_string(actor.node / 0x1111111111111111ULL);
+    it->second = NumberOf(actor.node);
     it->second +=
         birth < 26 ? std::string(1, static_cast<char>('a' + birth)) : "z" + std::to_string(birth);
   }
@@ -154,6 +160,12 @@ struct Words {
   std::string operator()(const SilenceRequest&) const { return "is it silent?"; }
   std::string operator()(const SilenceResponse& m) const {
     return "silent for " + std::to_string(m.silent_us) + " us";
+  }
+  std::string operator()(const ReachRequest& m) const {
+    return "hearsay: do you hear " + NumberOf(m.node) + "?";
+  }
+  std::string operator()(const ReachResponse& m) const {
+    return (m.hears ? "hearsay: hears " : "hearsay: does not hear ") + NumberOf(m.node);
   }
   std::string operator()(const TicketReturn& m) const {
     return "return ticket " + std::to_string(m.ticket);

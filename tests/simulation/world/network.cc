@@ -16,6 +16,8 @@ constexpr int64_t kHandshakeStepUs = 5 * kMs;
 // How long it takes until unacknowledged data ends a connection.
 constexpr int64_t kMinNoticeUs = 200 * kMs;
 constexpr int64_t kMaxNoticeUs = 8000 * kMs;
+// The same on a silent connection to a node that is no member. The core does not watch those.
+constexpr int64_t kUnacknowledgedUs = 6000 * kMs;
 constexpr size_t kMaxWaiting = 10000;
 
 }  // namespace
@@ -23,19 +25,23 @@ constexpr size_t kMaxWaiting = 10000;
 Network::Network(int nodes, uint64_t seed, EventQueue* events, FaultHits* hits, Processes processes)
     : nodes_(nodes), processes_(std::move(processes)), random_(seed), events_(events), hits_(hits) {
   const size_t pairs = static_cast<size_t>(nodes * nodes);
-  connections_.resize(pairs);
+  connections_.resize(2 * pairs);
   paths_.resize(pairs);
   alive_.resize(static_cast<size_t>(nodes), false);
   for (int dialler = 0; dialler < nodes; ++dialler) {
     for (int acceptor = 0; acceptor < nodes; ++acceptor) {
-      connection(dialler, acceptor).dialler = dialler;
-      connection(dialler, acceptor).acceptor = acceptor;
+      for (const bool second : {false, true}) {
+        Connection& c = connection(dialler, acceptor, second);
+        c.dialler = dialler;
+        c.acceptor = acceptor;
+        c.is_second = second;
+      }
     }
   }
 }
 
-Network::Connection& Network::connection(int dialler, int acceptor) {
-  return connections_[static_cast<size_t>(dialler * nodes_ + acceptor)];
+Network::Connection& Network::connection(int dialler, int acceptor, bool second) {
+  return connections_[static_cast<size_t>((dialler * nodes_ + acceptor) * 2 + (second ? 1 : 0))];
 }
 
 int64_t Network::Between(int64_t low, int64_t high) {
@@ -47,22 +53,44 @@ int64_t Network::Latency() { return Between(weather_.min_latency_us, weather_.ma
 void Network::Send(int64_t now_us, int from, int to, bool response, std::string frame) {
   CHECK(from != to && to >= 0 && to < nodes_);
   ++sent_;
-  Connection& c = response ? connection(to, from) : connection(from, to);
-  if (c.state == ConnectionState::kUp) {
-    Transmit(now_us, &c, response, std::move(frame));
+  if (response) {
+    Connection* c = &connection(to, from);
+    if (c->state != ConnectionState::kUp || c->back.broken) {
+      Connection* const second = &connection(to, from, true);
+      if (second->state == ConnectionState::kUp) c = second;
+    }
+    // Otherwise the connection that the request came from is gone.
+    if (c->state == ConnectionState::kUp) Transmit(now_us, c, true, std::move(frame));
     return;
   }
-  if (response) return;  // the connection that the request came from is gone
-  if (c.state == ConnectionState::kDown) Dial(now_us, &c);
-  if (c.waiting.size() < kMaxWaiting) c.waiting.push_back(std::move(frame));
+  Connection& c = connection(from, to);
+  const bool is_down = c.state == ConnectionState::kDown;
+  const AtAddress found = is_down ? processes_.finds(from, to) : AtAddress::kPeer;
+  if (found != AtAddress::kUnknown) Request(now_us, &c, found, std::move(frame));
 }
 
-void Network::Dial(int64_t now_us, Connection* c) {
+void Network::SendToAddress(int64_t now_us, int from, int to, std::string frame) {
+  ++sent_;
+  const AtAddress found = processes_.finds(from, to);
+  const bool is_outdated = found == AtAddress::kAnotherNode || found == AtAddress::kNoMachine;
+  Connection& c = connection(from, to, is_outdated || connection(from, to).misses);
+  if (c.is_silent && found != AtAddress::kPeer) End(now_us + kUnacknowledgedUs, &c);
+  Request(now_us, &c, AtAddress::kPeer, std::move(frame));
+}
+
+void Network::Request(int64_t now_us, Connection* c, AtAddress found, std::string frame) {
+  if (c->state == ConnectionState::kUp) return Transmit(now_us, c, false, std::move(frame));
+  if (c->state == ConnectionState::kDown) Dial(now_us, c, found);
+  if (c->waiting.size() < kMaxWaiting) c->waiting.push_back(std::move(frame));
+}
+
+void Network::Dial(int64_t now_us, Connection* c, AtAddress found) {
   ++c->generation;
   c->state = ConnectionState::kDialling;
+  c->misses = found != AtAddress::kPeer;
   const Path& out = path(c->dialler, c->acceptor);
   const Path& in = path(c->acceptor, c->dialler);
-  const bool silent = out.cut || (in.cut && !in.dials_pass);
+  const bool silent = out.cut || (in.cut && !in.dials_pass) || found == AtAddress::kNoMachine;
   const int64_t takes_us = silent ? kDialTimeoutUs : 2 * Latency();
   c->dialled_us = now_us;
   AnswerLater(now_us + takes_us, *c, silent);
@@ -80,10 +108,8 @@ void Network::AnswerLater(int64_t time_us, const Connection& c, bool silent) {
 std::optional<LinkEvent> Network::Dialled(int64_t now_us, const Event& event) {
   Connection& c = connections_[event.a];
   if (c.generation != event.b || c.state != ConnectionState::kDialling) return std::nullopt;
-  if (event.flag || !alive_[static_cast<size_t>(c.acceptor)]) {
-    Close(&c);
-    return LinkEvent{c.dialler, c.acceptor, false};
-  }
+  if (event.flag || c.misses) return Lose(&c);
+  if (!alive_[static_cast<size_t>(c.acceptor)]) return Lose(&c, /*refused=*/true);
   if (processes_.stands_still(c.dialler) || processes_.stands_still(c.acceptor)) {
     const bool over = now_us - c.dialled_us >= kHandshakeTimeoutUs;
     AnswerLater(now_us + kHandshakeStepUs, c, over);
@@ -180,27 +206,47 @@ void Network::ResetLater(int64_t time_us, Connection* c) {
 std::optional<LinkEvent> Network::Reset(const Event& event) {
   Connection& c = connections_[event.a];
   if (c.generation != event.b || c.state != ConnectionState::kUp) return std::nullopt;
-  Close(&c);
-  return LinkEvent{c.dialler, c.acceptor, false};
+  return c.is_silent ? std::nullopt : Lose(&c);
+}
+
+void Network::End(int64_t time_us, Connection* c) {
+  if (c->state != ConnectionState::kUp) return;
+  c->outward.broken = c->back.broken = true;
+  c->reset_due = c->is_silent = false;
+  ResetLater(time_us, c);
+}
+
+std::optional<LinkEvent> Network::Lose(Connection* c, bool refused) {
+  Close(c);
+  if (c->is_second) return std::nullopt;
+  return LinkEvent{c->dialler, c->acceptor, false, refused};
+}
+
+void Network::HangUp(int64_t now_us, int dialler, int peer) {
+  for (const bool second : {false, true}) End(now_us, &connection(dialler, peer, second));
 }
 
 void Network::Close(Connection* c) {
   ++c->generation;
   c->state = ConnectionState::kDown;
+  c->misses = c->is_silent = false;
   c->waiting.clear();
 }
 
 void Network::NodeDown(int64_t now_us, int node) {
   alive_[static_cast<size_t>(node)] = false;
-  for (int peer = 0; peer < nodes_; ++peer) {
-    if (peer == node) continue;
-    Close(&connection(node, peer));
-    Connection& inbound = connection(peer, node);
-    if (inbound.state != ConnectionState::kUp) continue;
+  for (Connection& c : connections_) {
+    if (c.dialler == node) Close(&c);
     // The node's last frames may still arrive. The peer's frames reach nobody.
-    inbound.outward.broken = inbound.back.broken = true;
-    inbound.reset_due = false;
-    ResetLater(now_us + Latency(), &inbound);
+    if (c.acceptor == node && c.state == ConnectionState::kUp && !c.is_silent) {
+      End(now_us + Latency(), &c);
+    }
+  }
+}
+
+void Network::NodeMoved(int node) {
+  for (Connection& c : connections_) {
+    if (c.acceptor == node && c.state == ConnectionState::kDialling) c.misses = true;
   }
 }
 
@@ -222,6 +268,15 @@ void Network::HalfOpen(int64_t now_us, int dialler, int peer, int64_t noticed_us
   c.outward.broken = c.back.broken = true;
   c.outward.why = c.back.why = FaultKind::kHalfOpen;
   ResetLater(now_us + noticed_us, &c);
+}
+
+void Network::Silence(int dialler, int peer) {
+  for (const bool second : {false, true}) {
+    Connection& c = connection(dialler, peer, second);
+    if (c.state != ConnectionState::kUp) continue;
+    c.is_silent = c.outward.broken = c.back.broken = true;
+    c.outward.why = c.back.why = FaultKind::kSilentLink;
+  }
 }
 
 void Network::Break(int64_t now_us, int node) {

@@ -4,6 +4,9 @@
 // them. If a cut drops a frame, the connection delivers nothing after it. The nodes notice the lost
 // connection later. A lost connection loses its frames in flight. The network moves frames and does
 // not know their meaning. The world hands the network's events back to it.
+//
+// A node dials a member at the address that it knows, which may be outdated. A frame to an address
+// then takes a second connection of that pair, as on the server's bus.
 #pragma once
 
 #include <cstdint>
@@ -42,12 +45,22 @@ struct LinkEvent {
   int dialler = 0;
   int peer = 0;
   bool up = false;
+  bool refused = false;  // no process listens at the peer's address
+};
+
+// What is at the address that a dialler knows for a peer.
+enum class AtAddress : uint8_t {
+  kPeer,
+  kAnotherNode,
+  kNoMachine,
+  kUnknown,  // the dialler knows no address
 };
 
 // How the processes at both ends behave when a connection opens.
 struct Processes {
   std::function<bool(int node)> stands_still;    // it answers no hello then
   std::function<std::string(int node)> opening;  // the dialler's first frame; empty: none
+  std::function<AtAddress(int dialler, int peer)> finds = [](int, int) { return AtAddress::kPeer; };
 };
 
 class Network {
@@ -55,6 +68,10 @@ class Network {
   Network(int nodes, uint64_t seed, EventQueue* events, FaultHits* hits, Processes processes);
 
   void Send(int64_t now_us, int from, int to, bool response, std::string frame);
+  // Sends a request to the address that `to` has now.
+  void SendToAddress(int64_t now_us, int from, int to, std::string frame);
+  // The dialler closes its open connections to the peer.
+  void HangUp(int64_t now_us, int dialler, int peer);
 
   // Handle the events kDial, kDeliver and kReset. An outdated event has no effect.
   std::optional<LinkEvent> Dialled(int64_t now_us, const Event& event);
@@ -64,6 +81,8 @@ class Network {
   // The node's process ended. Its connections are gone, and its peers notice after a round trip.
   void NodeDown(int64_t now_us, int node);
   void NodeUp(int node) { alive_[static_cast<size_t>(node)] = true; }
+  // The node has a new address, so the dials that are under way fail.
+  void NodeMoved(int node);
 
   // Nothing gets from `from` to `to` until Mend or Heal. With `dials_pass`, new connections can
   // still open in the other direction.
@@ -76,6 +95,9 @@ class Network {
   void Clog(int from, int to, int64_t until_us);
   // Both ends keep the connection, but nothing passes. They notice after `noticed_us`.
   void HalfOpen(int64_t now_us, int dialler, int peer, int64_t noticed_us);
+  // Nothing passes on the open connections, and no end notices. They stay until HangUp, or until
+  // the dialler's process ends.
+  void Silence(int dialler, int peer);
   // Resets all the node's connections and drops their frames in flight. They may open again.
   void Break(int64_t now_us, int node);
   // Forgets every cut and clog. Broken connections stay broken until they are noticed.
@@ -98,6 +120,9 @@ class Network {
     ConnectionState state = ConnectionState::kDown;
     int64_t dialled_us = 0;
     bool reset_due = false;
+    bool is_second = false;  // it carries only frames to an address
+    bool misses = false;     // it is dialled at an address where the acceptor is not
+    bool is_silent = false;
     Direction outward;
     Direction back;
     std::deque<std::string> waiting;  // sent while dialling
@@ -110,17 +135,22 @@ class Network {
     int64_t clogged_until_us = 0;
   };
 
-  Connection& connection(int dialler, int acceptor);
+  Connection& connection(int dialler, int acceptor, bool second = false);
   Path& path(int from, int to) { return paths_[static_cast<size_t>(from * nodes_ + to)]; }
   const Path& path(int from, int to) const {
     return paths_[static_cast<size_t>(from * nodes_ + to)];
   }
-  void Dial(int64_t now_us, Connection* c);
+  void Request(int64_t now_us, Connection* c, AtAddress found, std::string frame);
+  void Dial(int64_t now_us, Connection* c, AtAddress found);
   void AnswerLater(int64_t time_us, const Connection& c, bool silent);
   void Transmit(int64_t now_us, Connection* c, bool back, std::string frame);
   void Arrive(int64_t time_us, const Connection& c, bool back, std::string frame);
   void ResetLater(int64_t time_us, Connection* c);
+  // Nothing more passes, and the dialler notices at `time_us`.
+  void End(int64_t time_us, Connection* c);
   void Close(Connection* c);
+  // Closes the connection. The core does not hear of the end of a second one.
+  std::optional<LinkEvent> Lose(Connection* c, bool refused = false);
   bool Chance(uint32_t ppm) { return ppm != 0 && random_.Chance(ppm, 1'000'000); }
   int64_t Latency();
   int64_t Between(int64_t low, int64_t high);

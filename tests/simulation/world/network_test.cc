@@ -17,7 +17,8 @@ class NetworkTest : public testing::Test {
                       [this](int node) {
                         return now_us_ < still_until_us_.at(static_cast<size_t>(node));
                       },
-                  .opening = [this](int) { return opening_; }}) {
+                  .opening = [this](int) { return opening_; },
+                  .finds = [this](int, int) { return found_; }}) {
     for (int i = 0; i < 3; ++i) network_.NodeUp(i);
   }
 
@@ -52,6 +53,7 @@ class NetworkTest : public testing::Test {
   FaultHits hits_;
   std::array<int64_t, 3> still_until_us_{};
   std::string opening_;
+  AtAddress found_ = AtAddress::kPeer;
   Network network_;
   int64_t now_us_ = 0;
 };
@@ -129,6 +131,35 @@ TEST_F(NetworkTest, AHalfOpenConnectionSwallowsBothWaysUntilNoticed) {
   EXPECT_EQ(Play(now_us_ + 4'900'000), "");
   EXPECT_EQ(Play(), "0-1 ");
   EXPECT_EQ(hits_.Of(FaultKind::kHalfOpen), 2U);
+}
+
+TEST_F(NetworkTest, ASilentConnectionStaysUntilItsDiallerHangsUp) {
+  Send(0, 1, "a");
+  Play();
+  network_.Silence(0, 1);
+  network_.NodeDown(now_us_, 1);
+  network_.NodeUp(1);
+  network_.Heal();
+  Send(0, 1, "b");
+  EXPECT_EQ(Play(), "");
+  network_.HangUp(now_us_, 0, 1);
+  EXPECT_EQ(Play(), "0-1 ");
+  Send(0, 1, "c");
+  EXPECT_EQ(Play(), "0+1 0>1:c ");
+}
+
+TEST_F(NetworkTest, OnlyAFrameToItsAddressReachesANodeThatHasMoved) {
+  for (const AtAddress found : {AtAddress::kAnotherNode, AtAddress::kNoMachine}) {
+    found_ = found;
+    Send(0, 1, "a");
+    EXPECT_EQ(Play(), "0-1 ");
+  }
+  network_.SendToAddress(now_us_, 0, 1, "probe");
+  EXPECT_EQ(Play(), "0+1 0>1:probe ");
+  Send(1, 0, "answer", true);
+  EXPECT_EQ(Play(), "1>0:answer ");
+  Send(0, 1, "b");
+  EXPECT_EQ(Play(), "0-1 ");
 }
 
 TEST_F(NetworkTest, AClogHoldsBackAndReleasesAll) {

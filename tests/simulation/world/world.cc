@@ -44,7 +44,8 @@ World::World(const WorldOptions& options, WorldObserver* observer)
       random_(options.seed),
       network_(options.nodes + options.spares, random_.Next(), &events_, &hits_,
                {.stands_still = [this](int node) { return StandsStill(at(node)); },
-                .opening = [this](int node) { return at(node).node->Opening(NowOf(node)); }}),
+                .opening = [this](int node) { return at(node).node->Opening(NowOf(node)); },
+                .finds = [this](int dialler, int peer) { return Finds(dialler, peer); }}),
       parser_(ParserLimits()) {
   network_.weather().min_latency_us = options.min_latency_us;
   network_.weather().max_latency_us = options.max_latency_us;
@@ -52,13 +53,13 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     const auto uptime_us = static_cast<int64_t>(random_.Below(1'000'000'000'000));
     nodes_.push_back(std::make_unique<SimNode>(options.sync, uptime_us));
     SimNode& n = at(i);
+    n.installed = options.release;
     NodeOptions& o = n.options;
     o.id = IdOf(i);
     o.self.id = o.id;
-    o.self.host = BusAddress(i).host;
+    o.self.host = "10.0.0." + std::to_string(i + 1);
     o.self.port = static_cast<uint16_t>(7000 + i);
-    o.self.bus_port = BusAddress(i).port;
-    for (int seed = 0; seed < options.nodes; ++seed) o.seeds.push_back(BusAddress(seed));
+    o.self.bus_port = static_cast<uint16_t>(17000 + i);
     o.settings = options.settings;
     o.context_key = KeyFrom(options.seed);
     o.tombstone_min_age_ms = options.tombstone_min_age_ms;
@@ -75,13 +76,12 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     });
     BreakEngine(i);
   }
+  for (int i = 0; i < size(); ++i) {
+    for (int seed = 0; seed < founders(); ++seed) at(i).options.seeds.push_back(BusAddress(seed));
+  }
 }
 
 World::~World() = default;
-
-Address World::BusAddress(int node) {
-  return {"10.0.0." + std::to_string(node + 1), static_cast<uint16_t>(17000 + node)};
-}
 
 int World::IndexOf(NodeId id) const {
   for (int i = 0; i < size(); ++i) {
@@ -105,13 +105,8 @@ std::optional<uint32_t> World::LeftOver(int node) const {
 void World::Start(int node) {
   SimNode& n = at(node);
   CHECK(n.node == nullptr && !n.is_gone);
-  if (!n.was_started && node >= founders()) {
-    // The node's operator names the current members as seeds.
-    n.options.seeds.clear();
-    for (int seed = 0; seed < size(); ++seed) {
-      if (!IsOut(seed)) n.options.seeds.push_back(BusAddress(seed));
-    }
-  }
+  // The node's operator names the current members as seeds.
+  if (!n.was_started && node >= founders()) n.options.seeds = RingAddresses();
   n.was_started = true;
   const bool forgotten = options_.mutant == Mutant::kControlForgotten;
   n.options.seed = random_.Next();
@@ -309,6 +304,7 @@ void World::Apply(int node, Deferred input) {
     if (link->up) {
       Feed(node, LinkUp{IdOf(link->peer)});
     } else {
+      if (link->refused) n.node->NoteRefusal(NowOf(node), BusAddress(link->peer));
       Feed(node, LinkLost{IdOf(link->peer)});
     }
     return;

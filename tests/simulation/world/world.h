@@ -54,6 +54,7 @@ struct WorldOptions {
   int spares = 0;  // nodes that may join later
   uint64_t seed = 1;
   ClusterSettings settings;
+  Release release = kThisRelease;  // of all nodes, until Install
   SyncPolicy sync = SyncPolicy::kEverySecond;
   int64_t min_latency_us = 100;
   int64_t max_latency_us = 1500;
@@ -148,6 +149,17 @@ class World {
     on_control_ = std::move(on_control);
   }
 
+  // --- addresses (world_addresses.cc) ---
+  // The node's machine vanishes without a word to its peers. The node's next start is at an address
+  // that no node has had.
+  void Move(int node);
+  // Both processes end. Each starts next at the address of the other.
+  void SwapAddresses(int a, int b);
+  // At its next start, every node has the present addresses of the ring's nodes as its seeds.
+  void UpdateSeeds();
+  // Says which node takes a member for down, or has an outdated address of it in its state.
+  std::optional<std::string> Unreached() const;
+
   // --- faults ---
   Network& network() { return network_; }
   SimClock& clock(int node) { return at(node).clock; }
@@ -202,7 +214,6 @@ class World {
   const std::optional<std::string>& broken() const { return broken_; }
 
  private:
-  static Address BusAddress(int node);
   struct Packet {
     NodeId to = 0;
     bool response = false;
@@ -253,6 +264,10 @@ class World {
   bool StandsStill(const SimNode& n) const {
     return n.paused_until_us > now_us_ || n.busy_until_us > now_us_;
   }
+  Address BusAddress(int node) const;
+  int NodeAt(const Address& address) const;  // -1: none
+  std::vector<Address> RingAddresses() const;
+  AtAddress Finds(int dialler, int peer) const;
   void Happen(const Event& event);
   void Defer(int node, Deferred input);
   void Resume(int node);
@@ -299,6 +314,7 @@ class World {
   std::function<void(Delivery*)> tamper_;
   std::function<void(int)> on_control_;
   bool is_mixed_ = false;
+  int moves_ = 0;
   Describer describer_;
   SlotWatch slot_watch_;
   std::optional<std::string> broken_;

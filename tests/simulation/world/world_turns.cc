@@ -45,6 +45,9 @@ void World::EndTurn(int node) {
   if (!dies || early) {
     const Sequences reached =
         early ? Sequences{UINT64_MAX, UINT64_MAX, UINT64_MAX} : n.engine.sequences();
+    for (const NodeId silent : effects_.silent_links) {
+      if (const int peer = IndexOf(silent); peer >= 0) network_.HangUp(now_us_, node, peer);
+    }
     for (const Send& send : effects_.outbox.sends) {
       Packet packet{send.to, send.response, effects_.outbox.CopyFrame(send)};
       if (MayLeave(send.after, send.synced, reached)) {
@@ -55,11 +58,9 @@ void World::EndTurn(int node) {
       n.waiting.push_back({send.after, send.synced, std::move(packet)});
     }
     for (SendToAddress& send : effects_.sends_to_address) {
-      for (int peer = 0; peer < size(); ++peer) {
-        if (peer == node || BusAddress(peer) != send.to) continue;
-        network_.Send(now_us_, node, peer, false, std::move(send.frame));
-        break;
-      }
+      const int peer = NodeAt(send.to);
+      if (peer < 0 || peer == node) continue;
+      network_.SendToAddress(now_us_, node, peer, std::move(send.frame));
     }
     // Answers leave last, because the observer may submit more operations.
     const std::vector<Answer> answers = std::move(effects_.answers);

@@ -275,6 +275,12 @@ void CheckLevel1(Frames* frames) {
   frames->Check("LevelAnswer-waits", LevelAnswer{.request = kRequest, .waits_for_delay = true,
       .release = release});
   frames->Check("Unsupported", Unsupported{.head = "head"});
+  frames->Check("SeedAnswer", SeedAnswer{.asked = "asked", .ring = kRing,
+      .settings = SettledRing().settings, .refusal = "refusal", .occupant = kNodeC});
+  frames->Check("ScanRequest", ScanRequest{.request = kRequest, .epoch = kEpoch, .db = kDb,
+      .cursor = 400, .last_slot = kSlot, .count = 300, .lean = true});
+  frames->Check("ReachRequest", ReachRequest{.request = kRequest, .epoch = kEpoch, .node = kNodeB});
+  frames->Check("ReachResponse", ReachResponse{.request = kRequest, .node = kNodeB, .hears = true});
 }
 // clang-format on
 

@@ -22,7 +22,6 @@ class Cluster {
  public:
   struct Node {
     NodeOptions options;
-    std::vector<Address> aliases;  // other names of its address
     std::string disk;
     uint32_t stored_level = 0;
     bool up = false;
@@ -75,7 +74,17 @@ class Cluster {
     node.departed = false;
     node.membership->SetHasData(node.has_data);
     Call(id, [this](Membership* m, Effects* effects) { m->Start(now(), effects); });
+    for (const auto& [name, found] : names_) node.membership->NoteLookUp(now(), found);
   }
+  // From now on the name has these hosts.
+  void SetName(const std::string& name, std::vector<std::string> hosts) {
+    const SeedLookUp& found = names_[name] = {name, std::move(hosts), "no such name"};
+    for (const auto& [id, node] : nodes_) {
+      if (node.up) node.membership->NoteLookUp(now(), found);
+    }
+  }
+  // While no node runs there, the address refuses connections. Other addresses stay silent.
+  void SetRefusing(const Address& address) { refusing_.insert(address); }
   void Crash(NodeId id) { nodes_.at(id).up = false; }
   // It crashes, and the others notice.
   void Lose(NodeId id) {
@@ -210,23 +219,26 @@ class Cluster {
       node.answers[answer.id] = std::move(answer);
     }
     for (const Send& send : effects.outbox.sends) {
-      // Our own link is dialled at the address that our state has for the peer.
+      // Our own link is dialled at the address that we know for the peer.
       if (!send.response) {
         const Member* member = node.state().Find(send.to);
         // The link to a former member is still up.
         EXPECT_TRUE(member != nullptr || node.state().WasRemoved(send.to))
             << "a request to a node whose address is not known";
         if (!nodes_.contains(send.to)) continue;
-        const uint16_t port = nodes_.at(send.to).options.self.bus_port;
-        if (member != nullptr && port != member->bus_port) continue;
+        const std::optional<Address> dialled = node.membership->sightings().AddressOf(send.to);
+        if (dialled && dialled != nodes_.at(send.to).address()) continue;
       }
       Post({id, send.to, std::string(effects.outbox.FrameOf(send))});
     }
     for (SendToAddress& send : effects.sends_to_address) {
-      for (const auto& [to, peer] : nodes_) {
-        const bool alias =
-            std::find(peer.aliases.begin(), peer.aliases.end(), send.to) != peer.aliases.end();
-        if (peer.up && (alias || peer.address() == send.to)) Post({id, to, send.frame});
+      const auto there = std::ranges::find_if(nodes_, [&send](const auto& entry) {
+        return entry.second.up && entry.second.address() == send.to;
+      });
+      if (there != nodes_.end()) {
+        Post({id, there->first, send.frame});
+      } else if (refusing_.contains(send.to)) {
+        node.membership->NoteRefusal(now(), send.to);
       }
     }
     if (effects.stop) {
@@ -266,6 +278,8 @@ class Cluster {
   uint64_t loss_percent_ = 0;
   bool has_liar_ = false;
   std::map<NodeId, Node> nodes_;
+  std::map<std::string, SeedLookUp> names_;
+  std::set<Address> refusing_;
   std::map<std::pair<int64_t, uint64_t>, Packet> packets_;
   std::set<std::pair<NodeId, NodeId>> cuts_;
   std::map<std::pair<uint64_t, uint64_t>, ClusterState> states_;  // all that anybody ever had

@@ -34,9 +34,10 @@ TEST(MembershipStart, ASeedThatIsTheNodeUnderAnotherNameIsRecognised) {
   Cluster cluster;
   Cluster::Node& node = cluster.Add(1, {});
   node.options.seeds = {{"localhost", 17001}};
-  node.aliases = node.options.seeds;
   cluster.Boot(1);
+  cluster.Run(1'000);
   EXPECT_FALSE(cluster[1].membership->ready());
+  cluster.SetName("localhost", {"10.0.0.1"});
   cluster.Run(1'000);
   EXPECT_TRUE(cluster.OneRing({1}));
 }

@@ -1,0 +1,82 @@
+#include "cluster/membership/joining/sightings.h"
+
+#include <set>
+#include <string>
+#include <utility>
+
+namespace cartwheel {
+
+std::optional<Address> Sightings::StatedAddressOf(NodeId member) const {
+  const Member* const known = ring_.state().Find(member);
+  if (known == nullptr) return std::nullopt;
+  return Address{known->host, known->bus_port};
+}
+
+std::optional<Address> Sightings::AddressOf(NodeId member) const {
+  std::optional<Address> stated = StatedAddressOf(member);
+  const auto moved = moves_.find(member);
+  return moved != moves_.end() && stated == moved->second.from ? moved->second.to : stated;
+}
+
+bool Sightings::HasMoved() const {
+  return StatedAddressOf(ring_.self()) != Address{options_.self.host, options_.self.bus_port};
+}
+
+void Sightings::NoteProbe(ControlStep step, NodeId from, const SeedProbe& probe) {
+  if (!probe.joining) NoteRing(step, from, probe.ring);
+  const std::optional<Address> stated = StatedAddressOf(from);
+  Address announced{std::string(probe.host), probe.bus_port};
+  if (!stated || !ring_.IsOurs(probe.ring) || !IsName(announced.host) || announced.port == 0)
+    return;
+  if (announced == *stated) {
+    moves_.erase(from);
+    return;
+  }
+  Move& move = moves_[from];
+  if (move.from != *stated || move.to != announced) {
+    move = {*stated, std::move(announced), step.now.mono_us};
+  }
+  move.last_us = step.now.mono_us;
+}
+
+// A member may show another id for a moment, when its ring is made anew by force.
+void Sightings::NoteRing(ControlStep step, NodeId from, uint64_t ring) {
+  strangers_.erase(from);
+  const bool is_foreign =
+      ring_.ready() && ring != 0 && !ring_.IsOurs(ring) && !ring_.HasMember(from);
+  if (is_foreign && strangers_.size() < kMostStrangers) strangers_[from] = {ring, step.now.mono_us};
+  CountRings();
+}
+
+void Sightings::CountRings() {
+  std::set<uint64_t> rings;
+  for (const auto& [node, stranger] : strangers_) rings.insert(stranger.ring);
+  foreign_rings_ = rings.size();
+}
+
+void Sightings::Tick(ControlStep step) {
+  const int64_t interval_us = options_.gossip_interval_ms * 1000;
+  const int64_t old_us = step.now.mono_us - kHoldsIntervals * interval_us;
+  std::erase_if(strangers_, [&](const auto& entry) {
+    const Stranger& stranger = entry.second;
+    return stranger.last_us < old_us || ring_.HasMember(entry.first) || ring_.IsOurs(stranger.ring);
+  });
+  CountRings();
+  std::erase_if(moves_, [&](const auto& entry) {
+    return entry.second.last_us < old_us || StatedAddressOf(entry.first) != entry.second.from;
+  });
+  // One probe may be stale. And a member that has moved alone needs no help.
+  Wish wish{.kind = Wish::Kind::kMove,
+            .deadline_us = step.in_ms(2 * options_.replica_timeout_ms),
+            .state_hash = ring_.hash()};
+  for (const auto& [member, move] : moves_) {
+    const bool is_sure = move.last_us - move.first_us >= interval_us / 2 &&
+                         step.now.mono_us - move.last_us <= 2 * interval_us;
+    if (is_sure && wish.addresses.size() < kMostMoves) wish.addresses[member] = move.to;
+  }
+  if (wish.addresses.empty() || decider_.Wishes(Wish::Kind::kMove)) return;
+  if (HasMoved()) wish.addresses[ring_.self()] = {options_.self.host, options_.self.bus_port};
+  decider_.Submit(step, std::move(wish));
+}
+
+}  // namespace cartwheel

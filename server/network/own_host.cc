@@ -1,0 +1,71 @@
+#include "server/network/own_host.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "server/network/hosts.h"
+
+namespace cartwheel {
+namespace {
+
+// The hosts beyond loopback at which the node listens, in the order of `bind`.
+std::vector<std::string> ListeningHosts(const std::vector<std::string>& bind) {
+  std::vector<std::string> hosts;
+  for (const std::string& bound : bind) {
+    if (!IsWildcard(bound)) {
+      if (!IsLoopback(bound)) hosts.push_back(bound);
+      continue;
+    }
+    for (const std::string& ip : OwnIps()) {
+      if (IsIpv6(ip) == IsIpv6(bound)) hosts.push_back(ip);
+    }
+  }
+  return hosts;
+}
+
+std::optional<std::string> HostTowards(const std::vector<Address>& seeds,
+                                       const std::vector<std::string>& hosts) {
+  for (const Address& seed : seeds) {
+    for (const std::string& ip : LookUpHost(seed.host).value_or(std::vector<std::string>())) {
+      std::optional<std::string> source = SourceFor(ip);
+      if (source && std::ranges::find(hosts, *source) != hosts.end()) return source;
+    }
+  }
+  return std::nullopt;
+}
+
+bool IsOnAnotherMachine(const Address& seed) {
+  return IsNumericHost(seed.host) && !IsLoopback(seed.host) && !IsWildcard(seed.host) &&
+         SourceFor(seed.host) != seed.host;
+}
+
+std::string PickOwnHost(const std::vector<std::string>& bind, const std::vector<Address>& seeds) {
+  const std::string& first = bind.front();
+  if (!IsWildcard(first) && !IsLoopback(first)) return first;
+  const std::vector<std::string> hosts = ListeningHosts(bind);
+  if (hosts.size() > 1) return HostTowards(seeds, hosts).value_or(hosts.front());
+  if (!hosts.empty()) return hosts.front();
+  if (IsLoopback(first)) return first;
+  return IsIpv6(first) ? "::1" : "127.0.0.1";
+}
+
+}  // namespace
+
+Result<std::string> ChooseOwnHost(const std::string& announced,
+                                  const std::vector<std::string>& bind,
+                                  const std::vector<Address>& seeds) {
+  const bool is_given = !announced.empty() && !IsWildcard(announced);
+  const std::string host = is_given ? announced : PickOwnHost(bind, seeds);
+  if (!IsLoopback(host) || seeds.empty() || !std::ranges::all_of(seeds, IsOnAnotherMachine)) {
+    return host;
+  }
+  return Error(
+      ErrorCode::kInvalid,
+      fmt::format("this node would announce {}, which the machine of the seed {} cannot dial: "
+                  "give the options 'bind' and 'announce-host' an address that it can",
+                  host, ToString(seeds.front())));
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,19 @@
+// Chooses the host that a node announces. A peer must reach this node there, and no other. So it is
+// never a wildcard, nor loopback if the seeds are on other machines.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "cluster/api/types.h"
+
+namespace cartwheel {
+
+// `announced` is the option, or empty. If the machine has several addresses to choose from, this
+// looks up the seeds' names, and may block.
+Result<std::string> ChooseOwnHost(const std::string& announced,
+                                  const std::vector<std::string>& bind,
+                                  const std::vector<Address>& seeds);
+
+}  // namespace cartwheel
