@@ -34,7 +34,7 @@ add_test(NAME unit_chaos COMMAND unit_chaos)
 set_tests_properties(unit_chaos PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)
 
 file(GLOB_RECURSE scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
-foreach(script ${scripts})
+foreach(script ${scripts} ${CMAKE_CURRENT_SOURCE_DIR}/machines/soak_cuts.py)
   get_filename_component(name ${script} NAME_WE)
   string(REGEX REPLACE "^test" "process" name ${name})
   if(SANITIZE AND name MATCHES "process_(overload|recovery|redis_suite|stalls)")
@@ -51,6 +51,7 @@ foreach(script ${scripts})
     set_tests_properties(${name} PROPERTIES PROCESSORS 2)
   endif()
 endforeach()
+set_tests_properties(soak_cuts PROPERTIES LABELS soak TIMEOUT 3600)
 # No test asserts a time (speed.py), so all run side by side. These take gigabytes, one at a time.
 foreach(name large_values overload unusual_clients)
   if(TEST process_${name})
@@ -66,7 +67,7 @@ set_tests_properties(process_examples process_node process_sessions PROPERTIES
   RESOURCE_LOCK node_packages)
 # The longest tests begin first.
 foreach(name redis_suite ring_changes chaos unusual_clients ring_errors cache power_loss
-    dynamo bank)
+    dynamo bank one_cut_link links)
   if(TEST process_${name})
     set_tests_properties(process_${name} PROPERTIES COST 1000)
   endif()

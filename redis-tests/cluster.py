@@ -95,8 +95,8 @@ def encoded(*arguments):
 class Connection:
     """A client connection that sends arrays of bulk strings and reads RESP2 and RESP3."""
 
-    def __init__(self, port, timeout=20):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
+    def __init__(self, port, timeout=20, host="127.0.0.1"):
+        self.socket = socket.create_connection((host, port), timeout=timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.buffer = b""
 
@@ -245,15 +245,18 @@ class Node:
         self.environment = {}  # added to this process's environment
         self.binary = BINARY
 
-    def start(self):
+    def command(self):
         command = [self.binary, "--port", str(self.port), "--bus-port", str(self.bus_port),
                    "--dir", self.directory]
         if self.seeds:
             command += ["--seeds", self.seeds]
         for name, value in self.options.items():
             command += ["--" + name.replace("_", "-"), str(value)]
+        return command
+
+    def start(self):
         with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT,
+            self.process = subprocess.Popen(self.command(), stdout=log, stderr=subprocess.STDOUT,
                                             stdin=subprocess.DEVNULL,
                                             env=dict(os.environ, **self.environment))
 

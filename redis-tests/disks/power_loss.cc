@@ -19,6 +19,7 @@
 // Tests of failures put one of these words into $POWER_LOSS_JOURNAL.fail:
 //   full  allocations find no room, and a write stops at the end of its file
 //   sync  syncs fail
+//   hang  syncs wait until the word is gone
 //   read  pread fails
 // $POWER_LOSS_BOOT names a file that replaces the kernel's boot id. With $POWER_LOSS_LIES=1 the
 // disk lies: the shim notes no syncs. With $POWER_LOSS_KILL_AT=n the process gets a kill -9 at its
@@ -269,6 +270,7 @@ int SyncNoted(int fd, const Call& call) {
     errno = EIO;
     return -1;
   }
+  while (Fails("hang")) usleep(50'000);
   const int result = call();
   lock.lock();
   if (result == 0 && !shim.lies) Note(names ? 'D' : 'S', file, reached, 0, "", "");

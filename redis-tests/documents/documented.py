@@ -89,10 +89,10 @@ class Checkout:
 class Shell:
     """A bash whose output is a terminal: redis-cli writes for people there."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, start=subprocess.Popen):
         self.output, end = pty.openpty()
         path = "%s/bin:%s" % (directory, os.environ["PATH"])
-        self.process = subprocess.Popen(
+        self.process = start(
             ["bash", "--norc", "-o", "pipefail"], stdin=subprocess.PIPE, stdout=end, stderr=end,
             cwd=directory, env=dict(os.environ, TERM="dumb", PATH=path), start_new_session=True)
         os.close(end)
@@ -110,7 +110,7 @@ class Shell:
         return int(ended[1]), said[:ended.start()]
 
     def close(self):
-        self.process.kill()
+        os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
         self.process.stdin.close()
         os.close(self.output)

@@ -1,6 +1,7 @@
 """Follows an operator's pages on one ring: deploying, monitoring, moving and operating.
 
-Each machine of the pages is a loopback address and a directory."""
+Each machine of the pages is a loopback address and a directory. The commands that need real
+machines are left to redis-tests/machines/test_deploying.py."""
 
 import os
 import re
@@ -59,7 +60,8 @@ class Machines(PageTest):
         return expected
 
     def test_the_life_of_a_ring(self):
-        self.follow(self.checkout.read("docs/deploying.md"), least=10)
+        first_ring = self.checkout.read("docs/deploying.md").partition("\n## Firewall")[0]
+        self.follow(first_ring, least=10)
         self.follow(self.checkout.read("docs/monitoring.md"), least=3)
         moved = self.move()
         self.follow(self.checkout.read("docs/operating.md"), least=15)
