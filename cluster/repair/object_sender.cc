@@ -111,13 +111,7 @@ void ObjectSender::SendNext(const NodeStep& step, uint64_t number, Job* job) {
   const std::string_view image = (*found)->image;
   if (!HasOutline(image) && !engine->Fetch(image)) return;
   const Need need = NeedOf(image, step.now.wall_ms);
-  if (need == Need::kWait) {
-    // Treat the object as lost. The next comparison finds it again.
-    ++job->in_flight;
-    const int64_t now_us = step.now.mono_us;
-    flights_[++last_request_] = {number, 0, now_us, now_us + context_->timeouts.ReplicaUs()};
-    return;
-  }
+  if (need == Need::kWait) return;  // the next comparison finds it again
   // A damaged record must not spread.
   const auto record = engine->Fetch(image) ? ReadIntact(image) : std::nullopt;
   if (!record) return;

@@ -65,6 +65,20 @@ TEST(AntiEntropyTest, AWriteOnItsWayIsNoDifference) {
   EXPECT_TRUE(peers.Equal());
 }
 
+TEST(AntiEntropyTest, ARecentLargeValueHoldsUpNoOtherKey) {
+  ReplicaPeers peers;
+  peers.Set(2, "large", std::string(16 << 20, 'v'));
+  peers.Set(1, "small", "v");
+  peers.Repair(1, 1);
+  peers.Run(500);
+  EXPECT_EQ(peers.Get(2, "small"), "v");
+  EXPECT_FALSE(peers.Equal());
+  peers.Run(2000);
+  peers.Repair(2, 1);
+  peers.Run(kLong);
+  EXPECT_TRUE(peers.Equal());
+}
+
 TEST(AntiEntropyTest, AWriteDuringAComparisonWaitsForTheNextOne) {
   ReplicaPeers peers;
   peers.Repair(1, 2);
