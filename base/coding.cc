@@ -5,7 +5,9 @@ namespace cartwheel {
 void Writer::AppendLong(std::string_view bytes) {
   // Reserve room, so that later fields do not make the string move this large one.
   constexpr size_t kLargeField = 64 << 10;
-  if (bytes.size() >= kLargeField) out_->reserve(out_->size() + bytes.size() + kLargeField);
+  if (bytes.size() >= kLargeField) {
+    out_->reserve(out_->size() + bytes.size() + std::min(bytes.size() / 16, kLargeField));
+  }
   Flush();
   out_->append(bytes);
 }

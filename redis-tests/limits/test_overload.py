@@ -175,29 +175,35 @@ class PeersThatStandStill(unittest.TestCase):
     MOST_QUEUED = 256 << 20  # for one peer, in server/connections/bus_link.h
 
     def test_one_costs_the_others_bounded_memory(self):
-        with Cluster(3, engine="memory") as cluster:
-            still, *others = cluster.nodes
+        # No deadline ends the wait, so the queue reaches its bound on any machine.
+        with Cluster(3, engine="memory", node_timeout=600_000) as cluster:
+            cluster.set_replica_timeout(600_000)
+            with cluster.nodes[0].connect() as connection:
+                ports = [entry[2] for entry in connection.call("DYN.PREFLIST", "k")]
+            writer, other, still = sorted(cluster.nodes, key=lambda node: ports.index(node.port))
             value = b"x" * 65536
 
-            def write(node, count):
-                failed = 0
-                with node.connect() as connection:
+            def write(count):
+                """Returns the most memory that each running node has had meanwhile."""
+                used = []
+                with writer.connect() as connection:
                     for i in range(count):
-                        answer = connection.ask("SET", "k%d" % (i % 50), value)
-                        failed += isinstance(answer, ReplyError)
-                return failed
+                        connection.call("SET", "{k}%d" % (i % 50), value)
+                        if i % 100 == 0:
+                            used.append([info(node, "memory", "allocator_allocated")
+                                         for node in (writer, other)])
+                return [max(column) for column in zip(*used)]
 
-            write(others[0], 1000)
-            before = [info(node, "memory", "used_memory_rss") for node in others]
+            before = write(1000)
             still.process.send_signal(signal.SIGSTOP)
             try:
-                failed = write(others[0], 3 * self.MOST_QUEUED // len(value))
-                after = [info(node, "memory", "used_memory_rss") for node in others]
+                most = write(3 * self.MOST_QUEUED // len(value))
             finally:
                 still.process.send_signal(signal.SIGCONT)
-            self.assertLess(failed, 3)
-            for grown in (b - a for a, b in zip(before, after)):
-                self.assertLess(grown, self.MOST_QUEUED)
+            self.assertIn("its queue is full", writer.log())
+            # Each queued write also keeps its delta, for a fallback. Allocations are rounded up.
+            self.assertLess(most[0] - before[0], 2.75 * self.MOST_QUEUED)
+            self.assertLess(most[1] - before[1], self.MOST_QUEUED / 8)
 
     def test_a_client_gets_busy_after_waiting_a_second(self):
         # The operations stay in the node until its peers go on.

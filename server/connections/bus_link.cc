@@ -218,8 +218,13 @@ void BusLink::Knock() {
 
 void BusLink::Send(std::string_view frame) {
   if (closed()) return;
-  if (output_.size() + writer_.kept_bytes() + frame.size() > kMaxQueuedBytes) {
+  if (output_.size() + backlog_.size() + writer_.kept_bytes() + frame.size() > kMaxQueuedBytes) {
     return Close("it does not read: its queue is full");
+  }
+  // One growing string would take up to three times the bound while it doubles.
+  if (output_.size() >= Bytes::kLarge && output_.size() + frame.size() > kBacklogPieceBytes) {
+    backlog_.Append(Bytes(output_));
+    output_.clear();
   }
   output_.append(frame);
 }
@@ -237,13 +242,15 @@ void BusLink::Flush() {
   if (closed() || state_ < LinkState::kHandshake || writer_.busy()) return;
   std::string* source = &output_;
   if (!greeting_.empty()) {
-    if (up()) {
+    if (up() && backlog_.empty()) {
       greeting_.append(output_);
       output_.clear();
     }
     source = &greeting_;
   } else if (!up()) {
     return;
+  } else if (!backlog_.empty()) {
+    return Write(std::exchange(backlog_, {}));
   }
   if (source->empty()) return FlushShared();
   const ssize_t written = writer_.TryWrite(*source);
@@ -253,7 +260,7 @@ void BusLink::Flush() {
   if (count == source->size()) {
     source->clear();
     if (source->capacity() > kKeptFrameBytes) source->shrink_to_fit();
-    return up() ? FlushShared() : void();
+    return Flush();
   }
   const int error = writer_.Keep(std::exchange(*source, std::string()), count);
   if (error != 0) Close(uv_strerror(error));
@@ -265,8 +272,12 @@ void BusLink::FlushShared() {
   Rope frame = std::move(shared_.front());
   shared_.pop_front();
   shared_bytes_ -= frame.size();
-  bytes_out_ += frame.size();
-  const int error = writer_.Keep(std::move(frame));
+  Write(std::move(frame));
+}
+
+void BusLink::Write(Rope bytes) {
+  bytes_out_ += bytes.size();
+  const int error = writer_.Keep(std::move(bytes));
   if (error != 0) Close(uv_strerror(error));
 }
 

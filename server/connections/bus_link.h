@@ -92,7 +92,8 @@ class BusLink {
   uint64_t bytes_in() const { return bytes_in_; }
   uint64_t bytes_out() const { return bytes_out_; }
   size_t queued_bytes() const {
-    return greeting_.size() + output_.size() + shared_bytes_ + writer_.kept_bytes();
+    return greeting_.size() + backlog_.size() + output_.size() + shared_bytes_ +
+           writer_.kept_bytes();
   }
   // For the owner.
   bool flush_due = false;  // it is on the list of those to flush
@@ -101,6 +102,8 @@ class BusLink {
   int64_t opening_due_us = 0;  // an accepted link's deadline for its first frame; then 0
 
  private:
+  static constexpr size_t kBacklogPieceBytes = 2 << 20;
+
   enum class LinkState : uint8_t { kLookingUp, kConnecting, kReopening, kHandshake, kUp, kClosed };
 
   void ConnectToFirst();
@@ -112,6 +115,7 @@ class BusLink {
   void WarmUpForLarge();
   void OnHandshake(std::span<const std::string_view> fields);
   void FlushShared();
+  void Write(Rope bytes);
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&tcp_); }
   uv_handle_t* handle() { return reinterpret_cast<uv_handle_t*>(&tcp_); }
 
@@ -136,6 +140,7 @@ class BusLink {
   bool warmed_up_ = false;  // for the large frame that is coming
   StreamWriter writer_;
   std::string greeting_;  // the handshake's output, which may leave before the link is up
+  Rope backlog_;          // before `output_`
   std::string output_;
   std::deque<Rope> shared_;  // behind `output_`
   size_t shared_bytes_ = 0;
