@@ -20,7 +20,7 @@ std::string_view KeyIn(const DueTable::Change& change) {
   return {change.key.data(), change.key.size()};
 }
 
-void PutBigEndian(std::string* out, uint64_t number) {
+void AppendBigEndian(std::string* out, uint64_t number) {
   for (int shift = 56; shift >= 0; shift -= 8) out->push_back(static_cast<char>(number >> shift));
 }
 
@@ -87,8 +87,8 @@ int DueTable::AddToJournal(MDB_txn* txn, std::span<const Change> changes) const 
   for (uint64_t part = 0; !changes.empty(); ++part) {
     const size_t count = std::min(changes.size(), kChangesPerPart);
     std::string bytes(kJournalKey);
-    PutBigEndian(&bytes, mdb_txn_id(txn));
-    PutBigEndian(&bytes, part);
+    AppendBigEndian(&bytes, mdb_txn_id(txn));
+    AppendBigEndian(&bytes, part);
     MDB_val key = ValueOf(bytes);
     MDB_val value =
         ValueOf({reinterpret_cast<const char*>(changes.data()), count * sizeof(Change)});
