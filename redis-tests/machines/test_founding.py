@@ -185,6 +185,15 @@ class OtherRings(MachinesTest):
         self.wait_whole(nodes)
         self.assertIsNone(stranger.ask("GET", "whole"))
 
+    def test_a_seed_behind_nat_announces_an_address_that_the_joiner_has_too(self):
+        routers = self.machines(2)
+        seed, joiner = (self.node(self.network.behind(router, {17000: BUS_PORT}), "")
+                        for router in routers)
+        self.form([seed])
+        joiner.seeds = routers[0].address + ":17000"
+        joiner.start()
+        self.assert_waits(joiner, "it leads to another node: see `announce-host`")
+
     def test_a_seed_of_another_cluster_is_awaited(self):
         first, second = self.nodes(2)
         second.seeds, second.options["cluster_name"] = "", "other"

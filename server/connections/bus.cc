@@ -249,6 +249,13 @@ void Bus::OnUp(BusLink* link) {
   LogEvent(LogLevel::kVerbose, "bus link {} {} ({}) is up",
            link->role() == HelloRole::kDialler ? "to" : "from", FormatNodeId(peer),
            link->address().host);
+  // Behind NAT, a seed's own address may lead to this node. The seed would then count as this one.
+  for (const auto& [address, route] : by_address_) {
+    if (route.link != link || !route.elsewhere || route.node_there == peer) continue;
+    return link->Close(fmt::format(
+        "{} announces this address, but from here it leads to another node: see `announce-host`",
+        ToString(address)));
+  }
   link->was_up = true;
   if (IsClone(link)) return;
   if (link == clone_search_) return link->Close("another node is there now");
@@ -327,6 +334,7 @@ void Bus::OnDown(BusLink* link, std::string_view reason) {
   for (auto& [address, route] : by_address_) {
     if (route.link != link) continue;
     route.elsewhere = link->elsewhere();
+    route.node_there = link->peer();
     // On this machine, such an address would lead to another node, or to this one.
     const auto is_vague = [](const Address& to) {
       return IsLoopback(to.host) || IsWildcard(to.host);

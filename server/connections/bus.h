@@ -84,6 +84,7 @@ class Bus {
     int64_t backoff_us = 0;
     uint64_t dropped = 0;              // frames dropped since the last link
     std::optional<Address> elsewhere;  // the node there announces this other address
+    NodeId node_there = 0;
   };
 
   bool OpensInTime(BusLink* link);
