@@ -186,7 +186,7 @@ struct Node::Parts {
                             .release = context.options.release});
   }
   void On(const NodeStep& step, NodeId from, const Pong& m) {
-    duty.Note(from, m.off_duty, m.stamp);
+    duty.OnPong(step, from, m);
     membership.SetRelease(step.now, from, m.release);
     prober.OnPong(step, from, m);
     coordinator.hearsay().OnPong(step, from, m);

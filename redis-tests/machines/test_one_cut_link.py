@@ -21,6 +21,19 @@ class OneCutLink(CutLinksTest):
     def test_a_ring_of_five(self):
         self.check(5, "there", "back", "both")
 
+    def test_a_home_that_no_peer_can_dial_gives_way(self):
+        nodes = self.form(self.nodes(3))
+        home, *others = self.homes_of_the_bank(nodes)
+        rivals = self.rivals(nodes)
+        for node in others:
+            self.cut(node, home, "dials there")
+        self.wait_for_line(home, "no peer reaches this node")
+        self.all_serve(rivals, nodes)
+        self.network.heal()
+        self.wait_whole(nodes)
+        self.all_serve(rivals, nodes)
+        self.assertEqual((rivals.given_twice(), rivals.torn), ([], []))
+
 
 if __name__ == "__main__":
     main()

@@ -28,7 +28,30 @@ void HomeDuty::Note(NodeId peer, bool off_duty, const Stamp& stamp) {
 
 void HomeDuty::OnPing(NodeId from, const Ping& ping) {
   Note(from, ping.off_duty, ping.stamp);
+  pongs_since_ping_ = 0;
   if (state_ == DutyState::kOff && !Contains(askers_, from)) askers_.push_back(from);
+}
+
+// Peers that answer and never ping cannot dial this node. They have given its slots to others.
+void HomeDuty::OnPong(const NodeStep& step, NodeId from, const Pong& pong) {
+  constexpr int kLeastPongs = 4;
+  Note(from, pong.off_duty, pong.stamp);
+  if (state_ != DutyState::kOn || !context_->homes.AsksPeers()) return;
+  const int64_t timeout_us = context_->options.node_timeout_ms * 1000;
+  // One pong counts for each round of pings, so a pause of this node counts little.
+  if (step.now.mono_us - counted_pong_us_ < timeout_us / 7) return;
+  counted_pong_us_ = step.now.mono_us;
+  if (++pongs_since_ping_ <= kLeastPongs) return;
+  state_ = DutyState::kOff;
+  next_us_ = step.now.mono_us;
+  pongs_since_ping_ = 0;
+  askers_.clear();
+  SetOffDuty(context_->self(), true);
+  const Member& self = context_->options.self;
+  step.effects->log.push_back(
+      {LogLevel::kWarning,
+       "no peer reaches this node at " + ToString({self.host, self.bus_port}) +
+           ", so it is no home: check the firewall and the options `announce-*`"});
 }
 
 void HomeDuty::Leave(const NodeStep& step) {
@@ -55,13 +78,17 @@ void HomeDuty::Tell(const NodeStep& step) {
 
 // Whether every live peer has pinged this node. The answer tells the peer that this node lives.
 // If a peer lives, this node must also know the time. Otherwise a program could take a key for
-// expired, and overwrite it.
+// expired, and overwrite it. A peer behind a cut link could not hand the slots back, so it keeps
+// them.
 bool HomeDuty::HasHeardAll() const {
-  return std::all_of(
-      context_->state->members.begin(), context_->state->members.end(), [&](const Member& member) {
-        return member.id == context_->self() || !context_->liveness.IsAlive(member.id) ||
-               (Contains(askers_, member.id) && context_->replica.knows_time());
-      });
+  return std::all_of(context_->state->members.begin(), context_->state->members.end(),
+                     [&](const Member& member) {
+                       if (member.id == context_->self()) return true;
+                       if (!context_->liveness.IsAlive(member.id)) {
+                         return !context_->homes.MayBeHome(member.id) || context_->ring->n() == 1;
+                       }
+                       return Contains(askers_, member.id) && context_->replica.knows_time();
+                     });
 }
 
 // Tells all members whether this node is off duty. Tell repeats that until each has confirmed it.

@@ -3,6 +3,7 @@
 //   - A stopping node finishes its rounds, then tells its peers that it is off duty.
 //   - A starting node announces its return. It begins when its peers have finished the rounds
 //     that they began in its place.
+//   - A node that no peer can dial goes off duty, and returns as a starting node does.
 // Programs that arrive meanwhile wait. During a network partition each side has a home of its own.
 #pragma once
 
@@ -29,8 +30,7 @@ class HomeDuty {
   void OnNotice(NodeId from, const DutyNotice& notice);
   void OnHeard(NodeId from, const DutyHeard& heard);
   void OnPing(NodeId from, const Ping& ping);
-  // A peer's message says whether the peer is off duty.
-  void Note(NodeId peer, bool off_duty, const Stamp& stamp);
+  void OnPong(const NodeStep& step, NodeId from, const Pong& pong);
 
   void Tick(const NodeStep& step);
   // At the end of each step.
@@ -56,6 +56,8 @@ class HomeDuty {
   static constexpr int64_t kNever = INT64_MAX;
   static constexpr int64_t kAgainUs = 50'000;
 
+  // A peer's message says whether the peer is off duty.
+  void Note(NodeId peer, bool off_duty, const Stamp& stamp);
   void GoOn(const NodeStep& step);
   bool HasHeardAll() const;
   void Announce(const NodeStep& step, bool off_duty);
@@ -67,6 +69,8 @@ class HomeDuty {
   DutyState state_;
   int64_t deadline_us_ = 0;  // of kComes
   int64_t next_us_ = 0;
+  int pongs_since_ping_ = 0;
+  int64_t counted_pong_us_ = 0;
   Stamp told_;                // of the latest notice
   std::vector<NodeId> deaf_;  // the peers that have not confirmed it
   std::vector<Owed> owed_;

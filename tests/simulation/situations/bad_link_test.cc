@@ -167,6 +167,22 @@ TEST_P(BadLink, MakesNoSecondHomeIfItFailsWhileTheRingIsIdle) {
   });
 }
 
+TEST_P(BadLink, MakesNoSecondHomeIfOneOfItsNodesRestarts) {
+  ForEachLink([](SmallWorld* ring, int from, int to) {
+    Strike(ring, from, to);
+    ring->Run(5000);
+    ring->world.Crash(from, Loss::kNothing);
+    ring->Run(1000 + 170 * to);
+    ring->world.Start(from);
+    Rivals rivals(ring);
+    rivals.Play(5000);
+    ring->world.network().Heal();
+    rivals.Play(3000);
+    rivals.Finish();
+    EXPECT_EQ(rivals.twice(), 0);
+  });
+}
+
 TEST_P(BadLink, LeavesNoWaitingClientWithoutItsElement) {
   ForEachLink([](SmallWorld* ring, int from, int to) {
     const Key key{0, "queue"};
