@@ -25,6 +25,16 @@ Result<void> Node::CheckControl(std::string_view control) {
   return DecodeMembershipImage(image->membership).map([](const MembershipImage&) {});
 }
 
+std::string Node::StoredHost(std::string_view control, NodeId id) {
+  const Result<ClusterState> state =
+      DecodeControlImage(control, kThisRelease)
+          .and_then(
+              [](const ControlImage& image) { return DecodeMembershipImage(image.membership); })
+          .and_then([](const MembershipImage& image) { return DecodeState(image.state); });
+  const Member* const member = state ? state->Find(id) : nullptr;
+  return member != nullptr ? member->host : "";
+}
+
 Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* engine,
                                           std::string_view control, Now now, Effects* effects) {
   const auto parsed = DecodeControlImage(control, options.release);

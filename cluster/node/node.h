@@ -56,6 +56,8 @@ class Node {
   ~Node();
   // Checks that this release can start from the image. Call it before anything writes to the disk.
   static Result<void> CheckControl(std::string_view control);
+  // The host of that member in the image. Empty if it has none.
+  static std::string StoredHost(std::string_view control, NodeId id);
 
   // One input each: a client's operation, a peer's message, the time, news of a link.
   void Step(const Now& now, ClientOp&& op, Effects* effects);

@@ -26,12 +26,40 @@ class OwnAddress(MachinesTest):
         nodes[0].bind = nodes[1].bind = ["0.0.0.0"]
         self.assert_announce_their_machines(nodes)
 
-    def test_of_several_addresses_a_node_announces_the_one_that_reaches_its_seeds(self):
+    def nodes_with_two_addresses(self):
         nodes = self.nodes()
         for node in nodes:
             node.machine.ip("address flush dev eth0", "address add 172.17.0.1/16 dev eth0",
                             "address add %s/24 dev eth0" % node.machine.address)
             node.bind = ["0.0.0.0"]
+        return nodes
+
+    def test_of_several_addresses_a_node_announces_the_one_that_reaches_its_seeds(self):
+        self.assert_announce_their_machines(self.nodes_with_two_addresses())
+
+    def test_while_no_seed_resolves_a_new_node_waits_and_a_member_keeps_its_address(self):
+        nodes = self.nodes_with_two_addresses()
+        records = self.name_server([node.machine for node in nodes]).records
+        for node in nodes:
+            node.seeds = seeds_of([RING])
+            node.start()
+            self.wait_for_line(node, "waiting to choose among this machine's addresses")
+        records[RING] = [node.machine.address for node in nodes]
+        self.wait_whole(nodes)
+        addresses = records.pop(RING)
+        nodes[1].stop()
+        nodes[1].start()
+        self.wait_whole(nodes)
+        self.assertEqual(hosts_of(nodes[0]), set(addresses))
+
+    def test_the_machines_own_name_is_a_loopback_address(self):
+        nodes = self.nodes()
+        names = ["one.example", "two.example", "three.example"]
+        for node in nodes:
+            node.seeds = seeds_of(names)
+            records = self.name_server([node.machine]).records
+            for name, other in zip(names, nodes):
+                records[name] = ["127.0.1.1" if other is node else other.machine.address]
         self.assert_announce_their_machines(nodes)
 
     def test_bind_is_the_wildcard_of_ipv6(self):

@@ -25,15 +25,20 @@ std::vector<std::string> ListeningHosts(const std::vector<std::string>& bind) {
   return hosts;
 }
 
-std::optional<std::string> HostTowards(const std::vector<Address>& seeds,
-                                       const std::vector<std::string>& hosts) {
+// Without a way to a seed, a member keeps its host. Nothing if only a look-up can decide.
+std::optional<std::string> ChooseAmong(const std::vector<std::string>& hosts,
+                                       const std::vector<Address>& seeds,
+                                       const std::string& stored) {
+  bool knows_seeds = seeds.empty();
   for (const Address& seed : seeds) {
     for (const std::string& ip : LookUpHost(seed.host).value_or(std::vector<std::string>())) {
       std::optional<std::string> source = SourceFor(ip);
       if (source && std::ranges::find(hosts, *source) != hosts.end()) return source;
+      knows_seeds = true;
     }
   }
-  return std::nullopt;
+  if (std::ranges::find(hosts, stored) != hosts.end()) return stored;
+  return knows_seeds ? std::optional(hosts.front()) : std::nullopt;
 }
 
 bool IsOnAnotherMachine(const Address& seed) {
@@ -41,11 +46,13 @@ bool IsOnAnotherMachine(const Address& seed) {
          SourceFor(seed.host) != seed.host;
 }
 
-std::string PickOwnHost(const std::vector<std::string>& bind, const std::vector<Address>& seeds) {
+std::optional<std::string> PickOwnHost(const std::vector<std::string>& bind,
+                                       const std::vector<Address>& seeds,
+                                       const std::string& stored) {
   const std::string& first = bind.front();
   if (!IsWildcard(first) && !IsLoopback(first)) return first;
   const std::vector<std::string> hosts = ListeningHosts(bind);
-  if (hosts.size() > 1) return HostTowards(seeds, hosts).value_or(hosts.front());
+  if (hosts.size() > 1) return ChooseAmong(hosts, seeds, stored);
   if (!hosts.empty()) return hosts.front();
   if (IsLoopback(first)) return first;
   return IsIpv6(first) ? "::1" : "127.0.0.1";
@@ -55,9 +62,9 @@ std::string PickOwnHost(const std::vector<std::string>& bind, const std::vector<
 
 Result<std::string> ChooseOwnHost(const std::string& announced,
                                   const std::vector<std::string>& bind,
-                                  const std::vector<Address>& seeds) {
+                                  const std::vector<Address>& seeds, const std::string& stored) {
   const bool is_given = !announced.empty() && !IsWildcard(announced);
-  const std::string host = is_given ? announced : PickOwnHost(bind, seeds);
+  std::string host = is_given ? announced : PickOwnHost(bind, seeds, stored).value_or("");
   if (!IsLoopback(host) || seeds.empty() || !std::ranges::all_of(seeds, IsOnAnotherMachine)) {
     return host;
   }

@@ -11,9 +11,10 @@
 namespace cartwheel {
 
 // `announced` is the option, or empty. If the machine has several addresses to choose from, this
-// looks up the seeds' names, and may block.
+// looks up the seeds' names, and may block. It returns an empty host while none of them resolves.
+// `stored` is the host under which the node's ring knows it, or empty.
 Result<std::string> ChooseOwnHost(const std::string& announced,
                                   const std::vector<std::string>& bind,
-                                  const std::vector<Address>& seeds);
+                                  const std::vector<Address>& seeds, const std::string& stored);
 
 }  // namespace cartwheel

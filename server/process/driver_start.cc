@@ -69,14 +69,33 @@ Result<void> Driver::Bind() {
              options.databases, kSelectableDatabases);
     options.databases = kSelectableDatabases;
   }
-  return ChooseOwnHost(options.announce_host, options.bind, options.seeds)
-      .map([&options](std::string host) { options.announce_host = std::move(host); });
+  return {};
+}
+
+// A guess could give the ring an address at which nobody reaches this node. So the start waits.
+Result<void> Driver::ChooseHost() {
+  Options& options = server_.options;
+  const std::string stored = Node::StoredHost(directory_->control(), directory_->id());
+  for (int tries = 0;; ++tries) {
+    auto host = ChooseOwnHost(options.announce_host, options.bind, options.seeds, stored);
+    if (!host) return tl::unexpected(std::move(host.error()));
+    options.announce_host = *std::move(host);
+    if (!options.announce_host.empty()) return {};
+    if (tries % 10 == 0) {
+      LogEvent(LogLevel::kNotice,
+               "waiting to choose among this machine's addresses: the seed {} does not resolve, "
+               "and there is no `announce-host`",
+               ToString(options.seeds.front()));
+    }
+    uv_sleep(1000);
+  }
 }
 
 Result<void> Driver::StartNode() {
   Result<DataDirectory> directory = DataDirectory::Prepare(server_.options);
   if (!directory) return tl::unexpected(std::move(directory.error()));
   directory_.emplace(std::move(*directory));
+  if (Result<void> chosen = ChooseHost(); !chosen) return chosen;
 
   Result<OpenedEngine> opened = OpenEngine(server_.options, !directory_->control().empty(), [this] {
     // If libuv 1.44 merges this send with an earlier one, the loop may miss our preceding writes.

@@ -39,6 +39,9 @@ void SeedWatch::OnFound(const SeedLookUp& found) {
       return IsIpv6(other) != IsIpv6(ip) && SourceFor(other);
     });
   });
+  // Debian's /etc/hosts gives the machine's own name this address.
+  const std::string& own = server_.options.announce_host;
+  if (!IsLoopback(own)) std::ranges::replace(usable.hosts, std::string("127.0.1.1"), own);
   if (ips_[found.name] == usable.hosts && !usable.hosts.empty()) return;
   ips_[found.name] = usable.hosts;
   server_.node->NoteLookUp(server_.now, usable);
