@@ -193,6 +193,15 @@ class OtherRings(MachinesTest):
         self.assertEqual(seed.ask("GET", "old"), b"value")
         self.assertNotIn("made a ring", seed.log())
 
+    def test_the_only_seed_of_a_cache_needs_no_option_for_that(self):
+        nodes = self.nodes(engine="memory")
+        for node in nodes:
+            node.seeds = seeds_of([nodes[0].machine.address])
+        self.form(nodes)
+        nodes[0].wipe()
+        nodes[0].start()
+        self.wait_whole(nodes)
+
     def test_a_members_address_now_belongs_to_a_node_of_another_ring(self):
         nodes = self.form(self.nodes())
         *members, gone = nodes

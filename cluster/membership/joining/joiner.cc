@@ -322,6 +322,7 @@ void Joiner::MetOtherRing(ControlStep step, const Address& asked, const SeedAnsw
   if ((it_yields && !is_kept_out) || answer.joining) return;
   std::string why = it_yields ? "it has the address of a member" : "neither is empty";
   if (ShouldYieldTo(answer.ring, answer.members, answer.has_data)) {
+    if (LearnsOccupant(step, answer)) return Probe(step, asked);
     why = answer.refusal.empty() ? SettingsConflict(options_, answer.settings) : answer.refusal;
     if (why.empty()) {
       Yield(step, asked, answer.ring);
