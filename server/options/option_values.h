@@ -1,5 +1,5 @@
 // Readers and printers of option values, one pair per kind of value. The rows of
-// server/options/options.cc name them, with the member they fill. On success, a reader returns an
+// option_table.cc name them, with the member they fill. On success, a reader returns an
 // empty string. Otherwise it changes nothing and returns the reason, in Redis's words if possible.
 #pragma once
 

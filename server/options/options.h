@@ -1,5 +1,5 @@
 // Options: the settings of a user, from the configuration file (redis.conf's syntax) or from
-// --flags. Each option has one row in options.cc, with its name, default, parser and printer.
+// --flags. Each option has one row in option_table.cc, with its name, default, parser and printer.
 // --help, the file, the flags, CONFIG GET and CONFIG SET all read these rows. An option exists only
 // when it works.
 #pragma once
