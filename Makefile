@@ -2,6 +2,8 @@
 BUILD ?= build
 CCACHE := $(if $(shell command -v ccache),-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
 CONFIGURE = cmake -G Ninja $(CCACHE) -S .
+# The redis-mode of `make run`: standalone, cluster or both.
+MODE =
 FUZZ_SECONDS ?= 60
 SOAK_MINUTES ?= 30
 # The time that `make check` gives clang-tidy for changed older files. New files have no limit.
@@ -27,7 +29,7 @@ all:
 	@ninja -C $(BUILD) cartwheel
 
 run: all
-	@exec scripts/run-local $(BUILD)/cartwheel
+	@exec scripts/run-local $(BUILD)/cartwheel $(if $(MODE),--redis-mode $(MODE))
 
 # Builds for the loop of editing and testing: a unit for each folder, little optimisation, mold.
 dev:

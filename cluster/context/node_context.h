@@ -114,6 +114,9 @@ struct NodeContext : KnownRing {
   bool MintsPlain(uint16_t slot) const {
     return catch_up.MintsPlain(ring->Replicas(slot), WWithoutRemoved(slot), liveness);
   }
+  bool IsFirstLiveReplica(uint16_t slot) const {
+    return Replicates(slot, self()) && homes.FirstLive(slot) == self();
+  }
   // Returns the first replica that is down. A fallback keeps its hint for that one.
   NodeId FirstDown(uint16_t slot) const {
     const auto replicas = ring->Replicas(slot);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/api/effects.h"
@@ -13,6 +14,13 @@
 #include "commands/execution.h"
 
 namespace cartwheel {
+
+// The kind of Redis that a node shows to its clients.
+enum class RedisMode : uint8_t { kBoth, kStandalone, kCluster };
+
+inline constexpr std::string_view kStandaloneNeedsTogether =
+    "`redis-mode standalone` needs database 0 in one slot, and this ring spreads it: use database "
+    "1 with `redis-mode both`, or make a new ring";
 
 struct NodeOptions {
   NodeId id = 0;
@@ -29,6 +37,7 @@ struct NodeOptions {
   bool placement_given = false;
   bool partitioner_given = false;
   bool together_given = false;
+  RedisMode mode = RedisMode::kBoth;
   bool quorum_given = false;
   int64_t replica_timeout_ms = 500;
   int64_t hedge_delay_ms = 20;

@@ -29,7 +29,7 @@ ConfigValues Facts(const Options& options) {
   if (options.fsync == FsyncPolicy::kNo) sync = "no";
   return {{"appendfsync", std::string(sync)},
           {"appendonly", durable ? "yes" : "no"},
-          {"cluster-enabled", "yes"},
+          {"cluster-enabled", options.IsStandalone() ? "no" : "yes"},
           {"daemonize", "no"},
           {"save", ""}};
 }

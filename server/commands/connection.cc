@@ -39,7 +39,7 @@ void ReplyHello(Call& call) {
   reply.Bulk("id");
   reply.Integer(static_cast<int64_t>(session.id));
   reply.Bulk("mode");
-  reply.Bulk("cluster");
+  reply.Bulk(call.server().options.ShownMode());
   reply.Bulk("role");
   reply.Bulk("master");
   reply.Bulk("modules");

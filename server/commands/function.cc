@@ -119,6 +119,15 @@ std::string Ok() {
   return reply;
 }
 
+// A cluster client sends each change to every master, and the first one makes it for all.
+bool ExpectsRepeats(const Call& call) { return call.server().options.mode == RedisMode::kCluster; }
+
+bool IsNameTaken(const Call& call, const Texts& libraries, const std::string& name,
+                 std::string_view text) {
+  const auto found = libraries.find(name);
+  return found != libraries.end() && !(ExpectsRepeats(call) && found->second == text);
+}
+
 // LOAD [REPLACE] text
 void FunctionLoad(Call& call) {
   for (const std::string_view option : call.args().subspan(2, call.arg_count() - 3)) {
@@ -131,7 +140,7 @@ void FunctionLoad(Call& call) {
     std::string_view text = words.back();
     const auto name = ReadLibraryName(&text);
     if (!name) return read.Error(name.error().message);
-    if (words.size() == 3 && libraries.contains(*name)) {
+    if (words.size() == 3 && IsNameTaken(read, libraries, *name, words.back())) {
       return read.Error(fmt::format("ERR Library '{}' already exists", *name));
     }
     const auto library = ScriptsOf(read).LoadLibrary(words.back());
@@ -147,7 +156,7 @@ void FunctionLoad(Call& call) {
 void FunctionDelete(Call& call) {
   WithLibraries(call, [](Call& read, Texts& libraries) {
     Texts after = libraries;
-    if (after.erase(read.StateAs<FunctionState>().words[2]) == 0) {
+    if (after.erase(read.StateAs<FunctionState>().words[2]) == 0 && !ExpectsRepeats(read)) {
       return read.Error("ERR Library not found");
     }
     StoreChange(read, libraries, after, Ok());
@@ -330,7 +339,7 @@ void FunctionRestore(Call& call) {
       const auto library = ScriptsOf(read).LoadLibrary(text);
       if (!library) return read.Error(library.error().message);
       const std::string& name = (*library)->name;
-      if (way != "replace" && after.contains(name)) {
+      if (way != "replace" && IsNameTaken(read, after, name, text)) {
         return read.Error(fmt::format("ERR Library {} already exists", name));
       }
       after[name] = text;

@@ -14,6 +14,7 @@
 #include "server/execution/programs.h"
 #include "server/execution/replies.h"
 #include "server/pipeline/pipeline.h"
+#include "server/process/log.h"
 #include "server/scripts/ring_scripts.h"
 
 namespace cartwheel {
@@ -55,6 +56,15 @@ void RunUnlessChanged(Call& call) {
 
 // The commands run one after the other, not isolated from other clients.
 void RunScattered(Call& call) {
+  if (call.server().counters.execs_over_slots++ == 0) {
+    LogEvent(LogLevel::kWarning,
+             "an EXEC of client {} runs without isolation (execs-over-slots): {}",
+             call.session().address,
+             call.server().node->state().settings.keys.together.Contains(call.db())
+                 ? "it uses several databases, or has a command such as FLUSHDB before others"
+                 : "give its keys one hash tag, or use a database that stays together, or a ring "
+                   "with `redis-mode standalone`");
+  }
   const Transaction& transaction = call.session().transaction;
   if (transaction.watched.empty()) return Run(call);
   for (const auto& [place, version] : transaction.watched) {

@@ -211,8 +211,8 @@ void Call::ReplyFailure(const Answer& answer) {
   }
   if (std::holds_alternative<Scattered>(answer.result)) {
     return Error(
-        "CROSSSLOT Keys in request don't hash to the same slot; use a hash tag or a database that "
-        "stays together");
+        "CROSSSLOT Keys in request don't hash to the same slot; use a hash tag, a database that "
+        "stays together, or a ring with `redis-mode standalone`");
   }
   const auto* status = std::get_if<Status>(&answer.result);
   CHECK(status != nullptr);  // an answer of another operation's type is our bug

@@ -156,6 +156,8 @@ class Call {
     if (reply != nullptr) {
       failed_ = reply->starts_with('-');
       reply_.text()->append(*reply);
+    } else if (server_->options.IsStandalone() && command_->group == "cluster") {
+      Error("ERR This instance has cluster support disabled");
     } else {
       command_->handler(*this);
     }

@@ -32,6 +32,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
   node.placement_given = options.Given("placement");
   node.partitioner_given = options.Given("partitioner");
   node.together_given = options.Given("together");
+  node.mode = options.mode;
   node.quorum_given = options.Given("n") || options.Given("r") || options.Given("w");
   node.replica_timeout_ms = options.replica_timeout_ms;
   node.hedge_delay_ms = options.hedge_delay_ms;

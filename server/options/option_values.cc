@@ -55,6 +55,9 @@ constexpr Names<PlacementStrategy, 2> kPlacements = {
     {{"equal", PlacementStrategy::kEqual}, {"tokens", PlacementStrategy::kTokens}}};
 constexpr Names<Partitioner, 2> kPartitioners = {
     {{"slot", Partitioner::kSlot}, {"md5", Partitioner::kMd5}}};
+constexpr Names<RedisMode, 3> kRedisModes = {{{"both", RedisMode::kBoth},
+                                              {"standalone", RedisMode::kStandalone},
+                                              {"cluster", RedisMode::kCluster}}};
 constexpr Names<LogLevel, 4> kLevels = {{{"debug", LogLevel::kDebug},
                                          {"verbose", LogLevel::kVerbose},
                                          {"notice", LogLevel::kNotice},
@@ -308,6 +311,11 @@ std::string ReadMaxMemoryPolicy(Options* options, Words words) {
 std::string PrintMaxMemoryPolicy(const Options& options) {
   return PrintName(kEvictionPolicies, options.maxmemory_policy);
 }
+
+std::string ReadRedisMode(Options* options, Words words) {
+  return ReadName(kRedisModes, words, &options->mode);
+}
+std::string PrintRedisMode(const Options& options) { return PrintName(kRedisModes, options.mode); }
 
 std::string ReadDebugCommand(Options* options, Words words) {
   return ReadName(kDebugCommandNames, words, &options->debug_command);

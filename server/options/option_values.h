@@ -128,6 +128,8 @@ std::string PrintPlacement(const Options& options);
 std::string ReadPartitions(Options* options, Words words);
 std::string ReadPartitioner(Options* options, Words words);
 std::string PrintPartitioner(const Options& options);
+std::string ReadRedisMode(Options* options, Words words);
+std::string PrintRedisMode(const Options& options);
 std::string ReadTogether(Options* options, Words words);
 std::string PrintTogether(const Options& options);
 std::string ReadWeight(Options* options, Words words);

@@ -44,8 +44,19 @@ std::string_view NameIn(std::string_view text) {
   return text.substr(0, text.find_first_of("=: \t\"'"));
 }
 
+std::string ReadClusterEnabled(Options* options, option::Words words) {
+  bool enabled = false;
+  std::string obstacle = option::ReadSwitch(words, &enabled);
+  if (obstacle.empty()) options->mode = enabled ? RedisMode::kCluster : RedisMode::kStandalone;
+  return obstacle;
+}
+
+// Redis's `cluster-enabled` is another way to write `redis-mode`.
+constexpr OptionRow kClusterEnabled{"redis-mode", "", "", false, ReadClusterEnabled, nullptr};
+
 Result<void> SetWords(Options* options, std::string_view name, std::span<const std::string> words) {
-  const OptionRow* const row = FindOption(name);
+  const OptionRow* const row =
+      EqualsIgnoreCase(name, "cluster-enabled") ? &kClusterEnabled : FindOption(name);
   if (row == nullptr && NameIn(name).size() < name.size()) {
     return Error(ErrorCode::kInvalid,
                  fmt::format("option '{}': a blank stands before its value", NameIn(name)));
@@ -196,6 +207,10 @@ Result<void> CheckOptions(const Options& options) {
   if (options.replace != 0 && options.seeds.empty()) {
     return wrong("replace", FormatNodeId(options.replace), "it needs seeds");
   }
+  if (options.IsStandalone() && options.Given("together") && !options.together.Contains(0)) {
+    return wrong("together", options.together.ToString(),
+                 "`redis-mode standalone` needs database 0 among them");
+  }
   const bool evicts = options.maxmemory_policy.evicts != Evicts::kNothing;
   if (evicts && options.engine == EngineKind::kLmdb) {
     return wrong("maxmemory-policy", option::PrintMaxMemoryPolicy(options),
@@ -235,6 +250,9 @@ Status RingNeedsSecret(size_t members) {
 }
 
 void CompleteOptions(Options* options) {
+  if (options->IsStandalone() && !options->Given("together")) {
+    options->together = {0, std::clamp<uint32_t>(options->databases, 16, kSelectableDatabases) - 1};
+  }
   options->r = std::min(options->r, options->n);
   options->w = std::min(options->w, options->n);
   if (options->bus_port == 0) options->bus_port = static_cast<uint16_t>(options->port + 10000);

@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "cluster/api/effects.h"
 #include "cluster/api/types.h"
+#include "cluster/ring/node_options.h"
 #include "cluster/ring/placement.h"
 #include "commands/execution.h"
 #include "storage/lmdb/log/log_syncer.h"
@@ -81,6 +82,7 @@ struct Options {
   uint32_t tokens = 64;
   Partitioner partitioner = Partitioner::kSlot;
   TogetherSet together = {1, 15};
+  RedisMode mode = RedisMode::kBoth;
   uint32_t weight_thousandths = 1000;
   std::string zone = "default";
   int64_t replica_timeout_ms = 500;
@@ -131,6 +133,9 @@ struct Options {
   std::vector<std::string_view> given;  // names of the options that were set explicitly
 
   bool Given(std::string_view name) const;
+  bool IsStandalone() const { return mode == RedisMode::kStandalone; }
+  // For INFO and HELLO.
+  std::string_view ShownMode() const { return IsStandalone() ? "standalone" : "cluster"; }
   // Without a secret, the bus would give everything away to somebody who lacks the password.
   bool KeepsBusClosed() const { return !requirepass.empty() && cluster_secret.empty(); }
   ProgramSettings ForPrograms() const {

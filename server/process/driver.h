@@ -59,6 +59,7 @@ class Driver {
   Result<void> Bind();
   Result<void> ChooseHost();
   Result<void> StartNode();
+  Result<void> CheckMode() const;
   void Listen();
   void StartHandles();
   void ConnectServer();

@@ -115,6 +115,7 @@ Result<void> Driver::StartNode() {
   if (server_.options.KeepsBusClosed()) {
     if (Result<void> alone = CheckAlone(); !alone) return alone;
   }
+  if (Result<void> fits = CheckMode(); !fits) return fits;
   server_.startup_bytes = MeasureMemory(memory_engine_ != nullptr).allocated;
   if (memory_engine_ != nullptr) memory_bound_.emplace(memory_engine_).Configure(server_.options);
   const auto read_clock = [this] {
@@ -247,6 +248,15 @@ void Driver::StartHandles() {
     LogEvent(LogLevel::kWarning,
              "this node runs as root: start it as a user that owns its directory and nothing else");
   }
+}
+
+// A joiner learns this from its seeds (cluster/membership/joining/admission.h).
+Result<void> Driver::CheckMode() const {
+  if (!server_.options.IsStandalone() || !node_->ready()) return {};
+  if (!node_->state().settings.keys.together.Contains(0)) {
+    return Error(ErrorCode::kInvalid, std::string(kStandaloneNeedsTogether));
+  }
+  return {};
 }
 
 // Only a ring of one can do without its bus.

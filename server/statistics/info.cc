@@ -62,7 +62,7 @@ void ServerSection(const Server& server, std::string* out) {
   Field(out, "redis_git_sha1", "00000000");
   Field(out, "redis_git_dirty", 0);
   Field(out, "redis_build_id", "0");
-  Field(out, "redis_mode", "cluster");
+  Field(out, "redis_mode", server.options.ShownMode());
   Field(out, "os", fmt::format("{} {} {}", system.sysname, system.release, system.machine));
   Field(out, "arch_bits", 8 * sizeof(void*));
   Field(out, "monotonic_clock", "POSIX clock_gettime");
@@ -266,7 +266,7 @@ void LatencyStatsSection(const Server& server, std::string* out) {
 }
 
 void ClusterSection(const Server& server, std::string* out) {
-  Field(out, "cluster_enabled", 1);
+  Field(out, "cluster_enabled", server.options.IsStandalone() ? 0 : 1);
   Field(out, "cartwheel_ring_id", fmt::format("{:016x}", server.node->state().ring_id));
   Field(out, "cartwheel_epoch", server.node->state().epoch);
   Field(out, "cartwheel_members", server.node->state().members.size());

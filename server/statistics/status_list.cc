@@ -86,6 +86,7 @@ std::vector<StatusEntry> CountersOf(const Server& server) {
           {"log-cut-at-start", engine.log_cut},
           {"damaged-log-records-skipped", engine.damaged_skipped},
           {"level", server.node->state().level},
+          {"execs-over-slots", server.counters.execs_over_slots},
           {"foreign-rings", counters.foreign_rings},
           {"log-lines-dropped", DroppedLogLines()}};
 }

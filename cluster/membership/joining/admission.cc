@@ -60,6 +60,9 @@ std::string SettingsConflict(const NodeOptions& options, const ClusterSettings& 
     return fmt::format("partitioner is {} here and {} in the ring to join",
                        name(mine.keys.partitioner), name(theirs.keys.partitioner));
   }
+  if (options.mode == RedisMode::kStandalone && !theirs.keys.together.Contains(0)) {
+    return std::string(kStandaloneNeedsTogether);
+  }
   if (options.together_given && mine.keys.together != theirs.keys.together) {
     return fmt::format("together is {} here and {} in the ring to join",
                        mine.keys.together.ToString(), theirs.keys.together.ToString());

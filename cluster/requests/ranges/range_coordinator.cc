@@ -23,12 +23,30 @@ void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
   scan.lean = context_->state->level >= 1;
   scan.r = context_->ROf(operation.r);
   scan.final_us = step.now.mono_us + 2 * timeout_us;
+  if (!SkipUncovered(&scan)) return step.effects->answers.push_back({client, 0, ScanAnswer{}});
   AskRun(step, &scan);
   while (scan.pages.size() >= scan.needed) {
     if (Advance(step, &scan)) return;
   }
   const uint64_t request = scan.request;
   scans_.emplace(request, std::move(scan));
+}
+
+// A cluster client asks every master. So each covers the slots that CLUSTER SLOTS gives it.
+bool RangeCoordinator::Covers(uint32_t partition) const {
+  return context_->options.mode != RedisMode::kCluster ||
+         context_->IsFirstLiveReplica(context_->ring->FirstSlot(partition));
+}
+
+bool RangeCoordinator::SkipUncovered(Scan* scan) const {
+  const Ring& ring = *context_->ring;
+  while (scan->cursor < CursorAfterSlot(scan->end_slot)) {
+    const uint32_t partition =
+        ring.PartitionOf(static_cast<uint16_t>(scan->cursor >> kCursorHashBits));
+    if (Covers(partition)) return true;
+    scan->cursor = CursorAfterSlot(ring.LastSlot(partition));
+  }
+  return false;
 }
 
 // Finds the longest run of slots from the cursor on that R live nodes share. Returns those nodes.
@@ -43,7 +61,7 @@ std::vector<NodeId> RangeCoordinator::ChooseRun(Scan* scan) const {
     shared.insert(node == context_->self() ? shared.begin() : shared.end(), node);
   }
   uint32_t partition = ring.PartitionOf(slot);
-  while (partition + 1 < ring.partition_count()) {
+  while (partition + 1 < ring.partition_count() && Covers(partition + 1)) {
     const auto next = ring.Replicas(ring.FirstSlot(partition + 1));
     std::vector<NodeId> both;
     for (const NodeId node : shared) {
@@ -128,7 +146,7 @@ KeyType RangeCoordinator::Replicas::Type(const View& view) const {
 
 bool RangeCoordinator::Advance(const NodeStep& step, Scan* scan) {
   MergePages(step, scan);
-  const bool over = scan->cursor >= CursorAfterSlot(scan->end_slot);
+  const bool over = !SkipUncovered(scan);
   // Cursor 0 would tell the client that the scan is over.
   const bool late =
       scan->cursor > 0 && step.now.mono_us > scan->final_us - context_->timeouts.ReplicaUs();
@@ -197,7 +215,7 @@ void RangeCoordinator::Begin(const NodeStep& step, Count count) {
   const std::optional<uint16_t> only = context_->state->settings.keys.SlotOfAll(count.db);
   for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
     const auto slot = static_cast<uint16_t>(ring.FirstSlot(partition));
-    if (only && ring.PartitionOf(*only) != partition) {
+    if ((only && ring.PartitionOf(*only) != partition) || !Covers(partition)) {
       count.said[partition].push_back(0);
       continue;
     }

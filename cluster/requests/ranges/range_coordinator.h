@@ -79,6 +79,9 @@ class RangeCoordinator {
   static constexpr int kMostFullPages = 8;
 
   void AskRun(const NodeStep& step, Scan* scan);
+  bool Covers(uint32_t partition) const;
+  // Moves the cursor to a slot that this node covers. Returns false if none is left.
+  bool SkipUncovered(Scan* scan) const;
   std::vector<NodeId> ChooseRun(Scan* scan) const;
   void Begin(const NodeStep& step, Count count);
   // If every partition has a count, answers the client and returns true.
