@@ -1,6 +1,7 @@
 // Direct paths: GET, SET, DEL, MGET and MSET without a home. A plain SET needs no read, and each
-// key gets its own operation. In two cases the command's program runs at the home instead. Either
-// its several keys share a slot and must be atomic, or it depends on what it reads.
+// key gets its own operation. In three cases the command's program runs at the home instead. Its
+// several keys share a slot and must be atomic. It depends on what it reads. Or it must keep its
+// place among the pipelined writes of its slot (server/pipeline/key_order.h).
 #include <algorithm>
 #include <string>
 #include <unordered_set>
@@ -33,6 +34,7 @@ void ReplyValue(Call& call, Answer& answer) {
 }
 
 void StartSet(Call& call, size_t value, int64_t expires_at_ms) {
+  if (call.place().at_home) return RunPlainWriteAtHome(call);
   call.Start(PutOperation{call.KeyAt(1), std::nullopt, Kind::kValue, call.ValueAt(value),
                           expires_at_ms, call.w()},
              ReplyPutOk);
@@ -69,7 +71,7 @@ void ReplyDeletedCount(Call& call) {
 }
 
 void Del(Call& call) {
-  if (IsOneMoment(call)) return RunProgram(call);
+  if (call.place().at_home || IsOneMoment(call)) return RunProgram(call);
   // A key that is named twice is deleted, and counted, once.
   std::unordered_set<std::string_view> seen;
   for (size_t index = 1; index < call.arg_count(); ++index) {
@@ -101,6 +103,7 @@ void ReplyAllPut(Call& call) {
 // The operations run concurrently. So if a key is named twice, only its last value is written.
 void MSet(Call& call) {
   if (call.arg_count() % 2 == 0 || IsOneMoment(call)) return RunProgram(call);
+  if (call.place().at_home) return RunPlainWriteAtHome(call);
   std::unordered_set<std::string_view> seen;
   for (size_t pair = call.arg_count() / 2; pair > 0; --pair) {
     const size_t index = 2 * pair - 1;

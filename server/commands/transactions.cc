@@ -316,7 +316,7 @@ constexpr CommandRow kTransactionCommands[] = {
      "Forgets the queued commands and the watched keys."},
     {"exec", 1, kNoScript | kAnytime | kSkipSlowlog | kEndsMulti | kBarrier, kNoKeys, ExecCommand,
      "1.2.0", "Runs the queued commands.", "",
-     "over several slots it has no isolation, and keeps its order only for each key"},
+     "over several slots it keeps its order, but has no isolation"},
     {"multi", 1, kAroundMulti | kEndsMulti, kNoKeys, MultiCommand, "1.2.0",
      "Begins to queue commands."},
     {"unwatch", 1, kAroundMulti, kNoKeys, UnwatchCommand, "2.2.0", "Forgets the watched keys."},

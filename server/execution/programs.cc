@@ -216,6 +216,16 @@ void AwaitSlices(Call& call) {
   state.then(call, sliced->workspace(), sliced->outcome());
 }
 
+ProgramCall ProgramOfCommand(Call& call) {
+  const Command& command = call.command();
+  ProgramCall program;
+  program.resp = call.Reply().version();
+  program.wants_events = call.wants_events();
+  program.may_wait = (command.flags & kBlocking) != 0 && !call.in_transaction();
+  program.commands.push_back({call.db(), &command, {call.args().begin(), call.args().end()}});
+  return program;
+}
+
 void FinishWithoutKeys(Call& call, Workspace* workspace, ProgramOutcome* outcome) {
   if (workspace->misses()) return call.Error("ERR the command names no key");
   ReplyWith(call, *outcome);
@@ -240,11 +250,7 @@ void RunProgram(Call& call) {
   Batcher* const batcher = call.server().batcher;
   if (batcher != nullptr && batcher->Take(call, ReplyFromHome)) return;
   const Command& command = call.command();
-  ProgramCall program;
-  program.resp = call.Reply().version();
-  program.wants_events = call.wants_events();
-  program.may_wait = (command.flags & kBlocking) != 0 && !call.in_transaction();
-  program.commands.push_back({call.db(), &command, {call.args().begin(), call.args().end()}});
+  const ProgramCall program = ProgramOfCommand(call);
   std::optional<KeyName> first;
   size_t keys = 0;
   program.ForEachKey([&](const KeyName& key) {
@@ -281,11 +287,14 @@ void RunProgram(Call& call) {
   StartAtHome(call, *first, std::move(bytes));
 }
 
-bool RunsAtHome(const Command& command) {
-  const KeyRange& keys = command.keys[0];
-  return command.handler == RunProgram && (command.flags & kWrite) != 0 &&
-         (command.flags & kAllKeys) == 0 && keys.first != 0 && keys.last == keys.first &&
-         command.keys[1].first == 0;
+void RunPlainWriteAtHome(Call& call) {
+  std::string bytes;
+  EncodeCall(ProgramOfCommand(call), &bytes);
+  const ClusterSettings& ring = call.server().node->state().settings;
+  const uint8_t r = call.r() != 0 ? call.r() : ring.r;
+  const uint8_t w = call.w() != 0 ? call.w() : ring.w;
+  call.Start(ProgramOperation{call.KeyAt(1), std::move(bytes), w < r ? w : call.r(), call.w()},
+             ReplyFromHome);
 }
 
 bool ShareSlot(const Server& server, const ProgramCall& program) {

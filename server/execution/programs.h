@@ -15,9 +15,8 @@ namespace cartwheel {
 
 // The handler of every command that has a program.
 void RunProgram(Call& call);
-// Whether RunProgram sends the command to the home of its one key. Such a command need not wait for
-// earlier ones that go there.
-bool RunsAtHome(const Command& command);
+// For a write of one key that reads nothing. So it needs no more than W nodes, whatever R is.
+void RunPlainWriteAtHome(Call& call);
 
 // The program has run. If the workspace misses keys, the program has done nothing.
 using AfterRun = void (*)(Call& call, Workspace* workspace, ProgramOutcome* outcome);

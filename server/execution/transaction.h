@@ -1,7 +1,7 @@
 // Transaction: a connection's queued commands between MULTI and EXEC, and its watched keys. When
 // all keys share a slot, their commands run at the slot's home as one program. They are then
-// isolated, and WATCH is exact. Over several slots they run in order, like the connection's other
-// commands. Plain data.
+// isolated, and WATCH is exact. Over several slots each takes effect after those before it.
+// Plain data.
 #pragma once
 
 #include <cstddef>

@@ -14,7 +14,7 @@ CallQueue::CallQueue(Server* server, ClientOutput* output)
 void CallQueue::NoteWaiting(Call* call, std::span<const std::string_view> words) {
   QueuePlace& place = call->place();
   place.waits = true;
-  keys_.Claim(call->command(), call->db(), words, &place.key_hashes);
+  keys_.Claim({call->command(), call->db(), words}, &place);
   for (const std::string_view word : words) place.held_bytes += word.size();
   if (!MayWrite(call->command())) place.reserved_bytes = expected_reply_;
   bytes_ += place.held_bytes + place.reserved_bytes;
@@ -22,7 +22,7 @@ void CallQueue::NoteWaiting(Call* call, std::span<const std::string_view> words)
 
 void CallQueue::Finish(Call* call) {
   QueuePlace& place = call->place();
-  if (place.waits) keys_.Release(call->command(), place.key_hashes);
+  if (place.waits) keys_.Release(call->command(), place);
   if (barrier_ == call) barrier_ = nullptr;
   if (place.reserved_bytes != 0) NoteReplySize(call);
   place.finished = true;

@@ -32,9 +32,9 @@ class CallQueue {
   // While this call is in flight, no other call begins.
   const Call* barrier() const { return barrier_; }
   // Whether this command must wait for calls of the queue.
-  bool Conflicts(const Command& command, uint32_t db,
-                 std::span<const std::string_view> words) const {
-    return (command.flags & kBarrier) != 0 ? !empty() : keys_.Conflicts(command, db, words);
+  KeyOrder::Verdict Judge(const KeyOrder::Request& request) {
+    if ((request.command.flags & kBarrier) == 0) return keys_.Judge(request);
+    return empty() ? KeyOrder::Verdict::kBegins : KeyOrder::Verdict::kWaits;
   }
 
   // Takes a call that has just begun. With `ends_array`, its reply is the last of an EXEC.

@@ -1,6 +1,7 @@
 #include "server/pipeline/key_order.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/hash.h"
 #include "server/execution/programs.h"
@@ -17,7 +18,6 @@ bool RunsScript(const Command& command) { return (command.flags & kRunsScript) !
 bool MayUseAllKeys(const Command& command) {
   return (command.flags & (kAllKeys | kRunsScript)) != 0;
 }
-bool IsPlainRead(const Command& command) { return !MayWrite(command) && !RunsScript(command); }
 
 // Calls mostly finish in their order, so the hash is near the front.
 bool EraseOne(uint64_t hash, std::vector<uint64_t>* hashes) {
@@ -27,82 +27,141 @@ bool EraseOne(uint64_t hash, std::vector<uint64_t>* hashes) {
   return true;
 }
 
+// A large call takes another link to its home, and a blocking one may run again later.
+bool HomeKeepsOrder(const KeyOrder::Request& request) {
+  if (request.command.action.program == nullptr || (request.command.flags & kBlocking) != 0)
+    return false;
+  size_t bytes = 0;
+  for (const std::string_view word : request.words) bytes += word.size() + 1;
+  return bytes < Bytes::kLarge;
+}
+
 }  // namespace
 
+uint16_t KeyOrder::SlotOf(const Request& request, size_t index) const {
+  return server_->node->state().settings.keys.SlotOf(request.db, request.words[index]);
+}
+
 // A script stays in the slot of its first key. Without keys it may go to any slot.
-std::optional<uint64_t> KeyOrder::SlotHashOf(const Command& script, uint32_t db,
-                                             Words words) const {
-  std::optional<uint64_t> hash;
-  if (!server_->node->serves()) return hash;
-  ForEachKey(script, words, [&](size_t index) {
-    if (!hash) hash = Hash64("slot", server_->node->SlotOf({db, words[index]}));
+std::optional<uint16_t> KeyOrder::FirstSlotOf(const Request& request) const {
+  std::optional<uint16_t> slot;
+  ForEachKey(request.command, request.words, [&](size_t index) {
+    if (!slot) slot = SlotOf(request, index);
   });
-  return hash;
+  return slot;
 }
 
-bool KeyOrder::ConflictsWithClaims(const Command& command, uint32_t db, Words words) const {
-  const bool writes = MayWrite(command);
-  if (all_.Against(writes) == 0) return false;
-  if (const auto slot = RunsScript(command) ? SlotHashOf(command, db, words) : std::nullopt) {
-    const auto found = keys_.find(*slot);
-    return all_.Against(writes) > of_slots_.Against(writes) ||
-           (found != keys_.end() && found->second.Against(writes) > 0);
-  }
+bool KeyOrder::ReadMustWait(const Request& request) const {
+  const Command& command = request.command;
   // Publish only after pending writes finish, so that subscribers can read them.
-  if ((command.flags & kPubSub) != 0 && (command.flags & kMayReplicate) != 0) {
-    return all_.writers > 0;
-  }
-  if (MayUseAllKeys(command)) return all_.Against(writes) > 0;
-  const bool at_home = RunsAtHome(command);
-  bool conflict = false;
-  ForEachKey(command, words, [&](size_t index) {
-    if (of_all_keys_.Against(writes) > 0) conflict = true;
-    const uint64_t hash = HashKey(db, words[index]);
-    if (writes && std::ranges::count(few_reads_, hash) > 0) conflict = true;
-    const auto found = keys_.find(hash);
-    if (found == keys_.end()) return;
-    const Claims& claims = found->second;
-    // Programs of one key run in their order, and need not wait for each other here.
-    if (at_home && claims.readers == 0 && claims.writers == claims.at_home) return;
-    conflict = conflict || claims.Against(writes) > 0;
+  const bool publishes = (command.flags & kPubSub) != 0 && (command.flags & kMayReplicate) != 0;
+  if (publishes || request.in_exec || MayUseAllKeys(command)) return true;
+  bool waits = false;
+  ForEachKey(command, request.words, [&](size_t index) {
+    const auto found = keys_.find(HashKey(request.db, request.words[index]));
+    waits =
+        waits || of_all_keys_.writers > 0 || (found != keys_.end() && found->second.writers > 0);
   });
-  return conflict;
+  return waits;
 }
 
-void KeyOrder::Claim(const Command& command, uint32_t db, Words words,
-                     std::vector<uint64_t>* hashes) {
+bool KeyOrder::ScriptMustWait(const Request& request) const {
+  if (request.in_exec || all_.sum() > scripts_in_slots_) return true;
+  const std::optional<uint16_t> slot = FirstSlotOf(request);
+  return !slot || slots_.contains(*slot);
+}
+
+bool KeyOrder::IsBeingRead(const Request& request) const {
+  bool is_read = false;
+  ForEachKey(request.command, request.words, [&](size_t index) {
+    const uint64_t hash = HashKey(request.db, request.words[index]);
+    const auto found = keys_.find(hash);
+    is_read = is_read || std::ranges::count(few_reads_, hash) > 0 ||
+              (found != keys_.end() && found->second.readers > 0);
+  });
+  return is_read;
+}
+
+// Whether more writes of the slot are likely to follow. They would have to wait for a direct one,
+// unless this node stores it alone and at once.
+bool KeyOrder::BeginsRun(const Request& request) const {
+  const ClusterState& state = server_->node->state();
+  return request.is_followed && state.members.size() > 1 &&
+         (waits_for_slot_ || state.settings.keys.together.Contains(request.db));
+}
+
+KeyOrder::Verdict KeyOrder::JudgeWrite(const Request& request) {
+  const Command& command = request.command;
+  if (MayUseAllKeys(command)) {
+    const bool waits = all_.sum() > 0 && (!RunsScript(command) || ScriptMustWait(request));
+    return waits ? Verdict::kWaits : Verdict::kBegins;
+  }
+  const bool wants_home = command.handler == RunProgram || BeginsRun(request);
+  if (all_.sum() == 0 && !wants_home) {
+    waits_for_slot_ = false;
+    return Verdict::kBegins;
+  }
+  if (of_all_keys_.sum() > 0 || (all_.readers > 0 && IsBeingRead(request))) return Verdict::kWaits;
+  std::optional<uint16_t> last;
+  bool has_one_slot = true;
+  SlotClaims before;
+  ForEachKey(command, request.words, [&](size_t index) {
+    const uint16_t slot = SlotOf(request, index);
+    if (last == slot) return;
+    has_one_slot = !std::exchange(last, slot);
+    if (const auto found = slots_.find(slot); found != slots_.end()) before = found->second;
+  });
+  const bool at_home = (wants_home || before.at_home) && has_one_slot && HomeKeepsOrder(request);
+  if (before.writers > 0 && !(at_home && before.at_home)) {
+    waits_for_slot_ = true;
+    return Verdict::kWaits;
+  }
+  if (request.in_exec && all_.sum() > before.writers) return Verdict::kWaits;
+  waits_for_slot_ = false;
+  return at_home ? Verdict::kBeginsAtHome : Verdict::kBegins;
+}
+
+void KeyOrder::Claim(const Request& request, QueuePlace* place) {
+  const Command& command = request.command;
   const bool writes = MayWrite(command);
   ++all_.Of(writes);
   if (MayUseAllKeys(command)) ++of_all_keys_.Of(writes);
-  const bool at_home = RunsAtHome(command);
-  const auto claim = [&](uint64_t hash) {
-    hashes->push_back(hash);
-    if (IsPlainRead(command) && few_reads_.size() < kFewReads) return few_reads_.push_back(hash);
-    Claims& claims = keys_[hash];
-    ++claims.Of(writes);
-    claims.at_home += at_home ? 1 : 0;
+  const auto claim_slot = [&](uint16_t slot) {
+    if (!place->slots.empty() && place->slots.back() == slot) return;
+    place->slots.push_back(slot);
+    SlotClaims& claims = slots_[slot];
+    claims = {claims.writers + 1, place->at_home};
   };
-  if (!RunsScript(command)) {
-    ForEachKey(command, words, [&](size_t index) { claim(HashKey(db, words[index])); });
-  } else if (const auto slot = SlotHashOf(command, db, words)) {
-    ++of_slots_.Of(writes);
-    claim(*slot);
+  if (RunsScript(command)) {
+    if (const std::optional<uint16_t> slot = FirstSlotOf(request)) {
+      ++scripts_in_slots_;
+      claim_slot(*slot);
+    }
+    return;
   }
+  ForEachKey(command, request.words, [&](size_t index) {
+    const uint64_t hash = HashKey(request.db, request.words[index]);
+    place->key_hashes.push_back(hash);
+    if (!writes && few_reads_.size() < kFewReads) return few_reads_.push_back(hash);
+    ++keys_[hash].Of(writes);
+    if (writes) claim_slot(SlotOf(request, index));
+  });
 }
 
-void KeyOrder::Release(const Command& command, std::span<const uint64_t> hashes) {
+void KeyOrder::Release(const Command& command, const QueuePlace& place) {
   const bool writes = MayWrite(command);
   --all_.Of(writes);
   if (MayUseAllKeys(command)) --of_all_keys_.Of(writes);
-  if (RunsScript(command) && !hashes.empty()) --of_slots_.Of(writes);
-  const bool at_home = RunsAtHome(command);
-  for (const uint64_t hash : hashes) {
-    if (IsPlainRead(command) && EraseOne(hash, &few_reads_)) continue;
+  if (RunsScript(command) && !place.slots.empty()) --scripts_in_slots_;
+  for (const uint64_t hash : place.key_hashes) {
+    if (!writes && EraseOne(hash, &few_reads_)) continue;
     const auto found = keys_.find(hash);
-    Claims& claims = found->second;
-    --claims.Of(writes);
-    claims.at_home -= at_home ? 1 : 0;
-    if (claims.readers + claims.writers == 0) keys_.erase(found);
+    --found->second.Of(writes);
+    if (found->second.sum() == 0) keys_.erase(found);
+  }
+  for (const uint16_t slot : place.slots) {
+    const auto found = slots_.find(slot);
+    if (--found->second.writers == 0) slots_.erase(found);
   }
 }
 

@@ -1,7 +1,12 @@
-// KeyOrder: the keys that one client's unanswered commands use. It says whether the client's next
-// command must wait. A write waits for every command on its key, and a read waits for the writes.
-// Keys with one hash count as one key. A script may use keys that it does not name. So it counts as
-// a command on all keys, except towards scripts in other slots. The loop's thread only.
+// KeyOrder: the keys and slots that one client's unanswered commands use. It says whether the
+// client's next command must wait. The loop's thread only.
+//
+// A read waits for the writes of its keys, and a write for the reads. Keys with one hash count as
+// one key. The writes of one slot take effect in their order. Their home keeps that order, so
+// writes that go there need not wait for each other. Every other write has its slots to itself.
+//
+// A script may use keys that it does not name. So it counts as a command on all keys, except
+// towards scripts in other slots.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -13,6 +18,7 @@
 #include <vector>
 
 #include "server/execution/command_table.h"
+#include "server/pipeline/queue_place.h"
 
 namespace cartwheel {
 
@@ -20,40 +26,58 @@ struct Server;
 
 class KeyOrder {
  public:
-  using Words = std::span<const std::string_view>;
+  struct Request {
+    const Command& command;
+    uint32_t db;
+    std::span<const std::string_view> words;
+    bool is_followed = false;  // more commands are in the input
+    bool in_exec = false;      // of an EXEC over several slots, which keeps the order of all
+  };
+  enum class Verdict : uint8_t { kWaits, kBegins, kBeginsAtHome };
 
   explicit KeyOrder(const Server* server) : server_(server) {}
 
-  bool Conflicts(const Command& command, uint32_t db, Words words) const {
-    return all_.readers + all_.writers > 0 && ConflictsWithClaims(command, db, words);
+  // After kWaits, ask again about the same command.
+  Verdict Judge(const Request& request) {
+    if (MayWrite(request.command)) return JudgeWrite(request);
+    return all_.writers > 0 && ReadMustWait(request) ? Verdict::kWaits : Verdict::kBegins;
   }
-  // The command holds up others on its keys until Release. Adds the keys' hashes to `hashes`.
-  void Claim(const Command& command, uint32_t db, Words words, std::vector<uint64_t>* hashes);
-  void Release(const Command& command, std::span<const uint64_t> hashes);
+  // The command holds up others until Release. `place` has its verdict, and gets its claims.
+  void Claim(const Request& request, QueuePlace* place);
+  void Release(const Command& command, const QueuePlace& place);
 
  private:
   // A count of commands that have claimed something.
   struct Claims {
     uint32_t readers = 0;
     uint32_t writers = 0;
-    uint32_t at_home = 0;  // of the writers of a key, those that run at its home
 
     uint32_t& Of(bool writes) { return writes ? writers : readers; }
-    // How many of them hold up a command.
-    uint32_t Against(bool writes) const { return writers + (writes ? readers : 0); }
+    uint32_t sum() const { return readers + writers; }
+  };
+  struct SlotClaims {
+    uint32_t writers = 0;
+    bool at_home = false;  // all of them, or none
   };
 
-  bool ConflictsWithClaims(const Command& command, uint32_t db, Words words) const;
-  std::optional<uint64_t> SlotHashOf(const Command& script, uint32_t db, Words words) const;
+  bool ReadMustWait(const Request& request) const;
+  bool ScriptMustWait(const Request& request) const;
+  Verdict JudgeWrite(const Request& request);
+  bool IsBeingRead(const Request& request) const;
+  bool BeginsRun(const Request& request) const;
+  uint16_t SlotOf(const Request& request, size_t index) const;
+  std::optional<uint16_t> FirstSlotOf(const Request& request) const;
 
   const Server* const server_;
-  absl::flat_hash_map<uint64_t, Claims> keys_;  // by the hash of a key, or of a script's slot
+  absl::flat_hash_map<uint64_t, Claims> keys_;  // by the hash of a key
+  absl::flat_hash_map<uint16_t, SlotClaims> slots_;
   // The hashes of some readers' keys, which are not in keys_. Most reads meet no write, and a short
   // list costs less than the table.
   std::vector<uint64_t> few_reads_;
   Claims all_;
-  Claims of_all_keys_;  // includes all scripts
-  Claims of_slots_;     // the scripts whose slot is known
+  Claims of_all_keys_;             // includes all scripts
+  uint32_t scripts_in_slots_ = 0;  // those whose slot is known
+  bool waits_for_slot_ = false;    // the next command
 };
 
 }  // namespace cartwheel

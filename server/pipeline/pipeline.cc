@@ -140,12 +140,16 @@ void Pipeline::Dispatch() {
   if (session_.transaction.open && (command->flags & kEndsMulti) == 0) return Queue(*command);
   paused_ = IsPaused(*command);
   if (paused_) Hold();
-  blocked_ = paused_ || calls_.Conflicts(*command, session_.db, words_);
+  const bool is_followed = replay_.size() > 1 || !parser_.rest().empty();
+  const KeyOrder::Verdict verdict =
+      calls_.Judge({*command, session_.db, words_, is_followed, Replaying()});
+  blocked_ = paused_ || verdict == KeyOrder::Verdict::kWaits;
   wants_room_ = !blocked_ && !HasRoom(*command);
   if (wants_room_ && !WaitedTooLong()) blocked_ = true;
   if (blocked_) return;
   // An EXEC must not stay half done.
-  if (!wants_room_ || !replay_.empty()) return Execute(*command);
+  if (!wants_room_ || !replay_.empty())
+    return Execute(*command, verdict == KeyOrder::Verdict::kBeginsAtHome);
   ++server_->counters.busy_refusals;
   Reject(*command, "BUSY this node is overloaded, try again later");
 }
@@ -224,25 +228,26 @@ void Pipeline::Queue(const Command& command) {
 
 // Loads the keys of the next commands together, so that they wait for memory only once. A round
 // does the same for its programs.
-void Pipeline::LookAhead(const Command& command) {
+void Pipeline::LookAhead(const Command& command, bool at_home) {
   if (looked_ahead_ > 0) {
     --looked_ahead_;
     return;
   }
-  if (parser_.rest().empty() || words_.size() < 2 || command.keys[0].first != 1 ||
-      RunsAtHome(command) || Replaying())
+  if (parser_.rest().empty() || words_.size() < 2 || command.keys[0].first != 1 || at_home ||
+      Replaying())
     return;
   std::array<std::string_view, 16> keys = {words_[1]};
   looked_ahead_ = SkimKeys(parser_.rest(), std::span(keys).subspan(1));
   server_->node->LookAhead(session_.db, std::span(keys).first(1 + looked_ahead_));
 }
 
-void Pipeline::Execute(const Command& command) {
-  LookAhead(command);
+void Pipeline::Execute(const Command& command, bool at_home) {
+  LookAhead(command, at_home);
   session_.last_command = command.name;
   session_.last_command_at_us = server_->now.mono_us;
   if ((command.flags & kWrite) != 0) NoteWritten(command);
   Call* const call = Begin(&command);
+  call->place().at_home = at_home;
   const bool has_run = Replaying() && replay_.front().reply;  // at the home, as part of EXEC
   call->Run(words_, has_run ? &*replay_.front().reply : nullptr);
   if (!server_->monitors.empty()) ShowMonitors(command);

@@ -1,7 +1,6 @@
 // Pipeline: one client's commands, from input bytes to output bytes. Replies leave in the order of
-// the commands. Commands run concurrently, with two exceptions. A write waits for every call in
-// flight on its key, and a read waits for the writes. A waiting command stays in the input, as do
-// all later ones.
+// the commands. Commands run concurrently, as far as key_order.h allows. A waiting command stays in
+// the input, as do all later ones.
 // Between MULTI and EXEC, commands are queued. EXEC's array holds their replies: either the home
 // has supplied them, or the commands run here. Pushes (published messages, MONITOR) go between
 // replies.
@@ -150,8 +149,8 @@ class Pipeline {
   bool HasRoom(const Command& command);
   void Queue(const Command& command);
   void Hold();
-  void LookAhead(const Command& command);
-  void Execute(const Command& command);
+  void LookAhead(const Command& command, bool at_home);
+  void Execute(const Command& command, bool at_home);
   void ShowMonitors(const Command& command);
   void ShowExec();
   void NoteWritten(const Command& command);

@@ -1,6 +1,8 @@
 // QueuePlace: a CallQueue's notes about one of its calls. The call carries them, so that the queue
-// allocates nothing. Plain data, which only the queue reads.
+// allocates nothing. Plain data.
 #pragma once
+
+#include <absl/container/inlined_vector.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -15,16 +17,19 @@ struct QueuePlace {
   bool finished = false;
   bool ends_array = false;           // it is the last command of its EXEC
   bool waits = false;                // it holds up other calls on its keys
+  bool at_home = false;              // it must run at its home, which keeps the order of the slot
   size_t held_bytes = 0;             // of its words and its buffered reply
   size_t reserved_bytes = 0;         // for the reply to a read that is in flight
   std::vector<uint64_t> key_hashes;  // of the keys that it holds up
+  absl::InlinedVector<uint16_t, 4> slots;  // that it writes
 
   // Keeps the memory of the hashes.
   void Reset() {
     next = nullptr;
-    finished = ends_array = waits = false;
+    finished = ends_array = waits = at_home = false;
     held_bytes = reserved_bytes = 0;
     key_hashes.clear();
+    slots.clear();
   }
 };
 
