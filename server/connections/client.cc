@@ -24,8 +24,7 @@ Client::Client(uv_loop_t* loop, Server* server, const ClientEvents* events, bool
       warm_up_(loop),
       writer_(stream(), [this](int error) {
         session().kept_bytes = 0;
-        if (error == 0) return events_->woken(this);
-        Close();
+        error == 0 ? events_->woken(this) : NoteGone();
       }) {
   const int error =
       unix_socket ? uv_pipe_init(loop, &handle_.pipe, 0) : uv_tcp_init(loop, &handle_.tcp);
@@ -79,7 +78,9 @@ void Client::Refuse(std::string_view line) {
 
 void Client::StartReading() {
   const auto allocate = [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
-    const std::span<char> space = static_cast<Client*>(handle->data)->pipeline_.Prepare();
+    auto* const self = static_cast<Client*>(handle->data);
+    const std::span<char> space =
+        self->spools_ ? self->spool_.Prepare() : self->pipeline_.Prepare();
     *buffer = uv_buf_init(space.data(),
                           static_cast<unsigned>(std::min<size_t>(space.size(), size_t{1} << 30)));
   };
@@ -97,15 +98,15 @@ void Client::StopReading() {
 
 void Client::OnRead(ssize_t count) {
   if (count == 0) return;  // nothing there after all
-  if (count == UV_EOF) {
+  if (count < 0) {
     end_of_input_ = true;
     pipeline_.pops().DoubtClient();
     StopReading();
-    return events_->woken(this);
+    return count == UV_EOF ? events_->woken(this) : NoteGone();
   }
-  if (count < 0) return Close();
   server_->counters.input_bytes += static_cast<uint64_t>(count);
-  pipeline_.Commit(static_cast<size_t>(count));
+  spools_ ? spool_.Commit(static_cast<size_t>(count))
+          : pipeline_.Commit(static_cast<size_t>(count));
   read_bytes_ += static_cast<size_t>(count);
   const bool reads_little = stranger_since_us_ != 0 || reading == Reading::kLittle;
   if (read_bytes_ >= (reads_little ? kLittleTurnBytes : kTurnBytes)) {
@@ -124,8 +125,44 @@ void Client::Process() {
   pipeline_.Process();
   if (running_out_) return;
   NoteStranger();
-  if (!pipeline_.WantsInput()) StopReading();
   WarmUpForLarge();
+  if (!spool_.empty()) FeedFromSpool();
+  if (!WantsSocketInput()) StopReading();
+}
+
+void Client::FeedFromSpool() {
+  session().input_bytes += spool_.size();
+  session().input_allocated_bytes += spool_.size();
+  if (!CanFeed()) return;
+  pipeline_.Commit(spool_.MoveTo(pipeline_.Prepare()));
+  events_->woken(this);
+}
+
+// Also decides where that input goes.
+bool Client::WantsSocketInput() {
+  spools_ = writer_.busy() && pipeline_.AwaitsReader();
+  if (spools_) return spool_.size() < server_->options.MostSpooledBytes();
+  return spool_.empty() && PipelineTakesInput();
+}
+
+void Client::FollowInputWish() {
+  if (end_of_input_ || !WantsSocketInput()) return StopReading();
+  if (!reading_) StartReading();
+}
+
+int64_t Client::StuckForUs() {
+  const uint64_t taken = written_bytes_ - uv_stream_get_write_queue_size(stream());
+  const bool is_full = spools_ && spool_.size() >= server_->options.MostSpooledBytes();
+  if (std::exchange(taken_bytes_, taken) != taken || !is_full) taken_at_us_ = server_->now.mono_us;
+  return server_->now.mono_us - taken_at_us_;
+}
+
+// The kernel may still hold commands, so reading goes on to their end.
+void Client::NoteGone() {
+  if (closing()) return;
+  gone_ = true;
+  pipeline_.pops().DoubtClient();
+  events_->woken(this);
 }
 
 // A command with a large value is coming: the rest of it waits for memory.
@@ -142,50 +179,51 @@ void Client::WarmUpForLarge() {
 }
 
 bool Client::Flush(uint64_t stored) {
-  if (closing() || writer_.busy()) return true;
-  if (end_of_input_ && pipeline_.HeldUp()) {  // a blocked client has disconnected
-    Close();
+  if (closing()) return true;
+  if (!writer_.busy() && (end_of_input_ || gone_) && pipeline_.HeldUp()) {
+    Close();  // a blocked client has disconnected
     return true;
   }
-  const std::string_view ready = pipeline_.Writable(stored);
-  const bool all = ready.size() == pipeline_.output_bytes();
-  if (!ready.empty()) {
-    const ssize_t written = writer_.TryWrite(ready);
-    if (written < 0) {
-      Close();
-      return true;
-    }
-    server_->counters.output_bytes += ready.size();
-    const size_t count = static_cast<size_t>(written);
-    if (count == ready.size()) {
-      pipeline_.Consume(count);
-    } else {
-      std::string rest;
-      size_t offset = 0;
-      if (all) {
-        pipeline_.Swap(&rest);
-        offset = count;
-      } else {
-        rest = ready.substr(count);
-        pipeline_.Consume(ready.size());
-      }
-      if (writer_.Keep(std::move(rest), offset) != 0) Close();
-      session().kept_bytes = writer_.kept_bytes();
-      return true;
-    }
-  }
+  const bool is_done = writer_.busy() || Write(stored);
+  if (CanFeed()) events_->woken(this);
   if ((end_of_input_ || pipeline_.closing()) && Quiet()) {
     // The next sweep looks again.
-    if (!HasUnconfirmedPops() || CheckSentBytes(session().fd) != SentBytes::kUnderWay) Close();
+    if (gone_ || !HasUnconfirmedPops() || CheckSentBytes(session().fd) != SentBytes::kUnderWay)
+      Close();
     return true;
   }
-  const bool wants_input = pipeline_.WantsInput() && !warm_up_.busy() && reading != Reading::kWaits;
-  if (!reading_ && !end_of_input_ && wants_input) StartReading();
-  return all;
+  FollowInputWish();
+  return is_done;
+}
+
+bool Client::Write(uint64_t stored) {
+  const std::string_view ready = pipeline_.Writable(stored);
+  const bool all = ready.size() == pipeline_.output_bytes();
+  if (ready.empty()) return all;
+  const ssize_t written = gone_ ? 0 : writer_.TryWrite(ready);
+  if (written < 0) NoteGone();
+  if (!gone_) server_->counters.output_bytes += ready.size();
+  written_bytes_ += ready.size();
+  const auto count = static_cast<size_t>(written);
+  if (gone_ || count == ready.size()) {
+    pipeline_.Consume(ready.size());
+    return all;
+  }
+  std::string rest;
+  if (all) {
+    pipeline_.Swap(&rest);
+  } else {
+    rest = ready.substr(count);
+    pipeline_.Consume(ready.size());
+  }
+  if (writer_.Keep(std::move(rest), all ? count : 0) != 0) NoteGone();
+  session().kept_bytes = writer_.kept_bytes();
+  return true;
 }
 
 bool Client::Quiet() const {
-  return pipeline_.Idle() && pipeline_.output_bytes() == 0 && !writer_.busy();
+  return (spool_.empty() || pipeline_.closing()) && pipeline_.Idle() &&
+         pipeline_.output_bytes() == 0 && !writer_.busy();
 }
 
 void Client::Finish() {
@@ -197,7 +235,7 @@ void Client::Finish() {
 
 void Client::Close() {
   if (closing()) return;
-  if (HasUnconfirmedPops() && output_bytes() == 0 &&
+  if (HasUnconfirmedPops() && !gone_ && output_bytes() == 0 &&
       CheckSentBytes(session().fd) != SentBytes::kRefused) {
     pipeline_.pops().Confirm();
   }

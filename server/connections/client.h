@@ -1,6 +1,7 @@
 // Client: connects one client's socket to a Pipeline. It stops reading while the pipeline wants no
-// input. The driver flushes its output at the end of the turn. A client that has closed its side
-// still gets its replies.
+// input, unless the pipeline waits for the client. The driver flushes its output at the end of the
+// turn. A client that has closed its side still gets its replies. If it is gone altogether, the
+// commands that have arrived still run.
 #pragma once
 
 #include <uv.h>
@@ -9,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "server/connections/input_spool.h"
 #include "server/connections/stream_writer.h"
 #include "server/memory/warm_up.h"
 #include "server/pipeline/pipeline.h"
@@ -66,6 +68,8 @@ class Client {
   // small.
   void NoteStranger();
   int64_t StrangerForUs() const;
+  // For how long the spool has been full while the client has read nothing. Call it now and then.
+  int64_t StuckForUs();
   // Frees the buffers of an idle connection.
   void ReleaseMemory() { pipeline_.ReleaseInput(); }
 
@@ -90,6 +94,16 @@ class Client {
  private:
   void StartReading();
   void StopReading();
+  bool PipelineTakesInput() const {
+    return pipeline_.WantsInput() && !warm_up_.busy() && reading != Reading::kWaits;
+  }
+  bool CanFeed() const { return !spool_.empty() && PipelineTakesInput(); }
+  bool WantsSocketInput();
+  void FollowInputWish();
+  void FeedFromSpool();
+  // Returns false if some output must wait for the engine.
+  bool Write(uint64_t stored);
+  void NoteGone();
   void OnRead(ssize_t count);
   void WarmUpForLarge();
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&handle_); }
@@ -106,7 +120,13 @@ class Client {
   size_t read_bytes_ = 0;          // since the last share was granted
   int64_t stranger_since_us_ = 0;  // since when it must authenticate; 0: it need not
   bool end_of_input_ = false;
+  bool gone_ = false;  // no reply can reach it
   bool running_out_ = false;
+  bool spools_ = false;  // the socket's next bytes go to the spool
+  InputSpool spool_;
+  uint64_t written_bytes_ = 0;  // handed to the writer
+  uint64_t taken_bytes_ = 0;    // by the socket, when StuckForUs last looked
+  int64_t taken_at_us_ = 0;
   Pipeline pipeline_;
   WarmUp warm_up_;
   bool warmed_up_ = false;  // for the large value that is coming

@@ -12,6 +12,8 @@ namespace {
 constexpr int64_t kSecondUs = 1000000;
 // Idle connections give their buffers back after this.
 constexpr int64_t kReleaseAfterUs = 2 * kSecondUs;
+// At the bound on input, a client that reads slowly only has to send slowly. This ends the others.
+constexpr int64_t kMostStuckUs = 5 * kSecondUs;
 
 // The clients share this many commands in a turn, but each gets at least kLeastShare. A client with
 // more continues in the next turn.
@@ -242,6 +244,12 @@ void Clients::Sweep() {
     const bool timed_out = timeout > 0 && idle > timeout && client->Quiet();
     const bool stranger = client->StrangerForUs() >= auth_timeout;
     if (timed_out || stranger || OverLimit(client.get())) {
+      client->Close();
+    } else if (client->StuckForUs() >= kMostStuckUs) {
+      LogEvent(LogLevel::kWarning,
+               "client {} closed: {} bytes of its commands wait, and it reads no reply: send "
+               "shorter pipelines, or read while sending",
+               client->session().address, client->session().input_bytes);
       client->Close();
     } else if (client->HasUnconfirmedPops()) {
       Wake(client.get());

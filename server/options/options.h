@@ -164,6 +164,11 @@ struct Options {
     const uint64_t room = maxmemory.bytes - std::min(maxmemory.bytes, kEmptyNodeBytes);
     return std::clamp<uint64_t>(room / 4, 1 << 20, maxmemory.bytes / 32 + (6 << 20));
   }
+  // The bound for the input that waits until its client reads.
+  uint64_t MostSpooledBytes() const {
+    constexpr uint64_t kMost = uint64_t{1} << 30;
+    return BoundsProcess() ? std::min(kMost, maxmemory.bytes / 4) : kMost;
+  }
   // The bound for all clients' buffers together, or 0 for none.
   uint64_t MostClientBytes() const {
     return maxmemory_clients.bytes + maxmemory.bytes / 100 * maxmemory_clients.percent;

@@ -48,16 +48,18 @@ Pipeline::~Pipeline() {
   pops_.PutBack(server_);
 }
 
-bool Pipeline::Full() const {
+bool Pipeline::HasMostOutput() const {
   // If a hard limit is set, a client that does not read is closed at that limit, as in Redis.
   const uint64_t hard_bytes = server_->options.output_limits.normal.hard_bytes;
-  const uint64_t most_output = hard_bytes > 0 ? hard_bytes : kMaxOutputBytes;
+  return !unheard_ && output_bytes() >= (hard_bytes > 0 ? hard_bytes : kMaxOutputBytes);
+}
+
+bool Pipeline::Full() const {
   if (server_->NeedsAuth(session_) &&
       output_bytes() + session_.kept_bytes >= kMaxStrangerOutputBytes) {
     return true;
   }
-  return calls_.size() >= kMaxCalls || calls_.bytes() >= kMaxCallBytes ||
-         (!unheard_ && output_bytes() >= most_output);
+  return calls_.size() >= kMaxCalls || calls_.bytes() >= kMaxCallBytes || HasMostOutput();
 }
 
 void Pipeline::Process() {

@@ -28,7 +28,7 @@ namespace cartwheel {
 
 class Pipeline {
  public:
-  // Past these limits the connection begins no command, and its socket is not read. Only
+  // Past these limits the connection begins no command, and takes no input. Only
   // proto-max-bulk-len limits the input of a single command.
   static constexpr size_t kMaxCalls = 1024;
   static constexpr size_t kMaxCallBytes = 16 << 20;
@@ -63,6 +63,10 @@ class Pipeline {
       return !blocked_ && !closing_ && parser_.pending_bytes() < most;
     }
     return !blocked_ && MayBegin();
+  }
+  // Whether an admitted client must read some replies before its next command can begin.
+  bool AwaitsReader() const {
+    return HasMostOutput() && !closing_ && !server_->NeedsAuth(session_);
   }
   // Whether CLIENT PAUSE or a waiting command holds the client up, for an unknown time.
   bool HeldUp() const { return session_.blocked || paused_; }
@@ -136,6 +140,7 @@ class Pipeline {
 
  private:
   bool Full() const;
+  bool HasMostOutput() const;
   // An EXEC that has begun is not left half done.
   bool GoesOn() const { return !closing_ || Replaying(); }
   bool MayBegin() const {
