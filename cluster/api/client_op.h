@@ -125,6 +125,16 @@ struct PublishOperation {
   std::string message;
 };
 
+// Sends a keyspace event to these peers, in the same way. It has no answer.
+struct EventOperation {
+  std::vector<NodeId> listeners;
+  std::string channel;
+  std::string message;
+};
+
+// Waits until the live peers know this node's subscribers and events (cluster/context/audience.h).
+struct AudienceOperation {};
+
 // Compares this node's data with its live peers now. It has no deadline while it makes progress.
 struct RepairOperation {};
 
@@ -133,7 +143,7 @@ struct ClientOp {
   std::variant<ReadOperation, PutOperation, DeleteOperation, ProgramOperation, ScanOperation,
                CountOperation, JoinOperation, LeaveOperation, RemoveOperation, SettingsOperation,
                FlushOperation, RepairOperation, PublishOperation, EndWaitOperation,
-               ScriptsOperation, UpgradeOperation>
+               ScriptsOperation, UpgradeOperation, EventOperation, AudienceOperation>
       operation;
 };
 

@@ -34,7 +34,8 @@ void Effects::Clear() {
   answers.clear();
   log.clear();
   published.clear();
-  expired.clear();
+  swept_keys = 0;
+  event_flags.reset();
   evicted.clear();
   changed = {};
   memory_wanted.clear();

@@ -66,7 +66,7 @@ struct LogLine {
   NodeId peer = 0;  // when not 0, the driver adds the address from which this peer speaks
 };
 
-// A message that a peer's client has published: for the subscribers at this node.
+// A message or an event for the subscribers at this node. The driver takes it before the answers.
 struct Published {
   bool sharded = false;
   std::string channel;
@@ -103,8 +103,9 @@ struct Effects {
   std::vector<Answer> answers;
   std::vector<LogLine> log;
   std::vector<Published> published;
-  std::vector<Key> expired;  // keys whose last value this node's sweep has emptied
-  std::vector<Key> evicted;  // by this node, to make room
+  uint64_t swept_keys = 0;              // expired keys that this node's sweep has found
+  std::optional<uint32_t> event_flags;  // a peer has set notify-keyspace-events for the ring
+  std::vector<Key> evicted;             // by this node, to make room
   ChangedKeys changed;
   std::vector<MemoryWanted> memory_wanted;
   std::vector<uint64_t> blocked;    // operations that have begun to wait for keys

@@ -45,6 +45,8 @@ std::string ToString(const Address& address);
 // "host:port" or "[::1]:port".
 std::optional<Address> ParseAddress(std::string_view text);
 
+enum class Subscription : uint8_t { kChannel, kPattern, kShard };
+
 // Whether the host is an IP address, and so needs no look-up.
 bool IsNumericHost(std::string_view host);
 

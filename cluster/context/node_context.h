@@ -12,8 +12,10 @@
 #include "cluster/api/effects.h"
 #include "cluster/api/hybrid_clock.h"
 #include "cluster/api/status_counters.h"
+#include "cluster/context/audience.h"
 #include "cluster/context/cache_trust.h"
 #include "cluster/context/catch_up.h"
+#include "cluster/context/expired_events.h"
 #include "cluster/context/full_disks.h"
 #include "cluster/context/homes.h"
 #include "cluster/context/known_ring.h"
@@ -65,6 +67,8 @@ struct NodeContext : KnownRing {
   FullDisks full_disks;
   CacheTrust cache_trust;
   SloppyAnswers sloppy_answers;
+  Audience audience{this};
+  ExpiredEvents expired_events{this, &audience};
 
   NodeId self() const { return options.id; }
   // Copies::BytesBeside, if the record needs extra time or memory.

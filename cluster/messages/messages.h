@@ -16,6 +16,7 @@
 #include "base/status.h"
 #include "cluster/api/release.h"
 #include "cluster/api/types.h"
+#include "cluster/messages/audience_messages.h"
 #include "cluster/messages/cache_messages.h"
 #include "cluster/messages/change_messages.h"
 #include "cluster/messages/frame.h"
@@ -385,7 +386,8 @@ using DataMessage =
                  TreeResponse, FetchRequest, TransferRequest, TransferResponse, MotionReport,
                  Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
                  FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer,
-                 PopsSettled, SilenceRequest, SilenceResponse, ReachRequest, ReachResponse>;
+                 PopsSettled, SilenceRequest, SilenceResponse, ReachRequest, ReachResponse,
+                 AudienceUpdate, AudienceHeard, ExpiredNotice>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -55,6 +55,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   const NodeStep step{now, effects};
   parts->last_step_us = now.mono_us;
   parts->prober.Start(now);
+  parts->context.expired_events.Start(now);
   parts->context.witness = Witness(now.mono_us);
   parts->context.replica.set_knows_time(false);
   parts->cache.SetEvicts(parts->context.options.evicts, now, !control.empty());
@@ -177,16 +178,17 @@ int64_t Node::NextDeadline() const {
       {parts_->membership.NextDeadline(), slicer()->NextDeadline(), parts_->survey.NextDeadline()});
   if (!ready()) {
     if (!parts_->OnlyCoordinates()) return always;
-    return std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline()});
+    return std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
+                     audience()->NextDeadline()});
   }
-  int64_t next =
-      std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
-                parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
-                parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
-                parts_->motion.NextDeadline(), parts_->duty.NextDeadline(),
-                parts_->expiry.NextDeadline(), parts_->flushes.NextDeadline(),
-                parts_->scrub.NextDeadline(), parts_->follower.NextDeadline(),
-                parts_->cache.NextDeadline(), parts_->prober.NextDeadline()});
+  int64_t next = std::min({always, parts_->coordinator.NextDeadline(),
+                           parts_->ranges.NextDeadline(), parts_->handoff.NextDeadline(),
+                           parts_->reaper.NextDeadline(), parts_->anti_entropy.NextDeadline(),
+                           parts_->transfer.NextDeadline(), parts_->motion.NextDeadline(),
+                           parts_->duty.NextDeadline(), parts_->expiry.NextDeadline(),
+                           parts_->flushes.NextDeadline(), parts_->scrub.NextDeadline(),
+                           parts_->follower.NextDeadline(), parts_->cache.NextDeadline(),
+                           parts_->prober.NextDeadline(), audience()->NextDeadline()});
   return next;
 }
 
@@ -216,6 +218,10 @@ Position Node::Place(const KeyName& key) const {
   return parts_->context.Locate(key.db, key.bytes).position;
 }
 ScriptEngine* Node::scripts() const { return scripts_.get(); }
+Audience* Node::audience() const { return &parts_->context.audience; }
+bool Node::IsFirstLiveReplica(const KeyName& key) const {
+  return serves() && parts_->context.IsFirstLiveReplica(SlotOf(key));
+}
 Slicer* Node::slicer() const { return &parts_->context.slicer; }
 const StatusCounters& Node::counters() const { return parts_->context.counters; }
 void Node::SetFollowing(bool following) {

@@ -25,6 +25,8 @@
 
 namespace cartwheel {
 
+class Audience;
+
 // An encoded message that arrived from a peer, as the fields of its RESP array. Views live for the
 // Step only.
 struct FrameReceived {
@@ -122,6 +124,10 @@ class Node {
   // The number of slots in which this node still has left-overs.
   size_t LeftOverSlots() const;
   const StatusCounters& counters() const;
+
+  // The subscribers of the ring.
+  Audience* audience() const;
+  bool IsFirstLiveReplica(const KeyName& key) const;
 
   // Whether Effects::changed tells of the keys that change in the ring.
   void SetFollowing(bool following);

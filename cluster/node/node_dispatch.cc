@@ -57,6 +57,12 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
   if (auto* end = std::get_if<EndWaitOperation>(&op.operation)) {
     return coordinator.Start(step, op.id, EndWaitOperation(*end));
   }
+  if (const auto* event = std::get_if<EventOperation>(&op.operation)) {
+    for (const NodeId peer : event->listeners) {
+      step.Request(peer, Publish{context.epoch(), false, event->channel, event->message});
+    }
+    return;
+  }
   const bool is_of_keys =
       std::visit([](const auto& operation) { return kIsOfKeys<std::decay_t<decltype(operation)>>; },
                  op.operation);
@@ -86,7 +92,10 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
           anti_entropy.StartRepair(step, op.id);
         } else if constexpr (std::is_same_v<Type, PublishOperation>) {
           SpreadPublish(step, context, op.id, operation);
-        } else if constexpr (!std::is_same_v<Type, JoinOperation>) {
+        } else if constexpr (std::is_same_v<Type, AudienceOperation>) {
+          context.audience.Await(step, op.id);
+        } else if constexpr (!std::is_same_v<Type, JoinOperation> &&
+                             !std::is_same_v<Type, EventOperation>) {
           coordinator.Start(step, op.id, std::move(operation));
         }
       },
@@ -154,6 +163,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   if (!membership.ready() && !OnlyCoordinates()) return;
   coordinator.Tick(step);
   ranges.Tick(step);
+  context.audience.Tick(step);
   if (!membership.ready()) return;
   duty.Tick(step);
   handoff.Tick(step);
@@ -164,7 +174,10 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   follower.Tick(step);
   cache.Tick(step);
   std::vector<EndedKey> ended;
-  expiry.Tick(step.now, &step.effects->expired, &ended);
+  std::vector<EndedKey> gone;
+  expiry.Tick(step.now, &gone, &ended);
+  step.effects->swept_keys += gone.size();
+  for (const EndedKey& key : gone) context.expired_events.OnSwept(step, key);
   for (const EndedKey& key : ended) coordinator.DeleteEnded(step, key);
   flushes.Tick(step.now);
   scrub.Tick(step.now, step.effects);
@@ -193,6 +206,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkUp& link) {
 
 void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
   context.liveness.Suspect(link.peer);
+  context.audience.LookSoon();
   coordinator.OnPeerLost(step, link.peer);
   ranges.OnPeerLost(step, link.peer);
   anti_entropy.OnPeerLost(step, link.peer);

@@ -38,6 +38,7 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   if (moved) MovePlacement(step, std::exchange(adopted_placement, state.placement_version));
   flushes.SetFlushes(state.flushed_before, state.settings.keys);
   coordinator.NoteFlushes();
+  context.audience.LookSoon();
   follower.AnnounceAll(step);  // a flush, other replicas, or another R
 }
 

@@ -69,6 +69,15 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId, const Publish& m) {
     step.effects->published.push_back({m.sharded, std::string(m.channel), std::string(m.message)});
   }
+  void On(const NodeStep& step, NodeId from, const AudienceUpdate& m) {
+    context.audience.OnUpdate(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const AudienceHeard& m) {
+    context.audience.OnHeard(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId, const ExpiredNotice& m) {
+    context.expired_events.OnNotice(step, m);
+  }
   void On(const NodeStep& step, NodeId from, const FollowRequest&) {
     reporter.OnRequest(step, from);
     context.replica.set_notes_changes(true);
@@ -189,6 +198,7 @@ struct Node::Parts {
     duty.OnPong(step, from, m);
     membership.SetRelease(step.now, from, m.release);
     prober.OnPong(step, from, m);
+    context.audience.OnPong(from);
     coordinator.hearsay().OnPong(step, from, m);
     // A node that has just started is about to be a home again. It should have its hints by then.
     if (m.off_duty && membership.ready()) handoff.OnAlive(from, step.now);

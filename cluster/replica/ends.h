@@ -3,16 +3,24 @@
 
 #include <cstdint>
 
+#include "storage/collection/liveness.h"
 #include "storage/key.h"
 #include "storage/object.h"
 
 namespace cartwheel {
 
-// A collection that its home should delete.
+// A key that has expired, or a collection that its home should delete.
 struct EndedKey {
   Key key;
   int64_t expired_at_ms = 0;  // 0: its elements were removed
 };
+
+// When the key has expired. 0 if it has not, or if its value is emptied or flushed.
+inline int64_t ExpiredAt(const Object& object, const View& view) {
+  if (!HoldsValue(object) || IsAlive(object, view)) return 0;
+  const int64_t at_ms = KeyExpiryOf(object);
+  return at_ms > 0 && IsAlive(object, {at_ms - 1, view.flushed_before}) ? at_ms : 0;
+}
 
 // Whether FLUSHDB came after all versions in the object.
 inline bool AllFlushed(const Object& object, uint64_t flushed_before) {

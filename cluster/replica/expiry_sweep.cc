@@ -16,7 +16,7 @@ int64_t ExpirySweep::NextDeadline() const {
   return is_idle ? INT64_MAX : next_us_;
 }
 
-void ExpirySweep::Tick(const Now& now, std::vector<Key>* gone, std::vector<EndedKey>* ended) {
+void ExpirySweep::Tick(const Now& now, std::vector<EndedKey>* gone, std::vector<EndedKey>* ended) {
   if (now.mono_us < NextDeadline()) return;
   next_us_ = now.mono_us + kPauseUs;
   StorageEngine* const engine = replica_->engine();
@@ -44,13 +44,14 @@ void ExpirySweep::Tick(const Now& now, std::vector<Key>* gone, std::vector<Ended
   next_us_ = std::max(next_us_, now.mono_us + deletions * kDeletionUs);
 }
 
-void ExpirySweep::Tell(const Due& due, std::vector<Key>* gone) {
+void ExpirySweep::Tell(const Due& due, std::vector<EndedKey>* gone) {
   auto record = OutlineAt(replica_->engine(), due.position);
   if (!record || !HoldsValue(record->object) || IsAlive(record->object, {due.at_ms, 0})) return;
-  if (told_.insert(due).second) gone->push_back(std::move(record->key));
+  if (told_.insert(due).second)
+    gone->push_back({std::move(record->key), KeyExpiryOf(record->object)});
 }
 
-void ExpirySweep::Empty(const Due& due, int64_t wall_ms, std::vector<Key>* gone,
+void ExpirySweep::Empty(const Due& due, int64_t wall_ms, std::vector<EndedKey>* gone,
                         std::vector<EndedKey>* ended) {
   const auto record = OutlineAt(replica_->engine(), due.position);
   if (!record) return;
@@ -69,7 +70,7 @@ void ExpirySweep::Empty(const Due& due, int64_t wall_ms, std::vector<Key>* gone,
   if (any_over) {
     const bool is_all = object.Newest(view) == nullptr;
     const bool is_gone = replica_->EmptyExpired({due.position, key.db, key.bytes}, is_all, wall_ms);
-    if (is_gone && !told_.contains(due)) gone->push_back(key);
+    if (is_gone && !told_.contains(due)) gone->push_back({key, KeyExpiryOf(object)});
   }
 }
 

@@ -33,7 +33,7 @@ class ExpirySweep {
   void set_active(bool active) { active_ = active; }
   // Adds the keys whose last value has expired to *gone. Adds the collections that still need
   // deleting to *ended, each time that it meets them.
-  void Tick(const Now& now, std::vector<Key>* gone, std::vector<EndedKey>* ended);
+  void Tick(const Now& now, std::vector<EndedKey>* gone, std::vector<EndedKey>* ended);
   // In mono_us. INT64_MAX while no stored value has an expiry.
   int64_t NextDeadline() const;
 
@@ -42,8 +42,9 @@ class ExpirySweep {
   static constexpr int64_t kDeletionUs = 50;  // the pause for each collection to delete
   static constexpr size_t kMostTold = 100'000;
 
-  void Tell(const Due& due, std::vector<Key>* gone);
-  void Empty(const Due& due, int64_t wall_ms, std::vector<Key>* gone, std::vector<EndedKey>* ended);
+  void Tell(const Due& due, std::vector<EndedKey>* gone);
+  void Empty(const Due& due, int64_t wall_ms, std::vector<EndedKey>* gone,
+             std::vector<EndedKey>* ended);
 
   Replica* replica_;
   Stopwatch stopwatch_;

@@ -122,6 +122,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
 
   Minted minted;
   minted.fresh = !IsAlive(current.object, view);
+  if (minted.fresh) minted.expired_at_ms = ExpiredAt(current.object, view);
   const size_t bytes_before = BytesOf(current);
   Object next = std::move(current.object);
   const size_t siblings_before = next.siblings.size();

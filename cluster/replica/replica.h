@@ -61,6 +61,7 @@ struct Minted {
   uint64_t sequence = 0;
   bool fresh = false;             // this copy had no live value before
   std::string_view encoded = {};  // the delta's bytes, if known; valid until the next write
+  int64_t expired_at_ms = 0;      // from Mint: the ExpiredAt of the copy before
 };
 
 struct ReplicaLimits {

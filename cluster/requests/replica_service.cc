@@ -229,6 +229,7 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
     step.Respond(from, response);
     return;
   }
+  context_->expired_events.OnMet(step, {key.db, key.bytes}, minted->expired_at_ms, from);
   response.status = MintStatus::kMinted;
   response.fresh = minted->fresh;
   const std::string object = WithoutValueOf(std::move(minted->delta), request.operation);

@@ -10,14 +10,18 @@
 
 #include "base/glob.h"
 #include "base/text.h"
+#include "cluster/context/audience.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/options/config_file.h"
 #include "server/options/secrets.h"
+#include "server/pipeline/pipeline.h"
 #include "server/statistics/command_stats.h"
 
 namespace cartwheel {
 namespace {
+
+constexpr std::string_view kEventsOption = "notify-keyspace-events";
 
 using ConfigValues = std::map<std::string, std::string, std::less<>>;
 
@@ -131,18 +135,27 @@ void ConfigSet(Call& call) {
   if (!bad_name.empty()) return call.Error(bad_name);
   Options changed = call.server().options;
   std::string_view last;
+  bool shares_events = false;
   for (size_t index = 2; index < call.arg_count(); index += 2) {
     const OptionRow* const row = FindOption(call.arg(index));
     if (row == nullptr || !row->changeable) continue;  // it has this value already
     const std::string obstacle = TakeValue(&changed, *row, call.arg(index + 1));
     if (!obstacle.empty()) return call.Error(SetFailure(row->name, obstacle));
     last = row->name;
+    shares_events = shares_events || (changed.IsStandalone() && last == kEventsOption);
+  }
+  Node& node = *call.server().node;
+  if (shares_events && node.state().level == 0 && node.state().members.size() > 1) {
+    return call.Error(SetFailure(kEventsOption, "it holds on all nodes, which needs DYN.UPGRADE"));
   }
   const auto fits = CheckOptions(changed);
   if (!fits) return call.Error(SetFailure(last, fits.error().message));
   const auto set = call.server().change_options(std::move(changed), &last);
   if (!set) return call.Error(SetFailure(last, set.error().message));
-  call.Reply().Ok();
+  if (!shares_events) return call.Reply().Ok();
+  node.audience()->ShareEventFlags(call.now().wall_ms);
+  call.pipeline().HoldUpBehind(&call);
+  call.Start(AudienceOperation{}, [](Call& known, Answer&) { known.Reply().Ok(); });
 }
 
 void ConfigResetStat(Call& call) {

@@ -24,10 +24,9 @@ int64_t CountOf(const Session& session, Subscription kind) {
   return static_cast<int64_t>(session.subscriptions[0].size() + session.subscriptions[1].size());
 }
 
-void ReplyChanged(Call& call, std::string_view what, const std::string_view* name,
-                  Subscription kind) {
-  call.Mute(false);  // this is a push, so CLIENT REPLY does not suppress it
-  ReplyWriter reply = call.Reply();
+void WriteChange(Call& call, std::string_view what, const std::string_view* name,
+                 Subscription kind) {
+  ReplyWriter reply(&call.scratch, call.Reply().version());
   reply.Push(3);
   reply.Bulk(what);
   if (name != nullptr) {
@@ -38,11 +37,23 @@ void ReplyChanged(Call& call, std::string_view what, const std::string_view* nam
   reply.Integer(CountOf(call.session(), kind));
 }
 
+void SendChanges(Call& call) {
+  call.Mute(false);  // these are pushes, so CLIENT REPLY does not suppress them
+  call.Reply().Encoded(std::move(call.scratch));
+}
+
+// Once a standalone node has confirmed a change, all live nodes count it and send their events.
+void ConfirmChanges(Call& call) {
+  if (!call.server().options.IsStandalone()) return SendChanges(call);
+  call.Start(AudienceOperation{}, [](Call& known, Answer&) { SendChanges(known); });
+}
+
 void Subscribe(Call& call, std::string_view what, Subscription kind) {
   for (const std::string_view name : call.args().subspan(1)) {
     call.server().pubsub.Subscribe(&call.pipeline(), kind, name);
-    ReplyChanged(call, what, &name, kind);
+    WriteChange(call, what, &name, kind);
   }
+  ConfirmChanges(call);
 }
 
 void Unsubscribe(Call& call, std::string_view what, Subscription kind) {
@@ -50,17 +61,18 @@ void Unsubscribe(Call& call, std::string_view what, Subscription kind) {
   if (call.arg_count() > 1) {
     for (const std::string_view name : call.args().subspan(1)) {
       pubsub.Unsubscribe(&call.pipeline(), kind, name);
-      ReplyChanged(call, what, &name, kind);
+      WriteChange(call, what, &name, kind);
     }
-    return;
+    return ConfirmChanges(call);
   }
   const auto names = call.session().subscriptions[static_cast<size_t>(kind)];
-  if (names.empty()) return ReplyChanged(call, what, nullptr, kind);
+  if (names.empty()) WriteChange(call, what, nullptr, kind);
   for (const std::string& name : names) {
     const std::string_view view = name;
     pubsub.Unsubscribe(&call.pipeline(), kind, view);
-    ReplyChanged(call, what, &view, kind);
+    WriteChange(call, what, &view, kind);
   }
+  ConfirmChanges(call);
 }
 
 void SubscribeCommand(Call& call) { Subscribe(call, "subscribe", Subscription::kChannel); }
@@ -77,13 +89,14 @@ struct PublishState : CallState {
 void ReplyReceivers(Call& call) {
   const Publication& publication = *call.StateAs<PublishState>().publication;
   if (publication.undecided > 0) return call.Later(kLookAgainUs, ReplyReceivers);
-  call.Reply().Integer(publication.receivers);
+  call.Reply().Integer(publication.receivers + call.counter);
 }
 
 void PublishMessage(Call& call, bool sharded) {
   auto state = std::make_unique<PublishState>();
   state->publication = call.server().pubsub.Publish(sharded, call.arg(1), call.arg(2));
   call.state = std::move(state);
+  call.counter = call.server().pubsub.CountReceiversAtPeers(sharded, call.arg(1));
   // Ignore a failure: a node without a ring has no peers to tell.
   call.Start(PublishOperation{sharded, call.CopyOf(1), call.CopyOf(2)},
              [](Call& told, Answer&) { ReplyReceivers(told); });
@@ -117,25 +130,25 @@ void PubSubShardChannels(Call& call) { ReplyChannelNames(call, Subscription::kSh
 void PubSubNumSub(Call& call) { ReplyCounts(call, Subscription::kChannel); }
 void PubSubShardNumSub(Call& call) { ReplyCounts(call, Subscription::kShard); }
 void PubSubNumPat(Call& call) {
-  call.Reply().Integer(static_cast<int64_t>(call.server().pubsub.Count(Subscription::kPattern)));
+  call.Reply().Integer(static_cast<int64_t>(call.server().pubsub.CountPatterns()));
 }
 
 constexpr uint32_t kListening = kPubSub | kNoScript | kAnytime | kWhileSubscribed | kBarrier;
 constexpr uint32_t kPublishing = kPubSub | kAnytime | kFast | kMayReplicate;
 constexpr uint32_t kAsking = kPubSub | kAnytime;
-constexpr std::string_view kOwnNode = "counts only this node's subscribers";
+constexpr std::string_view kOwnNode = "counts other nodes' subscribers only in standalone mode";
 
 constexpr CommandRow kPubSubTable[] = {
-    {"pubsub|channels", -2, kAsking, kNoKeys, PubSubChannels, "2.8.0",
-     "Channels with subscribers at this node.", "[pattern]", kOwnNode},
+    {"pubsub|channels", -2, kAsking, kNoKeys, PubSubChannels, "2.8.0", "Channels with subscribers.",
+     "[pattern]", kOwnNode},
     {"pubsub|numpat", 2, kAsking, kNoKeys, PubSubNumPat, "2.8.0",
-     "How many patterns are subscribed to at this node.", "", kOwnNode},
+     "How many patterns are subscribed to.", "", kOwnNode},
     {"pubsub|numsub", -2, kAsking, kNoKeys, PubSubNumSub, "2.8.0",
-     "How many subscribers channels have at this node.", "[channel ...]", kOwnNode},
+     "How many subscribers channels have.", "[channel ...]", kOwnNode},
     {"pubsub|shardchannels", -2, kAsking, kNoKeys, PubSubShardChannels, "7.0.0",
-     "Sharded channels with subscribers at this node.", "[pattern]", kOwnNode},
+     "Sharded channels with subscribers.", "[pattern]", kOwnNode},
     {"pubsub|shardnumsub", -2, kAsking, kNoKeys, PubSubShardNumSub, "7.0.0",
-     "How many subscribers sharded channels have at this node.", "[shardchannel ...]", kOwnNode},
+     "How many subscribers sharded channels have.", "[shardchannel ...]", kOwnNode},
 };
 
 constexpr CommandRow kPubSubCommands[] = {
@@ -143,7 +156,7 @@ constexpr CommandRow kPubSubCommands[] = {
      "Listens to the channels that match patterns.", "pattern ..."},
     {"publish", 3, kPublishing, kNoKeys, PublishCommand, "2.0.0",
      "Sends a message to the subscribers of a channel at every node.", "channel message",
-     "the reply counts only this node's subscribers, as in Redis Cluster; in RESP3, a message to "
+     "the reply counts other nodes' subscribers only in standalone mode; in RESP3, a message to "
      "the publisher follows the reply, as since Redis 7.2"},
     {"pubsub", -2, 0, kNoKeys, nullptr, "2.8.0", "Shows channels and counts their subscribers.", "",
      "", kPubSubTable},
@@ -152,7 +165,7 @@ constexpr CommandRow kPubSubCommands[] = {
     {"spublish", 3, kPublishing, OneKey(kKeyNotKey), SPublishCommand, "7.0.0",
      "Sends a message to the subscribers of a sharded channel at every node.",
      "shardchannel message",
-     "any node takes any sharded channel; the reply counts only this node's subscribers"},
+     "any node takes any sharded channel; the reply counts as PUBLISH's does"},
     {"ssubscribe", -2, kListening, AllKeys(kKeyNotKey), SSubscribeCommand, "7.0.0",
      "Listens to sharded channels.", "shardchannel ...", "any node takes any sharded channel"},
     {"subscribe", -2, kListening, kNoKeys, SubscribeCommand, "2.0.0", "Listens to channels.",

@@ -1,7 +1,9 @@
 #include "server/connections/pubsub.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "cluster/context/audience.h"
 #include "server/pipeline/pipeline.h"
 
 namespace cartwheel {
@@ -17,11 +19,49 @@ std::set<std::string, std::less<>>& NamesOf(Pipeline* client, Subscription kind)
   return client->session().subscriptions[static_cast<size_t>(kind)];
 }
 
+std::vector<const Audience::Counts*> PeersOf(const Audience* audience, Subscription kind) {
+  if (audience == nullptr) return {};
+  return audience->CountsOfPeers(kind);
+}
+
+size_t ClientsIn(const std::set<Pipeline*>& listeners) { return listeners.size(); }
+size_t ClientsIn(uint64_t count) { return count; }
+
+size_t ClientsAtPeers(const Audience* audience, Subscription kind, std::string_view name) {
+  size_t clients = 0;
+  for (const Audience::Counts* const counts : PeersOf(audience, kind)) {
+    if (const auto found = counts->find(name); found != counts->end()) clients += found->second;
+  }
+  return clients;
+}
+
+template <typename Patterns>
+size_t ClientsOfMatches(const Patterns& patterns, std::string_view channel, int64_t* steps) {
+  size_t clients = 0;
+  for (const auto& [pattern, listeners] : patterns) {
+    *steps -= std::ssize(pattern) + std::ssize(channel);
+    if (*steps <= 0) break;
+    const bool matches = GlobMatch(pattern, channel).Go(steps) == GlobMatch::Outcome::kMatches;
+    if (matches) clients += ClientsIn(listeners);
+  }
+  return clients;
+}
+
+size_t MatchesAtPeers(const Audience* audience, std::string_view channel, int64_t* steps) {
+  size_t clients = 0;
+  for (const Audience::Counts* const patterns : PeersOf(audience, Subscription::kPattern)) {
+    clients += ClientsOfMatches(*patterns, channel, steps);
+  }
+  return clients;
+}
+
 }  // namespace
 
 bool PubSub::Subscribe(Pipeline* client, Subscription kind, std::string_view name) {
   if (!NamesOf(client, kind).emplace(name).second) return false;
-  Of(kind)[std::string(name)].insert(client);
+  std::set<Pipeline*>& listeners = Of(kind)[std::string(name)];
+  listeners.insert(client);
+  if (audience_ != nullptr) audience_->SetOwnCount(kind, name, listeners.size());
   return true;
 }
 
@@ -31,6 +71,7 @@ bool PubSub::Unsubscribe(Pipeline* client, Subscription kind, std::string_view n
   if (own == names.end()) return false;
   const auto listeners = Of(kind).find(name);
   listeners->second.erase(client);
+  if (audience_ != nullptr) audience_->SetOwnCount(kind, name, listeners->second.size());
   if (listeners->second.empty()) Of(kind).erase(listeners);
   names.erase(own);
   return true;
@@ -55,17 +96,21 @@ std::shared_ptr<const Publication> PubSub::Publish(bool sharded, std::string_vie
 }
 
 int64_t PubSub::CountReceivers(std::string_view channel, WorkMeter* meter) const {
-  auto receivers = static_cast<int64_t>(SubscribersOf(Subscription::kChannel, channel));
+  size_t receivers = SubscribersOf(Subscription::kChannel, channel);
   int64_t steps = kMatchSteps;
-  for (const auto& [pattern, listeners] : Of(Subscription::kPattern)) {
-    steps -= std::ssize(pattern) + std::ssize(channel);
-    if (steps <= 0) break;
-    const bool matches = GlobMatch(pattern, channel).Go(&steps) == GlobMatch::Outcome::kMatches;
-    if (matches) receivers += std::ssize(listeners);
-  }
-  // Only after the loop: the subscriptions may change while the meter pauses.
+  receivers += ClientsOfMatches(Of(Subscription::kPattern), channel, &steps);
+  receivers += MatchesAtPeers(audience_, channel, &steps);
+  // Only now: the subscriptions may change while the meter pauses.
   meter->Spend(static_cast<uint64_t>(kMatchSteps - steps));
-  return receivers;
+  return static_cast<int64_t>(receivers);
+}
+
+int64_t PubSub::CountReceiversAtPeers(bool sharded, std::string_view channel) const {
+  if (sharded)
+    return static_cast<int64_t>(ClientsAtPeers(audience_, Subscription::kShard, channel));
+  int64_t steps = kMatchSteps;
+  return static_cast<int64_t>(ClientsAtPeers(audience_, Subscription::kChannel, channel) +
+                              MatchesAtPeers(audience_, channel, &steps));
 }
 
 void PubSub::TellChannel(bool sharded, Message* message) {
@@ -146,17 +191,30 @@ std::vector<std::string_view> PubSub::Names(Subscription kind, std::string_view 
                                             GlobBudget* budget) const {
   // A usual pattern works for any number of channels.
   constexpr int64_t kStepsPerName = 500;
-  budget->Add(kStepsPerName * std::ssize(Of(kind)));
   std::vector<std::string_view> names;
-  for (const auto& [name, listeners] : Of(kind)) {
-    if (pattern.empty() || budget->Matches(pattern, name)) names.push_back(name);
-  }
+  const auto add = [&](const auto& table) {
+    budget->Add(kStepsPerName * std::ssize(table));
+    const auto before = std::ssize(names);
+    for (const auto& [name, listeners] : table) {
+      if (pattern.empty() || budget->Matches(pattern, name)) names.push_back(name);
+    }
+    std::ranges::inplace_merge(names, names.begin() + before);
+  };
+  add(Of(kind));
+  for (const Audience::Counts* const counts : PeersOf(audience_, kind)) add(*counts);
+  names.erase(std::unique(names.begin(), names.end()), names.end());
   return names;
 }
 
 size_t PubSub::SubscribersOf(Subscription kind, std::string_view name) const {
   const auto found = Of(kind).find(name);
-  return found == Of(kind).end() ? 0 : found->second.size();
+  return (found == Of(kind).end() ? 0 : found->second.size()) +
+         ClientsAtPeers(audience_, kind, name);
+}
+
+size_t PubSub::CountPatterns() const {
+  GlobBudget unused;
+  return Names(Subscription::kPattern, "", &unused).size();
 }
 
 }  // namespace cartwheel

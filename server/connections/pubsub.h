@@ -18,13 +18,13 @@
 #include "base/clock.h"
 #include "base/glob.h"
 #include "base/work_meter.h"
+#include "cluster/api/types.h"
 #include "server/process/timers.h"
 
 namespace cartwheel {
 
+class Audience;
 class Pipeline;
-
-enum class Subscription : uint8_t { kChannel, kPattern, kShard };
 
 // A message on its way to the subscribers of this node.
 struct Publication {
@@ -35,6 +35,8 @@ struct Publication {
 class PubSub {
  public:
   PubSub(const Now* now, Timers* timers) : now_(now), timers_(timers) {}
+  // It hears of all subscriptions. If this node is standalone, counts and names include its peers'.
+  void set_audience(Audience* audience) { audience_ = audience; }
 
   // Both return false if nothing changed.
   bool Subscribe(Pipeline* client, Subscription kind, std::string_view name);
@@ -46,6 +48,8 @@ class PubSub {
                                              std::string_view text);
   // The receivers that Publish would find now. Patterns that are slow to match are left out.
   int64_t CountReceivers(std::string_view channel, WorkMeter* meter) const;
+  // The same at the peers.
+  int64_t CountReceiversAtPeers(bool sharded, std::string_view channel) const;
   uint64_t dropped() const { return dropped_; }
 
   // The names with subscribers, for PUBSUB CHANNELS and SHARDCHANNELS. An empty pattern matches
@@ -53,6 +57,8 @@ class PubSub {
   std::vector<std::string_view> Names(Subscription kind, std::string_view pattern,
                                       GlobBudget* budget) const;
   size_t SubscribersOf(Subscription kind, std::string_view name) const;
+  size_t CountPatterns() const;
+  // The names at this node alone.
   size_t Count(Subscription kind) const { return Of(kind).size(); }
 
  private:
@@ -82,6 +88,7 @@ class PubSub {
   Listeners& Of(Subscription kind) { return names_[static_cast<size_t>(kind)]; }
   const Listeners& Of(Subscription kind) const { return names_[static_cast<size_t>(kind)]; }
 
+  Audience* audience_ = nullptr;
   const Now* now_;
   Timers* timers_;
   Listeners names_[3];

@@ -1,11 +1,10 @@
 #include "server/execution/keyspace_events.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <string>
 #include <variant>
 
+#include "cluster/context/audience.h"
 #include "commands/notification.h"
 #include "server/execution/programs.h"
 #include "server/process/server.h"
@@ -20,12 +19,13 @@ ExpectedEvent Generic(const Key& key, std::string_view name) {
 void PublishEvent(Server* server, const Key& key, std::string_view name, uint32_t event_class) {
   const uint32_t wanted = server->options.notifications;
   if ((wanted & event_class) == 0) return;
-  if ((wanted & kNotifyKeyspace) != 0) {
-    server->pubsub.Publish(false, fmt::format("__keyspace@{}__:{}", key.db, key.bytes), name);
-  }
-  if ((wanted & kNotifyKeyevent) != 0) {
-    server->pubsub.Publish(false, fmt::format("__keyevent@{}__:{}", key.db, name), key.bytes);
-  }
+  ForEachEventMessage(wanted, key, name, [server](std::string channel, std::string_view text) {
+    server->pubsub.Publish(false, channel, text);
+    std::vector<NodeId> listeners = server->node->audience()->ListenersOf(channel);
+    if (listeners.empty()) return;
+    server->submit(
+        {kNobody, EventOperation{std::move(listeners), std::move(channel), std::string(text)}});
+  });
 }
 
 // Whether the write took effect. For a read, whether the key was missing.
@@ -75,14 +75,11 @@ void NoteAnswer(Server* server, const ExpectedEvent& event, const Answer& answer
   if (event.expires) PublishEvent(server, event.key, "expire", kNotifyGeneric);
 }
 
-void NoteExpired(Server* server, const Key& key) {
-  ++server->counters.expired_keys;
-  if (KeyspaceEventsWanted(*server)) PublishEvent(server, key, "expired", kNotifyExpired);
-}
-
 void NoteEvicted(Server* server, const Key& key) {
   ++server->counters.evicted_keys;
-  if (KeyspaceEventsWanted(*server)) PublishEvent(server, key, "evicted", kNotifyEvicted);
+  if (!KeyspaceEventsWanted(*server)) return;
+  if (server->options.mode != RedisMode::kBoth && !server->node->IsFirstLiveReplica(key)) return;
+  PublishEvent(server, key, "evicted", kNotifyEvicted);
 }
 
 }  // namespace cartwheel

@@ -1,7 +1,7 @@
 // Keyspace events: changes made through this node. Its subscribers get them on
 // __keyspace@<db>__:<key> and __keyevent@<db>__:<event>, as notify-keyspace-events asks
-// (https://redis.io/docs/latest/develop/pubsub/keyspace-notifications/). "expired" comes from every
-// node that holds a copy, when its sweep empties that copy.
+// (https://redis.io/docs/latest/develop/pubsub/keyspace-notifications/). So do the subscribers of
+// standalone peers. The core announces "expired" (cluster/context/expired_events.h).
 #pragma once
 
 #include <cstdint>
@@ -30,7 +30,6 @@ ExpectedEvent EventOf(const Command& command, const AnyOperation& operation);
 void NoteAnswer(Server* server, const ExpectedEvent& event, const Answer& answer);
 // Publishes an event that a program has noted.
 void PublishEvent(Server* server, const KeyspaceEvent& event);
-void NoteExpired(Server* server, const Key& key);
 // This node has evicted its copy of the key.
 void NoteEvicted(Server* server, const Key& key);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "cluster/context/audience.h"
 #include "server/process/clocks.h"
 #include "server/process/random_bytes.h"
 
@@ -61,6 +62,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
 void ReconfigureNode(const Options& options, Now now, Node* node) {
   node->SetReplicaTimeout(options.replica_timeout_ms);
   node->SetEvicts(options.maxmemory_policy.evicts, now);
+  node->audience()->set_event_flags(options.notifications);
   node->SetHedgeDelay(options.hedge_delay_ms);
   node->SetUpgradeDelay(options.upgrade_delay_s * 1000);
   node->SetProgramSettings(options.ForPrograms());

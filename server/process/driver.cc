@@ -39,6 +39,7 @@ void Driver::RefreshTime() {
 
 void Driver::Deliver() {
   while (!effects_.answers.empty() || !effects_.blocked.empty() || !effects_.changed.empty()) {
+    if (!effects_.published.empty()) TellSubscribers();
     if (!effects_.changed.empty()) server_.tracking.OnChanged(std::exchange(effects_.changed, {}));
     for (const uint64_t id : std::exchange(effects_.blocked, {})) server_.calls.NoteBlocked(id);
     answers_.swap(effects_.answers);
@@ -50,18 +51,28 @@ void Driver::Deliver() {
   }
 }
 
+void Driver::TellSubscribers() {
+  for (const Published& published : effects_.published) {
+    server_.pubsub.Publish(published.sharded, published.channel, published.message);
+  }
+  effects_.published.clear();
+}
+
 bool Driver::HasWork() const {
   return clients_->AnyWoken() || effects_.control || !effects_.answers.empty() ||
          !effects_.blocked.empty() || !effects_.outbox.sends.empty() ||
          !effects_.sends_to_address.empty() || !effects_.silent_links.empty() ||
          !effects_.log.empty() || !effects_.memory_wanted.empty() || !effects_.published.empty() ||
-         !effects_.expired.empty() || !effects_.evicted.empty() || !effects_.changed.empty() ||
-         effects_.stop || effects_.departed;
+         !effects_.evicted.empty() || !effects_.changed.empty() || effects_.stop ||
+         effects_.departed;
 }
 
 void Driver::EndTurn() {
   RefreshTime();
   wake_policy_.NoteTurn(server_.now.mono_us);
+  if (const auto flags = std::exchange(effects_.event_flags, std::nullopt)) {
+    server_.options.notifications = *flags;
+  }
   clients_->BeginTurn();
   std::optional<bool> has_room;
   do {
@@ -111,12 +122,8 @@ void Driver::CarryOut() {
   ReleaseSyncs(reached);
   bus_->Flush();
   value_preparer_->Take(&effects_.memory_wanted);
-  for (const Published& published : effects_.published) {
-    server_.pubsub.Publish(published.sharded, published.channel, published.message);
-  }
-  effects_.published.clear();
-  for (const Key& key : effects_.expired) NoteExpired(&server_, key);
-  effects_.expired.clear();
+  TellSubscribers();
+  server_.counters.expired_keys += std::exchange(effects_.swept_keys, 0);
   for (const Key& key : std::exchange(effects_.evicted, {})) NoteEvicted(&server_, key);
   clients_->Flush(reached.stored);
 

@@ -77,6 +77,7 @@ class Driver {
     node_->Step(server_.now, input, &effects_);
   }
   void Deliver();
+  void TellSubscribers();
   bool HasWork() const;
   void EndTurn();
   void CarryOut();

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "cluster/context/audience.h"
 #include "commands/scripting/script_engine.h"
 #include "server/execution/command_table.h"
 #include "server/memory/process_memory.h"
@@ -149,6 +150,8 @@ std::optional<Address> Driver::OtherAddress() const {
 
 void Driver::ConnectServer() {
   server_.node = node_.get();
+  server_.pubsub.set_audience(node_->audience());
+  node_->audience()->set_event_flags(server_.options.notifications);
   node_->scripts()->set_find_row([](std::span<const std::string_view> words) -> const CommandRow* {
     return FindCommand(words);
   });
@@ -255,6 +258,9 @@ Result<void> Driver::CheckMode() const {
   if (!server_.options.IsStandalone() || !node_->ready()) return {};
   if (!node_->state().settings.keys.together.Contains(0)) {
     return Error(ErrorCode::kInvalid, std::string(kStandaloneNeedsTogether));
+  }
+  if (node_->state().level == 0) {
+    LogEvent(LogLevel::kWarning, "nodes share subscribers and events only after DYN.UPGRADE");
   }
   return {};
 }

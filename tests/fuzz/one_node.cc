@@ -93,7 +93,6 @@ void OneNode::CarryOut() {
   for (const Published& published : std::exchange(effects_.published, {})) {
     server_.pubsub.Publish(published.sharded, published.channel, published.message);
   }
-  for (const Key& key : std::exchange(effects_.expired, {})) NoteExpired(&server_, key);
   for (const MemoryWanted& wanted : std::exchange(effects_.memory_wanted, {})) {
     node_->Step(server_.now, MemoryReady{wanted.id}, &effects_);
   }

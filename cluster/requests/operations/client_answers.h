@@ -50,11 +50,12 @@ inline ReadAnswer& AddReadAnswer(const NodeStep& step, uint64_t client, uint64_t
 }
 
 // Unites the siblings that a client sees as one, and counts the read by their number.
-inline void PrepareForClient(NodeContext* context, const NodeStep& step, uint32_t db,
+inline void PrepareForClient(NodeContext* context, const NodeStep& step, const KeyName& key,
                              Object* object) {
+  if (context->expired_events.AreWanted()) context->expired_events.OnRead(step, key, *object);
   if (object->siblings.size() > 1) {
     UniteTwins(object);
-    UniteCounters(object, context->ViewOf(db, step.now));
+    UniteCounters(object, context->ViewOf(key.db, step.now));
   }
   const size_t shown = object->siblings.size();
   if (shown > 0) ++context->counters.reads_by_siblings[std::min<size_t>(shown, 4) - 1];

@@ -128,7 +128,7 @@ bool ReadBatches::TryAnswer(const NodeStep& step, const Batch& batch, const Read
     step.effects->answers.pop_back();
     return false;
   }
-  PrepareForClient(context_, step, read.db, &object);
+  PrepareForClient(context_, step, {read.db, batch.KeyOf(read).bytes}, &object);
   context_->load.Note(step.now.mono_us - batch.started.mono_us, step.now.mono_us);
   repair_->CompareUnasked(step, batch.KeyOf(read), read.hash, batch.peer);
   return true;

@@ -52,7 +52,7 @@ bool Reads::TryReadAlone(const NodeStep& step, uint64_t client, const ReadOperat
   ReadAnswer& answer = AddReadAnswer(step, client, version.sequence);
   answer.object = std::move(version.object);
   answer.use = context_->replica.Use(key, operation.peeks);
-  PrepareForClient(context_, step, key.db, &answer.object);
+  PrepareForClient(context_, step, operation.key, &answer.object);
   if (context_->ring->n() == 1 || (operation.peeks && context_->replica.is_cache())) return true;
   repair_->CompareUnasked(step, key, version.hash, 0);
   return true;
@@ -80,7 +80,7 @@ void Reads::AnswerRead(const NodeStep& step, Operation* op) {
   op->sloppy = !op->read.AllReplicas();
   ReadAnswer answer{op->read.TakeMerged(), std::move(op->replicas),
                     op->read.use.value_or(KeyUse())};
-  PrepareForClient(context_, step, op->key.db, &answer.object);
+  PrepareForClient(context_, step, op->key, &answer.object);
   AnswerClient(context_, step, op, op->after, std::move(answer));
 }
 

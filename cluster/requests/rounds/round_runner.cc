@@ -8,6 +8,20 @@
 namespace cartwheel {
 namespace {
 
+// Any program of the key's slot may use the key.
+void NoteIfExpired(NodeContext* context, const NodeStep& step, const Round& round,
+                   const KeyRef& key, const Object& object) {
+  if (!context->expired_events.AreWanted()) return;
+  const int64_t at_ms = ExpiredAt(object, context->ViewOf(key.db, step.now));
+  if (at_ms == 0) return;
+  NodeList told;
+  for (const Round::Entry& program : round.entries) {
+    if (program.slot != key.position.slot || Contains(told, program.from)) continue;
+    told.push_back(program.from);
+    context->expired_events.OnMet(step, {key.db, key.bytes}, at_ms, program.from);
+  }
+}
+
 bool WroteSeveralKeys(Workspace* workspace) {
   if (workspace->CountTouched() < 2) return false;
   size_t keys = 0;
@@ -62,6 +76,7 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op,
     if (version.hash == 0 && round.have[index] != 0) return RoundVerdict::ConfirmAgain();
     ++index;
     op->after = std::max(op->after, version.sequence);
+    NoteIfExpired(context_, step, round, key, version.object);
     entry.object = std::move(version.object);
     entry.use = context_->replica.Use(key, peeks);
     entry.view = context_->ViewOf(entry.key.db, step.now);  // FLUSHDB may have come since
@@ -103,6 +118,7 @@ bool RoundRunner::LoadLate(const NodeStep& step, Operation* op, const KeyName& n
   if (round.time != 0 && round.time <= version.object.LatestTime()) return false;
   context_->replica.Touch(key);
   const View view = context_->ViewOf(name.db, step.now);
+  NoteIfExpired(context_, step, round, key, version.object);
   UniteCounters(&version.object, view);
   round.workspace.Add(name, view, std::exchange(version.object, {}));
   round.places.push_back(key.position);

@@ -118,6 +118,7 @@ void Minting::MintHere(const NodeStep& step, Operation* op, const KeyRef& key) {
   op->version.plain = plain;
   if (minted) op->version.context = std::move(given);
   if (minted) {
+    context_->expired_events.OnMet(step, op->key, minted->expired_at_ms, context_->self());
     OnMinted(step, op, *std::move(minted), op->asked.back());
   } else if (minted.error().code == ErrorCode::kFull) {
     op->asked.back().full = true;

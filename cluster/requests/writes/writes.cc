@@ -40,6 +40,7 @@ bool Writes::TryPutAlone(const NodeStep& step, uint64_t client, PutOperation* op
   if (operation->context) version.context = *std::move(operation->context);
   auto minted = context_->local_writes.Mint(key, std::move(version), step.now);
   if (minted) {
+    context_->expired_events.OnMet(step, operation->key, minted->expired_at_ms, context_->self());
     step.effects->answers.push_back(
         {client, minted->sequence, PutAnswer{std::move(minted->delta.context), minted->fresh}});
   } else {
@@ -64,6 +65,7 @@ void Writes::AfterRead(const NodeStep& step, Operation* op, ReadProgress progres
     return operations_->Free(op);
   }
   op->read.found = IsAlive(op->read.merged(), context_->ViewOf(op->key.db, step.now));
+  if (!op->read.found) context_->expired_events.OnRead(step, op->key, op->read.merged());
   // In a cache a miss does not prove that no replica has the key.
   if (!op->read.found && !op->cache) {
     AnswerClient(context_, step, op, op->after, DeleteAnswer{false});

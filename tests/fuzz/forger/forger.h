@@ -99,6 +99,9 @@ class Forger {
   void Fill(TransferResponse* m);
   void Fill(MotionReport* m);
   void Fill(Publish* m);
+  void Fill(AudienceUpdate* m);
+  void Fill(AudienceHeard* m);
+  void Fill(ExpiredNotice* m);
   void Fill(FollowRequest* m);
   void Fill(ChangeReport* m);
   void Fill(MissesRequest* m);

@@ -211,6 +211,18 @@ void Forger::Fill(CountRequest* m) {
 void Forger::Fill(CountResponse* m) { *m = {Request(), Placement(), Bytes()}; }
 void Forger::Fill(Ping* m) { *m = {Number(), Epoch(), SentNow(), Chance(1, 8), Chance(1, 8)}; }
 void Forger::Fill(Pong* m) { *m = {Number(), Number(), SentNow(), Chance(1, 8)}; }
+void Forger::Fill(AudienceUpdate* m) {
+  *m = {Request(),
+        Epoch(),
+        Flag() ? Request() : 0,
+        Flag(),
+        {Epoch(), static_cast<uint32_t>(Request())}};
+  m->counts.push_back({Small(Subscription::kShard), std::string(Bytes()), Epoch()});
+}
+void Forger::Fill(AudienceHeard* m) { *m = {Request(), Flag()}; }
+void Forger::Fill(ExpiredNotice* m) {
+  *m = {Epoch(), Db(), static_cast<int64_t>(Epoch()), Flag(), Bytes()};
+}
 void Forger::Fill(Publish* m) { *m = {Epoch(), Flag(), Bytes(), Bytes()}; }
 
 void Forger::Fill(MissesRequest* m) {

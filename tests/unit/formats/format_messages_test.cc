@@ -281,6 +281,13 @@ void CheckLevel1(Frames* frames) {
       .cursor = 400, .last_slot = kSlot, .count = 300, .lean = true});
   frames->Check("ReachRequest", ReachRequest{.request = kRequest, .epoch = kEpoch, .node = kNodeB});
   frames->Check("ReachResponse", ReachResponse{.request = kRequest, .node = kNodeB, .hears = true});
+  frames->Check("AudienceUpdate", AudienceUpdate{.request = kRequest, .epoch = kEpoch,
+      .follows = 300, .standalone = true, .setting = {400, 500},
+      .counts = {{Subscription::kChannel, "a", 1}, {Subscription::kPattern, "b*", 200},
+                 {Subscription::kShard, "c", 0}}});
+  frames->Check("AudienceHeard", AudienceHeard{.request = kRequest, .taken = true});
+  frames->Check("ExpiredNotice", ExpiredNotice{.epoch = kEpoch, .db = kDb, .at_ms = 300,
+      .met = true, .key = "key"});
 }
 // clang-format on
 

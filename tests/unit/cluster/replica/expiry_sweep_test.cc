@@ -37,7 +37,9 @@ class ExpirySweepTest : public testing::Test {
   void RunUntil(int64_t ms) {
     while (sweep_.NextDeadline() <= ms * 1000) {
       now_us_ = std::max(now_us_, sweep_.NextDeadline());
-      sweep_.Tick({now_us_, kWall + now_us_ / 1000}, &gone_, &ended_);
+      std::vector<EndedKey> gone;
+      sweep_.Tick({now_us_, kWall + now_us_ / 1000}, &gone, &ended_);
+      for (const EndedKey& one : gone) gone_.push_back(one.key);
     }
     now_us_ = ms * 1000;
   }

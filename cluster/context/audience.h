@@ -1,0 +1,113 @@
+// Audience: who subscribes to what, in the whole ring. A node with `redis-mode standalone` counts
+// the subscribers of all live members, and gets their keyspace events while it has listeners.
+//
+// Each node keeps a copy of its peers' counts. A node has one update under way to each peer, and
+// each update names the one before. After a loss or a restart, the sender begins anew. Two nodes
+// exchange updates only if one of them is standalone. Not in the Dynamo paper.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cluster/api/types.h"
+#include "cluster/context/node_step.h"
+#include "cluster/messages/audience_messages.h"
+#include "commands/notification.h"
+
+namespace cartwheel {
+
+struct NodeContext;
+
+// Calls visit(channel, text) for each message of a keyspace event that the flags ask for.
+template <typename Visit>
+void ForEachEventMessage(uint32_t flags, const KeyName& key, std::string_view event, Visit visit) {
+  if ((flags & kNotifyKeyspace) != 0)
+    visit(fmt::format("__keyspace@{}__:{}", key.db, key.bytes), event);
+  if ((flags & kNotifyKeyevent) != 0)
+    visit(fmt::format("__keyevent@{}__:{}", key.db, event), key.bytes);
+}
+
+class Audience {
+ public:
+  using Counts = std::map<std::string, uint64_t, std::less<>>;  // clients by name; none is 0
+
+  explicit Audience(NodeContext* context) : context_(context) {}
+
+  // --- for the server ---
+  void SetOwnCount(Subscription kind, std::string_view name, uint64_t clients);
+  // The counts of the live peers. None unless this node is standalone.
+  std::vector<const Counts*> CountsOfPeers(Subscription kind) const;
+  // The live standalone peers that may have a listener for the channel.
+  std::vector<NodeId> ListenersOf(std::string_view channel) const;
+  // notify-keyspace-events, as it holds on this node.
+  uint32_t event_flags() const { return event_flags_; }
+  void set_event_flags(uint32_t flags) { event_flags_ = flags; }
+  // This node's flags become those of all nodes.
+  void ShareEventFlags(int64_t wall_ms);
+
+  // --- for the node ---
+  // Answers once the live peers know all changes so far, or after replica-timeout.
+  void Await(const NodeStep& step, uint64_t client);
+  void OnUpdate(const NodeStep& step, NodeId from, const AudienceUpdate& update);
+  void OnHeard(const NodeStep& step, NodeId from, const AudienceHeard& heard);
+  // The members have changed, or a link has broken.
+  void LookSoon() { next_us_ = 0; }
+  void OnPong(NodeId from) {
+    const auto found = peers_.find(from);
+    if (found != peers_.end() && found->second.sent_update == 0) LookSoon();
+  }
+  void Tick(const NodeStep& step);
+  int64_t NextDeadline() const { return IsShared() ? next_us_ : INT64_MAX; }
+
+ private:
+  static constexpr int64_t kBeatUs = 500'000;  // an empty update shows whether a peer has restarted
+  static constexpr size_t kUpdateBytes = 256 << 10;
+
+  using Tables = std::array<Counts, 3>;  // by Subscription
+  struct Peer {
+    // What it has said.
+    Tables counts;
+    uint64_t last_update = 0;
+    bool is_standalone = false;
+    // What it knows of this node.
+    std::set<std::pair<Subscription, std::string>> unsent;
+    uint64_t sent_update = 0;  // 0: the next one begins anew
+    bool is_asked = false;
+    int64_t due_us = 0;  // of its answer, or of the next beat
+    uint64_t sent_version = 0;
+    uint64_t known_version = 0;
+  };
+  struct Waiter {
+    uint64_t client;
+    uint64_t version;
+    int64_t until_us;
+  };
+
+  bool IsStandalone() const;
+  bool IsShared() const;
+  void NoteChange();
+  void GoOn(const NodeStep& step);
+  void SendUpdate(const NodeStep& step, NodeId to, Peer* peer);
+  static void BeginAnew(Peer* peer);
+
+  NodeContext* context_;
+  Tables own_;
+  uint32_t event_flags_ = 0;
+  EventSetting setting_;
+  uint64_t version_ = 1;  // counts the changes of own_ and setting_
+  std::map<NodeId, Peer> peers_;
+  std::deque<Waiter> waiters_;
+  int64_t next_us_ = 0;
+};
+
+}  // namespace cartwheel
