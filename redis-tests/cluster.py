@@ -216,6 +216,11 @@ class Connection:
             raise value
         return value
 
+    def pipeline(self, commands):
+        """Sends all commands at once, and returns their replies as `ask` does."""
+        self.send_bytes(b"".join(encoded(*command) for command in commands))
+        return [self.read()[1] for _ in commands]
+
     def ask(self, *arguments):
         """Returns the reply's value. Returns an error reply too, and does not raise it."""
         self.send(*arguments)
@@ -384,6 +389,14 @@ class Cluster:
                     raise RuntimeError("no ring of %d after %d s:\n%s" % (
                         len(self.nodes), START_SECONDS, "\n".join(n.log() for n in self.nodes)))
                 time.sleep(0.05)
+
+    def in_order_of(self, key, db=0):
+        """The nodes in the order of the key's preference list."""
+        with self.nodes[0].connect() as connection:
+            connection.call("SELECT", db)
+            ports = [entry[2] for entry in connection.call("DYN.PREFLIST", key)]
+        ports += [node.port for node in self.nodes]
+        return sorted(self.nodes, key=lambda node: ports.index(node.port))
 
     def set_replica_timeout(self, milliseconds):
         """Holds at once, and after a restart. All nodes must run."""

@@ -2,6 +2,7 @@
 """Runs programs that people use on top of Redis, each with its real job, on a ring of three.
 
 When half of the jobs are done, the test kills the home of their slot and starts it again.
+Each program runs in database 1 of the default mode, and in database 0 of the standalone mode.
 docs/applications.md has the programs' settings."""
 
 import json
@@ -23,18 +24,17 @@ JOBS = 200
 
 
 class Applications(unittest.TestCase):
+    MODE, DB = "both", 1
+
     def setUp(self):
-        self.ring = Cluster(3).start()
+        self.ring = Cluster(3, redis_mode=self.MODE).start()
         self.addCleanup(self.ring.stop)
         self.logs = []
         self.worker = None
-        # All keys of database 1 share a slot. The clients are at the other two nodes.
-        with self.ring.nodes[0].connect() as client:
-            client.call("SELECT", 1)
-            port = client.call("DYN.PREFLIST", "any key")[0][2]
-        self.home = next(node for node in self.ring.nodes if node.port == port)
-        self.ports = [node.port for node in self.ring.nodes if node is not self.home]
-        self.urls = ["redis://127.0.0.1:%d/1" % port for port in self.ports]
+        # All keys of the database share a slot. The clients are at the other two nodes.
+        self.home, *others = self.ring.in_order_of("any key", self.DB)
+        self.ports = [node.port for node in others]
+        self.urls = ["redis://127.0.0.1:%d/%d" % (port, self.DB) for port in self.ports]
 
     def start(self, *command, **environment):
         """Returns the process, and the file with all that it prints."""
@@ -125,7 +125,7 @@ class Node(Applications):
         # Node.js looks for packages beside the script.
         copy = PACKAGES / script
         shutil.copy(HERE / script, copy)
-        return self.start(self.node, copy, *arguments)
+        return self.start(self.node, copy, *arguments, DB=str(self.DB))
 
     def test_bullmq(self):
         client = self.run_node("bullmq.mjs", *self.ports, JOBS)
@@ -134,6 +134,27 @@ class Node(Applications):
     def test_limits(self):
         seen = self.finish_without_home(self.run_node("limits.mjs", *self.ports))
         self.assertEqual(seen, {"allowed": 5, "refused": True, "free": True})
+
+
+class StandalonePython(Python):
+    MODE, DB = "standalone", 0
+
+
+class StandaloneRuby(Ruby):
+    MODE, DB = "standalone", 0
+
+
+class StandaloneNode(Node):
+    MODE, DB = "standalone", 0
+
+
+class Spread(Applications):
+    DB = 0
+
+    def test_rq_loses_no_job(self):
+        client = self.start(sys.executable, "rq_race.py", *self.urls, 10_000)
+        client[0].wait(10 * SECONDS)
+        self.assertEqual(self.finish(client), {"taken": 10_000})
 
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@ import {Queue, Worker} from 'bullmq';
 
 const [producerPort, workerPort, jobs] = process.argv.slice(2).map(Number);
 // BullMQ was not written for a cluster: database 1 stays together.
-const connection = port => ({host: '127.0.0.1', port, db: 1, maxRetriesPerRequest: null});
+const connection = port => ({host: '127.0.0.1', port, db: Number(process.env.DB ?? 1), maxRetriesPerRequest: null});
 const runs = new Map();
 
 // If the answer that brings a job is lost, the job stalls. The defaults find that after a minute.

@@ -4,7 +4,7 @@ import {Redis} from 'ioredis';
 import {RateLimiterRedis} from 'rate-limiter-flexible';
 import Redlock from 'redlock';
 
-const [first, second] = process.argv.slice(2).map(port => new Redis({port: Number(port), db: 1}));
+const [first, second] = process.argv.slice(2).map(port => new Redis({port: Number(port), db: Number(process.env.DB ?? 1)}));
 
 const limiters = [first, second].map(
   storeClient => new RateLimiterRedis({storeClient, points: 5, duration: 60}));

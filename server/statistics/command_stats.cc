@@ -63,6 +63,7 @@ void ResetStats(Server* server) {
   counters.output_limit_closes = server->counters.output_limit_closes;
   counters.wrong_passwords = server->counters.wrong_passwords;
   counters.passwords_not_read = server->counters.passwords_not_read;
+  counters.execs_over_slots = server->counters.execs_over_slots;
   server->counters = counters;
   server->stats.commands = std::vector<CommandCounters>(CommandCount());
   server->stats.errors.clear();

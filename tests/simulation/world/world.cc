@@ -67,6 +67,7 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     o.large_value_bytes = options.large_value_bytes;
     o.programs = options.programs;
     o.evicts = options.evicts;
+    o.mode = options.mode;
     o.has_turns = true;
     n.engine.set_put_observer([this, i](const Position& position, std::string_view image) {
       observer_->OnPut(i, position, image);

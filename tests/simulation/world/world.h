@@ -66,6 +66,7 @@ struct WorldOptions {
   bool anti_entropy = true;  // false: no node is asked to compare, so a test sees the rest alone
   bool expects_forgeries = false;  // a node may refuse a cluster state
   Evicts evicts = Evicts::kNothing;
+  RedisMode mode = RedisMode::kBoth;
   Mutant mutant = Mutant::kNone;
 };
 

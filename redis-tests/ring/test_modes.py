@@ -1,0 +1,122 @@
+"""What each redis-mode tells its clients, and which keys a node lists."""
+
+import unittest
+
+from cluster import Cluster, RedisServer, ReplyError, pairs, wait_until
+
+LIBRARY = "#!lua name=shop\nredis.register_function('price', function() return %d end)"
+TWO_KEYS = ("EVAL", "return redis.call('COPY', KEYS[1], KEYS[2])", 2, "a", "b")
+TRANSACTION = [("MULTI",), ("SET", "a", 1), ("SET", "b", 1), ("EXEC",)]
+
+
+def kind_of(client):
+    info = dict(line.split(b":", 1) for line in client.call("INFO").splitlines() if b":" in line)
+    return (info[b"redis_mode"], info[b"cluster_enabled"], pairs(client.call("HELLO"))["mode"],
+            client.call("CONFIG", "GET", "cluster-enabled")[1])
+
+
+def scan(client):
+    cursor, keys = client.call("SCAN", 0, "COUNT", 7)
+    while cursor != b"0":
+        cursor, page = client.call("SCAN", cursor, "COUNT", 7)
+        keys += page
+    return sorted(keys)
+
+
+class Standalone(unittest.TestCase):
+
+    def test_it_answers_as_a_single_redis(self):
+        with Cluster(3, redis_mode="standalone") as ring, RedisServer() as redis, \
+                ring.nodes[1].connect() as ours, redis.connect() as theirs:
+            self.assertEqual(kind_of(ours), kind_of(theirs))
+            for command in [("CLUSTER", "INFO"), ("CLUSTER", "SLOTS"), ("CLUSTER", "KEYSLOT", "a"),
+                            ("CLUSTER", "HELP"), ("READONLY",), ("ASKING",), TWO_KEYS,
+                            ("LMOVE", "c", "d", "LEFT", "LEFT"), *TRANSACTION, ("DBSIZE",)]:
+                self.assertEqual(ours.raw(*command), theirs.raw(*command), command)
+            self.assertEqual(ring.nodes[1].status("execs-over-slots"), 0)
+
+    def test_cluster_enabled_is_another_name(self):
+        for value, mode in (("no", b"standalone"), ("yes", b"cluster")):
+            with Cluster(1, cluster_enabled=value) as ring, ring.nodes[0].connect() as client:
+                self.assertEqual(client.call("CONFIG", "GET", "redis-mode")[1], mode)
+
+    def test_a_ring_that_spreads_database_0_is_refused_and_keeps_its_data(self):
+        with Cluster(1) as ring:
+            member = ring.nodes[0]
+            with member.connect() as client:
+                client.call("SET", "a", "kept")
+            joiner = ring.add(redis_mode="standalone")
+            self.assertEqual(joiner.wait_end(), 1)
+            member.stop()
+            member.options["redis_mode"] = "standalone"
+            member.start()
+            self.assertEqual(member.wait_end(), 1)
+            for node in (joiner, member):
+                self.assertRegex(node.log(), "use database 1 .* or make a new ring")
+            del member.options["redis_mode"]
+            member.start()
+            wait_until(lambda: member.ready(1))
+            with member.connect() as client:
+                self.assertEqual(client.call("GET", "a"), b"kept")
+            founder = ring.add(seeds="", redis_mode="standalone", together="1-15")
+            self.assertEqual(founder.wait_end(), 1)
+            self.assertIn("needs database 0", founder.log())
+
+
+class Both(unittest.TestCase):
+
+    def test_several_slots_name_the_way_out(self):
+        with Cluster(1) as ring, ring.nodes[0].connect() as client:
+            self.assertEqual(kind_of(client), (b"cluster", b"1", b"cluster", b"yes"))
+            self.assertRegex(str(client.ask(*TWO_KEYS)), "^CROSSSLOT .*redis-mode standalone")
+            client.pipeline(TRANSACTION + [("CONFIG", "RESETSTAT")] + TRANSACTION)
+            client.pipeline([("SELECT", 1)] + TRANSACTION)
+            self.assertEqual(ring.nodes[0].status("execs-over-slots"), 2)
+            ring.nodes[0].stop()
+            self.assertEqual(ring.nodes[0].log().count("redis-mode standalone"), 1)
+
+
+class ClusterClients(unittest.TestCase):
+
+    def setUp(self):
+        self.ring = self.enterContext(Cluster(5, redis_mode="cluster"))
+        self.clients = [self.enterContext(node.connect()) for node in self.ring.nodes]
+
+    def check_shares(self, keys, count):
+        slots = self.clients[0].pipeline([("CLUSTER", "KEYSLOT", key) for key in keys])
+        listed = []
+        for node, client in zip(self.ring.nodes[:count], self.clients):
+            runs = [run[:2] for run in client.call("CLUSTER", "SLOTS") if run[2][1] == node.port]
+            own = [key for key, slot in zip(keys, slots)
+                   if any(first <= slot <= last for first, last in runs)]
+            self.assertEqual(sorted(client.call("KEYS", "*")), own)
+            self.assertEqual(scan(client), own)
+            self.assertEqual(client.call("DBSIZE"), len(own))
+            self.assertLessEqual(set(client.pipeline([("RANDOMKEY",)] * 10)), set(own))
+            listed += own
+        self.assertEqual(sorted(listed), keys)
+
+    def test_each_master_lists_its_own_slots_also_while_one_is_down(self):
+        keys = sorted(b"key:%d" % number for number in range(300))
+        self.clients[0].pipeline([("DYN.QUORUM", "W", 3)] + [("SET", key, 1) for key in keys])
+        self.check_shares(keys, 5)
+        self.ring.nodes[4].kill()
+        wait_until(lambda: all(b"fail" in client.call("CLUSTER", "NODES")
+                               for client in self.clients[:4]))
+        self.check_shares(keys, 4)
+
+    def test_a_change_through_every_master_is_no_error(self):
+        def tell_all(*command):
+            for client in self.clients:
+                client.send(*command)
+            return {client.read()[1] for client in self.clients}
+        self.assertEqual(tell_all("FUNCTION", "LOAD", LIBRARY % 1), {b"shop"})
+        self.assertIsInstance(self.clients[0].ask("FUNCTION", "LOAD", LIBRARY % 2), ReplyError)
+        dump = self.clients[0].call("FUNCTION", "DUMP")
+        for command in [("FUNCTION", "DELETE", "shop"), ("FUNCTION", "RESTORE", dump),
+                        ("FUNCTION", "FLUSH"), ("SCRIPT", "FLUSH"), ("FLUSHALL",), ("FLUSHDB",)]:
+            self.assertEqual(tell_all(*command), {"OK"}, command)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,74 @@
+// Standalone nodes know each other's subscribers, whatever has happened to them and their links.
+#include "cluster/context/audience.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "tests/simulation/world/small_world.h"
+
+namespace cartwheel::sim {
+namespace {
+
+class AudienceTest : public testing::Test {
+ protected:
+  static WorldOptions Standalone() {
+    WorldOptions options;
+    options.nodes = 3;
+    options.mode = RedisMode::kStandalone;
+    options.settings.keys.together = {0, 15};
+    return options;
+  }
+  Audience& At(int node) const { return *ring_.world.node(node).audience(); }
+  void Share(int node) { ring_.Ask(node, {0, AudienceOperation{}}); }
+  uint64_t ClientsKnownTo(int node) const {
+    uint64_t sum = 0;
+    for (const Audience::Counts* counts : At(node).CountsOfPeers(Subscription::kChannel)) {
+      for (const auto& [name, clients] : *counts) sum += clients;
+    }
+    return sum;
+  }
+
+  SmallWorld ring_{Standalone()};
+};
+
+TEST_F(AudienceTest, EventsGoOnlyToNodesThatListen) {
+  EXPECT_TRUE(At(0).ListenersOf("__keyspace@0__:a").empty());
+  At(1).SetOwnCount(Subscription::kPattern, "__keyspace@0__:*", 1);
+  Share(1);
+  EXPECT_EQ(At(0).ListenersOf("__keyspace@0__:a"), std::vector{ring_.world.node(1).id()});
+  EXPECT_TRUE(At(0).ListenersOf("__keyspace@1__:a").empty());
+  At(1).SetOwnCount(Subscription::kPattern, "__keyspace@0__:*", 0);
+  Share(1);
+  EXPECT_TRUE(At(0).ListenersOf("__keyspace@0__:a").empty());
+}
+
+TEST_F(AudienceTest, ARestartedNodeLosesItsSubscribersAndLearnsThoseOfOthers) {
+  constexpr uint64_t kMany = 20'000;  // they take several updates
+  for (uint64_t i = 0; i < kMany; ++i)
+    At(0).SetOwnCount(Subscription::kChannel, std::to_string(i), 1);
+  At(1).SetOwnCount(Subscription::kChannel, "0", 5);
+  Share(1);
+  Share(0);
+  EXPECT_EQ(ClientsKnownTo(2), kMany + 5);
+  ring_.world.Crash(1, Loss::kNothing);
+  ring_.world.Start(1);
+  ring_.Run(2000);
+  EXPECT_EQ(ClientsKnownTo(1), kMany);
+  EXPECT_EQ(ClientsKnownTo(2), kMany);
+}
+
+TEST_F(AudienceTest, TwoSettingsAtOnceEndAsOne) {
+  for (const int node : {0, 1}) {
+    At(node).set_event_flags(node == 0 ? kNotifyKeyspace : kNotifyKeyevent);
+    At(node).ShareEventFlags(ring_.world.NowOf(0).wall_ms);
+  }
+  ring_.Run(2000);
+  EXPECT_NE(At(2).event_flags(), 0U);
+  EXPECT_EQ(At(0).event_flags(), At(2).event_flags());
+  EXPECT_EQ(At(1).event_flags(), At(2).event_flags());
+}
+
+}  // namespace
+}  // namespace cartwheel::sim
