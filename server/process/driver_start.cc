@@ -38,6 +38,7 @@ Driver::Driver(CommandLine command_line) {
 Driver::~Driver() {
   value_preparer_.reset();
   server_.node = nullptr;  // the clients end later
+  server_.pubsub.set_audience(nullptr);
   node_.reset();
   engine_.reset();  // its threads end before the loop that they wake
   ports_.Unbind();
