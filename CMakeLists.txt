@@ -95,9 +95,11 @@ find_package(OpenSSL REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
-pkg_check_modules(LUAJIT REQUIRED IMPORTED_TARGET luajit)
-# We bypass cjson's package, because it names stock Lua as well. LuaJIT replaces stock Lua.
+# This build of Lua raises errors as C++ exceptions, so they run our destructors.
+pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.1-c++)
+# We bypass the packages of these two, because they name Lua's C build as well.
 find_library(LUA_CJSON lua5.1-cjson REQUIRED)
+find_library(LUA_BITOP lua5.1-bitop REQUIRED)
 find_library(LMDB liblmdb.a REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
@@ -147,13 +149,13 @@ cartwheel_library(storage base absl::btree absl::inlined_vector absl::node_hash_
 target_link_options(storage INTERFACE LINKER:--wrap=pwrite,--wrap=writev,-u,__wrap_pwrite)
 cartwheel_library(values base absl::flat_hash_set)
 cartwheel_library(legacy storage values)
-cartwheel_library(commands legacy storage values protocol absl::flat_hash_map PkgConfig::LUAJIT
-                  ${LUA_CJSON})
+cartwheel_library(commands legacy storage values protocol absl::flat_hash_map PkgConfig::LUA
+                  ${LUA_CJSON} ${LUA_BITOP})
 # An error in Lua unwinds these frames.
 file(GLOB scripting_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/commands/scripting/*.cc)
 add_library(scripting OBJECT ${scripting_sources})
 target_compile_options(scripting PRIVATE -fexceptions)
-target_link_libraries(scripting PRIVATE fmt::fmt PkgConfig::LUAJIT)
+target_link_libraries(scripting PRIVATE fmt::fmt PkgConfig::LUA)
 target_sources(commands PRIVATE $<TARGET_OBJECTS:scripting>)
 cartwheel_library(cluster commands)
 cartwheel_library(legacy/conversion cluster legacy)

@@ -30,6 +30,7 @@ void Wrap(lua_State* lua, const char* name) {
 std::string_view PushElements(lua_State* lua, int64_t count, std::string_view bytes) {
   lua_createtable(lua, static_cast<int>(count), 0);
   for (int64_t i = 1; i <= count; ++i) {
+    if (i % ScriptEngine::kStringsAtOnce == 0) ScriptEngine::ChargeTime(lua);
     bytes = PushReply(lua, bytes);
     lua_rawseti(lua, -2, static_cast<int>(i));
   }
@@ -39,6 +40,7 @@ std::string_view PushElements(lua_State* lua, int64_t count, std::string_view by
 std::string_view PushMap(lua_State* lua, int64_t pairs, std::string_view bytes) {
   lua_newtable(lua);
   for (; pairs > 0; --pairs) {
+    if (pairs % ScriptEngine::kStringsAtOnce == 0) ScriptEngine::ChargeTime(lua);
     bytes = PushReply(lua, PushReply(lua, bytes));
     lua_rawset(lua, -3);
   }
@@ -49,6 +51,7 @@ std::string_view PushMap(lua_State* lua, int64_t pairs, std::string_view bytes) 
 std::string_view PushSet(lua_State* lua, int64_t count, std::string_view bytes) {
   lua_newtable(lua);
   for (; count > 0; --count) {
+    if (count % ScriptEngine::kStringsAtOnce == 0) ScriptEngine::ChargeTime(lua);
     bytes = PushReply(lua, bytes);
     lua_pushboolean(lua, 1);
     lua_rawset(lua, -3);

@@ -13,6 +13,8 @@ namespace {
 // A table at this depth is packed as nil. This also ends a table that contains itself.
 constexpr int kMostPacked = 16;
 constexpr int kMostUnpacked = 200;
+// A luaL_Buffer keeps its pieces on the stack, and does not make room for them.
+constexpr int kBufferSlots = LUA_MINSTACK;
 
 void AddBytes(luaL_Buffer* out, uint8_t type, uint64_t value, int size) {
   luaL_addchar(out, static_cast<char>(type));
@@ -45,7 +47,7 @@ void PackNumber(luaL_Buffer* out, double value) {
   AddBytes(out, 0xcb, std::bit_cast<uint64_t>(value), 8);
 }
 
-void PackString(luaL_Buffer* out, const char* text, size_t size) {
+void PackStringHead(luaL_Buffer* out, size_t size) {
   if (size < 32) {
     AddBytes(out, static_cast<uint8_t>(0xa0 | size), 0, 0);
   } else if (size <= UINT8_MAX) {
@@ -55,7 +57,6 @@ void PackString(luaL_Buffer* out, const char* text, size_t size) {
   } else {
     AddBytes(out, 0xdb, size, 4);
   }
-  luaL_addlstring(out, text, size);
 }
 
 // How many pairs the table at the top has, and whether their keys are 1, 2, 3 ...
@@ -84,7 +85,7 @@ void PackTable(lua_State* lua, int depth) {
   const int table = lua_gettop(lua);
   const Shape shape = ShapeOf(lua);
   ScriptEngine::Charge(lua, shape.pairs * kReadElementWork);
-  luaL_checkstack(lua, 8, "in function cmsgpack.pack");
+  luaL_checkstack(lua, kBufferSlots, "in function cmsgpack.pack");
   // The parts: the head, then each element.
   luaL_Buffer head;
   luaL_buffinit(lua, &head);
@@ -132,18 +133,17 @@ void PackTable(lua_State* lua, int depth) {
 void PackValue(lua_State* lua, int depth) {
   if (lua_type(lua, -1) == LUA_TTABLE && depth < kMostPacked) return PackTable(lua, depth);
   const int value = lua_gettop(lua);
-  luaL_checkstack(lua, 4, "in function cmsgpack.pack");
+  luaL_checkstack(lua, kBufferSlots, "in function cmsgpack.pack");
   luaL_Buffer out;
   luaL_buffinit(lua, &out);
   switch (lua_type(lua, value)) {
     case LUA_TNUMBER: PackNumber(&out, lua_tonumber(lua, value)); break;
     case LUA_TBOOLEAN: luaL_addchar(&out, lua_toboolean(lua, value) != 0 ? '\xc3' : '\xc2'); break;
-    case LUA_TSTRING: {
-      size_t size = 0;
-      const char* const text = lua_tolstring(lua, value, &size);
-      PackString(&out, text, size);
+    case LUA_TSTRING:
+      PackStringHead(&out, lua_objlen(lua, value));
+      lua_pushvalue(lua, value);
+      luaL_addvalue(&out);
       break;
-    }
     default: luaL_addchar(&out, '\xc0');
   }
   luaL_pushresult(&out);

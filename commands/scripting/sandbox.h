@@ -46,6 +46,9 @@ class Sandbox {
   bool holds_much() const;
   // Frees all garbage. Call it only between scripts.
   void Collect();
+  // Call it before `lua` resumes a coroutine with this many arguments. Otherwise Lua grows that
+  // stack itself, and ends the process if the memory is refused.
+  static void GrowStackOf(lua_State* lua, lua_State* coroutine, int slots);
 
  private:
   struct Close {
@@ -63,6 +66,7 @@ class Sandbox {
   bool is_bounded_ = false;
   bool has_lacked_memory_ = false;  // in the running script
   WorkMeter* meter_ = nullptr;
+  uint64_t chance_ = 0;  // of math.random
   std::unique_ptr<lua_State, Close> state_;
   // References into the registry.
   int globals_ = LUA_NOREF;

@@ -27,16 +27,12 @@ constexpr size_t kBytesAtOnce = 4 << 20;
 constexpr size_t kLeastSteps = 16;
 constexpr uint64_t kStepWork = 4;
 constexpr size_t kMostRunBytes = size_t{1} << 30;
-// LuaJIT does not bound a recursion through functions in C, such as string.gsub.
-constexpr uintptr_t kMostStackBytes = 2 << 20;
 // Loading a library may take a script's steps divided by this.
 constexpr uint64_t kLoadingShare = 4;
 constexpr char kScriptSource[] = "@user_script";
 constexpr char kFunctionSource[] = "@user_function";
 // Its address is the engine's key in the registry.
 constexpr char kEngineKey = 0;
-
-uintptr_t StackAddress() { return reinterpret_cast<uintptr_t>(__builtin_frame_address(0)); }
 
 ScriptEngine* OwnerOf(lua_State* lua) {
   lua_pushlightuserdata(lua, const_cast<char*>(&kEngineKey));
@@ -84,16 +80,6 @@ Result<void> ReadHeader(std::string_view* text, Script* script) {
     }
   }
   return {};
-}
-
-// If "return redis.call(...)" fails, LuaJIT no longer knows its line. Returns that line if only one
-// line has a `return`, else 0.
-int LineOfReturn(std::string_view text) {
-  const size_t place = text.find("return");
-  if (place == std::string_view::npos) return 0;
-  const size_t end = std::min(text.find('\n', place), text.size());
-  if (text.find("return", end) != std::string_view::npos) return 0;
-  return 1 + static_cast<int>(std::ranges::count(text.substr(0, place), '\n'));
 }
 
 }  // namespace
@@ -249,6 +235,7 @@ void ScriptEngine::PushWords(std::span<const std::string_view> words) {
   for (const std::string_view word : words) {
     lua_pushlstring(lua, word.data(), word.size());
     lua_rawseti(lua, -2, ++place);
+    if (place % kStringsAtOnce == 0) ChargeTime(lua);
   }
 }
 
@@ -280,13 +267,29 @@ void ScriptEngine::Supervise(lua_State* lua, lua_Debug* /*where*/) {
   ScriptEngine* const engine = OwnerOf(lua);
   const auto steps = static_cast<uint64_t>(lua_gethookcount(lua));
   Charge(lua, std::max(steps * kStepWork, engine->UncountedWork()));
-  engine->ScheduleCheck();
+  engine->ScheduleCheck(lua);
 }
 
-void ScriptEngine::ScheduleCheck() {
-  const size_t steps = kBytesAtOnce / (sandbox_->largest_block() + 1);
-  lua_sethook(sandbox_->lua(), Supervise, LUA_MASKCOUNT,
+void ScriptEngine::ChargeTime(lua_State* lua) {
+  ScriptEngine* const engine = OwnerOf(lua);
+  Charge(lua, engine->UncountedWork());
+  engine->NoteCheck();
+}
+
+void ScriptEngine::WatchCoroutine(lua_State* lua, lua_State* coroutine) {
+  lua_sethook(coroutine, Supervise, LUA_MASKCOUNT, kLeastSteps);
+  Supervise(lua, nullptr);  // the coroutine may end before its first check
+}
+
+// Each coroutine has a hook of its own, which a new large block does not hasten.
+void ScriptEngine::ScheduleCheck(lua_State* lua) {
+  const size_t steps = lua == sandbox_->lua() ? kBytesAtOnce / (sandbox_->largest_block() + 1) : 0;
+  lua_sethook(lua, Supervise, LUA_MASKCOUNT,
               static_cast<int>(std::clamp(steps, kLeastSteps, kStepsAtOnce)));
+  NoteCheck();
+}
+
+void ScriptEngine::NoteCheck() {
   if (stopwatch_ == nullptr) return;
   running_->checked_us = stopwatch_();
   running_->checked_work = running_->x != nullptr ? running_->x->meter()->spent() : 0;
@@ -306,13 +309,15 @@ uint64_t ScriptEngine::UncountedWork() const {
 
 void ScriptEngine::Charge(lua_State* lua, uint64_t work) {
   ScriptEngine* const engine = OwnerOf(lua);
+  if (engine == nullptr) return;  // the sandbox is being built
   Running& running = *engine->running_;
   running.steps += work / kStepWork;
   if (!running.stopped && running.steps > running.most_steps)
     engine->Stop("ERR the script ran too long");
-  if (running.stack - StackAddress() > kMostStackBytes) engine->Stop("ERR C stack overflow");
   engine->Spend(work);
-  if (running.stopped) luaL_error(lua, "the script was stopped");
+  if (!running.stopped) return;
+  lua_sethook(lua, Supervise, LUA_MASKCOUNT, 1);  // a coroutine may catch the error, too
+  luaL_error(lua, "the script was stopped");
 }
 
 void ScriptEngine::Fail(lua_State* lua, std::string_view error) {
@@ -326,6 +331,12 @@ int ScriptEngine::RunCode(lua_State* lua) {
   Running& running = *engine->running_;
   lua_rawgeti(lua, LUA_REGISTRYINDEX, running.place);
   lua_replace(lua, 1);
+  if (running.request != nullptr) {
+    engine->PushWords(running.request->keys);
+    if (running.arguments == 0) engine->sandbox_->SetGlobal("KEYS");
+    engine->PushWords(running.request->arguments);
+    if (running.arguments == 0) engine->sandbox_->SetGlobal("ARGV");
+  }
   lua_call(lua, running.arguments, 1);
   if (running.x == nullptr) return 0;
   running.reply.clear();
@@ -356,9 +367,10 @@ int ScriptEngine::NoteError(lua_State* lua) {
   if (running.name.empty()) return 1;
   running.error.append(" script: ").append(running.name);
   std::string source = running.arguments == 0 ? kScriptSource : kFunctionSource;
-  int line = LineOfReturn(running.text);
+  constexpr int kMostLevels = 100;  // each past tail call counts as a level
+  int line = 0;
   lua_Debug at;
-  for (int level = 1; lua_getstack(lua, level, &at) != 0; ++level) {
+  for (int level = 1; level < kMostLevels && lua_getstack(lua, level, &at) != 0; ++level) {
     lua_getinfo(lua, "Sl", &at);
     if (at.currentline < 0 || std::string_view(at.source) == kSandboxSource) continue;
     line = at.currentline;
@@ -370,19 +382,15 @@ int ScriptEngine::NoteError(lua_State* lua) {
 
 bool ScriptEngine::RunProtected(Running* running) {
   running_ = running;
-  running->stack = StackAddress();
   lua_State* const lua = sandbox_->lua();
   lua_pushlightuserdata(lua, this);
   lua_pushcclosure(lua, NoteError, 1);
-  lua_insert(lua, 1);
   lua_pushcfunction(lua, RunCode);
-  lua_insert(lua, 2);
   lua_pushlightuserdata(lua, this);
-  lua_insert(lua, 3);
-  ScheduleCheck();
+  ScheduleCheck(lua);
   sandbox_->Begin(running->x != nullptr ? running->x->meter() : nullptr);
-  const int status = lua_pcall(lua, running->arguments + 1, 0, 1);
-  // Without memory or stack, LuaJIT does not call NoteError.
+  const int status = lua_pcall(lua, 1, 0, 1);
+  // Without memory or stack, Lua does not call NoteError.
   if (status != 0 && running->error.empty()) {
     running->error = status == LUA_ERRMEM ? "ERR not enough memory" : "ERR stack overflow";
   }
@@ -410,30 +418,24 @@ void ScriptEngine::Run(Execution& x, const Script& script, const Request& reques
   Running running;
   running.x = &x;
   running.name = script.sha;
-  running.text = script.text;
+  running.request = &request;
   running.place = script.function;
   running.only_reads = request.only_reads || script.only_reads;
   running.allows_oom = script.allows_oom;
-  PushWords(request.keys);
-  sandbox_->SetGlobal("KEYS");
-  PushWords(request.arguments);
-  sandbox_->SetGlobal("ARGV");
   RunProgram(&running);
 }
 
-void ScriptEngine::Call(Execution& x, const FunctionLibrary& library,
-                        const FunctionLibrary::Function& function, const Request& request) {
+void ScriptEngine::Call(Execution& x, const FunctionLibrary::Function& function,
+                        const Request& request) {
   Running running;
   running.x = &x;
   running.name = function.name;
-  running.text = library.text;
+  running.request = &request;
   running.place = function.place;
   running.arguments = 2;
   running.only_reads = request.only_reads || function.only_reads();
   running.allows_oom = function.allows_oom();
   ClearWords();
-  PushWords(request.keys);
-  PushWords(request.arguments);
   RunProgram(&running);
 }
 

@@ -92,12 +92,17 @@ class ScriptEngine {
   };
   // Runs a script or a function, and writes its result as the reply of `x`.
   void Run(Execution& x, const Script& script, const Request& request);
-  void Call(Execution& x, const FunctionLibrary& library, const FunctionLibrary::Function& function,
-            const Request& request);
+  void Call(Execution& x, const FunctionLibrary::Function& function, const Request& request);
 
   // A function in C counts its work here, because the interpreter sees only one step. The script
   // may pause. If the script is stopped, this raises an error.
   static void Charge(lua_State* lua, uint64_t work);
+  // Charges the time since the last check. Lua hashes only some bytes of a long string, so making
+  // many similar strings is slow. Call it after each kStringsAtOnce of them.
+  static void ChargeTime(lua_State* lua);
+  static constexpr int kStringsAtOnce = 128;
+  // Counts the steps of a coroutine that `lua` has just made.
+  static void WatchCoroutine(lua_State* lua, lua_State* coroutine);
   // Ends the script from a function in C. The client gets exactly this error.
   [[noreturn]] static void Fail(lua_State* lua, std::string_view error);
 
@@ -106,9 +111,9 @@ class ScriptEngine {
   struct Running {
     Execution* x = nullptr;      // none for a library
     std::string_view name = {};  // for errors: the SHA1, or the function's name
-    std::string_view text = {};
+    const Request* request = nullptr;
     int place = 0;      // in the registry
-    int arguments = 0;  // on the stack
+    int arguments = 0;  // 2 for a function
     uint32_t db = 0;
     bool only_reads = false;
     bool allows_oom = false;
@@ -119,7 +124,6 @@ class ScriptEngine {
     uint64_t most_steps = 0;
     int64_t checked_us = 0;     // the stopwatch after the last check
     uint64_t checked_work = 0;  // the meter at that time
-    uintptr_t stack = 0;        // the address of the C stack at its start
     std::string error = {};
     std::string reply = {};
   };
@@ -138,12 +142,12 @@ class ScriptEngine {
   static int RunCode(lua_State* lua);
   static int NoteError(lua_State* lua);
   static void Supervise(lua_State* lua, lua_Debug* where);
-  void ScheduleCheck();
+  void ScheduleCheck(lua_State* lua);
+  void NoteCheck();
   uint64_t UncountedWork() const;
   void Open();
   void PushWords(std::span<const std::string_view> words);
   void ClearWords();
-  // Runs code whose arguments are on the stack.
   bool RunProtected(Running* running);
   void RunProgram(Running* running);
   const Script* Add(std::unique_ptr<Script> script);

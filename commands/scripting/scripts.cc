@@ -90,7 +90,7 @@ void CallFunction(Execution& x, bool only_reads) {
   if (!request) return;
   if (function->needs_room() && x.lacks_room()) return x.Error(NoRoomError(x.settings().in_memory));
   if (only_reads && !function->only_reads()) return x.Error(kMayWrite);
-  engine->Call(x, *library, *function, *request);
+  engine->Call(x, *function, *request);
 }
 void Fcall(Execution& x) { CallFunction(x, false); }
 void FcallRo(Execution& x) { CallFunction(x, true); }

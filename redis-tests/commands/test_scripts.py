@@ -269,7 +269,15 @@ class ScriptTest(unittest.TestCase):
     def test_a_library_may_register_other_names_when_it_is_loaded_again(self):
         library = """#!lua name=a
             local name, held = 'f', ('x'):rep(4e7)
-            for i = 1, 20 do name = name .. ('%p'):format({}) end
+            for i = 1, 50 do  -- the addresses of its keys decide when Lua rebuilds a table
+                local t, keys = {1, nil, 3, a = 1, b = 1, c = 1, d = 1, e = 1}, {}
+                while #t == 3 do
+                    local key = {}
+                    keys[#keys + 1], t[key] = key, 1
+                    t[key] = nil
+                end
+                name = name .. #keys
+            end
             redis.register_function(name, function() return #held end)"""
         with Cluster(1) as ring, ring.nodes[0].connect() as client:
             client.call("FUNCTION", "LOAD", library)

@@ -36,7 +36,10 @@ class Scripts(WithNode):
 
     def test_unbounded_work_is_an_error(self):
         for error, script in (
-                ("stack overflow", "local f = type for i = 1, 2e5 do f = coroutine.wrap(f) end f()"),
+                ("stack overflow", "local f = type for i = 1, 2e4 do local g = f "
+                                   "f = coroutine.wrap(function() g() end) end f()"),
+                ("too complex", "string.find(('a'):rep(3e5), ('a?'):rep(3e5))"),
+                ("too complex", "for _ in ('a'):gfind(('.-'):rep(3e5)) do end"),
                 ("stack overflow", "local function f() coroutine.wrap(f)() end f()"),
                 ("stack overflow", "tostring(setmetatable({}, {__tostring = tostring}))"),
                 ("stack limit", "local t = {} t[1] = t t[2] = t return t"),

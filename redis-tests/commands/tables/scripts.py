@@ -132,6 +132,24 @@ return redis.acl_check_cmd()
 
 # The language, its libraries, and forbidden actions.
 LANGUAGE = r"""
+local t = {} for k in pairs({user = 1, room = 2, device = 3, [7] = 4}) do t[#t + 1] = k end return t
+return cjson.encode(cjson.decode('{"user":1,"room":2,"device":3,"since":4,"role":5}'))
+return cmsgpack.pack({user = 1, room = {a = 1, b = 2}, device = ('x'):rep(1e5)})
+return (function(...) return arg.n end)(1, 2)
+return 1LL
+goto done ::done::
+return {string.format('%.0f', 2.5), #{1, nil, 3, nil}}
+return string.format('%s', nil)
+math.randomseed(7) return {math.random(1000), math.random(5, 50), tostring(math.random())}
+return unpack({}, 0, 2^31 - 1)
+return unpack({}, -2^31, 2^31 - 1)
+return {bit.tohex(1, -2^31), bit.tohex(255, -3), ('abc'):rep(5), ('a'):rep(-1), (''):rep(9)}
+return select(2, loadstring(string.dump(function() end), 'dumped'))
+local t = {1, 2, 3} return {table.remove(t, 1), table.remove(t), t, table.remove(t, 5)}
+return table.foreachi({5, 6, 7}, function(i, v) if v == 6 then return i end end)
+return setmetatable(1)
+return string.gsub()
+return coroutine.wrap(function(a) coroutine.yield(a + 1) end)(1)
 return unknown
 unknown = 1
 local function f() g = 1 end f()

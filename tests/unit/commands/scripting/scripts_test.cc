@@ -147,6 +147,8 @@ TEST_F(ScriptsTest, IsEndedIfItLoopsForEver) {
         "while true do pcall(function() while true do end end) end",
         "local function f() return f() end f()",
         "local function f() while true do end end xpcall(f, f)",
+        "local function f() while true do pcall(f) end end coroutine.wrap(f)()",
+        "local function f() pcall(coroutine.wrap(f)) pcall(coroutine.wrap(f)) end f()",
         "coroutine.wrap(function() while true do end end)()"}) {
     EXPECT_EQ(Eval(script), ErrorLine("ERR the script ran too long")) << script;
     EXPECT_EQ(keys_.WrittenTo("k"), kLeft);
@@ -190,16 +192,25 @@ TEST_F(ScriptsTest, CountsTheTimeOfSlowStepsAsWork) {
 }
 
 TEST_F(ScriptsTest, SurvivesEndlessRecursion) {
-  EXPECT_EQ(Eval("return setmetatable({}, {__index = function(t, k) return t[k] + 1 end}).x"),
-            ErrorLine("ERR stack overflow"));
+  EXPECT_TRUE(Eval("return setmetatable({}, {__index = function(t, k) return t[k] + 1 end}).x")
+                  .starts_with("-ERR user_script:1: C stack overflow"));
   EXPECT_TRUE(Eval("local function f() return 1 + f() end return f()").starts_with("-ERR"));
   EXPECT_TRUE(Eval("local function f() string.gsub('a', '.', f) end f()").starts_with("-ERR"));
   EXPECT_TRUE(Eval("return string.rep('x', 2e9)").starts_with("-ERR not enough memory"));
   EXPECT_EQ(Eval("return 1"), Number(1));
 }
 
+TEST_F(ScriptsTest, ResumesACoroutineWithLittleMemoryLeft) {
+  engine_.memory()->most_bytes = 0;
+  EXPECT_EQ(Eval("local all = {} for i = 1, 200 do "
+                 "all[i] = coroutine.wrap(function(...) coroutine.yield() end) end "
+                 "for i = 1, 200 do pcall(all[i], unpack({}, 1, 7000)) end return ('x'):rep(1e7)"),
+            ErrorLine("ERR not enough memory"));
+  EXPECT_EQ(Eval("return 1"), Number(1));
+}
+
 TEST_F(ScriptsTest, TakesNoBytecode) {
-  EXPECT_EQ(Eval("return loadstring('\\27LJ') == nil"), Number(1));
+  EXPECT_EQ(Eval("return loadstring('\\27Lua') == nil"), Number(1));
   EXPECT_EQ(Eval("return loadstring(string.dump(function() end)) == nil"), Number(1));
 }
 
