@@ -7,11 +7,13 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <cctype>
 #include <cerrno>
 #include <cstring>
 #include <memory>
 #include <mutex>
 
+#include "base/text.h"
 #include "server/process/log_writer.h"
 
 namespace cartwheel {
@@ -73,7 +75,16 @@ Result<void> OpenLog(const std::string& path, LogLevel level) {
 void SetLogLevel(LogLevel level) { TheLogger().set_level(ToSpdlog(level)); }
 
 void LogText(LogLevel level, std::string_view text) {
-  const std::string line = (level == LogLevel::kWarning ? "warning: " : "") + std::string(text);
+  if (!TheLogger().should_log(ToSpdlog(level))) return;
+  std::string line = level == LogLevel::kWarning ? "warning: " : "";
+  // The text may come from a client or a peer. It must not begin a line, or steer a terminal.
+  for (const char& c : text) {
+    if (std::iscntrl(static_cast<unsigned char>(c)) == 0) {
+      line += c;
+    } else {
+      line.append("\\x").append(Hex({&c, 1}));
+    }
+  }
   TheLogger().log(ToSpdlog(level), spdlog::string_view_t(line));
 }
 

@@ -1,5 +1,6 @@
 #include "server/statistics/command_stats.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/process/server.h"
@@ -46,13 +47,17 @@ void NoteRejected(Server* server, const Command& command) {
 
 void NoteError(Server* server, std::string_view line) {
   ++server->counters.errors_replied;
-  const std::string_view code = line.substr(0, line.find(' '));
+  constexpr size_t kMostCodeBytes = 64;
+  std::string code(line.substr(0, std::min(line.find(' '), kMostCodeBytes)));
+  // A script chooses its own code, and that becomes the name of a field in INFO.
+  const auto is_unsafe = [](unsigned char c) { return c == ':' || c == '#' || c < ' ' || c > '~'; };
+  std::ranges::replace_if(code, is_unsafe, '_');
   auto& errors = server->stats.errors;
   const auto found = errors.find(code);
   if (found != errors.end()) {
     ++found->second;
   } else if (errors.size() < CommandStats::kMostErrorKinds) {
-    errors.emplace(code.substr(0, 64), 1);
+    errors.emplace(std::move(code), 1);
   }
 }
 
