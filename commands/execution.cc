@@ -125,9 +125,9 @@ void Execution::Run(const CommandRow& row, std::span<const std::string_view> wor
 }
 
 // Messages count as read, so that an endless script cannot fill the memory with them.
-void Execution::Publish(std::string_view channel, std::string_view message) {
-  NoteRead(sizeof(outcome_->published[0]) + channel.size() + message.size());
-  outcome_->published.emplace_back(channel, message);
+void Execution::Publish(bool sharded, std::string_view channel, std::string_view message) {
+  NoteRead(sizeof(ScriptMessage) + channel.size() + message.size());
+  outcome_->messages.push_back({sharded, std::string(channel), std::string(message)});
 }
 
 void Execution::Log(int level, std::string_view text) {
@@ -136,14 +136,14 @@ void Execution::Log(int level, std::string_view text) {
 }
 
 Execution::Mark Execution::SetMark() {
-  return {workspace_->SetMark(), outcome_->events.size(), outcome_->published.size(),
+  return {workspace_->SetMark(), outcome_->events.size(), outcome_->messages.size(),
           outcome_->changed};
 }
 
 void Execution::TakeBack(const Mark& mark) {
   workspace_->Rollback(mark.undo);
   outcome_->events.resize(mark.events);
-  outcome_->published.resize(mark.published);
+  outcome_->messages.resize(mark.messages);
   outcome_->changed = mark.changed;
 }
 

@@ -90,6 +90,15 @@ struct KeyspaceEvent {
   bool operator==(const KeyspaceEvent&) const = default;
 };
 
+// A message of PUBLISH or SPUBLISH in a script.
+struct ScriptMessage {
+  bool sharded = false;
+  std::string channel;
+  std::string text;
+
+  bool operator==(const ScriptMessage&) const = default;
+};
+
 // A program has found nothing, has written nothing, and its client waits (Execution::Wait). The
 // program runs again from its start when one of the keys may have something for it.
 struct Waiting {
@@ -112,7 +121,9 @@ struct ProgramOutcome {
   uint32_t misses = 0;
   std::vector<KeyspaceEvent> events;  // only if they were asked for
   std::vector<uint64_t> ends;         // of an EXEC: where each command's reply ends in `reply`
-  // The messages that scripts have published: channel and message.
+  // The node that runs the scripts sends these to all subscribers.
+  std::vector<ScriptMessage> messages;
+  // A home of an earlier release leaves its messages to the coordinator: channel and text.
   std::vector<std::pair<std::string, std::string>> published;
   // The lines that scripts have logged: level and text. They stay on the node that runs them.
   std::vector<std::pair<int, std::string>> logged;
@@ -252,7 +263,8 @@ class Execution {
   // Runs another command on the same keys. Its reply is appended to *reply.
   void Run(const CommandRow& row, std::span<const std::string_view> words, uint32_t db, Resp resp,
            std::string* reply);
-  void Publish(std::string_view channel, std::string_view message);
+  Workspace* workspace() const { return workspace_; }
+  void Publish(bool sharded, std::string_view channel, std::string_view message);
   // For the log of the node that runs the program. The levels are those of redis.log.
   void Log(int level, std::string_view text);
   // Whether the program must run again, with keys that it has named late.
@@ -261,7 +273,7 @@ class Execution {
   struct Mark {
     size_t undo;
     size_t events;
-    size_t published;
+    size_t messages;
     bool changed;
   };
   Mark SetMark();

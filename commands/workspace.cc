@@ -61,7 +61,7 @@ Workspace::Entry* Workspace::Find(const KeyName& key) {
   return entry;
 }
 
-Workspace::Entry* Workspace::Search(const KeyName& key) {
+Workspace::Entry* Workspace::FindAdded(const KeyName& key) {
   if (!by_name_.empty()) {
     const auto found = by_name_.find(key);
     if (found != by_name_.end()) return found->second;
@@ -70,6 +70,11 @@ Workspace::Entry* Workspace::Search(const KeyName& key) {
       if (key == KeyName(entry.key)) return &entry;
     }
   }
+  return nullptr;
+}
+
+Workspace::Entry* Workspace::Search(const KeyName& key) {
+  if (Entry* const entry = FindAdded(key)) return entry;
   if (!loader_ || !loader_(key)) return nullptr;
   constexpr uint64_t kLoadWork = 2000;
   meter_.Spend(kLoadWork + ByteSize(entries_.back().object) / 8);

@@ -26,6 +26,8 @@
 
 namespace cartwheel {
 
+class KeySource;
+
 using Versions = std::vector<SiblingCopy>;
 
 class Workspace {
@@ -59,9 +61,14 @@ class Workspace {
   }
   // nullptr when the key was not added, and the loader does not add it.
   Entry* Find(const KeyName& key);
+  // The same without the loader.
+  Entry* FindAdded(const KeyName& key);
   // Adds a key that a program names late, or returns false.
   using Loader = std::function<bool(const KeyName& key)>;
   void set_loader(Loader loader) { loader_ = std::move(loader); }
+  // Only a home has one, and only for scripts.
+  void set_key_source(std::shared_ptr<KeySource> source) { key_source_ = std::move(source); }
+  KeySource* key_source() const { return key_source_.get(); }
   std::deque<Entry>& entries() { return entries_; }
   // For the next run.
   void Clear();
@@ -152,6 +159,7 @@ class Workspace {
   Room room_ = Room::kEnough;
   Minter minter_;
   Loader loader_;
+  std::shared_ptr<KeySource> key_source_;
   WorkMeter meter_;
   Random chance_{1};
   std::vector<Key> missing_;

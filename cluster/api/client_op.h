@@ -92,11 +92,13 @@ struct ScanOperation {
   uint64_t cursor = 0;
   uint32_t count = 10;  // about how many keys to look at, at least 1
   uint8_t r = 0;
+  bool whole = false;  // covers all slots, whatever the mode
 };
 
 // How many keys of a db have a value, over the whole ring.
 struct CountOperation {
   uint32_t db = 0;
+  bool whole = false;  // as in ScanOperation
 };
 
 // An operator's commands. The register decides them.

@@ -18,6 +18,7 @@
 #include "cluster/context/expired_events.h"
 #include "cluster/context/full_disks.h"
 #include "cluster/context/homes.h"
+#include "cluster/context/key_questions.h"
 #include "cluster/context/known_ring.h"
 #include "cluster/context/liveness.h"
 #include "cluster/context/load_gauge.h"
@@ -61,6 +62,7 @@ struct NodeContext : KnownRing {
   RingClock ring_clock;
   LoadGauge load;
   Witness witness;
+  KeyQuestions key_questions;
   Slicer slicer{&options.programs};
   LocalWrites local_writes{&options, this, &replica, &counters};
   Homes homes{this, &liveness};
@@ -89,6 +91,15 @@ struct NodeContext : KnownRing {
             .off_duty = homes.IsOffDuty(self()),
             .full = !options.programs.in_memory && replica.engine()->Full(),
             .release = options.release};
+  }
+
+  // Sends a published message to all other live members.
+  void Spread(const NodeStep& step, bool sharded, std::string_view channel,
+              std::string_view message) const {
+    for (const Member& member : state->members) {
+      if (member.id == self() || !liveness.IsAlive(member.id)) continue;
+      step.Request(member.id, Publish{epoch(), sharded, channel, message});
+    }
   }
 
   Stamp StampOf(const Now& now) { return {replica.births()->era(), now.mono_us}; }

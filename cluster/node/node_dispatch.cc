@@ -35,13 +35,7 @@ constexpr int64_t kReadingUs = 50'000;
 // Sends a published message to all live members.
 void SpreadPublish(const NodeStep& step, const NodeContext& context, uint64_t client,
                    const PublishOperation& operation) {
-  for (const Member& member : context.state->members) {
-    if (member.id == context.self() || !context.liveness.IsAlive(member.id)) continue;
-    step.Request(member.id, Publish{.epoch = context.epoch(),
-                                    .sharded = operation.sharded,
-                                    .channel = operation.channel,
-                                    .message = operation.message});
-  }
+  context.Spread(step, operation.sharded, operation.channel, operation.message);
   step.effects->answers.emplace_back().id = client;
   step.effects->answers.back().result = Done{};
 }

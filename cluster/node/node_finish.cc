@@ -95,6 +95,7 @@ void Node::Parts::Finish(const NodeStep& step) {
     if (context.ring_clock.Jumped(step.now)) prober.AskClocks(step);
   }
   if (Serves()) coordinator.FinishWaits(step);
+  if (!context.key_questions.empty()) ranges.ServeScripts(step);
   if (context.replica.is_cache()) {
     cache.Finish(step);
     if (cache.TakeTurnover()) coordinator.ForgetCompared();

@@ -11,6 +11,7 @@
 #include "base/sha1.h"
 #include "commands/key_options.h"
 #include "commands/redis_version.h"
+#include "commands/scripting/key_listing.h"
 #include "commands/scripting/lua_replies.h"
 
 namespace cartwheel {
@@ -18,6 +19,10 @@ namespace {
 
 constexpr int kAllReplicas = 3;  // REPL_ALL
 constexpr uint64_t kHashedByteWork = 2;
+constexpr uint64_t kHostWork = 100'000;  // the server's commands do not count their own
+constexpr std::string_view kSpreadDatabase =
+    "ERR a script cannot go through all keys of a database that is spread over the ring; use a "
+    "database that stays together, such as database 1, or a new ring with 'redis-mode standalone'";
 
 // Numbers become text with all of their digits.
 bool MakeWords(lua_State* lua) {
@@ -44,6 +49,7 @@ bool RedisLibrary::RunWithoutKeys(ScriptEngine* engine, std::string_view name,
   ScriptEngine::Running& running = engine->running();
   Execution& x = *running.x;
   ReplyWriter reply(&running.reply, running.resp);
+  ScriptHost* const host = engine->host();
   if (name == "ping" && words.size() == 1) {
     reply.Simple("PONG");
   } else if (name == "ping" && words.size() > 2) {
@@ -52,19 +58,19 @@ bool RedisLibrary::RunWithoutKeys(ScriptEngine* engine, std::string_view name,
     reply.Bulk(words[1]);
   } else if (name == "time") {
     reply.Array(2);
-    reply.Bulk(std::to_string(x.now_ms() / 1000));
-    reply.Bulk(std::to_string(x.now_ms() % 1000 * 1000));
+    reply.Bulk(std::to_string(engine->TimeUs() / 1'000'000));
+    reply.Bulk(std::to_string(engine->TimeUs() % 1'000'000));
   } else if (name == "select") {
     const auto db = ParseDatabase(words[1], x.settings().databases);
     if (db) running.db = *db;
     db ? reply.Ok() : reply.Error(db.error().message);
-  } else if (name == "publish") {
-    x.Publish(words[1], words[2]);
-    // A killed script may outlive the server.
-    const bool counts = engine->count_receivers() && !x.meter()->stopped();
-    reply.Integer(counts ? engine->count_receivers()(words[1], x.meter()) : 0);
+  } else if (name == "publish" || name == "spublish") {
+    const bool sharded = name == "spublish";
+    x.Publish(sharded, words[1], words[2]);
+    reply.Integer(host != nullptr ? host->CountReceivers(sharded, words[1], x.meter()) : 0);
   } else {
-    return false;
+    if (host == nullptr || !host->Run(words, running.db, reply)) return false;
+    engine->Spend(kHostWork);
   }
   return true;
 }
@@ -87,9 +93,14 @@ void RedisLibrary::RunCommand(ScriptEngine* engine, std::span<const std::string_
     if ((row->flags & kDenyOom) != 0 && !running.allows_oom && x.lacks_room()) {
       return reply.Error(NoRoomError(x.settings().in_memory));
     }
-    x.Run(*row, words, running.db, running.resp, &running.reply);
-    if (x.misses_keys()) engine->Stop("ERR the script needs another key");
-    return;
+    return x.Run(*row, words, running.db, running.resp, &running.reply);
+  }
+  if (const Program listing = FindListing(row->name);
+      listing != nullptr && engine->host() != nullptr) {
+    if (!engine->host()->StaysTogether(running.db)) return reply.Error(kSpreadDatabase);
+    CommandRow as_program = *row;
+    as_program.action = listing;
+    return running.x->Run(as_program, words, running.db, running.resp, &running.reply);
   }
   if (allowed && RunWithoutKeys(engine, row->name, words)) return;
   reply.Error("ERR This Redis command is not allowed from script");
@@ -107,7 +118,10 @@ void RedisLibrary::RunWords(lua_State* lua, ScriptEngine* engine) {
   }
   absl::InlinedVector<std::string_view, 8> words;
   for (int i = 1; i <= lua_gettop(lua); ++i) words.push_back(TextAt(lua, i));
-  RunCommand(engine, words);
+  // A killed script may outlive the server.
+  Execution& x = *engine->running().x;
+  if (!engine->running().stopped && x.Affords(0)) RunCommand(engine, words);
+  if (x.misses_keys()) engine->Stop("ERR the script needs another key");
   engine->Spend(kCommandWork + reply.size());
   if (!engine->running().stopped) return;
   // A command that has given up leaves no reply.

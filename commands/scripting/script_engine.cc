@@ -91,8 +91,7 @@ ScriptEngine::~ScriptEngine() = default;
 
 std::unique_ptr<ScriptEngine> ScriptEngine::MakeAnother() const {
   auto other = std::make_unique<ScriptEngine>(find_row_);
-  other->count_receivers_ = count_receivers_;
-  other->memory_ = memory_;
+  other->shared_ = shared_;
   other->stopwatch_ = stopwatch_;
   return other;
 }
@@ -244,6 +243,16 @@ void ScriptEngine::ClearWords() {
     lua_pushnil(sandbox_->lua());
     sandbox_->SetGlobal(name);
   }
+}
+
+int64_t ScriptEngine::TimeUs() {
+  // If somebody sets the clock back by more, scripts follow it.
+  constexpr int64_t kMostAheadUs = 1'000'000;
+  if (running_->time_us != 0) return running_->time_us;
+  const int64_t now_us = host() != nullptr ? host()->TimeUs() : running_->x->now_ms() * 1000;
+  int64_t& last_us = shared_->last_time_us;
+  last_us = last_us - now_us > kMostAheadUs ? now_us : std::max(now_us, last_us + 1);
+  return running_->time_us = last_us;
 }
 
 void ScriptEngine::Stop(std::string_view error) {

@@ -1,5 +1,5 @@
 // ScriptEngine: runs Lua scripts as programs. A script calls other commands on the workspace of its
-// run. It never waits, and sees no node, no file and no clock.
+// run. It never waits for a client, and sees its node only through ScriptHost.
 //
 // If a script names a key that is not confirmed, it is ended at once, and the home runs it again
 // from its start with that key. A script that fails leaves nothing behind, whereas Redis keeps its
@@ -25,6 +25,7 @@
 #include "commands/execution.h"
 #include "commands/scripting/function_library.h"
 #include "commands/scripting/lua_memory.h"
+#include "commands/scripting/script_host.h"
 
 struct lua_State;
 struct lua_Debug;
@@ -55,12 +56,10 @@ class ScriptEngine {
   ~ScriptEngine();
   ScriptEngine(const ScriptEngine&) = delete;
   void set_find_row(FindRow find_row) { find_row_ = find_row; }
-  // Tells PUBLISH how many subscribers of this node get a message on the channel.
-  using CountReceivers = std::function<int64_t(std::string_view channel, WorkMeter* meter)>;
-  void set_count_receivers(CountReceivers count) { count_receivers_ = std::move(count); }
+  void set_host(std::unique_ptr<ScriptHost> host) { shared_->host = std::move(host); }
   // Returns an empty engine for the same node. The two share one bound on memory.
   std::unique_ptr<ScriptEngine> MakeAnother() const;
-  LuaMemory* memory() const { return memory_.get(); }
+  LuaMemory* memory() const { return &shared_->memory; }
   // Whether this engine's own state takes many megabytes.
   bool holds_much() const;
   // A script that cannot pause is ended after this many steps of the interpreter.
@@ -124,6 +123,7 @@ class ScriptEngine {
     uint64_t most_steps = 0;
     int64_t checked_us = 0;     // the stopwatch after the last check
     uint64_t checked_work = 0;  // the meter at that time
+    int64_t time_us = 0;        // 0: it has not asked yet
     std::string error = {};
     std::string reply = {};
   };
@@ -132,13 +132,22 @@ class ScriptEngine {
   const CommandRow* RowOf(std::span<const std::string_view> words) const {
     return find_row_(words);
   }
-  const CountReceivers& count_receivers() const { return count_receivers_; }
+  ScriptHost* host() const { return shared_->host.get(); }
+  // The running script's TIME. It stands still in a run, and grows from run to run.
+  int64_t TimeUs();
   // Ends the script, even if it catches errors.
   void Stop(std::string_view error);
   // Counts the work of a script. The script may pause here, or be stopped.
   void Spend(uint64_t work);
 
  private:
+  // What all engines of a node have in common.
+  struct Shared {
+    LuaMemory memory;
+    std::unique_ptr<ScriptHost> host;
+    int64_t last_time_us = 0;
+  };
+
   static int RunCode(lua_State* lua);
   static int NoteError(lua_State* lua);
   static void Supervise(lua_State* lua, lua_Debug* where);
@@ -157,11 +166,10 @@ class ScriptEngine {
   static constexpr uint64_t kMostSteps = 500'000'000;
 
   FindRow find_row_;
-  CountReceivers count_receivers_;
   uint64_t most_steps_ = kMostSteps;
   Stopwatch stopwatch_ = nullptr;
   // Shared, because a sliced call may outlive its node.
-  std::shared_ptr<LuaMemory> memory_ = std::make_shared<LuaMemory>();
+  std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
   std::unique_ptr<Sandbox> sandbox_;  // from the first script on
   std::vector<std::unique_ptr<Script>> scripts_;
   size_t text_bytes_ = 0;                                 // of all scripts

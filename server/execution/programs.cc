@@ -332,10 +332,12 @@ void NoteOutcome(Call& call, const ProgramOutcome& outcome) {
   for (const auto& [level, text] : outcome.logged) {
     LogEvent(static_cast<LogLevel>(level), "script: {}", text);
   }
-  for (const auto& [channel, message] : outcome.published) {
-    server.pubsub.Publish(false, channel, message);
-    call.Start(PublishOperation{false, channel, message}, [](Call&, Answer&) {});
-  }
+  const auto publish = [&](bool sharded, const std::string& channel, const std::string& text) {
+    server.pubsub.Publish(sharded, channel, text);
+    call.Start(PublishOperation{sharded, channel, text}, [](Call&, Answer&) {});
+  };
+  for (const auto& [sharded, channel, text] : outcome.messages) publish(sharded, channel, text);
+  for (const auto& [channel, text] : outcome.published) publish(false, channel, text);
 }
 
 }  // namespace cartwheel

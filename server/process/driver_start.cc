@@ -19,6 +19,7 @@
 #include "server/process/log.h"
 #include "server/process/open_engine.h"
 #include "server/process/random_bytes.h"
+#include "server/process/server_host.h"
 #include "server/process/version.h"
 #include "server/scripts/ring_scripts.h"
 
@@ -153,10 +154,7 @@ void Driver::ConnectServer() {
   server_.node = node_.get();
   server_.pubsub.set_audience(node_->audience());
   node_->audience()->set_event_flags(server_.options.notifications);
-  node_->scripts()->set_find_row([](std::span<const std::string_view> words) -> const CommandRow* {
-    return FindCommand(words);
-  });
-  node_->scripts()->set_count_receivers(std::bind_front(&PubSub::CountReceivers, &server_.pubsub));
+  HostScripts(&server_);
   StartFreeingScripts(&server_);
   server_.engine = engine_.get();
   server_.batcher = &batcher_;

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "server/connections/conversation.h"
+#include "server/process/server_host.h"
 
 namespace cartwheel {
 namespace {
@@ -44,6 +45,7 @@ OneNode::OneNode(uint64_t engine_max_bytes) : engine_(MemoryOptions{engine_max_b
   node_ = std::move(*node);
   server_.node = node_.get();
   server_.engine = &engine_;
+  HostScripts(&server_);
   server_.submit = [this](ClientOp&& operation) {
     node_->Step(server_.now, std::move(operation), &effects_);
   };

@@ -15,6 +15,7 @@ void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
   Scan scan;
   scan.client = client;
   scan.db = operation.db;
+  scan.whole = operation.whole;
   const std::optional<uint16_t> slot = context_->state->settings.keys.SlotOfAll(operation.db);
   if (slot) scan.end_slot = *slot;
   scan.cursor = std::clamp(operation.cursor, slot ? CursorOfSlot(*slot) : 0,
@@ -32,6 +33,13 @@ void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
   scans_.emplace(request, std::move(scan));
 }
 
+void RangeCoordinator::ServeScripts(const NodeStep& step) {
+  for (const auto& question : context_->key_questions.TakeUnsent()) {
+    std::visit([&](const auto& asked) { Start(step, question.first, asked); }, question.second);
+  }
+  context_->key_questions.TakeAnswers(&step.effects->answers);
+}
+
 // A cluster client asks every master. So each covers the slots that CLUSTER SLOTS gives it.
 bool RangeCoordinator::Covers(uint32_t partition) const {
   return context_->options.mode != RedisMode::kCluster ||
@@ -43,7 +51,7 @@ bool RangeCoordinator::SkipUncovered(Scan* scan) const {
   while (scan->cursor < CursorAfterSlot(scan->end_slot)) {
     const uint32_t partition =
         ring.PartitionOf(static_cast<uint16_t>(scan->cursor >> kCursorHashBits));
-    if (Covers(partition)) return true;
+    if (scan->whole || Covers(partition)) return true;
     scan->cursor = CursorAfterSlot(ring.LastSlot(partition));
   }
   return false;
@@ -201,6 +209,7 @@ void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
   Count count;
   count.client = client;
   count.db = operation.db;
+  count.whole = operation.whole;
   count.final_us = step.now.mono_us + context_->timeouts.ReplicaUs();
   Begin(step, std::move(count));
 }
@@ -215,7 +224,7 @@ void RangeCoordinator::Begin(const NodeStep& step, Count count) {
   const std::optional<uint16_t> only = context_->state->settings.keys.SlotOfAll(count.db);
   for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
     const auto slot = static_cast<uint16_t>(ring.FirstSlot(partition));
-    if ((only && ring.PartitionOf(*only) != partition) || !Covers(partition)) {
+    if ((only && ring.PartitionOf(*only) != partition) || !(count.whole || Covers(partition))) {
       count.said[partition].push_back(0);
       continue;
     }

@@ -13,7 +13,6 @@
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/requests/ranges/local_keys.h"
-#include "cluster/requests/replica_service.h"
 
 namespace cartwheel {
 
@@ -24,6 +23,8 @@ class RangeCoordinator {
 
   void Start(const NodeStep& step, uint64_t client, const ScanOperation& operation);
   void Start(const NodeStep& step, uint64_t client, const CountOperation& operation);
+  // Starts the new KeyQuestions, and hands them the answers of this step.
+  void ServeScripts(const NodeStep& step);
 
   void OnScanResponse(const NodeStep& step, NodeId from, const ScanResponse& response);
   void OnCountResponse(const NodeStep& step, NodeId from, const CountResponse& response);
@@ -45,6 +46,7 @@ class RangeCoordinator {
     uint32_t count = 0;
     int full_pages = 0;  // pages that ended within their run of slots
     bool lean = false;   // ScanRequest::lean
+    bool whole = false;
     uint8_t r = 0;
     int64_t retry_us = 0;  // when to ask other replicas for the run
     int64_t final_us = 0;
@@ -58,6 +60,7 @@ class RangeCoordinator {
   struct Count {
     uint64_t client = 0;
     uint32_t db = 0;
+    bool whole = false;
     int64_t final_us = 0;
     // For each partition, the counts of its replicas.
     std::vector<absl::InlinedVector<uint64_t, 3>> said;

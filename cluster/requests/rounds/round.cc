@@ -49,6 +49,12 @@ bool Round::Entry::OnlyInserts() const {
                      });
 }
 
+bool Round::Entry::HasScript() const {
+  return !call.is_batch && std::ranges::any_of(call.commands, [](const auto& command) {
+    return (command.row->flags & kRunsScript) != 0;
+  });
+}
+
 Round::Entry& Round::Add(Entry&& entry) {
   const void* const before = entry.bytes.data();
   Entry& added = entries.emplace_back(std::move(entry));

@@ -21,6 +21,7 @@
 namespace cartwheel {
 
 class Replica;
+class ScriptKeys;
 class SlicedCall;
 struct Minted;
 
@@ -46,6 +47,7 @@ struct Round {
     bool answered = false;   // its client waits, or it was refused
     bool is_long = false;    // it needs slices, and a round of its own
     uint16_t slot = 0;
+    uint64_t seed = 0;  // of a script: each run draws the same numbers, and so names the same keys
     int64_t joined_us = 0;  // when it joined its first round
     ProgramCall call = {};  // its views point into `bytes`
     ProgramOutcome outcome = {};
@@ -58,6 +60,7 @@ struct Round {
     }
     // Whether its commands take nothing away, like LPUSH.
     bool OnlyInserts() const;
+    bool HasScript() const;
   };
 
   // The latest run of a long program (slices.h).
@@ -71,10 +74,12 @@ struct Round {
     };
     std::shared_ptr<SlicedCall> call;
     std::shared_ptr<std::vector<Input>> inputs;  // the run adds the keys that it names late
-    size_t confirmed = 0;                        // inputs that were confirmed before the run
-    int64_t since_us = 0;                        // when the first run began
-    NodeId home = 0;                             // the slot's home at that time
-    int conflicts = 0;                           // runs whose keys changed meanwhile
+    std::shared_ptr<ScriptKeys> keys;
+    uint64_t slot_sum = 0;  // this node's, when the run began
+    size_t confirmed = 0;   // inputs that were confirmed before the run
+    int64_t since_us = 0;   // when the first run began
+    NodeId home = 0;        // the slot's home at that time
+    int conflicts = 0;      // runs whose keys changed meanwhile
   };
 
   uint64_t number = 0;  // counts up; a round that RunLater splits off keeps the number

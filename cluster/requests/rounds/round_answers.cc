@@ -83,6 +83,12 @@ void RoundAnswers::AnswerRound(const NodeStep& step, Operation* op) {
   const bool doomed = op->round->doomed;
   for (Round::Entry& entry : op->round->entries) {
     if (entry.answered) continue;
+    // Rounds are answered in their order, so the messages of a slot keep that order.
+    for (auto& [sharded, channel, text] : std::exchange(entry.outcome.messages, {})) {
+      if (doomed) break;
+      context_->Spread(step, sharded, channel, text);
+      step.effects->published.push_back({sharded, std::move(channel), std::move(text)});
+    }
     ProgramResponse response{.request = entry.request,
                              .status = doomed ? ProgramStatus::kNoQuorum : ProgramStatus::kDone,
                              .which = 'W',

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/requests/ranges/script_keys.h"
 #include "storage/shown.h"
 
 namespace cartwheel {
@@ -143,7 +144,7 @@ size_t RoundRunner::RunPrograms(const NodeStep& step, Operation* op,
   size_t written = 0;
   while (ran < round.entries.size() && written < kMostWrittenBytes) {
     Round::Entry& entry = round.entries[ran];
-    if (!entry.is_long && !RunInline(step, &round, &entry)) break;
+    if (!entry.is_long && !RunInline(step, *op, &entry)) break;
     written += round.workspace.WrittenBytes();
     round.binds = round.binds || WroteSeveralKeys(&round.workspace);
     if (!entry.outcome.logged.empty()) LogScripts(step, &entry.outcome);
@@ -152,14 +153,21 @@ size_t RoundRunner::RunPrograms(const NodeStep& step, Operation* op,
   }
   round.workspace.set_minter(nullptr);
   round.workspace.set_loader(nullptr);
+  round.workspace.set_key_source(nullptr);
   return ran;
 }
 
 // Runs a program in one piece. Returns false if it must run in a later round.
-bool RoundRunner::RunInline(const NodeStep& step, Round* round, Round::Entry* entry) {
+bool RoundRunner::RunInline(const NodeStep& step, const Operation& op, Round::Entry* entry) {
   if (waker_->Overtakes(*entry)) return false;
   const ProgramSettings& settings = context_->options.programs;
-  Workspace* const workspace = &round->workspace;
+  Workspace* const workspace = &op.round->workspace;
+  if (entry->HasScript()) {
+    workspace->set_key_source(std::make_shared<ScriptKeys>(context_, entry->slot, op.r, step.now,
+                                                           op.round->slot_sum.has_value()));
+    if (entry->seed == 0) entry->seed = workspace->chance()->Next();
+    workspace->Seed(entry->seed);
+  }
   entry->call.may_wait = entry->call.may_wait && entry->ticket.number != 0;
   *workspace->meter() = WorkMeter(settings.inline_work);
   if (RunCall(entry->call, settings, step.now.wall_ms, workspace, &entry->outcome)) return true;

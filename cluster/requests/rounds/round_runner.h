@@ -43,7 +43,7 @@ class RoundRunner {
   bool LoadLate(const NodeStep& step, Operation* op, const KeyName& name,
                 std::vector<StoredVersion>* versions);
   size_t RunPrograms(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions);
-  bool RunInline(const NodeStep& step, Round* round, Round::Entry* entry);
+  bool RunInline(const NodeStep& step, const Operation& op, Round::Entry* entry);
 
   NodeContext* context_;
   RoundLines* lines_;

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "cluster/requests/ranges/script_keys.h"
 #include "commands/sliced_call.h"
 #include "storage/shown.h"
 
@@ -20,12 +21,20 @@ constexpr size_t kMostGuessedBytes = 1 << 20;
 
 using Inputs = std::vector<Round::Sliced::Input>;
 
+// A cache must first learn what the others have evicted, and a fallback has no copies. There, only
+// a script that has listed keys may guess, and that run only finds out which keys it needs.
+bool TrustsGuesses(const Operation& op) { return !op.cache && op.hint_for == 0; }
+
 // Gives a run this node's copy of each key that it names late. The round confirms these keys after
 // the run. If one of them was out of date, the program runs again.
-void GuessLateKeys(NodeContext* context, uint16_t slot, uint64_t time, const Now& now,
-                   const std::shared_ptr<Inputs>& inputs, Workspace* workspace) {
+void GuessLateKeys(NodeContext* context, const Operation& op, uint64_t time, const Now& now) {
+  const Round::Sliced& sliced = op.round->sliced;
+  const std::shared_ptr<Inputs> inputs = sliced.inputs;
+  Workspace* const workspace = sliced.call->workspace();
   const size_t most = inputs->size() + kMostLateKeys;
-  workspace->set_loader([=](const KeyName& name) {
+  workspace->set_loader([=, slot = op.slot(), trusts = TrustsGuesses(op),
+                         keys = sliced.keys](const KeyName& name) {
+    if (!trusts && !keys->has_asked()) return false;
     if (inputs->size() >= most || !MayName(name.db, name.bytes)) return false;
     const KeyRef key = context->Locate(name.db, name.bytes);
     StoredVersion version;
@@ -67,7 +76,12 @@ RoundVerdict Slices::TakeResults(const NodeStep& step, Operation* op,
     ProgramOutcome* const outcome = sliced.call->outcome();
     // A program that has only read takes effect at the moment when the round copied its keys.
     const bool only_read = !outcome->changed && !outcome->waiting;
-    if ((only_read && sliced.confirmed == inputs.size()) || inputs == *sliced.inputs) {
+    // Writes may have passed between the pages of a first run. A later run lets none pass.
+    const bool is_torn = sliced.keys->has_asked() && sliced.conflicts == 0 &&
+                         sliced.slot_sum != context_->SumOfSlot(op->slot());
+    const bool has_guessed = sliced.confirmed != inputs.size();
+    const bool may_count = !is_torn && (!has_guessed || TrustsGuesses(*op));
+    if (may_count && ((only_read && !has_guessed) || inputs == *sliced.inputs)) {
       if (!only_read) std::swap(round.workspace, *sliced.call->workspace());
       round.entries.front().outcome = std::move(*outcome);
       sliced = {};
@@ -102,12 +116,14 @@ void Slices::BeginRun(const NodeStep& step, Operation* op, Inputs inputs) {
             .time = time,
             .operation = context->NewOperation()};
       });
-  round.workspace.Seed(context_->random.Next());
+  const uint64_t fresh_seed = context_->random.Next();
+  round.workspace.Seed(round.entries.front().seed != 0 ? round.entries.front().seed : fresh_seed);
+  sliced.keys = std::make_shared<ScriptKeys>(context_, slot, op->r, now, false);
+  sliced.slot_sum = context_->SumOfSlot(slot);
+  round.workspace.set_key_source(sliced.keys);
   sliced.call = std::make_shared<SlicedCall>(round.entries.front().call, context_->options.programs,
                                              now.wall_ms, std::exchange(round.workspace, {}));
-  // A cache must first learn what the others have evicted, and a fallback has no copies.
-  if (!op->cache && op->hint_for == 0)
-    GuessLateKeys(context_, slot, time, now, sliced.inputs, sliced.call->workspace());
+  GuessLateKeys(context_, *op, time, now);
   const int64_t holds_from_us = sliced.since_us + (sliced.conflicts == 0 ? kOpenUs : 0);
   context_->slicer.Add({sliced.call, sliced.since_us, slot, holds_from_us});
   operations_->AwaitSlices(step, op, Slicer::kPauseUs);

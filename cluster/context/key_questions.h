@@ -1,0 +1,43 @@
+// KeyQuestions: the scans and counts for which paused scripts of this node wait. The node runs them
+// like those of a client, and takes their answers out of the effects. The loop's thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "cluster/api/client_op.h"
+
+namespace cartwheel {
+
+class KeyQuestions {
+ public:
+  using Asked = std::variant<ScanOperation, CountOperation>;
+  using Pending = std::shared_ptr<std::optional<Answer>>;
+
+  Pending Ask(const Asked& operation) {
+    unsent_.emplace_back(++last_id_, operation);
+    return open_[last_id_] = std::make_shared<std::optional<Answer>>();
+  }
+  bool empty() const { return open_.empty(); }
+  // The new operations, each with its id.
+  std::vector<std::pair<uint64_t, Asked>> TakeUnsent() { return std::exchange(unsent_, {}); }
+  void TakeAnswers(std::vector<Answer>* answers) {
+    for (auto answer = answers->begin(); answer != answers->end();) {
+      const auto question = open_.extract(answer->id);
+      if (question) *question.mapped() = std::move(*answer);
+      answer = question ? answers->erase(answer) : answer + 1;
+    }
+  }
+
+ private:
+  uint64_t last_id_ = uint64_t{1} << 63;  // the ids of clients' operations are below
+  std::vector<std::pair<uint64_t, Asked>> unsent_;
+  std::map<uint64_t, Pending> open_;
+};
+
+}  // namespace cartwheel
