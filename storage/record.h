@@ -25,7 +25,7 @@
 namespace cartwheel {
 
 // Raise this with every change of a record's bytes, including the object's. The engine refuses a
-// directory of another version (storage/lmdb/tree/tree.cc).
+// directory of another version (storage/lmdb/tree/tree.cc). A new flag needs only a feature level.
 inline constexpr uint8_t kRecordVersion = 5;
 // Flags of a record.
 inline constexpr uint8_t kRecordHasMark = 1;

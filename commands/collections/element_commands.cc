@@ -22,6 +22,8 @@ constexpr int kHashBitsLeftOut = 64 - 53;
 // Redis shows a small collection as one page, and some clients read only that page.
 constexpr size_t kSmallCount = 512;
 constexpr size_t kSmallBytes = 64 << 10;
+// Enough for the largest compact hash under the default options.
+constexpr size_t kListedBytes = 72 << 10;
 
 // A page ends after this many GlobMatch steps, to let other clients run. One name may take more.
 constexpr int64_t kPageSteps = 2'000'000;
@@ -105,23 +107,36 @@ void ReplyPage(Execution& x, ElementKind kind, ReplyValue reply_value) {
     const bool goes_on = elements.Count() <= kSmallCount && found.size() < kSmallBytes;
     return looked_at >= options->count && !goes_on;
   };
-  uint64_t place = 0;
+  // Returns false if the pattern takes too long.
+  const auto add = [&](Collection::Cursor& at) {
+    const auto matches = MatchesName(*options, at.name(), &steps);
+    if (!matches || !*matches) return matches.has_value();
+    ReplyWriter writer(&found, x.reply().version());
+    writer.Bulk(at.name());
+    if (reply_value != nullptr) reply_value(writer, at);
+    words += reply_value != nullptr ? 2 : 1;
+    return true;
+  };
   // No node gives out a cursor such as -1. Redis shows a small collection whatever the cursor.
   const bool starts_over =
       *cursor > UINT64_MAX >> kHashBitsLeftOut && elements.Count() <= kSmallCount;
+  if (*cursor == 0 || starts_over) {
+    // No cursor can continue the listed order, so it serves only if one page has all elements.
+    auto listed = ListCompact(x, elements);
+    const auto fits = [&](auto& at) { return steps > 0 && found.size() < kListedBytes && add(at); };
+    if (!listed.empty() && std::ranges::all_of(listed, fits)) return ReplyFound(x, 0, words, found);
+    found.clear();
+    words = 0;
+    steps = kPageSteps;
+  }
+  uint64_t place = 0;
   auto at = elements.AtHash(starts_over ? 0 : *cursor << kHashBitsLeftOut);
   for (; !at.AtEnd(); at.Next(), ++looked_at) {
     const uint64_t next = at.hash() >> kHashBitsLeftOut;
     // Elements of one cursor belong to one page.
     if (next != place && is_full()) return ReplyFound(x, next, words, found);
     place = next;
-    const auto matches = MatchesName(*options, at.name(), &steps);
-    if (!matches) return x.Error(GlobBudget::kSpentError);
-    if (!*matches) continue;
-    ReplyWriter writer(&found, x.reply().version());
-    writer.Bulk(at.name());
-    if (reply_value != nullptr) reply_value(writer, at);
-    words += reply_value != nullptr ? 2 : 1;
+    if (!add(at)) return x.Error(GlobBudget::kSpentError);
   }
   ReplyFound(x, 0, words, found);
 }
@@ -155,7 +170,13 @@ void ReplyByChance(Execution& x, ElementKind kind, std::string_view with_values,
                                   : std::min(static_cast<size_t>(*count), elements.Count());
   x.reply().Array(reply_value != nullptr && x.reply().version() == Resp::k2 ? 2 * shown : shown);
   if (*count < 0) return ReplyRepeated(x, elements, shown, reply_value);
-  VisitByChance(elements, shown, x.chance(),
+  if (kind == ElementKind::kSortedSet && shown == elements.Count()) {
+    // Redis shows a whole sorted set from its highest score.
+    auto at = elements.AtRank(shown, Collection::Order::kScore);
+    while (at.Back()) ReplyElement(x.reply(), at, reply_value);
+    return;
+  }
+  VisitByChance(x, elements, shown,
                 [&](Collection::Cursor& at) { ReplyElement(x.reply(), at, reply_value); });
 }
 

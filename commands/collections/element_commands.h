@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "commands/collections/listed_order.h"
 #include "commands/execution.h"
 
 namespace cartwheel {
@@ -31,14 +32,11 @@ std::vector<size_t> ChooseRanks(size_t count, size_t size, Random* random);
 
 // Calls visit(at) for `count` distinct random elements, or for all if there are fewer.
 template <typename Visit>
-void VisitByChance(Collection& elements, size_t count, Random* random, Visit visit) {
+void VisitByChance(const Execution& x, Collection& elements, size_t count, Visit visit) {
+  if (count >= elements.Count()) return VisitListed(x, elements, visit);
   auto at = elements.First();
-  if (count >= elements.Count()) {
-    for (; !at.AtEnd(); at.Next()) visit(at);
-    return;
-  }
   size_t rank = 0;
-  for (const size_t chosen : ChooseRanks(count, elements.Count(), random)) {
+  for (const size_t chosen : ChooseRanks(count, elements.Count(), x.chance())) {
     at.Skip(chosen - rank);
     rank = chosen;
     visit(at);

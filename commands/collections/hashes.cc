@@ -7,6 +7,7 @@
 
 #include "base/decimal.h"
 #include "commands/collections/element_commands.h"
+#include "commands/collections/listed_order.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
 #include "values/float_text.h"
@@ -121,24 +122,24 @@ void HGetAll(Execution& x) {
   Collection& hash = HashOf(x);
   if (!x.Affords(hash.Count() * kReadElementWork)) return;
   x.reply().Map(hash.Count());
-  for (auto at = hash.First(); !at.AtEnd(); at.Next()) {
+  VisitListed(x, hash, [&](Collection::Cursor& at) {
     x.reply().Bulk(at.name());
     x.reply().Bulk(at.value());
-  }
+  });
 }
 
 void HKeys(Execution& x) {
   Collection& hash = HashOf(x);
   if (!x.Affords(hash.Count() * kReadElementWork)) return;
   x.reply().Array(hash.Count());
-  for (auto at = hash.First(); !at.AtEnd(); at.Next()) x.reply().Bulk(at.name());
+  VisitListed(x, hash, [&](Collection::Cursor& at) { x.reply().Bulk(at.name()); });
 }
 
 void HVals(Execution& x) {
   Collection& hash = HashOf(x);
   if (!x.Affords(hash.Count() * kReadElementWork)) return;
   x.reply().Array(hash.Count());
-  for (auto at = hash.First(); !at.AtEnd(); at.Next()) x.reply().Bulk(at.value());
+  VisitListed(x, hash, [&](Collection::Cursor& at) { x.reply().Bulk(at.value()); });
 }
 
 void ReplyFieldValue(ReplyWriter reply, Collection::Cursor& at) { reply.Bulk(at.value()); }

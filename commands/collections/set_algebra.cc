@@ -7,6 +7,7 @@
 
 #include "base/decimal.h"
 #include "base/text.h"
+#include "commands/collections/listed_order.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
 
@@ -61,7 +62,8 @@ Members UnionOf(Execution& x, const Sets& sets) {
   return members;
 }
 
-void ReplyMembers(Execution& x, const Members& members) {
+void ReplyMembers(Execution& x, Members members) {
+  OrderAsSet(x, &members);
   x.reply().Set(members.size());
   for (const std::string& member : members) x.reply().Bulk(member);
 }

@@ -4,6 +4,7 @@
 
 #include "base/decimal.h"
 #include "commands/collections/element_commands.h"
+#include "commands/collections/listed_order.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
 
@@ -40,7 +41,7 @@ void SMembers(Execution& x) {
   Collection& set = SetOf(x);
   if (!x.Affords(set.Count() * kReadElementWork)) return;
   x.reply().Set(set.Count());
-  for (auto at = set.First(); !at.AtEnd(); at.Next()) x.reply().Bulk(at.name());
+  VisitListed(x, set, [&](Collection::Cursor& at) { x.reply().Bulk(at.name()); });
 }
 
 void SScan(Execution& x) { ReplyPage(x, ElementKind::kSet); }
@@ -71,7 +72,7 @@ void SPop(Execution& x) {
   const auto count = counts ? ParseInteger(x.word(2)) : 1;
   if (!count || *count < 0) return x.Error("ERR value is out of range, must be positive");
   std::vector<std::string> taken;
-  VisitByChance(SetOf(x), static_cast<size_t>(*count), x.chance(),
+  VisitByChance(x, SetOf(x), static_cast<size_t>(*count),
                 [&](Collection::Cursor& at) { taken.emplace_back(at.name()); });
   if (!taken.empty()) TakeMembers(x, taken, "spop");
   if (counts) {

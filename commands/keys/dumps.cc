@@ -3,6 +3,7 @@
 // release, with all their siblings (legacy/first_dump.h).
 #include <utility>
 
+#include "commands/collections/listed_order.h"
 #include "commands/execution.h"
 #include "commands/key_options.h"
 #include "commands/programs.h"
@@ -27,13 +28,19 @@ uint8_t DumpedTypeOf(ElementKind kind) {
   }
 }
 
-std::string DumpElements(Collection* elements, WorkMeter* meter) {
+std::string DumpElements(const Execution& x, Collection* elements) {
   if (elements->kind() == ElementKind::kStream) return DumpOfStream(elements);
-  DumpWriter out(DumpedTypeOf(elements->kind()), meter);
+  DumpWriter out(DumpedTypeOf(elements->kind()), x.meter());
   out.Count(elements->Count());
+  if (elements->kind() == ElementKind::kHash) {
+    VisitListed(x, *elements, [&](Collection::Cursor& at) {
+      out.String(at.name());
+      out.String(at.value());
+    });
+    return out.Finish();
+  }
   for (auto at = elements->First(); !at.AtEnd(); at.Next()) {
     out.String(elements->kind() == ElementKind::kList ? at.value() : at.name());
-    if (elements->kind() == ElementKind::kHash) out.String(at.value());
     if (elements->kind() == ElementKind::kSortedSet) out.Score(at.score());
   }
   return out.Finish();
@@ -44,7 +51,7 @@ void Dump(Execution& x) {
   const KeyType type = x.Peek(key);
   if (!x.Affords(x.StoredBytes(key) * kDumpedByteWork)) return;
   if (type != KeyType::kNone && type != KeyType::kString) {
-    return x.reply().Bulk(DumpElements(&x.Open(key, static_cast<ElementKind>(type)), x.meter()));
+    return x.reply().Bulk(DumpElements(x, &x.Open(key, static_cast<ElementKind>(type))));
   }
   const auto value = x.Get(key);
   if (!value) return x.reply().Null();

@@ -14,6 +14,7 @@
 #include "base/decimal.h"
 #include "base/text.h"
 #include "commands/argument_errors.h"
+#include "commands/collections/listed_order.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
 
@@ -97,6 +98,7 @@ Named NamedBy(std::string_view pattern, std::string_view element) {
 std::optional<std::string_view> LookUp(Execution& x, std::string_view pattern,
                                        std::string_view element) {
   x.meter()->Spend(kReadElementWork);
+  if (x.reads_too_much()) return std::nullopt;
   if (pattern == "#") {
     x.NoteRead(element.size());
     return element;
@@ -137,8 +139,9 @@ std::string TextAt(const Collection& source, Collection::Cursor& at) {
   return std::string(source.kind() == ElementKind::kList ? at.value() : at.name());
 }
 
-// The elements in their stored order.
-std::vector<std::string> Unsorted(const SortOptions& options, Collection* source) {
+// The elements in their own order.
+std::vector<std::string> Unsorted(const Execution& x, const SortOptions& options,
+                                  Collection* source) {
   const bool has_scores = source->kind() == ElementKind::kSortedSet;
   const auto order = has_scores ? Collection::Order::kScore : Collection::Order::kName;
   // A set has no order to reverse.
@@ -148,6 +151,11 @@ std::vector<std::string> Unsorted(const SortOptions& options, Collection* source
   std::vector<std::string> names;
   if (first == last) return names;
   names.reserve(last - first);
+  if (source->kind() == ElementKind::kSet) {
+    auto listed = ListCompact(x, *source);
+    for (size_t i = first; i < std::min(last, listed.size()); ++i)
+      names.emplace_back(listed[i].name());
+  }
   auto at = source->AtRank(backwards ? size - 1 - first : first, order);
   while (names.size() < last - first) {
     names.push_back(TextAt(*source, at));
@@ -247,7 +255,8 @@ void SortKey(Execution& x, bool may_store) {
   const size_t gets = (last - first) * options->gets.size();
   const size_t sorted = options->Sorts() ? source.Count() : last - first;
   if (!x.Affords(sorted * kWriteElementWork + gets * kReadElementWork)) return;
-  const auto names = options->Sorts() ? Sorted(x, *options, &source) : Unsorted(*options, &source);
+  const auto names =
+      options->Sorts() ? Sorted(x, *options, &source) : Unsorted(x, *options, &source);
   if (!names) return x.Error("ERR One or more scores can't be converted into double");
   if (options->store) return StoreSorted(x, *options, *names);
   ReplySorted(x, *options, *names);

@@ -284,6 +284,10 @@ Dot Collection::Cursor::dot() const {
   return collection_->object_->elements->At(collection_->kind_, place_).entries.front().dot;
 }
 
+Insertion Collection::Cursor::inserted() const {
+  return collection_->object_->elements->At(collection_->kind_, place_).Inserted();
+}
+
 // --- the key
 
 int64_t Collection::expires_at_ms() const {

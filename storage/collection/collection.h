@@ -82,6 +82,8 @@ class Collection {
     double score();
     // The dot of the newest version.
     Dot dot() const;
+    // Only in the order by name.
+    Insertion inserted() const;
     // The hash of the name, from which HSCAN continues. Several names may share it.
     uint64_t hash() const { return table_->At(place_).key.order; }
     // How many elements come before it in the order.

@@ -18,6 +18,7 @@ constexpr uint64_t kNameSeed = 0xe1;
 constexpr uint64_t kDotSeed = 0xe2;
 constexpr uint8_t kExpires = 1;
 constexpr uint8_t kHasCounter = 2;
+constexpr uint8_t kHasInsertion = 4;
 constexpr size_t kActorBytes = 16;
 constexpr size_t kLeastEntryBytes = 12;
 constexpr size_t kLeastCoverRunBytes = 3;
@@ -46,7 +47,7 @@ bool ReadEntry(Reader* reader, const ActorIndex& actors, Entry* entry) {
   const uint64_t actor = reader->Varint();
   const uint64_t counter = reader->Varint();
   entry->time = reader->Fixed64();
-  if (flags > (kExpires | kHasCounter) || actor >= actors.size() || counter == 0 ||
+  if (flags > (kExpires | kHasCounter | kHasInsertion) || actor >= actors.size() || counter == 0 ||
       counter > CausalContext::kMaxCounter || entry->time > kLatestTime) {
     return false;
   }
@@ -56,6 +57,11 @@ bool ReadEntry(Reader* reader, const ActorIndex& actors, Entry* entry) {
     if (entry->expires_at_ms == 0) return false;
   }
   if ((flags & kHasCounter) != 0 && !ReadCounter(reader, {}, &entry->counter)) return false;
+  if ((flags & kHasInsertion) != 0) {
+    entry->inserted.time = entry->time - reader->Varint();
+    entry->inserted.counter = reader->Varint();
+    if (entry->inserted.counter == 0) return false;
+  }
   entry->value = reader->Bytes();
   return reader->ok();
 }
@@ -68,6 +74,16 @@ const Entry* Element::Find(const Dot& dot) const {
   const auto found = std::find_if(entries.begin(), entries.end(),
                                   [&](const Entry& entry) { return entry.dot == dot; });
   return found == entries.end() ? nullptr : &*found;
+}
+
+Insertion Element::Inserted() const {
+  Insertion first;
+  for (const Entry& entry : entries) {
+    const Insertion own =
+        entry.inserted.counter != 0 ? entry.inserted : Insertion{entry.time, entry.dot.counter};
+    if (first.counter == 0 || own < first) first = own;
+  }
+  return first;
 }
 
 size_t ActorIndex::Note(const Actor& actor) {
@@ -194,12 +210,17 @@ void EncodeElement(const Element& element, ActorIndex* actors, std::string* out)
   Writer writer(out);
   writer.Varint(element.entries.size() * 2 + (element.cover.empty() ? 0 : 1));
   for (const Entry& entry : element.entries) {
-    writer.Byte((entry.expires_at_ms != 0 ? kExpires : 0) | (entry.counter ? kHasCounter : 0));
+    writer.Byte((entry.expires_at_ms != 0 ? kExpires : 0) | (entry.counter ? kHasCounter : 0) |
+                (entry.inserted.counter != 0 ? kHasInsertion : 0));
     writer.Varint(actors->Note(entry.dot.actor));
     writer.Varint(entry.dot.counter);
     writer.Fixed64(entry.time);
     if (entry.expires_at_ms != 0) writer.Varint(static_cast<uint64_t>(entry.expires_at_ms));
     if (entry.counter) WriteCounter(*entry.counter, {}, &writer);
+    if (entry.inserted.counter != 0) {
+      writer.Varint(entry.time - entry.inserted.time);
+      writer.Varint(entry.inserted.counter);
+    }
     writer.Bytes(entry.value);
   }
   writer.Flush();

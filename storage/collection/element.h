@@ -4,6 +4,7 @@
 
 #include <absl/container/inlined_vector.h>
 
+#include <compare>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -28,6 +29,14 @@ enum class ElementKind : uint8_t {
 };
 inline constexpr auto kLastElementKind = ElementKind::kStream;
 
+// When an element entered its collection: the hybrid time and the dot's counter of that event.
+struct Insertion {
+  uint64_t time = 0;
+  uint64_t counter = 0;  // 0: none
+
+  auto operator<=>(const Insertion&) const = default;
+};
+
 struct Entry {
   Dot dot;
   uint64_t time = 0;  // hybrid logical clock: later than all that the entry replaced
@@ -36,6 +45,8 @@ struct Entry {
   int64_t expires_at_ms = 0;
   std::string_view value = {};  // a view: the entry does not own the bytes
   Boxed<Counter> counter = {};
+  // Set if the entry has overwritten a field of a hash, which keeps its place in the order.
+  Insertion inserted = {};
 
   // The base from which a number grew (storage/counter/counter.h). Only programs write elements,
   // and no program runs twice. So a dot can name the base, as an operation does for a string.
@@ -53,6 +64,8 @@ struct Element {
 
   bool empty() const { return entries.empty() && cover.empty(); }
   const Entry* Find(const Dot& dot) const;
+  // The earliest insertion of its entries.
+  Insertion Inserted() const;
   bool operator==(const Element&) const = default;
 };
 
@@ -90,9 +103,11 @@ uint64_t ContextHash(const CausalContext& context, uint64_t seed);
 // Grammar:
 //   element := count:varint { entry } [runs when count & 1]       count: twice that of the entries
 //   entry := flags:byte actor:varint counter:varint time:fixed64
-//            [expires_at_ms:varint when flags & 1] [counter when flags & 2] value
+//            [expires_at_ms:varint when flags & 1] [counter when flags & 2]
+//            [age:varint counter:varint when flags & 4] value
 //   runs := count:varint { actor:varint first:varint more:varint }
 // An entry's counter is that of storage/object.h, with all actors in full.
+// flags & 4 exists from level 1 on. It gives Entry::inserted, whose time is `time` - `age`.
 void EncodeElement(const Element& element, ActorIndex* actors, std::string* out);
 // Accepts only EncodeElement's form. The values are views of the bytes.
 bool DecodeElement(std::string_view bytes, const ActorIndex& actors, Element* element);

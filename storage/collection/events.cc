@@ -29,6 +29,7 @@ void ChangeElement(ElementKind kind, const ElementKey& key, std::optional<Entry>
   if (entry) {
     entry->dot = dot;
     entry->time = events->time;
+    if (kind == ElementKind::kHash && events->level >= 1) entry->inserted = old.Inserted();
     changed.entries.push_back(*std::move(entry));
   }
   // The minter's context must not join the delta's: it also names events of other elements. A

@@ -20,6 +20,7 @@ struct Events {
   uint64_t time = 0;       // of all events; later than all entries and siblings they replace
   uint64_t operation = 0;  // for siblings
   Object delta = {};
+  uint32_t level = 0;  // the ring's feature level, which decides the form of entries
 
   bool empty() const { return delta.context.empty(); }
   Dot Mint() {

@@ -130,6 +130,15 @@ TEST(FormatOfRecords, CollectionsStayAsFrozen) {
   CheckRecord(&samples, "hyperloglog", After({{"pfadd", "k", "a", "b", "c"}}).object);
 }
 
+TEST(FormatOfCollections, AnOverwrittenFieldNotesItsInsertionFromLevel1On) {
+  Samples samples(1, "collection_records");
+  Copy hash = After({{"hset", "k", "b", "1", "a", "2"}});
+  hash.level = 1;
+  hash = After({{"hset", "k", "b", "3"}, {"hincrby", "k", "b", "1"}}, hash);
+  CheckRecord(&samples, "hash_with_insertion", hash.object);
+  EXPECT_EQ(hash.Run({"hkeys", "k"}), "*2\r\n$1\r\nb\r\n$1\r\na\r\n");
+}
+
 // Every replica must merge the same objects into the same bytes.
 TEST(FormatOfRecords, MergedCollectionsStayAsFrozen) {
   Samples samples(0, "merged_records");

@@ -58,7 +58,8 @@ std::string Copy::Run(const CommandWords& words) {
   Workspace workspace;
   workspace.Add({0, "k"}, View{kWallMs, 0}, Object(object));
   workspace.set_minter([&](const Workspace::Entry&) {
-    return Events{.next = dot, .time = time, .operation = ValueAt(dot, "").operation};
+    return Events{
+        .next = dot, .time = time, .operation = ValueAt(dot, "").operation, .level = level};
   });
   ProgramCall call;
   call.commands.push_back(CommandIn(0, words));

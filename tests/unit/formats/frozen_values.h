@@ -45,6 +45,7 @@ struct Copy {
   Actor home = kActorA;
   Object object = {};
   Object delta = {};  // of the last command that changed elements
+  uint32_t level = 0;
 
   // Returns the reply.
   std::string Run(const CommandWords& words);
