@@ -5,9 +5,11 @@
 
 #include "base/decimal.h"
 #include "base/text.h"
+#include "commands/collections/listed_order.h"
 #include "commands/execution.h"
 #include "commands/key_options.h"
 #include "commands/programs.h"
+#include "commands/streams/stream_copy.h"
 #include "storage/sibling_copy.h"
 
 namespace cartwheel {
@@ -15,10 +17,25 @@ namespace {
 
 constexpr std::string_view kSameObject = "ERR source and destination objects are the same";
 
+// A hash must keep its order, and a stream's groups must not name events of the source.
+void CopyContents(Execution& x, const KeyName& from, const KeyName& to) {
+  const KeyType type = x.Peek(from);
+  if (type != KeyType::kHash && type != KeyType::kStream) return x.CopyKey(from, to);
+  Collection& source = x.Read(from, static_cast<ElementKind>(type));
+  if (!x.Affords(source.Count() * kWriteElementWork)) return;
+  Collection& copy = x.Renew(to, source.kind());
+  if (type == KeyType::kStream) {
+    CopyStream(&source, &copy);
+  } else {
+    VisitListed(x, source, [&](Collection::Cursor& at) { copy.Put(at.name(), at.value()); });
+  }
+  if (source.expires_at_ms() != 0) copy.SetExpiry(source.expires_at_ms());
+}
+
 // Takes the source's versions to the destination and deletes the source.
 void Carry(Execution& x, const KeyName& from, const KeyName& to, std::string_view left,
            std::string_view arrived) {
-  x.CopyKey(from, to);
+  CopyContents(x, from, to);
   x.Remove(from);
   x.Note(kNotifyGeneric, left, from);
   x.Note(kNotifyGeneric, arrived, to);
@@ -64,7 +81,7 @@ void Copy(Execution& x) {
   }
   if (to == x.Key(1)) return x.Error(kSameObject);
   if (!x.Exists(x.Key(1)) || (!replace && x.Exists(to))) return x.reply().Integer(0);
-  x.CopyKey(x.Key(1), to);
+  CopyContents(x, x.Key(1), to);
   x.Note(kNotifyGeneric, "copy_to", to);
   x.reply().Integer(1);
 }

@@ -132,10 +132,10 @@ StreamId Stream::LastId() {
   return PlaceIn(at.name()).id;
 }
 
-void Stream::Add(StreamId id, std::span<const std::string_view> fields) {
+void Stream::Add(const StreamPlace& place, std::span<const std::string_view> fields) {
   std::string value;
   for (const std::string_view text : fields) PutBytes(&value, text);
-  elements_->Put(StreamEntryName({id, FoldedActor(elements_->minter())}), value);
+  elements_->Put(StreamEntryName(place), value);
 }
 
 Dot Stream::DotOf(const StreamPlace& place) {

@@ -65,7 +65,7 @@ class Stream {
   // 0-0 if there are no entries.
   StreamId FirstId();
   StreamId LastId();
-  void Add(StreamId id, std::span<const std::string_view> fields);
+  void Add(const StreamPlace& place, std::span<const std::string_view> fields);
   bool Has(const StreamPlace& place) { return elements_->Has(StreamEntryName(place)); }
   // The dot of the write that added the entry, or a zero dot if there is no such entry.
   Dot DotOf(const StreamPlace& place);

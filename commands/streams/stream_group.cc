@@ -44,7 +44,7 @@ PendingEntry PendingFrom(std::string_view value) {
 StreamGroup::StreamGroup(const Stream& stream, std::string_view name)
     : stream_(stream), names_(name) {
   for (const Entry& version : stream_.elements().VersionsOf(names_.Itself())) {
-    progress_.Join(version.value);
+    progress_.Join(version.value, version.dot.actor);
     exists_ = true;
   }
 }
@@ -153,6 +153,21 @@ std::vector<StreamPlace> StreamGroup::TakeLate(uint64_t most) {
   });
   for (const std::string& name : done) stream_.elements().Remove(name);
   return places;
+}
+
+void StreamGroup::CopyFrom(StreamGroup* source) {
+  progress_.Advance({source->last(), Actor(), {}}, source->entries_read());
+  Save();
+  for (const std::string& consumer : source->Consumers()) {
+    PutConsumer(consumer, source->SeenAt(consumer));
+  }
+  source->ForEachPending(std::nullopt, {}, [&](const StreamPlace& place, PendingEntry entry) {
+    entry.dot = {};
+    PutPending(place, entry);
+    return true;
+  });
+  for (const std::string& name : source->stream_.NamesOf(names_.Late())) PutLate(PlaceIn(name), {});
+  for (const auto& [place, dot] : source->FindLate()) PutLate(place, {});
 }
 
 // --- consumers

@@ -23,7 +23,7 @@ struct PendingEntry {
   std::string consumer;
   int64_t delivered_ms = 0;
   uint64_t deliveries = 0;
-  Dot dot = {};  // of the entry; 0 if it was deleted
+  Dot dot = {};  // of the entry; 0 if it was deleted or copied
 };
 
 class StreamGroup {
@@ -55,6 +55,8 @@ class StreamGroup {
   // comes.
   void Postpone(const StreamPlace& place, const Dot& dot);
   void Destroy() { stream_.RemoveAll(names_.All()); }
+  // Creates the group as a copy. The stream must have no entries yet (stream_copy.h).
+  void CopyFrom(StreamGroup* source);
 
   // --- consumers
   std::vector<std::string> Consumers();

@@ -8,7 +8,7 @@
 
 namespace cartwheel {
 
-void StreamProgress::Join(std::string_view value) {
+void StreamProgress::Join(std::string_view value, const Actor& minter) {
   Reader in(value);
   const uint64_t read = in.Varint();
   entries_read_.reset();
@@ -21,7 +21,7 @@ void StreamProgress::Join(std::string_view value) {
     reach.last.sequence = in.Varint();
     const uint64_t writer = in.Varint();
     if (writer >= actors.size() || !DecodeRuns(&in, actors, &reach.seen)) break;
-    reach.writer = actors[writer];
+    reach.writer = actors[writer] == Actor() ? minter : actors[writer];
     reaches_.push_back(std::move(reach));
   }
   std::stable_sort(reaches_.begin(), reaches_.end(),

@@ -34,8 +34,9 @@ class StreamProgress {
   };
 
   // Two sides of a network partition may have written the group. An entry counts as delivered if
-  // either side says so.
-  void Join(std::string_view value);
+  // either side says so. `minter` has written the value. It is the writer of a reach that names
+  // none.
+  void Join(std::string_view value, const Actor& minter);
   std::string Encode() const;
 
   StreamId last() const { return reaches_.empty() ? StreamId() : reaches_.front().last; }

@@ -42,6 +42,18 @@ std::optional<StreamId> NextIdFor(const WantedId& wanted, StreamId last, int64_t
   return id > last ? std::optional(id) : std::nullopt;
 }
 
+// After XSETID, a client may use the id of a trimmed entry again. If that entry is still pending,
+// the new one takes its place. Otherwise the id would be pending twice.
+StreamPlace PlaceForNew(Stream* stream, StreamId id, bool is_chosen) {
+  for (const std::string& name : is_chosen ? GroupsOf(stream) : std::vector<std::string>()) {
+    StreamGroup group(*stream, name);
+    for (const StreamPlace& place : group.PendingAt(id)) {
+      if (group.IsGone(place, group.Pending(place)->dot)) return place;
+    }
+  }
+  return {id, FoldedActor(stream->elements().minter())};
+}
+
 // key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] id|* field value ...
 void XAdd(Execution& x) {
   const auto options = ReadTrimOptions(x, true);
@@ -65,7 +77,7 @@ void XAdd(Execution& x) {
   if (!id) return x.Error(kIdTooSmall);
   if (!AffordsTrim(x, options->trim, &stream)) return;
   head.Grow(stream.elements().minter(), *id);
-  stream.Add(*id, x.words().subspan(place + 1));
+  stream.Add(PlaceForNew(&stream, *id, wanted->id || wanted->ms), x.words().subspan(place + 1));
   stream.PutHead(head);
   x.reply().Bulk(FormatStreamId(*id));
   x.Note(kNotifyStream, "xadd", x.Key(1));

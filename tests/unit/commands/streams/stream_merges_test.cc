@@ -15,7 +15,7 @@ using Ids = std::vector<std::string>;
 class Side {
  public:
   explicit Side(uint64_t node, const Object& object = {})
-      : keys_({{"s", object}}, kView, {node, 1}) {}
+      : keys_({{"s", object}, {"t", {}}}, kView, {node, 1}) {}
 
   std::string Run(const Words& words) { return keys_.Run(words); }
   void Add(const Ids& ids) {
@@ -84,6 +84,22 @@ TEST(StreamMerges, EntriesOfBothSidesStay) {
   EXPECT_NE(met.Run({"xinfo|stream", "stream", "s"}).find(Bulk("entries-added") + Number(7)),
             std::string::npos);
   EXPECT_EQ(met.Run({"xdel", "s", "3-0"}), Number(2));
+}
+
+TEST(StreamMerges, ACopyStillDeliversTheLateEntries) {
+  Side a(1, Before());
+  Side b(2, Before());
+  a.Add({"5-0"});
+  a.Read();
+  b.Add({"3-0", "4-0"});
+  Side met(3, Meet(a, b));
+  for (const char* late : {"3-0", "4-0"}) {
+    met.Run({"rename", "s", "t"});
+    met.Run({"rename", "t", "s"});
+    EXPECT_EQ(met.Read("1"), Ids({late}));
+  }
+  EXPECT_EQ(met.Read(), Ids());
+  EXPECT_EQ(met.Pending(), Ids({"2-0", "3-0", "4-0", "5-0"}));
 }
 
 TEST(StreamMerges, AGroupSkipsNoEntryOfTheOtherSide) {
