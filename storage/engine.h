@@ -114,6 +114,12 @@ class StorageEngine {
   // Counts the records of the slot and db that hold a value. Deleted records do not count. Expired
   // ones count until they are rewritten.
   virtual uint64_t ValueCount(uint32_t db, uint16_t slot) const = 0;
+  // The same over the slots from `first` to `last`. An engine need not count expiries.
+  virtual KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const {
+    KeyCount count;
+    for (uint16_t slot = first; slot <= last; ++slot) count.keys += ValueCount(db, slot);
+    return count;
+  }
 
   // True while the disk or memory is too full for new values. Tombstones and drops are allowed.
   virtual bool Full() const = 0;

@@ -37,4 +37,10 @@ struct KeyUse {
   uint8_t frequency = 0;
 };
 
+// How many keys hold a value, and how many of those have an expiry.
+struct KeyCount {
+  uint64_t keys = 0;
+  uint64_t expiring = 0;
+};
+
 }  // namespace cartwheel

@@ -129,6 +129,12 @@ uint64_t LeafTable::count(uint32_t db, uint16_t slot) const {
   return found == counts_.end() ? 0 : found->second.get()[slot];
 }
 
+uint64_t LeafTable::CountOf(uint32_t db, uint16_t first, uint16_t last) const {
+  const auto found = counts_.find(db);
+  if (found == counts_.end()) return 0;
+  return std::accumulate(found->second.get() + first, found->second.get() + last + 1, uint64_t{0});
+}
+
 std::set<uint16_t> LeafTable::FineSlots() const {
   std::set<uint16_t> slots;
   for (const auto& [slot, sums] : fine_) slots.insert(slot);

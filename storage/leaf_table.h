@@ -53,6 +53,7 @@ class LeafTable {
   uint64_t sum(uint32_t leaf) const { return sums_ == nullptr ? 0 : sums_.get()[leaf]; }
   uint64_t SumOf(uint32_t first, uint32_t end) const;
   uint64_t count(uint32_t db, uint16_t slot) const;
+  uint64_t CountOf(uint32_t db, uint16_t first, uint16_t last) const;
   uint64_t records(uint16_t slot) const { return records_ == nullptr ? 0 : records_.get()[slot]; }
 
   bool HasFine(uint16_t slot) const { return fine_.contains(slot); }

@@ -99,6 +99,9 @@ struct ScanOperation {
 struct CountOperation {
   uint32_t db = 0;
   bool whole = false;  // as in ScanOperation
+  // Also counts the keys with an expiry. It hardly waits for a silent replica, and leaves out the
+  // partitions that nobody has counted.
+  bool for_info = false;
 };
 
 // An operator's commands. The register decides them.
@@ -185,6 +188,7 @@ struct ScanAnswer {
 };
 struct CountAnswer {
   uint64_t keys = 0;
+  uint64_t expiring = 0;
 };
 struct RepairAnswer {
   uint64_t keys = 0;  // keys that changed here or at a peer

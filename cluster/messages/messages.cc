@@ -129,7 +129,9 @@ bool Layout(auto& frame, Is<ScanResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<CountRequest> auto& m) {
-  return frame.Number(m.request).Number(m.epoch).Db(m.db).End(m.partitions);
+  frame.Number(m.request).Number(m.epoch).Db(m.db);
+  if (frame.GoesOn(m.expiring)) frame.Flags(m.expiring);
+  return frame.End(m.partitions);
 }
 
 bool Layout(auto& frame, Is<CountResponse> auto& m) {

@@ -200,12 +200,14 @@ struct CountRequest {
   uint64_t epoch = 0;
   uint32_t db = 0;
   std::string_view partitions;  // varints
+  bool expiring = false;        // a node of level 0 ignores this
 };
 struct CountResponse {
   static constexpr uint8_t kType = 23;
   uint64_t request = 0;
-  uint64_t placement = 0;   // as the answering node knows it
-  std::string_view counts;  // varints, in the order of the partitions
+  uint64_t placement = 0;  // as the answering node knows it
+  // Varints, in the order of the partitions. If asked for, the counts of expiring keys follow.
+  std::string_view counts;
 };
 
 // Asks whether the peer lives, and for its time. A ping opens every link, and probes idle ones.

@@ -195,9 +195,10 @@ bool Copies::Drop(const KeyRef& key, uint64_t hash) {
   return true;
 }
 
-uint64_t Copies::ValueCount(uint32_t db, uint16_t slot) const {
-  const uint64_t stored = engine_->ValueCount(db, slot);
-  return since_flush_.FlushOf(db) ? since_flush_.Count(db, slot, stored) : stored;
+KeyCount Copies::CountKeys(uint32_t db, uint16_t first, uint16_t last) const {
+  if (!since_flush_.FlushOf(db)) return engine_->CountKeys(db, first, last);
+  return since_flush_.Count(db, first, last,
+                            [&](uint16_t slot) { return engine_->ValueCount(db, slot); });
 }
 
 void Copies::CountSinceFlush(const KeyRef& key, const Object* object) {
@@ -206,7 +207,9 @@ void Copies::CountSinceFlush(const KeyRef& key, const Object* object) {
   StoredVersion old;
   const bool held = Load(key, &old, {.all = true}) && HoldsValueSince(old.object, *flushed_before);
   const bool holds = object != nullptr && HoldsValueSince(*object, *flushed_before);
-  since_flush_.Add(key.db, key.position.slot, int{holds} - int{held});
+  const auto expires = [](const Object& of) { return DueOf(of)[DueKind::kExpiry] != kNotDue; };
+  since_flush_.Add(key.db, key.position.slot, int{holds} - int{held},
+                   int{holds && expires(*object)} - int{held && expires(old.object)});
 }
 
 uint64_t Copies::Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,

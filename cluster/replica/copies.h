@@ -104,9 +104,10 @@ class Copies {
   // Drops the copy if it still has that hash. Returns false if the copy has changed.
   bool Drop(const KeyRef& key, uint64_t hash);
 
-  // How many keys of the slot and db hold a value that was not flushed. Expired values count until
+  // How many keys of the slots and db hold a value that was not flushed. Expired values count until
   // they are swept.
-  uint64_t ValueCount(uint32_t db, uint16_t slot) const;
+  KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const;
+  uint64_t ValueCount(uint32_t db, uint16_t slot) const { return CountKeys(db, slot, slot).keys; }
   ValuesSinceFlush* since_flush() { return &since_flush_; }
 
   // While this is set, the replica notes each version of a client's key that it stores, except

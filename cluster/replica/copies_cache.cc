@@ -45,7 +45,10 @@ void Copies::Evict(const Position& position, std::vector<Key>* evicted) {
     floors_.NoteEvicted(Floors::CellOf(position), object.LatestTime());
     const auto flushed_before = since_flush_.FlushOf(record->db);
     if (record->has_value && !AllFlushed(object, flushed_before.value_or(0))) {
-      if (flushed_before) since_flush_.Add(record->db, position.slot, -1);
+      if (flushed_before) {
+        const bool expires = DueOf(object)[DueKind::kExpiry] != kNotDue;
+        since_flush_.Add(record->db, position.slot, -1, -int{expires});
+      }
       Key key{record->db, std::string(record->key)};
       // No sweep will see the key expire, so clients must drop it from their caches now.
       if (notes_changes_) changes_.push_back({key, ~record->version_hash});

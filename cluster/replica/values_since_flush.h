@@ -8,6 +8,8 @@
 #include <optional>
 #include <utility>
 
+#include "storage/key.h"
+
 namespace cartwheel {
 
 class ValuesSinceFlush {
@@ -30,21 +32,37 @@ class ValuesSinceFlush {
     }
     return latest;
   }
-  void Add(uint32_t db, uint16_t slot, int change) { counts_[{db, slot}] += change; }
-  // Only if FlushOf has a time. `stored` is how many values the engine holds, old ones included.
-  uint64_t Count(uint32_t db, uint16_t slot, uint64_t stored) const {
-    const auto count = counts_.find({db, slot});
-    if (count == counts_.end() || count->second <= 0) return 0;
-    return std::min(static_cast<uint64_t>(count->second), stored);
+  void Add(uint32_t db, uint16_t slot, int keys, int expiring) {
+    Counts& counts = counts_[{db, slot}];
+    counts.keys += keys;
+    counts.expiring += expiring;
+  }
+  // Only if FlushOf has a time. stored(slot) counts the engine's values, old ones included.
+  template <typename Stored>
+  KeyCount Count(uint32_t db, uint16_t first, uint16_t last, const Stored& stored) const {
+    KeyCount count;
+    const auto end = counts_.upper_bound({db, last});
+    for (auto at = counts_.lower_bound({db, first}); at != end; ++at) {
+      const auto most = static_cast<int64_t>(stored(at->first.second));
+      const int64_t keys = std::max<int64_t>(std::min(at->second.keys, most), 0);
+      count.keys += static_cast<uint64_t>(keys);
+      count.expiring += static_cast<uint64_t>(std::clamp<int64_t>(at->second.expiring, 0, keys));
+    }
+    return count;
   }
 
  private:
+  struct Counts {
+    int64_t keys = 0;
+    int64_t expiring = 0;
+  };
+
   static bool Covers(uint32_t flushed, uint32_t db) {
     return flushed == UINT32_MAX || flushed == db;
   }
 
   std::map<uint32_t, uint64_t> flushed_before_;  // by db; few at a time
-  std::map<std::pair<uint32_t, uint16_t>, int64_t> counts_;
+  std::map<std::pair<uint32_t, uint16_t>, Counts> counts_;
 };
 
 }  // namespace cartwheel

@@ -269,9 +269,9 @@ class Crashes(unittest.TestCase):
     def test_a_node_gets_its_missed_writes_without_reads(self):
         def copies(node):
             with node.connect() as connection:
-                for line in connection.call("INFO", "keyspace").decode().splitlines():
-                    if line.startswith("db0:keys="):
-                        return int(line.split("=")[1].split(",")[0])
+                for line in connection.call("INFO", "persistence").decode().splitlines():
+                    if line.startswith("cartwheel_stored_keys:"):
+                        return int(line.split(":")[1])
             return 0
 
         with Cluster(3) as cluster:

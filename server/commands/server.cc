@@ -29,8 +29,22 @@ void Flush(Call& call, std::optional<uint32_t> db) {
   call.Start(FlushOperation{db}, ReplyDone);
 }
 
+void ReplyInfo(Call& call) {
+  for (uint32_t db = 0; db < call.answers().size(); ++db) {
+    const auto* count = std::get_if<CountAnswer>(&call.answers()[db].result);
+    if (count != nullptr) AppendKeyspace(db, {count->keys, count->expiring}, &call.scratch);
+  }
+  call.Reply().Verbatim("txt", call.scratch);
+}
+
 void InfoCommand(Call& call) {
-  call.Reply().Verbatim("txt", InfoText(call.server(), call.args().subspan(1)));
+  const Server& server = call.server();
+  const auto sections = call.args().subspan(1);
+  if (!server.node->serves()) return call.Reply().Verbatim("txt", InfoText(server, sections));
+  if (!BeginInfoText(server, sections, &call.scratch)) return ReplyInfo(call);
+  for (uint32_t db = 0; db < server.options.databases; ++db) {
+    call.Join(CountOperation{.db = db, .for_info = true}, ReplyInfo);
+  }
 }
 
 void TimeCommand(Call& call) {
@@ -123,9 +137,10 @@ constexpr CommandRow kServerCommands[] = {
      "Empties all databases, also on nodes that are away.", "async:[ASYNC | SYNC]", kMajority},
     {"flushdb", -1, kWrite | kAllKeys | kDangerous, kNoKeys, FlushDbCommand, "1.0.0",
      "Empties one database, also on nodes that are away.", "async:[ASYNC | SYNC]", kMajority},
-    {"info", -1, kAnytime | kDangerous, kNoKeys, InfoCommand, "1.0.0",
+    {"info", -1, kAnytime | kAllKeys | kDangerous, kNoKeys, InfoCommand, "1.0.0",
      "Facts and counters of this node.", "[section ...]",
-     "describes only this node; fields of features that Cartwheel lacks have neutral values"},
+     "describes only this node, but `keyspace` counts as DBSIZE does; fields of features that "
+     "Cartwheel lacks have neutral values"},
     {"lolwut", -1, kReadonly | kFast, kNoKeys, LolwutCommand, "5.0.0", "Draws something.",
      "[VERSION version]", "draws a wheel"},
     {"module", -2, 0, kNoKeys, nullptr, "4.0.0", "Lists the modules. Cartwheel has none.", "",

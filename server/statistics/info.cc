@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <iterator>
 
 #include "base/text.h"
 #include "commands/redis_version.h"
@@ -157,6 +158,11 @@ void PersistenceSection(const Server& server, std::string* out) {
   Field(out, "aof_current_rewrite_time_sec", -1);
   Field(out, "aof_last_bgrewrite_status", "ok");
   Field(out, "aof_last_write_status", server.engine->Full() ? "err" : "ok");
+  uint64_t copies = 0;
+  for (uint32_t db = 0; db < server.options.databases; ++db) {
+    copies += server.engine->CountKeys(db, 0, kSlotCount - 1).keys;
+  }
+  Field(out, "cartwheel_stored_keys", copies);
   Field(out, "cartwheel_disk_bytes", stats.disk_bytes);
   Field(out, "cartwheel_log_bytes_written", stats.log_bytes_written);
   Field(out, "cartwheel_log_syncs", stats.syncs);
@@ -223,7 +229,7 @@ void CpuSection(const Server&, std::string* out) {
   field("used_cpu_user_main_thread", usage.ru_utime);
 }
 
-void ModulesSection(const Server&, std::string*) {}
+void TitleOnly(const Server&, std::string*) {}
 
 template <typename Visit>
 void ForEachCommand(Visit visit) {
@@ -281,19 +287,6 @@ void ClusterSection(const Server& server, std::string* out) {
   Field(out, "cartwheel_together", settings.keys.together.ToString());
 }
 
-// The keys of which this node holds a copy, not those of the ring (that is DBSIZE).
-void KeyspaceSection(const Server& server, std::string* out) {
-  if (server.engine->stats().records == 0) return;
-  for (uint32_t db = 0; db < server.options.databases; ++db) {
-    uint64_t keys = 0;
-    for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
-      keys += server.engine->ValueCount(db, static_cast<uint16_t>(slot));
-    }
-    if (keys != 0)
-      Field(out, fmt::format("db{}", db), fmt::format("keys={},expires=0,avg_ttl=0", keys));
-  }
-}
-
 struct Section {
   std::string_view name;
   std::string_view title;
@@ -309,12 +302,12 @@ constexpr Section kSections[] = {
     {"stats", "Stats", StatsSection},
     {"replication", "Replication", ReplicationSection},
     {"cpu", "CPU", CpuSection},
-    {"modules", "Modules", ModulesSection},
+    {"modules", "Modules", TitleOnly},
     {"commandstats", "Commandstats", CommandStatsSection, false},
     {"errorstats", "Errorstats", ErrorStatsSection},
     {"latencystats", "Latencystats", LatencyStatsSection, false},
     {"cluster", "Cluster", ClusterSection},
-    {"keyspace", "Keyspace", KeyspaceSection},
+    {"keyspace", "Keyspace", TitleOnly},
 };
 
 bool Wanted(const Section& section, std::span<const std::string_view> names) {
@@ -328,13 +321,28 @@ bool Wanted(const Section& section, std::span<const std::string_view> names) {
 
 }  // namespace
 
-std::string InfoText(const Server& server, std::span<const std::string_view> sections) {
-  std::string text;
+bool BeginInfoText(const Server& server, std::span<const std::string_view> sections,
+                   std::string* text) {
   for (const Section& section : kSections) {
     if (!Wanted(section, sections)) continue;
-    if (!text.empty()) text += "\r\n";
-    text += fmt::format("# {}\r\n", section.title);
-    section.write(server, &text);
+    if (!text->empty()) *text += "\r\n";
+    *text += fmt::format("# {}\r\n", section.title);
+    section.write(server, text);
+  }
+  static_assert(std::rbegin(kSections)->name == "keyspace");
+  return Wanted(*std::rbegin(kSections), sections);
+}
+
+void AppendKeyspace(uint32_t db, const KeyCount& count, std::string* text) {
+  if (count.keys == 0) return;
+  *text += fmt::format("db{}:keys={},expires={},avg_ttl=0\r\n", db, count.keys, count.expiring);
+}
+
+std::string InfoText(const Server& server, std::span<const std::string_view> sections) {
+  std::string text;
+  if (!BeginInfoText(server, sections, &text)) return text;
+  for (uint32_t db = 0; db < server.options.databases; ++db) {
+    AppendKeyspace(db, server.engine->CountKeys(db, 0, kSlotCount - 1), &text);
   }
   return text;
 }

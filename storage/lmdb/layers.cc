@@ -24,6 +24,8 @@ Result<void> Layers::Load(Tree* tree) {
   const auto records = tree_->CountRecords();
   if (!records) return tl::unexpected(records.error());
   records_ = *records;
+  began_indexed_ = tree_->IsIndexed();
+  CountIndexed();
   return {};
 }
 
@@ -46,12 +48,12 @@ const ObjectBuffer::Entry* Layers::FindBuffered(const Position& position,
   }
   if (const ObjectBuffer::Entry* const entry = FindBuffered(position, settled)) {
     const std::string_view image = entry->image.view();
-    memo_ = Memo{position, HeadOf(image)};
+    memo_ = Memo{position, HeadOf(image), image};
     if (image.empty()) return std::nullopt;
     return Found{image, entry->sequence};
   }
   if (const auto copy = takes_copies ? recent_.Find(position) : ""; !copy.empty()) {
-    memo_ = Memo{position, HeadOf(copy)};
+    memo_ = Memo{position, HeadOf(copy), copy};
     return Found{copy, 0};
   }
   return LocateStored(position, peek);
@@ -59,7 +61,7 @@ const ObjectBuffer::Entry* Layers::FindBuffered(const Position& position,
 
 Result<std::optional<Found>> Layers::LocateStored(const Position& position, bool peek) {
   if (const Bytes* const copy = reads_.Find(position)) {
-    memo_ = Memo{position, HeadOf(*copy)};
+    memo_ = Memo{position, HeadOf(*copy), *copy};
     return Found{*copy, 0};
   }
   auto stored = tree_->Get(position, peek ? kPeekedBytes : SIZE_MAX);
@@ -69,13 +71,13 @@ Result<std::optional<Found>> Layers::LocateStored(const Position& position, bool
     memo_.reset();
     if (!HasOutline(image)) return Found{.image = image, .sequence = 0, .unread = true};
     const bool damaged = damaged_at_ == position || !ReadOutline(image);
-    memo_ = Memo{position, HeadOf(image), damaged, true};
+    memo_ = Memo{position, HeadOf(image), image, damaged, true};
     return Found{image, 0, damaged, true};
   }
   // The tree does not change within a turn, so a record's checksum is verified only once.
   const bool known = memo_.has_value() && memo_->position == position && !memo_->unread;
   const bool damaged = known ? memo_->damaged : stored->has_value() && !RecordIntact(image);
-  memo_ = Memo{position, HeadOf(image), damaged};
+  memo_ = Memo{position, HeadOf(image), image, damaged};
   if (damaged) damaged_at_ = position;
   if (!stored->has_value()) return std::nullopt;
   if (!damaged) recent_.Add(position, image);
@@ -134,24 +136,34 @@ void Layers::IndexNext(const Position& position, const DueTimes& next) {
   new_due_.Lower(next);
 }
 
+void Layers::UncountExpiry(const Memo& old) {
+  if (!old.head.has_value || (began_indexed_ && !expiring_.Knows(old.head.db))) return;
+  const OpenRecord* const open = FindAhead(old.position);
+  const DueTimes due = open != nullptr ? DueOf(open->object) : DueOf(old.image);
+  expiring_.Note(old.position, old.head, due, -1);
+}
+
 Result<bool> Layers::Set(const Position& position, std::string_view image, uint64_t sequence,
                          Image adopted) {
-  IndexNext(position, DueOf(image));
+  const DueTimes due = DueOf(image);
+  IndexNext(position, due);
+  if (const OpenRecord* const open = FindAhead(position)) memo_ = Memo{position, open->head()};
+  const bool is_located = memo_.has_value() && memo_->position == position;
+  if (is_located) UncountExpiry(*memo_);
   if (!reads_.empty()) reads_.Forget(position);
-  if (!open_.empty()) {
-    if (const OpenRecord* const open = FindAhead(position)) memo_ = Memo{position, open->head()};
-    open_.Forget(position);
-  }
-  if (!memo_.has_value() || memo_->position != position) {
+  if (!open_.empty()) open_.Forget(position);
+  if (!is_located) {
     // A drop may be for a damaged record that a scan met in the tree, so it reads the tree's copy.
     const Source source = image.empty() ? Source::kTree : Source::kCopies;
     auto found = Locate(position, source, true);
     if (found && !memo_.has_value()) found = Locate(position, source);
     if (!found) return tl::unexpected(found.error());
+    UncountExpiry(*memo_);
   }
   recent_.Forget(position);
   if (damaged_at_ == position) damaged_at_.reset();
   const RecordHead after = HeadOf(image);
+  expiring_.Note(position, after, due, 1);
   const bool damaged = memo_->damaged && !IsHint(position);
   RecordHead before = memo_->head;
   const bool has_fine = leaves_.HasFine(position.slot);
@@ -174,8 +186,12 @@ Result<bool> Layers::Set(const Position& position, std::string_view image, uint6
 }
 
 void Layers::SetOpen(const Position& position, OpenRecord&& record) {
-  IndexNext(position, DueOf(record.object));
-  leaves_.Replace(position, open_.Find(position)->head(), record.head());
+  const DueTimes due = DueOf(record.object);
+  IndexNext(position, due);
+  const OpenRecord& old = *open_.Find(position);
+  expiring_.Note(position, old.head(), DueOf(old.object), -1);
+  expiring_.Note(position, record.head(), due, 1);
+  leaves_.Replace(position, old.head(), record.head());
   open_.Set(position, std::move(record), true);
   recent_.Forget(position);
   memo_.reset();
@@ -206,6 +222,7 @@ std::shared_ptr<const ObjectBuffer> Layers::Freeze() {
 std::shared_ptr<const ObjectBuffer> Layers::Settle(bool keep) {
   if (keep) settled_ = frozen_;
   frozen_due_ = {};
+  memo_.reset();
   return std::exchange(frozen_, nullptr);
 }
 

@@ -13,6 +13,7 @@
 
 #include "storage/due_index.h"
 #include "storage/engine.h"
+#include "storage/expiry_counts.h"
 #include "storage/leaf_table.h"
 #include "storage/lmdb/cache_limits.h"
 #include "storage/lmdb/large_reads.h"
@@ -84,6 +85,9 @@ class Layers {
   uint64_t active_index_bytes() const { return active_due_.held(); }
   LeafTable* leaves() { return &leaves_; }
   const LeafTable& leaves() const { return leaves_; }
+  const ExpiryCounts& expiring() const { return expiring_; }
+  // Call it after the tree has added records to its index of due times.
+  void CountIndexed() { expiring_.Add(tree_->TakeIndexedExpiries()); }
   // The node's own, without hints.
   uint64_t records() const { return records_; }
   uint64_t memory_bytes() const;
@@ -93,6 +97,7 @@ class Layers {
   struct Memo {
     Position position;
     RecordHead head;
+    std::string_view image = {};  // empty for an open record
     bool damaged = false;
     bool unread = false;  // the pieces of a large record
   };
@@ -101,6 +106,7 @@ class Layers {
     return open_.AnyAhead() ? open_.FindAhead(position) : nullptr;
   }
   void IndexNext(const Position& position, const DueTimes& next);
+  void UncountExpiry(const Memo& old);
   // Scan over the buffers and the tree. A record that is ahead shows an older image there.
   template <typename Visit>
   Result<void> ScanImages(const Position& first, const Position& last, const Visit& visit) const;
@@ -124,6 +130,8 @@ class Layers {
   RecentReads recent_;
   LargeReads reads_;
   LeafTable leaves_;
+  ExpiryCounts expiring_;
+  bool began_indexed_ = false;  // so expiring_ has always covered all records
   uint64_t records_ = 0;
   std::optional<Memo> memo_;
   std::optional<Position> damaged_at_;  // the last damage that Find has found

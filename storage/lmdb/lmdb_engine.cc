@@ -167,6 +167,7 @@ Result<void> LmdbEngine::Flush() {
   if (std::exchange(has_new_bound_, false)) layers_.Limit(limits_);
   layers_.EndTurn();
   if (checkpointer_->TakeIndexed()) {
+    layers_.CountIndexed();
     for (const DueKind kind : kDueKinds) new_due()[kind] = 0;
   }
   // A caller that closes the engine may still not know of a loss.

@@ -131,6 +131,9 @@ class LmdbEngine final : public StorageEngine {
     return layers_.leaves().SumOfFine(slot, first, end);
   }
   Result<void> Recount(const Position& at) override;
+  KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const override {
+    return layers_.expiring().Count(layers_.leaves(), db, first, last);
+  }
   uint64_t ValueCount(uint32_t db, uint16_t slot) const override {
     return layers_.leaves().count(db, slot);
   }

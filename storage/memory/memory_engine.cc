@@ -17,6 +17,7 @@ MemoryEngine::MemoryEngine(MemoryOptions options) : options_(options) {
   leaves_.SetSum(0, 0);
   leaves_.SetRecords(0, 0);
   leaves_.SetCount(0, 0, 0);
+  expiring_.Add(0, 0, 0);
 }
 
 MemoryEngine::Map::Place MemoryEngine::Locate(const Position& position) {
@@ -65,7 +66,9 @@ DueTimes MemoryEngine::Retire(const Position& position, const HeldRecord& record
   image_bytes_ -= record.held();
   evictor_.Count(position.slot, record, -1);
   if (oversized_ == position) oversized_.reset();
-  return due_.empty() ? DueTimes() : DueOf(image);
+  const DueTimes due = due_.empty() ? DueTimes() : DueOf(image);
+  expiring_.Note(position, old, due, -1);
+  return due;
 }
 
 uint64_t MemoryEngine::Store(const Position& position, std::string_view image,
@@ -73,6 +76,7 @@ uint64_t MemoryEngine::Store(const Position& position, std::string_view image,
   const RecordHead head = HeadOf(image);
   const DueTimes due = DueOf(image);
   new_due_.Lower(due);
+  expiring_.Note(position, head, due, 1);
   const auto place = Locate(position);
   const size_t held = record.held();
   if (!IsHint(position) && head.db < options_.evictable_dbs) record.Set(HeldRecord::kOfClient);

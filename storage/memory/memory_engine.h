@@ -11,6 +11,7 @@
 
 #include "storage/due_index.h"
 #include "storage/engine.h"
+#include "storage/expiry_counts.h"
 #include "storage/leaf_table.h"
 #include "storage/memory/evictor.h"
 #include "storage/memory/held_record.h"
@@ -62,6 +63,9 @@ class MemoryEngine final : public StorageEngine {
   }
   Result<void> Recount(const Position& at) override { return leaves_.Recount(*this, at); }
   uint64_t ValueCount(uint32_t db, uint16_t slot) const override { return leaves_.count(db, slot); }
+  KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const override {
+    return expiring_.Count(leaves_, db, first, last);
+  }
   bool Full() const override;
   EngineStats stats() const override;
   void Touch(const Position& position) override;
@@ -96,6 +100,7 @@ class MemoryEngine final : public StorageEngine {
   Map records_;
   LeafTable leaves_;
   DueIndex due_;
+  ExpiryCounts expiring_;
   DueTimes new_due_;
   RecordPacker packer_;
   Evictor evictor_{&records_, &packer_};

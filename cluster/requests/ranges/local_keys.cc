@@ -82,12 +82,8 @@ LocalPage ScanLocally(const StorageEngine& engine, const ScanRequest& request, c
   return page;
 }
 
-uint64_t CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uint32_t partition) {
-  uint64_t keys = 0;
-  for (uint32_t slot = ring.FirstSlot(partition); slot <= ring.LastSlot(partition); ++slot) {
-    keys += replica.ValueCount(db, static_cast<uint16_t>(slot));
-  }
-  return keys;
+KeyCount CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uint32_t partition) {
+  return replica.CountKeys(db, ring.FirstSlot(partition), ring.LastSlot(partition));
 }
 
 }  // namespace cartwheel

@@ -28,6 +28,6 @@ struct LocalPage {
 LocalPage ScanLocally(const StorageEngine& engine, const ScanRequest& request, const View& view);
 
 // Counts the database's values that this node stores in the partition.
-uint64_t CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uint32_t partition);
+KeyCount CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uint32_t partition);
 
 }  // namespace cartwheel

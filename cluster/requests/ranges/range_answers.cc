@@ -42,9 +42,13 @@ void AnswerCount(NodeContext* context, const NodeStep& step, NodeId from,
     return;
   }
   std::string counts;
+  std::string expiring;
   for (const uint32_t partition : partitions) {
-    PutVarint(&counts, CountLocally(context->replica, *context->ring, request.db, partition));
+    const KeyCount count = CountLocally(context->replica, *context->ring, request.db, partition);
+    PutVarint(&counts, count.keys);
+    if (request.expiring) PutVarint(&expiring, count.expiring);
   }
+  counts += expiring;
   step.Respond(
       from, CountResponse{
                 .request = request.request, .placement = context->placement(), .counts = counts});

@@ -210,6 +210,8 @@ void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
   count.client = client;
   count.db = operation.db;
   count.whole = operation.whole;
+  count.for_info = operation.for_info;
+  if (count.for_info) count.content_us = step.now.mono_us + context_->timeouts.ReplicaUs() / 10;
   count.final_us = step.now.mono_us + context_->timeouts.ReplicaUs();
   Begin(step, std::move(count));
 }
@@ -220,18 +222,23 @@ void RangeCoordinator::Begin(const NodeStep& step, Count count) {
   const Ring& ring = *context_->ring;
   count.said.clear();
   count.waits_for.clear();
-  count.said.resize(ring.partition_count());
   const std::optional<uint16_t> only = context_->state->settings.keys.SlotOfAll(count.db);
-  for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
+  count.first = only ? ring.PartitionOf(*only) : 0;
+  count.said.resize(only ? 1 : ring.partition_count());
+  for (uint32_t partition = count.first; partition < count.first + count.said.size(); ++partition) {
+    Count::Said& said = count.said[partition - count.first];
     const auto slot = static_cast<uint16_t>(ring.FirstSlot(partition));
-    if ((only && ring.PartitionOf(*only) != partition) || !(count.whole || Covers(partition))) {
-      count.said[partition].push_back(0);
+    if (!count.whole && !Covers(partition)) {
+      said.keys.push_back(0);
       continue;
     }
     for (const NodeId node : ring.Replicas(slot)) {
       if (node == context_->self()) {
-        count.said[partition].push_back(CountLocally(context_->replica, ring, count.db, partition));
-      } else if (context_->liveness.IsAlive(node) || node == context_->homes.FirstLive(slot)) {
+        const KeyCount own = CountLocally(context_->replica, ring, count.db, partition);
+        said.keys.push_back(own.keys);
+        said.expiring.push_back(own.expiring);
+      } else if (context_->liveness.IsAlive(node) ||
+                 (!count.for_info && node == context_->homes.FirstLive(slot))) {
         count.waits_for[node].push_back(partition);
       }
     }
@@ -240,21 +247,29 @@ void RangeCoordinator::Begin(const NodeStep& step, Count count) {
   for (const auto& [node, partitions] : count.waits_for) {
     std::string list;
     for (const uint32_t partition : partitions) PutVarint(&list, partition);
-    step.Request(
-        node, CountRequest{
-                  .request = id, .epoch = context_->epoch(), .db = count.db, .partitions = list});
+    step.Request(node, CountRequest{.request = id,
+                                    .epoch = context_->epoch(),
+                                    .db = count.db,
+                                    .partitions = list,
+                                    .expiring = count.for_info});
   }
   if (!count.waits_for.empty() || !Conclude(step, &count)) counts_.emplace(id, std::move(count));
 }
 
 bool RangeCoordinator::Conclude(const NodeStep& step, Count* count) {
-  uint64_t keys = 0;
-  for (auto& said : count->said) {
-    if (said.empty()) return false;
-    std::sort(said.begin(), said.end());
-    keys += said[said.size() / 2];
+  const auto median = [](auto& numbers) -> uint64_t {
+    std::sort(numbers.begin(), numbers.end());
+    return numbers.empty() ? 0 : numbers[numbers.size() / 2];
+  };
+  const bool is_last_try = count->waits_for.empty() || count->final_us <= step.now.mono_us;
+  CountAnswer answer;
+  for (Count::Said& said : count->said) {
+    if (said.keys.empty() && !(count->for_info && is_last_try)) return false;
+    const uint64_t keys = median(said.keys);
+    answer.keys += keys;
+    answer.expiring += std::min(median(said.expiring), keys);
   }
-  step.effects->answers.push_back({count->client, 0, CountAnswer{keys}});
+  step.effects->answers.push_back({count->client, 0, answer});
   return true;
 }
 
@@ -266,11 +281,12 @@ void RangeCoordinator::OnCountResponse(const NodeStep& step, NodeId from,
   const auto waiting = count.waits_for.find(from);
   if (waiting == count.waits_for.end()) return;
   Reader reader(response.counts);
-  for (const uint32_t partition : waiting->second) {
-    const uint64_t keys = reader.Varint();
-    if (!reader.ok()) break;
-    // The ring may have another shape by now.
-    if (partition < count.said.size()) count.said[partition].push_back(keys);
+  for (const auto numbers : {&Count::Said::keys, &Count::Said::expiring}) {
+    for (const uint32_t partition : waiting->second) {
+      const uint64_t number = reader.Varint();
+      if (!reader.ok()) break;
+      (count.said[partition - count.first].*numbers).push_back(number);
+    }
   }
   count.waits_for.erase(waiting);
   if (count.waits_for.empty() && Conclude(step, &count)) counts_.erase(it);
@@ -312,7 +328,9 @@ void RangeCoordinator::Forgive(int64_t us) {
 void RangeCoordinator::Tick(const NodeStep& step) {
   for (auto it = counts_.begin(); it != counts_.end();) {
     if (it->second.final_us > step.now.mono_us) {
-      ++it;
+      const bool is_content = it->second.content_us <= step.now.mono_us;
+      if (is_content) it->second.content_us = INT64_MAX;
+      it = is_content && Conclude(step, &it->second) ? counts_.erase(it) : std::next(it);
       continue;
     }
     for (const auto& [node, partitions] : it->second.waits_for) context_->liveness.Suspect(node);
@@ -348,7 +366,7 @@ void RangeCoordinator::Tick(const NodeStep& step) {
 
 int64_t RangeCoordinator::NextDeadline() const {
   int64_t next = std::numeric_limits<int64_t>::max();
-  for (const auto& [id, count] : counts_) next = std::min(next, count.final_us);
+  for (const auto& [id, count] : counts_) next = std::min({next, count.final_us, count.content_us});
   for (const auto& [request, scan] : scans_) {
     next = std::min({next, scan.final_us, scan.retry_us});
   }

@@ -62,8 +62,15 @@ class RangeCoordinator {
     uint32_t db = 0;
     bool whole = false;
     int64_t final_us = 0;
-    // For each partition, the counts of its replicas.
-    std::vector<absl::InlinedVector<uint64_t, 3>> said;
+    bool for_info = false;
+    int64_t content_us = INT64_MAX;  // at this time, one count of each partition is enough
+    // The counts of a partition's replicas.
+    struct Said {
+      absl::InlinedVector<uint64_t, 3> keys;
+      absl::InlinedVector<uint64_t, 3> expiring;
+    };
+    uint32_t first = 0;      // the first partition that may hold keys of the db
+    std::vector<Said> said;  // from that partition on
     std::map<NodeId, std::vector<uint32_t>> waits_for;  // the partitions that each node must count
   };
 

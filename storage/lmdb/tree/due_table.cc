@@ -10,9 +10,10 @@ namespace cartwheel {
 namespace {
 
 // Raise this when the keys or DueOf change. The table then begins anew.
-constexpr uint8_t kDueFormat = 1;
+constexpr uint8_t kDueFormat = 2;
 constexpr std::string_view kSealKey = "\xff";
 constexpr std::string_view kJournalKey = "\xfe";
+constexpr std::string_view kCountKey = "\xfd";
 constexpr size_t kTimeBytes = 6;
 constexpr size_t kChangesPerPart = 48;
 
@@ -37,7 +38,7 @@ std::optional<DueTable::State> ReadSeal(std::string_view bytes, uint64_t last_tr
 
 }  // namespace
 
-int DueTable::Open(MDB_txn* txn, MDB_dbi records, State* state) {
+int DueTable::Open(MDB_txn* txn, MDB_dbi records, State* state, ExpiryChanges* counts) {
   MDB_val key = ValueOf(kSealKey);
   MDB_val value = {};
   int error = mdb_dbi_open(txn, "due", MDB_CREATE, &table_);
@@ -47,9 +48,9 @@ int DueTable::Open(MDB_txn* txn, MDB_dbi records, State* state) {
     *state = *sealed;
     std::string first(kJournalKey);
     std::string_view part;
-    error = FindInJournal(txn, &first, &part);
+    error = FindRow(txn, &first, &part);
     state->has_journal = error == 0;
-    return error == MDB_NOTFOUND ? 0 : error;
+    return error == 0 || error == MDB_NOTFOUND ? ReadCounts(txn, counts) : error;
   }
   MDB_stat stat = {};
   error = mdb_stat(txn, records, &stat);
@@ -98,7 +99,7 @@ int DueTable::AddToJournal(MDB_txn* txn, std::span<const Change> changes) const 
   return 0;
 }
 
-int DueTable::FindInJournal(MDB_txn* txn, std::string* key, std::string_view* changes) const {
+int DueTable::FindRow(MDB_txn* txn, std::string* key, std::string_view* row) const {
   MDB_cursor* cursor = nullptr;
   if (const int error = mdb_cursor_open(txn, table_, &cursor); error != 0) return error;
   MDB_val found = ValueOf(*key);
@@ -106,16 +107,16 @@ int DueTable::FindInJournal(MDB_txn* txn, std::string* key, std::string_view* ch
   const int error = mdb_cursor_get(cursor, &found, &value, MDB_SET_RANGE);
   mdb_cursor_close(cursor);
   if (error != 0) return error;
-  if (!ViewOf(found).starts_with(kJournalKey)) return MDB_NOTFOUND;
+  if (!ViewOf(found).starts_with(key->front())) return MDB_NOTFOUND;
   *key = ViewOf(found);
-  *changes = ViewOf(value);
+  *row = ViewOf(value);
   return 0;
 }
 
 int DueTable::ReadJournal(MDB_txn* txn, std::vector<Change>* changes) const {
   std::string_view part;
   int error = 0;
-  for (std::string key(kJournalKey); (error = FindInJournal(txn, &key, &part)) == 0; key += '\0') {
+  for (std::string key(kJournalKey); (error = FindRow(txn, &key, &part)) == 0; key += '\0') {
     for (; part.size() >= sizeof(Change); part.remove_prefix(sizeof(Change))) {
       std::memcpy(&changes->emplace_back(), part.data(), sizeof(Change));
     }
@@ -127,11 +128,41 @@ int DueTable::ReadJournal(MDB_txn* txn, std::vector<Change>* changes) const {
 int DueTable::DropJournal(MDB_txn* txn) const {
   std::string_view part;
   for (std::string bytes(kJournalKey);;) {
-    int error = FindInJournal(txn, &bytes, &part);
+    int error = FindRow(txn, &bytes, &part);
     MDB_val key = ValueOf(bytes);
     if (error == 0) error = mdb_del(txn, table_, &key, nullptr);
     if (error != 0) return error == MDB_NOTFOUND ? 0 : error;
   }
+}
+
+int DueTable::ReadCounts(MDB_txn* txn, ExpiryChanges* counts) const {
+  std::string_view row;
+  int error = 0;
+  for (std::string key(kCountKey); (error = FindRow(txn, &key, &row)) == 0; key += '\0') {
+    const uint64_t place = __builtin_bswap64(Reader(std::string_view(key).substr(1)).Fixed64());
+    (*counts)[{place >> 16, place % kSlotCount}] = static_cast<int32_t>(Reader(row).Fixed32());
+  }
+  return error == MDB_NOTFOUND ? 0 : error;
+}
+
+int DueTable::AddToCounts(MDB_txn* txn, const ExpiryChanges& changes) const {
+  for (const auto& [place, change] : changes) {
+    if (change == 0) continue;
+    std::string name(kCountKey);
+    AppendBigEndian(&name, uint64_t{place.first} << 16 | place.second);
+    MDB_val key = ValueOf(name);
+    MDB_val value = {};
+    int error = mdb_get(txn, table_, &key, &value);
+    if (error != 0 && error != MDB_NOTFOUND) return error;
+    const auto count = static_cast<uint32_t>(Reader(ViewOf(value)).Fixed32() + change);
+    std::string row;
+    PutFixed32(&row, count);
+    value = ValueOf(row);
+    error =
+        count == 0 ? mdb_del(txn, table_, &key, nullptr) : mdb_put(txn, table_, &key, &value, 0);
+    if (error != 0) return error;
+  }
+  return 0;
 }
 
 int DueTable::Seal(MDB_txn* txn, const State& state) const {

@@ -187,7 +187,8 @@ Result<void> Tree::Handles::OpenDatabases() {
     mdb_txn_abort(txn);
     return Error(ErrorCode::kInvalid, path + ": was written by another version of Cartwheel");
   }
-  if (error == 0) error = Guarded([&] { return due.Open(txn, data, &due_state); });
+  if (error == 0)
+    error = Guarded([&] { return due.Open(txn, data, &due_state, &indexed_expiries); });
   if (error != 0) {
     mdb_txn_abort(txn);
     return Fail("cannot open", error);

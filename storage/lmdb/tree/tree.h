@@ -23,6 +23,7 @@
 
 #include "base/status.h"
 #include "storage/due.h"
+#include "storage/expiry_counts.h"
 #include "storage/leaf_table.h"
 #include "storage/lmdb/log/log_replay.h"
 #include "storage/lmdb/object_buffer.h"
@@ -72,6 +73,9 @@ class Tree {
                        const std::function<bool(const Due&)>& visit);
   // As the file had it. Call it before the first WriteBatch.
   uint64_t swept_flushes() const;
+  // All results add up to the expiry counts of the file when it was opened. If it was indexed, the
+  // first result has them all. Otherwise the rest comes with the steps of IndexSome.
+  ExpiryChanges TakeIndexedExpiries();
 
   // Reads on from a position in order. Lives within one turn.
   class Cursor {

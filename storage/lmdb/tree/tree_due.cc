@@ -18,18 +18,20 @@ constexpr size_t kMostApplied = 8192;
 
 // Collects the due records from `first` on. Returns where the next step begins.
 std::optional<Position> CollectDue(MDB_cursor* cursor, Position first,
-                                   std::vector<DueTable::Change>* found) {
+                                   std::vector<DueTable::Change>* found, ExpiryChanges* counts) {
   const auto until = std::chrono::steady_clock::now() + kIndexStep;
   PositionKey encoded(first);
   MDB_val key = encoded.value();
   MDB_val value = {};
   for (MDB_cursor_op move = MDB_SET_RANGE;; move = MDB_NEXT) {
     DueTimes times;
+    RecordHead head;
     const int error = Guarded([&] {
       const int moved = mdb_cursor_get(cursor, &key, &value, move);
       if (moved != 0 || key.mv_size != kPositionBytes) return moved != 0 ? moved : kBadPage;
       first = DecodePosition(static_cast<const char*>(key.mv_data));
       times = DueOf(ViewOf(value));
+      head = HeadOf(ViewOf(value));
       return 0;
     });
     if (error == MDB_NOTFOUND) return std::nullopt;
@@ -37,6 +39,7 @@ std::optional<Position> CollectDue(MDB_cursor* cursor, Position first,
     const bool is_late = move == MDB_NEXT && std::chrono::steady_clock::now() >= until;
     if (is_late || found->size() >= kMostIndexed) return first;
     DueTable::NoteChanges(first, {}, times, found);
+    if (CountsAsExpiring(head, times) && !IsHint(first)) ++(*counts)[{head.db, first.slot}];
   }
   // The scrub reports the damage. The rest of this slot is out of reach.
   if (first.slot + 1U >= kSlotCount) return std::nullopt;
@@ -75,15 +78,31 @@ Result<Tree::BatchOutcome> Tree::IndexSome() {
   Handles& tree = *handles_;
   DueTable::State state = tree.due_state;
   std::vector<DueTable::Change> found;
+  ExpiryChanges counts;
   int error = tree.WithCursor(tree.data, [&](MDB_cursor* cursor) {
-    if (state.unindexed) state.unindexed = CollectDue(cursor, *state.unindexed, &found);
+    if (state.unindexed) state.unindexed = CollectDue(cursor, *state.unindexed, &found, &counts);
   });
   if (error != 0) return tree.Fail("cannot read", error);
   if (found.empty() && state.unindexed) {
     tree.due_state = state;
     return BatchOutcome::kDone;
   }
-  return tree.WriteDue(state, [&](MDB_txn* txn) { return tree.due.Apply(txn, found); });
+  auto outcome = tree.WriteDue(state, [&](MDB_txn* txn) {
+    const int applied = tree.due.Apply(txn, found);
+    return applied == 0 ? tree.due.AddToCounts(txn, counts) : applied;
+  });
+  if (outcome == BatchOutcome::kDone) tree.AddIndexedExpiries(counts, 1);
+  return outcome;
+}
+
+void Tree::Handles::AddIndexedExpiries(const ExpiryChanges& changes, int sign) {
+  const std::lock_guard<std::mutex> lock(expiries_mutex);
+  for (const auto& [place, change] : changes) indexed_expiries[place] += sign * change;
+}
+
+ExpiryChanges Tree::TakeIndexedExpiries() {
+  const std::lock_guard<std::mutex> lock(handles_->expiries_mutex);
+  return std::exchange(handles_->indexed_expiries, {});
 }
 
 bool Tree::HasDueJournal() const { return handles_->due_state.has_journal; }

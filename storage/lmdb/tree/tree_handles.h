@@ -65,7 +65,9 @@ struct Tree::Handles {
   DueTable::State due_state;
   std::vector<DueTable::Change> due_journal;  // while it is being applied
   size_t due_applied = 0;
-  std::mutex remapping;  // the map may not grow while a thread reads ahead
+  std::mutex expiries_mutex;
+  ExpiryChanges indexed_expiries;  // for TakeIndexedExpiries
+  std::mutex remapping;            // the map may not grow while a thread reads ahead
   MDB_txn* read = nullptr;
   bool reading = false;
   bool made_new = false;
@@ -81,6 +83,7 @@ struct Tree::Handles {
   int Commit(MDB_txn* txn) const;
   // Runs a write transaction, which returns 0 or LMDB's error. Repeats it after some errors.
   Result<BatchOutcome> TryWriting(const std::function<int()>& transaction) const;
+  void AddIndexedExpiries(const ExpiryChanges& changes, int sign);
   // A transaction on the table of due times alone. `state` holds after it.
   Result<BatchOutcome> WriteDue(const DueTable::State& state,
                                 const std::function<int(MDB_txn*)>& write);

@@ -49,6 +49,7 @@ class BatchWriter {
     MDB_dbi leaves;
     MDB_dbi meta;
     const DueTable* due;  // nullptr: it is not kept
+    std::optional<Position> unindexed;
   };
   BatchWriter(MDB_env* env, const Databases& databases) : env_(env), databases_(databases) {}
   BatchWriter(const BatchWriter&) = delete;
@@ -75,10 +76,11 @@ class BatchWriter {
     if (due == nullptr) return 0;
     CHECK(!is_last || !state->has_journal);
     state->has_journal = state->has_journal || (!is_last && !due_changes_.empty());
-    const int error =
-        is_last ? due->Apply(txn_, due_changes_) : due->AddToJournal(txn_, due_changes_);
+    int error = is_last ? due->Apply(txn_, due_changes_) : due->AddToJournal(txn_, due_changes_);
+    if (error == 0) error = due->AddToCounts(txn_, expiries_);
     return error == 0 ? due->Seal(txn_, *state) : error;
   }
+  const ExpiryChanges& unindexed_expiries() const { return unindexed_expiries_; }
   // For the commit, which frees the transaction even if it fails.
   MDB_txn* Release() { return std::exchange(txn_, nullptr); }
 
@@ -90,6 +92,8 @@ class BatchWriter {
   MDB_cursor* hints_cursor_ = nullptr;
   std::optional<LeafWriter> leaves_;
   std::vector<DueTable::Change> due_changes_;
+  ExpiryChanges expiries_;
+  ExpiryChanges unindexed_expiries_;
 };
 
 int BatchWriter::Write(const Position& position, const Image& image) {
@@ -103,10 +107,16 @@ int BatchWriter::Write(const Position& position, const Image& image) {
   if (error != 0 && error != MDB_NOTFOUND) return error;
   if (!hint) {
     const RecordHead before = existed ? HeadOf(ViewOf(old)) : RecordHead{};
-    error = leaves_->Replace(position, before, HeadOf(image.view()));
+    const RecordHead after = HeadOf(image.view());
+    error = leaves_->Replace(position, before, after);
     if (error == 0 && databases_.due != nullptr) {
       const DueTimes was_due = existed ? DueOf(ViewOf(old)) : DueTimes();
-      DueTable::NoteChanges(position, was_due, DueOf(image.view()), &due_changes_);
+      const DueTimes due = DueOf(image.view());
+      DueTable::NoteChanges(position, was_due, due, &due_changes_);
+      const bool is_indexed = !databases_.unindexed || position < *databases_.unindexed;
+      ExpiryChanges& counts = is_indexed ? expiries_ : unindexed_expiries_;
+      if (CountsAsExpiring(before, was_due)) --counts[{before.db, position.slot}];
+      if (CountsAsExpiring(after, due)) ++counts[{after.db, position.slot}];
     }
     if (error != 0) return error;
   }
@@ -147,7 +157,8 @@ Result<Tree::BatchOutcome> Tree::Handles::TryWriting(
 
 int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& before_commit) {
   const PacedWrites paced;
-  BatchWriter writer(env, {data, hints, leaves, meta, batch.indexes ? &due : nullptr});
+  BatchWriter writer(
+      env, {data, hints, leaves, meta, batch.indexes ? &due : nullptr, due_state.unindexed});
   DueTable::State state = due_state;
   if (batch.mark.has_value()) state.swept_flushes = batch.swept_flushes;
   int error = 0;
@@ -170,8 +181,11 @@ int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& b
     writer.Abandon();
     error = kBadPage;
   }
-  if (error == 0) due_state = state;
-  return error;
+  if (error != 0) return error;
+  due_state = state;
+  // The loop has counted these writes, and IndexSome will count them again.
+  AddIndexedExpiries(writer.unindexed_expiries(), -1);
+  return 0;
 }
 
 }  // namespace cartwheel

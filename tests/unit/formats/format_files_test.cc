@@ -166,7 +166,7 @@ TEST(FormatOfDueTable, StaysAsFrozen) {
   RecordMap records = RecordsAndHints();
   records[PlaceOf(0, "expires")] =
       RecordOf(0, "expires", After({{"set", "k", "v", "px", "5000"}}).object);
-  Samples(1, "tree").Check("due.1", TablesAfterCheckpoint(records, {}, {}, true));
+  Samples(1, "tree").Check("due.2", TablesAfterCheckpoint(records, {}, {}, true));
 }
 
 // --- the log ---

@@ -43,6 +43,14 @@ void ChangeSomeKey(StorageEngine* engine, Random* random, uint64_t version) {
   }
 }
 
+bool IndexAndCountsMatch(const StorageEngine& engine) {
+  uint64_t expiring = 0;
+  for (const auto& [position, image] : AllRecords(engine)) {
+    if (!IsHint(position) && DueOf(image)[DueKind::kExpiry] != kNotDue) ++expiring;
+  }
+  return IndexMatches(engine) && engine.CountKeys(0, 0, kSlotCount - 1).expiring == expiring;
+}
+
 TEST(DueTimes, FollowExpiriesAndTombstones) {
   EXPECT_FALSE(DueOf(ExpiringRecord("k", 1, 0)).any());
   EXPECT_EQ(DueOf(ExpiringRecord("k", 1, 1234))[DueKind::kExpiry], 1300);
@@ -69,7 +77,7 @@ TEST(DueIndex, OfTheMemoryEngineFollowsEveryChange) {
   Random random(1);
   for (uint64_t version = 1; version <= 3000; ++version) {
     ChangeSomeKey(&engine, &random, version);
-    ASSERT_TRUE(version % 100 != 0 || IndexMatches(engine)) << version;
+    ASSERT_TRUE(version % 100 != 0 || IndexAndCountsMatch(engine)) << version;
   }
 }
 
@@ -103,9 +111,9 @@ TEST_F(DueTableTest, FollowsEveryChangeThroughCheckpointsAndRestarts) {
     options.checkpoint_records = 24;
     const auto engine = Open(options);
     for (int turn = 0; turn < 100; ++turn) {
-      ASSERT_TRUE(IndexMatches(*engine)) << version;
+      ASSERT_TRUE(IndexAndCountsMatch(*engine)) << version;
       for (int i = 0; i < 20; ++i) ChangeSomeKey(engine.get(), &random, ++version);
-      ASSERT_TRUE(IndexMatches(*engine)) << version;
+      ASSERT_TRUE(IndexAndCountsMatch(*engine)) << version;
       ASSERT_TRUE(waker_.FlushUntilStored(engine.get()));
     }
   }
@@ -137,7 +145,7 @@ TEST_F(DueTableTest, IsRightAfterACrashAtAnyPointOfACheckpoint) {
   for (const ScratchDirectory& crash : crashes) {
     LmdbOptions again = Options();
     again.dir = crash.path();
-    for (int start = 0; start < 2; ++start) EXPECT_TRUE(IndexMatches(*Open(again)));
+    for (int start = 0; start < 2; ++start) EXPECT_TRUE(IndexAndCountsMatch(*Open(again)));
   }
 }
 
@@ -151,7 +159,7 @@ TEST_F(DueTableTest, IsBuiltAnewAfterAnotherReleaseHasWritten) {
   ASSERT_TRUE(engine->Close());
   engine.reset();
   engine = Open(Options());
-  EXPECT_TRUE(IndexMatches(*engine)) << "it is kept";
+  EXPECT_TRUE(IndexAndCountsMatch(*engine)) << "it is kept";
   EXPECT_EQ(engine->swept_flushes(), 42U);
   engine.reset();
 
@@ -161,7 +169,29 @@ TEST_F(DueTableTest, IsBuiltAnewAfterAnotherReleaseHasWritten) {
   engine->new_due() = {};
   Random random(3);
   for (uint64_t version = 2; version < 50; ++version) ChangeSomeKey(engine.get(), &random, version);
-  EXPECT_TRUE(waker_.FlushUntil(engine.get(), [&] { return IndexMatches(*engine); }));
+  EXPECT_TRUE(waker_.FlushUntil(engine.get(), [&] { return IndexAndCountsMatch(*engine); }));
+}
+
+TEST_F(DueTableTest, CountsEachWriteOnceWhileItIsBuiltAnew) {
+  auto engine = Open(Options());
+  for (int i = 0; i < 40'000; ++i) {
+    const std::string key = "key" + std::to_string(i);
+    engine->Put(TestPosition(key), ExpiringRecord(key, 1, int64_t{i % 4} * 1000));
+  }
+  engine.reset();
+  WriteBehindItsBack("key1", ExpiringRecord("key1", 1, 0));
+  LmdbOptions options = Options();
+  options.buffer_bytes = 16 << 10;
+  options.buffer_growth = 1;
+  engine = Open(options);
+  Random random(4);
+  for (uint64_t version = 2; version < 2000; ++version) {
+    ChangeSomeKey(engine.get(), &random, version);
+    ASSERT_TRUE(version % 100 != 0 || waker_.FlushUntilStored(engine.get()));
+  }
+  EXPECT_TRUE(waker_.FlushUntil(engine.get(), [&] { return IndexAndCountsMatch(*engine); }));
+  engine.reset();
+  EXPECT_TRUE(IndexAndCountsMatch(*Open(options)));
 }
 
 TEST_F(DueTableTest, AThreadReadsAheadWhatIsNotInTheBuffers) {

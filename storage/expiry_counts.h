@@ -1,0 +1,44 @@
+// ExpiryCounts: how many values of each database and slot have an expiry, for INFO. The counts
+// follow the index of due times (storage/due.h). Hints have no share. One thread.
+#pragma once
+
+#include <absl/container/btree_map.h>
+
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "storage/due.h"
+#include "storage/key.h"
+#include "storage/leaf_table.h"
+#include "storage/position.h"
+
+namespace cartwheel {
+
+// Additions to the counts, by database and slot.
+using ExpiryChanges = std::map<std::pair<uint32_t, uint16_t>, int64_t>;
+
+inline bool CountsAsExpiring(const RecordHead& head, const DueTimes& due) {
+  return head.has_value && due[DueKind::kExpiry] != kNotDue;
+}
+
+class ExpiryCounts {
+ public:
+  // A record comes (1) or goes (-1).
+  void Note(const Position& position, const RecordHead& head, const DueTimes& due, int change) {
+    if (CountsAsExpiring(head, due) && !IsHint(position)) Add(head.db, position.slot, change);
+  }
+  void Add(uint32_t db, uint16_t slot, int64_t change);
+  void Add(const ExpiryChanges& changes);
+  // False if no value of the database has ever counted.
+  bool Knows(uint32_t db) const { return counts_.contains(db); }
+  // The keys of the slots from `first` to `last`.
+  KeyCount Count(const LeafTable& leaves, uint32_t db, uint16_t first, uint16_t last) const;
+
+ private:
+  // By slot. While the index is built anew, a count may be negative.
+  absl::btree_map<uint32_t, std::vector<int32_t>> counts_;
+};
+
+}  // namespace cartwheel
