@@ -1,5 +1,6 @@
 #include "protocol/reply_writer.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <iterator>
@@ -11,6 +12,18 @@ namespace {
 
 // From this size on, reserve room for the final CR LF too. Growing later would copy the bulk.
 constexpr size_t kLargeBulk = 64 << 10;
+
+// A reply has 1 GiB at most. Doubling could pass that by far, and would copy it once more. So a
+// reply that outgrows kHugeReply gets all its room at once.
+constexpr size_t kHugeReply = 256 << 20;
+constexpr size_t kLargestReply = 1088 << 20;
+
+[[gnu::noinline]] void MakeRoom(size_t bytes, std::string* out) {
+  constexpr size_t kFramingBytes = 32;
+  if (out->size() + bytes + kFramingBytes <= out->capacity()) return;
+  const size_t wanted = out->size() + bytes + kLargeBulk;
+  out->reserve(out->capacity() > kHugeReply ? std::max(wanted, kLargestReply) : wanted);
+}
 
 // One type byte, a number and CR LF.
 void AppendNumberLine(char type, int64_t number, std::string* out) {
@@ -27,7 +40,7 @@ void AppendLength(char type, size_t length, std::string* out) {
 }
 
 [[gnu::flatten]] void AppendBulk(std::string_view bytes, std::string* out) {
-  if (bytes.size() >= kLargeBulk) out->reserve(out->size() + bytes.size() + kLargeBulk);
+  if (bytes.size() >= kLargeBulk || out->capacity() > kHugeReply) MakeRoom(bytes.size(), out);
   AppendLength('$', bytes.size(), out);
   out->append(bytes);
   out->append("\r\n");
@@ -64,10 +77,14 @@ void ReplyWriter::Bulk(std::string_view bytes) { AppendBulk(bytes, out_); }
 
 void ReplyWriter::Bulk(std::string_view bytes, WorkMeter* meter) {
   if (bytes.size() < kLargeBulk) return Bulk(bytes);
-  out_->reserve(out_->size() + bytes.size() + kLargeBulk);
+  MakeRoom(bytes.size(), out_);
   AppendLength('$', bytes.size(), out_);
   AppendMetered(meter, bytes, out_);
   out_->append("\r\n");
+}
+
+void ReplyWriter::Reserve(size_t bytes) {
+  if (bytes >= kLargeBulk) MakeRoom(bytes, out_);
 }
 
 void ReplyWriter::Encoded(std::string&& reply) {

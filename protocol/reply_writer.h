@@ -28,6 +28,8 @@ class ReplyWriter {
   void Bulk(std::string_view bytes);
   // The meter may pause during the copy.
   void Bulk(std::string_view bytes, WorkMeter* meter);
+  // Call it before many replies of about this total size. Growing by steps takes thrice the memory.
+  void Reserve(size_t bytes);
   // Appends an encoded reply. If the output is empty, a large reply needs no copy.
   void Encoded(std::string&& reply);
   void Verbatim(std::string_view format, std::string_view text);  // RESP2: a bulk

@@ -34,7 +34,8 @@ add_test(NAME unit_chaos COMMAND unit_chaos)
 set_tests_properties(unit_chaos PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)
 
 file(GLOB_RECURSE scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
-foreach(script ${scripts} ${CMAKE_CURRENT_SOURCE_DIR}/machines/soak_cuts.py)
+foreach(script ${scripts} ${CMAKE_CURRENT_SOURCE_DIR}/machines/soak_cuts.py
+    ${CMAKE_CURRENT_SOURCE_DIR}/limits/soak_bounds.py)
   get_filename_component(name ${script} NAME_WE)
   string(REGEX REPLACE "^test" "process" name ${name})
   if(SANITIZE AND name MATCHES "process_(overload|recovery|redis_suite|stalls)")
@@ -51,7 +52,7 @@ foreach(script ${scripts} ${CMAKE_CURRENT_SOURCE_DIR}/machines/soak_cuts.py)
     set_tests_properties(${name} PROPERTIES PROCESSORS 2)
   endif()
 endforeach()
-set_tests_properties(soak_cuts PROPERTIES LABELS soak TIMEOUT 3600)
+set_tests_properties(soak_bounds soak_cuts PROPERTIES LABELS soak TIMEOUT 3600)
 # No test asserts a time (speed.py), so all run side by side. These take gigabytes, one at a time.
 foreach(name large_values overload unusual_clients)
   if(TEST process_${name})

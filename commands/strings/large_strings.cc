@@ -3,14 +3,11 @@
 #include <algorithm>
 
 namespace cartwheel {
-namespace {
 
 // Slices cost a second confirmation. Only a very large copy is worth that.
 bool AffordsCopy(Execution& x, size_t bytes) {
   return bytes < 16 * Bytes::kLarge || x.Affords(bytes);
 }
-
-}  // namespace
 
 std::optional<std::string> Overlay(Execution& x, std::string_view value, size_t offset,
                                    std::string_view part) {

@@ -11,6 +11,9 @@
 
 namespace cartwheel {
 
+// Execution::Affords, for a copy of this many bytes.
+bool AffordsCopy(Execution& x, size_t bytes);
+
 // Copies the value, with `part` from `offset` on. Zeros fill a gap. Nothing if Affords says no.
 std::optional<std::string> Overlay(Execution& x, std::string_view value, size_t offset,
                                    std::string_view part = {});

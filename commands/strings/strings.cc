@@ -3,6 +3,7 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "commands/execution.h"
 #include "commands/key_options.h"
@@ -104,9 +105,15 @@ void GetEx(Execution& x) {
 }
 
 void MGet(Execution& x) {
-  x.reply().Array(x.word_count() - 1);
+  constexpr size_t kFramingBytes = 16;
+  std::vector<std::optional<Execution::Value>> values;
+  values.reserve(x.word_count());
   for (size_t index = 1; index < x.word_count(); ++index)
-    ReplyValue(x, x.GetIfString(x.Key(index)));
+    values.push_back(x.GetIfString(x.Key(index)));
+  if (x.reads_too_much() || !AffordsCopy(x, x.read_bytes())) return;
+  x.reply().Reserve(x.read_bytes() + values.size() * kFramingBytes);
+  x.reply().Array(values.size());
+  for (const auto& value : values) ReplyValue(x, value);
 }
 
 // If the last key lacks its value argument, replies with an error and returns false.

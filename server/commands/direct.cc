@@ -82,6 +82,7 @@ void Del(Call& call) {
 
 void ReplyValues(Call& call) {
   if (!call.ExpectAll<ReadAnswer>()) return;
+  call.Reply().Reserve(call.joined_bytes());
   call.Reply().Array(call.answers().size());
   for (const Answer& answer : call.answers()) {
     const auto& read = std::get<ReadAnswer>(answer.result);

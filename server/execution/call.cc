@@ -50,7 +50,7 @@ void Call::Join(AnyOperation operation, Joined done) {
   answers_.emplace_back();
   ++outstanding_;
   to_submit_.push_back(std::move(operation));
-  if (outstanding_ <= kMostUnderWay) SubmitNext();
+  SubmitNext();
 }
 
 // Operation indexes restart at 0 once all earlier operations are answered.
@@ -60,11 +60,21 @@ void Call::BeginGroup() {
   next_index_ = 0;
 }
 
+// A read loads this node's copy at once, long before its answer counts. So after some large values,
+// further operations wait for all answers.
 void Call::SubmitNext() {
-  if (to_submit_.empty()) return;
-  AnyOperation next = std::move(to_submit_.front());
-  to_submit_.pop_front();
-  Submit(std::move(next));
+  constexpr size_t kMostLoadedAhead = 128 << 20;
+  while (!to_submit_.empty()) {
+    const size_t under_way = outstanding_ - to_submit_.size();
+    if (under_way == 0) loaded_bytes_ = 0;
+    if (under_way >= kMostUnderWay || loaded_bytes_ > kMostLoadedAhead) return;
+    AnyOperation next = std::move(to_submit_.front());
+    to_submit_.pop_front();
+    const uint64_t before = Server::EverAllocatedBytes();
+    Submit(std::move(next));
+    const uint64_t allocated = Server::EverAllocatedBytes() - before;
+    if (allocated >= Bytes::kLarge) loaded_bytes_ += allocated;
+  }
 }
 
 void Call::KeepJoined(Answer&& answer) {
@@ -80,13 +90,20 @@ void Call::KeepJoined(Answer&& answer) {
       read = &answer.result.emplace<ReadAnswer>(ReadAnswer{std::move(heads), {}});
     }
     joined_bytes_ += ByteSize(read->object);
-    if (joined_bytes_ > kMostJoinedBytes) {
-      answer.result =
-          Status{ErrorCode::kInvalid, "the values of this command are too large together"};
-    }
+    if (joined_bytes_ > kMostJoinedBytes) return RefuseJoined();
   }
   const size_t index = answer.id;
   answers_[index] = std::move(answer);
+}
+
+// Frees the values, and starts no more reads.
+void Call::RefuseJoined() {
+  outstanding_ -= to_submit_.size();
+  to_submit_.clear();
+  const Status refusal{ErrorCode::kInvalid, "the values of this command are too large together"};
+  for (Answer& answer : answers_) {
+    if (std::holds_alternative<ReadAnswer>(answer.result)) answer.result = refusal;
+  }
 }
 
 void Call::Submit(AnyOperation&& operation) {

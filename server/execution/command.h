@@ -92,6 +92,7 @@ class Call {
   // As Start, for work outside the core. Returns the id that the answer must carry.
   uint64_t Await(Continuation then);
   std::vector<Answer>& answers() { return answers_; }
+  size_t joined_bytes() const { return joined_bytes_; }
   size_t outstanding() const { return outstanding_; }
 
   // Runs `then` after the delay. Until then the call is outstanding. SLOWLOG and LATENCY count the
@@ -144,6 +145,7 @@ class Call {
     command_ = command;
     resp_ = session->resp;
     db_ = session->db;
+    no_touch_ = session->no_touch;
     replayed_ = replayed;
     begun_us_ = now_us;
     reply_.Mute(session->reply_off || std::exchange(session->skip_next_reply, false));
@@ -190,6 +192,7 @@ class Call {
   static constexpr size_t kMostJoinedBytes = size_t{1} << 30;
 
   void KeepJoined(Answer&& answer);
+  void RefuseJoined();
   void BeginGroup();
   void SubmitNext();
   void EndWait(WaitEnd how);
@@ -215,11 +218,13 @@ class Call {
   std::deque<AnyOperation> to_submit_;  // joined, in order
   bool heads_only_ = false;
   size_t joined_bytes_ = 0;  // of the answers
+  size_t loaded_bytes_ = 0;  // for large values, since no operation was under way
   size_t read_bytes_ = 0;    // of the largest object that was read
 
   bool in_handler_ = false;
   bool failed_ = false;
   bool replayed_ = false;
+  bool no_touch_ = false;
   bool blocked_ = false;
   int64_t blocked_from_us_ = 0;
   int64_t begun_us_ = 0;

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "commands/keys/value_use.h"
 #include "commands/node_programs.h"
 #include "commands/programs.h"
 #include "commands/sliced_call.h"
@@ -160,7 +161,10 @@ void RunOnRead(Call& call) {
 void ReadKeys(Call& call) {
   auto& state = call.StateAs<ScatteredState>();
   if (++state.runs > kMostRuns) return call.Error("ERR the command names ever more keys");
-  for (const Key& key : state.keys) call.Join(ReadOf(call, key), RunOnRead);
+  const bool heads = IgnoresValues(call.command());
+  for (const Key& key : state.keys) {
+    heads ? call.JoinHead(ReadOf(call, key), RunOnRead) : call.Join(ReadOf(call, key), RunOnRead);
+  }
 }
 
 std::unique_ptr<ScatteredState> MakeState(std::string bytes) {

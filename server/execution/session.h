@@ -25,6 +25,7 @@ struct Session {
   bool readonly = false;       // after READONLY; matters only with the option `moved`
   bool asked_for_map = false;  // CLUSTER SLOTS, SHARDS or NODES: it can follow MOVED
   bool no_evict = false;
+  bool no_touch = false;
   bool local = false;  // of a loopback address or a Unix socket
   // The connection closes once all replies so far are written (QUIT).
   bool close_after_reply = false;

@@ -21,6 +21,7 @@
 #include "server/connections/pubsub.h"
 #include "server/execution/call_pool.h"
 #include "server/execution/session.h"
+#include "server/memory/process_memory.h"
 #include "server/options/options.h"
 #include "server/process/timers.h"
 #include "server/scripts/function_catalog.h"
@@ -129,6 +130,7 @@ struct Server {
     return !session.authenticated && !options.requirepass.empty();
   }
 
+  static uint64_t EverAllocatedBytes() { return EverAllocatedByLoop(); }
   // The buffers of all clients, and of all links on the bus.
   uint64_t ClientBytes() const {
     uint64_t bytes = 0;

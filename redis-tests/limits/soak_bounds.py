@@ -1,0 +1,126 @@
+"""The bounds of docs/security.md that take gigabytes, on each path of a command. The nodes have a
+cap on their memory, so a bound that comes too late ends one. test_bounds.py has the light ones."""
+
+import unittest
+
+from capped_ring import MIB, CappedRing
+from cluster import encoded
+
+TOGETHER = "too large together"
+
+
+class Values(CappedRing):
+    """Database 0 spreads the keys over slots, and database 1 keeps them in one."""
+
+    def fill(self, db, count, size):
+        self.client.call("SELECT", db)
+        keys = ["k%d" % i for i in range(count)]
+        for key in keys:
+            self.client.call("SETRANGE", key, size - 1, "x")
+        return keys
+
+    def read_whole(self, keys, size):
+        self.purge()
+        self.client.send("MGET", *keys)
+        self.assertEqual(self.client.read_line(), b"*%d" % len(keys))
+        self.client.skip(len(keys) * (len(b"$%d\r\n" % size) + size + 2))
+
+    def try_many(self, db, count, size):
+        keys = self.fill(db, count, size)
+        self.refused(TOGETHER, "MGET", *keys)
+        self.refused(TOGETHER, "MGET", *keys[:1] * 2 * count)
+        self.refused(TOGETHER, "BITOP", "OR", "result", *keys)
+        self.refused_in_exec(TOGETHER, [("MGET", *keys)])
+        if db == 1:
+            self.refused_in_exec(TOGETHER, [("GET", key) for key in keys])
+            script = "for _, key in ipairs(%s) do redis.call('get', key) end"
+            self.refused(TOGETHER, "EVAL", script % "KEYS", count, *keys)
+            # A script runs again for each undeclared key of this size, which takes too long.
+            if size != MIB:
+                self.refused(TOGETHER, "EVAL", script % "ARGV", 1, keys[0], *keys)
+            self.client.call("RPUSH", "names", *keys)
+            self.refused(TOGETHER, "SORT", "names", "BY", "nosort", "GET", "*")
+        self.read_whole(keys[:1000 * MIB // size], size)
+        self.purge()
+        self.assertEqual(self.client.call("EXISTS", *keys), count)
+        self.assertEqual(self.client.call("DEL", *keys), count)
+
+    def test_many_values_in_many_slots(self):
+        self.try_many(0, 2000, MIB)
+
+    def test_many_values_in_one_slot(self):
+        self.try_many(1, 2000, MIB)
+
+    def test_smaller_values_in_one_slot(self):
+        self.try_many(1, 3500, 1_000_000)
+
+    def test_programs_of_one_round_do_not_add_up(self):
+        keys = self.fill(1, 2000, MIB)
+        halves = (keys[:1000], keys[1000:])
+        self.client.send_bytes(b"".join(encoded("EVAL", "return #KEYS", len(half), *half)
+                                        for half in halves * 2))
+        self.assertEqual([self.client.read()[1] for _ in range(4)], [1000] * 4)
+
+    def test_huge_values_in_many_slots(self):
+        self.try_many(0, 64, 50 * MIB)
+
+    def test_huge_values_in_one_slot(self):
+        self.try_many(1, 64, 50 * MIB)
+
+
+class Repetitions(CappedRing):
+    def test_a_command_that_repeats_an_element(self):
+        large = "x" * MIB
+        for command in (("SET", "v", large), ("HSET", "h", "f", large), ("SADD", "s", large),
+                        ("ZADD", "z", 1, large), ("XADD", "x", 1, "f", large),
+                        ("XGROUP", "CREATE", "x", "g", 0)):
+            self.client.call(*command)
+        for key, *command in (("v", "MGET", *["v"] * 4000),
+                              ("h", "HMGET", "h", *["f"] * 4000),
+                              ("h", "HRANDFIELD", "h", -4000, "WITHVALUES"),
+                              ("s", "SRANDMEMBER", "s", -4000),
+                              ("z", "ZRANDMEMBER", "z", -4000),
+                              ("s", "SORT", "s", "ALPHA", *["GET", "#"] * 3500),
+                              ("x", "XREAD", "STREAMS", *["x"] * 3500, *[0] * 3500),
+                              ("x", "XCLAIM", "x", "g", "c", 0, *[1] * 4000, "FORCE")):
+            self.refused_on_each_path(TOGETHER, key, *command)
+
+    def test_an_exec_that_repeats_a_read(self):
+        self.client.call("RPUSH", "l", "x" * (MIB - 100))
+        self.refused_in_exec(TOGETHER, [("LRANGE", "l", 0, -1)] * 4000)
+
+
+class Scripts(CappedRing):
+    def test_a_reply(self):
+        self.script_refused("too large", "local s, t = ('x'):rep(1e6), {} "
+                            "for i = 1, 4000 do t[i] = s end return t")
+
+    def test_a_string(self):
+        self.script_refused("memory|too l", "local s = 'x' while true do s = s .. s end")
+
+    def test_the_memory_of_lua(self):
+        self.script_refused("memory", "local s, t = ('x'):rep(1e6), {} "
+                            "for i = 1, 4000 do t[i] = i .. s end")
+
+    def test_the_keys_of_a_sort(self):
+        self.client.call("SELECT", 1)
+        self.client.call("RPUSH", "l", *range(2000))
+        gets = [word for i in range(1000) for word in ("GET", "%d:*" % i)]
+        self.refused(TOGETHER, "SORT", "l", *gets)
+
+
+class ValuesOfOtherNodes(Values):
+    """The coordinator gets values and replies over the bus."""
+
+    nodes = 2
+    options = {"n": 1, "r": 1, "w": 1}
+
+    def test_huge_values_in_many_slots(self):
+        """The peer's answers may overfill its link first."""
+        keys = self.fill(0, 64, 50 * MIB)
+        self.refused(TOGETHER + "|NOQUORUM", "MGET", *keys)
+        self.ring.wait_ready()
+
+
+if __name__ == "__main__":
+    unittest.main()
