@@ -126,11 +126,9 @@ bool Layout(auto& frame, Is<ProgramResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<ConfirmRequest> auto& m) {
-  return frame.Slot(m.slot)
-      .Number(m.request)
-      .Number(m.epoch)
-      .Flags(m.fallback)
-      .End(m.keys, m.names);
+  frame.Slot(m.slot).Number(m.request).Number(m.epoch).Flags(m.fallback);
+  if (frame.GoesOn(m.peeks)) frame.Flags(m.peeks);
+  return frame.End(m.keys, m.names);
 }
 
 bool Layout(auto& frame, Is<ConfirmResponse> auto& m) {

@@ -107,6 +107,7 @@ struct ConfirmRequest {
   std::string_view keys;  // { db:varint key:bytes have:fixed64 }, the asker's VersionHash or 0
   std::string_view names = {};  // of the programs, for Witness::Note
   uint16_t slot = 0;            // the round's first slot
+  bool peeks = false;           // it is no use of the keys; a node of level 0 ignores this
 };
 struct ConfirmResponse {
   static constexpr uint8_t kType = 64;

@@ -343,7 +343,7 @@ void ReplicaService::Confirm(const NodeStep& step, NodeId from, const ConfirmReq
     if (response.failed) break;
     if (context_->replica.is_cache())
       PutVarint(&floors, context_->FloorOf(key.position, head->hash, step.now));
-    context_->replica.Touch(key);
+    if (!request.peeks) context_->replica.Touch(key);
     response.knows_all = response.knows_all && head->hash != 0;
     if (head->hash == 0 || head->hash == have) continue;
     after = std::max(after, head->sequence);

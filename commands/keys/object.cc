@@ -97,8 +97,7 @@ void Frequency(Execution& x) {
 void IdleTime(Execution& x) {
   if (!x.Exists(x.Key(2))) return x.reply().Null();
   if (x.settings().counts_uses) return RefuseUnderPolicy(x, "selected, idle time");
-  if (x.settings().in_memory) return x.reply().Integer(x.UseOf(x.Key(2)).idle_s);
-  x.Error("ERR no access is noted on this server, idle time not tracked");
+  x.reply().Integer(x.UseOf(x.Key(2)).idle_s);
 }
 
 constexpr KeyRange kSecondArgument = {2, 2, 1, kKeyRead};
@@ -111,7 +110,7 @@ constexpr CommandRow kObjectTable[] = {
     {"object|freq", 3, kReadonly | kPeeks, kSecondArgument, Frequency, "4.0.0",
      "How often a key is used, under an LFU policy.", "key"},
     {"object|idletime", 3, kReadonly | kPeeks, kSecondArgument, IdleTime, "2.2.3",
-     "Seconds since a key was used.", "key", "an error with the lmdb engine"},
+     "Seconds since a key was used.", "key", "with the lmdb engine, the time since the last write"},
     {"object|refcount", 3, kReadonly | kPeeks, kSecondArgument, References, "2.2.3",
      "The reference count as in Redis: 1, or 2147483647 for small numbers.", "key"},
 };

@@ -232,9 +232,10 @@ class OverTheRing(RingOfThree):
 
     def test_object_says_that_no_access_is_noted(self):
         self.nodes[0].call("SET", "object", "v")
-        reply = self.nodes[1].ask("OBJECT", "IDLETIME", "object")
+        self.assertIsInstance(self.nodes[1].call("OBJECT", "IDLETIME", "object"), int)
+        reply = self.nodes[1].ask("OBJECT", "FREQ", "object")
         self.assertIsInstance(reply, ReplyError)
-        self.assertIn("idle time not tracked", str(reply))
+        self.assertIn("access frequency not tracked", str(reply))
         help_lines = self.nodes[1].call("OBJECT", "HELP")
         self.assertTrue(help_lines[0].startswith("OBJECT <subcommand>"))
 

@@ -28,6 +28,7 @@ std::string FlagsOf(const Session& session) {
   if (session.unix_socket) flags += 'U';
   if (session.readonly) flags += 'r';
   if (session.no_evict) flags += 'e';
+  if (session.no_touch) flags += 'T';
   return flags.empty() ? "N" : flags;
 }
 
@@ -134,10 +135,7 @@ void SetSwitch(Call& call, bool* value) {
 }
 
 void ClientNoEvict(Call& call) { SetSwitch(call, &call.session().no_evict); }
-void ClientNoTouch(Call& call) {
-  bool ignored = false;
-  SetSwitch(call, &ignored);
-}
+void ClientNoTouch(Call& call) { SetSwitch(call, &call.session().no_touch); }
 
 constexpr uint32_t kAboutClients = kNoScript | kAnytime;
 constexpr uint32_t kOverClients = kAdmin | kAboutClients;
@@ -161,8 +159,8 @@ constexpr CommandRow kClientTable[] = {
     {"client|no-evict", 3, kOverClients, kNoKeys, ClientNoEvict, "7.0.0",
      "Keeps this client from being evicted.", "enabled:(ON | OFF)"},
     {"client|no-touch", 3, kAboutClients, kNoKeys, ClientNoTouch, "7.2.0",
-     "Accepted for clients of Redis 7.2. It has no effect.", "enabled:(ON | OFF)",
-     "has no effect: this client's reads still count as use of a key"},
+     "Keeps this client's reads from counting as use of a key. Its writes still count.",
+     "enabled:(ON | OFF)", "a write still counts as use of its key"},
     {"client|pause", -3, kOverClients, kNoKeys, ClientPauseCommand, "2.9.50",
      "Holds up the commands of all clients of this node.", "timeout mode:[WRITE | ALL]",
      "holds up this node's clients, not those of others"},

@@ -151,6 +151,7 @@ void ResetCommand(Call& call) {
   session.readonly = false;
   session.asked_for_map = false;
   session.no_evict = false;
+  session.no_touch = false;
   session.r = 0;
   session.w = 0;
   session.name.clear();

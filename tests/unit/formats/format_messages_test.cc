@@ -279,6 +279,10 @@ void CheckLevel1(Frames* frames) {
       .settings = SettledRing().settings, .refusal = "refusal", .occupant = kNodeC});
   frames->Check("ScanRequest", ScanRequest{.request = kRequest, .epoch = kEpoch, .db = kDb,
       .cursor = 400, .last_slot = kSlot, .count = 300, .lean = true});
+  frames->Check("CountRequest", CountRequest{.request = kRequest, .epoch = kEpoch, .db = kDb,
+      .partitions = "partitions", .expiring = true});
+  frames->Check("ConfirmRequest", ConfirmRequest{.request = kRequest, .epoch = kEpoch,
+      .keys = "keys", .names = "names", .slot = kSlot, .peeks = true});
   frames->Check("ReachRequest", ReachRequest{.request = kRequest, .epoch = kEpoch, .node = kNodeB});
   frames->Check("ReachResponse", ReachResponse{.request = kRequest, .node = kNodeB, .hears = true});
   frames->Check("AudienceUpdate", AudienceUpdate{.request = kRequest, .epoch = kEpoch,
