@@ -222,7 +222,12 @@ size_t Execution::EncodedBytes(const KeyName& key) {
 
 KeyUse Execution::UseOf(const KeyName& key) {
   const Workspace::Entry* entry = Find(key);
-  return entry == nullptr ? KeyUse() : entry->use;
+  if (entry == nullptr) return {};
+  if (settings().in_memory || settings().counts_uses) return entry->use;
+  // The lmdb engine notes no reads.
+  const auto written_ms = static_cast<int64_t>(entry->object.LatestTime() >> 16);
+  if (entry->changed || written_ms > now_ms()) return {};
+  return {.idle_s = static_cast<uint32_t>((now_ms() - written_ms) / 1000)};
 }
 
 void Execution::Note(uint32_t event_class, std::string_view name, const KeyName& key) {

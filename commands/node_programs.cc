@@ -1,6 +1,7 @@
 #include "commands/node_programs.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -22,6 +23,8 @@ void OverwriteKey(Execution& x) {
 std::string EncodeChanges(const Object& delta, ElementKind kind) {
   std::optional<int64_t> expires_at_ms;
   std::string elements;
+  std::map<Insertion, std::string> fields;  // of a new hash, which must keep their order
+  const bool is_new_hash = kind == ElementKind::kHash && !delta.siblings.empty();
   delta.elements->ForEach([&](ElementKind of, const ElementKey& key, const Element& element) {
     if (of == ElementKind::kExpiry) {
       if (!element.entries.empty()) expires_at_ms = element.entries.front().expires_at_ms;
@@ -29,10 +32,12 @@ std::string EncodeChanges(const Object& delta, ElementKind kind) {
     }
     if (of != kind) return;
     std::string room;
-    PutBytes(&elements, NameOf(of, key, &room));
-    elements.push_back(element.entries.empty() ? 0 : 1);
-    if (!element.entries.empty()) PutBytes(&elements, element.entries.front().value);
+    std::string* const out = is_new_hash ? &fields[element.Inserted()] : &elements;
+    PutBytes(out, NameOf(of, key, &room));
+    out->push_back(element.entries.empty() ? 0 : 1);
+    if (!element.entries.empty()) PutBytes(out, element.entries.front().value);
   });
+  for (const auto& [inserted, field] : fields) elements += field;
   std::string changes;
   changes.push_back(delta.siblings.empty() ? 0 : 1);
   changes.push_back(static_cast<char>(kind));

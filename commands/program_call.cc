@@ -106,6 +106,7 @@ bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
     last = call->commands.back().row;
   }
   if (call->is_batch && !IsSoundBatch(*call)) return false;
+  call->no_touch = in.rest() == "\1" && in.Byte() != 0;
   return in.done() && (call->transaction || call->commands.size() == 1);
 }
 

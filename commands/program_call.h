@@ -3,11 +3,11 @@
 //
 // Grammar (varint, fixed64, bytes as in base/coding.h):
 //   call    := flags:byte watched:count { db:varint key:bytes version:fixed64 }
-//              commands:count { db:varint words:count { bytes } }
+//              commands:count { db:varint words:count { bytes } } [no_touch:byte(1)]
 //   flags   := 1: RESP3, 2: events are wanted, 4: an EXEC, 8: it needs room, 16: its client may
 //              wait, 32: its client has waited, 64: a batch, which also has 4,
 //              128: it moves a stream's group on
-// The first word of a command is its row's full name.
+// The first word of a command is its row's full name. `no_touch` exists from level 1 on.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -39,6 +39,7 @@ struct ProgramCall {
   bool may_wait = false;    // Execution::may_wait; not with an EXEC
   bool has_waited = false;  // Execution::has_waited
   bool needs_room = false;  // whatever its commands are; only for EncodeCall
+  bool no_touch = false;    // CLIENT NO-TOUCH; only from DecodeCall
   std::vector<Watched> watched;
   absl::InlinedVector<Command, 1> commands;
   Bytes source;  // of a large call: its encoding, which the words point into
@@ -84,6 +85,8 @@ class CallBatch {
 void EncodeCall(const ProgramCall& call, std::string* out);
 // The same for a call whose last word is empty. `last` takes its place.
 void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out);
+// The encoded call, for a client whose reads count as no use of their keys.
+inline std::string WithNoTouch(std::string_view call) { return std::string(call) + '\1'; }
 // Whether a command of the encoded call may write a value: a full node refuses those.
 bool NeedsRoom(std::string_view call);
 // How many of its commands may write.

@@ -45,6 +45,7 @@ Workspace::Entry& Workspace::Add(const KeyName& key, const View& view) {
 void Workspace::Clear() {
   entries_.clear();
   by_name_.clear();
+  loaded_bytes_ = 0;
   undo_.clear();
   missing_.clear();
 }
@@ -75,7 +76,8 @@ Workspace::Entry* Workspace::FindAdded(const KeyName& key) {
 
 Workspace::Entry* Workspace::Search(const KeyName& key) {
   if (Entry* const entry = FindAdded(key)) return entry;
-  if (!loader_ || !loader_(key)) return nullptr;
+  if (!loader_ || loaded_bytes_ > kMostLoadedBytes || !loader_(key)) return nullptr;
+  loaded_bytes_ += ByteSize(entries_.back().object);
   constexpr uint64_t kLoadWork = 2000;
   meter_.Spend(kLoadWork + ByteSize(entries_.back().object) / 8);
   return &entries_.back();

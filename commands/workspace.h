@@ -30,6 +30,9 @@ class KeySource;
 
 using Versions = std::vector<SiblingCopy>;
 
+// The keys of one program may take this much memory: 1 GiB of values, and room for their heads.
+inline constexpr size_t kMostLoadedBytes = size_t{1040} << 20;
+
 class Workspace {
  public:
   static constexpr Actor kNobody = {1, 1};
@@ -160,6 +163,7 @@ class Workspace {
   Minter minter_;
   Loader loader_;
   std::shared_ptr<KeySource> key_source_;
+  size_t loaded_bytes_ = 0;  // by loader_
   WorkMeter meter_;
   Random chance_{1};
   std::vector<Key> missing_;

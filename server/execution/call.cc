@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "commands/program_call.h"
 #include "server/execution/command.h"
 #include "server/pipeline/pipeline.h"
 #include "server/process/clocks.h"
@@ -15,6 +16,15 @@ namespace {
 
 // When the pool reuses a call, the call keeps room for this many answers.
 constexpr size_t kKeptAnswers = 16;
+
+// CLIENT NO-TOUCH. A home of level 0 would refuse a call that says so.
+void CountAsNoUse(const Node& node, AnyOperation* operation) {
+  if (auto* read = std::get_if<ReadOperation>(operation)) read->peeks = true;
+  auto* const program = std::get_if<ProgramOperation>(operation);
+  if (program == nullptr || !node.serves() || node.state().level < 1) return;
+  program->call = WithNoTouch(program->call);
+  for (auto& [key, call] : program->others) call = WithNoTouch(call);
+}
 
 }  // namespace
 
@@ -107,6 +117,7 @@ void Call::RefuseJoined() {
 }
 
 void Call::Submit(AnyOperation&& operation) {
+  if (no_touch_ && command_->name != "touch") CountAsNoUse(*server_->node, &operation);
   server_->calls.NoteStarted();
   if (KeyspaceEventsWanted(*server_)) {
     events_.resize(next_index_);

@@ -120,7 +120,8 @@ void ReadQuorum::SendQuestion(const NodeStep& step, const Operation& op, NodeId 
                                     .fallback = !context_->Replicates(op.slot(), node),
                                     .keys = keys,
                                     .names = op.round->Names(),
-                                    .slot = op.round->slots[0]});
+                                    .slot = op.round->slots[0],
+                                    .peeks = op.round->AnyPeeks()});
 }
 
 // If no node is left to ask, asks the silent nodes once more after replica-timeout. A lost link may

@@ -82,7 +82,7 @@ void ReadRepair::CompareUnasked(const NodeStep& step, const KeyRef& key, uint64_
 
 void ReadRepair::ShareUses(const NodeStep& step, const Operation& op) {
   Round& round = *op.round;
-  if (op.hint_for != 0 || !round.AllHave(kReadonly) || round.AllHave(kPeeks)) return;
+  if (op.hint_for != 0 || !round.AllHave(kReadonly) || round.AnyPeeks()) return;
   for (const Workspace::Entry& entry : round.workspace.entries()) {
     const uint64_t hash = round.have[entry.number];
     if (hash == 0 || op.HasFailed(context_->self())) continue;

@@ -13,6 +13,7 @@ void Confirmation::NoteKeys(const NodeStep& step, Operation* op) {
   round.workspace.Clear();
   round.places.clear();
   round.have.clear();
+  round.stored_bytes = 0;
   round.has_copies = round.knows_all = true;
   round.slot_sum.reset();
   // In a cache equal sums do not show what a replica has evicted.
@@ -34,6 +35,7 @@ void Confirmation::NoteKeys(const NodeStep& step, Operation* op) {
     round.have.push_back(head ? head->hash : 0);
     round.knows_all = round.knows_all && round.have.back() != 0;
     if (!head) continue;
+    round.stored_bytes += head->record_bytes;
     round.largest = std::max<size_t>(round.largest, head->record_bytes);
     operations_->AllowTransfer(op, head->record_bytes);
   }

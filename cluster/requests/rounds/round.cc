@@ -7,6 +7,7 @@
 #include "cluster/context/witness.h"
 #include "cluster/messages/messages.h"
 #include "cluster/replica/replica.h"
+#include "commands/keys/value_use.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -28,6 +29,18 @@ bool Round::RemovesAny() const { return !AllRowsAre(*this, std::not_fn(RemovesKe
 
 bool Round::AllHave(CommandFlag flag) const {
   return AllRowsAre(*this, [flag](const CommandRow* row) { return (row->flags & flag) != 0; });
+}
+
+bool Round::Entry::Peeks() const {
+  return std::ranges::all_of(call.commands, [this](const ProgramCall::Command& command) {
+    return call.no_touch ? command.row->name != "touch" : (command.row->flags & kPeeks) != 0;
+  });
+}
+
+bool Round::AnyPeeks() const { return std::ranges::any_of(entries, &Entry::Peeks); }
+
+bool Round::NeedsNoValues() const {
+  return AllRowsAre(*this, [](const CommandRow* row) { return IgnoresValues(*row); });
 }
 
 bool Round::SendsAll(size_t key, const Object& delta, const Object& collection) const {

@@ -61,6 +61,7 @@ struct Round {
     // Whether its commands take nothing away, like LPUSH.
     bool OnlyInserts() const;
     bool HasScript() const;
+    bool Peeks() const;
   };
 
   // The latest run of a long program (slices.h).
@@ -97,6 +98,7 @@ struct Round {
   bool has_copies = true;        // this node could read its copy of every key
   bool knows_all = true;         // and has a version of each
   size_t largest = 0;            // about the size of the largest value read or made
+  size_t stored_bytes = 0;       // of this node's copies of all keys
   size_t woken_clients = 0;      // only those that are not served yet
   bool ran = false;
   bool stored = false;  // W nodes hold its writes
@@ -126,6 +128,12 @@ struct Round {
   bool RemovesAny() const;
   // Whether all commands of all programs have the flag.
   bool AllHave(CommandFlag flag) const;
+  // Whether a program counts as no use of its keys.
+  bool AnyPeeks() const;
+  // Whether its keys are too large to be in memory together.
+  bool IsOversized() const { return places.size() > 1 && stored_bytes > kMostLoadedBytes; }
+  // Whether no command looks at the bytes of a string.
+  bool NeedsNoValues() const;
   // Moves a program to the end of this round.
   Entry& Add(Entry&& entry);
   // Pushes overtake earlier programs whose clients may wait. Those clients then need not wait.

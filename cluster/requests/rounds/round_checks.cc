@@ -85,6 +85,18 @@ RoundVerdict RoundChecks::CheckRoom(const NodeStep& step, Operation* op) {
 
 RoundVerdict RoundChecks::AwaitMemory(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
+  if (round.IsOversized()) {
+    if (round.NeedsNoValues()) return RoundVerdict::GoOn();
+    if (round.entries.size() == 1) {
+      return RoundVerdict::Refuse(ProgramStatus::kFailed,
+                                  "the values of this command are too large together");
+    }
+    // The late keys belong to the first program.
+    std::vector<Key> late = std::exchange(round.late, {});
+    lines_->SplitOff(step, op, round.entries.size() / 2, {});
+    round.late = std::move(late);
+    return RoundVerdict::ConfirmAgain();
+  }
   if (round.largest < context_->options.large_value_bytes || op->warm) return RoundVerdict::GoOn();
   std::vector<KeyRef> keys;
   for (const Workspace::Entry& entry : round.workspace.entries()) {

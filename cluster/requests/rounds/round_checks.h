@@ -13,7 +13,7 @@ namespace cartwheel {
 
 class RoundChecks {
  public:
-  RoundChecks(NodeContext* context, OperationTable* operations, const RoundLines* lines,
+  RoundChecks(NodeContext* context, OperationTable* operations, RoundLines* lines,
               RoundAnswers* answers)
       : context_(context), operations_(operations), lines_(lines), answers_(answers) {}
 
@@ -28,7 +28,7 @@ class RoundChecks {
 
   NodeContext* context_;
   OperationTable* operations_;
-  const RoundLines* lines_;
+  RoundLines* lines_;
   RoundAnswers* answers_;
 };
 

@@ -64,13 +64,14 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op,
   const auto replicas = context_->ring->Replicas(op->slot());
   context_->replica.engine()->LookAhead(round.places);
   versions->reserve(round.places.size());
-  const bool peeks = round.AllHave(kPeeks);
+  const bool peeks = round.AnyPeeks();
+  const bool outlines = round.IsOversized();
   size_t index = 0;
   for (Workspace::Entry& entry : round.workspace.entries()) {
     StoredVersion& version = versions->emplace_back();
     const KeyRef key{round.places[index], entry.key.db, entry.key.bytes};
     if (op->cache && op->cache->Decide(index, key, step.now)) round.have[index] = 0;
-    const auto loaded = op->hint_for == 0 ? context_->replica.Load(key, &version)
+    const auto loaded = op->hint_for == 0 ? context_->replica.Load(key, &version, {.all = outlines})
                                           : context_->replica.LoadKept(key, replicas, &version);
     if (!loaded) return OnUnreadable(step, op, entry.key, loaded.error());
     // The copy that the other replicas compared with may have been dropped.
@@ -82,6 +83,15 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op,
     entry.use = context_->replica.Use(key, peeks);
     entry.view = context_->ViewOf(entry.key.db, step.now);  // FLUSHDB may have come since
     UniteCounters(&entry.object, entry.view);
+    for (Sibling& sibling : entry.object.siblings) {
+      if (outlines && !sibling.counter) sibling.bytes.clear();
+    }
+  }
+  for (const Round::Entry& program : round.entries) {
+    if (!peeks || program.Peeks()) continue;
+    program.call.ForEachKey([this](const KeyName& key) {
+      context_->replica.Touch(context_->Locate(key.db, key.bytes));
+    });
   }
   return RoundVerdict::GoOn();
 }
@@ -117,7 +127,7 @@ bool RoundRunner::LoadLate(const NodeStep& step, Operation* op, const KeyName& n
     return false;
   // All writes of the round have one time. It must be later than the versions that they replace.
   if (round.time != 0 && round.time <= version.object.LatestTime()) return false;
-  context_->replica.Touch(key);
+  if (context_->options.programs.in_memory && !round.AnyPeeks()) context_->replica.Touch(key);
   const View view = context_->ViewOf(name.db, step.now);
   NoteIfExpired(context_, step, round, key, version.object);
   UniteCounters(&version.object, view);
@@ -136,7 +146,8 @@ size_t RoundRunner::RunPrograms(const NodeStep& step, Operation* op,
     const uint64_t mark = (*versions)[entry.number].mark;
     return Events{.next = context_->replica.FirstDot(entry.object, mark, step.now.wall_ms),
                   .time = round.Time(&context_->replica, step.now),
-                  .operation = context_->NewOperation()};
+                  .operation = context_->NewOperation(),
+                  .level = context_->state->level};
   });
   round.workspace.set_loader(
       [&](const KeyName& name) { return LoadLate(step, op, name, versions); });

@@ -114,7 +114,8 @@ void Slices::BeginRun(const NodeStep& step, Operation* op, Inputs inputs) {
         return Events{
             .next = context->replica.FirstDot(key.object, (*all)[key.number].mark, now.wall_ms),
             .time = time,
-            .operation = context->NewOperation()};
+            .operation = context->NewOperation(),
+            .level = context->state->level};
       });
   const uint64_t fresh_seed = context_->random.Next();
   round.workspace.Seed(round.entries.front().seed != 0 ? round.entries.front().seed : fresh_seed);
@@ -188,6 +189,9 @@ RoundVerdict Slices::EndRun(Operation* op) {
     }
     round.late.push_back(std::move(key));
   }
+  // A program that has only read needs its copies no more. They may take a gigabyte.
+  const ProgramOutcome& outcome = *round.sliced.call->outcome();
+  if (!outcome.changed && !outcome.waiting) workspace->Clear();
   op->warm = false;  // a checkpoint may have moved its values to the disk
   return RoundVerdict::ConfirmAgain();
 }

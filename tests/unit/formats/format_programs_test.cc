@@ -89,6 +89,18 @@ TEST(FormatOfCalls, StaysAsFrozen) {
   check("batch", batch.TakeCall());
 }
 
+TEST(FormatOfCalls, ACallMaySayNoTouchFromLevel1On) {
+  const CommandWords words = {"get", "k"};
+  ProgramCall call;
+  call.commands.push_back(CommandIn(0, words));
+  std::string plain;
+  EncodeCall(call, &plain);
+  Samples(1, "calls").Check("no_touch", WithNoTouch(plain), [](const std::string& bytes) {
+    ProgramCall decoded;
+    return DecodeCall(bytes, &decoded) && decoded.no_touch;
+  });
+}
+
 // Nodes start these programs, and their last word has a format of its own.
 TEST(FormatOfCalls, WordsOfNodeProgramsStayAsFrozen) {
   Samples samples(0, "node_programs");
