@@ -57,8 +57,8 @@ std::vector<std::string> Resolver::Find(const std::string& name, int64_t now_us)
 void Resolver::Demote(const std::string& name, const std::string& ip) {
   const auto found = names_.find(name);
   if (found == names_.end()) return;
-  std::ranges::stable_partition(found->second.ips,
-                                [&ip](const auto& other) { return other != ip; });
+  std::vector<std::string>& ips = found->second.ips;
+  std::stable_partition(ips.begin(), ips.end(), [&ip](const auto& other) { return other != ip; });
 }
 
 void Resolver::StartThreads() {
