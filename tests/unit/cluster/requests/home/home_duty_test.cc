@@ -138,8 +138,9 @@ TEST_F(HomeDutyTest, AStoppingHomeFinishesItsRoundsAndPassesOnNewPrograms) {
 TEST_F(HomeDutyTest, APeerThatComesIsAnsweredWhenItsRoundsAreDone) {
   while (context_.ring->PreferenceList(SlotOf(key_))[0] != 2) key_ += "k";
   duty_.emplace(&context_, &coordinator_, false);
-  Step(kMs, [&](const NodeStep&) { duty_->Note(2, true, {1, 1}); });
-  if (context_.homes.Of(SlotOf(key_)) != kSelf) duty_->Note(3, true, {1, 1});
+  Step(kMs, [&](const NodeStep&) { duty_->OnPing(2, {.stamp = {1, 1}, .off_duty = true}); });
+  if (context_.homes.Of(SlotOf(key_)) != kSelf)
+    duty_->OnPing(3, {.stamp = {1, 1}, .off_duty = true});
   ASSERT_EQ(context_.homes.Of(SlotOf(key_)), kSelf);
   Increment(2 * kMs);
   const DutyNotice notice{.epoch = 1, .off_duty = false, .stamp = {1, 2}};
@@ -149,7 +150,7 @@ TEST_F(HomeDutyTest, APeerThatComesIsAnsweredWhenItsRoundsAreDone) {
   WaitForAnAnswer(4 * kMs);
   EXPECT_EQ(sent_[DutyHeard::kType], 1);
   // News that comes late changes nothing.
-  Step(3000 * kMs, [&](const NodeStep&) { duty_->Note(2, true, {1, 1}); });
+  Step(3000 * kMs, [&](const NodeStep&) { duty_->OnPing(2, {.stamp = {1, 1}, .off_duty = true}); });
   EXPECT_EQ(context_.homes.Of(SlotOf(key_)), 2u);
 }
 
