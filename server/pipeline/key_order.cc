@@ -31,6 +31,7 @@ bool EraseOne(uint64_t hash, std::vector<uint64_t>* hashes) {
 bool HomeKeepsOrder(const KeyOrder::Request& request) {
   if (request.command.action.program == nullptr || (request.command.flags & kBlocking) != 0)
     return false;
+  if (request.stays_direct && request.command.handler != RunProgram) return false;
   size_t bytes = 0;
   for (const std::string_view word : request.words) bytes += word.size() + 1;
   return bytes < Bytes::kLarge;

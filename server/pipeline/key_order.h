@@ -30,8 +30,9 @@ class KeyOrder {
     const Command& command;
     uint32_t db;
     std::span<const std::string_view> words;
-    bool is_followed = false;  // more commands are in the input
-    bool in_exec = false;      // of an EXEC over several slots, which keeps the order of all
+    bool is_followed = false;   // more commands are in the input
+    bool in_exec = false;       // of an EXEC over several slots, which keeps the order of all
+    bool stays_direct = false;  // a SET or DEL must not become a program
   };
   enum class Verdict : uint8_t { kWaits, kBegins, kBeginsAtHome };
 

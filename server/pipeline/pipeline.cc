@@ -143,8 +143,10 @@ void Pipeline::Dispatch() {
   paused_ = IsPaused(*command);
   if (paused_) Hold();
   const bool is_followed = replay_.size() > 1 || !parser_.rest().empty();
+  // With BCAST, NOLOOP cannot hide the writes of programs.
+  const bool stays_direct = session_.tracking.mode.no_loop && session_.tracking.mode.broadcast;
   const KeyOrder::Verdict verdict =
-      calls_.Judge({*command, session_.db, words_, is_followed, Replaying()});
+      calls_.Judge({*command, session_.db, words_, is_followed, Replaying(), stays_direct});
   blocked_ = paused_ || verdict == KeyOrder::Verdict::kWaits;
   wants_room_ = !blocked_ && !HasRoom(*command);
   if (wants_room_ && !WaitedTooLong()) blocked_ = true;

@@ -56,34 +56,65 @@ TEST_F(PipelineTest, AReadBehindWatchWaitsForIt) {
   core_.Fail("a", Loading{});
 }
 
+using CommandWords = std::vector<std::string_view>;
+using Verdict = KeyOrder::Verdict;
+
+// The verdict on `next` while `first` is under way.
+Verdict VerdictBehind(const CommandWords& first, const CommandWords& next, bool in_exec = false) {
+  FakeCore core;
+  KeyOrder order(core.server());
+  const KeyOrder::Request earlier{*FindCommand(first), 0, first};
+  const KeyOrder::Request later{*FindCommand(next), 0, next, false, in_exec};
+  QueuePlace place;
+  place.at_home = order.Judge(earlier) == Verdict::kBeginsAtHome;
+  order.Claim(earlier, &place);
+  const Verdict verdict = order.Judge(later);
+  order.Release(earlier.command, place);
+  EXPECT_NE(order.Judge(later), Verdict::kWaits);
+  return verdict;
+}
+
+TEST(KeyOrder, TheWritesOfASlotFollowEachOtherThroughItsHomeOrWait) {
+  EXPECT_EQ(VerdictBehind({"incr", "{a}1"}, {"set", "{a}2", "v"}), Verdict::kBeginsAtHome);
+  EXPECT_EQ(VerdictBehind({"incr", "{a}1"}, {"del", "{a}2", "{a}3"}), Verdict::kBeginsAtHome);
+  EXPECT_EQ(VerdictBehind({"incr", "{a}1"}, {"del", "{a}2", "b"}), Verdict::kWaits);
+  EXPECT_EQ(VerdictBehind({"set", "{a}1", "v"}, {"incr", "{a}2"}), Verdict::kWaits);
+  EXPECT_EQ(VerdictBehind({"set", "{a}1", "v"}, {"set", "{a}2", "v"}), Verdict::kWaits);
+  EXPECT_EQ(VerdictBehind({"incr", "a"}, {"set", "b", "v"}), Verdict::kBegins);
+  EXPECT_EQ(VerdictBehind({"incr", "{a}1"}, {"get", "{a}2"}), Verdict::kBegins);
+  const std::string large(Bytes::kLarge, 'v');
+  EXPECT_EQ(VerdictBehind({"rpush", "a", large}, {"rpush", "a", "v"}), Verdict::kWaits);
+}
+
+TEST(KeyOrder, TheCommandsOfAnExecWaitForOtherSlots) {
+  EXPECT_EQ(VerdictBehind({"incr", "a"}, {"incr", "b"}, true), Verdict::kWaits);
+  EXPECT_EQ(VerdictBehind({"incr", "a"}, {"get", "b"}, true), Verdict::kWaits);
+  EXPECT_EQ(VerdictBehind({"get", "a"}, {"set", "b", "v"}, true), Verdict::kWaits);
+  EXPECT_EQ(VerdictBehind({"incr", "a"}, {"incr", "a"}, true), Verdict::kBeginsAtHome);
+  EXPECT_EQ(VerdictBehind({"get", "a"}, {"get", "b"}, true), Verdict::kBegins);
+}
+
 TEST(KeyOrder, AWriteWaitsForEachOfManyReads) {
-  using Line = std::vector<std::string_view>;
+  FakeCore core;
   const Command& get = *FindCommand("get");
-  KeyOrder order(nullptr);
+  KeyOrder order(core.server());
   const auto holds_up_set = [&](std::string_view key) {
-    return order.Conflicts(*FindCommand("set"), 0, Line{"set", key, "v"});
+    return order.Judge({*FindCommand("set"), 0, CommandWords{"set", key, "v"}}) == Verdict::kWaits;
   };
   constexpr size_t kKeys = 25;  // each is read four times
-  std::vector<std::vector<uint64_t>> hashes(4 * kKeys);
-  for (size_t i = 0; i < hashes.size(); ++i) {
-    order.Claim(get, 0, Line{"get", std::to_string(i % kKeys)}, &hashes[i]);
+  std::vector<QueuePlace> places(4 * kKeys);
+  for (size_t i = 0; i < places.size(); ++i) {
+    order.Claim({get, 0, CommandWords{"get", std::to_string(i % kKeys)}}, &places[i]);
   }
-  for (size_t i = 0; i < hashes.size(); ++i) {
-    order.Release(get, hashes[i]);
-    EXPECT_EQ(holds_up_set(std::to_string(i % kKeys)), i + kKeys < hashes.size()) << i;
+  for (size_t i = 0; i < places.size(); ++i) {
+    order.Release(get, places[i]);
+    EXPECT_EQ(holds_up_set(std::to_string(i % kKeys)), i + kKeys < places.size()) << i;
   }
 }
 
 TEST(KeyOrder, AScriptWaitsForAllButScriptsOfOtherSlots) {
-  FakeCore core;
-  const auto waits = [&](std::vector<std::string_view> first, std::vector<std::string_view> next) {
-    KeyOrder order(core.server());
-    std::vector<uint64_t> hashes;
-    order.Claim(*FindCommand(first), 0, first, &hashes);
-    const bool conflicts = order.Conflicts(*FindCommand(next), 0, next);
-    order.Release(*FindCommand(first), hashes);
-    EXPECT_FALSE(order.Conflicts(*FindCommand(next), 0, next));
-    return conflicts;
+  const auto waits = [](const CommandWords& first, const CommandWords& next) {
+    return VerdictBehind(first, next) == Verdict::kWaits;
   };
   EXPECT_TRUE(waits({"eval", "", "1", "a"}, {"get", "b"}));
   EXPECT_TRUE(waits({"get", "b"}, {"eval", "", "1", "a"}));
@@ -95,7 +126,7 @@ TEST(KeyOrder, AScriptWaitsForAllButScriptsOfOtherSlots) {
 }
 
 TEST_F(PipelineTest, KeysOfOtherDatabasesDoNotConflict) {
-  Send("SET a 1\r\n");
+  Send("GET a\r\n");
   pipeline_->session().db = 1;
   Send("SET a 2\r\n");
   EXPECT_EQ(core_.Waiting(), "aa");
