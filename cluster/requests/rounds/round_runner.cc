@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/requests/ranges/script_keys.h"
+#include "commands/sliced_call.h"
 #include "storage/shown.h"
 
 namespace cartwheel {
@@ -28,6 +29,16 @@ bool WroteSeveralKeys(Workspace* workspace) {
   size_t keys = 0;
   workspace->ForEachWritten([&](const Workspace::Entry*) { ++keys; });
   return keys > 1;
+}
+
+// Whether Slices::TakeResults will take the long program's reply, whatever the keys hold now.
+bool HasFinalReply(const Round& round) {
+  const Round::Sliced& sliced = round.sliced;
+  if (!sliced.call || round.entries.size() != 1 || !round.IsLong()) return false;
+  const ProgramOutcome& outcome = *sliced.call->outcome();
+  if (sliced.keys->has_asked()) return false;
+  return !outcome.changed && !outcome.waiting && sliced.confirmed == round.places.size() &&
+         sliced.confirmed == sliced.inputs->size();
 }
 
 // A script's log lines go to the log of the node that runs it.
@@ -65,7 +76,7 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op,
   context_->replica.engine()->LookAhead(round.places);
   versions->reserve(round.places.size());
   const bool peeks = round.AnyPeeks();
-  const bool outlines = round.IsOversized();
+  const bool outlines = round.IsOversized() || HasFinalReply(round);
   size_t index = 0;
   for (Workspace::Entry& entry : round.workspace.entries()) {
     StoredVersion& version = versions->emplace_back();

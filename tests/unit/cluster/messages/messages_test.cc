@@ -36,7 +36,7 @@ std::vector<DataMessage> Samples() {
   done.answered = 1;
   done.sloppy = true;
   done.placement = 303;
-  done.outcome = {":1\r\n", true, 2, 3, {{{4, "key"}, "set", kNotifyString}}, {4, 300}, {}, {}};
+  done.outcome = {":1\r\n", true, 2, 3, {{{4, "key"}, "set", kNotifyString}}, {4, 300}, {}, {}, {}};
   ProgramResponse waits;
   waits.status = ProgramStatus::kWaits;
   waits.home = 5;
