@@ -9,7 +9,7 @@ from cluster import encoded
 TOGETHER = "too large together"
 
 
-class Values(CappedRing):
+class WithValues(CappedRing):
     """Database 0 spreads the keys over slots, and database 1 keeps them in one."""
 
     def fill(self, db, count, size):
@@ -19,6 +19,8 @@ class Values(CappedRing):
             self.client.call("SETRANGE", key, size - 1, "x")
         return keys
 
+
+class Values(WithValues):
     def read_whole(self, keys, size):
         self.purge()
         self.client.send("MGET", *keys)
@@ -109,17 +111,25 @@ class Scripts(CappedRing):
         self.refused(TOGETHER, "SORT", "l", *gets)
 
 
-class ValuesOfOtherNodes(Values):
-    """The coordinator gets values and replies over the bus."""
+class ValuesOfOtherNodes(WithValues):
+    """The values come over the bus. The link may end first: huge answers overfill it, and a peer
+    with a slow disk falls silent. Both nodes must live."""
 
     nodes = 2
     options = {"n": 1, "r": 1, "w": 1}
 
-    def test_huge_values_in_many_slots(self):
-        """The peer's answers may overfill its link first."""
-        keys = self.fill(0, 64, 50 * MIB)
-        self.refused(TOGETHER + "|NOQUORUM", "MGET", *keys)
+    def try_mget(self, db, count, size):
+        self.refused(TOGETHER + "|NOQUORUM", "MGET", *self.fill(db, count, size))
         self.ring.wait_ready()
+
+    def test_many_values_in_many_slots(self):
+        self.try_mget(0, 2000, MIB)
+
+    def test_many_values_in_one_slot(self):
+        self.try_mget(1, 2000, MIB)
+
+    def test_huge_values_in_many_slots(self):
+        self.try_mget(0, 64, 50 * MIB)
 
 
 if __name__ == "__main__":
