@@ -1,14 +1,16 @@
 #include "storage/expiry_counts.h"
 
 #include <algorithm>
-#include <numeric>
 
 namespace cartwheel {
 
 void ExpiryCounts::Add(uint32_t db, uint16_t slot, int64_t change) {
-  std::vector<int32_t>& counts = counts_[db];
-  counts.resize(kSlotCount);
-  counts[slot] = static_cast<int32_t>(counts[slot] + change);
+  auto& pages = counts_[db];
+  pages.resize(kSlotCount / kPageSlots);
+  std::unique_ptr<Page>& page = pages[slot / kPageSlots];
+  if (page == nullptr) page = std::make_unique<Page>();
+  int32_t& count = (*page)[slot % kPageSlots];
+  count = static_cast<int32_t>(count + change);
 }
 
 void ExpiryCounts::Add(const ExpiryChanges& changes) {
@@ -20,8 +22,10 @@ KeyCount ExpiryCounts::Count(const LeafTable& leaves, uint32_t db, uint16_t firs
   const uint64_t keys = leaves.CountOf(db, first, last);
   const auto found = counts_.find(db);
   if (keys == 0 || found == counts_.end()) return {keys, 0};
-  const auto begin = found->second.begin();
-  const int64_t sum = std::accumulate(begin + first, begin + last + 1, int64_t{0});
+  int64_t sum = 0;
+  for (size_t slot = first; slot <= last; ++slot) {
+    if (const auto& page = found->second[slot / kPageSlots]) sum += (*page)[slot % kPageSlots];
+  }
   return {keys, std::min(static_cast<uint64_t>(std::max<int64_t>(sum, 0)), keys)};
 }
 

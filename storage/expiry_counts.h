@@ -4,8 +4,10 @@
 
 #include <absl/container/btree_map.h>
 
+#include <array>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -37,8 +39,13 @@ class ExpiryCounts {
   KeyCount Count(const LeafTable& leaves, uint32_t db, uint16_t first, uint16_t last) const;
 
  private:
-  // By slot. While the index is built anew, a count may be negative.
-  absl::btree_map<uint32_t, std::vector<int32_t>> counts_;
+  // A page holds the counts of some slots. So the first expiry of a small cache takes little
+  // memory.
+  static constexpr size_t kPageSlots = 64;
+  using Page = std::array<int32_t, kPageSlots>;
+
+  // While the index is built anew, a count may be negative.
+  absl::btree_map<uint32_t, std::vector<std::unique_ptr<Page>>> counts_;
 };
 
 }  // namespace cartwheel
