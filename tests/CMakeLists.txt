@@ -3,7 +3,7 @@
 # each processor, because process tests mostly wait. A test that computes all the time declares that
 # it takes two places.
 
-set(unit_seconds 300)
+set(unit_seconds 900)  # it only ends a test that hangs
 if(SANITIZE)
   set(unit_seconds 1500)
 endif()

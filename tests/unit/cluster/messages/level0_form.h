@@ -14,6 +14,12 @@ std::variant<Messages...> AsOfLevel0(std::variant<Messages...> message) {
         if constexpr (requires { m.release; }) m.release = Release();
         if constexpr (requires { m.occupant; }) m.occupant = 0;
         if constexpr (requires { m.lean; }) m.lean = false;
+        if constexpr (requires { m.expiring; }) m.expiring = false;
+        if constexpr (requires {
+                        m.names;
+                        m.peeks;
+                      })
+          m.peeks = false;
       },
       message);
   return message;

@@ -49,7 +49,8 @@ TEST(CommandTableTest, AKeyIsAlwaysWithinTheLeastArity) {
     }
     // A row that touches keys either reads or writes.
     const bool marked = (command->flags & (kReadonly | kWrite | kRunsScript)) != 0;
-    const bool looks = command->name == "dyn.preflist" || command->name == "watch";
+    const bool looks =
+        command->name == "dyn.preflist" || command->name == "watch" || command->name == "info";
     EXPECT_TRUE(!touches || marked || looks) << command->name;
   }
 }

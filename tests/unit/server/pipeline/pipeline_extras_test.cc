@@ -52,7 +52,10 @@ TEST_F(PipelineTest, AnExecWhoseClientIsGoneRunsOut) {
   pipeline_->RunOut();
   core_.Answer("a");
   Turn();
-  EXPECT_EQ(core_.Waiting(), "ab");
+  EXPECT_EQ(core_.Waiting(), "a");
+  core_.Answer("a");
+  Turn();
+  EXPECT_EQ(core_.Waiting(), "b");
   EXPECT_FALSE(pipeline_->Replaying());
   core_.AnswerAll();
   Turn();

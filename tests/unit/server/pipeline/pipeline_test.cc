@@ -202,7 +202,8 @@ TEST_F(PipelineTest, OperationsOfAllConnectionsTogetherAreBounded) {
   std::string load;
   for (size_t i = 0; i < CallPool::kMaxOperations; ++i) {
     load += i % 128 == 0 ? "MSET" : "";
-    load += " k" + std::to_string(i) + " 1";
+    // Each MSET has two slots to itself.
+    load += " {" + std::to_string(i / 64) + "}" + std::to_string(i) + " 1";
     load += i % 128 == 127 ? "\r\n" : "";
   }
   for (size_t fed = 0; fed < load.size();) {

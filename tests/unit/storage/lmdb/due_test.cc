@@ -123,7 +123,8 @@ TEST_F(DueTableTest, IsRightAfterACrashAtAnyPointOfACheckpoint) {
   const auto store_all = [](StorageEngine* engine, uint64_t version) {
     for (int i = 0; i < 5000; ++i) {
       const std::string key = "key" + std::to_string(i);
-      engine->Put(TestPosition(key), ExpiringRecord(key, version, 1000 * version + i));
+      engine->Put(TestPosition(key),
+                  ExpiringRecord(key, version, static_cast<int64_t>(1000 * version) + i));
     }
   };
   store_all(Open(Options()).get(), 1);
