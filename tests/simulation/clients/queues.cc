@@ -177,7 +177,7 @@ bool Queues::OnAnswer(int, const Answer& answer) {
   const auto* program = std::get_if<ProgramAnswer>(&answer.result);
   const auto* no_quorum = std::get_if<NoQuorum>(&answer.result);
   if (program != nullptr) {
-    Take(asked, program->outcome.reply);
+    Take(asked, program->outcome.reply, answer.sloppy);
   } else if (!std::holds_alternative<Loading>(answer.result) &&
              (no_quorum == nullptr || no_quorum->which == 'W')) {
     NoteUnheard(asked);
@@ -198,7 +198,7 @@ void Queues::NoteUnheard(const Asked& asked) {
   for (const size_t queue : asked.queues) queues_[queue].unheard_us.push_back(asked.began_us);
 }
 
-void Queues::Take(const Asked& asked, const std::string& reply) {
+void Queues::Take(const Asked& asked, const std::string& reply, bool sloppy) {
   const int64_t now_us = world_->now_us();
   if (asked.pushes) {
     Item& item = queues_[asked.queues[0]].items[asked.item];
@@ -208,7 +208,7 @@ void Queues::Take(const Asked& asked, const std::string& reply) {
   }
   if (reply.starts_with('-')) return;
   if (reply.starts_with("*-1") || reply.starts_with("$-1")) return CheckTimeout(asked);
-  TakeElement(asked, TextsOf(reply));
+  TakeElement(asked, TextsOf(reply), sloppy);
 }
 
 void Queues::CheckTimeout(const Asked& asked) {
@@ -229,7 +229,7 @@ void Queues::CheckTimeout(const Asked& asked) {
   }
 }
 
-void Queues::TakeElement(const Asked& asked, const std::vector<std::string>& texts) {
+void Queues::TakeElement(const Asked& asked, const std::vector<std::string>& texts, bool sloppy) {
   // BLMOVE answers with the element, the others with its key first.
   const size_t number =
       texts.size() == 1
@@ -244,6 +244,7 @@ void Queues::TakeElement(const Asked& asked, const std::vector<std::string>& tex
   ++item->second.popped;
   item->second.taker = asked.node;
   item->second.popped_us = world_->now_us();
+  item->second.may_return |= sloppy;  // a quorum with fallbacks may overlap no other
   if (!homes_agree_ || queue.may_put_back) return;
   if (item->second.popped > 1 && !item->second.may_return) Fail(number, name + " was popped twice");
   if (!queue.moves && world_->last_end_us() >= 0) return;  // a dead node's pops go back late

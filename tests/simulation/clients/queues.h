@@ -90,8 +90,8 @@ class Queues {
   std::optional<int> AnyNodeUp();
   void Ask(Asked asked, ProgramOperation operation);
   void EndWait(uint64_t id, const Asked& asked, WaitEnd how);
-  void Take(const Asked& asked, const std::string& reply);
-  void TakeElement(const Asked& asked, const std::vector<std::string>& texts);
+  void Take(const Asked& asked, const std::string& reply, bool sloppy);
+  void TakeElement(const Asked& asked, const std::vector<std::string>& texts, bool sloppy);
   void CheckTimeout(const Asked& asked);
   void NoteUnheard(const Asked& asked);
   void Fail(size_t queue, const std::string& what);
