@@ -202,6 +202,7 @@ void Queues::Take(const Asked& asked, const std::string& reply, bool sloppy) {
   const int64_t now_us = world_->now_us();
   if (asked.pushes) {
     Item& item = queues_[asked.queues[0]].items[asked.item];
+    item.sloppy |= sloppy;
     // A write minted before a loss may be gone, whenever it was acknowledged.
     if (!reply.starts_with('-') && asked.began_us > lost_us_) item.pushed_us = now_us;
     return;
@@ -244,8 +245,8 @@ void Queues::TakeElement(const Asked& asked, const std::vector<std::string>& tex
   ++item->second.popped;
   item->second.taker = asked.node;
   item->second.popped_us = world_->now_us();
-  item->second.may_return |= sloppy;  // a quorum with fallbacks may overlap no other
-  if (!homes_agree_ || queue.may_put_back) return;
+  item->second.sloppy |= sloppy;
+  if (!homes_agree_ || queue.may_put_back || item->second.sloppy) return;
   if (item->second.popped > 1 && !item->second.may_return) Fail(number, name + " was popped twice");
   if (!queue.moves && world_->last_end_us() >= 0) return;  // a dead node's pops go back late
   const int64_t producer = std::stoll(name.substr(0, name.find(':')));

@@ -56,6 +56,7 @@ class Queues {
     int popped = 0;
     int taker = -1;  // the coordinator of its last pop
     int64_t popped_us = 0;
+    bool sloppy = false;      // its push or pop needed fallbacks, so other quorums may miss that
     bool may_return = false;  // that node died soon after
   };
   struct Queue {
