@@ -7,6 +7,7 @@ void Operation::Clear() {
   explain = false;
   sloppy = false;
   cleared = false;
+  tried_here = false;
   parked = false;
   passed = 0;
   when_full = false;

@@ -138,9 +138,9 @@ void Forwarder::SendProgram(const NodeStep& step, Operation* op, NodeId node) {
       node != context_->self() || (op->ticket.number != 0 && context_->state->members.size() > 1);
   if (op->peer == 0) op->name = needs_witnesses ? context_->NewOperation() : 0;
   if (node == context_->self()) {
-    // The round has deadlines of its own.
+    // The round has deadlines of its own. Only the first try extends the final one.
     op->timeout_us = kNoDeadline;
-    op->final_us += context_->timeouts.HedgeUs();
+    if (!std::exchange(op->tried_here, true)) op->final_us += context_->timeouts.HedgeUs();
     operations_->Schedule(*op);
     return home_->Run(
         step, slot, op->r, op->w,
