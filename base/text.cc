@@ -63,6 +63,18 @@ void AppendQuoted(std::string_view text, std::string* out) {
   *out += '"';
 }
 
+std::string WithoutControls(std::string_view text) {
+  std::string safe;
+  for (const char& c : text) {
+    if (static_cast<uint8_t>(c) >= ' ' && c != '\x7f') {
+      safe += c;
+    } else {
+      safe.append("\\x").append(Hex({&c, 1}));
+    }
+  }
+  return safe;
+}
+
 std::string_view Shown(std::string_view word, size_t limit) {
   word = word.substr(0, limit);
   return word.substr(0, word.find('\0'));

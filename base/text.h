@@ -17,6 +17,8 @@ std::string UpperCase(std::string_view text);
 std::string Hex(std::string_view bytes);
 // As Redis prints a string for people: in quotes, with escapes.
 void AppendQuoted(std::string_view text, std::string* out);
+// Writes each control character as \xNN. The text then cannot begin a line, or steer a terminal.
+std::string WithoutControls(std::string_view text);
 // Redis's errors cut a client's word after 128 bytes, or at its first NUL.
 inline constexpr size_t kShownBytes = 128;
 std::string_view Shown(std::string_view word, size_t limit = kShownBytes);

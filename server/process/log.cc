@@ -7,7 +7,6 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <cctype>
 #include <cerrno>
 #include <cstring>
 #include <memory>
@@ -76,15 +75,7 @@ void SetLogLevel(LogLevel level) { TheLogger().set_level(ToSpdlog(level)); }
 
 void LogText(LogLevel level, std::string_view text) {
   if (!TheLogger().should_log(ToSpdlog(level))) return;
-  std::string line = level == LogLevel::kWarning ? "warning: " : "";
-  // The text may come from a client or a peer. It must not begin a line, or steer a terminal.
-  for (const char& c : text) {
-    if (std::iscntrl(static_cast<unsigned char>(c)) == 0) {
-      line += c;
-    } else {
-      line.append("\\x").append(Hex({&c, 1}));
-    }
-  }
+  const std::string line = (level == LogLevel::kWarning ? "warning: " : "") + WithoutControls(text);
   TheLogger().log(ToSpdlog(level), spdlog::string_view_t(line));
 }
 

@@ -77,8 +77,8 @@ void ServerSection(const Server& server, std::string* out) {
   Field(out, "uptime_in_days", uptime / 86400);
   Field(out, "hz", 10);
   Field(out, "configured_hz", 10);
-  Field(out, "executable", Executable());
-  Field(out, "config_file", server.config_file);
+  Field(out, "executable", WithoutControls(Executable()));
+  Field(out, "config_file", WithoutControls(server.config_file));
   Field(out, "io_threads_active", 0);
 }
 
