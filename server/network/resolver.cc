@@ -1,12 +1,12 @@
 #include "server/network/resolver.h"
 
 #include <algorithm>
-#include <csignal>
 #include <mutex>
 #include <thread>
 #include <utility>
 
 #include "base/check.h"
+#include "base/thread_signals.h"
 #include "server/network/hosts.h"
 
 namespace cartwheel {
@@ -17,9 +17,7 @@ struct Resolver::Mailbox {
   std::vector<SeedLookUp> results;
 
   void LookUp(const std::string& name) {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, nullptr);
+    BlockSignalsInThisThread();
     const auto ips = LookUpHost(name);
     const std::lock_guard<std::mutex> lock(mutex);
     results.push_back(ips ? SeedLookUp{name, *ips} : SeedLookUp{name, {}, ips.error().message});

@@ -4,9 +4,10 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <csignal>
 #include <thread>
 #include <utility>
+
+#include "base/thread_signals.h"
 
 namespace cartwheel {
 namespace {
@@ -67,9 +68,7 @@ uint64_t LogWriter::dropped() {
 }
 
 void LogWriter::Run() {
-  sigset_t all;
-  sigfillset(&all);
-  pthread_sigmask(SIG_BLOCK, &all, nullptr);
+  BlockSignalsInThisThread();
   int output = STDOUT_FILENO;
   uint64_t reported = 0;
   std::string lines;

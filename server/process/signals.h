@@ -11,7 +11,7 @@ namespace cartwheel {
 
 class Signals {
  public:
-  // From now on, `handle` gets SIGTERM, SIGINT and SIGHUP. The process ignores SIGPIPE.
+  // From now on, `handle` gets SIGTERM, SIGINT and SIGHUP.
   void Start(uv_loop_t* loop, std::function<void(int number)> handle);
   // Call this before the loop closes. A second SIGTERM must not kill a process that stops cleanly.
   static void Block();

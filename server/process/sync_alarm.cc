@@ -1,9 +1,9 @@
 #include "server/process/sync_alarm.h"
 
 #include <chrono>
-#include <csignal>
 #include <optional>
 
+#include "base/thread_signals.h"
 #include "server/process/log.h"
 #include "storage/lmdb/slow_syncs.h"
 
@@ -25,9 +25,7 @@ SyncAlarm::~SyncAlarm() {
 }
 
 void SyncAlarm::Run() {
-  sigset_t all;
-  sigfillset(&all);
-  pthread_sigmask(SIG_BLOCK, &all, nullptr);
+  BlockSignalsInThisThread();
   std::optional<RunningSync> told;
   std::chrono::steady_clock::time_point told_at;
   std::unique_lock<std::mutex> lock(mutex_);
