@@ -34,6 +34,8 @@ class Standalone(unittest.TestCase):
                             ("LMOVE", "c", "d", "LEFT", "LEFT"), *TRANSACTION, ("DBSIZE",)]:
                 self.assertEqual(ours.raw(*command), theirs.raw(*command), command)
             self.assertEqual(ring.nodes[1].status("execs-over-slots"), 0)
+            script = "redis.call('SELECT', 2) return redis.call('GET', 'b')"
+            self.assertRegex(str(ours.ask("EVAL", script, 1, "a")), "^CROSSSLOT .*one database$")
 
     def test_cluster_enabled_is_another_name(self):
         for value, mode in (("no", b"standalone"), ("yes", b"cluster")):

@@ -238,6 +238,9 @@ void Call::ReplyFailure(const Answer& answer) {
     return Error("NOQUORUM the key's home did not answer (the write may still take effect)");
   }
   if (std::holds_alternative<Scattered>(answer.result)) {
+    if (server_->node->state().settings.keys.together.Contains(db())) {
+      return Error("CROSSSLOT Keys in request don't hash to the same slot; use only one database");
+    }
     return Error(
         "CROSSSLOT Keys in request don't hash to the same slot; use a hash tag, a database that "
         "stays together, or a ring with `redis-mode standalone`");
