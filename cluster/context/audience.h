@@ -1,4 +1,4 @@
-// Audience: who subscribes to what, in the whole ring. A node with `redis-mode standalone` counts
+// Audience tracks the subscriptions of the whole ring. A node with `redis-mode standalone` counts
 // the subscribers of all live members, and gets their keyspace events while it has listeners.
 //
 // Each node keeps a copy of its peers' counts. A node has one update under way to each peer, and
@@ -75,11 +75,11 @@ class Audience {
 
   using Tables = std::array<Counts, 3>;  // by Subscription
   struct Peer {
-    // What it has said.
+    // The peer has reported these.
     Tables counts;
     uint64_t last_update = 0;
     bool is_standalone = false;
-    // What it knows of this node.
+    // These track this node's updates to the peer.
     std::set<std::pair<Subscription, std::string>> unsent;
     uint64_t sent_update = 0;  // 0: the next one begins anew
     bool is_asked = false;

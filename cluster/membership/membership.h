@@ -98,7 +98,7 @@ class Membership {
     gossip_.SawPlacement({now, effects}, from, placement_version);
   }
 
-  // What the driver has found out about the seeds.
+  // The driver reports its findings about the seeds.
   void NoteLookUp(Now now, const SeedLookUp& found) { joiner_.NoteLookUp(now, found); }
   void NoteRefusal(Now now, const Address& address) { joiner_.NoteRefusal(now, address); }
   const Sightings& sightings() const { return sightings_; }

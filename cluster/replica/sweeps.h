@@ -1,4 +1,4 @@
-// What the sweeps and the reaper do with the engine's records.
+// The sweeps and the reaper use these functions on the engine's records.
 #pragma once
 
 #include <cstdint>

@@ -141,7 +141,7 @@ class ScriptEngine {
   void Spend(uint64_t work);
 
  private:
-  // What all engines of a node have in common.
+  // All engines of a node share this.
   struct Shared {
     LuaMemory memory;
     std::unique_ptr<ScriptHost> host;

@@ -62,7 +62,7 @@ void ClusterInfo(Call& call) {
 
 void ClusterMyId(Call& call) { call.Reply().Bulk(FormatNodeId(call.server().node->id())); }
 
-// One line per member. Who is down is this node's opinion.
+// Replies with one line per member. This node marks the members that it considers down.
 void ClusterNodes(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;

@@ -1,4 +1,4 @@
-// What this machine knows about hosts: their kind, their addresses, and the way to them. A host is
+// These functions find a host's kind, its addresses, and this machine's route to it. A host is
 // a name or an IP address, as text. Any thread.
 #pragma once
 

@@ -1,5 +1,5 @@
-// Chooses the host that a node announces. A peer must reach this node there, and no other. So it is
-// never a wildcard, nor loopback if the seeds are on other machines.
+// Chooses the host that a node announces. A peer must reach this node there, and no other.
+// The node never announces a wildcard. If its seeds are on other machines, it also avoids loopback.
 #pragma once
 
 #include <string>

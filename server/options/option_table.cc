@@ -1,4 +1,4 @@
-// The rows of all options. server/options/options.h says who reads them.
+// Defines one row for each option. server/options/options.h names the readers of these rows.
 #include "cluster/ring/cluster_state.h"
 #include "server/options/option_values.h"
 #include "server/options/options.h"

@@ -46,7 +46,7 @@ class Hearsay {
     uint64_t request = 0;
     int64_t asked_us = 0;
     std::vector<NodeId> silent;  // none: the question is closed
-    NodeId hearer = 0;           // who has said yes
+    NodeId hearer = 0;           // This peer can reach the node.
     bool was_down = false;
   };
   // This node's ping for the peers that have asked about one member.

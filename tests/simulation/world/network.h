@@ -48,7 +48,7 @@ struct LinkEvent {
   bool refused = false;  // no process listens at the peer's address
 };
 
-// What is at the address that a dialler knows for a peer.
+// A dialler finds one of these at a peer's known address.
 enum class AtAddress : uint8_t {
   kPeer,
   kAnotherNode,
