@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/thread_signals.h"
 #include "server/network/hosts.h"
+#include "server/network/thread_signals.h"
 
 namespace cartwheel {
 

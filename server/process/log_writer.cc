@@ -7,7 +7,7 @@
 #include <thread>
 #include <utility>
 
-#include "base/thread_signals.h"
+#include "server/network/thread_signals.h"
 
 namespace cartwheel {
 namespace {

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <optional>
 
-#include "base/thread_signals.h"
+#include "server/network/thread_signals.h"
 #include "server/process/log.h"
 #include "storage/lmdb/slow_syncs.h"
 
