@@ -5,7 +5,7 @@ import itertools
 import time
 import unittest
 
-from cluster import Cluster, encoded
+from cluster import Cluster, encoded, wait_until
 
 # Each of these leaves its key in existence.
 WRITES = [("SET", 1), ("HSET", "f", 1), ("SET", 1, "NX"), ("MSET", 1), ("RPUSH", 1), ("INCR",)]
@@ -60,6 +60,24 @@ class WriteOrder(unittest.TestCase):
             self.assertEqual(worker.call("HGET", worker.call("BRPOP", "queue", 0)[1], "f"), b"1")
             holder.read()
             self.assertEqual([producer.read()[1] for _ in range(4)][-1], [1, 1])
+
+    def test_an_exec_over_slots_breaks_off_at_a_write_that_the_ring_refuses(self):
+        for node in self.ring.nodes:
+            self.connect(node).call("CONFIG", "SET", "busy-reply-threshold", 10)
+        holder, producer, _ = map(self.connect, self.ring.nodes)
+        holder.send("EVAL", "while true do end", 1, "job")
+        wait_until(lambda: str(producer.ask("HDEL", "job", "f")).startswith("BUSY"))
+        before, job, push, publish, read, select = producer.pipeline([
+            ("MULTI",), ("INCR", "before"), ("HSET", "job", "f", 1), ("LPUSH", "queue", "job"),
+            ("PUBLISH", "news", "job"), ("LLEN", "queue"), ("SELECT", 0), ("EXEC",)])[-1]
+        producer.call("SCRIPT", "KILL")
+        self.assertEqual([str(error).split()[0] for error in (job, push, publish)],
+                         ["BUSY", "EXECABORT", "EXECABORT"])
+        self.assertEqual([before, read, select], [1, 0, "OK"])
+        # As in Redis, a command's own error stops nothing.
+        wrong, push = producer.pipeline([("MULTI",), ("HSET", "before", "f", 1),
+                                         ("LPUSH", "queue", "job"), ("EXEC",)])[-1]
+        self.assertEqual((str(wrong).split()[0], push), ("WRONGTYPE", 1))
 
     def test_pipelined_sets_need_only_w_nodes(self):
         home, *others = self.ring.in_order_of("any", 1)

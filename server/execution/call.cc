@@ -26,6 +26,14 @@ void CountAsNoUse(const Node& node, AnyOperation* operation) {
   for (auto& [key, call] : program->others) call = WithNoTouch(call);
 }
 
+// False if the command itself is at fault.
+bool IsFailureOfRing(const Answer& answer) {
+  const auto* const status = std::get_if<Status>(&answer.result);
+  if (status == nullptr) return !std::holds_alternative<Scattered>(answer.result);
+  return status->code != ErrorCode::kInvalid && status->code != ErrorCode::kCollection &&
+         status->code != ErrorCode::kBadContext;
+}
+
 }  // namespace
 
 void Call::Start(AnyOperation&& operation, Continuation then) {
@@ -224,7 +232,12 @@ void Call::Error(std::string_view line) {
   Reply().Error(line);
 }
 
+void Call::NoteRingFailed() {
+  if (replayed_ && MayWrite(*command_)) pipeline_->BreakOffExec();
+}
+
 void Call::ReplyFailure(const Answer& answer) {
+  if (IsFailureOfRing(answer)) NoteRingFailed();
   if (const auto* quorum = std::get_if<NoQuorum>(&answer.result)) {
     // If a program misses its read quorum, it has written nothing.
     const char* const doubt = quorum->which == 'W' ? " (the write may still take effect)" : "";

@@ -133,6 +133,8 @@ class Call {
   }
   // The error line of a failed operation: -NOQUORUM, -LOADING, -TOOMANYSIBLINGS ...
   void ReplyFailure(const Answer& answer);
+  // The command fails through no fault of its own. If it is a write of an EXEC, that breaks off.
+  void NoteRingFailed();
 
   // --- for the pipeline and the pool; handlers use none of this ---
   explicit Call(uint32_t pool_index) : pool_index_(pool_index) {}

@@ -318,7 +318,11 @@ void ReplyWith(Call& call, ProgramOutcome& outcome) {
   if (!outcome.reply.starts_with('-')) {
     return call.Reply().Encoded(std::move(outcome.reply));
   }
-  call.Error(std::string_view(outcome.reply).substr(1, outcome.reply.size() - 3));
+  const auto line = std::string_view(outcome.reply).substr(1, outcome.reply.size() - 3);
+  if (line.starts_with(NoRoomError(true)) || line.starts_with(NoRoomError(false))) {
+    call.NoteRingFailed();
+  }
+  call.Error(line);
 }
 
 ProgramSettings SettingsOf(const Server& server) {

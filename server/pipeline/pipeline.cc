@@ -245,6 +245,15 @@ void Pipeline::LookAhead(const Command& command, bool at_home) {
   server_->node->LookAhead(session_.db, std::span(keys).first(1 + looked_ahead_));
 }
 
+// The reply of EXEC's next command, if that has run at the home or must not run. Else nullptr.
+const std::string* Pipeline::ReplyInExec() {
+  QueuedCommand& next = replay_.front();
+  if (!next.reply && exec_broke_off_ && (next.command->flags & (kWrite | kMayReplicate)) != 0) {
+    next.reply = "-EXECABORT Command discarded because an earlier write of its EXEC failed\r\n";
+  }
+  return next.reply ? &*next.reply : nullptr;
+}
+
 void Pipeline::Execute(const Command& command, bool at_home) {
   LookAhead(command, at_home);
   session_.last_command = command.name;
@@ -252,8 +261,7 @@ void Pipeline::Execute(const Command& command, bool at_home) {
   if ((command.flags & kWrite) != 0) NoteWritten(command);
   Call* const call = Begin(&command);
   call->place().at_home = at_home;
-  const bool has_run = Replaying() && replay_.front().reply;  // at the home, as part of EXEC
-  call->Run(words_, has_run ? &*replay_.front().reply : nullptr);
+  call->Run(words_, Replaying() ? ReplyInExec() : nullptr);
   if (!server_->monitors.empty()) ShowMonitors(command);
   if (session_.close_after_reply) closing_ = true;
   parser_.set_authenticated(!server_->NeedsAuth(session_));
@@ -340,6 +348,7 @@ void Pipeline::RunQueued() {
   replay_.assign(std::make_move_iterator(session_.transaction.queue.begin()),
                  std::make_move_iterator(session_.transaction.queue.end()));
   session_.transaction = {};
+  exec_broke_off_ = false;
   if (!replay_.empty()) output_.OpenArray();
 }
 

@@ -119,6 +119,9 @@ class Pipeline {
   void HoldUpBehind(const Call* call) { calls_.SetBarrier(call); }
   // Called by EXEC: ends the transaction and runs the queued commands. Their replies follow.
   void RunQueued();
+  // The ring could not run a write of that EXEC. Later writes and messages may rest on it, so those
+  // that have not begun get an error.
+  void BreakOffExec() { exec_broke_off_ = true; }
 
   // --- state ---
   // No command will begin any more: QUIT or a protocol error. Once idle, the connection closes.
@@ -155,6 +158,7 @@ class Pipeline {
   void Queue(const Command& command);
   void Hold();
   void LookAhead(const Command& command, bool at_home);
+  const std::string* ReplyInExec();
   void Execute(const Command& command, bool at_home);
   void ShowMonitors(const Command& command);
   void ShowExec();
@@ -184,6 +188,7 @@ class Pipeline {
   bool wants_room_ = false;     // the command waits for room in the core
   int64_t waits_since_us_ = 0;  // when the wait for room began; 0: no wait
   bool stalled_ = false;        // Process stopped before the input was used up
+  bool exec_broke_off_ = false;
   bool closing_ = false;
   bool unheard_ = false;  // its client is gone
   bool processing_ = false;
