@@ -1,5 +1,6 @@
 """What each redis-mode tells its clients, and which keys a node lists."""
 
+import itertools
 import unittest
 
 from cluster import Cluster, RedisServer, ReplyError, pairs, wait_until
@@ -36,6 +37,20 @@ class Standalone(unittest.TestCase):
             self.assertEqual(ring.nodes[1].status("execs-over-slots"), 0)
             script = "redis.call('SELECT', 2) return redis.call('GET', 'b')"
             self.assertRegex(str(ours.ask("EVAL", script, 1, "a")), "^CROSSSLOT .*one database$")
+
+    def test_an_exec_lists_and_counts_keys_in_its_order(self):
+        looks = [("DBSIZE",), ("KEYS", "*"), ("SCAN", 0), ("RANDOMKEY",), ("SCAN", "no cursor")]
+        commands = [("MULTI",), *looks, ("SET", "a", 1), *looks, ("RENAME", "a", "b"), *looks,
+                    ("DEL", "b"), ("EXEC",), ("MULTI",), *looks, ("EXEC",)]
+        with Cluster(4, redis_mode="standalone") as ring, RedisServer() as redis:
+            for node, version in itertools.product(ring.nodes, (2, 3)):
+                with node.connect() as ours, redis.connect() as theirs:
+                    for client in (ours, theirs):
+                        client.call("HELLO", version)
+                    wait_until(lambda: ours.call("DBSIZE") == 0)
+                    for command in commands:
+                        self.assertEqual(ours.raw(*command), theirs.raw(*command))
+                self.assertEqual(node.status("execs-over-slots"), 0)
 
     def test_cluster_enabled_is_another_name(self):
         for value, mode in (("no", b"standalone"), ("yes", b"cluster")):

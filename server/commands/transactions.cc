@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "commands/key_options.h"
 #include "commands/programs.h"
+#include "commands/scripting/key_listing.h"
 #include "commands/scripting/script_engine.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
@@ -85,11 +86,39 @@ bool IsFcall(const QueuedCommand& queued) { return queued.command->name.starts_w
 
 bool IsProgram(const QueuedCommand& queued) { return queued.command->action.program != nullptr; }
 
+bool WritesOutsideHome(const QueuedCommand& queued) {
+  return !IsProgram(queued) && (queued.command->flags & kWrite) != 0;
+}
+
+// Whether the command is a part of the EXEC's call.
+bool RunsAtHome(const QueuedCommand& queued) { return IsProgram(queued) || queued.in_script; }
+
+// A single Redis also isolates the commands that list or count keys. A home runs those for scripts.
+// So on a standalone ring, each of them joins the call as a script of one line.
+constexpr std::string_view kRunsItsArguments = "return redis.pcall(unpack(ARGV))";
+
+bool FitsScript(const QueuedCommand& queued) {
+  constexpr size_t kMostWords = 100;  // Lua's stack is small
+  return FindListing(queued.command->name) != nullptr && queued.words.size() <= kMostWords;
+}
+
+// A script stays in its slot, so the EXEC must use one database.
+void ChooseCommandsForScripts(Call& call) {
+  const Node& node = *call.server().node;
+  if (!call.server().options.IsStandalone() || !node.serves() || node.state().level < 1 ||
+      !node.state().settings.keys.together.Contains(call.db()))
+    return;
+  Transaction& transaction = call.session().transaction;
+  const bool stays_at_home = std::ranges::none_of(transaction.queue, [](const auto& queued) {
+    return queued.command->name == "select" || WritesOutsideHome(queued);
+  });
+  if (!stays_at_home) return;
+  for (QueuedCommand& queued : transaction.queue) queued.in_script = FitsScript(queued);
+}
+
 // FLUSHDB, MIGRATE and the like write, and cannot run at a home. No program may overtake them.
 bool MustRunOneByOne(const Transaction& transaction) {
-  const auto write = std::ranges::find_if(transaction.queue, [](const QueuedCommand& queued) {
-    return !IsProgram(queued) && (queued.command->flags & kWrite) != 0;
-  });
+  const auto write = std::ranges::find_if(transaction.queue, WritesOutsideHome);
   return std::any_of(write, transaction.queue.end(), IsProgram);
 }
 
@@ -115,8 +144,13 @@ ProgramCall ProgramOf(Call& call) {
     if (queued.command->name == "select") {
       db = ParseDatabase(queued.words[1], call.server().options.databases).value_or(db);
     }
-    if (!IsProgram(queued)) continue;
+    if (!RunsAtHome(queued)) continue;
     program.commands.push_back({db, queued.command, {queued.words.begin(), queued.words.end()}});
+    if (queued.in_script) {
+      ProgramCall::Command& command = program.commands.back();
+      command.row = FindProgram("eval_ro");
+      command.words.insert(command.words.begin(), {command.row->name, kRunsItsArguments, "0"});
+    }
     if (IsFcall(queued)) program.commands.back().words[1] = queued.function;
     if (const Script* script = ScriptOf(call, queued)) {
       // The home may not know the script.
@@ -151,7 +185,7 @@ void RunRest(Call& call, Answer& answer) {
   }
   // The answer may come from another node.
   const auto& ends = outcome.ends;
-  if (std::ssize(ends) != std::ranges::count_if(transaction.queue, IsProgram) ||
+  if (std::ssize(ends) != std::ranges::count_if(transaction.queue, RunsAtHome) ||
       !std::ranges::is_sorted(ends) || (!ends.empty() && ends.back() > outcome.reply.size())) {
     transaction = {};
     return call.Error("ERR the answer of the keys' home is malformed");
@@ -160,7 +194,7 @@ void RunRest(Call& call, Answer& answer) {
   size_t begin = 0;
   size_t next = 0;
   for (QueuedCommand& queued : transaction.queue) {
-    if (!IsProgram(queued)) continue;
+    if (!RunsAtHome(queued)) continue;
     const size_t end = outcome.ends[next++];
     queued.reply = outcome.reply.substr(begin, end - begin);
     begin = end;
@@ -170,6 +204,7 @@ void RunRest(Call& call, Answer& answer) {
 
 void RunTransaction(Call& call) {
   if (MustRunOneByOne(call.session().transaction)) return RunScattered(call);
+  ChooseCommandsForScripts(call);
   const ProgramCall program = ProgramOf(call);
   std::optional<Key> first;
   program.ForEachKey([&](const KeyName& key) {

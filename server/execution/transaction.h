@@ -22,6 +22,7 @@ struct QueuedCommand {
   // The command has run at home with the others, and this is its reply.
   std::optional<std::string> reply = std::nullopt;
   std::string function = {};  // of an FCALL: a CalledFunction
+  bool in_script = false;     // it is no program, so a script runs it at the home
 };
 
 // The WatchedVersion that WATCH saw, by database and key.
