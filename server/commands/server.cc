@@ -10,7 +10,7 @@
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
 #include "server/pipeline/pipeline.h"
-#include "server/process/clocks.h"
+#include "server/process/server_host.h"
 #include "server/process/version.h"
 #include "server/statistics/info.h"
 
@@ -48,11 +48,7 @@ void InfoCommand(Call& call) {
 }
 
 void TimeCommand(Call& call) {
-  const int64_t own_us = WallUs();
-  const Now own{MonotonicUs(), own_us / 1000};
-  // Apply the ring's clock correction, but keep the microseconds.
-  const int64_t ahead_ms = own.wall_ms - call.server().node->Corrected(own).wall_ms;
-  const int64_t us = own_us - ahead_ms * 1000;
+  const int64_t us = ShownTimeUs(call.server());
   ReplyWriter reply = call.Reply();
   reply.Array(2);
   reply.Bulk(std::to_string(us / 1'000'000));

@@ -32,7 +32,7 @@ class ServerHost final : public ScriptHost {
     return static_cast<int64_t>(server_->pubsub.SubscribersOf(Subscription::kShard, channel));
   }
 
-  int64_t TimeUs() override { return WallUs() + server_->now.correction_ms * 1000; }
+  int64_t TimeUs() override { return ShownTimeUs(*server_); }
 
   bool StaysTogether(uint32_t db) override {
     return server_->node->state().settings.keys.SlotOfAll(db).has_value();
@@ -62,6 +62,11 @@ class ServerHost final : public ScriptHost {
 };
 
 }  // namespace
+
+int64_t ShownTimeUs(const Server& server) {
+  const int64_t own_us = WallUs();
+  return own_us + server.node->Corrected({MonotonicUs(), own_us / 1000}).correction_ms * 1000;
+}
 
 void HostScripts(Server* server) {
   ScriptEngine* const engine = server->node->scripts();
