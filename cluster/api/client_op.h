@@ -102,6 +102,7 @@ struct CountOperation {
   // Also counts the keys with an expiry. It hardly waits for a silent replica, and leaves out the
   // partitions that nobody has counted.
   bool for_info = false;
+  bool lists_databases = false;  // with for_info: counts nothing, and only finds those in use
 };
 
 // An operator's commands. The register decides them.
@@ -189,6 +190,7 @@ struct ScanAnswer {
 struct CountAnswer {
   uint64_t keys = 0;
   uint64_t expiring = 0;
+  std::vector<bool> in_use = {};  // for lists_databases: whether each database may have keys
 };
 struct RepairAnswer {
   uint64_t keys = 0;  // keys that changed here or at a peer

@@ -193,7 +193,8 @@ struct ScanResponse {
   std::vector<Entry> entries;
 };
 
-// How many keys of a db have a value in each of the given partitions.
+// How many keys of a db have a value in each of the given partitions. Without partitions, it asks
+// which databases have a value on the node.
 struct CountRequest {
   static constexpr uint8_t kType = 22;
   uint64_t request = 0;
@@ -207,6 +208,7 @@ struct CountResponse {
   uint64_t request = 0;
   uint64_t placement = 0;  // as the answering node knows it
   // Varints, in the order of the partitions. If asked for, the counts of expiring keys follow.
+  // Without partitions: how many databases are in use, and their numbers. Older nodes say nothing.
   std::string_view counts;
 };
 

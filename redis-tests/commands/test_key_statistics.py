@@ -44,6 +44,14 @@ class Keyspace(unittest.TestCase):
             self.ring.start()
             self.run_on_both("SET k5 v", "SET %s v EX 9000" % end)
 
+    def test_counts_the_databases_that_only_other_nodes_store(self):
+        redis = self.enterContext(RedisServer("--databases", "1024"))
+        self.redis = self.enterContext(redis.connect())
+        self.ring = self.enterContext(Cluster(3, databases=1024, n=1, r=1, w=1))
+        self.run_on_both()
+        self.run_on_both(*(line for db in (1, 15, 16, 500, 1023)
+                           for line in ("SELECT %d" % db, "SET k%d v" % db)))
+
     def test_info_answers_while_all_peers_are_silent(self):
         with Cluster(3) as ring, ring.nodes[0].connect() as ours:
             ours.call("SET", "k", "v", "EX", 9000)

@@ -2,7 +2,10 @@
 // FLUSHDB).
 #include <fmt/format.h>
 
+#include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "base/text.h"
 #include "commands/redis_version.h"
@@ -29,12 +32,34 @@ void Flush(Call& call, std::optional<uint32_t> db) {
   call.Start(FlushOperation{db}, ReplyDone);
 }
 
-void ReplyInfo(Call& call) {
-  for (uint32_t db = 0; db < call.answers().size(); ++db) {
-    const auto* count = std::get_if<CountAnswer>(&call.answers()[db].result);
-    if (count != nullptr) AppendKeyspace(db, {count->keys, count->expiring}, &call.scratch);
+// The databases that INFO is counting, in the order of its answers.
+struct InfoState : CallState {
+  std::vector<uint32_t> databases;
+};
+
+void ReplyInfo(Call& call) { call.Reply().Verbatim("txt", call.scratch); }
+
+void ReplyInfoWithCounts(Call& call) {
+  const std::vector<uint32_t>& databases = call.StateAs<InfoState>().databases;
+  for (size_t i = 0; i < databases.size(); ++i) {
+    const auto* count = std::get_if<CountAnswer>(&call.answers()[i].result);
+    if (count != nullptr)
+      AppendKeyspace(databases[i], {count->keys, count->expiring}, &call.scratch);
   }
-  call.Reply().Verbatim("txt", call.scratch);
+  ReplyInfo(call);
+}
+
+// A count of a spread database is costly, and most databases are empty.
+void CountDatabasesInUse(Call& call, Answer& answer) {
+  auto state = std::make_unique<InfoState>();
+  const auto* const listed = std::get_if<CountAnswer>(&answer.result);
+  for (uint32_t db = 0; listed != nullptr && db < listed->in_use.size(); ++db) {
+    if (!listed->in_use[db]) continue;
+    state->databases.push_back(db);
+    call.Join(CountOperation{.db = db, .for_info = true}, ReplyInfoWithCounts);
+  }
+  if (state->databases.empty()) return ReplyInfo(call);
+  call.state = std::move(state);
 }
 
 void InfoCommand(Call& call) {
@@ -42,9 +67,7 @@ void InfoCommand(Call& call) {
   const auto sections = call.args().subspan(1);
   if (!server.node->serves()) return call.Reply().Verbatim("txt", InfoText(server, sections));
   if (!BeginInfoText(server, sections, &call.scratch)) return ReplyInfo(call);
-  for (uint32_t db = 0; db < server.options.databases; ++db) {
-    call.Join(CountOperation{.db = db, .for_info = true}, ReplyInfo);
-  }
+  call.Start(CountOperation{.for_info = true, .lists_databases = true}, CountDatabasesInUse);
 }
 
 void TimeCommand(Call& call) {

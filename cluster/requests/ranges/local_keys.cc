@@ -86,4 +86,15 @@ KeyCount CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uin
   return replica.CountKeys(db, ring.FirstSlot(partition), ring.LastSlot(partition));
 }
 
+std::vector<uint32_t> DatabasesInUse(const NodeContext& context) {
+  std::vector<uint32_t> in_use;
+  for (uint32_t db = 0; db < context.options.programs.databases; ++db) {
+    const std::optional<uint16_t> only = context.state->settings.keys.SlotOfAll(db);
+    const KeyCount count =
+        context.replica.CountKeys(db, only.value_or(0), only.value_or(kSlotCount - 1));
+    if (count.keys > 0) in_use.push_back(db);
+  }
+  return in_use;
+}
+
 }  // namespace cartwheel

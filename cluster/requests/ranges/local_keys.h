@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
 #include "cluster/replica/replica.h"
 #include "cluster/ring/ring.h"
@@ -29,5 +30,7 @@ LocalPage ScanLocally(const StorageEngine& engine, const ScanRequest& request, c
 
 // Counts the database's values that this node stores in the partition.
 KeyCount CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uint32_t partition);
+// The clients' databases of which this node stores a value.
+std::vector<uint32_t> DatabasesInUse(const NodeContext& context);
 
 }  // namespace cartwheel

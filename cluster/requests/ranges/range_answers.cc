@@ -49,6 +49,11 @@ void AnswerCount(NodeContext* context, const NodeStep& step, NodeId from,
     if (request.expiring) PutVarint(&expiring, count.expiring);
   }
   counts += expiring;
+  if (request.partitions.empty()) {
+    const std::vector<uint32_t> in_use = DatabasesInUse(*context);
+    PutVarint(&counts, in_use.size());
+    for (const uint32_t db : in_use) PutVarint(&counts, db);
+  }
   step.Respond(
       from, CountResponse{
                 .request = request.request, .placement = context->placement(), .counts = counts});

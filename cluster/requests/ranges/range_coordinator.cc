@@ -8,6 +8,19 @@
 #include "cluster/requests/ranges/local_keys.h"
 
 namespace cartwheel {
+namespace {
+
+// If a peer gives no list, it may use any database.
+void MarkDatabases(std::string_view list, std::vector<bool>* in_use) {
+  Reader reader(list);
+  for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
+    const uint64_t db = reader.Varint();
+    if (db < in_use->size()) (*in_use)[db] = true;
+  }
+  if (!reader.ok()) in_use->assign(in_use->size(), true);
+}
+
+}  // namespace
 
 void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
                              const ScanOperation& operation) {
@@ -213,36 +226,53 @@ void RangeCoordinator::Start(const NodeStep& step, uint64_t client,
   count.for_info = operation.for_info;
   if (count.for_info) count.content_us = step.now.mono_us + context_->timeouts.ReplicaUs() / 10;
   count.final_us = step.now.mono_us + context_->timeouts.ReplicaUs();
+  if (operation.lists_databases) count.in_use.resize(context_->options.programs.databases);
   Begin(step, std::move(count));
 }
 
 // Every live replica of a partition counts its keys, and the median wins. A replica that missed
 // writes has too few keys, and one that missed deletions has too many.
-void RangeCoordinator::Begin(const NodeStep& step, Count count) {
+void RangeCoordinator::PlanCount(Count* count) const {
   const Ring& ring = *context_->ring;
-  count.said.clear();
-  count.waits_for.clear();
-  const std::optional<uint16_t> only = context_->state->settings.keys.SlotOfAll(count.db);
-  count.first = only ? ring.PartitionOf(*only) : 0;
-  count.said.resize(only ? 1 : ring.partition_count());
-  for (uint32_t partition = count.first; partition < count.first + count.said.size(); ++partition) {
-    Count::Said& said = count.said[partition - count.first];
+  const std::optional<uint16_t> only = context_->state->settings.keys.SlotOfAll(count->db);
+  count->first = only ? ring.PartitionOf(*only) : 0;
+  count->said.resize(only ? 1 : ring.partition_count());
+  for (uint32_t partition = count->first; partition < count->first + count->said.size();
+       ++partition) {
+    Count::Said& said = count->said[partition - count->first];
     const auto slot = static_cast<uint16_t>(ring.FirstSlot(partition));
-    if (!count.whole && !Covers(partition)) {
+    if (!count->whole && !Covers(partition)) {
       said.keys.push_back(0);
       continue;
     }
     for (const NodeId node : ring.Replicas(slot)) {
       if (node == context_->self()) {
-        const KeyCount own = CountLocally(context_->replica, ring, count.db, partition);
+        const KeyCount own = CountLocally(context_->replica, ring, count->db, partition);
         said.keys.push_back(own.keys);
         said.expiring.push_back(own.expiring);
       } else if (context_->liveness.IsAlive(node) ||
-                 (!count.for_info && node == context_->homes.FirstLive(slot))) {
-        count.waits_for[node].push_back(partition);
+                 (!count->for_info && node == context_->homes.FirstLive(slot))) {
+        count->waits_for[node].push_back(partition);
       }
     }
   }
+}
+
+void RangeCoordinator::PlanListOfDatabases(Count* count) const {
+  for (const uint32_t db : DatabasesInUse(*context_)) count->in_use[db] = true;
+  const Ring& ring = *context_->ring;
+  for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
+    for (const NodeId node : ring.Replicas(ring.FirstSlot(partition))) {
+      if (node != context_->self() && context_->liveness.IsAlive(node))
+        count->waits_for.try_emplace(node);
+    }
+  }
+}
+
+void RangeCoordinator::Begin(const NodeStep& step, Count count) {
+  count.said.clear();
+  count.waits_for.clear();
+  count.in_use.empty() ? PlanCount(&count) : PlanListOfDatabases(&count);
   const uint64_t id = next_id_++;
   for (const auto& [node, partitions] : count.waits_for) {
     std::string list;
@@ -262,7 +292,8 @@ bool RangeCoordinator::Conclude(const NodeStep& step, Count* count) {
     return numbers.empty() ? 0 : numbers[numbers.size() / 2];
   };
   const bool is_last_try = count->waits_for.empty() || count->final_us <= step.now.mono_us;
-  CountAnswer answer;
+  CountAnswer answer{.in_use = count->in_use};
+  if (!count->waits_for.empty()) MarkDatabases({}, &answer.in_use);
   for (Count::Said& said : count->said) {
     if (said.keys.empty() && !(count->for_info && is_last_try)) return false;
     const uint64_t keys = median(said.keys);
@@ -280,6 +311,7 @@ void RangeCoordinator::OnCountResponse(const NodeStep& step, NodeId from,
   Count& count = it->second;
   const auto waiting = count.waits_for.find(from);
   if (waiting == count.waits_for.end()) return;
+  if (!count.in_use.empty()) MarkDatabases(response.counts, &count.in_use);
   Reader reader(response.counts);
   for (const auto numbers : {&Count::Said::keys, &Count::Said::expiring}) {
     for (const uint32_t partition : waiting->second) {

@@ -72,6 +72,7 @@ class RangeCoordinator {
     uint32_t first = 0;      // the first partition that may hold keys of the db
     std::vector<Said> said;  // from that partition on
     std::map<NodeId, std::vector<uint32_t>> waits_for;  // the partitions that each node must count
+    std::vector<bool> in_use;  // by database; empty unless the count only lists databases
   };
 
   // The replicas' answers for one key.
@@ -93,6 +94,8 @@ class RangeCoordinator {
   // Moves the cursor to a slot that this node covers. Returns false if none is left.
   bool SkipUncovered(Scan* scan) const;
   std::vector<NodeId> ChooseRun(Scan* scan) const;
+  void PlanCount(Count* count) const;
+  void PlanListOfDatabases(Count* count) const;
   void Begin(const NodeStep& step, Count count);
   // If every partition has a count, answers the client and returns true.
   bool Conclude(const NodeStep& step, Count* count);

@@ -88,6 +88,24 @@ TEST_F(RangeCoordinatorTest, OfADatabaseThatStaysTogetherOnlyOneSlotIsAsked) {
   EXPECT_EQ(count.partitions, partitions);
 }
 
+TEST_F(RangeCoordinatorTest, APeerThatListsNoDatabasesMayUseAnyOfThem) {
+  Set(1, "key", Kind::kValue);
+  const auto count_in_use = [&](std::string_view list) {
+    const CountOperation operation{.for_info = true, .lists_databases = true};
+    At(0, [&](const NodeStep& step) { ranges_.Start(step, 7, operation); });
+    const FrameReader frame(effects_.outbox.FrameOf(effects_.outbox.sends.at(0)));
+    CountRequest request;
+    EXPECT_TRUE(Decode(frame.fields(), &request));
+    At(0, [&](const NodeStep& step) {
+      ranges_.OnCountResponse(step, 2, {.request = request.request, .counts = "\1\5"});
+      ranges_.OnCountResponse(step, 3, {.request = request.request, .counts = list});
+    });
+    return std::ranges::count(std::get<CountAnswer>(effects_.answers.at(0).result).in_use, true);
+  };
+  EXPECT_EQ(count_in_use("\2\5\6"), 3);
+  EXPECT_EQ(count_in_use(""), context_.options.programs.databases);
+}
+
 // With R = 1 this node reads them all by itself, and serves nobody else meanwhile.
 TEST_F(RangeCoordinatorTest, AScanOverManyDeadKeysIsAnsweredPieceByPiece) {
   for (int i = 0; i < 30'000; ++i) Set(1, std::to_string(i), Kind::kTombstone);
