@@ -7,6 +7,7 @@ from capped_ring import MIB, CappedRing
 from cluster import encoded
 
 TOGETHER = "too large together"
+NO_MEMORY = "ERR not enough memory"
 
 
 class WithValues(CappedRing):
@@ -94,14 +95,15 @@ class Repetitions(CappedRing):
 
 class Scripts(CappedRing):
     def test_a_reply(self):
-        self.script_refused("too large", "local s, t = ('x'):rep(1e6), {} "
+        self.script_refused("ERR the reply of the script is too large",
+                            "local s, t = ('x'):rep(1e6), {} "
                             "for i = 1, 4000 do t[i] = s end return t")
 
     def test_a_string(self):
-        self.script_refused("memory|too l", "local s = 'x' while true do s = s .. s end")
+        self.script_refused(NO_MEMORY, "local s = 'x' while true do s = s .. s end")
 
     def test_the_memory_of_lua(self):
-        self.script_refused("memory", "local s, t = ('x'):rep(1e6), {} "
+        self.script_refused(NO_MEMORY, "local s, t = ('x'):rep(1e6), {} "
                             "for i = 1, 4000 do t[i] = i .. s end")
 
     def test_the_keys_of_a_sort(self):
