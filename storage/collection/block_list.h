@@ -2,19 +2,21 @@
 // until one of them changes. So a program can keep a collection's old state for almost nothing, and
 // the engine can tell quickly what a write has changed (docs/internals/collections.md).
 //
-// The blocks stand on shelves. A copy takes a pointer for each shelf. The first change after it
-// copies one block, and the pointers of one shelf. All copies belong to one thread.
+// The list is a B-tree. Blocks stand on shelves, and shelves on higher shelves. A copy takes one
+// pointer. The first change after it copies one block, and the shelves above that block. All copies
+// belong to one thread.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
-#include <utility>
+#include <vector>
 
 #include "storage/collection/element_block.h"
 
@@ -22,26 +24,29 @@ namespace cartwheel {
 
 class BlockList {
  public:
+  // A shelf divides in halves, so a higher list would take billions of blocks.
+  static constexpr size_t kMostHeight = 8;
+
   // The place of one block. Valid until the list changes. The first one is Spot().
   struct Spot {
-    uint32_t shelf = 0;
-    uint32_t block = 0;
+    std::array<uint8_t, kMostHeight> on_shelf = {};  // from the lowest shelf up
     bool operator==(const Spot&) const = default;
   };
 
-  bool empty() const { return shelves_.empty(); }
+  bool empty() const { return root_.node == nullptr; }
   size_t CountBlocks() const;
-  size_t elements() const { return elements_; }
-  size_t bytes() const { return bytes_; }
+  size_t elements() const { return root_.elements; }
+  size_t bytes() const { return root_.bytes; }
+  // The bytes that the allocator holds for the list, including those that copies share.
+  size_t allocated() const { return root_.allocated; }
 
   ElementBlock operator[](Spot spot) const {
-    return ElementBlock(*(*shelves_[spot.shelf].blocks)[spot.block].bytes);
+    const Node* node = root_.node.get();
+    for (size_t level = height_; level-- > 0;) node = node->shelf[spot.on_shelf[level]].node.get();
+    return ElementBlock(node->block);
   }
-  Spot end() const { return {static_cast<uint32_t>(shelves_.size()), 0}; }
-  Spot After(Spot spot) const {
-    if (++spot.block < shelves_[spot.shelf].blocks->size()) return spot;
-    return {spot.shelf + 1, 0};
-  }
+  Spot end() const { return empty() ? Spot() : Spot{{UINT8_MAX}}; }
+  Spot After(Spot spot) const { return Behind(PathTo(spot), spot, 0); }
   Spot Before(Spot spot) const;
   // The last block that does not begin behind the key.
   std::optional<Spot> Search(const ElementKey& key) const;
@@ -54,42 +59,53 @@ class BlockList {
   void Append(std::string block);
   // Replaces one block by any number of them. Leaves out the empty ones.
   void Replace(Spot spot, std::span<std::string> blocks);
-  // Calls edit(std::string*), which must leave an element in the block.
+  // Calls edit(std::string*), which must leave an element in the block, and at most `most_bytes`.
   template <typename Edit>
-  void EditInPlace(Spot spot, const Edit& edit) {
-    Shelf* const shelf = Own(spot.shelf);
-    Held& block = (*shelf->blocks)[spot.block];
-    Forget(shelf, block);
-    if (block.bytes.use_count() > 1) block.bytes = RoomyCopy(*block.bytes);
-    edit(block.bytes.get());
-    Note(shelf, &block);
+  void EditInPlace(Spot spot, size_t most_bytes, const Edit& edit) {
+    const Path<Held> path = OwnShelves(spot);
+    edit(OwnBlock(path[0], most_bytes));
+    for (size_t level = 0; level <= height_; ++level) Summarize(path[level]);
   }
 
  private:
   static constexpr size_t kMostOnShelf = 32;
 
+  struct Node;
+  // A block or a shelf, with a summary of its blocks. So a search need not visit them.
   struct Held {
-    std::shared_ptr<std::string> bytes;
-    // A copy from the block's bytes, so that a search need not visit them.
+    std::shared_ptr<Node> node;
     uint64_t first_order = 0;
     size_t elements = 0;
+    size_t bytes = 0;
+    size_t allocated = 0;
   };
-  using Blocks = absl::InlinedVector<Held, 1>;
-  struct Shelf {
-    std::shared_ptr<Blocks> blocks = std::make_shared<Blocks>();  // never empty
-    size_t elements = 0;
+  // Exactly one of the two is empty.
+  struct Node {
+    std::string block;
+    std::vector<Held> shelf;
   };
+  using Several = absl::InlinedVector<Held, 3>;
+  // By level: a block is at level 0, and the root at `height_`.
+  template <typename MaybeConstHeld>
+  using Path = std::array<MaybeConstHeld*, kMostHeight + 1>;
 
-  // Returns a shelf that no other list shares.
-  Shelf* Own(uint32_t shelf);
-  static std::shared_ptr<std::string> RoomyCopy(const std::string& block);
-  void Note(Shelf* shelf, Held* block);
-  void Forget(Shelf* shelf, const Held& block);
-  void Divide(uint32_t shelf);
+  static Held Hold(Node&& node);
+  static void Summarize(Held* held);
+  // Returns a block that no other list shares, with room for `most_bytes`.
+  static std::string* OwnBlock(Held* held, size_t most_bytes);
 
-  absl::InlinedVector<Shelf, 1> shelves_;
-  size_t elements_ = 0;
-  size_t bytes_ = 0;
+  Path<const Held> PathTo(Spot spot) const;
+  // Like PathTo. No other list shares the shelves on the path.
+  Path<Held> OwnShelves(Spot spot);
+  // The first block behind all that path[level] holds.
+  Spot Behind(const Path<const Held>& path, Spot spot, size_t level) const;
+  // The last block of all that `held` holds. `spot` leads to `held`, which is at that level.
+  static Spot LastIn(const Held* held, Spot spot, size_t level);
+  // Puts `fresh` in the place of path[0]. If `appends`, a divided shelf stays full.
+  void Splice(const Path<Held>& path, Spot spot, Several fresh, bool appends);
+
+  Held root_;  // a block, or a shelf that holds at least two
+  size_t height_ = 0;
 };
 
 }  // namespace cartwheel

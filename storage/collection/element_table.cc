@@ -89,10 +89,10 @@ void ElementTable::PutAt(Place place, const ElementKey& key, std::string_view da
   }
   const ElementBlock block = blocks_[place.block];
   const size_t old_bytes = exists ? ElementBlock::BytesFor(block.At(place.index)) : 0;
-  const bool fits =
-      block.bytes().size() - old_bytes + ElementBlock::BytesFor(element) <= kBlockBytes;
+  const size_t new_size = block.bytes().size() - old_bytes + ElementBlock::BytesFor(element);
+  const bool fits = new_size <= kBlockBytes;
   if (fits && !block.Contains(data) && (exists || !block.Contains(key.rest))) {
-    return blocks_.EditInPlace(place.block, [&](std::string* bytes) {
+    return blocks_.EditInPlace(place.block, new_size, [&](std::string* bytes) {
       exists ? ReplaceIn(bytes, place.index, data) : InsertInto(bytes, place.index, element);
     });
   }
@@ -125,8 +125,10 @@ bool ElementTable::Erase(const ElementKey& key) {
 }
 
 void ElementTable::EraseAt(Place place) {
-  if (blocks_[place.block].count() == 1) return blocks_.Replace(place.block, {});
-  blocks_.EditInPlace(place.block, [&](std::string* bytes) { EraseFrom(bytes, place.index); });
+  const ElementBlock block = blocks_[place.block];
+  if (block.count() == 1) return blocks_.Replace(place.block, {});
+  blocks_.EditInPlace(place.block, block.bytes().size(),
+                      [&](std::string* bytes) { EraseFrom(bytes, place.index); });
   JoinSmall(place.block);
 }
 

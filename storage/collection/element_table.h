@@ -36,6 +36,7 @@ class ElementTable {
   size_t size() const { return blocks_.elements(); }
   bool empty() const { return blocks_.empty(); }
   size_t byte_size() const { return blocks_.bytes(); }
+  size_t allocated() const { return blocks_.allocated(); }
 
   // The first element at or behind the key; end() if there is none.
   Place LowerBound(const ElementKey& key) const;
