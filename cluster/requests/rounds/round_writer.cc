@@ -27,6 +27,8 @@ void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
   // In a cache a missing key gets a tombstone: another replica may still hold a version of it.
   const bool buries = op->cache && !round.AllHave(kReadonly);
   const bool buries_dead = buries && round.RemovesAny();
+  const bool has_receivers = context_->ring->n() > 1 || context_->ring->in_motion() ||
+                             !context_->Replicates(op->slot(), context_->self());
   for (Workspace::Entry& entry : round.workspace.entries()) {
     StoredVersion& version = (*versions)[entry.number];
     const bool has_events = entry.events && !entry.events->empty();
@@ -45,7 +47,8 @@ void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
     if (!entry.changed) {
       const bool sends_all = round.SendsAll(entry.number, entry.events->delta, version.object);
       // A cache drops its copy if a delta does not fit that copy.
-      const bool must_stay = op->cache && !context_->replica.MayEvict(key.db, version.object);
+      const bool must_stay =
+          op->cache && has_receivers && !context_->replica.MayEvict(key.db, version.object);
       if (sends_all || must_stay) entry.events->delta = version.object;
     }
     const Minted minted =
