@@ -29,8 +29,8 @@ uint64_t SumOf(const StorageEngine& engine, const Bucket& bucket) {
   }
   uint64_t sum = 0;
   // If the scan fails, the sum differs. The read that follows the comparison then fails, too.
-  (void)engine.Scan(first, last, [&sum](const Position&, std::string_view image) {
-    sum += HeadOf(image).version_hash;
+  (void)engine.ScanOutlines(first, last, [&sum](const Position&, ScannedRecord& met) {
+    sum += met.LeafShare().version_hash;
     return true;
   });
   return sum;
@@ -44,12 +44,12 @@ std::array<uint64_t, Bucket::kChildren> SumsBelow(const StorageEngine& engine,
     return sums;
   }
   const int shift = 60 - 4 * bucket.depth();
-  (void)engine.Scan(bucket.first(), bucket.last(),
-                    [&](const Position& position, std::string_view image) {
-                      const uint64_t child = position.high >> shift & (Bucket::kChildren - 1);
-                      sums[child] += HeadOf(image).version_hash;
-                      return true;
-                    });
+  (void)engine.ScanOutlines(
+      bucket.first(), bucket.last(), [&](const Position& position, ScannedRecord& met) {
+        const uint64_t child = position.high >> shift & (Bucket::kChildren - 1);
+        sums[child] += met.LeafShare().version_hash;
+        return true;
+      });
   return sums;
 }
 

@@ -78,11 +78,12 @@ void LeafTable::Refine(const StorageEngine& engine) {
   if (!outgrown_) return;
   const uint16_t slot = *std::exchange(outgrown_, std::nullopt);
   Zeroed sums = Allocate(kFineLeavesPerSlot);
-  const auto done = engine.Scan({slot, 0, 0}, {slot, UINT64_MAX, UINT64_MAX},
-                                [&sums](const Position& position, std::string_view image) {
-                                  sums.get()[position.fine_leaf()] += HeadOf(image).version_hash;
-                                  return true;
-                                });
+  const auto done = engine.ScanOutlines({slot, 0, 0}, {slot, UINT64_MAX, UINT64_MAX},
+                                        [&sums](const Position& position, ScannedRecord& met) {
+                                          sums.get()[position.fine_leaf()] +=
+                                              met.LeafShare().version_hash;
+                                          return true;
+                                        });
   if (done) {
     fine_[slot] = std::move(sums);
   } else {
@@ -96,10 +97,11 @@ Result<void> LeafTable::Recount(const StorageEngine& engine, const Position& at)
   const Position first = FirstOfFineLeaf(slot, fine ? at.fine_leaf() : 0);
   const Position last = LastOfFineLeaf(slot, fine ? at.fine_leaf() : kFineLeavesPerSlot - 1);
   std::vector<std::pair<Position, RecordHead>> heads;
-  auto done = engine.Scan(first, last, [&heads](const Position& position, std::string_view image) {
-    heads.emplace_back(position, HeadOf(image));
-    return true;
-  });
+  auto done =
+      engine.ScanOutlines(first, last, [&heads](const Position& position, ScannedRecord& met) {
+        heads.emplace_back(position, met.LeafShare());
+        return true;
+      });
   if (!done) return done;
   if (fine) {
     uint64_t sum = 0;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "storage/collection/open_record.h"
@@ -13,9 +14,24 @@ namespace cartwheel {
 
 class ScannedRecord {
  public:
-  // `open` is the same record, or nullptr. If it is set, `image` is not read.
+  // `open` is the same record, or nullptr. If the engine holds only that form, `image` is empty.
   explicit ScannedRecord(std::string_view image, const OpenRecord* open = nullptr)
       : image_(image), open_(open) {}
+
+  const OpenRecord* open() const { return open_; }
+  // Empty if the engine holds only the open record.
+  std::string_view stored_image() const { return image_; }
+  // About the size of the image.
+  size_t ByteSize() const {
+    return has_image() ? image_.size() : cartwheel::ByteSize(open_->object);
+  }
+  // Encodes all of the record if the engine holds no image.
+  std::string_view Image() {
+    if (has_image()) return image_;
+    return encoded_ = open_->Encode();
+  }
+  // The record's share of the leaf sums. This checks nothing, and costs little.
+  RecordHead LeafShare() const { return has_image() ? HeadOf(image_) : open_->head(); }
 
   // Whether the record claims to hold a value of the db. This checks nothing, and costs little.
   bool HoldsValueOf(uint32_t db) const {
@@ -41,10 +57,13 @@ class ScannedRecord {
   }
 
  private:
+  bool has_image() const { return open_ == nullptr || !image_.empty(); }
+
   const std::string_view image_;
   const OpenRecord* const open_;
   std::optional<RecordView> head_;
   Object outline_;
+  std::string encoded_;
 };
 
 }  // namespace cartwheel

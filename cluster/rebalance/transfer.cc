@@ -112,14 +112,19 @@ void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& r
   constexpr uint64_t kSkippedBytes = 32;
   uint64_t skipped_bytes = 0;
   const SliceTimer timer(context_->options.stopwatch);
-  const StorageEngine::Visitor append = [&](const Position& position, std::string_view image) {
+  const StorageEngine::OutlineVisitor append = [&](const Position& position, ScannedRecord& met) {
     const uint64_t bytes = objects->size() + skipped_bytes;
     if (bytes >= most_bytes || (bytes > 0 && timer.IsOver())) {
       response->more = true;
       response->next = position;
       return false;
     }
+    if (met.open() != nullptr && context_->replica.MayEvict(met.open()->db, met.open()->object)) {
+      skipped_bytes += kSkippedBytes;
+      return true;
+    }
     // A damaged record counts as none: other sources have the key.
+    const std::string_view image = met.Image();
     const auto record = engine.Fetch(image) ? ReadIntact(image) : std::nullopt;
     response->behind = response->behind || !record;
     if (record && context_->replica.MayEvict(*record)) {
@@ -131,7 +136,8 @@ void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& r
   };
   // Returns whether the answer has room for more.
   const auto give = [&](const Position& first, const Position& last) {
-    if (last < from || engine.Scan(std::max(first, from), last, append)) return !response->more;
+    if (last < from || engine.ScanOutlines(std::max(first, from), last, append))
+      return !response->more;
     response->status = TransferStatus::kRefused;
     return false;
   };

@@ -136,12 +136,12 @@ bool LeftOvers::IsHeldAlike(const Leaf& leaf) const {
 bool LeftOvers::Drop(Leaf* leaf, size_t most, Slice* slice) {
   StorageEngine* engine = context_->replica.engine();
   std::vector<Position> places;
-  const auto scanned = engine->Scan(leaf->bucket.first(), leaf->bucket.last(),
-                                    [&](const Position& place, std::string_view) {
-                                      if (places.size() == most) return false;
-                                      places.push_back(place);
-                                      return true;
-                                    });
+  const auto scanned = engine->ScanOutlines(leaf->bucket.first(), leaf->bucket.last(),
+                                            [&](const Position& place, ScannedRecord&) {
+                                              if (places.size() == most) return false;
+                                              places.push_back(place);
+                                              return true;
+                                            });
   if (!scanned) return true;  // the leaf stays until it can be read
   for (const Position& place : places) engine->Drop(place);
   slice->dropped += places.size();

@@ -38,13 +38,15 @@ std::string MissedWrites::Give(const MerkleTree& tree, NodeId peer, const Positi
   if (absence == absences_.end()) return objects;
   absence->second.given = true;
   size_t looked = 0;
-  const auto visit = [&](const Position& position, std::string_view image) {
+  const auto visit = [&](const Position& position, ScannedRecord& met) {
     if (looked++ == kMostRecords || objects.size() >= kMostBytes) {
       response->more = true;
       response->next = position;
       return false;
     }
-    if (image.size() > kMostObjectBytes || !context_->replica.engine()->Fetch(image)) return true;
+    if (met.ByteSize() > kMostObjectBytes) return true;
+    const std::string_view image = met.Image();
+    if (!context_->replica.engine()->Fetch(image)) return true;
     const auto record = ReadIntact(image);
     if (record && IsWrittenSince(*record, absence->second.since_ms)) {
       AppendObject(*record, &objects);
@@ -56,7 +58,8 @@ std::string MissedWrites::Give(const MerkleTree& tree, NodeId peer, const Positi
     if (tree.Sum(TreeLevel::kMissed, entry.index) == entry.sum) continue;
     const Bucket leaf = *Bucket::FromNumber(entry.index);
     // The comparison deals with unreadable records.
-    (void)context_->replica.engine()->Scan(std::max(leaf.first(), from), leaf.last(), visit);
+    (void)context_->replica.engine()->ScanOutlines(std::max(leaf.first(), from), leaf.last(),
+                                                   visit);
     if (response->more) break;
   }
   return objects;

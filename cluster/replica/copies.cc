@@ -37,6 +37,10 @@ bool HoldsValueSince(const Object& object, uint64_t flushed_before) {
 const OpenRecord* Copies::FindOpen(const KeyRef& key, VersionHead* head) {
   const OpenRecord* const open = MayOpen(key) ? engine_->FindOpen(key.position) : nullptr;
   if (open == nullptr || open->db != key.db || open->key != key.bytes) return nullptr;
+  if (floors_.has_stale() && IsStale(key.position, ScannedRecord({}, open))) {
+    Evict(key.position);
+    return nullptr;
+  }
   *head = {open->version_hash, open->sequence, 0};
   return open;
 }
@@ -58,7 +62,7 @@ Result<std::optional<RecordView>> Copies::Find(const KeyRef& key, VersionHead* h
     return Damaged();
   }
   if (record->db != key.db || record->key != key.bytes) return tl::unexpected(Collision(key));
-  if (floors_.has_stale() && IsStale(place, *record)) {
+  if (floors_.has_stale() && IsStale(place, ScannedRecord((*found)->image))) {
     Evict(place);
     return std::nullopt;
   }
@@ -238,7 +242,8 @@ uint64_t Copies::Store(const KeyRef& key, const Object& object, uint64_t hash, u
 uint64_t Copies::Put(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
                      const VersionHead& before, std::string_view encoded) {
   const Position place = key.place();
-  if (object.elements && MayOpen(key) && engine_->FindOpen(place) != nullptr) {
+  if (object.elements && MayOpen(key) &&
+      (engine_->KeepsOpen(ByteSize(object)) || engine_->FindOpen(place) != nullptr)) {
     const auto sequence =
         engine_->PutOpen(place, {hash, mark, key.db, std::string(key.bytes), object});
     if (sequence) return *sequence;

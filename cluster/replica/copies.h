@@ -20,6 +20,7 @@
 #include "cluster/replica/hint_index.h"
 #include "cluster/replica/key_notes.h"
 #include "cluster/replica/miss_notes.h"
+#include "cluster/replica/sweeps.h"
 #include "cluster/replica/values_since_flush.h"
 #include "storage/engine.h"
 #include "storage/object.h"
@@ -126,7 +127,9 @@ class Copies {
   // Under a volatile policy, a value without an expiry must stay. Tombstones may always go.
   bool MayEvict(uint32_t db, const Object& object) const;
   bool MayEvict(const RecordView& record) const;
-  std::optional<RecordView> RecordAt(const Position& position) const;
+  std::optional<KeyOutline> RecordAt(const Position& position) const {
+    return OutlineAt(engine_, position);
+  }
   bool HoldsEvictable(const Position& position) const;
   // A client uses the key.
   void Touch(const KeyRef& key) { engine_->Touch(key.place()); }
@@ -153,12 +156,12 @@ class Copies {
                  const VersionHead& before, std::string_view encoded = {});
   // Accepts a write of that time without storing it. Drops the copy with the hash `replaced`.
   void GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced);
-  bool IsStale(const Position& place, const RecordView& record) const;
+  bool IsStale(const Position& place, ScannedRecord record) const;
   StatusCounters* counters() const { return counters_; }
 
  private:
-  // The bounds on hints and the rules of a cache need the record's bytes.
-  bool MayOpen(const KeyRef& key) const { return key.hint_for == 0 && !is_cache(); }
+  // The bounds on hints need the record's bytes.
+  static bool MayOpen(const KeyRef& key) { return key.hint_for == 0; }
   // Returns the key's open record, if any, and fills its head.
   const OpenRecord* FindOpen(const KeyRef& key, VersionHead* head);
   // Returns the key's intact record, if any, and fills its head. If a large record has over `most`

@@ -28,41 +28,33 @@ bool Copies::MayEvict(const RecordView& record) const {
 bool Copies::HoldsEvictable(const Position& position) const {
   if (!is_cache()) return false;
   const auto record = RecordAt(position);
-  return record && MayEvict(*record);
-}
-
-std::optional<RecordView> Copies::RecordAt(const Position& position) const {
-  const auto found = engine_->Get(position);
-  if (!found || !found->has_value()) return std::nullopt;
-  const auto record = ParseRecord((*found)->image);
-  return record ? std::optional(*record) : std::nullopt;
+  return record && MayEvict(record->key.db, record->object);
 }
 
 void Copies::Evict(const Position& position, std::vector<Key>* evicted) {
-  const auto record = RecordAt(position);
-  Object object;
-  if (record && DecodeOutline(record->outline, &object)) {
+  if (auto record = RecordAt(position)) {
+    auto& [key, object, version_hash] = *record;
     floors_.NoteEvicted(Floors::CellOf(position), object.LatestTime());
-    const auto flushed_before = since_flush_.FlushOf(record->db);
-    if (record->has_value && !AllFlushed(object, flushed_before.value_or(0))) {
+    const auto flushed_before = since_flush_.FlushOf(key.db);
+    if (HoldsValue(object) && !AllFlushed(object, flushed_before.value_or(0))) {
       if (flushed_before) {
         const bool expires = DueOf(object)[DueKind::kExpiry] != kNotDue;
-        since_flush_.Add(record->db, position.slot, -1, -int{expires});
+        since_flush_.Add(key.db, position.slot, -1, -int{expires});
       }
-      Key key{record->db, std::string(record->key)};
       // No sweep will see the key expire, so clients must drop it from their caches now.
-      if (notes_changes_) changes_.push_back({key, ~record->version_hash});
+      if (notes_changes_) changes_.push_back({key, ~version_hash});
       if (evicted != nullptr) evicted->push_back(std::move(key));
     }
   }
   engine_->Drop(position);
 }
 
-bool Copies::IsStale(const Position& place, const RecordView& record) const {
+bool Copies::IsStale(const Position& place, ScannedRecord record) const {
   if (IsHint(place) || floors_.StaleBefore(place) == 0) return false;
-  Object object;
-  return DecodeOutline(record.outline, &object) && MayEvict(record.db, object) &&
-         object.LatestTime() < floors_.StaleBefore(place);
+  const auto& head = record.Head();
+  const Object* const object = head ? record.Outline() : nullptr;
+  return object != nullptr && MayEvict(head->db, *object) &&
+         object->LatestTime() < floors_.StaleBefore(place);
 }
 
 void Copies::GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced) {
@@ -79,7 +71,7 @@ void Copies::GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced) {
 
 void Copies::NoteIfStaying(const KeyRef& key, uint64_t time) {
   const auto record = RecordAt(key.position);
-  if (record && !MayEvict(*record)) {
+  if (record && !MayEvict(record->key.db, record->object)) {
     key_notes_.Add(miss_notes_.NextNumber(), {key.position, time, true});
   }
 }

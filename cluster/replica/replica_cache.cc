@@ -6,7 +6,6 @@
 #include "cluster/replica/ends.h"
 #include "cluster/replica/replica.h"
 #include "storage/collection/merge.h"
-#include "storage/object_outline.h"
 
 namespace cartwheel {
 namespace {
@@ -26,12 +25,12 @@ void Replica::MakeRoom(std::vector<Key>* evicted) {
 
 bool Replica::SweepStale(uint32_t budget, Position* from) {
   std::vector<Position> stale;
-  (void)engine()->Scan(*from, kLastPosition, [&](const Position& position, std::string_view image) {
-    const auto record = ParseRecord(image);
-    if (record && IsStale(position, *record)) stale.push_back(position);
-    *from = position;
-    return --budget > 0;
-  });
+  (void)engine()->ScanOutlines(*from, kLastPosition,
+                               [&](const Position& position, ScannedRecord& met) {
+                                 if (IsStale(position, met)) stale.push_back(position);
+                                 *from = position;
+                                 return --budget > 0;
+                               });
   for (const Position& position : stale) Evict(position);
   return budget == 0;
 }
@@ -69,24 +68,22 @@ VersionHead Replica::KeepLatest(const KeyRef& key, StoredVersion&& current, Obje
 void Replica::TakeKeyNote(const Position& position, uint64_t time) {
   key_notes()->Add(miss_notes()->NextNumber(), {position, time, false});
   const auto record = RecordAt(position);
-  Object object;
-  if (!record || !Caches(record->db) || !DecodeOutline(record->outline, &object)) return;
-  if (object.LatestTime() >= time) return;
+  if (!record || !Caches(record->key.db) || record->object.LatestTime() >= time) return;
   Evict(position);
   floors()->NoteEvicted(Floors::CellOf(position), time);
 }
 
 size_t Replica::DropStaying(uint64_t time) {
   std::vector<Position> doubted;
-  (void)engine()->Scan({}, kLastPosition, [&](const Position& position, std::string_view image) {
-    const auto record = ParseRecord(image);
-    Object object;
-    if (record && Caches(record->db) && DecodeOutline(record->outline, &object) &&
-        !MayEvict(record->db, object) && object.LatestTime() < time) {
-      doubted.push_back(position);
-    }
-    return true;
-  });
+  (void)engine()->ScanOutlines(
+      {}, kLastPosition, [&](const Position& position, ScannedRecord& met) {
+        const auto& record = met.Head();
+        const Object* const object = record && Caches(record->db) ? met.Outline() : nullptr;
+        if (object != nullptr && !MayEvict(record->db, *object) && object->LatestTime() < time) {
+          doubted.push_back(position);
+        }
+        return true;
+      });
   for (const Position& position : doubted) Evict(position);
   return doubted.size();
 }

@@ -35,8 +35,9 @@ bool Scrub::Slice(Effects* effects) {
   uint32_t records = 0;
   uint64_t bytes = 0;
   bool cut_short = false;
-  const auto scanned =
-      replica_->engine()->Scan(from_, last, [&](const Position& position, std::string_view image) {
+  const auto scanned = replica_->engine()->ScanOutlines(
+      from_, last, [&](const Position& position, ScannedRecord& met) {
+        const std::string_view image = met.stored_image();
         if (std::exchange(from_, position) != position) piece_ = 0;
         // Judge the leaves that the scan has passed now. A write may enter them before the next
         // slice.
@@ -49,7 +50,7 @@ bool Scrub::Slice(Effects* effects) {
         if (cut_short) return false;
         ++records;
         bytes += image.size();
-        if (is_intact && Sound(position, image)) return true;
+        if (is_intact && Sound(position, met)) return true;
         damaged_.push_back(position);
         judged_ = false;
         return true;
@@ -84,8 +85,13 @@ bool Scrub::CheckNextPiece(std::string_view image) {
   return true;
 }
 
-bool Scrub::Sound(const Position& position, std::string_view image) {
-  const auto record = ReadOutline(image);
+bool Scrub::Sound(const Position& position, const ScannedRecord& met) {
+  // A record that exists only decoded has no checksum.
+  if (const OpenRecord* const open = met.open(); open != nullptr && met.stored_image().empty()) {
+    sum_ += open->version_hash;
+    return VersionHash(position, open->object) == open->version_hash;
+  }
+  const auto record = ReadOutline(met.stored_image());
   if (!record || !DecodeOutline(record->outline, &object_)) return false;
   // A hint's hash depends on the key's own position, and the hint's position has only part of that.
   if (IsHint(position)) return true;

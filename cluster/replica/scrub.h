@@ -41,7 +41,7 @@ class Scrub {
   // Returns false at the end of a pass.
   bool Slice(Effects* effects);
   bool CheckNextPiece(std::string_view image);
-  bool Sound(const Position& position, std::string_view image);
+  bool Sound(const Position& position, const ScannedRecord& met);
   void EnterLeaf(const Position& position);
   Position PastEmptyLeaves(const Position& from, const Position& position) const;
   void BeginLeaf(const Position& first);

@@ -191,20 +191,20 @@ void ListKeysInSlot(Call& call) {
   SlotKeysState& state = call.StateAs<SlotKeysState>();
   uint32_t looked = 0;
   bool more = false;
-  const auto visit = [&](const Position& position, std::string_view image) {
+  const auto visit = [&](const Position& position, ScannedRecord& met) {
     if (looked++ == kSliceRecords) {
       state.from = position;
       more = true;
       return false;
     }
-    const auto record = ReadOutline(image);
+    const auto& record = met.Head();
     if (record && record->has_value && record->db == call.db()) {
       state.keys.emplace_back(record->key);
     }
     return state.keys.size() < state.count;
   };
   if (state.count > 0) {
-    const auto scanned = call.server().engine->Scan(
+    const auto scanned = call.server().engine->ScanOutlines(
         state.from, Position{state.from.slot, UINT64_MAX, UINT64_MAX}, visit);
     if (!scanned) return call.Error("ERR " + scanned.error().message);
   }

@@ -130,12 +130,12 @@ uint64_t BytesOfCopy(const Server& server) {
     const Position first{ring.FirstSlot(held[i]), 0, 0};
     const Position last{ring.LastSlot(held[i]), UINT64_MAX, UINT64_MAX};
     uint32_t seen = 0;
-    const auto visit = [&](const Position&, std::string_view image) {
+    const auto visit = [&](const Position&, ScannedRecord& met) {
       records += 1;
-      bytes += image.size();
+      bytes += met.ByteSize();
       return ++seen < kSampledRecords;
     };
-    if (!server.engine->Scan(first, last, visit)) break;
+    if (!server.engine->ScanOutlines(first, last, visit)) break;
   }
   if (records == 0) return 0;
   const double mean = static_cast<double>(bytes) / static_cast<double>(records);

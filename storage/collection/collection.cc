@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "base/check.h"
 #include "storage/collection/element_number.h"
@@ -167,24 +166,10 @@ void Collection::InsertBefore(const Cursor& next, std::string_view value) {
 
 // --- all elements
 
-const ElementTable& Collection::Scores() {
-  if (const ElementTable* const scores = object_->elements->FindScores()) return *scores;
-  std::vector<ElementTable::Element> places;
-  places.reserve(Count());
-  // A short script would gain nothing if it gave up after this work.
-  WorkMeter* const meter = meter_ != nullptr && meter_->pauses() ? meter_ : nullptr;
-  object_->elements->ForEach([&](ElementKind kind, const ElementKey& key, const Element& element) {
-    if (kind != kind_ || element.entries.empty()) return;
-    Spend(meter, kReadElementWork);
-    places.push_back({{OrderOfScore(ShownScore(element)), key.rest}, {}});
-  });
-  SortMetered(meter_, &places, [](const auto& a, const auto& b) { return a.key < b.key; });
-  return object_->elements->KeepScores(ElementTable(places));
-}
-
 const ElementTable& Collection::Table(Order order) {
   if (Count() == 0) return nothing_;
-  return order == Order::kScore ? Scores() : *object_->elements->Find(kind_);
+  const Elements& elements = *object_->elements;
+  return order == Order::kScore ? elements.OrderByScore(meter_) : *elements.Find(kind_);
 }
 
 bool Collection::IsBare(const Cursor& cursor) const {

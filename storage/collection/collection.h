@@ -126,7 +126,6 @@ class Collection {
   Element ElementOf(std::string_view name) const;
   std::string_view Shown(const Element& element);
   const ElementTable& Table(Order order);
-  const ElementTable& Scores();
   // The place, or the next one whose element has entries.
   Cursor AtPlace(Order order, const ElementTable& table, ElementTable::Place place);
   bool IsBare(const Cursor& cursor) const;

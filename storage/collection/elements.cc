@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/allocated.h"
 #include "base/check.h"
 #include "storage/collection/element_number.h"
 #include "storage/object.h"
@@ -83,9 +84,20 @@ void Elements::Forget(Group* group, const ElementKey& key, const Element& elemen
   covered_ -= element.cover.empty() ? 0 : 1;
 }
 
-const ElementTable& Elements::KeepScores(ElementTable&& scores) const {
+const ElementTable& Elements::OrderByScore(WorkMeter* meter) const {
+  if (const ElementTable* const scores = FindScores()) return *scores;
+  std::vector<ElementTable::Element> places;
+  places.reserve(Count(ElementKind::kSortedSet));
+  // A short script would gain nothing if it gave up after this work.
+  WorkMeter* const pausing = meter != nullptr && meter->pauses() ? meter : nullptr;
+  ForEach([&](ElementKind kind, const ElementKey& key, const Element& element) {
+    if (kind != ElementKind::kSortedSet || element.entries.empty()) return;
+    Spend(pausing, kReadElementWork);
+    places.push_back({{OrderOfScore(ShownScore(element)), key.rest}, {}});
+  });
+  SortMetered(meter, &places, [](const auto& a, const auto& b) { return a.key < b.key; });
   // Another program may have built this order during our pauses, and may be reading it.
-  if (!*scores_) *scores_ = std::move(scores);
+  if (!*scores_) *scores_ = ElementTable(places);
   return **scores_;
 }
 
@@ -140,6 +152,15 @@ size_t Elements::ByteSize() const {
   size_t bytes = sizeof(Elements) + actors_.size() * sizeof(Actor) +
                  (cover.size() + sibling_cover.size()) * sizeof(DotRun);
   for (const Group& group : groups_) bytes += sizeof(Group) + group.table.byte_size();
+  return bytes;
+}
+
+size_t Elements::Allocated() const {
+  size_t bytes = AllocatedFor(sizeof(Elements)) + AllocatedFor(actors_.size() * sizeof(Actor)) +
+                 (cover.size() + sibling_cover.size()) * sizeof(DotRun) + AllocatedBy(groups_);
+  for (const Group& group : groups_) bytes += group.table.allocated();
+  if (scores_) bytes += AllocatedForShared(sizeof(Scores));
+  if (const ElementTable* const scores = FindScores()) bytes += scores->allocated();
   return bytes;
 }
 

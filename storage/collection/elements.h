@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/work_meter.h"
 #include "storage/causal_context.h"
 #include "storage/collection/element.h"
 #include "storage/collection/element_table.h"
@@ -61,7 +62,8 @@ class Elements {
   // The members of a sorted set by score and name. This order is derived: it is never stored, sent
   // or hashed. Once a reader has built it, all unchanged copies have it, and Set keeps it true.
   const ElementTable* FindScores() const { return scores_ && *scores_ ? &**scores_ : nullptr; }
-  const ElementTable& KeepScores(ElementTable&& scores) const;
+  // Builds the order if it is missing. There must be a sorted set. The meter may be nullptr.
+  const ElementTable& OrderByScore(WorkMeter* meter) const;
 
   // Calls visit(kind, key, element) for all elements.
   template <typename Visit>
@@ -104,6 +106,8 @@ class Elements {
   // For VersionHash: does not depend on how the elements are stored.
   uint64_t Hash() const;
   size_t ByteSize() const;
+  // The bytes that the allocator holds for these elements and their order by score.
+  size_t Allocated() const;
   size_t size() const;
 
   // Grammar:

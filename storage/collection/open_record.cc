@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/allocated.h"
 #include "base/coding.h"
 #include "storage/record.h"
 
@@ -11,6 +12,12 @@ std::string OpenRecord::Encode() const {
   std::string image;
   AppendRecord(version_hash, db, key, object, mark, &image);
   return image;
+}
+
+size_t OpenRecord::Allocated() const {
+  // The context and the siblings are few, so their rough size is enough.
+  const size_t head = ByteSize(object) - object.elements->ByteSize() - sizeof(Object);
+  return AllocatedBy(key) + head + object.elements->Allocated();
 }
 
 std::optional<OpenRecord> DecodeOpenRecord(std::string_view image) {

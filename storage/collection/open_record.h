@@ -1,6 +1,6 @@
 // OpenRecord: the record of a large collection, decoded. An engine may keep it in memory. Reading
-// or writing one element then costs the same in a collection of any size. The engine logs only the
-// change from one version to the next (docs/internals/collections.md).
+// or writing one element then costs the same in a collection of any size. The lmdb engine logs only
+// the change from one version to the next (docs/internals/collections.md).
 //
 //   change := before:fixed64 after:fixed64 mark:fixed64 head:bytes elements
 //
@@ -30,6 +30,8 @@ struct OpenRecord {
   RecordHead head() const { return {version_hash, db, HoldsValue(object), true}; }
   // The record as storage/record.h describes it.
   std::string Encode() const;
+  // The bytes that the allocator holds for the key and the object.
+  size_t Allocated() const;
 };
 
 // Decodes an intact record. Returns nothing if it holds no collection.

@@ -276,7 +276,7 @@ Result<void> Layers::Scan(const Position& first, const Position& last,
 Result<void> Layers::ScanOutlines(const Position& first, const Position& last,
                                   const StorageEngine::OutlineVisitor& visit) const {
   return ScanImages(first, last, [&](const Position& position, std::string_view image) {
-    ScannedRecord record(image, open_.Peek(position));
+    ScannedRecord record(FindAhead(position) != nullptr ? "" : image, open_.Peek(position));
     return visit(position, record);
   });
 }

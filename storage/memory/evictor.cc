@@ -23,6 +23,10 @@ bool IsVolatile(const HeldRecord& record) {
   return record.Is(HeldRecord::kExpires) || record.Is(HeldRecord::kDead);
 }
 
+uint64_t ScoreByExpiry(const Object& object) {
+  return UINT64_MAX - static_cast<uint64_t>(KeyExpiryOf(object));
+}
+
 }  // namespace
 
 void Evictor::Configure(const EvictionSettings& settings) {
@@ -83,10 +87,10 @@ uint64_t Evictor::ScoreOf(const HeldRecord& record) {
     return (uint64_t{UINT8_MAX} - FrequencyOf(record.use())) << 48 | (uint64_t{idle} + 1) * weight;
   }
   if (settings_.policy.order != EvictionOrder::kSoonestExpiry) return idle;
+  if (const OpenRecord* const open = record.open()) return ScoreByExpiry(open->object);
   const auto parsed = ParseRecord(packer_->ImageOf(record, &image_));
   Object object;
-  if (!parsed || !DecodeOutline(parsed->outline, &object)) return UINT64_MAX;
-  return UINT64_MAX - static_cast<uint64_t>(KeyExpiryOf(object));
+  return parsed && DecodeOutline(parsed->outline, &object) ? ScoreByExpiry(object) : UINT64_MAX;
 }
 
 // Each candidate has about the same chance, however the keys are spread over the slots.

@@ -32,13 +32,20 @@ std::string_view PayloadOf(const char* block) {
 
 size_t BlockBytes(size_t payload) { return kLengthAt + VarintLength(payload) + payload; }
 
-// Returns nullptr if the block holds the bytes itself.
-Bytes* AdoptedBy(const char* block) {
-  void* adopted = nullptr;
-  if ((block[kFlagsAt] & HeldRecord::kAdopted) != 0) {
-    std::memcpy(&adopted, PayloadOf(block).data(), sizeof(adopted));
-  }
-  return static_cast<Bytes*>(adopted);
+// Returns the block's pointer, or nullptr if the block lacks the flag.
+template <typename Owned>
+Owned* OwnedBy(const char* block, HeldRecord::Flag flag) {
+  void* owned = nullptr;
+  if ((block[kFlagsAt] & flag) != 0) std::memcpy(&owned, PayloadOf(block).data(), sizeof(owned));
+  return static_cast<Owned*>(owned);
+}
+Bytes* AdoptedBy(const char* block) { return OwnedBy<Bytes>(block, HeldRecord::kAdopted); }
+OpenRecord* OpenIn(const char* block) { return OwnedBy<OpenRecord>(block, HeldRecord::kOpen); }
+
+template <typename Owned>
+HeldRecord Owning(Owned value, HeldRecord::Flag flag) {
+  const void* const owned = std::make_unique<Owned>(std::move(value)).release();
+  return HeldRecord({reinterpret_cast<const char*>(&owned), sizeof(owned)}, flag);
 }
 
 }  // namespace
@@ -51,17 +58,24 @@ HeldRecord::HeldRecord(std::string_view bytes, uint8_t flags)
   std::copy(bytes.begin(), bytes.end(), std::copy(head.begin(), head.end(), block_.get()));
 }
 
-HeldRecord HeldRecord::Adopt(Bytes image) {
-  const void* const adopted = std::make_unique<Bytes>(std::move(image)).release();
-  return HeldRecord({reinterpret_cast<const char*>(&adopted), sizeof(adopted)}, kAdopted);
+HeldRecord HeldRecord::Adopt(Bytes image) { return Owning(std::move(image), kAdopted); }
+
+HeldRecord HeldRecord::Open(OpenRecord&& record) {
+  const Elements& elements = *record.object.elements;
+  if (elements.Find(ElementKind::kSortedSet) != nullptr) elements.OrderByScore(nullptr);
+  return Owning(std::move(record), kOpen);
 }
 
 void HeldRecord::Free::operator()(char* block) const {
   delete AdoptedBy(block);
+  delete OpenIn(block);
   std::allocator<char>().deallocate(block, BlockBytes(PayloadOf(block).size()));
 }
 
+const OpenRecord* HeldRecord::open() const { return OpenIn(block_.get()); }
+
 std::string_view HeldRecord::bytes() const {
+  if (Is(kOpen)) return {};
   const Bytes* const adopted = AdoptedBy(block_.get());
   return adopted != nullptr ? adopted->view() : PayloadOf(block_.get());
 }
@@ -69,6 +83,10 @@ std::string_view HeldRecord::bytes() const {
 Bytes HeldRecord::Share() const { return Is(kAdopted) ? *AdoptedBy(block_.get()) : Bytes(); }
 
 size_t HeldRecord::held() const {
+  if (const OpenRecord* const record = open()) {
+    return AllocatedFor(BlockBytes(sizeof(void*))) + AllocatedFor(sizeof(OpenRecord)) +
+           record->Allocated();
+  }
   const Bytes* const adopted = AdoptedBy(block_.get());
   return AllocatedFor(adopted != nullptr ? adopted->size() : BlockBytes(bytes().size()));
 }

@@ -5,7 +5,8 @@
 //   packed := version_hash:fixed64 node:byte birth:fixed64 counter:varint db:varint key:bytes rest
 //
 // `node` is an index into the packer's list (six bits), and the record's flags (two bits). `rest`
-// is the object from the sibling's time on. `pointer` owns the Bytes of a large record.
+// is the object from the sibling's time on. `pointer` owns the Bytes of a large record, or the
+// OpenRecord of a large collection.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "storage/collection/open_record.h"
 
 namespace cartwheel {
 
@@ -29,17 +31,23 @@ class HeldRecord {
  public:
   enum Flag : uint8_t {
     kPacked = 1,
-    kAdopted = 2,   // the block holds a pointer
+    kAdopted = 2,   // the block holds a pointer to Bytes
     kOfClient = 4,  // neither a hint nor a script
     kExpires = 8,
     kDead = 16,  // it holds no value
+    kOpen = 32,  // the block holds a pointer to an OpenRecord
   };
 
   explicit HeldRecord(std::string_view bytes, uint8_t flags = 0);
   static HeldRecord Adopt(Bytes image);
+  // Builds the order by score now. If a read built it, the record would grow without a write.
+  static HeldRecord Open(OpenRecord&& record);
   // Returns nothing unless the record was adopted.
   Bytes Share() const;
 
+  // nullptr unless the record is open.
+  const OpenRecord* open() const;
+  // Empty if the record is open.
   std::string_view bytes() const;
   // The bytes that the allocator holds for the record.
   size_t held() const;
@@ -62,7 +70,8 @@ class RecordPacker {
   static constexpr size_t kMostBytes = 1024;
 
   HeldRecord Pack(std::string_view image);
-  // Returns the image that Pack was given. A packed record is unpacked into `buffer`.
+  // Returns the image that Pack was given. A packed record is unpacked into `buffer`. An open
+  // record has no image, and gives an empty view.
   std::string_view ImageOf(const HeldRecord& record, std::string* buffer) const;
 
  private:

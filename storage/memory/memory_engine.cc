@@ -30,6 +30,9 @@ MemoryEngine::Map::Place MemoryEngine::Locate(const Position& position) {
 Result<std::optional<Found>> MemoryEngine::Get(const Position& position) {
   const HeldRecord* record = Find(position);
   if (record == nullptr) return std::nullopt;
+  if (record->Is(HeldRecord::kOpen)) {
+    return Found{.image = Encoded(position, *record->open()), .sequence = 0};
+  }
   if (!record->Is(HeldRecord::kPacked)) return Found{.image = record->bytes(), .sequence = 0};
   if (memo_->image.empty()) {
     if (unpacked_used_ == unpacked_.size()) unpacked_.emplace_back();
@@ -38,7 +41,28 @@ Result<std::optional<Found>> MemoryEngine::Get(const Position& position) {
   return Found{.image = memo_->image, .sequence = 0};
 }
 
+const Bytes& MemoryEngine::Encoded(const Position& position, const OpenRecord& open) {
+  Bytes& image = encoded_[position];
+  if (image.empty()) image = open.Encode();
+  return image;
+}
+
+Bytes MemoryEngine::Share(const Position& position) {
+  const HeldRecord* const record = Find(position);
+  if (record == nullptr) return {};
+  return record->Is(HeldRecord::kOpen) ? Encoded(position, *record->open()) : record->Share();
+}
+
+std::optional<uint64_t> MemoryEngine::PutOpen(const Position& position, OpenRecord&& record) {
+  const size_t bytes = ByteSize(record.object);
+  if (!KeepsOpen(FindOpen(position) != nullptr ? 2 * bytes : bytes)) return std::nullopt;
+  const RecordHead head = record.head();
+  const DueTimes due = DueOf(record.object);
+  return Store(position, head, due, HeldRecord::Open(std::move(record)));
+}
+
 Result<void> MemoryEngine::Flush() {
+  encoded_.clear();
   if (unpacked_.size() > kSpareBuffers) unpacked_.resize(kSpareBuffers);
   unpacked_used_ = 0;
   memo_.reset();
@@ -54,39 +78,44 @@ bool MemoryEngine::IsLazy(const Position& position, const RecordHead& old,
 }
 
 DueTimes MemoryEngine::Retire(const Position& position, const HeldRecord& record,
-                              const RecordHead& next) {
+                              const RecordHead& next, size_t shared) {
+  const OpenRecord* const open = record.open();
+  if (open != nullptr) encoded_.erase(position);
   std::string buffer;
   const std::string_view known = std::exchange(memo_->image, {});
   const std::string_view image = known.empty() ? packer_.ImageOf(record, &buffer) : known;
-  const RecordHead old = HeadOf(image);
+  const RecordHead old = open != nullptr ? open->head() : HeadOf(image);
   leaves_.Replace(position, old, next);
-  if (record.bytes().size() >= Bytes::kLarge && IsLazy(position, old, next)) ++lazily_freed_;
+  const size_t held = record.held();
+  const bool frees_much =
+      open != nullptr ? held >= shared + Bytes::kLarge : image.size() >= Bytes::kLarge;
+  if (frees_much && IsLazy(position, old, next)) ++lazily_freed_;
   // The image has ended with its record, so its buffer is free.
   if (!known.empty()) --unpacked_used_;
-  image_bytes_ -= record.held();
+  held_bytes_ -= held;
   evictor_.Count(position.slot, record, -1);
   if (oversized_ == position) oversized_.reset();
-  const DueTimes due = due_.empty() ? DueTimes() : DueOf(image);
+  DueTimes due;
+  if (!due_.empty()) due = open != nullptr ? DueOf(open->object) : DueOf(image);
   expiring_.Note(position, old, due, -1);
   return due;
 }
 
-uint64_t MemoryEngine::Store(const Position& position, std::string_view image,
+uint64_t MemoryEngine::Store(const Position& position, const RecordHead& head, const DueTimes& due,
                              HeldRecord&& record) {
-  const RecordHead head = HeadOf(image);
-  const DueTimes due = DueOf(image);
   new_due_.Lower(due);
   expiring_.Note(position, head, due, 1);
   const auto place = Locate(position);
   const size_t held = record.held();
   if (!IsHint(position) && head.db < options_.evictable_dbs) record.Set(HeldRecord::kOfClient);
   if (!head.has_value) record.Set(HeldRecord::kDead);
-  image_bytes_ += held;
+  held_bytes_ += held;
   evictor_.Count(position.slot, record, 1);
   HeldRecord* const old = records_.At(place, position);
   record.set_use(old == nullptr || old->Is(HeldRecord::kDead) ? evictor_.FirstUse() : old->use());
   if (old != nullptr) {
-    due_.Replace(position, Retire(position, *old, head), due);
+    const size_t shared = record.Is(HeldRecord::kOpen) ? held : 0;
+    due_.Replace(position, Retire(position, *old, head, shared), due);
     *old = std::move(record);
   } else {
     leaves_.Replace(position, {}, head);
@@ -112,10 +141,19 @@ uint64_t MemoryEngine::Drop(const Position& position) {
 
 Result<void> MemoryEngine::Scan(const Position& first, const Position& last,
                                 const Visitor& visit) const {
+  return ScanOutlines(first, last, [&visit](const Position& position, ScannedRecord& met) {
+    return visit(position, met.Image());
+  });
+}
+
+Result<void> MemoryEngine::ScanOutlines(const Position& first, const Position& last,
+                                        const OutlineVisitor& visit) const {
   std::string buffer;
   for (auto cursor = records_.Seek(first, last.slot); cursor.valid(); cursor.Next()) {
     const Position position = cursor.position();
-    if (position > last || !visit(position, packer_.ImageOf(cursor.value(), &buffer))) break;
+    if (position > last) break;
+    ScannedRecord met(packer_.ImageOf(cursor.value(), &buffer), cursor.value().open());
+    if (!visit(position, met)) break;
   }
   return {};
 }
@@ -148,7 +186,7 @@ std::optional<Position> MemoryEngine::NextVictim() {
 }
 
 uint64_t MemoryEngine::memory_bytes() const {
-  return image_bytes_ + records_.size() * kMapBytesPerRecord + due_.held();
+  return held_bytes_ + records_.size() * kMapBytesPerRecord + due_.held();
 }
 
 EngineStats MemoryEngine::stats() const {

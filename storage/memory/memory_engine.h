@@ -1,9 +1,12 @@
 // MemoryEngine: keeps records in an ordered map, and nothing on a disk. An applied write counts as
 // stored. Past max_bytes it names victims for its caller to evict. If the policy leaves none, new
 // values are refused. Tombstones and drops are still allowed. One thread.
+//
+// A large collection is open from its write on, and has no image. Get and Scan must encode it.
 #pragma once
 
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,6 +25,7 @@ namespace cartwheel {
 struct MemoryOptions {
   uint64_t max_bytes = 0;               // of records as really held; 0: no bound
   uint32_t evictable_dbs = UINT32_MAX;  // the databases from this one on are never evicted
+  size_t opens_from_bytes = 4096;       // an open collection closes below half of this
 };
 
 class MemoryEngine final : public StorageEngine {
@@ -32,22 +36,28 @@ class MemoryEngine final : public StorageEngine {
 
   Result<std::optional<Found>> Get(const Position& position) override;
   uint64_t Put(const Position& position, std::string_view image) override {
-    return Store(position, image, packer_.Pack(image));
+    return Store(position, HeadOf(image), DueOf(image), packer_.Pack(image));
   }
   uint64_t PutLarge(const Position& position, RecordDraft&& draft) override {
     const Bytes& image = draft.Finish();
-    return Store(position, image, HeldRecord::Adopt(image));
+    return Store(position, HeadOf(image), DueOf(image), HeldRecord::Adopt(image));
   }
-  Bytes Share(const Position& position) override {
+  Bytes Share(const Position& position) override;
+  // Only a write opens a record, so KeepOpen does nothing. A read must not pass `max_bytes`.
+  bool KeepsOpen(size_t bytes) const override { return bytes >= options_.opens_from_bytes; }
+  const OpenRecord* FindOpen(const Position& position) override {
     const HeldRecord* const record = Find(position);
-    return record == nullptr ? Bytes() : record->Share();
+    return record == nullptr ? nullptr : record->open();
   }
+  std::optional<uint64_t> PutOpen(const Position& position, OpenRecord&& record) override;
   uint64_t Drop(const Position& position) override;
   Result<void> Flush() override;
   Sequences sequences() const override { return {applied_, applied_, applied_}; }
   void SyncSoon(uint64_t) override {}
   Result<void> Scan(const Position& first, const Position& last,
                     const Visitor& visit) const override;
+  Result<void> ScanOutlines(const Position& first, const Position& last,
+                            const OutlineVisitor& visit) const override;
   Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override {
     due_.Scan(kind, after, visit);
     return {};
@@ -89,9 +99,14 @@ class MemoryEngine final : public StorageEngine {
   // follows a read of the same position does not search again.
   Map::Place Locate(const Position& position);
   HeldRecord* Find(const Position& position) { return records_.At(Locate(position), position); }
-  uint64_t Store(const Position& position, std::string_view image, HeldRecord&& record);
+  // The image lasts until the record changes or the turn ends.
+  const Bytes& Encoded(const Position& position, const OpenRecord& open);
+  uint64_t Store(const Position& position, const RecordHead& head, const DueTimes& due,
+                 HeldRecord&& record);
   // The record goes, and one with this head takes its place. Returns its due times.
-  DueTimes Retire(const Position& position, const HeldRecord& record, const RecordHead& next);
+  // The successor may share `shared` bytes of the record's memory.
+  DueTimes Retire(const Position& position, const HeldRecord& record, const RecordHead& next,
+                  size_t shared = 0);
   bool IsLazy(const Position& position, const RecordHead& old, const RecordHead& next) const;
   bool IsOver() const { return options_.max_bytes != 0 && memory_bytes() >= options_.max_bytes; }
   uint64_t memory_bytes() const;
@@ -107,11 +122,12 @@ class MemoryEngine final : public StorageEngine {
   std::optional<Position> oversized_;  // a record that alone is past the bound
   std::deque<std::string> unpacked_;   // images that Get returned in this turn, and spare buffers
   size_t unpacked_used_ = 0;
-  std::optional<Position> victim_;  // the last one that NextVictim named
+  std::map<Position, Bytes> encoded_;  // open records that Get returned in this turn
+  std::optional<Position> victim_;     // the last one that NextVictim named
   LazyFree lazy_;
   uint64_t lazily_freed_ = 0;
   uint64_t applied_ = 0;
-  uint64_t image_bytes_ = 0;
+  uint64_t held_bytes_ = 0;
   uint64_t hints_ = 0;  // how many records are hints
 
   struct Memo {

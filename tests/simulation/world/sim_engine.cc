@@ -38,11 +38,14 @@ const OpenRecord* SimEngine::FindOpen(const Position& position) {
 
 std::optional<uint64_t> SimEngine::PutOpen(const Position& position, OpenRecord&& record) {
   const OpenRecord* const old = FindOpen(position);
-  if (old == nullptr) return std::nullopt;
-  std::string change;
-  CHECK(EncodeChange(*old, record, SIZE_MAX, &change));
-  auto stored = DecodeOpenRecord(Written(position));
-  CHECK(stored && ApplyChange(change, &*stored) && stored->object == record.object);
+  if (old == nullptr && !opens_at_write_) return std::nullopt;
+  auto stored = DecodeOpenRecord(old != nullptr ? std::string(Written(position)) : record.Encode());
+  if (old != nullptr) {
+    std::string change;
+    CHECK(EncodeChange(*old, record, SIZE_MAX, &change));
+    CHECK(stored && ApplyChange(change, &*stored));
+  }
+  CHECK(stored && stored->object == record.object);
   record.sequence = Put(position, stored->Encode());
   KeepOpen(position, std::move(record));
   return applied_;
@@ -80,6 +83,16 @@ Result<void> SimEngine::Scan(const Position& first, const Position& last,
     if (!visit(it->first, it->second.image)) break;
   }
   return {};
+}
+
+Result<void> SimEngine::ScanOutlines(const Position& first, const Position& last,
+                                     const OutlineVisitor& visit) const {
+  return Scan(first, last, [&](const Position& position, std::string_view image) {
+    const auto open = open_.find(position);
+    ScannedRecord met =
+        open == open_.end() ? ScannedRecord(image) : ScannedRecord({}, &open->second);
+    return visit(position, met);
+  });
 }
 
 Result<void> SimEngine::ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const {

@@ -50,6 +50,9 @@ class SimEngine : public StorageEngine {
   void SyncSoon(uint64_t sequence) override { wanted_ = std::max(wanted_, sequence); }
   Result<void> Scan(const Position& first, const Position& last,
                     const Visitor& visit) const override;
+  // An open record shows no image, as in the memory engine.
+  Result<void> ScanOutlines(const Position& first, const Position& last,
+                            const OutlineVisitor& visit) const override;
   // A damaged record keeps its entries until it is dropped or replaced.
   Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override;
   DueTimes& new_due() override { return new_due_; }
@@ -75,6 +78,8 @@ class SimEngine : public StorageEngine {
   // Changes a byte of a synced record, which `choice` selects. Returns nothing if there is none.
   std::optional<Position> Flip(uint64_t choice);
   void set_victim(const Position& position) { victim_ = position; }
+  // As in the memory engine, a write opens a collection. Otherwise only a read does.
+  void set_opens_at_write(bool opens) { opens_at_write_ = opens; }
   void set_full(bool full) { full_ = full; }
   // Copies the disk as it is now.
   void Copy() { copy_ = contents_; }
@@ -143,6 +148,7 @@ class SimEngine : public StorageEngine {
   DueTimes new_due_;
   std::optional<Position> victim_;
   bool full_ = false;
+  bool opens_at_write_ = false;
   bool dropped_damaged_ = false;
   PutObserver observer_;
   PutObserver drop_observer_;

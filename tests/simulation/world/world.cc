@@ -69,6 +69,8 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     o.evicts = options.evicts;
     o.mode = options.mode;
     o.has_turns = true;
+    // The other nodes of a cache also hold collections as images.
+    n.engine.set_opens_at_write(options.evicts != Evicts::kNothing && i % 2 == 0);
     n.engine.set_put_observer([this, i](const Position& position, std::string_view image) {
       observer_->OnPut(i, position, image);
     });
