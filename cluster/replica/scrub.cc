@@ -13,7 +13,7 @@ namespace cartwheel {
 void Scrub::Tick(const Now& now, Effects* effects) {
   if (now.mono_us < next_us_) return;
   const bool is_read = ticket_.IsReady(replica_->engine(), [this] {
-    return std::vector<Stretch>{{from_, LastOfSlice(), kSliceRecords + 1, kSliceBytes, piece_}};
+    return std::vector<Stretch>{{from_, LastOfSlice(), kSliceRecords, kSliceBytes, piece_}};
   });
   next_us_ = now.mono_us + 5 * ReadTicket::kPollUs;
   if (is_read) next_us_ = now.mono_us + (Slice(effects) ? kSlicePauseUs : kPassPauseUs);

@@ -229,7 +229,7 @@ std::shared_ptr<const ObjectBuffer> Layers::Settle(bool keep) {
 template <typename Visit>
 Result<void> Layers::ScanImages(const Position& first, const Position& last,
                                 const Visit& visit) const {
-  auto tree = tree_->Seek(first);
+  auto tree = tree_->Seek(first, last);
   if (!tree) return tl::unexpected(tree.error());
   Tree::Cursor& stored = **tree;
   auto fresh = active_->Seek(first, last.slot);

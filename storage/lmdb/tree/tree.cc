@@ -275,7 +275,9 @@ void Tree::ReadAhead(const Stretch& stretch) {
     MDB_val key = first.value();
     MDB_val value;
     uint64_t bytes = 0;
-    for (uint32_t i = 0; i < stretch.most_records && bytes < stretch.most_bytes; ++i) {
+    const uint32_t most = stretch.first == stretch.last ? 0 : stretch.most_records;
+    for (uint64_t i = 0, before = 0; i <= most && before < stretch.most_bytes; ++i) {
+      before = bytes;
       if (mdb_cursor_get(cursor, &key, &value, i == 0 ? MDB_SET_RANGE : MDB_NEXT) != 0) return;
       if (key.mv_size != kPositionBytes) return;
       if (DecodePosition(static_cast<const char*>(key.mv_data)) > stretch.last) return;
@@ -372,13 +374,14 @@ uint64_t Tree::FreeBytes() const {
   return pages * stat.ms_psize;
 }
 
-Result<std::unique_ptr<Tree::Cursor>> Tree::Seek(const Position& first) {
+Result<std::unique_ptr<Tree::Cursor>> Tree::Seek(const Position& first, const Position& last) {
   if (auto done = BeginRead(); !done) return tl::unexpected(done.error());
   MDB_cursor* opened = nullptr;
   const int error = mdb_cursor_open(handles_->read, handles_->DatabaseOf(first), &opened);
   if (error != 0) return handles_->Fail("cannot read", error);
   std::unique_ptr<Cursor> cursor(new Cursor(handles_->path, opened));
   PositionKey key(first);
+  cursor->last_ = last;
   if (auto done = cursor->Move(MDB_SET_RANGE, {key.bytes, kPositionBytes}); !done) {
     return tl::unexpected(done.error());
   }
@@ -395,12 +398,14 @@ Result<void> Tree::Cursor::Move(int operation, std::string_view start) {
   const int error = Guarded([&] {
     const int found = mdb_cursor_get(static_cast<MDB_cursor*>(cursor_), &key, &value,
                                      static_cast<MDB_cursor_op>(operation));
-    if (found == 0) ReadFirstPages(ViewOf(value));
-    return found;
+    if (found != 0 || key.mv_size != kPositionBytes) return found;
+    position_ = DecodePosition(static_cast<const char*>(key.mv_data));
+    if (position_ > last_) return MDB_NOTFOUND;
+    ReadFirstPages(ViewOf(value));
+    return 0;
   });
   valid_ = error == 0 && key.mv_size == kPositionBytes;
   if (valid_) {
-    position_ = DecodePosition(static_cast<const char*>(key.mv_data));
     image_ = ViewOf(value);
     return {};
   }

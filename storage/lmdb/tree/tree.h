@@ -77,7 +77,7 @@ class Tree {
   // first result has them all. Otherwise the rest comes with the steps of IndexSome.
   ExpiryChanges TakeIndexedExpiries();
 
-  // Reads on from a position in order. Lives within one turn.
+  // Reads a range of positions in order, and no record behind it. Lives within one turn.
   class Cursor {
    public:
     ~Cursor();
@@ -96,15 +96,17 @@ class Tree {
     const std::string& path_;
     void* cursor_;
     bool valid_ = false;
+    Position last_;
     Position position_;
     std::string_view image_;
   };
-  Result<std::unique_ptr<Cursor>> Seek(const Position& first);
+  Result<std::unique_ptr<Cursor>> Seek(const Position& first, const Position& last);
 
   // The free bytes within the file. LMDB uses them before the file grows. Any thread.
   uint64_t FreeBytes() const;
 
-  // Brings the records' pages into the page cache, as far as they can be read. Any thread.
+  // Brings the records' pages into the page cache, as far as they can be read. A scan that stops at
+  // a bound has met the next record, so that comes too. Any thread.
   void ReadAhead(const Stretch& stretch);
 
   // The checkpoint thread.

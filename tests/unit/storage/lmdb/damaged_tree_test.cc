@@ -63,7 +63,7 @@ void ReadAll(Tree* tree, Tally* seen) {
       seen->wrong += **found == RecordOf(i) ? 0 : 1;
     }
   }
-  auto cursor = tree->Seek({0, 0, 0});
+  auto cursor = tree->Seek({0, 0, 0}, kLastPosition);
   if (!cursor) {
     ++seen->errors;
     return;
