@@ -8,9 +8,51 @@
 
 namespace cartwheel {
 
+MerkleTree AntiEntropy::TreeWith(NodeId peer) const {
+  return {context_->replica.engine(), &*context_->ring, context_->self(), peer};
+}
+
 // --- answering others ---
 
 void AntiEntropy::OnTreeRequest(const NodeStep& step, NodeId from, const TreeRequest& request) {
+  questions_[from] = {request, std::string(request.entries),
+                      step.now.mono_us + context_->timeouts.ReplicaUs(), ReadsFor(from, request)};
+  AnswerQuestions(step);
+}
+
+BucketReads AntiEntropy::ReadsFor(NodeId from, const TreeRequest& request) const {
+  BucketReads reads;
+  const TreeLevel level = request.level;
+  if (level < TreeLevel::kBucket || request.placement != context_->placement()) return reads;
+  if (level == TreeLevel::kMissed && !missed_.HasAnyFor(from)) return reads;
+  const auto entries = ReadTreeEntries(request.entries);
+  if (!entries) return reads;
+  const MerkleTree tree = TreeWith(from);
+  const size_t records = level == TreeLevel::kLeaf ? kMaxLeafVersions : BucketReads::kWholeLeaf;
+  for (const TreeEntry& entry : *entries) {
+    const auto bucket = Bucket::FromNumber(entry.index);
+    if (!bucket || (level == TreeLevel::kBucket && tree.IsAboveLeaves(*bucket))) continue;
+    reads.Add(*bucket, records, request.from);
+  }
+  return reads;
+}
+
+void AntiEntropy::AnswerQuestions(const NodeStep& step) {
+  for (auto at = questions_.begin(); at != questions_.end();) {
+    TreeQuestion& question = at->second;
+    const bool is_read = question.reads.AreDone(context_->replica.engine());
+    if (!is_read && step.now.mono_us < question.deadline_us) {
+      ++at;
+      continue;
+    }
+    question.request.entries = question.entries;
+    AnswerTreeRequest(step, at->first, question.request);
+    at = questions_.erase(at);
+  }
+  questions_us_ = questions_.empty() ? kNever : step.now.mono_us + BucketReads::kPollUs;
+}
+
+void AntiEntropy::AnswerTreeRequest(const NodeStep& step, NodeId from, const TreeRequest& request) {
   TreeResponse response;
   response.request = request.request;
   if (request.placement != context_->placement()) {
@@ -44,7 +86,7 @@ void AntiEntropy::OnTreeRequest(const NodeStep& step, NodeId from, const TreeReq
 // Returns the level below each tree node whose sum differs. Refuses if this node cannot read.
 std::string AntiEntropy::GroupsBelow(NodeId from, const TreeRequest& request, bool* understood,
                                      TreeResponse* response) {
-  const MerkleTree tree(context_->replica.engine(), &*context_->ring, context_->self(), from);
+  const MerkleTree tree = TreeWith(from);
   std::string groups;
   const auto entries = ReadTreeEntries(request.entries);
   *understood = entries.has_value();
@@ -221,12 +263,13 @@ void AntiEntropy::StartRepair(const NodeStep& step, uint64_t client) {
 
 void AntiEntropy::Tick(const NodeStep& step) {
   sender_.Tick(step);
+  AnswerQuestions(step);
   if (comparison_) comparison_->Tick(step);
   GoOn(step);
 }
 
 int64_t AntiEntropy::NextDeadline() const {
-  const int64_t next = std::min(sender_.NextDeadline(), unsynced_us_);
+  const int64_t next = std::min({sender_.NextDeadline(), unsynced_us_, questions_us_});
   if (comparison_) return std::min(next, comparison_->NextDeadline());
   if (repair_) return std::min(next, repair_->next_us);
   int64_t begin_us = regular_us_;

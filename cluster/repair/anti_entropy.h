@@ -9,10 +9,12 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
+#include "cluster/repair/bucket_reads.h"
 #include "cluster/repair/comparison.h"
 #include "cluster/repair/missed_writes.h"
 #include "cluster/repair/object_sender.h"
@@ -71,6 +73,13 @@ class AntiEntropy {
     NodeId from = 0;
     uint64_t request = 0;
   };
+  // A peer's TreeRequest, whose buckets a thread reads.
+  struct TreeQuestion {
+    TreeRequest request;
+    std::string entries;      // of the request
+    int64_t deadline_us = 0;  // the asker would soon give up, so the loop then reads the rest
+    BucketReads reads;
+  };
 
   // A comparison with an equal peer costs a few bytes, and the sums of all shared partitions.
   static constexpr int64_t kGossipIntervalsBetween = 3;
@@ -84,6 +93,11 @@ class AntiEntropy {
   static constexpr int64_t kNever = INT64_MAX;
 
   int64_t GossipIntervalUs() const { return context_->options.gossip_interval_ms * 1000; }
+  MerkleTree TreeWith(NodeId peer) const;
+  BucketReads ReadsFor(NodeId from, const TreeRequest& request) const;
+  // Answers the questions whose buckets are read.
+  void AnswerQuestions(const NodeStep& step);
+  void AnswerTreeRequest(const NodeStep& step, NodeId from, const TreeRequest& request);
   std::string GroupsBelow(NodeId from, const TreeRequest& request, bool* understood,
                           TreeResponse* response);
   // If the peer is already due, keeps the earlier time.
@@ -118,7 +132,9 @@ class AntiEntropy {
   NodeId last_regular_peer_ = 0;
   NodeId guest_ = 0;  // the peer whose comparison found differences here
   int64_t guest_us_ = INT64_MIN / 2;
-  std::map<uint64_t, Fetch> fetches_;  // by the sender's job
+  std::map<uint64_t, Fetch> fetches_;         // by the sender's job
+  std::map<NodeId, TreeQuestion> questions_;  // a peer waits for one answer at a time
+  int64_t questions_us_ = kNever;             // when to check questions_ again
 };
 
 }  // namespace cartwheel

@@ -115,8 +115,48 @@ void Comparison::OnTreeResponse(const NodeStep& step, const TreeResponse& respon
   }
   slowest_us_ = std::max(slowest_us_, step.now.mono_us - asked_us_);
   if (asked_level_ == TreeLevel::kMissed) return TakeMissed(step, response);
+  held_ = HeldResponse{response, std::string(response.groups), ReadsFor(response)};
+  CompareWhenRead(step);
+}
+
+// The walk reads a leaf once, when it finds that the leaf differs. That serves all later steps
+// within the leaf.
+BucketReads Comparison::ReadsFor(const TreeResponse& response) const {
+  BucketReads reads;
+  const auto groups =
+      asked_level_ < TreeLevel::kSlot ? std::nullopt : ReadTreeGroups(response.groups);
+  if (!groups) return reads;
+  const MerkleTree tree = Tree();
+  for (const TreeGroup& group : *groups) {
+    if (!std::binary_search(asked_.begin(), asked_.end(), group.index)) break;
+    if (asked_level_ != TreeLevel::kSlot) {
+      const Bucket bucket = *Bucket::FromNumber(group.index);
+      if (!tree.IsAboveLeaves(bucket)) continue;
+      if (asked_level_ == TreeLevel::kLeaf) {
+        reads.Add(bucket, kMaxLeafVersions,
+                  (phase_ == ComparePhase::kConfirming ? confirm_ : look_).from);
+        continue;
+      }
+    }
+    const auto children = DifferingChildren(group);
+    if (!children) break;
+    for (const DifferingChild& child : *children) {
+      const Bucket bucket = *Bucket::FromNumber(child.index);
+      reads.Add(bucket,
+                tree.IsAboveLeaves(bucket) ? MerkleTree::kFewRecords : BucketReads::kWholeLeaf);
+    }
+  }
+  return reads;
+}
+
+void Comparison::CompareWhenRead(const NodeStep& step) {
+  due_us_ = step.now.mono_us + BucketReads::kPollUs;
+  if (!held_->reads.AreDone(context_->replica.engine())) return;
+  TreeResponse& response = held_->response;
+  response.groups = held_->groups;
   const bool understood = asked_level_ == TreeLevel::kLeaf ? CompareLeaves(response, LeavesInHand())
                                                            : CompareInner(response);
+  held_.reset();
   if (!understood) {
     ++context_->counters.messages_bad;
     return End(ComparisonState::kFailed);
@@ -124,24 +164,34 @@ void Comparison::OnTreeResponse(const NodeStep& step, const TreeResponse& respon
   if (state_ == ComparisonState::kRunning) GoOn(step);
 }
 
+std::optional<std::vector<Comparison::DifferingChild>> Comparison::DifferingChildren(
+    const TreeGroup& group) const {
+  const MerkleTree tree = Tree();
+  const bool brief = phase_ == ComparePhase::kMissed;  // the full comparison finds the rest
+  const std::vector<uint64_t> children = tree.Children(asked_level_, group.index);
+  const std::vector<uint64_t> mine = tree.SumsBelow(asked_level_, group.index);
+  const auto theirs = ReadSums(group.below, children.size(), brief);
+  if (!theirs) return std::nullopt;
+  std::vector<DifferingChild> differing;
+  for (size_t i = 0; i < children.size(); ++i) {
+    if (Abridge(mine[i], brief) != (*theirs)[i]) differing.push_back({children[i], (*theirs)[i]});
+  }
+  return differing;
+}
+
 bool Comparison::CompareInner(const TreeResponse& response) {
   const auto groups = ReadTreeGroups(response.groups);
   if (!groups) return false;
   const MerkleTree tree = Tree();
   const bool above_buckets = asked_level_ < TreeLevel::kSlot;
-  const bool brief = phase_ == ComparePhase::kMissed;  // the full comparison finds the rest
   std::vector<uint64_t> found;
   for (const TreeGroup& group : *groups) {
     if (!std::binary_search(asked_.begin(), asked_.end(), group.index)) return false;
-    const std::vector<uint64_t> children = tree.Children(asked_level_, group.index);
-    const std::vector<uint64_t> mine = tree.SumsBelow(asked_level_, group.index);
-    const auto theirs = ReadSums(group.below, children.size(), brief);
-    if (!theirs) return false;
-    for (size_t i = 0; i < children.size(); ++i) {
-      if (Abridge(mine[i], brief) == (*theirs)[i]) continue;
-      const bool leaf =
-          !above_buckets && IsLeaf(tree, *Bucket::FromNumber(children[i]), (*theirs)[i]);
-      leaf ? look_.leaves.push_back(children[i]) : found.push_back(children[i]);
+    const auto children = DifferingChildren(group);
+    if (!children) return false;
+    for (const auto& [index, theirs] : *children) {
+      const bool leaf = !above_buckets && IsLeaf(tree, *Bucket::FromNumber(index), theirs);
+      leaf ? look_.leaves.push_back(index) : found.push_back(index);
     }
   }
   look_.from = {};
@@ -172,7 +222,7 @@ void Comparison::TakeMissed(const NodeStep& step, const TreeResponse& response) 
     look_.leaves.pop_front();
   }
   // The peer's objects obey the rate, as this node's own do.
-  due_us_ = step.now.mono_us + sender_->limit().CostUs(response.groups.size());
+  due_us_ = std::max(step.now.mono_us, asked_us_ + sender_->limit().CostUs(response.groups.size()));
 }
 
 // Compares the leaves as far as both nodes' lists reach.
@@ -313,6 +363,7 @@ void Comparison::OnSent(const NodeStep& step, const ObjectSender::Ended& sent) {
 
 void Comparison::Tick(const NodeStep& step) {
   if (state_ != ComparisonState::kRunning || step.now.mono_us < due_us_) return;
+  if (held_) return CompareWhenRead(step);
   const bool pauses =
       phase_ == ComparePhase::kWaiting || (phase_ == ComparePhase::kMissed && !waits_for_answer_);
   if (!pauses) return End(ComparisonState::kFailed);

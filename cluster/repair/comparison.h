@@ -13,10 +13,12 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "cluster/context/node_context.h"
 #include "cluster/messages/messages.h"
+#include "cluster/repair/bucket_reads.h"
 #include "cluster/repair/merkle_tree.h"
 #include "cluster/repair/object_sender.h"
 
@@ -72,6 +74,17 @@ class Comparison {
     std::deque<uint64_t> leaves;  // numbers of buckets
     Position from;                // earlier positions are compared
   };
+  // A tree node whose sum differs.
+  struct DifferingChild {
+    uint64_t index = 0;
+    uint64_t theirs = 0;  // the peer's sum
+  };
+  // The peer's answer, whose buckets a thread reads.
+  struct HeldResponse {
+    TreeResponse response;
+    std::string groups;  // of the response
+    BucketReads reads;
+  };
 
   static constexpr size_t kMaxSuspects = 16384;
   static constexpr uint32_t kMaxSlotsBelow = 4096;
@@ -89,6 +102,10 @@ class Comparison {
   bool AskNext(const NodeStep& step);
   void Ask(const NodeStep& step, TreeLevel level, const std::deque<uint64_t>& indexes,
            size_t at_most, const Position& from);
+  BucketReads ReadsFor(const TreeResponse& response) const;
+  void CompareWhenRead(const NodeStep& step);
+  // Nothing if the group is malformed.
+  std::optional<std::vector<DifferingChild>> DifferingChildren(const TreeGroup& group) const;
   bool CompareInner(const TreeResponse& response);
   bool CompareLeaves(const TreeResponse& response, LeafQueue* queue);
   // Whether the walk stops dividing a bucket that differs. `theirs` is the peer's sum of it.
@@ -115,6 +132,7 @@ class Comparison {
   int64_t due_us_ = kNever;
   TreeLevel asked_level_ = TreeLevel::kRoot;
   std::vector<uint64_t> asked_;
+  std::optional<HeldResponse> held_;
 
   // The tree nodes that differ and are not examined yet, by level. Leaves have their own queues.
   std::array<std::deque<uint64_t>, 4> pending_;

@@ -14,6 +14,10 @@ bool MerkleTree::Shares(uint32_t partition) const {
   return ring_->HasFetched(slot, one_) && ring_->HasFetched(slot, other_);
 }
 
+bool MerkleTree::IsAboveLeaves(const Bucket& bucket) const {
+  return bucket.depth() < LeafDepth(*engine_, bucket.slot());
+}
+
 bool MerkleTree::Has(TreeLevel level, uint64_t index) const {
   const auto slot_shared = [this](uint64_t slot) {
     return slot < kSlotCount && Shares(ring_->PartitionOf(static_cast<uint16_t>(slot)));

@@ -33,6 +33,9 @@ class MerkleTree {
   // Whether this engine has few records in the bucket. Their versions are then cheaper to compare
   // than more sums.
   bool HoldsFew(const Bucket& bucket) const;
+  static constexpr size_t kFewRecords = 8;
+  // Whether the engine keeps the sums below the bucket. It may then have any number of records.
+  bool IsAboveLeaves(const Bucket& bucket) const;
 
   // Appends up to `limit` versions at first <= position <= last, in order. If there are more,
   // returns the position where it stopped.
@@ -40,8 +43,6 @@ class MerkleTree {
                                        std::vector<VersionAt>* versions) const;
 
  private:
-  static constexpr size_t kFewRecords = 8;
-
   bool Shares(uint32_t partition) const;
 
   const StorageEngine* engine_;

@@ -25,6 +25,7 @@ class MissedWrites {
   void OnBegin(NodeId peer);
   // This node has compared with the peer, so the peer now has everything.
   void OnCompared(NodeId peer) { absences_.erase(peer); }
+  bool HasAnyFor(NodeId peer) const { return absences_.contains(peer); }
   // Answers TreeLevel::kMissed. `leaves` := TreeEntry of buckets, ascending.
   std::string Give(const MerkleTree& tree, NodeId peer, const Position& from,
                    const std::vector<TreeEntry>& leaves, TreeResponse* response);

@@ -52,6 +52,31 @@ TEST(AntiEntropyTest, EachSideGetsWhatItLacks) {
   EXPECT_EQ(peers.Repaired(2, 1), 0U);
 }
 
+TEST(AntiEntropyTest, NeitherSideScansBeforeAThreadHasRead) {
+  for (const NodeId cold : {1, 2}) {
+    ReplicaPeers peers;
+    for (int i = 0; i < 100; ++i) peers.Set(1 + i % 2, Numbered(i), "v");
+    FragileEngine& engine = peers[cold].engine;
+    engine.is_cold = true;
+    engine.reads = 0;
+    peers.Repair(1, 1);
+    peers.Run(400);
+    EXPECT_EQ(engine.reads, 0U);
+    engine.is_cold = false;
+    peers.Run(2000);
+    EXPECT_EQ(peers.Repaired(1, 1), 100U);
+  }
+}
+
+TEST(AntiEntropyTest, APeerWithASlowDiskAnswersBeforeTheAskerGivesUp) {
+  ReplicaPeers peers;
+  peers.Set(2, "key", "v");
+  peers[2].engine.is_cold = true;
+  peers.Repair(1, 1);
+  peers.Run(3000);
+  EXPECT_EQ(peers.Repaired(1, 1), 1U);
+}
+
 TEST(AntiEntropyTest, AWriteOnItsWayIsNoDifference) {
   ReplicaPeers peers;
   const Object late = peers.Set(1, "late", "v");
