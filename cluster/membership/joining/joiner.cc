@@ -14,6 +14,7 @@ constexpr int64_t kProbeMs = 200;    // between probes of a node without a ring
 constexpr int64_t kEagerMs = 10000;  // after that only every gossip-interval
 constexpr int64_t kRequestMs = 500;  // between two JoinRequests
 constexpr int64_t kFirstWaitLogMs = 1000;
+constexpr int64_t kOccupantHoldsMs = 3000;
 constexpr int kCalmIntervals = 10;
 constexpr size_t kMostProbed = 8;
 
@@ -251,10 +252,13 @@ void Joiner::AnsweredWithRing(ControlStep step, const Address& asked, const Seed
 // of the member at its address. Returns true if the answer was to a probe that did not say so.
 bool Joiner::LearnsOccupant(ControlStep step, const SeedAnswer& answer) {
   if (!options_.programs.in_memory || options_.replaces != 0 || join_op_) return false;
-  if (answer.occupant == occupant_ || (answer.occupant == 0 && !answer.refused_for_good))
-    return false;
+  if (answer.occupant != 0) occupant_named_us_ = step.now.mono_us;
+  // One refusal proves little: its sender may lag behind the others.
+  const bool is_outdated = step.now.mono_us >= occupant_named_us_ + kOccupantHoldsMs * 1000;
+  const bool is_gone = answer.refused_for_good || (!answer.refusal.empty() && is_outdated);
+  if (answer.occupant == occupant_ || (answer.occupant == 0 && !is_gone)) return false;
   occupant_ = answer.occupant;
-  if (occupant_ == 0) return true;  // the ring has removed that member
+  if (occupant_ == 0) return true;  // that member was removed or has moved, or its ring is gone
   step.Log(LogLevel::kNotice, fmt::format("member {} has this node's address: asking to replace it",
                                           FormatNodeId(occupant_)));
   return true;

@@ -109,8 +109,9 @@ class Joiner {
   std::optional<JoinTarget> target_;
   bool dirty_ = false;
   std::optional<JoinOp> join_op_;
-  NodeId occupant_ = 0;     // the member that this node replaces because it has its address
-  int calm_intervals_ = 0;  // until the next probes, if nothing is amiss
+  NodeId occupant_ = 0;            // the member that this node replaces because it has its address
+  int64_t occupant_named_us_ = 0;  // when an answer last named it
+  int calm_intervals_ = 0;         // until the next probes, if nothing is amiss
   int64_t started_us_ = 0;
   int64_t next_probe_us_ = INT64_MAX;
   int64_t next_request_us_ = 0;

@@ -155,6 +155,24 @@ TEST(Replacing, WithoutAMajorityAnEmptiedCacheNodeNamesTheWayOut) {
   EXPECT_TRUE(cluster[4].Logged("FORCE"));
 }
 
+TEST(Replacing, EmptiedCacheNodesThatWaitMakeANewRingWhenTheLastMemberIsEmptiedToo) {
+  for (NodeId last = 1; last <= 3; ++last) {
+    Cluster cluster;
+    MakeThreeBehindName(cluster);
+    const auto start_emptied = [&cluster](NodeId machine) {
+      cluster.Lose(machine);
+      AddBehindName(cluster, machine + 3, machine).options.programs.in_memory = true;
+      cluster.Boot(machine + 3);
+    };
+    start_emptied(last % 3 + 1);
+    start_emptied((last + 1) % 3 + 1);
+    cluster.Run(20'000);
+    start_emptied(last);
+    cluster.Run(20'000);
+    EXPECT_TRUE(cluster.OneRing({4, 5, 6})) << last;
+  }
+}
+
 // Restarts node i on machines[i - 1]. The name follows.
 void ExpectToHealAfterMove(const std::vector<NodeId>& machines) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
