@@ -102,6 +102,11 @@ class ConversionTest(unittest.TestCase):
         node.options.update(cluster_secret="", requirepass="word")
         expect_refusal(node, "belongs to a ring of 3.*the same cluster-secret")
 
+    def test_the_standalone_mode_is_refused_unconverted(self):
+        ring, _ = self.install("stopped")
+        ring.nodes[0].options["redis_mode"] = "standalone"
+        expect_refusal(ring.nodes[0], "needs database 0 in one slot.*`redis-mode both`")
+
     def test_a_ring_without_a_secret_decides_on_a_key_for_its_contexts(self):
         ring, _ = self.install("ring", 3)
         for node in ring.nodes:

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "cluster/ring/node_options.h"
 #include "legacy/conversion/conversion.h"
 #include "server/process/log.h"
 #include "server/process/random_bytes.h"
@@ -38,6 +39,9 @@ Result<DataDirectory> DataDirectory::Prepare(const Options& options) {
   // After the conversion, the first release could no longer serve the directory.
   if (options.KeepsBusClosed() && conversion->members() > 1) {
     return tl::unexpected(RingNeedsSecret(conversion->members()));
+  }
+  if (options.IsStandalone() && conversion->members() > 0) {
+    return Error(ErrorCode::kInvalid, std::string(kStandaloneNeedsTogether));
   }
   Result<void> done = directory->Claim();
   if (done) done = conversion->Run(std::bind_front(&DataDirectory::WriteControl, &*directory));
