@@ -1,5 +1,7 @@
 """Ordinary setups make exactly one ring. With bad seeds a node joins, or waits and says why."""
 
+import signal
+
 from cluster import wait_until
 from on_machines import BUS_PORT, PORT, MachinesTest, logs_of, main, seeds_of
 
@@ -26,6 +28,18 @@ class OwnAddress(MachinesTest):
         nodes[0].bind = nodes[1].bind = ["0.0.0.0"]
         self.assert_announce_their_machines(nodes)
 
+    def test_announce_host_is_in_brackets(self):
+        nodes = self.nodes(announce_host="[::]")
+        nodes[0].options["announce_host"] = "[%s]" % nodes[0].machine.address
+        self.assert_announce_their_machines(nodes)
+
+    def test_announce_host_has_a_port(self):
+        node = self.nodes()[1]
+        node.options["announce_host"] = node.machine.address + ":6379"
+        node.start()
+        self.assertEqual(node.wait_end(), 1)
+        self.assertIn("'announce-port'", node.log())
+
     def nodes_with_two_addresses(self):
         nodes = self.nodes()
         for node in nodes:
@@ -51,6 +65,15 @@ class OwnAddress(MachinesTest):
         nodes[1].start()
         self.wait_whole(nodes)
         self.assertEqual(hosts_of(nodes[0]), set(addresses))
+
+    def test_a_node_that_waits_at_its_start_outlives_sighup_and_stops_with_status_0(self):
+        node = self.nodes_with_two_addresses()[0]
+        self.name_server([node.machine])
+        node.seeds = seeds_of([RING])
+        node.start()
+        self.wait_for_line(node, "waiting to choose among this machine's addresses")
+        node.process.send_signal(signal.SIGHUP)
+        self.assertEqual(node.stop(), 0)
 
     def test_the_machines_own_name_is_a_loopback_address(self):
         nodes = self.nodes()

@@ -58,13 +58,28 @@ std::optional<std::string> PickOwnHost(const std::vector<std::string>& bind,
   return IsIpv6(first) ? "::1" : "127.0.0.1";
 }
 
+// `seeds` has an IPv6 address in brackets, so people write them elsewhere, too.
+std::string WithoutBrackets(const std::string& host) {
+  return host.starts_with('[') && host.ends_with(']') ? host.substr(1, host.size() - 2) : host;
+}
+
+bool HasPort(const std::string& host) {
+  return std::ranges::count(host, ':') == 1 || host.find("]:") != std::string::npos;
+}
+
 }  // namespace
 
 Result<std::string> ChooseOwnHost(const std::string& announced,
                                   const std::vector<std::string>& bind,
                                   const std::vector<Address>& seeds, const std::string& stored) {
-  const bool is_given = !announced.empty() && !IsWildcard(announced);
-  std::string host = is_given ? announced : PickOwnHost(bind, seeds, stored).value_or("");
+  if (HasPort(announced) && !seeds.empty() && announced != stored) {
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("option 'announce-host': bad value '{}': no peer can dial that: give "
+                             "ports in 'announce-port' and 'announce-bus-port'",
+                             announced));
+  }
+  std::string host = WithoutBrackets(announced);
+  if (host.empty() || IsWildcard(host)) host = PickOwnHost(bind, seeds, stored).value_or("");
   if (!IsLoopback(host) || seeds.empty() || !std::ranges::all_of(seeds, IsOnAnotherMachine)) {
     return host;
   }

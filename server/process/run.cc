@@ -10,6 +10,7 @@
 #include "server/options/options.h"
 #include "server/process/driver.h"
 #include "server/process/log.h"
+#include "server/process/signals.h"
 #include "server/process/sync_alarm.h"
 #include "server/process/version.h"
 
@@ -37,6 +38,7 @@ int RunCommandLine(int argc, char** argv) {
   // The call that meets these then fails, and its caller can say why.
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);
+  Signals::EndAtOnce();
   SetUpLargeBlocks();
   const SyncAlarm alarm;
   Result<std::unique_ptr<Driver>> driver = Driver::Open(std::move(*command_line));

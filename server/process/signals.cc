@@ -1,8 +1,18 @@
 #include "server/process/signals.h"
 
+#include <unistd.h>
+
+#include <csignal>
 #include <utility>
 
 namespace cartwheel {
+
+void Signals::EndAtOnce() {
+  const auto end = [](int number) {
+    if (number != SIGHUP) _exit(0);
+  };
+  for (const int number : kNumbers) std::signal(number, end);
+}
 
 void Signals::Start(uv_loop_t* loop, std::function<void(int number)> handle) {
   handle_ = std::move(handle);

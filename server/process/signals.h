@@ -11,6 +11,9 @@ namespace cartwheel {
 
 class Signals {
  public:
+  // For a start, which may take long and has no loop yet. SIGTERM and SIGINT end the process at
+  // once, with status 0: every step of a start survives that. SIGHUP does nothing.
+  static void EndAtOnce();
   // From now on, `handle` gets SIGTERM, SIGINT and SIGHUP.
   void Start(uv_loop_t* loop, std::function<void(int number)> handle);
   // Call this before the loop closes. A second SIGTERM must not kill a process that stops cleanly.
