@@ -6,6 +6,7 @@
 #include "base/allocated.h"
 #include "base/check.h"
 #include "storage/collection/element_number.h"
+#include "storage/counter/counter_coding.h"
 #include "storage/object.h"
 
 namespace cartwheel {
