@@ -22,3 +22,8 @@ target_link_libraries(queue_load protocol)
 add_executable(ring_lab ring_lab.cc ring_lab_efficiency.cc ring_lab_movement.cc ring_lab_gossip.cc
                         ring_lab_times.cc)
 target_link_libraries(ring_lab cluster)
+
+# A file system with slow reads, for bench/run_cold.
+pkg_check_modules(FUSE REQUIRED IMPORTED_TARGET fuse3)
+add_executable(slow_disk slow_disk.cc)
+target_link_libraries(slow_disk PkgConfig::FUSE Threads::Threads)

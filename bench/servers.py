@@ -60,6 +60,15 @@ def memory_kib(pid, field):
     raise Failure(f"no {field} of process {pid}")
 
 
+def processor_us(pid):
+    """Microseconds that all threads of a process have run."""
+    total = 0
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with open(f"/proc/{pid}/task/{thread}/schedstat", encoding="ascii") as times:
+            total += int(times.read().split()[0])
+    return total / 1000
+
+
 class Process:
     """One server process."""
 
@@ -168,14 +177,18 @@ class Stage:
                                     port, directory))
 
     def start(self, kind, extra=(), fault_proxy=None, delay_ms=0):
-        """Starts `redis`, `redis-always`, `one`, `three`, `three-always` or `five`. Returns the
-        processes once they serve. `extra` are further options for each Cartwheel node. If
+        """Starts `redis`, `redis-always`, `kvrocks`, `one`, `three`, `three-always` or `five`.
+        Returns the processes once they serve. `extra` are further options, except for Redis. If
         `fault_proxy` is that program's path, each message between nodes takes `delay_ms`."""
         if kind.startswith("redis"):
             fsync = "always" if kind == "redis-always" else "everysec"
             (port,) = free_ports(1)
             self._start(kind, ["redis-server", "--port", str(port), "--dir", "DIR", "--save", "",
                                "--appendonly", "yes", "--appendfsync", fsync], port)
+        elif kind == "kvrocks":
+            (port,) = free_ports(1)
+            self._start(kind, ["kvrocks", "--bind", "127.0.0.1", "--port", str(port), "--dir", "DIR",
+                               "--log-dir", "stdout", *extra], port)
         else:
             count = {"one": 1, "five": 5}.get(kind, 3)
             ports = free_ports(2 * count)
