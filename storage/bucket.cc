@@ -14,59 +14,53 @@ std::optional<Bucket> Bucket::FromNumber(uint64_t number) {
   return read;
 }
 
-int LeafDepth(const StorageEngine& engine, uint16_t slot) {
-  return engine.SumOfFineLeaves(slot, 0, 0) ? Bucket::kFineDepth : 1;
+int LeafDepth(const LeafSums& kept, uint16_t slot) {
+  return kept.SumOfFineLeaves(slot, 0, 0) ? Bucket::kFineDepth : 1;
 }
 
-uint64_t SumOf(const StorageEngine& engine, const Bucket& bucket) {
+uint64_t SumOf(const LeafSums& kept, const Bucket& bucket) {
   const Position first = bucket.first();
   const Position last = bucket.last();
-  if (bucket.depth() == 1) return engine.LeafSum(first.leaf());
+  if (bucket.depth() == 1) return kept.LeafSum(first.leaf());
   if (bucket.depth() <= Bucket::kFineDepth) {
-    const auto kept =
-        engine.SumOfFineLeaves(bucket.slot(), first.fine_leaf(), last.fine_leaf() + 1);
-    if (kept) return *kept;
+    const auto fine = kept.SumOfFineLeaves(bucket.slot(), first.fine_leaf(), last.fine_leaf() + 1);
+    if (fine) return *fine;
   }
   uint64_t sum = 0;
   // If the scan fails, the sum differs. The read that follows the comparison then fails, too.
-  (void)engine.ScanOutlines(first, last, [&sum](const Position&, ScannedRecord& met) {
-    sum += met.LeafShare().version_hash;
-    return true;
-  });
+  (void)kept.ScanShares(
+      first, last, [&sum](const Position&, const RecordHead& share) { sum += share.version_hash; });
   return sum;
 }
 
-std::array<uint64_t, Bucket::kChildren> SumsBelow(const StorageEngine& engine,
-                                                  const Bucket& bucket) {
+std::array<uint64_t, Bucket::kChildren> SumsBelow(const LeafSums& kept, const Bucket& bucket) {
   std::array<uint64_t, Bucket::kChildren> sums{};
-  if (bucket.depth() < LeafDepth(engine, bucket.slot())) {
-    for (uint32_t i = 0; i < Bucket::kChildren; ++i) sums[i] = SumOf(engine, bucket.Child(i));
+  if (bucket.depth() < LeafDepth(kept, bucket.slot())) {
+    for (uint32_t i = 0; i < Bucket::kChildren; ++i) sums[i] = SumOf(kept, bucket.Child(i));
     return sums;
   }
   const int shift = 60 - 4 * bucket.depth();
-  (void)engine.ScanOutlines(
-      bucket.first(), bucket.last(), [&](const Position& position, ScannedRecord& met) {
-        const uint64_t child = position.high >> shift & (Bucket::kChildren - 1);
-        sums[child] += met.LeafShare().version_hash;
-        return true;
-      });
+  const auto add = [&](const Position& position, const RecordHead& share) {
+    sums[position.high >> shift & (Bucket::kChildren - 1)] += share.version_hash;
+  };
+  (void)kept.ScanShares(bucket.first(), bucket.last(), add);
   return sums;
 }
 
-uint64_t CountEmptyLeaves(const StorageEngine& engine, uint16_t slot, int depth, uint64_t first) {
+uint64_t CountEmptyLeaves(const LeafSums& kept, uint16_t slot, int depth, uint64_t first) {
   constexpr uint32_t kRun = 64;
   if (depth != Bucket::kFineDepth || first % kRun != 0) return 0;
   const auto leaf = static_cast<uint32_t>(first);
-  return engine.SumOfFineLeaves(slot, leaf, leaf + kRun) == 0U ? kRun : 0;
+  return kept.SumOfFineLeaves(slot, leaf, leaf + kRun) == 0U ? kRun : 0;
 }
 
-std::vector<uint64_t> SumsOfRow(const StorageEngine& engine, uint16_t slot, int depth,
-                                uint64_t first, size_t count) {
+std::vector<uint64_t> SumsOfRow(const LeafSums& kept, uint16_t slot, int depth, uint64_t first,
+                                size_t count) {
   std::vector<uint64_t> sums(count);
   for (size_t i = 0; i < count;) {
-    const uint64_t empty = CountEmptyLeaves(engine, slot, depth, first + i);
+    const uint64_t empty = CountEmptyLeaves(kept, slot, depth, first + i);
     if (empty == 0)
-      sums[i] = SumOf(engine, Bucket({slot, (first + i) << (64 - 4 * depth), 0}, depth));
+      sums[i] = SumOf(kept, Bucket({slot, (first + i) << (64 - 4 * depth), 0}, depth));
     i += std::max<uint64_t>(empty, 1);
   }
   return sums;

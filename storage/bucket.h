@@ -10,7 +10,7 @@
 #include <optional>
 #include <vector>
 
-#include "storage/engine.h"
+#include "storage/engine_views.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -51,16 +51,15 @@ class Bucket {
 };
 
 // The depth of the slot's leaves whose sums the engine keeps: 1 or kFineDepth.
-int LeafDepth(const StorageEngine& engine, uint16_t slot);
-uint64_t SumOf(const StorageEngine& engine, const Bucket& bucket);
+int LeafDepth(const LeafSums& kept, uint16_t slot);
+uint64_t SumOf(const LeafSums& kept, const Bucket& bucket);
 // The sums of the bucket's children.
-std::array<uint64_t, Bucket::kChildren> SumsBelow(const StorageEngine& engine,
-                                                  const Bucket& bucket);
+std::array<uint64_t, Bucket::kChildren> SumsBelow(const LeafSums& kept, const Bucket& bucket);
 
 // The sums of `count` neighbouring buckets of a slot, from number `first` of that depth on.
-std::vector<uint64_t> SumsOfRow(const StorageEngine& engine, uint16_t slot, int depth,
-                                uint64_t first, size_t count);
+std::vector<uint64_t> SumsOfRow(const LeafSums& kept, uint16_t slot, int depth, uint64_t first,
+                                size_t count);
 // Counts the fine leaves from `first` on that are known to be empty. Looks only at whole runs.
-uint64_t CountEmptyLeaves(const StorageEngine& engine, uint16_t slot, int depth, uint64_t first);
+uint64_t CountEmptyLeaves(const LeafSums& kept, uint16_t slot, int depth, uint64_t first);
 
 }  // namespace cartwheel

@@ -32,7 +32,7 @@ class DueIndex {
     const auto [head, high, low] = *found;
     return Due{static_cast<int64_t>(head >> kSlotBits), {static_cast<uint16_t>(head), high, low}};
   }
-  // For StorageEngine::ScanDue.
+  // For DueWork::ScanDue.
   template <typename Visit>
   void Scan(DueKind kind, const Due& after, const Visit& visit) const {
     auto due = Next(kind, after);

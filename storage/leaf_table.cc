@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "storage/engine.h"
+#include "storage/engine_views.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -74,16 +74,14 @@ void LeafTable::CountRecord(uint16_t slot, bool added) {
   }
 }
 
-void LeafTable::Refine(const StorageEngine& engine) {
+void LeafTable::Refine(const LeafSums& engine) {
   if (!outgrown_) return;
   const uint16_t slot = *std::exchange(outgrown_, std::nullopt);
   Zeroed sums = Allocate(kFineLeavesPerSlot);
-  const auto done = engine.ScanOutlines({slot, 0, 0}, {slot, UINT64_MAX, UINT64_MAX},
-                                        [&sums](const Position& position, ScannedRecord& met) {
-                                          sums.get()[position.fine_leaf()] +=
-                                              met.LeafShare().version_hash;
-                                          return true;
-                                        });
+  const auto add = [&sums](const Position& position, const RecordHead& share) {
+    sums.get()[position.fine_leaf()] += share.version_hash;
+  };
+  const auto done = engine.ScanShares({slot, 0, 0}, {slot, UINT64_MAX, UINT64_MAX}, add);
   if (done) {
     fine_[slot] = std::move(sums);
   } else {
@@ -91,17 +89,15 @@ void LeafTable::Refine(const StorageEngine& engine) {
   }
 }
 
-Result<void> LeafTable::Recount(const StorageEngine& engine, const Position& at) {
+Result<void> LeafTable::Recount(const LeafSums& engine, const Position& at) {
   const uint16_t slot = at.slot;
   const bool fine = HasFine(slot);
   const Position first = FirstOfFineLeaf(slot, fine ? at.fine_leaf() : 0);
   const Position last = LastOfFineLeaf(slot, fine ? at.fine_leaf() : kFineLeavesPerSlot - 1);
   std::vector<std::pair<Position, RecordHead>> heads;
-  auto done =
-      engine.ScanOutlines(first, last, [&heads](const Position& position, ScannedRecord& met) {
-        heads.emplace_back(position, met.LeafShare());
-        return true;
-      });
+  auto done = engine.ScanShares(
+      first, last,
+      [&heads](const Position& place, const RecordHead& head) { heads.emplace_back(place, head); });
   if (!done) return done;
   if (fine) {
     uint64_t sum = 0;

@@ -22,7 +22,7 @@
 
 namespace cartwheel {
 
-class StorageEngine;
+class LeafSums;
 
 // A record's share of the table. A missing or malformed record adds to no sum and no value count.
 struct RecordHead {
@@ -42,9 +42,9 @@ class LeafTable {
   void Replace(const Position& position, const RecordHead& before, const RecordHead& after);
   // Call it after each Replace. If a slot has just come to hold many records, computes its fine
   // leaves from them. An unreadable slot gets none.
-  void Refine(const StorageEngine& engine);
-  // StorageEngine::Recount.
-  Result<void> Recount(const StorageEngine& engine, const Position& at);
+  void Refine(const LeafSums& engine);
+  // LeafSums::Recount.
+  Result<void> Recount(const LeafSums& engine, const Position& at);
   // Prefetches the sum that a Replace will need. It is usually in no cache.
   void Prefetch(const Position& position) const {
     if (sums_ != nullptr && !IsHint(position)) PrefetchLine(sums_.get() + position.leaf());
@@ -58,7 +58,7 @@ class LeafTable {
 
   bool HasFine(uint16_t slot) const { return fine_.contains(slot); }
   std::set<uint16_t> FineSlots() const;
-  // StorageEngine::SumOfFineLeaves.
+  // LeafSums::SumOfFineLeaves.
   std::optional<uint64_t> SumOfFine(uint16_t slot, uint32_t first, uint32_t end) const;
 
   // For loading the table from the disk.

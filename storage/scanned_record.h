@@ -1,12 +1,15 @@
-// ScannedRecord: a record that a scan passes, for visitors that only ask which versions it has. An
-// open record costs them nothing (storage/collection/open_record.h). Valid during its visit.
+// ScannedRecord: a record that a scan passes. The visitor asks for as much of it as it needs, and
+// gets each part checked. Only Whole() reads large values, or encodes an open record
+// (storage/collection/open_record.h). Valid during its visit.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "base/status.h"
 #include "storage/collection/open_record.h"
+#include "storage/disk_reads.h"
 #include "storage/object_outline.h"
 #include "storage/record.h"
 
@@ -15,55 +18,51 @@ namespace cartwheel {
 class ScannedRecord {
  public:
   // `open` is the same record, or nullptr. If the engine holds only that form, `image` is empty.
-  explicit ScannedRecord(std::string_view image, const OpenRecord* open = nullptr)
-      : image_(image), open_(open) {}
+  // With `disk`, the pieces of a large image may not be in memory yet.
+  explicit ScannedRecord(std::string_view image, const OpenRecord* open = nullptr,
+                         const DiskReads* disk = nullptr)
+      : image_(image), open_(open), disk_(disk) {}
 
-  const OpenRecord* open() const { return open_; }
-  // Empty if the engine holds only the open record.
-  std::string_view stored_image() const { return image_; }
+  // Nothing if the record is damaged. The caller must not use `object` and `outline`.
+  const std::optional<RecordView>& Head();
+  // The object, perhaps without its strings. nullptr if the record is damaged.
+  const Object* Outline();
+  // The intact image. kDamaged: it is not intact. kIo: the disk cannot give it.
+  Result<std::string_view> Image();
+  // The same, parsed.
+  Result<RecordView> Whole() { return Image().and_then(ParseRecord); }
+
+  // --- these check nothing, and cost little
   // About the size of the image.
   size_t ByteSize() const {
     return has_image() ? image_.size() : cartwheel::ByteSize(open_->object);
   }
-  // Encodes all of the record if the engine holds no image.
-  std::string_view Image() {
-    if (has_image()) return image_;
-    return encoded_ = open_->Encode();
-  }
-  // The record's share of the leaf sums. This checks nothing, and costs little.
+  // The record's share of the leaf sums.
   RecordHead LeafShare() const { return has_image() ? HeadOf(image_) : open_->head(); }
-
-  // Whether the record claims to hold a value of the db. This checks nothing, and costs little.
+  // Whether the record claims to hold a value of the db.
   bool HoldsValueOf(uint32_t db) const {
     const RecordHead head = open_ != nullptr ? open_->head() : HeadOf(image_);
     return head.has_value && head.db == db;
   }
-  // Nothing if the record is damaged. The caller must not use `object` and `outline`.
-  const std::optional<RecordView>& Head() {
-    if (open_ == nullptr) return head_ = ReadOutline(image_);
-    return head_ = RecordView{open_->version_hash,
-                              open_->mark,
-                              HoldsValue(open_->object),
-                              open_->db,
-                              open_->key,
-                              {},
-                              {},
-                              {}};
-  }
-  // After Head has given one: the object, perhaps without its strings. nullptr if it is malformed.
-  const Object* Outline() {
-    if (open_ != nullptr) return &open_->object;
-    return DecodeOutline(head_->outline, &outline_) ? &outline_ : nullptr;
-  }
+  // Whether the visitor has asked for the image.
+  bool was_loaded() const { return was_loaded_; }
+
+  // --- for the scrub, which checks the stored forms itself
+  const OpenRecord* open() const { return open_; }
+  // Empty if the engine holds only the open record.
+  std::string_view stored_image() const { return image_; }
+  bool Fetch(std::string_view part) const { return disk_ == nullptr || disk_->Fetch(part); }
 
  private:
   bool has_image() const { return open_ == nullptr || !image_.empty(); }
 
-  const std::string_view image_;
-  const OpenRecord* const open_;
+  std::string_view image_;
+  const OpenRecord* open_;
+  const DiskReads* disk_;
   std::optional<RecordView> head_;
   Object outline_;
   std::string encoded_;
+  bool was_loaded_ = false;
 };
 
 }  // namespace cartwheel

@@ -18,6 +18,8 @@ PLANTS = [
     ("storage/memory/a.cc", '#include "storage/lmdb/log/log.h"\n', "may not include storage/lmdb"),
     ("cluster/node/a.cc", '#include "server/loop.h"\n', "may not include server/"),
     ("cluster/node/a.cc", '#include "storage/memory/engine.h"\n', "may not include storage/memory"),
+    ("cluster/repair/a.cc", "void F() { engine->Drop(at); }", "may use the engine"),
+    ("cluster/repair/a.h", "struct A { StorageEngine* store; };", "may use the engine"),
     ("legacy/a.cc", '#include "cluster/ring/ring.h"\n', "may not include cluster/"),
     ("legacy/a.cc", '#include "legacy/conversion/a.h"\n', "may not include legacy/conversion"),
     ("legacy/a.cc", "#include <lmdb.h>\n", "may not see lmdb.h"),

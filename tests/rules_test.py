@@ -18,6 +18,7 @@
    Fuzz corpora, samples of formats and npm's lock files are data, and do not count.
 6. The includes between folders form no cycle. A subfolder counts as a folder of its own.
    tests/include_cycles.txt excuses the cycles that exist. That list may only shrink.
+7. In cluster/, only replica/ uses the engine. The other rooms may pass it on to the replica.
 """
 
 import collections
@@ -172,6 +173,13 @@ def banned_findings(path, code):
             continue
         for match in re.finditer(pattern, code):
             yield line_of(code, match.start()), f"{what} in the core: {match.group(0).strip()}"
+
+
+def engine_findings(path, code):
+    if not path.startswith("cluster/") or path.startswith("cluster/replica/"):
+        return
+    for match in re.finditer(r"\bStorageEngine\b(?!\* engine,)|\bengine_?->", code):
+        yield line_of(code, match.start()), "only cluster/replica/ may use the engine"
 
 
 def static_findings(code):
@@ -334,6 +342,7 @@ def find_all(root):
         found = list(include_findings(path, folder, code))
         if folder in CORE:
             found += banned_findings(path, code)
+            found += engine_findings(path, code)
             found += static_findings(code)
             # Headers declare members, and other files of the folder walk them. Their names end in
             # '_', or follow '.' or '->'. So a folder's headers count for all its files.

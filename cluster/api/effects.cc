@@ -19,13 +19,6 @@ void Outbox::Clear() {
   if (frames.capacity() > kKeptFrameBytes) frames.shrink_to_fit();
 }
 
-void MemoryWanted::Add(StorageEngine* engine, const Position& place) {
-  const auto found = engine->Peek(place);
-  if (!found || !found->has_value()) return;
-  stored.push_back((*found)->image);
-  places.push_back(place);
-}
-
 void Effects::Clear() {
   control.reset();
   outbox.Clear();

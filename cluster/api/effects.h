@@ -17,7 +17,8 @@
 #include "base/rope.h"
 #include "cluster/api/client_op.h"
 #include "cluster/api/types.h"
-#include "storage/engine.h"
+#include "storage/disk_reads.h"
+#include "storage/engine_views.h"
 
 namespace cartwheel {
 
@@ -73,17 +74,14 @@ struct Published {
   std::string message;
 };
 
-// Asks the driver to prepare memory for a large value. The operation continues at the input
-// MemoryReady, and the node serves others meanwhile. `stored` points to the values in the engine.
-// They may still be on the disk, and the views may become invalid at any time.
+// Asks the driver for records or memory that a step waits for (cluster/context/waits.h). The input
+// MemoryReady follows.
 struct MemoryWanted {
-  static constexpr size_t kLeastBytes = 64 << 20;  // smaller values are not worth a wait
+  static constexpr size_t kLeastBytes = DiskReads::kLargeValueBytes;  // smaller ones need no wait
   uint64_t id = 0;
-  size_t bytes = 0;
-  std::vector<std::string_view> stored = {};
-  std::vector<Position> places = {};  // of the same values, for StorageEngine::Prepare
-
-  void Add(StorageEngine* engine, const Position& place);
+  std::vector<Stretch> cold = {};    // to read from the disk. If there are any, the rest is empty.
+  std::vector<Position> large = {};  // for DiskReads::Prepare
+  size_t bytes = 0;                  // of a value that the step makes
 };
 
 // Keys that have changed anywhere in the ring, in any database (Node::SetFollowing). The driver

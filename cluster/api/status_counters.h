@@ -55,6 +55,7 @@ struct StatusCounters {
   std::array<uint64_t, 4> reads_by_siblings{};
   // Disks (docs/internals/storage.md).
   uint64_t disk_full_refusals = 0;  // values refused because the engine is full
+  uint64_t cold_waits = 0;          // rounds and messages that waited for a read from the disk
   uint64_t records_set_aside = 0;   // damaged records that were dropped for others to repair
   uint64_t scrub_records = 0;       // records the scrub has looked at
   uint64_t scrub_rot_found = 0;     // those that were damaged

@@ -223,10 +223,10 @@ void CacheWatch::Sweep() {
 }
 
 bool CacheWatch::TakeTurnover() {
-  const StorageEngine& engine = *context_->replica.engine();
-  const uint64_t applied = engine.sequences().applied;
+  const DiskState& disk = context_->replica.disk();
+  const uint64_t applied = disk.sequences().applied;
   if (applied < turnover_sequence_) return false;
-  turnover_sequence_ = applied + std::max(kLeastTurnover, engine.stats().records / 4);
+  turnover_sequence_ = applied + std::max(kLeastTurnover, disk.stats().records / 4);
   return true;
 }
 

@@ -8,15 +8,14 @@
 
 #include "cluster/context/known_ring.h"
 #include "cluster/context/liveness.h"
-#include "storage/engine.h"
+#include "storage/engine_views.h"
 
 namespace cartwheel {
 
 class FullDisks {
  public:
-  FullDisks(NodeId self, const StorageEngine* engine, const KnownRing* known,
-            const Liveness* liveness)
-      : self_(self), engine_(engine), known_(known), liveness_(liveness) {}
+  FullDisks(NodeId self, const DiskState* disk, const KnownRing* known, const Liveness* liveness)
+      : self_(self), disk_(disk), known_(known), liveness_(liveness) {}
 
   void Note(NodeId peer, bool is_full) {
     std::erase(full_peers_, peer);
@@ -28,7 +27,7 @@ class FullDisks {
     if (full_peers_.empty()) return false;
     const Ring& ring = *known_->ring;
     const auto with_room = std::ranges::count_if(ring.PreferenceList(slot), [this](NodeId node) {
-      if (node == self_) return !engine_->Full();
+      if (node == self_) return !disk_->Full();
       return !Contains(full_peers_, node) || !liveness_->IsAlive(node);
     });
     return static_cast<size_t>(with_room) < std::min<size_t>(w, ring.Replicas(slot).size());
@@ -36,7 +35,7 @@ class FullDisks {
 
  private:
   NodeId self_;
-  const StorageEngine* engine_;
+  const DiskState* disk_;
   const KnownRing* known_;
   const Liveness* liveness_;
   std::vector<NodeId> full_peers_;

@@ -27,6 +27,7 @@
 #include "cluster/context/ring_clock.h"
 #include "cluster/context/sloppy_answers.h"
 #include "cluster/context/timeouts.h"
+#include "cluster/context/waits.h"
 #include "cluster/context/witness.h"
 #include "cluster/messages/messages.h"
 #include "cluster/messages/transit.h"
@@ -58,6 +59,7 @@ struct NodeContext : KnownRing {
   Liveness liveness;
   CatchUp catch_up;
   Replica replica;
+  Waits waits{&options, &replica, &counters};
   Transit transit;
   RingClock ring_clock;
   LoadGauge load;
@@ -73,7 +75,7 @@ struct NodeContext : KnownRing {
   ExpiredEvents expired_events{this, &audience};
 
   NodeId self() const { return options.id; }
-  // Copies::BytesBeside, if the record needs extra time or memory.
+  // Replica::BytesBeside, if the record needs extra time or memory.
   size_t LargeBytesBeside(const KeyRef& key, const CausalContext& replaced) {
     return replica.BytesBeside(key, replaced, std::min(kSlowBytes, options.large_value_bytes));
   }
@@ -89,7 +91,7 @@ struct NodeContext : KnownRing {
             .epoch = state == nullptr ? 0 : epoch(),
             .stamp = StampOf(now),
             .off_duty = homes.IsOffDuty(self()),
-            .full = !options.programs.in_memory && replica.engine()->Full(),
+            .full = !options.programs.in_memory && replica.disk().Full(),
             .release = options.release};
   }
 
@@ -111,9 +113,7 @@ struct NodeContext : KnownRing {
     return id;
   }
 
-  uint64_t SumOfSlot(uint16_t slot) {
-    return replica.engine()->SumOfLeaves(slot * kBucketsPerSlot, (slot + 1U) * kBucketsPerSlot);
-  }
+  uint64_t SumOfSlot(uint16_t slot) { return replica.sums().SumOfSlots(slot, slot + 1U); }
   // This node's answer does not count towards R.
   bool IsBehind(uint16_t slot) const {
     return catch_up.IsBehind(ring->Replicas(slot), WWithoutRemoved(slot));

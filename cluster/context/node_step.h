@@ -13,10 +13,15 @@
 
 namespace cartwheel {
 
+// What a parked message has waited for (cluster/context/waits.h). Each includes those before it.
+enum class Waited : uint8_t { kNot, kForDisk, kForValue };
+
 struct NodeStep {
   Now now;
   Effects* effects;
-  Bytes source = {};  // contains the frame that this step receives, if that is large
+  Bytes source = {};   // contains the frame that this step receives, if that is large
+  Fields fields = {};  // of that frame
+  Waited waited = Waited::kNot;
 
   // Sends a request once the engine has stored `after`.
   template <typename Message>

@@ -129,7 +129,7 @@ enum class MintStatus : uint8_t {
   kCollection = 5,
   kHeld = 6,      // a long program holds the slot: ask again
   kBusy = 7,      // the program is a script past busy-reply-threshold
-  kPrepared = 8,  // the large siblings are ready now: ask again
+  kPrepared = 8,  // the record is in memory now: ask again
 };
 // Carries the delta without its value, because the coordinator has that.
 struct MintResponse {

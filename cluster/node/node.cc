@@ -72,7 +72,10 @@ Node::~Node() = default;
 template <typename Input>
 void Node::StepInput(const Now& now, Input&& input, Effects* effects) {
   NodeStep step{now, effects};
-  if constexpr (std::is_same_v<Input, const FrameReceived&>) step.source = input.source;
+  if constexpr (std::is_same_v<Input, const FrameReceived&>) {
+    step.source = input.source;
+    step.fields = input.fields;
+  }
   parts_->NoticePause(step);
   parts_->Dispatch(step, std::forward<Input>(input));
   parts_->Finish(step);
@@ -118,7 +121,7 @@ void Node::LookAhead(std::span<const FrameFields> frames) const {
       default: DecodeAsOneOf(static_cast<const WithOneKey*>(nullptr), fields, note);
     }
   }
-  context.replica.engine()->LookAhead(places);
+  context.replica.LookAhead(places);
 }
 
 void Node::LookAhead(uint32_t db, std::span<const std::string_view> keys) const {
@@ -126,7 +129,18 @@ void Node::LookAhead(uint32_t db, std::span<const std::string_view> keys) const 
   const NodeContext& context = parts_->context;
   absl::InlinedVector<Position, 16> places;
   for (const std::string_view key : keys) places.push_back(context.Locate(db, key).position);
-  context.replica.engine()->LookAhead(places);
+  context.replica.LookAhead(places);
+}
+
+bool Node::MayBeCold() const { return parts_->context.replica.MayBeCold(); }
+
+void Node::NoteIfCold(const KeyName& key, Reach reach, std::vector<Stretch>* cold) const {
+  if (!ready()) return;
+  const NodeContext& context = parts_->context;
+  const Position position = context.Locate(key.db, key.bytes).position;
+  if (context.Holds(position.slot, context.self()) && context.replica.IsCold(position, reach)) {
+    cold->push_back(Stretch::Of(position, reach));
+  }
 }
 
 bool Node::ReadsBetterAtHome(const KeyName& key, bool wants_collection) const {
@@ -135,8 +149,7 @@ bool Node::ReadsBetterAtHome(const KeyName& key, bool wants_collection) const {
   if (!ready() || context.state->members.size() == 1) return false;
   const Position position = context.Locate(key.db, key.bytes).position;
   if (!context.Replicates(position.slot, context.self())) return wants_collection;
-  const OpenRecord* const open = context.replica.engine()->FindOpen(position);
-  return open != nullptr && ByteSize(open->object) >= kLargeBytes;
+  return context.replica.OpenBytes(position) >= kLargeBytes;
 }
 
 void Node::EndTurn(const Now& now, Effects* effects) {

@@ -73,6 +73,10 @@ class Node {
   void LookAhead(std::span<const FrameFields> frames) const;
   // The same for the keys of a client's next commands.
   void LookAhead(uint32_t db, std::span<const std::string_view> keys) const;
+  // A client's operation reads this node's own copy at once. So while records may be cold, the
+  // driver should first have them read (storage/disk_reads.h).
+  bool MayBeCold() const;
+  void NoteIfCold(const KeyName& key, Reach reach, std::vector<Stretch>* cold) const;
   // With options.has_turns, the driver calls this before it carries out the effects of its steps.
   void EndTurn(const Now& now, Effects* effects);
   // Evicts keys until the engine has room. Most steps end with this, too.

@@ -102,7 +102,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const FrameReceived& frame) {
   const uint8_t type = FrameType(frame.fields);
   const bool may = MaySay(membership.StandingOf(frame.from, step.now.mono_us), type);
   if (IsControlType(type)) {
-    if (!IsKnownControlType(type)) return OnUnknown(step, frame, may);
+    if (!IsKnownControlType(type)) return OnUnknown(step, frame.from, may);
     if (!may) {
       ++context.counters.messages_bad;
       return;
@@ -113,15 +113,30 @@ void Node::Parts::Dispatch(const NodeStep& step, const FrameReceived& frame) {
     }
     return;
   }
-  const Decoding decoding = DecodeData(frame.fields, [&](auto& message) {
+  DispatchData(step, frame.from, may);
+  if (context.waits.HasWork()) ResumeParked(step);
+}
+
+void Node::Parts::ResumeParked(const NodeStep& step) {
+  context.waits.Resume(step, [this](const NodeStep& again, NodeId from) {
+    const bool may =
+        from == context.self() ||
+        MaySay(membership.StandingOf(from, again.now.mono_us), FrameType(again.fields));
+    DispatchData(again, from, may);
+  });
+}
+
+void Node::Parts::DispatchData(const NodeStep& step, NodeId from, bool may) {
+  const bool is_new = step.waited == Waited::kNot;
+  const Decoding decoding = DecodeData(step.fields, [&](auto& message) {
     using Message = std::decay_t<decltype(message)>;
     if constexpr (std::is_same_v<Message, Ping>) {
-      context.transit.Waited(frame.from, message.stamp, step.now.mono_us);
+      context.transit.Waited(from, message.stamp, step.now.mono_us);
     }
     if (!membership.ready() && (kIsRequest<Message> || !OnlyCoordinates())) return;
     if constexpr (kIsRequest<Message>) {
-      if (message.epoch != context.epoch()) {
-        membership.SawEpoch(step.now, frame.from, message.epoch, step.effects);
+      if (is_new && message.epoch != context.epoch()) {
+        membership.SawEpoch(step.now, from, message.epoch, step.effects);
       }
     }
     if (!may) {
@@ -129,23 +144,22 @@ void Node::Parts::Dispatch(const NodeStep& step, const FrameReceived& frame) {
       return;
     }
     if constexpr (!kIsRequest<Message>) {
-      context.liveness.Answered(frame.from, step.now.mono_us);
+      if (is_new) context.liveness.Answered(from, step.now.mono_us);
     }
     if constexpr (kTellsPlacement<Message>) {
-      membership.SawPlacement(step.now, frame.from, message.placement, step.effects);
+      membership.SawPlacement(step.now, from, message.placement, step.effects);
     }
-    On(step, frame.from, message);
+    On(step, from, message);
   });
   if (decoding == Decoding::kMalformed) ++context.counters.messages_bad;
-  if (decoding == Decoding::kUnknownType) OnUnknown(step, frame, may);
+  if (decoding == Decoding::kUnknownType) OnUnknown(step, from, may);
 }
 
-// `may`: the sender is a member.
-void Node::Parts::OnUnknown(const NodeStep& step, const FrameReceived& frame, bool may) {
+void Node::Parts::OnUnknown(const NodeStep& step, NodeId from, bool may) {
   ++context.counters.messages_unknown;
-  if (!may || frame.fields.empty() || frame.fields[0].empty()) return;
-  const Unsupported answer{frame.fields[0].substr(0, Unsupported::kMostHeadBytes)};
-  ControlStep{step.now, step.effects}.Say(frame.from, true, answer);
+  if (!may || step.fields.empty() || step.fields[0].empty()) return;
+  const Unsupported answer{step.fields[0].substr(0, Unsupported::kMostHeadBytes)};
+  ControlStep{step.now, step.effects}.Say(from, true, answer);
 }
 
 void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
@@ -185,9 +199,9 @@ void Node::Parts::Dispatch(const NodeStep& step, const Ending&) {
 }
 
 void Node::Parts::Dispatch(const NodeStep& step, const MemoryReady& ready) {
-  if (!membership.ready()) return;
-  service.OnMemoryReady(step, ready.id);
-  coordinator.OnMemoryReady(step, ready.id);
+  context.waits.OnMemoryReady(ready.id);
+  ResumeParked(step);
+  if (membership.ready()) coordinator.OnMemoryReady(step, ready.id);
 }
 
 void Node::Parts::Dispatch(const NodeStep& step, const LinkUp& link) {

@@ -103,7 +103,9 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const LargeAnswer& m) {
     coordinator.OnLargeAnswer(step, from, m);
   }
-  void On(const NodeStep& step, NodeId, const CompareRequest& m) { service.OnCompare(step, m); }
+  void On(const NodeStep& step, NodeId from, const CompareRequest& m) {
+    service.OnCompare(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const MintRequest& m) {
     service.OnMint(step, from, m);
   }
@@ -111,7 +113,7 @@ struct Node::Parts {
     if (service.OnMerge(step, from, m)) anti_entropy.OnMerged(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const ScanRequest& m) {
-    AnswerScan(&context, step, from, m);
+    from == context.self() ? ranges.OnOwnRequest(step, m) : AnswerScan(&context, step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const CountRequest& m) {
     AnswerCount(&context, step, from, m);
@@ -125,7 +127,10 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const WritesRequest& m) {
     if (service.OnWrites(step, from, m)) coordinator.keeper().KeepAll(from, m.pops, step.now);
   }
-  void On(const NodeStep&, NodeId, const PopsSettled& m) { coordinator.keeper().OnPopsSettled(m); }
+  void On(const NodeStep& step, NodeId from, const PopsSettled& m) {
+    if (!context.waits.Ready(step, from, m, {.in_sender_line = true})) return;
+    coordinator.keeper().OnPopsSettled(m);
+  }
   void On(const NodeStep& step, NodeId from, const SilenceRequest& m) {
     coordinator.keeper().OnSilenceRequest(step, from, m);
   }
@@ -252,7 +257,7 @@ struct Node::Parts {
   // Tells membership whether this node has data: it never gives up a ring of one that holds data.
   void NoteData() {
     if (membership.state().members.size() > 1) return;
-    membership.SetHasData(context.replica.engine()->stats().records > 0);
+    membership.SetHasData(context.replica.disk().stats().records > 0);
   }
   // Whether the node has left the ring and holds nothing. Until its process ends, it still
   // coordinates its clients' operations.
@@ -263,7 +268,10 @@ struct Node::Parts {
   void AdoptState(const NodeStep& step);
   void MovePlacement(const NodeStep& step, uint64_t before);
   std::string EncodedControl();
-  void OnUnknown(const NodeStep& step, const FrameReceived& frame, bool may);
+  // These handle the frame of the step. `may`: its sender may say that.
+  void DispatchData(const NodeStep& step, NodeId from, bool may);
+  void OnUnknown(const NodeStep& step, NodeId from, bool may);
+  void ResumeParked(const NodeStep& step);
   void NoticeComplete(const NodeStep& step);
   // This node has lost keys. It fetches them from the other replicas.
   void NoteLost(const NodeStep& step);

@@ -71,8 +71,8 @@ void Motion::Depart(const NodeStep& step) {
   const Member* self = context_->state->Find(context_->self());
   if (self == nullptr || self->status != MemberStatus::kLeaving) return;
   next_us_ = step.now.mono_us + kPollUs;
-  const StorageEngine& engine = *context_->replica.engine();
-  if (engine.stats().records > 0 || context_->replica.hints().records() > 0) return;
+  const DiskState& disk = context_->replica.disk();
+  if (disk.stats().records > 0 || context_->replica.hints().records() > 0) return;
   membership_->Depart(step.now, step.effects);
 }
 

@@ -49,11 +49,11 @@ bool Transfer::ReadSlotSums(std::string_view bytes, std::vector<SlotSums>* slots
 
 // How many slots in a row hold nothing here, from `first` to before `end`.
 uint32_t Transfer::EmptySlots(uint32_t first, uint32_t end) const {
-  const StorageEngine& engine = *context_->replica.engine();
+  const LeafSums& sums = context_->replica.sums();
   uint32_t slot = first;
   for (uint32_t step = 1; step > 0 && slot < end;) {
     const uint32_t next = std::min(slot + step, end);
-    const bool empty = engine.SumOfLeaves(slot * kBucketsPerSlot, next * kBucketsPerSlot) == 0;
+    const bool empty = sums.SumOfLeaves(slot * kBucketsPerSlot, next * kBucketsPerSlot) == 0;
     if (empty) slot = next;
     step = empty ? 2 * step : step / 2;
   }
@@ -62,14 +62,14 @@ uint32_t Transfer::EmptySlots(uint32_t first, uint32_t end) const {
 
 // Returns the sums of all leaves of the slot. If the slot has fine leaves, returns a run of those.
 Transfer::SlotSums Transfer::SumsFrom(const Position& from) const {
-  const StorageEngine& engine = *context_->replica.engine();
-  SlotSums slot{from.slot, LeafDepth(engine, from.slot), 0, {}};
+  const LeafSums& sums = context_->replica.sums();
+  SlotSums slot{from.slot, LeafDepth(sums, from.slot), 0, {}};
   uint64_t end = kBucketsPerSlot;
   if (slot.depth == Bucket::kFineDepth) {
     slot.first = from.fine_leaf();
     end = std::min(from.fine_leaf() + kMostFineLeaves, kFineLeavesPerSlot);
   }
-  slot.sums = SumsOfRow(engine, from.slot, slot.depth, slot.first, end - slot.first);
+  slot.sums = SumsOfRow(sums, from.slot, slot.depth, slot.first, end - slot.first);
   return slot;
 }
 
@@ -100,57 +100,45 @@ void Transfer::OnRequest(const NodeStep& step, NodeId from, const TransferReques
                    step.now.mono_us);
     context_->counters.transfer_bytes_sent += objects.size();
   }
-  step.Respond(from, response, context_->replica.engine()->sequences().applied);
+  step.Respond(from, response, context_->replica.disk().sequences().applied);
 }
 
 void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& request,
                     size_t most_here, TransferResponse* response, std::string* objects) const {
-  const StorageEngine& engine = *context_->replica.engine();
+  const Replica& replica = context_->replica;
+  const LeafSums& sums = replica.sums();
   const Position from = request.from;
-  const uint64_t most_bytes = std::min<uint64_t>(request.most_bytes, most_here);
-  // A cache gives only the keys that must stay. The others count a little, so that a step is short.
-  constexpr uint64_t kSkippedBytes = 32;
-  uint64_t skipped_bytes = 0;
-  const SliceTimer timer(context_->options.stopwatch);
-  const StorageEngine::OutlineVisitor append = [&](const Position& position, ScannedRecord& met) {
-    const uint64_t bytes = objects->size() + skipped_bytes;
-    if (bytes >= most_bytes || (bytes > 0 && timer.IsOver())) {
-      response->more = true;
-      response->next = position;
-      return false;
-    }
-    if (met.open() != nullptr && context_->replica.MayEvict(met.open()->db, met.open()->object)) {
-      skipped_bytes += kSkippedBytes;
-      return true;
-    }
+  WalkBudget budget{std::min<uint64_t>(request.most_bytes, most_here),
+                    SliceTimer(context_->options.stopwatch)};
+  const Replica::Visitor append = [&](const Position&, ScannedRecord& met) {
+    // A cache gives only the keys that must stay.
+    const Object* const outline = replica.is_cache() ? met.Outline() : nullptr;
+    if (outline != nullptr && replica.MayEvict(met.Head()->db, *outline)) return true;
     // A damaged record counts as none: other sources have the key.
-    const std::string_view image = met.Image();
-    const auto record = engine.Fetch(image) ? ReadIntact(image) : std::nullopt;
+    const auto record = met.Whole();
     response->behind = response->behind || !record;
-    if (record && context_->replica.MayEvict(*record)) {
-      skipped_bytes += kSkippedBytes;
-    } else if (record) {
-      AppendObject(*record, objects);
-    }
+    if (record) AppendObject(*record, objects);
     return true;
   };
   // Returns whether the answer has room for more.
   const auto give = [&](const Position& first, const Position& last) {
-    if (last < from || engine.ScanOutlines(std::max(first, from), last, append))
-      return !response->more;
-    response->status = TransferStatus::kRefused;
-    return false;
+    if (last < from) return true;
+    const auto stop = replica.Walk(std::max(first, from), last, &budget, append);
+    if (!stop) response->status = TransferStatus::kRefused;
+    response->more = stop && stop->has_value();
+    if (response->more) response->next = **stop;
+    return stop && !response->more;
   };
   for (const SlotSums& slot : slots) {
     if (slot.depth == 0 && !give({slot.slot, 0, 0}, {slot.last_slot, UINT64_MAX, UINT64_MAX}))
       return;
     for (size_t i = 0, empty_until = 0; i < slot.sums.size(); ++i) {
       if (i >= empty_until)
-        empty_until = i + CountEmptyLeaves(engine, slot.slot, slot.depth, slot.first + i);
+        empty_until = i + CountEmptyLeaves(sums, slot.slot, slot.depth, slot.first + i);
       if (i < empty_until) continue;
       const uint64_t high = (slot.first + i) << (64 - 4 * slot.depth);
       const Bucket leaf({slot.slot, high, 0}, slot.depth);
-      if (leaf.last() < from || SumOf(engine, leaf) == slot.sums[i]) continue;
+      if (leaf.last() < from || SumOf(sums, leaf) == slot.sums[i]) continue;
       if (!give(leaf.first(), leaf.last())) return;
     }
   }
@@ -372,14 +360,14 @@ bool Transfer::Store(const NodeStep& step, std::string_view objects) {
 void Transfer::NoteFetched() {
   context_->counters.transfers = partitions_left();
   if (gains_.empty() || synced_after_ || partitions_left() > 0) return;
-  StorageEngine* engine = context_->replica.engine();
-  synced_after_ = engine->sequences().applied;
-  engine->SyncSoon(*synced_after_);
+  DiskState& disk = context_->replica.disk();
+  synced_after_ = disk.sequences().applied;
+  disk.SyncSoon(*synced_after_);
 }
 
 bool Transfer::complete() const {
   return gains_.empty() ||
-         (synced_after_ && context_->replica.engine()->sequences().synced >= *synced_after_);
+         (synced_after_ && context_->replica.disk().sequences().synced >= *synced_after_);
 }
 
 size_t Transfer::partitions_left() const {

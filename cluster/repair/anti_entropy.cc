@@ -9,7 +9,7 @@
 namespace cartwheel {
 
 MerkleTree AntiEntropy::TreeWith(NodeId peer) const {
-  return {context_->replica.engine(), &*context_->ring, context_->self(), peer};
+  return {&context_->replica, &*context_->ring, context_->self(), peer};
 }
 
 // --- answering others ---
@@ -40,7 +40,7 @@ BucketReads AntiEntropy::ReadsFor(NodeId from, const TreeRequest& request) const
 void AntiEntropy::AnswerQuestions(const NodeStep& step) {
   for (auto at = questions_.begin(); at != questions_.end();) {
     TreeQuestion& question = at->second;
-    const bool is_read = question.reads.AreDone(context_->replica.engine());
+    const bool is_read = question.reads.AreDone(context_->replica.disk_reads());
     if (!is_read && step.now.mono_us < question.deadline_us) {
       ++at;
       continue;
@@ -77,7 +77,7 @@ void AntiEntropy::AnswerTreeRequest(const NodeStep& step, NodeId from, const Tre
   }
   const size_t frames_before = step.effects->outbox.frames.size();
   const bool has_objects = request.level == TreeLevel::kMissed;
-  step.Respond(from, response, has_objects ? context_->replica.engine()->sequences().applied : 0);
+  step.Respond(from, response, has_objects ? context_->replica.disk().sequences().applied : 0);
   const uint64_t bytes = step.effects->outbox.frames.size() - frames_before;
   context_->counters.anti_entropy_bytes_sent += bytes;
   if (has_objects) sender_.Charge(bytes, step.now.mono_us);
@@ -305,15 +305,15 @@ void AntiEntropy::EndFetches(const NodeStep& step) {
 // this node may lose its power, and the peer may lose its disk.
 void AntiEntropy::NoteEqual(const NodeStep& step, NodeId peer) {
   if (context_->catch_up.HasCompared(peer)) return;
-  StorageEngine* engine = context_->replica.engine();
-  unsynced_.push_back({peer, engine->sequences().applied});
-  engine->SyncSoon(unsynced_.back().sequence);
+  DiskState& disk = context_->replica.disk();
+  unsynced_.push_back({peer, disk.sequences().applied});
+  disk.SyncSoon(unsynced_.back().sequence);
   NoteSynced(step);
 }
 
 void AntiEntropy::NoteSynced(const NodeStep& step) {
   if (unsynced_.empty()) return;
-  const uint64_t synced = context_->replica.engine()->sequences().synced;
+  const uint64_t synced = context_->replica.disk().sequences().synced;
   std::erase_if(unsynced_, [&](const Equal& equal) {
     if (equal.sequence > synced) return false;
     context_->catch_up.OnCompared(equal.peer);
@@ -372,7 +372,7 @@ bool AntiEntropy::ContinueRepair(const NodeStep& step) {
   }
   std::erase_if(repair_->peers, [this](NodeId peer) { return !context_->liveness.IsAlive(peer); });
   if (repair_->peers.empty()) {
-    const uint64_t applied = context_->replica.engine()->sequences().applied;
+    const uint64_t applied = context_->replica.disk().sequences().applied;
     for (const uint64_t client : repair_->clients) {
       step.effects->answers.push_back({client, applied, RepairAnswer{repair_->keys}});
     }

@@ -28,11 +28,11 @@ class BucketReads {
   }
 
   // Call it again until it returns true.
-  bool AreDone(StorageEngine* engine) {
+  bool AreDone(DiskReads* disk) {
     while (!left_.empty()) {
       const auto end = left_.begin() + static_cast<ptrdiff_t>(std::min(left_.size(), kAtOnce));
       const auto next = [&] { return std::vector<Stretch>(left_.begin(), end); };
-      if (!ticket_.IsReady(engine, next)) return false;
+      if (!ticket_.IsReady(disk, next)) return false;
       left_.erase(left_.begin(), end);
     }
     return true;

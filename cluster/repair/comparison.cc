@@ -8,7 +8,7 @@
 namespace cartwheel {
 
 MerkleTree Comparison::Tree() const {
-  return {context_->replica.engine(), &*context_->ring, context_->self(), peer_};
+  return {&context_->replica, &*context_->ring, context_->self(), peer_};
 }
 
 void Comparison::Begin(const NodeStep& step) {
@@ -151,7 +151,7 @@ BucketReads Comparison::ReadsFor(const TreeResponse& response) const {
 
 void Comparison::CompareWhenRead(const NodeStep& step) {
   due_us_ = step.now.mono_us + BucketReads::kPollUs;
-  if (!held_->reads.AreDone(context_->replica.engine())) return;
+  if (!held_->reads.AreDone(context_->replica.disk_reads())) return;
   TreeResponse& response = held_->response;
   response.groups = held_->groups;
   const bool understood = asked_level_ == TreeLevel::kLeaf ? CompareLeaves(response, LeavesInHand())
@@ -206,7 +206,7 @@ bool Comparison::CompareInner(const TreeResponse& response) {
 
 bool Comparison::IsLeaf(const MerkleTree& tree, const Bucket& bucket, uint64_t theirs) const {
   if (phase_ == ComparePhase::kMissed) {
-    return bucket.depth() >= LeafDepth(*context_->replica.engine(), bucket.slot());
+    return bucket.depth() >= LeafDepth(context_->replica.sums(), bucket.slot());
   }
   return bucket.depth() == Bucket::kMostDepth || theirs == 0 || tree.HoldsFew(bucket);
 }

@@ -86,28 +86,18 @@ void Handoff::Go(const NodeStep& step, NodeId target, Walk* walk) {
   walk->from = Position();
 }
 
-bool Handoff::Collect(const Position& first, const Position& last, const SliceTimer& timer,
-                      std::vector<Found>* found) const {
-  const auto is_full = [&] {
-    return found->size() >= kSliceRecords || (!found->empty() && timer.IsOver());
-  };
-  // An unreadable copy stays where it is.
-  const StorageEngine& engine = *context_->replica.engine();
-  (void)engine.Scan(first, last, [&](const Position& position, std::string_view image) {
-    if (engine.Fetch(image)) found->push_back({position, std::string(image)});
-    return !is_full();
-  });
-  return is_full();
-}
-
 bool Handoff::NextHints(NodeId target, Walk* walk, std::vector<Found>* found) const {
   const auto& slots = context_->replica.hints().targets().at(target).slots;
-  const SliceTimer timer(context_->options.stopwatch);
+  WalkBudget budget{LeftOvers::kSliceBytes, SliceTimer(context_->options.stopwatch)};
   for (auto it = slots.lower_bound(walk->from.slot); it != slots.end(); ++it) {
     const bool within = it->first == walk->from.slot;
     const Position key{it->first, 0, within ? walk->from.low : 0};
     const Position last = HintPosition(target, {it->first, 0, UINT64_MAX});
-    if (Collect(HintPosition(target, key), last, timer, found)) break;
+    const auto stop = LeftOvers::CollectCopies(context_->replica, HintPosition(target, key), last,
+                                               kSliceRecords, &budget, found);
+    if (!stop) continue;
+    walk->from = {it->first, 0, stop->low};
+    return false;
   }
   if (found->empty()) return true;
   const Position& seen = found->back().place;
@@ -133,7 +123,7 @@ bool Handoff::NextLeftOvers(const NodeStep& step, Walk* walk, std::vector<Found>
 
 // Offers a copy to the live replicas, unless too few are alive to drop the copy afterwards.
 void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
-  const auto record = ReadIntact(found.image);
+  const auto record = ParseRecord(found.image);
   Object object;
   if (!record || !DecodeObject(record->object, &object)) {
     context_->replica.SetAside(found.place);
@@ -182,7 +172,7 @@ void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
   if (target == kLeftOvers) {
     limit_.TakeAs(sent, context_->load.CostOf(sent, step.now.mono_us), step.now.mono_us);
   }
-  if (copy.own_after != 0) context_->replica.engine()->SyncSoon(copy.own_after);
+  if (copy.own_after != 0) context_->replica.disk().SyncSoon(copy.own_after);
   bytes_ += copy.bytes;
   ++walks_[target].in_flight;
   copies_.emplace(id, std::move(copy));
@@ -214,7 +204,7 @@ void Handoff::OnHoldsResponse(const NodeStep& step, NodeId from, const HoldsResp
   if (it == copies_.end() || response.placement != context_->placement()) return;
   if (response.holds) return Confirm(response.request, from);
   std::string_view object;
-  const auto head = context_->replica.Head(Ref(it->second), &object);
+  const auto head = context_->replica.Encoded(Ref(it->second), &object);
   if (!head || head->hash != it->second.hash) return;
   const size_t frames_before = step.effects->outbox.frames.size();
   SendCopy(step, it->first, it->second, object, from);
@@ -223,7 +213,7 @@ void Handoff::OnHoldsResponse(const NodeStep& step, NodeId from, const HoldsResp
 
 // Where this node is itself a replica, it confirms the copy once its own merge is synced.
 void Handoff::ConfirmOwn() {
-  const uint64_t synced = context_->replica.engine()->sequences().synced;
+  const uint64_t synced = context_->replica.disk().sequences().synced;
   std::vector<uint64_t> on_disk;
   for (const auto& [id, copy] : copies_) {
     if (copy.own_after != 0 && copy.own_after <= synced) on_disk.push_back(id);

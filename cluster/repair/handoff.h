@@ -89,9 +89,6 @@ class Handoff {
   // These find the next copies of a walk, and return true at its end.
   bool NextHints(NodeId target, Walk* walk, std::vector<Found>* found) const;
   bool NextLeftOvers(const NodeStep& step, Walk* walk, std::vector<Found>* found);
-  // Reads on from `first` to `last`. Returns true if the slice is full.
-  bool Collect(const Position& first, const Position& last, const SliceTimer& timer,
-               std::vector<Found>* found) const;
   void Offer(const NodeStep& step, NodeId target, const Found& found);
   void SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, std::string_view object,
                 NodeId to);

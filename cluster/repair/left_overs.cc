@@ -38,29 +38,29 @@ size_t LeftOvers::CountSlots() const {
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     if (context_->Holds(static_cast<uint16_t>(slot), context_->self())) continue;
     const uint32_t first = slot * kBucketsPerSlot;
-    if (context_->replica.engine()->SumOfLeaves(first, first + kBucketsPerSlot) != 0) ++count;
+    if (context_->replica.sums().SumOfLeaves(first, first + kBucketsPerSlot) != 0) ++count;
   }
   return count;
 }
 
 // Adds the slot's leaves that are not empty. If the slot has fine leaves, adds as many as fit.
 void LeftOvers::AddLeaves(uint16_t slot) {
-  const StorageEngine& engine = *context_->replica.engine();
+  const LeafSums& sums = context_->replica.sums();
   const uint32_t first_leaf = slot * kBucketsPerSlot;
-  if (engine.SumOfLeaves(first_leaf, first_leaf + kBucketsPerSlot) == 0) {
+  if (sums.SumOfLeaves(first_leaf, first_leaf + kBucketsPerSlot) == 0) {
     ++next_slot_;
     next_in_slot_ = 0;
     return;
   }
-  const int depth = LeafDepth(engine, slot);
+  const int depth = LeafDepth(sums, slot);
   const uint64_t count = uint64_t{1} << (4 * depth);
   for (; next_in_slot_ < count && (depth == 1 || leaves_.size() < kMostLeaves); ++next_in_slot_) {
-    if (const uint64_t empty = CountEmptyLeaves(engine, slot, depth, next_in_slot_)) {
+    if (const uint64_t empty = CountEmptyLeaves(sums, slot, depth, next_in_slot_)) {
       next_in_slot_ += empty - 1;
       continue;
     }
     const Bucket bucket({slot, next_in_slot_ << (64 - 4 * depth), 0}, depth);
-    const uint64_t sum = SumOf(engine, bucket);
+    const uint64_t sum = SumOf(sums, bucket);
     if (sum != 0) leaves_.push_back({.bucket = bucket, .sum = sum, .same = {}});
   }
   if (next_in_slot_ < count) return;
@@ -78,10 +78,10 @@ void LeftOvers::Ask(const NodeStep& step) {
     const auto slot = static_cast<uint16_t>(next_slot_);
     const uint32_t partition = context_->ring->PartitionOf(slot);
     const uint32_t end = context_->ring->LastSlot(partition) + 1U;
-    const StorageEngine& engine = *context_->replica.engine();
+    const LeafSums& sums = context_->replica.sums();
     if (context_->Holds(slot, context_->self()) ||
         (slot == context_->ring->FirstSlot(partition) &&
-         engine.SumOfLeaves(slot * kBucketsPerSlot, end * kBucketsPerSlot) == 0)) {
+         sums.SumOfLeaves(slot * kBucketsPerSlot, end * kBucketsPerSlot) == 0)) {
       next_slot_ = end;
       next_in_slot_ = 0;
       continue;
@@ -128,45 +128,51 @@ void LeftOvers::OnResponse(NodeId from, const LeavesResponse& response) {
 }
 
 bool LeftOvers::IsHeldAlike(const Leaf& leaf) const {
-  return SumOf(*context_->replica.engine(), leaf.bucket) == leaf.sum &&
+  return SumOf(context_->replica.sums(), leaf.bucket) == leaf.sum &&
          context_->HasQuorum(leaf.bucket.slot(),
                              [&](NodeId node) { return Contains(leaf.same, node); });
 }
 
 bool LeftOvers::Drop(Leaf* leaf, size_t most, Slice* slice) {
-  StorageEngine* engine = context_->replica.engine();
+  Replica& replica = context_->replica;
   std::vector<Position> places;
-  const auto scanned = engine->ScanOutlines(leaf->bucket.first(), leaf->bucket.last(),
-                                            [&](const Position& place, ScannedRecord&) {
-                                              if (places.size() == most) return false;
-                                              places.push_back(place);
-                                              return true;
-                                            });
-  if (!scanned) return true;  // the leaf stays until it can be read
-  for (const Position& place : places) engine->Drop(place);
+  const auto note = [&](const Position& place, ScannedRecord&) {
+    if (places.size() == most) return false;
+    places.push_back(place);
+    return true;
+  };
+  WalkBudget budget;
+  // The leaf stays until it can be read.
+  if (!replica.Walk(leaf->bucket.first(), leaf->bucket.last(), &budget, note)) return true;
+  for (const Position& place : places) replica.DropLeftOver(place);
   slice->dropped += places.size();
   // The rest of the leaf is unchanged, so the replicas' answers still hold.
-  leaf->sum = SumOf(*engine, leaf->bucket);
+  leaf->sum = SumOf(replica.sums(), leaf->bucket);
   return leaf->sum == 0;
 }
 
 bool LeftOvers::Collect(const Leaf& leaf, size_t most, Slice* slice) {
-  const size_t end = slice->differing.size() + most;
-  const Position first = std::max(leaf.bucket.first(), from_);
-  bool done = true;
-  const SliceTimer timer(context_->options.stopwatch);
-  // An unreadable copy stays where it is.
-  const StorageEngine& engine = *context_->replica.engine();
-  (void)engine.Scan(first, leaf.bucket.last(), [&](const Position& place, std::string_view image) {
-    if (slice->differing.size() == end || (place != first && timer.IsOver())) {
-      from_ = place;
-      done = false;
-      return false;
+  WalkBudget budget{kSliceBytes, SliceTimer(context_->options.stopwatch)};
+  const auto stop =
+      CollectCopies(context_->replica, std::max(leaf.bucket.first(), from_), leaf.bucket.last(),
+                    slice->differing.size() + most, &budget, &slice->differing);
+  if (stop) from_ = *stop;
+  return !stop;
+}
+
+std::optional<Position> LeftOvers::CollectCopies(const Replica& replica, const Position& first,
+                                                 const Position& last, size_t most,
+                                                 WalkBudget* budget, std::vector<Found>* found) {
+  const auto add = [&](const Position& place, ScannedRecord& met) {
+    if (found->size() >= most) return false;
+    const auto image = met.Image();
+    // An unreadable copy stays where it is.
+    if (image || image.error().code == ErrorCode::kDamaged) {
+      found->push_back({place, std::string(image.value_or(""))});
     }
-    if (engine.Fetch(image)) slice->differing.push_back({place, std::string(image)});
     return true;
-  });
-  return done;
+  };
+  return replica.Walk(first, last, budget, add).value_or(std::nullopt);
 }
 
 }  // namespace cartwheel

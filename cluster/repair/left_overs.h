@@ -19,8 +19,14 @@ class LeftOvers {
  public:
   struct Found {
     Position place;
-    std::string image;
+    std::string image;  // empty if it is damaged
   };
+  static constexpr size_t kSliceBytes = 4 << 20;
+  // Adds copies to `found`, until it has `most`. Returns where it stopped, if before the end.
+  static std::optional<Position> CollectCopies(const Replica& replica, const Position& first,
+                                               const Position& last, size_t most,
+                                               WalkBudget* budget, std::vector<Found>* found);
+
   struct Slice {
     std::vector<Found> differing;  // to be offered one by one
     size_t dropped = 0;            // records

@@ -15,7 +15,7 @@ bool MerkleTree::Shares(uint32_t partition) const {
 }
 
 bool MerkleTree::IsAboveLeaves(const Bucket& bucket) const {
-  return bucket.depth() < LeafDepth(*engine_, bucket.slot());
+  return bucket.depth() < LeafDepth(replica_->sums(), bucket.slot());
 }
 
 bool MerkleTree::Has(TreeLevel level, uint64_t index) const {
@@ -45,13 +45,11 @@ uint64_t MerkleTree::Sum(TreeLevel level, uint64_t index) const {
       return Hash64(sums);
     }
     case TreeLevel::kPartition:
-      return engine_->SumOfLeaves(ring_->FirstSlot(number) * kBucketsPerSlot,
-                                  (ring_->LastSlot(number) + 1U) * kBucketsPerSlot);
-    case TreeLevel::kSlot:
-      return engine_->SumOfLeaves(number * kBucketsPerSlot, (number + 1) * kBucketsPerSlot);
+      return replica_->sums().SumOfSlots(ring_->FirstSlot(number), ring_->LastSlot(number) + 1U);
+    case TreeLevel::kSlot: return replica_->sums().SumOfSlots(number, number + 1);
     case TreeLevel::kBucket:
     case TreeLevel::kLeaf:
-    case TreeLevel::kMissed: return SumOf(*engine_, *Bucket::FromNumber(index));
+    case TreeLevel::kMissed: return SumOf(replica_->sums(), *Bucket::FromNumber(index));
   }
   return 0;
 }
@@ -88,7 +86,7 @@ std::vector<uint64_t> MerkleTree::Children(TreeLevel level, uint64_t index) cons
 
 std::vector<uint64_t> MerkleTree::SumsBelow(TreeLevel level, uint64_t index) const {
   if (level == TreeLevel::kBucket) {
-    const auto sums = cartwheel::SumsBelow(*engine_, *Bucket::FromNumber(index));
+    const auto sums = cartwheel::SumsBelow(replica_->sums(), *Bucket::FromNumber(index));
     return {sums.begin(), sums.end()};
   }
   std::vector<uint64_t> sums = Children(level, index);
@@ -99,31 +97,25 @@ std::vector<uint64_t> MerkleTree::SumsBelow(TreeLevel level, uint64_t index) con
 
 bool MerkleTree::HoldsFew(const Bucket& bucket) const {
   size_t records = 0;
-  (void)engine_->ScanOutlines(
-      bucket.first(), bucket.last(),
-      [&records](const Position&, ScannedRecord&) { return ++records <= kFewRecords; });
+  const auto count = [&records](const Position&, ScannedRecord&) {
+    return ++records <= kFewRecords;
+  };
+  WalkBudget budget;
+  (void)replica_->Walk(bucket.first(), bucket.last(), &budget, count);
   return records <= kFewRecords;
 }
 
 Result<std::optional<Position>> MerkleTree::List(const Position& first, const Position& last,
                                                  size_t limit,
                                                  std::vector<VersionAt>* versions) const {
-  std::optional<Position> stopped;
-  const auto scanned =
-      engine_->ScanOutlines(first, last, [&](const Position& position, ScannedRecord& met) {
-        if (limit == 0) {
-          stopped = position;
-          return false;
-        }
-        --limit;
-        // A damaged record counts as none, so the peer sends its own.
-        if (const auto& record = met.Head()) {
-          versions->push_back({position, record->version_hash});
-        }
-        return true;
-      });
-  if (!scanned) return tl::unexpected(scanned.error());
-  return stopped;
+  WalkBudget budget;
+  return replica_->Walk(first, last, &budget, [&](const Position& position, ScannedRecord& met) {
+    if (limit == 0) return false;
+    --limit;
+    // A damaged record counts as none, so the peer sends its own.
+    if (const auto& record = met.Head()) versions->push_back({position, record->version_hash});
+    return true;
+  });
 }
 
 }  // namespace cartwheel

@@ -10,18 +10,18 @@
 #include <vector>
 
 #include "cluster/messages/tree_coding.h"
+#include "cluster/replica/replica.h"
 #include "cluster/ring/ring.h"
-#include "storage/engine.h"
 
 namespace cartwheel {
 
 class MerkleTree {
  public:
   // Covers the partitions that both nodes hold. A partition that one still fetches comes by
-  // transfer, once and at that rate (cluster/rebalance/transfer.h). `engine` and `ring` outlive the
-  // view.
-  MerkleTree(const StorageEngine* engine, const Ring* ring, NodeId one, NodeId other)
-      : engine_(engine), ring_(ring), one_(one), other_(other) {}
+  // transfer, once and at that rate (cluster/rebalance/transfer.h). `replica` and `ring` outlive
+  // the view.
+  MerkleTree(const Replica* replica, const Ring* ring, NodeId one, NodeId other)
+      : replica_(replica), ring_(ring), one_(one), other_(other) {}
 
   // The root's index is 0. A partition, slot or bucket has its own number as index.
   bool Has(TreeLevel level, uint64_t index) const;
@@ -45,7 +45,7 @@ class MerkleTree {
  private:
   bool Shares(uint32_t partition) const;
 
-  const StorageEngine* engine_;
+  const Replica* replica_;
   const Ring* ring_;
   NodeId one_;
   NodeId other_;

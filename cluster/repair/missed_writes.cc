@@ -3,16 +3,13 @@
 #include <algorithm>
 
 #include "cluster/context/object_batch.h"
-#include "storage/object_outline.h"
-#include "storage/record.h"
 
 namespace cartwheel {
 namespace {
 
-bool IsWrittenSince(const RecordView& record, int64_t since_ms) {
-  Object object;
-  return DecodeOutline(record.object, &object) && object.LatestTime() != 0 &&
-         static_cast<int64_t>(object.LatestTime() >> 16) >= since_ms;
+bool IsWrittenSince(const Object* object, int64_t since_ms) {
+  return object != nullptr && object->LatestTime() != 0 &&
+         static_cast<int64_t>(object->LatestTime() >> 16) >= since_ms;
 }
 
 }  // namespace
@@ -37,30 +34,24 @@ std::string MissedWrites::Give(const MerkleTree& tree, NodeId peer, const Positi
   const auto absence = absences_.find(peer);
   if (absence == absences_.end()) return objects;
   absence->second.given = true;
-  size_t looked = 0;
-  const auto visit = [&](const Position& position, ScannedRecord& met) {
-    if (looked++ == kMostRecords || objects.size() >= kMostBytes) {
-      response->more = true;
-      response->next = position;
-      return false;
-    }
+  const auto visit = [&](const Position&, ScannedRecord& met) {
     if (met.ByteSize() > kMostObjectBytes) return true;
-    const std::string_view image = met.Image();
-    if (!context_->replica.engine()->Fetch(image)) return true;
-    const auto record = ReadIntact(image);
-    if (record && IsWrittenSince(*record, absence->second.since_ms)) {
-      AppendObject(*record, &objects);
-    }
+    if (!IsWrittenSince(met.Outline(), absence->second.since_ms)) return true;
+    if (const auto record = met.Whole()) AppendObject(*record, &objects);
     return true;
   };
+  WalkBudget budget{kMostBytes, SliceTimer(context_->options.stopwatch)};
   for (const TreeEntry& entry : leaves) {
     if (!tree.Has(TreeLevel::kMissed, entry.index)) continue;
     if (tree.Sum(TreeLevel::kMissed, entry.index) == entry.sum) continue;
     const Bucket leaf = *Bucket::FromNumber(entry.index);
     // The comparison deals with unreadable records.
-    (void)context_->replica.engine()->ScanOutlines(std::max(leaf.first(), from), leaf.last(),
-                                                   visit);
-    if (response->more) break;
+    const auto stop =
+        context_->replica.Walk(std::max(leaf.first(), from), leaf.last(), &budget, visit);
+    if (!stop || !stop->has_value()) continue;
+    response->more = true;
+    response->next = **stop;
+    break;
   }
   return objects;
 }

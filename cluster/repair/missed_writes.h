@@ -37,7 +37,6 @@ class MissedWrites {
   };
 
   // Bounds on what one answer reads and sends, so that the node serves other requests in between.
-  static constexpr size_t kMostRecords = 2048;
   static constexpr size_t kMostBytes = 32 << 10;
   static constexpr size_t kMostObjectBytes = 64 << 10;  // the comparison repairs larger objects
 

@@ -5,8 +5,6 @@
 #include <utility>
 
 #include "storage/collection/merge.h"
-#include "storage/object_outline.h"
-#include "storage/record.h"
 
 namespace cartwheel {
 namespace {
@@ -15,12 +13,11 @@ enum class Need : uint8_t { kSend, kWait, kExchange };
 
 // A large value may be so recent that its own write is still delivering it. A busy collection is
 // always that recent. If it has a gap, this node has missed a write, and needs the peer's copy.
-Need NeedOf(std::string_view image, int64_t wall_ms) {
-  const int64_t transfer_ms = TransferUs(image.size()) / 1000;
-  if (transfer_ms == 0) return Need::kSend;
-  const auto record = ReadOutline(image);
-  Object object;
-  if (!record || !DecodeOutline(record->outline, &object)) return Need::kSend;
+Need NeedOf(ScannedRecord* record, int64_t wall_ms) {
+  const int64_t transfer_ms = TransferUs(record->ByteSize()) / 1000;
+  const Object* const outline = transfer_ms > 0 ? record->Outline() : nullptr;
+  if (outline == nullptr) return Need::kSend;
+  const Object& object = *outline;
   const auto latest_ms = static_cast<int64_t>(object.LatestTime() >> 16);
   if (latest_ms == 0 || latest_ms + transfer_ms <= wall_ms) return Need::kSend;
   return object.elements && !LacksNothing(object, object) ? Need::kExchange : Need::kWait;
@@ -105,15 +102,12 @@ void ObjectSender::Pump(const NodeStep& step) {
 
 void ObjectSender::SendNext(const NodeStep& step, uint64_t number, Job* job) {
   const Position position = job->positions[job->next++];
-  StorageEngine* const engine = context_->replica.engine();
-  const auto found = engine->Peek(position);
+  auto found = context_->replica.Look(position);
   if (!found || !found->has_value()) return;
-  const std::string_view image = (*found)->image;
-  if (!HasOutline(image) && !engine->Fetch(image)) return;
-  const Need need = NeedOf(image, step.now.wall_ms);
+  const Need need = NeedOf(&(*found)->record, step.now.wall_ms);
   if (need == Need::kWait) return;  // the next comparison finds it again
   // A damaged record must not spread.
-  const auto record = engine->Fetch(image) ? ReadIntact(image) : std::nullopt;
+  const auto record = (*found)->record.Whole();
   if (!record) return;
   const size_t frames_before = step.effects->outbox.frames.size();
   step.Request(job->to,

@@ -6,8 +6,6 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "cluster/api/hybrid_clock.h"
-#include "cluster/replica/sweeps.h"
-#include "storage/record.h"
 
 namespace cartwheel {
 namespace {
@@ -37,6 +35,15 @@ CausalContext PrunedContext(const Object& object) {
 bool CanBePruned(const Object& object) {
   return object.context.size() > kLongContext &&
          PrunedContext(object).size() < object.context.size();
+}
+
+// The whole record, if it is intact and has that hash.
+std::optional<KeyOutline> VersionOf(ScannedRecord* met, uint64_t hash) {
+  if (!met->Head() || met->Head()->version_hash != hash) return std::nullopt;
+  const auto record = met->Whole();
+  Object object;
+  if (!record || !DecodeObject(record->object, &object)) return std::nullopt;
+  return KeyOutline{{record->db, std::string(record->key)}, std::move(object), hash};
 }
 
 }  // namespace
@@ -96,16 +103,12 @@ Reaper::Vote Reaper::VoteOn(const NodeStep& step, const Entry& entry) const {
   if (!Patience(slot)) return Vote::kFor;
   // This node may have lost a version of the key.
   if (context_->IsBehind(slot)) return Vote::kAgainst;
-  const auto found = context_->replica.engine()->Get(entry.position);
+  auto found = context_->replica.Look(entry.position);
   // An unreadable record does not count as nothing.
   if (!found) return Vote::kAgainst;
   if (!found->has_value()) return Vote::kHasNothing;
-  const auto record = ReadIntact((*found)->image);
-  Object object;
-  if (!record || record->version_hash != entry.hash || !DecodeObject(record->object, &object)) {
-    return Vote::kAgainst;
-  }
-  return MayGo(step.now, record->db, object) ? Vote::kFor : Vote::kAgainst;
+  const auto version = VersionOf(&(*found)->record, entry.hash);
+  return version && MayGo(step.now, version->key.db, version->object) ? Vote::kFor : Vote::kAgainst;
 }
 
 // A replica without the key agrees to drop a dead version, but cannot agree to prune a live one.
@@ -124,22 +127,21 @@ void Reaper::OnRequest(const NodeStep& step, NodeId from, const ReapRequest& req
 }
 
 bool Reaper::AnswerPeer(const NodeStep& step, Question* question) {
-  StorageEngine* const engine = context_->replica.engine();
-  if (!question->ticket.AreReady(engine, question->entries)) return false;
+  if (!question->ticket.AreReady(context_->replica.disk_reads(), question->entries)) return false;
   std::string votes;
   for (const Entry& entry : question->entries) {
     votes.push_back(static_cast<char>(VoteOn(step, entry)));
   }
   // The votes leave only when the data behind them is on the disk.
   const ReapResponse response{.request = question->request, .votes = votes};
-  step.RespondSynced(question->from, response, engine->sequences().applied);
+  step.RespondSynced(question->from, response, context_->replica.disk().sequences().applied);
   return true;
 }
 
 // A new epoch ends all polls. It may also bring other replicas or a flush, so the walks begin anew.
 void Reaper::FollowEpoch() {
   if (std::exchange(epoch_, context_->epoch()) == epoch_ && !walks_.empty()) return;
-  walks_.assign(context_->ring->n(), DueWalk(context_->replica.engine(), DueKind::kReaping));
+  walks_.assign(context_->ring->n(), context_->replica.WalkOf(DueKind::kReaping));
   found_.clear();
   polls_.clear();
   waiting_.clear();
@@ -199,8 +201,7 @@ void Reaper::Find(const NodeStep& step) {
   const bool may_poll = MayPoll();
   const bool begins = !std::exchange(finds_, true);
   const int64_t age_ms = context_->options.tombstone_min_age_ms;
-  const int64_t new_ms =
-      std::exchange(context_->replica.engine()->new_due()[DueKind::kReaping], kNotDue);
+  const int64_t new_ms = context_->replica.TakeNewDue(DueKind::kReaping);
   const SliceTimer timer(context_->options.stopwatch);
   int64_t pause_us = kMaxPauseUs;
   int64_t patience = 0;
@@ -226,7 +227,7 @@ void Reaper::Find(const NodeStep& step) {
 
 // A record that may not go now needs a write first, and the walks hear of that.
 void Reaper::Consider(const Now& now, const Due& due) {
-  const auto record = OutlineAt(context_->replica.engine(), due.position);
+  const auto record = context_->replica.RecordAt(due.position);
   if (!record || !MayGo(now, record->key.db, record->object)) return;
   const bool lives = !AllDead(record->object, context_->ViewOf(record->key.db, now));
   found_.push_back({due.position, record->version_hash, due.at_ms, lives});
@@ -250,8 +251,8 @@ void Reaper::Ask(const NodeStep& step, Batch batch) {
     step.Request(member.id, ReapRequest{.request = request_, .epoch = epoch_, .entries = entries});
   }
   // The data behind this node's own vote must be on its disk, too.
-  poll.own_after = context_->replica.engine()->sequences().applied;
-  context_->replica.engine()->SyncSoon(poll.own_after);
+  poll.own_after = context_->replica.disk().sequences().applied;
+  context_->replica.disk().SyncSoon(poll.own_after);
   poll.deadline_us = step.now.mono_us + 4 * context_->timeouts.ReplicaUs();
   if (!FinishWhenAllSaidSo(step, &poll)) polls_.emplace(request_, std::move(poll));
 }
@@ -273,7 +274,7 @@ void Reaper::OnResponse(const NodeStep& step, NodeId from, const ReapResponse& r
 
 // Keeps the entries that no member has voted against. If a member is away, it keeps none.
 bool Reaper::FinishWhenAllSaidSo(const NodeStep& step, Poll* poll) {
-  const bool own_vote_counts = context_->replica.engine()->sequences().synced >= poll->own_after;
+  const bool own_vote_counts = context_->replica.disk().sequences().synced >= poll->own_after;
   const bool is_complete = poll->silent.empty() && own_vote_counts;
   if (!is_complete && step.now.mono_us < poll->deadline_us) return false;
   Batch& batch = poll->batch;
@@ -321,16 +322,13 @@ void Reaper::Apply(const NodeStep& step, const std::vector<Entry>& entries) {
     if (!Patience(entry.position.slot)) continue;
     context_->replica.reaped()->Note(entry.position, entry.hash,
                                      step.now.mono_us + context_->timeouts.OldestDataUs() / 2);
-    const auto found = context_->replica.engine()->Get(entry.position);
+    auto found = context_->replica.Look(entry.position);
     if (!found || !found->has_value()) continue;
-    const std::string image((*found)->image);
-    const auto record = ReadIntact(image);
-    Object object;
-    if (!record || record->version_hash != entry.hash || !DecodeObject(record->object, &object)) {
-      continue;
-    }
-    const KeyRef key{entry.position, record->db, record->key};
-    if (AllDead(object, context_->ViewOf(record->db, step.now))) {
+    auto version = VersionOf(&(*found)->record, entry.hash);
+    if (!version) continue;
+    Object& object = version->object;
+    const KeyRef key{entry.position, version->key.db, version->key.bytes};
+    if (AllDead(object, context_->ViewOf(key.db, step.now))) {
       context_->replica.Drop(key, entry.hash);
       ++context_->counters.tombstones_dropped;
     } else if (CanBePruned(object)) {

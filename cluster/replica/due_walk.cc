@@ -71,7 +71,7 @@ std::optional<int64_t> DueWalk::Slice(int64_t now_us, const SliceTimer& timer, c
       GoOnWithPass(timer, work);
     }
   }
-  is_read_ = is_read_ || found_.empty() || ticket_.AreReady(engine_, found_);
+  is_read_ = is_read_ || found_.empty() || ticket_.AreReady(engine_->disk_reads(), found_);
   for (bool goes_on = is_read_; goes_on && !found_.empty(); goes_on = !timer.IsOver()) {
     const Due due = found_.front();
     found_.pop_front();

@@ -26,7 +26,7 @@ class DueWalk {
   // `engine` outlives this.
   DueWalk(StorageEngine* engine, DueKind kind) : engine_(engine), kind_(kind) {}
 
-  // Takes the time of StorageEngine::new_due.
+  // Takes the time of DueWork::new_due.
   void NoteNew(int64_t at_ms);
   // The entry's work is put off until a second pass.
   void PutOff(const Due& due);

@@ -12,16 +12,15 @@ namespace cartwheel {
 int64_t ExpirySweep::NextDeadline() const {
   if (!active_ || !replica_->knows_time()) return INT64_MAX;
   const bool is_idle =
-      emptying_.IsIdle() && replica_->engine()->new_due()[DueKind::kExpiry] == kNotDue;
+      emptying_.IsIdle() && replica_->engine_->new_due()[DueKind::kExpiry] == kNotDue;
   return is_idle ? INT64_MAX : next_us_;
 }
 
 void ExpirySweep::Tick(const Now& now, std::vector<EndedKey>* gone, std::vector<EndedKey>* ended) {
   if (now.mono_us < NextDeadline()) return;
   next_us_ = now.mono_us + kPauseUs;
-  StorageEngine* const engine = replica_->engine();
-  if (engine->TakesNothing()) return;
-  const int64_t new_ms = std::exchange(engine->new_due()[DueKind::kExpiry], kNotDue);
+  if (replica_->disk().TakesNothing()) return;
+  const int64_t new_ms = replica_->TakeNewDue(DueKind::kExpiry);
   telling_.NoteNew(new_ms);
   emptying_.NoteNew(new_ms);
   if (now.mono_us >= next_pass_us_) {
@@ -45,7 +44,7 @@ void ExpirySweep::Tick(const Now& now, std::vector<EndedKey>* gone, std::vector<
 }
 
 void ExpirySweep::Tell(const Due& due, std::vector<EndedKey>* gone) {
-  auto record = OutlineAt(replica_->engine(), due.position);
+  auto record = replica_->RecordAt(due.position);
   if (!record || !HoldsValue(record->object) || IsAlive(record->object, {due.at_ms, 0})) return;
   if (told_.insert(due).second)
     gone->push_back({std::move(record->key), KeyExpiryOf(record->object)});
@@ -53,7 +52,7 @@ void ExpirySweep::Tell(const Due& due, std::vector<EndedKey>* gone) {
 
 void ExpirySweep::Empty(const Due& due, int64_t wall_ms, std::vector<EndedKey>* gone,
                         std::vector<EndedKey>* ended) {
-  const auto record = OutlineAt(replica_->engine(), due.position);
+  const auto record = replica_->RecordAt(due.position);
   if (!record) return;
   const auto& [key, object, hash] = *record;
   const bool is_empty = LacksTombstone(object);

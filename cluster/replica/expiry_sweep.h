@@ -26,8 +26,8 @@ class ExpirySweep {
   explicit ExpirySweep(Replica* replica, Stopwatch stopwatch = nullptr)
       : replica_(replica),
         stopwatch_(stopwatch),
-        telling_(replica->engine(), DueKind::kExpiry),
-        emptying_(replica->engine(), DueKind::kExpiry) {}
+        telling_(replica->WalkOf(DueKind::kExpiry)),
+        emptying_(replica->WalkOf(DueKind::kExpiry)) {}
 
   // DEBUG SET-ACTIVE-EXPIRE.
   void set_active(bool active) { active_ = active; }

@@ -25,7 +25,7 @@ uint64_t HashOfFlushes(const std::map<uint32_t, uint64_t>& flushed_before) {
 void FlushSweep::SetFlushes(const std::map<uint32_t, uint64_t>& flushed_before,
                             const KeyPlacement& keys) {
   const bool is_start = !std::exchange(started_, true);
-  if (is_start && replica_->engine()->swept_flushes() == HashOfFlushes(flushed_before)) {
+  if (is_start && replica_->engine_->swept_flushes() == HashOfFlushes(flushed_before)) {
     known_ = flushed_before;
   }
   for (const auto& [db, time] : flushed_before) {
@@ -45,7 +45,7 @@ void FlushSweep::SetFlushes(const std::map<uint32_t, uint64_t>& flushed_before,
 void FlushSweep::Tick(const Now& now) {
   if (now.mono_us < NextDeadline()) return;
   const Sweep& sweep = sweeps_.back();
-  const bool is_read = ticket_.IsReady(replica_->engine(), [&sweep] {
+  const bool is_read = ticket_.IsReady(replica_->disk_reads(), [&sweep] {
     return std::vector<Stretch>{{sweep.from, sweep.last, kSliceRecords, kSliceBytes}};
   });
   if (is_read) Slice();
@@ -54,13 +54,13 @@ void FlushSweep::Tick(const Now& now) {
 
 void FlushSweep::Slice() {
   Sweep& sweep = sweeps_.back();
-  if (SweepFlushed(replica_->engine(), sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from,
+  if (SweepFlushed(replica_->engine_, sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from,
                    sweep.last, SliceTimer(stopwatch_))) {
     return;
   }
   replica_->since_flush()->End(sweep.db);
   sweeps_.pop_back();
-  if (sweeps_.empty()) replica_->engine()->NoteSweptFlushes(HashOfFlushes(known_));
+  if (sweeps_.empty()) replica_->engine_->NoteSweptFlushes(HashOfFlushes(known_));
 }
 
 }  // namespace cartwheel

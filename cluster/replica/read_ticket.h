@@ -1,11 +1,11 @@
 // ReadTicket: lets a slice of background work wait until a thread has read its records from the
-// disk (StorageEngine::ReadAhead).
+// disk (DiskReads::ReadAhead).
 #pragma once
 
 #include <cstdint>
 #include <vector>
 
-#include "storage/engine.h"
+#include "storage/disk_reads.h"
 
 namespace cartwheel {
 
@@ -14,22 +14,23 @@ class ReadTicket {
   static constexpr int64_t kPollUs = 2000;
 
   // The first call asks for the stretches that `wanted` returns. Call it again until it returns
-  // true. The call after that asks anew.
+  // true. The call after that asks anew. `disk` may be nullptr.
   template <typename Wanted>
-  bool IsReady(StorageEngine* engine, const Wanted& wanted) {
-    if (ticket_ == 0) ticket_ = engine->ReadAhead(wanted());
-    if (ticket_ != 0 && !engine->HasRead(ticket_)) return false;
+  bool IsReady(DiskReads* disk, const Wanted& wanted) {
+    if (disk == nullptr) return true;
+    if (ticket_ == 0) ticket_ = disk->ReadAhead(wanted(), ReadFor::kBackground);
+    if (ticket_ != 0 && !disk->HasRead(ticket_)) return false;
     ticket_ = 0;
     return true;
   }
 
   // The same for the single records of `entries`, each of which has a `position`.
   template <typename Entries>
-  bool AreReady(StorageEngine* engine, const Entries& entries) {
-    return IsReady(engine, [&entries] {
+  bool AreReady(DiskReads* disk, const Entries& entries) {
+    return IsReady(disk, [&entries] {
       std::vector<Stretch> records;
       records.reserve(entries.size());
-      for (const auto& entry : entries) records.push_back({entry.position, entry.position});
+      for (const auto& entry : entries) records.push_back(Stretch::Of(entry.position));
       return records;
     });
   }

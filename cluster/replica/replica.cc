@@ -26,7 +26,7 @@ size_t BytesOf(const StoredVersion& version) {
 }  // namespace
 
 tl::unexpected<Status> Replica::Full() {
-  ++counters()->disk_full_refusals;
+  ++counters_->disk_full_refusals;
   return Error(ErrorCode::kFull, "no room on the node that stores this key");
 }
 
@@ -37,7 +37,7 @@ Dot Replica::NextDot(const Object& current, const CausalContext& given, int64_t 
     const Actor actor{self_, *mark};
     const uint64_t known = current.context.HighestCounter(actor);
     if (given.HighestCounter(actor) <= known) return {actor, known + 1};
-    ++counters()->clock_amnesia;
+    ++counters_->clock_amnesia;
   }
   // A damaged context may name future births. Under such a birth, the new version would count as
   // replaced.
@@ -62,7 +62,7 @@ bool Replica::PastBounds(const Object& next, size_t siblings_before, size_t byte
 
 void Replica::NoteMany(const KeyRef& key, const Object& next) {
   if (next.siblings.size() <= limits_.siblings_warn) return;
-  ++counters()->siblings_past_warn;
+  ++counters_->siblings_past_warn;
   many_siblings_ = {std::string(key.bytes), next.siblings.size()};
 }
 
@@ -143,7 +143,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   if (PastBounds(next, siblings_before, bytes_before)) {
     return Error(ErrorCode::kTooMany, "the key has too many siblings: merge them first");
   }
-  if (next.siblings.size() > 1) ++counters()->siblings_created;
+  if (next.siblings.size() > 1) ++counters_->siblings_created;
   NoteMany(key, next);
   minted.sequence = Store(key, next, VersionHash(key.position, next), mark, current);
   return minted;

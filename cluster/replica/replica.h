@@ -1,12 +1,13 @@
-// Replica makes the new versions of this node's copies (copies.h). It mints writes on them, and
-// merges other nodes' versions into them. Every write of an object goes through this class. Dynamo,
-// sections 4.4 and 4.6. The rules of minting are in docs/internals/versions.md. Replica knows
-// nothing of quorums and peers.
+// Replica: the one door to this node's records. These are its own copies, and the hints that it
+// keeps for others. It loads, walks and drops them, and sets damaged ones aside. It mints writes on
+// them, and merges other nodes' versions into them. Dynamo, sections 4.4 and 4.6. The rules of
+// minting are in docs/internals/versions.md. Replica knows nothing of quorums and peers.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,55 +15,24 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/status.h"
 #include "cluster/api/hybrid_clock.h"
+#include "cluster/api/status_counters.h"
+#include "cluster/api/types.h"
 #include "cluster/replica/births.h"
-#include "cluster/replica/copies.h"
+#include "cluster/replica/due_walk.h"
+#include "cluster/replica/ends.h"
+#include "cluster/replica/floors.h"
+#include "cluster/replica/hint_index.h"
+#include "cluster/replica/key_notes.h"
+#include "cluster/replica/miss_notes.h"
 #include "cluster/replica/reaped_versions.h"
-#include "storage/sibling_copy.h"
+#include "cluster/replica/sweeps.h"
+#include "cluster/replica/values_since_flush.h"
+#include "cluster/replica/versions.h"
+#include "storage/engine.h"
 
 namespace cartwheel {
-
-// A write for Mint.
-struct NewVersion {
-  uint64_t operation = 0;
-  uint8_t attempt = 0;    // nodes that were asked before and may have minted it
-  CausalContext context;  // the writes that the writer has seen
-  // The retried siblings in that context. This copy may lack them (storage/object.h).
-  std::vector<Replaced> replaces = {};
-  bool plain = false;  // the minter adds its whole context to `context`
-  Kind kind = Kind::kValue;
-  int64_t expires_at_ms = 0;
-  Bytes bytes;
-
-  // An asked node gave no answer, and may have minted the write.
-  void NoteUnanswered() { attempt = std::max(attempt, static_cast<uint8_t>(attempt + 1)); }
-  void Clear() {
-    operation = 0;
-    attempt = 0;
-    context.Clear();
-    replaces.clear();
-    plain = false;
-    kind = Kind::kValue;
-    expires_at_ms = 0;
-    bytes.clear();
-  }
-};
-
-// A program's result for one key. These versions, newest first, replace all that the key held.
-// Without any version, the key is deleted.
-struct Overwriting {
-  uint64_t operation = 0;  // of the newest; each older one has the next number
-  uint64_t time = 0;       // of all versions; later than the versions that they replace
-  std::vector<SiblingCopy> versions;
-};
-
-struct Minted {
-  Object delta;  // {context + dots, new versions}, which the other replicas merge
-  uint64_t sequence = 0;
-  bool fresh = false;             // this copy had no live value before
-  std::string_view encoded = {};  // the delta's bytes, if known; valid until the next write
-  int64_t expired_at_ms = 0;      // from Mint: the ExpiredAt of the copy before
-};
 
 struct ReplicaLimits {
   uint32_t siblings_warn = 25;
@@ -73,18 +43,116 @@ struct ReplicaLimits {
   uint64_t record_max_bytes = 3'500'000'000;
 };
 
-class Replica : public Copies {
+class Replica {
  public:
+  // From this size on, a record is not small.
+  static constexpr size_t kSmallBytes = 1 << 20;
+
   Replica(NodeId self, StorageEngine* engine, HybridClock* clock, Births births,
           const ReplicaLimits& limits, StatusCounters* counters)
-      : Copies(engine, births.era(), counters),
-        self_(self),
+      : self_(self),
+        engine_(engine),
+        disk_reads_(engine->disk_reads()),
+        eviction_(engine->eviction()),
         clock_(clock),
+        counters_(counters),
         births_(births),
-        limits_(limits) {
+        limits_(limits),
+        miss_notes_(births.era()) {
     limits_.object_max_bytes = std::min(limits_.object_max_bytes, limits_.record_max_bytes);
   }
+  // Counts the hints that the engine holds. Call it once, at the start.
+  Result<void> FindHints();
 
+  // --- the views that show no record
+  const LeafSums& sums() const { return *engine_; }
+  DiskState& disk() const { return *engine_; }
+  // nullptr if the engine has no disk.
+  DiskReads* disk_reads() const { return disk_reads_; }
+  bool MayBeCold() const { return disk_reads_ != nullptr && disk_reads_->MayBeCold(); }
+  bool IsCold(const Position& place, Reach reach) const {
+    return MayBeCold() && disk_reads_->IsCold(place, reach);
+  }
+  void LookAhead(std::span<const Position> places) const { engine_->LookAhead(places); }
+  DueWalk WalkOf(DueKind kind) const { return {engine_, kind}; }
+  // The earliest due time that was stored since the last call.
+  int64_t TakeNewDue(DueKind kind) { return std::exchange(engine_->new_due()[kind], kNotDue); }
+
+  // --- records (replica_records.cc)
+  // Fills an empty `version`. If there is no record, `version` stays empty. If `by` replaces all
+  // siblings of a large copy, Load leaves out their bytes. kCollision: another key stands at the
+  // position. kDamaged: the record was damaged. Load has set it aside (dropped it), so that other
+  // replicas repair it. The key gives this error until something is stored there.
+  Result<void> Load(const KeyRef& key, StoredVersion* version, const Replacing& by = {}) {
+    return LoadUpTo(SIZE_MAX, key, version, by);
+  }
+  // Returns false if Load would fail, or if the record is not small.
+  bool LoadSmall(const KeyRef& key, StoredVersion* version) {
+    return LoadUpTo(kSmallBytes, key, version, {}) && version->record_bytes <= kSmallBytes;
+  }
+  // Loads a key of which this node is no replica. Merges the hints for `nodes` and any left-over.
+  // The hash is that of the merge. Ignores key.hint_for.
+  Result<void> LoadKept(const KeyRef& key, std::span<const NodeId> nodes, StoredVersion* version);
+  // Like Load, without the object. It does not check a large record for damage. If the record is
+  // small and not open, `object` gets its encoded object, as from Encoded.
+  Result<VersionHead> Head(const KeyRef& key, std::string_view* object = nullptr);
+  // Like Load, without decoding. The view is valid until the key is written or the turn ends.
+  Result<VersionHead> Encoded(const KeyRef& key, std::string_view* object);
+  // Appends the object that Encoded has just given. A large one is shared if the engine allows it.
+  void AppendStored(const KeyRef& key, std::string_view object, Rope* out);
+  // A write beside a sibling loads that sibling and stores it again. If `replaced` leaves a sibling
+  // and the record has over `least` bytes, returns the record's size. Otherwise 0.
+  size_t BytesBeside(const KeyRef& key, const CausalContext& replaced, size_t least);
+  // Whether the record lacks an outline, so that even a DEL must load all of it.
+  bool NeedsAllBytes(const KeyRef& key);
+  // The size of the collection if it is open. Otherwise 0.
+  size_t OpenBytes(const Position& position) const;
+
+  using Visitor = StorageEngine::Visitor;
+  // Visits the records with first <= position <= last, until the budget is spent or `visit` refuses
+  // one. Returns the position of the first record that it has not taken, if there is one. The
+  // visitor must not write.
+  Result<std::optional<Position>> Walk(const Position& first, const Position& last,
+                                       WalkBudget* budget, const Visitor& visit) const;
+  // One record, as a walk would show it. Valid until the position is written or the turn ends.
+  Result<std::optional<StoredRecord>> Look(const Position& place) const {
+    return LookAt(engine_, place);
+  }
+  std::optional<KeyOutline> RecordAt(const Position& position) const {
+    return OutlineAt(engine_, position);
+  }
+
+  // Whether the engine has no room for such a write.
+  bool Refuses(bool has_value) const {
+    return engine_->Full() && (has_value || engine_->TakesNothing());
+  }
+
+  // Drops a damaged record. Its mark is lost with it, so the key's next mint begins a new birth.
+  void SetAside(const Position& place);
+  bool HasSetAside() const { return !set_aside_.empty(); }
+  // Returns the positions of the records that were set aside since the last call, for the log.
+  std::vector<Position> TakeSetAside() { return std::exchange(set_aside_, {}); }
+  // The other replicas have restored these records. From now on, no record means no key.
+  void ForgetSetAside() { missing_.clear(); }
+
+  // Drops the copy if it still has that hash. Returns false if the copy has changed.
+  bool Drop(const KeyRef& key, uint64_t hash);
+  // Drops one of the node's own records, whatever it holds.
+  void DropLeftOver(const Position& position) { engine_->Drop(position); }
+
+  // How many keys of the slots and db hold a value that was not flushed. Expired values count until
+  // they are swept.
+  KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const;
+  uint64_t ValueCount(uint32_t db, uint16_t slot) const { return CountKeys(db, slot, slot).keys; }
+  ValuesSinceFlush* since_flush() { return &since_flush_; }
+
+  // While this is set, the replica notes each version of a client's key that it stores, except
+  // hints.
+  bool notes_changes() const { return notes_changes_; }
+  void set_notes_changes(bool notes) { notes_changes_ = notes; }
+  std::vector<KeyChange> TakeChanges() { return std::exchange(changes_, {}); }
+
+  // --- new versions (replica.cc, replica_merge.cc)
   // Applies a write here under a new dot. If this node has minted the operation before, returns its
   // delta again. If the write has since been replaced, returns the replacing version and leaves
   // `version` unchanged. After kTooMany, kFull, kCollision or kCollection, nothing is written.
@@ -131,7 +199,35 @@ class Replica : public Copies {
   // Empties the key's values that had expired at `wall_ms`. With `all`, none of its strings lives.
   // Returns whether the key has lost its last value.
   bool EmptyExpired(const KeyRef& key, bool all, int64_t wall_ms);
-  // --- as a cache (replica_cache.cc)
+
+  // --- as a cache (replica_cache.cc) ---
+  // The setting only widens, because the cache's rules must outlast past evictions.
+  void SetEvicts(Evicts evicts);
+  Evicts evicts() const { return evicts_; }
+  bool is_cache() const { return evicts_ != Evicts::kNothing; }
+  // Whether the rules of a cache hold in the database. Scripts and libraries are never evicted.
+  bool Caches(uint32_t db) const { return is_cache() && db < kSelectableDatabases; }
+  // Under a volatile policy, a value without an expiry must stay. Tombstones may always go.
+  bool MayEvict(uint32_t db, const Object& object) const;
+  bool HoldsEvictable(const Position& position) const;
+  // A client uses the key.
+  void Touch(const KeyRef& key) {
+    if (eviction_ != nullptr) eviction_->Touch(key.place());
+  }
+  // Returns the uses before this read. The read is a use itself, unless it peeks.
+  KeyUse Use(const KeyRef& key, bool peeks) {
+    if (eviction_ == nullptr) return {};
+    const KeyUse use = eviction_->UseOf(key.position);
+    if (!peeks) Touch(key);
+    return use;
+  }
+  // Drops the copy, and raises its floor. Adds the key to `evicted` if it had a value.
+  void Evict(const Position& position, std::vector<Key>* evicted = nullptr);
+  // A new version of the key must be later than this hybrid time.
+  uint64_t FloorAt(const Position& position) const { return is_cache() ? floors_.At(position) : 0; }
+  Floors* floors() { return &floors_; }
+  MissNotes* miss_notes() { return &miss_notes_; }
+  KeyNotes* key_notes() { return &key_notes_; }
   // Evicts until the engine has room.
   void MakeRoom(std::vector<Key>* evicted);
   // Stores the version even below the floor, unless this node has a copy or refuses new values.
@@ -146,8 +242,36 @@ class Replica : public Copies {
   // The versions that Merge does not take again.
   ReapedVersions* reaped() { return &reaped_; }
   Births* births() { return &births_; }
+  const HintIndex& hints() const { return hints_; }
 
  private:
+  // The sweeps of this folder work on the engine itself.
+  friend class ExpirySweep;
+  friend class FlushSweep;
+  friend class Scrub;
+
+  // The bounds on hints need the record's bytes.
+  static bool MayOpen(const KeyRef& key) { return key.hint_for == 0; }
+  // Returns the key's open record, if any, and fills its head.
+  const OpenRecord* FindOpen(const KeyRef& key, VersionHead* head);
+  // Returns the key's intact record, if any, and fills its head. If a large record has over `most`
+  // bytes, the caller may read only its head.
+  Result<std::optional<RecordView>> Find(const KeyRef& key, VersionHead* head, size_t most);
+  // If the record has over `most` bytes, and `by` does not replace it, reads only its head.
+  Result<void> LoadUpTo(size_t most, const KeyRef& key, StoredVersion* version,
+                        const Replacing& by);
+  // Decodes the record that Find has found.
+  Result<void> Decode(const KeyRef& key, const RecordView& record, StoredVersion* version);
+  // Returns the storage sequence. `hash` is the object's VersionHash. `before` is the old head.
+  uint64_t Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
+                 const VersionHead& before, std::string_view encoded = {});
+  // The engine's part of Store.
+  uint64_t Put(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
+               const VersionHead& before, std::string_view encoded);
+  // Call this before `object` replaces the record. For a drop, `object` is nullptr.
+  void CountSinceFlush(const KeyRef& key, const Object* object);
+  void CountHint(const Position& place, size_t bytes_before, size_t bytes_after);
+
   tl::unexpected<Status> Full();
   Dot NextDot(const Object& current, const CausalContext& given, int64_t wall_ms, uint64_t* mark);
   // Returns the head of the record that `current` will replace.
@@ -160,17 +284,38 @@ class Replica : public Copies {
     return DropDeadBytes(object, {knows_time_ ? view.wall_ms : 0, view.flushed_before});
   }
   void NoteMany(const KeyRef& key, const Object& next);
+
   // The merge of a cache: the later of two versions replaces the other whole.
   VersionHead KeepLatest(const KeyRef& key, StoredVersion&& current, Object&& incoming);
+  // Accepts a write of that time without storing it. Drops the copy with the hash `replaced`.
+  void GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced);
+  bool IsStale(const Position& place, ScannedRecord record) const;
+  // Call this before a version of that time, which may be evicted, replaces this node's copy.
+  void NoteIfStaying(const KeyRef& key, uint64_t time);
 
   NodeId self_;
+  StorageEngine* engine_;
+  DiskReads* disk_reads_;
+  Eviction* eviction_;
   HybridClock* clock_;
+  StatusCounters* counters_;
   Births births_;
   ReplicaLimits limits_;
   ReapedVersions reaped_;
   bool knows_time_ = true;
   std::optional<ManySiblings> many_siblings_;
   std::string delta_;  // Minted::encoded
+  HintIndex hints_;
+  Evicts evicts_ = Evicts::kNothing;
+  Floors floors_;
+  MissNotes miss_notes_;
+  KeyNotes key_notes_;
+  ValuesSinceFlush since_flush_;
+  bool notes_changes_ = false;
+  std::vector<KeyChange> changes_;
+  std::vector<Position> set_aside_;
+  std::set<Position> missing_;  // set aside in this run, and not stored again since
+  std::string image_;           // of the record that is being stored
 };
 
 }  // namespace cartwheel

@@ -1,5 +1,7 @@
-// Replica, as a cache: it keeps only the latest version of a key. It declines a version if it may
-// have evicted a later one. cluster/cache/cache_watch.h defines the terms.
+// Replica, as a cache: it keeps only the latest version of a key, and may evict that. It declines a
+// version if it may have evicted a later one. Whenever it evicts or declines a version, it raises
+// the key's floor. cluster/cache/cache_watch.h defines the terms.
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -19,18 +21,78 @@ bool IsBaseOf(const Object& copy, const Object& delta) {
 
 }  // namespace
 
+void Replica::SetEvicts(Evicts evicts) {
+  evicts_ = std::max(evicts_, evicts);
+  if (is_cache()) floors_.Allocate();
+}
+
+bool Replica::MayEvict(uint32_t db, const Object& object) const {
+  return Caches(db) && (evicts_ == Evicts::kAll || KeyExpiryOf(object) != 0 || !HoldsValue(object));
+}
+
+bool Replica::HoldsEvictable(const Position& position) const {
+  if (!is_cache()) return false;
+  const auto record = RecordAt(position);
+  return record && MayEvict(record->key.db, record->object);
+}
+
+void Replica::Evict(const Position& position, std::vector<Key>* evicted) {
+  if (auto record = RecordAt(position)) {
+    auto& [key, object, version_hash] = *record;
+    floors_.NoteEvicted(Floors::CellOf(position), object.LatestTime());
+    const auto flushed_before = since_flush_.FlushOf(key.db);
+    if (HoldsValue(object) && !AllFlushed(object, flushed_before.value_or(0))) {
+      if (flushed_before) {
+        const bool expires = DueOf(object)[DueKind::kExpiry] != kNotDue;
+        since_flush_.Add(key.db, position.slot, -1, -int{expires});
+      }
+      // No sweep will see the key expire, so clients must drop it from their caches now.
+      if (notes_changes_) changes_.push_back({key, ~version_hash});
+      if (evicted != nullptr) evicted->push_back(std::move(key));
+    }
+  }
+  engine_->Drop(position);
+}
+
+bool Replica::IsStale(const Position& place, ScannedRecord record) const {
+  if (IsHint(place) || floors_.StaleBefore(place) == 0) return false;
+  const auto& head = record.Head();
+  const Object* const object = head ? record.Outline() : nullptr;
+  return object != nullptr && MayEvict(head->db, *object) &&
+         object->LatestTime() < floors_.StaleBefore(place);
+}
+
+void Replica::GiveUp(const KeyRef& key, uint64_t time, uint64_t replaced) {
+  // A fallback always adds a key note: it does not know whether the replica's version must stay.
+  if (evicts_ == Evicts::kExpiring && key.hint_for != 0) {
+    key_notes_.Add(miss_notes_.NextNumber(), {key.position, time, true});
+  } else if (evicts_ == Evicts::kExpiring) {
+    NoteIfStaying(key, time);
+  }
+  if (replaced != 0) Drop(key, replaced);
+  if (key.hint_for != 0) return miss_notes_.Add(key.hint_for, Floors::CellOf(key.position), time);
+  floors_.NoteEvicted(Floors::CellOf(key.position), time);
+}
+
+void Replica::NoteIfStaying(const KeyRef& key, uint64_t time) {
+  const auto record = RecordAt(key.position);
+  if (record && !MayEvict(record->key.db, record->object)) {
+    key_notes_.Add(miss_notes_.NextNumber(), {key.position, time, true});
+  }
+}
+
 void Replica::MakeRoom(std::vector<Key>* evicted) {
-  while (const auto victim = engine()->NextVictim()) Evict(*victim, evicted);
+  if (eviction_ == nullptr) return;
+  while (const auto victim = eviction_->NextVictim()) Evict(*victim, evicted);
 }
 
 bool Replica::SweepStale(uint32_t budget, Position* from) {
   std::vector<Position> stale;
-  (void)engine()->ScanOutlines(*from, kLastPosition,
-                               [&](const Position& position, ScannedRecord& met) {
-                                 if (IsStale(position, met)) stale.push_back(position);
-                                 *from = position;
-                                 return --budget > 0;
-                               });
+  (void)engine_->Scan(*from, kLastPosition, [&](const Position& position, ScannedRecord& met) {
+    if (IsStale(position, met)) stale.push_back(position);
+    *from = position;
+    return --budget > 0;
+  });
   for (const Position& position : stale) Evict(position);
   return budget == 0;
 }
@@ -75,15 +137,14 @@ void Replica::TakeKeyNote(const Position& position, uint64_t time) {
 
 size_t Replica::DropStaying(uint64_t time) {
   std::vector<Position> doubted;
-  (void)engine()->ScanOutlines(
-      {}, kLastPosition, [&](const Position& position, ScannedRecord& met) {
-        const auto& record = met.Head();
-        const Object* const object = record && Caches(record->db) ? met.Outline() : nullptr;
-        if (object != nullptr && !MayEvict(record->db, *object) && object->LatestTime() < time) {
-          doubted.push_back(position);
-        }
-        return true;
-      });
+  (void)engine_->Scan({}, kLastPosition, [&](const Position& position, ScannedRecord& met) {
+    const auto& record = met.Head();
+    const Object* const object = record && Caches(record->db) ? met.Outline() : nullptr;
+    if (object != nullptr && !MayEvict(record->db, *object) && object->LatestTime() < time) {
+      doubted.push_back(position);
+    }
+    return true;
+  });
   for (const Position& position : doubted) Evict(position);
   return doubted.size();
 }
@@ -91,7 +152,7 @@ size_t Replica::DropStaying(uint64_t time) {
 void Replica::BringBack(const KeyRef& key, const Object& object) {
   const auto head = Head(key);
   if (!head || head->hash != 0 || Refuses(true)) return;
-  ++counters()->keys_brought_back;
+  ++counters_->keys_brought_back;
   Store(key, object, VersionHash(key.position, object), 0, {});
 }
 

@@ -31,7 +31,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   }
   const auto observe = [&](uint64_t time) {
     if (!clock_->Observe(time, view.wall_ms, limits_.max_clock_skew_ms)) {
-      ++counters()->clock_skew_refused;
+      ++counters_->clock_skew_refused;
     }
   };
   for (const Sibling& sibling : incoming.siblings) observe(sibling.time);
@@ -43,7 +43,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   if (mark != 0) {
     const Actor actor{self_, mark};
     if (incoming.context.HighestCounter(actor) > current.object.context.HighestCounter(actor)) {
-      ++counters()->clock_amnesia;
+      ++counters_->clock_amnesia;
       mark = 0;
     }
   }

@@ -12,7 +12,7 @@ namespace cartwheel {
 
 void Scrub::Tick(const Now& now, Effects* effects) {
   if (now.mono_us < next_us_) return;
-  const bool is_read = ticket_.IsReady(replica_->engine(), [this] {
+  const bool is_read = ticket_.IsReady(replica_->disk_reads(), [this] {
     return std::vector<Stretch>{{from_, LastOfSlice(), kSliceRecords, kSliceBytes, piece_}};
   });
   next_us_ = now.mono_us + 5 * ReadTicket::kPollUs;
@@ -35,8 +35,8 @@ bool Scrub::Slice(Effects* effects) {
   uint32_t records = 0;
   uint64_t bytes = 0;
   bool cut_short = false;
-  const auto scanned = replica_->engine()->ScanOutlines(
-      from_, last, [&](const Position& position, ScannedRecord& met) {
+  const auto scanned =
+      replica_->engine_->Scan(from_, last, [&](const Position& position, ScannedRecord& met) {
         const std::string_view image = met.stored_image();
         if (std::exchange(from_, position) != position) piece_ = 0;
         // Judge the leaves that the scan has passed now. A write may enter them before the next
@@ -45,7 +45,7 @@ bool Scrub::Slice(Effects* effects) {
         cut_short =
             records == kSliceRecords || bytes >= kSliceBytes || (records > 0 && timer.IsOver());
         if (cut_short) return false;
-        const bool is_intact = CheckNextPiece(image);
+        const bool is_intact = CheckNextPiece(met);
         cut_short = piece_ != 0;
         if (cut_short) return false;
         ++records;
@@ -75,12 +75,12 @@ bool Scrub::Slice(Effects* effects) {
 }
 
 // Returns false if the piece is damaged. `piece_` is 0 again when the record needs no more slices.
-bool Scrub::CheckNextPiece(std::string_view image) {
+bool Scrub::CheckNextPiece(const ScannedRecord& met) {
+  const std::string_view image = met.stored_image();
   const size_t index = std::exchange(piece_, 0);
   const auto record = HasOutline(image) ? ReadOutline(image) : std::nullopt;
   if (!record || index >= record->CountPieces()) return true;
-  if (!replica_->engine()->Fetch(record->Piece(index)) || !record->IsPieceIntact(index))
-    return false;
+  if (!met.Fetch(record->Piece(index)) || !record->IsPieceIntact(index)) return false;
   piece_ = (index + 1) % record->CountPieces();
   return true;
 }
@@ -102,7 +102,7 @@ bool Scrub::Sound(const Position& position, const ScannedRecord& met) {
 // Judges the current leaf, and the leaves without records between it and `position`.
 void Scrub::EnterLeaf(const Position& position) {
   while (leaf_.last() < position) {
-    const bool unchanged = SumOf(*replica_->engine(), leaf_) == expected_;
+    const bool unchanged = SumOf(replica_->sums(), leaf_) == expected_;
     if (judged_ && unchanged && sum_ != expected_) wrong_.push_back(leaf_.first());
     Position next = leaf_.last();
     next.low = 0;
@@ -115,26 +115,26 @@ void Scrub::EnterLeaf(const Position& position) {
 // Otherwise returns `from`.
 Position Scrub::PastEmptyLeaves(const Position& from, const Position& position) const {
   if (!(from < position)) return from;
-  const StorageEngine& engine = *replica_->engine();
+  const LeafSums& sums = replica_->sums();
   if (from.slot == position.slot || from.high != 0) {
     const bool same = from.slot == position.slot;
     const uint32_t end = same ? position.fine_leaf() : kFineLeavesPerSlot;
-    if (engine.SumOfFineLeaves(from.slot, from.fine_leaf(), end).value_or(1) != 0) return from;
+    if (sums.SumOfFineLeaves(from.slot, from.fine_leaf(), end).value_or(1) != 0) return from;
     if (same) return {from.slot, uint64_t{end} << 48, 0};
     return {static_cast<uint16_t>(from.slot + 1), 0, 0};
   }
   const uint64_t sum =
-      engine.SumOfLeaves(from.slot * kBucketsPerSlot, position.slot * kBucketsPerSlot);
+      sums.SumOfLeaves(from.slot * kBucketsPerSlot, position.slot * kBucketsPerSlot);
   return sum == 0 ? Position{position.slot, 0, 0} : from;
 }
 
 // Begins a fine leaf if the slot has fine leaves.
 void Scrub::BeginLeaf(const Position& first) {
-  const StorageEngine& engine = *replica_->engine();
-  leaf_ = Bucket(first, IsHint(first) ? 1 : LeafDepth(engine, first.slot));
+  const LeafSums& sums = replica_->sums();
+  leaf_ = Bucket(first, IsHint(first) ? 1 : LeafDepth(sums, first.slot));
   judged_ = true;
   sum_ = 0;
-  expected_ = IsHint(first) ? 0 : SumOf(engine, leaf_);
+  expected_ = IsHint(first) ? 0 : SumOf(sums, leaf_);
 }
 
 // Runs after the scan, because the engine must not change during a scan.
@@ -145,7 +145,7 @@ void Scrub::Mend(Effects* effects) {
   }
   for (const Position& leaf : wrong_) {
     ++counters_->leaf_sums_mended;
-    const auto mended = replica_->engine()->Recount(leaf);
+    const auto mended = replica_->engine_->Recount(leaf);
     effects->log.push_back(
         {LogLevel::kWarning,
          fmt::format("scrub: slot {}, leaf {}: its sum was wrong: {}", leaf.slot, leaf.high >> 60,

@@ -40,7 +40,7 @@ class Scrub {
   Position LastOfSlice() const;
   // Returns false at the end of a pass.
   bool Slice(Effects* effects);
-  bool CheckNextPiece(std::string_view image);
+  bool CheckNextPiece(const ScannedRecord& met);
   bool Sound(const Position& position, const ScannedRecord& met);
   void EnterLeaf(const Position& position);
   Position PastEmptyLeaves(const Position& from, const Position& position) const;

@@ -15,43 +15,51 @@ bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, u
   constexpr uint32_t kDropCost = 10;
   std::vector<Position> dead;
   bool more = false;
-  const auto scanned =
-      engine->ScanOutlines(*from, last, [&](const Position& position, ScannedRecord& met) {
-        if (budget-- == 0 || (position != *from && timer.IsOver())) {
-          *from = position;
-          more = true;
-          return false;
-        }
-        const auto& record = met.Head();
-        const bool is_in =
-            record && (record->db == db || (db == UINT32_MAX && record->db < kSelectableDatabases));
-        if (!is_in) return true;
-        const Object* const outline = met.Outline();
-        if (outline == nullptr) return true;
-        const Object& object = *outline;
-        if (AllFlushed(object, flushed_before)) {
-          dead.push_back(position);
-          budget -= std::min(budget, kDropCost - 1);
-        }
-        return true;
-      });
+  const auto scanned = engine->Scan(*from, last, [&](const Position& position, ScannedRecord& met) {
+    if (budget-- == 0 || (position != *from && timer.IsOver())) {
+      *from = position;
+      more = true;
+      return false;
+    }
+    const auto& record = met.Head();
+    const bool is_in =
+        record && (record->db == db || (db == UINT32_MAX && record->db < kSelectableDatabases));
+    if (!is_in) return true;
+    const Object* const outline = met.Outline();
+    if (outline == nullptr) return true;
+    const Object& object = *outline;
+    if (AllFlushed(object, flushed_before)) {
+      dead.push_back(position);
+      budget -= std::min(budget, kDropCost - 1);
+    }
+    return true;
+  });
   for (const Position& position : dead) engine->Drop(position);
   return scanned.has_value() && more;
 }
 
-std::optional<KeyOutline> OutlineAt(StorageEngine* engine, const Position& position) {
+Result<std::optional<StoredRecord>> LookAt(StorageEngine* engine, const Position& position) {
   if (const OpenRecord* const open = engine->FindOpen(position)) {
-    return KeyOutline{{open->db, open->key}, open->object, open->version_hash};
+    return StoredRecord{ScannedRecord({}, open), open->sequence};
   }
   auto found = engine->Peek(position);
   if (found && found->has_value() && (*found)->unread && !HasOutline((*found)->image)) {
     found = engine->Get(position);
   }
-  const auto record = found && found->has_value() ? ReadOutline((*found)->image) : std::nullopt;
-  if (!record) return std::nullopt;
-  KeyOutline outline{{record->db, std::string(record->key)}, {}, record->version_hash};
-  if (!DecodeOutline(record->outline, &outline.object)) return std::nullopt;
-  return outline;
+  if (!found) return tl::unexpected(found.error());
+  if (!found->has_value()) return std::nullopt;
+  return StoredRecord{ScannedRecord((*found)->image, nullptr, engine->disk_reads()),
+                      (*found)->sequence};
+}
+
+std::optional<KeyOutline> OutlineAt(StorageEngine* engine, const Position& position) {
+  auto stored = LookAt(engine, position);
+  if (!stored || !stored->has_value()) return std::nullopt;
+  ScannedRecord& record = (*stored)->record;
+  const Object* const object = record.Outline();
+  if (object == nullptr) return std::nullopt;
+  const RecordView& head = *record.Head();
+  return KeyOutline{{head.db, std::string(head.key)}, *object, head.version_hash};
 }
 
 }  // namespace cartwheel

@@ -1,4 +1,4 @@
-// The sweeps and the reaper use these functions on the engine's records.
+// The sweeps and the replica use these functions on the engine's records.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,13 @@ namespace cartwheel {
 bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, uint32_t budget,
                   Position* from, const Position& last = kLastPosition,
                   const SliceTimer& timer = SliceTimer());
+
+struct StoredRecord {
+  ScannedRecord record;
+  uint64_t sequence;  // as in Found
+};
+// Nothing if there is no record.
+Result<std::optional<StoredRecord>> LookAt(StorageEngine* engine, const Position& position);
 
 struct KeyOutline {
   Key key;

@@ -69,6 +69,7 @@ void Coordinator::OnLargeAnswer(const NodeStep& step, NodeId from, const LargeAn
 
 void Coordinator::OnMemoryReady(const NodeStep& step, uint64_t id) {
   Operation* op = operations_.Find(id);
+  if (op != nullptr && op->stage == Stage::kFetching) return driver_.OnFetched(step, op);
   if (op == nullptr || op->stage != Stage::kWarming) return;
   op->warm = true;
   if (op->type == OperationType::kPut) return minting_.TryFirstMinter(step, op);

@@ -6,6 +6,7 @@
 
 #include "base/coding.h"
 #include "cluster/requests/programs/inquiry.h"
+#include "storage/bucket.h"
 
 namespace cartwheel {
 namespace {
@@ -29,17 +30,6 @@ MintStatus MintStatusOf(const Status& status) {
   }
 }
 
-// Returns the head of a copy. Also reads its bytes, which may be many, unless the asker has the
-// same version.
-Result<VersionHead> HeadFor(Replica* replica, const KeyRef& key, uint64_t have, size_t most,
-                            std::string_view* object) {
-  if (have != 0) {
-    auto head = replica->Head(key);
-    if (!head || head->hash == have) return head;
-  }
-  return replica->Head(key, object, most);
-}
-
 // If the asker waits for an answer, tells it to wait longer.
 void SayLarge(const NodeStep& step, NodeId asker, uint64_t request, uint16_t slot, size_t bytes) {
   if (request == 0 || bytes == 0) return;
@@ -49,29 +39,32 @@ void SayLarge(const NodeStep& step, NodeId asker, uint64_t request, uint16_t slo
 
 }  // namespace
 
-void ReplicaService::Postpone(const NodeStep& step, std::span<const Position> places, NodeId asker,
-                              uint64_t request, uint16_t slot, Job&& job) {
-  constexpr size_t kMostPostponed = 1024;  // more requests are dropped, as a link may do
-  if (postponed_.size() >= kMostPostponed) return;
-  MemoryWanted wanted{.id = ++last_postponed_};
-  for (const Position& place : places) wanted.Add(context_->replica.engine(), place);
-  size_t bytes = 0;
-  for (const std::string_view image : wanted.stored) bytes += image.size();
-  SayLarge(step, asker, request, slot, bytes);
-  postponed_.emplace(wanted.id, std::move(job));
-  step.effects->memory_wanted.push_back(std::move(wanted));
+template <typename Request>
+bool ReplicaService::HasValues(const NodeStep& step, NodeId from, const Request& request,
+                               std::span<const Position> places, size_t bytes) {
+  if (!context_->waits.IsLarge(bytes)) return true;
+  if (context_->waits.Ready(step, from, request, {.places = places, .value_bytes = bytes})) {
+    return true;
+  }
+  if constexpr (requires { request.request; }) {
+    SayLarge(step, from, request.request, request.slot, bytes);
+  }
+  return false;
 }
 
-void ReplicaService::OnMemoryReady(const NodeStep& step, uint64_t id) {
-  if (auto job = postponed_.extract(id)) job.mapped()(step);
-}
-
-void ReplicaService::Read(const NodeStep& step, NodeId from, const ReadRequest& request,
-                          size_t most) {
-  if (request.fallback) return OnReadKept(step, from, request);
+void ReplicaService::OnRead(const NodeStep& step, NodeId from, const ReadRequest& request) {
   const KeyRef key = context_->Locate(request.db, request.key);
+  const std::span<const Position> place(&key.position, 1);
+  // If the asker has a version, it is usually the same.
+  const Reach reach = request.have == 0 ? Reach::kAll : Reach::kOutline;
+  if (!context_->waits.Ready(step, from, request, {.places = place, .reach = reach})) return;
+  if (request.fallback) return OnReadKept(step, from, request);
+  auto head = context_->replica.Head(key);
   std::string_view object;
-  const auto head = HeadFor(&context_->replica, key, request.have, most, &object);
+  if (head && head->hash != 0 && head->hash != request.have) {
+    if (!HasValues(step, from, request, place, head->record_bytes)) return;
+    head = context_->replica.Encoded(key, &object);
+  }
   Rope body;
   ReadResponse response{.request = request.request,
                         .status = ReadStatus::kNothing,
@@ -83,20 +76,13 @@ void ReplicaService::Read(const NodeStep& step, NodeId from, const ReadRequest& 
     response.status = ReadStatus::kFailed;
   } else if (head->hash == request.have && head->hash != 0) {
     response.status = ReadStatus::kSame;
-  } else if (head->record_bytes > most) {
-    auto job = [this, from, again = request,
-                name = Bytes(request.key)](const NodeStep& later) mutable {
-      again.key = name;
-      Read(later, from, again, kAnySize);
-    };
-    return Postpone(step, {&key.position, 1}, from, request.request, request.slot, std::move(job));
   } else if (head->hash != 0) {
     response.status = ReadStatus::kObject;
     context_->replica.AppendStored(key, object, &body);
   }
   if (head) response.floor = context_->FloorOf(key.position, head->hash, step.now);
   if (request.peeks) {
-    response.use = context_->replica.engine()->UseOf(key.position);
+    response.use = context_->replica.Use(key, true);
   } else {
     context_->replica.Touch(key);
   }
@@ -126,8 +112,10 @@ void ReplicaService::OnReadKept(const NodeStep& step, NodeId from, const ReadReq
   step.RespondWith(from, response, object, kept.sequence);
 }
 
-void ReplicaService::OnCompare(const NodeStep& step, const CompareRequest& request) {
+void ReplicaService::OnCompare(const NodeStep& step, NodeId from, const CompareRequest& request) {
   const KeyRef key = context_->Locate(request.db, request.key);
+  const std::span<const Position> place(&key.position, 1);
+  if (!context_->waits.Ready(step, from, request, {.places = place})) return;
   const auto head = context_->replica.Head(key);
   if (request.holder == context_->self()) return;
   if (context_->state->Find(request.holder) == nullptr) return;  // strangers get no copy
@@ -138,23 +126,16 @@ void ReplicaService::OnCompare(const NodeStep& step, const CompareRequest& reque
     if (mine.hash == 0) return;    // an evicted key is no difference
     context_->replica.Touch(key);  // a hot key stays on the replicas that nobody reads
   }
-  if (mine.hash == request.have) return;
-  SendCopy(step, request.holder, {request.db, request.key}, true, most_at_once());
+  if (mine.hash == request.have || !HasValues(step, from, request, place, mine.record_bytes))
+    return;
+  SendCopy(step, request.holder, key, true);
 }
 
 // Read repair. In an exchange, a node without a copy sends an empty object.
-void ReplicaService::SendCopy(const NodeStep& step, NodeId to, const KeyName& name, bool exchange,
-                              size_t most) {
-  const KeyRef key = context_->Locate(name.db, name.bytes);
+void ReplicaService::SendCopy(const NodeStep& step, NodeId to, const KeyRef& key, bool exchange) {
   std::string_view object;
-  const VersionHead head = context_->replica.Head(key, &object, most).value_or(VersionHead{});
+  const VersionHead head = context_->replica.Encoded(key, &object).value_or(VersionHead{});
   if (head.hash == 0 && !exchange) return;
-  if (head.record_bytes > most) {
-    return Postpone(step, {&key.position, 1}, to, 0, key.position.slot,
-                    [this, to, own = name.Copy(), exchange](const NodeStep& later) {
-                      SendCopy(later, to, own, exchange, kAnySize);
-                    });
-  }
   Rope body;
   head.hash == 0 ? EncodeObject(Object(), &body)
                  : context_->replica.AppendStored(key, object, &body);
@@ -169,6 +150,12 @@ void ReplicaService::SendCopy(const NodeStep& step, NodeId to, const KeyName& na
 }
 
 void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest& request) {
+  KeyRef key = context_->Locate(request.db, request.key);
+  key.hint_for = request.hint_for;
+  const Position place = key.place();
+  // If another node may have minted the write, it must not wait (docs/internals/versions.md).
+  const bool may_wait = request.attempt == 0;
+  if (may_wait && !context_->waits.Ready(step, from, request, {.places = {&place, 1}})) return;
   MintResponse response{.request = request.request,
                         .status = MintStatus::kFailed,
                         .object = {},
@@ -182,6 +169,11 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   const int64_t margin_us = std::min(request.patience_us, context_->timeouts.ReplicaUs()) / 2;
   const bool late = waited_us > request.patience_us - margin_us;
+  if (step.waited == Waited::kForValue || (late && step.waited == Waited::kForDisk)) {
+    // The coordinator may have given up on this node meanwhile, so it must ask again.
+    response.status = MintStatus::kPrepared;
+    return step.Respond(from, response);
+  }
   if (late) ++context_->counters.mints_too_late;
   std::vector<Replaced> replaces;
   const bool understood = given && request.operation != 0 &&
@@ -191,7 +183,6 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
     step.Respond(from, response);
     return;
   }
-  KeyRef key = context_->Locate(request.db, request.key);
   if (const auto hold = context_->HoldOf(key.position.slot, request.attempt, step.now);
       hold.waits) {
     response.status = hold.busy == ScriptKind::kNone ? MintStatus::kHeld : MintStatus::kBusy;
@@ -204,15 +195,8 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
     step.Respond(from, response);
     return;
   }
-  key.hint_for = request.hint_for;
   const size_t beside = request.plain ? 0 : context_->LargeBytesBeside(key, *given);
-  if (beside > most_at_once() && !request.warm && request.attempt == 0) {
-    // The coordinator may give up on this node meanwhile, so it must ask again.
-    const Position place = key.place();
-    response.status = MintStatus::kPrepared;
-    return Postpone(step, {&place, 1}, from, request.request, request.slot,
-                    [from, response](const NodeStep& later) { later.Respond(from, response); });
-  }
+  if (may_wait && !request.warm && !HasValues(step, from, request, {&place, 1}, beside)) return;
   SayLarge(step, from, request.request, request.slot, beside);
   NewVersion version{.operation = request.operation,
                      .attempt = request.attempt,
@@ -237,27 +221,22 @@ void ReplicaService::OnMint(const NodeStep& step, NodeId from, const MintRequest
   step.Respond(from, response, minted->sequence);
 }
 
-bool ReplicaService::Merge(const NodeStep& step, NodeId from, const MergeRequest& request,
-                           size_t most) {
-  KeyRef key = context_->Locate(request.db, request.key);
-  key.hint_for = request.hint_for;
+bool ReplicaService::OnMerge(const NodeStep& step, NodeId from, const MergeRequest& request) {
+  const KeyRef own = context_->Locate(request.db, request.key);
+  const KeyRef key{own.position, own.db, own.bytes, request.hint_for};
+  const Position place = key.place();
+  if (!context_->waits.Ready(step, from, request, {.places = {&place, 1}})) return false;
   Object object;
   if (!DecodeObject(request.object, &object, step.source)) {
     ++context_->counters.messages_bad;
     return false;
   }
   const size_t beside = context_->LargeBytesBeside(key, object.context);
-  // A comparison must see the result in this step.
-  if (beside > most && !request.compared) {
-    auto job = [this, from, again = request, name = Bytes(request.key),
-                bytes = step.source.Keep(request.object)](NodeStep later) mutable {
-      again.key = name;
-      again.object = bytes;
-      later.source = bytes;
-      Merge(later, from, again, kAnySize);
-    };
-    const Position place = key.place();
-    Postpone(step, {&place, 1}, from, request.request, request.slot, std::move(job));
+  const size_t sent_back =
+      request.exchange ? context_->replica.Head(key).value_or(VersionHead{}).record_bytes : 0;
+  // A comparison gives no extra time for this node's copy.
+  if (!request.compared &&
+      !HasValues(step, from, request, {&place, 1}, std::max(beside, sent_back))) {
     return false;
   }
   SayLarge(step, from, request.request, request.slot, beside);
@@ -284,12 +263,11 @@ bool ReplicaService::Merge(const NodeStep& step, NodeId from, const MergeRequest
   }
   if (!merged) return false;
   if (!request.exchange || merged->hash == incoming_hash || merged->hash == 0) return true;
-  SendCopy(step, from, {request.db, request.key}, false, most_at_once());
+  SendCopy(step, from, own, false);
   return true;
 }
 
-void ReplicaService::Confirm(const NodeStep& step, NodeId from, const ConfirmRequest& request,
-                             size_t most) {
+void ReplicaService::OnConfirm(const NodeStep& step, NodeId from, const ConfirmRequest& request) {
   ConfirmResponse response{.request = request.request, .objects = {}, .slot = request.slot};
   response.placement = context_->placement();
   response.knows_all = true;
@@ -316,11 +294,16 @@ void ReplicaService::Confirm(const NodeStep& step, NodeId from, const ConfirmReq
     ++context_->counters.messages_bad;
     response.failed = true;
   }
-  context_->replica.engine()->LookAhead(places);
+  if (!response.failed &&
+      !context_->waits.Ready(step, from, request, {.places = places, .in_slot_lines = true})) {
+    return;
+  }
+  context_->replica.LookAhead(places);
   uint64_t after = 0;
   std::string floors;
   Rope objects;
   std::vector<Position> large;
+  size_t large_bytes = 0;
   for (size_t index = 0; index < keys.size() && !response.failed; ++index) {
     const KeyRef& key = keys[index];
     const uint64_t have = haves[index];
@@ -336,7 +319,15 @@ void ReplicaService::Confirm(const NodeStep& step, NodeId from, const ConfirmReq
       if (kept.hash != 0 && kept.hash != have) EncodeObject(kept.object, &encoded);
       object = encoded;
     } else {
-      head = HeadFor(&context_->replica, key, have, most, &object);
+      head = context_->replica.Head(key);
+      const bool differs = head && head->hash != 0 && head->hash != have;
+      if (differs && step.waited != Waited::kForValue &&
+          context_->waits.IsLarge(head->record_bytes)) {
+        large.push_back(key.position);
+        large_bytes += head->record_bytes;
+        continue;
+      }
+      if (differs) head = context_->replica.Encoded(key, &object);
       response.failed = !head;
       response.behind = response.behind || context_->IsBehind(slot);
     }
@@ -347,20 +338,11 @@ void ReplicaService::Confirm(const NodeStep& step, NodeId from, const ConfirmReq
     response.knows_all = response.knows_all && head->hash != 0;
     if (head->hash == 0 || head->hash == have) continue;
     after = std::max(after, head->sequence);
-    if (object.empty()) large.push_back(key.position);
     PutVarint(objects.tail(), index);
     PutVarint(objects.tail(), object.size());
     context_->replica.AppendStored(key, object, &objects);
   }
-  if (!large.empty()) {
-    auto job = [this, from, again = request, asked = Bytes(request.keys),
-                names = Bytes(request.names)](const NodeStep& later) mutable {
-      again.keys = asked;
-      again.names = names;
-      Confirm(later, from, again, kAnySize);
-    };
-    return Postpone(step, large, from, request.request, request.slot, std::move(job));
-  }
+  if (!HasValues(step, from, request, large, large_bytes)) return;
   response.floors = floors;
   const std::string denied = context_->witness.Note(request.names, step.now.mono_us);
   response.denied = denied;
@@ -371,7 +353,6 @@ void ReplicaService::Confirm(const NodeStep& step, NodeId from, const ConfirmReq
 bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesRequest& request) {
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   const bool late = waited_us > context_->timeouts.OldestDataUs();
-  if (late) ++context_->counters.merges_too_late;
   // Store all writes or none, so that programs see another program's writes as a whole.
   bool stored = !late && context_->local_writes.HasRoomFor(request.hint_for);
   bool has_value = false;
@@ -397,9 +378,14 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
     stored = MayName(db, name) && DecodeObject(encoded, &object, step.source) && in.ok();
     if (!stored) ++context_->counters.messages_bad;
     has_value = has_value || HoldsValue(object);
-    places.push_back(key.position);
+    places.push_back(key.place());
   }
-  context_->replica.engine()->LookAhead(places);
+  if (late) ++context_->counters.merges_too_late;
+  // PopsSettled stands in the sender's line, too. It must not overtake the pops that it names.
+  const Needs needs{
+      .places = places, .in_slot_lines = true, .in_sender_line = !request.pops.empty()};
+  if (stored && !context_->waits.Ready(step, from, request, needs)) return false;
+  context_->replica.LookAhead(places);
   stored = stored && !context_->replica.Refuses(has_value);
   uint64_t after = 0;
   for (auto& [key, encoded, object] : writes) {
@@ -419,16 +405,17 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
 
 void ReplicaService::OnInquiry(const NodeStep& step, NodeId from, const InquiryRequest& request) {
   Testify(context_, request.names, step.now, [&](const InquiryResponse& response) {
-    step.Respond(from, response, context_->replica.engine()->sequences().applied);
+    step.Respond(from, response, context_->replica.disk().sequences().applied);
   });
 }
 
 void ReplicaService::OnHolds(const NodeStep& step, NodeId from, const HoldsRequest& request) {
   const KeyRef key = context_->Locate(request.db, request.key);
+  if (!context_->waits.Ready(step, from, request, {.places = {&key.position, 1}})) return;
   StoredVersion mine;
   const auto context = DecodeContext(request.context);
   if (!context) ++context_->counters.messages_bad;
-  const bool loaded = context_->replica.Load(key, &mine).has_value();
+  const bool loaded = context_->replica.Load(key, &mine, {.all = true}).has_value();
   const bool holds = loaded && context && mine.object.context.Covers(*context);
   const HoldsResponse response{.request = request.request,
                                .holds = holds,
@@ -438,13 +425,12 @@ void ReplicaService::OnHolds(const NodeStep& step, NodeId from, const HoldsReque
 }
 
 void ReplicaService::OnLeaves(const NodeStep& step, NodeId from, const LeavesRequest& request) {
-  const StorageEngine& engine = *context_->replica.engine();
   std::string same;
   Reader in(request.leaves);
   while (in.ok() && !in.done()) {
     const auto leaf = Bucket::FromNumber(in.Varint());
     const uint64_t sum = in.Fixed64();
-    const bool is_same = leaf && SumOf(engine, *leaf) == sum;
+    const bool is_same = leaf && SumOf(context_->replica.sums(), *leaf) == sum;
     same.push_back(is_same ? 1 : 0);
   }
   if (!in.ok()) {
@@ -454,7 +440,7 @@ void ReplicaService::OnLeaves(const NodeStep& step, NodeId from, const LeavesReq
   step.RespondSynced(
       from,
       LeavesResponse{.request = request.request, .placement = context_->placement(), .same = same},
-      engine.sequences().applied);
+      context_->replica.disk().sequences().applied);
 }
 
 }  // namespace cartwheel

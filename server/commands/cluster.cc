@@ -204,7 +204,7 @@ void ListKeysInSlot(Call& call) {
     return state.keys.size() < state.count;
   };
   if (state.count > 0) {
-    const auto scanned = call.server().engine->ScanOutlines(
+    const auto scanned = call.server().engine->Scan(
         state.from, Position{state.from.slot, UINT64_MAX, UINT64_MAX}, visit);
     if (!scanned) return call.Error("ERR " + scanned.error().message);
   }

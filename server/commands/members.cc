@@ -135,7 +135,7 @@ uint64_t BytesOfCopy(const Server& server) {
       bytes += met.ByteSize();
       return ++seen < kSampledRecords;
     };
-    if (!server.engine->ScanOutlines(first, last, visit)) break;
+    if (!server.engine->Scan(first, last, visit)) break;
   }
   if (records == 0) return 0;
   const double mean = static_cast<double>(bytes) / static_cast<double>(records);

@@ -30,8 +30,9 @@ class ValuePreparer {
         ready_(std::move(ready)),
         warm_up_(loop) {}
 
-  // Call once in each turn. Empties `wanted`, and begins the next preparation if none is under way.
-  void Take(std::vector<MemoryWanted>* wanted);
+  void Add(MemoryWanted&& wanted) { wanted_.push_back(std::move(wanted)); }
+  // Call once in each turn. Begins the next preparation if none is under way.
+  void GoOn();
 
  private:
   void PrepareSlice();

@@ -79,6 +79,7 @@ void Pipeline::Process() {
     const bool replayed = !replay_.empty();
     Dispatch();
     if (blocked_) break;
+    cold_keys_.Forget();
     if (replayed) replay_.pop_front();
     if (!exec_line_.empty()) ShowExec();
     --granted_;
@@ -148,6 +149,9 @@ void Pipeline::Dispatch() {
   const KeyOrder::Verdict verdict =
       calls_.Judge({*command, session_.db, words_, is_followed, Replaying(), stays_direct});
   blocked_ = paused_ || verdict == KeyOrder::Verdict::kWaits;
+  const bool has_run = Replaying() && replay_.front().reply;
+  blocked_ =
+      blocked_ || (!has_run && cold_keys_.Holds(*command, session_.db, words_, parser_.rest()));
   wants_room_ = !blocked_ && !HasRoom(*command);
   if (wants_room_ && !WaitedTooLong()) blocked_ = true;
   if (blocked_) return;

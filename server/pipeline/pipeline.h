@@ -22,6 +22,7 @@
 #include "server/execution/session.h"
 #include "server/pipeline/call_queue.h"
 #include "server/pipeline/client_output.h"
+#include "server/pipeline/cold_keys.h"
 #include "server/pipeline/unconfirmed_pops.h"
 
 namespace cartwheel {
@@ -182,9 +183,9 @@ class Pipeline {
   std::vector<std::string_view> held_words_;
   std::string exec_line_;  // MONITOR's line for an unfinished EXEC
   size_t granted_ = SIZE_MAX;
-  size_t looked_ahead_ = 0;  // commands in the input whose keys are being loaded
-  bool blocked_ = false;  // the command in words_ waits for a key, for room, or for a pause to end
-  bool paused_ = false;   // the command waits for a pause to end
+  size_t looked_ahead_ = 0;     // commands in the input whose keys are being loaded
+  bool blocked_ = false;        // the command in words_ waits for a key, the disk, room, or a pause
+  bool paused_ = false;         // the command waits for a pause to end
   bool wants_room_ = false;     // the command waits for room in the core
   int64_t waits_since_us_ = 0;  // when the wait for room began; 0: no wait
   bool stalled_ = false;        // Process stopped before the input was used up
@@ -198,6 +199,7 @@ class Pipeline {
   ClientOutput output_;
   CallQueue calls_;
   UnconfirmedPops pops_;
+  ColdKeys cold_keys_{server_, &wake_};
 };
 
 }  // namespace cartwheel

@@ -64,7 +64,7 @@ bool Driver::HasWork() const {
          !effects_.sends_to_address.empty() || !effects_.silent_links.empty() ||
          !effects_.log.empty() || !effects_.memory_wanted.empty() || !effects_.published.empty() ||
          !effects_.evicted.empty() || !effects_.changed.empty() || effects_.stop ||
-         effects_.departed;
+         effects_.departed || cold_reads_->HasWork();
 }
 
 void Driver::EndTurn() {
@@ -75,7 +75,10 @@ void Driver::EndTurn() {
   }
   clients_->BeginTurn();
   std::optional<bool> has_room;
+  bool is_first = true;
   do {
+    // A turn takes the threads' reads only once, so that it ends although they go on.
+    if (std::exchange(is_first, false) || cold_reads_->HasWork()) cold_reads_->EndSome();
     do {
       do {
         Deliver();
@@ -121,7 +124,7 @@ void Driver::CarryOut() {
   frame_sender_->Release(reached, &effects_);
   ReleaseSyncs(reached);
   bus_->Flush();
-  value_preparer_->Take(&effects_.memory_wanted);
+  FindMemory();
   TellSubscribers();
   server_.counters.expired_keys += std::exchange(effects_.swept_keys, 0);
   for (const Key& key : std::exchange(effects_.evicted, {})) NoteEvicted(&server_, key);
@@ -139,6 +142,17 @@ void Driver::CarryOut() {
   if (std::exchange(effects_.departed, false)) {
     BeginStop(0, "this node has left its ring: the other members have its data");
   }
+}
+
+void Driver::FindMemory() {
+  for (MemoryWanted& wanted : std::exchange(effects_.memory_wanted, {})) {
+    if (wanted.cold.empty()) {
+      value_preparer_->Add(std::move(wanted));
+    } else {
+      cold_reads_->Begin(std::move(wanted.cold), [this, id = wanted.id] { Step(MemoryReady{id}); });
+    }
+  }
+  value_preparer_->GoOn();
 }
 
 void Driver::ReleaseSyncs(const Sequences& reached) {

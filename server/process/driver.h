@@ -19,6 +19,7 @@
 #include "server/connections/conversations.h"
 #include "server/connections/ports.h"
 #include "server/execution/batcher.h"
+#include "server/memory/cold_reads.h"
 #include "server/memory/lazy_purge.h"
 #include "server/memory/memory_bound.h"
 #include "server/memory/value_preparer.h"
@@ -83,6 +84,7 @@ class Driver {
   void CarryOut();
   // Returns false if the next turn must free more memory.
   bool HoldMemory();
+  void FindMemory();
   void ReleaseSyncs(const Sequences& reached);
   void ArmTimer();
   void OnDeadline();
@@ -124,6 +126,7 @@ class Driver {
   std::optional<FrameSender> frame_sender_;
   std::vector<WaitingSync> waiting_syncs_;
   std::optional<ValuePreparer> value_preparer_;
+  std::optional<ColdReads> cold_reads_;
   std::optional<Chores> chores_;
   WakePolicy wake_policy_;
   bool stopping_ = false;

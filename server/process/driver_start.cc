@@ -125,6 +125,7 @@ Result<void> Driver::StartNode() {
     RefreshTime();
     return server_.now;
   };
+  cold_reads_.emplace(engine_->disk_reads());
   value_preparer_.emplace(&loop_, engine_.get(), &server_.timers, read_clock,
                           [this](uint64_t id) { Step(MemoryReady{id}); });
   return {};
@@ -163,6 +164,9 @@ void Driver::ConnectServer() {
     node_->Step(server_.now, std::move(operation), &effects_);
   };
   server_.deliver = [this] { Deliver(); };
+  server_.read_cold = [this](std::vector<Stretch>&& stretches, std::function<void()> done) {
+    cold_reads_->Begin(std::move(stretches), std::move(done));
+  };
   server_.await_sync = [this](uint64_t id) {
     const uint64_t applied = engine_->sequences().applied;
     engine_->SyncSoon(applied);

@@ -53,6 +53,7 @@ struct ServerCounters {
   uint64_t passwords_not_read = 0;  // their addresses had sent too many wrong ones
   uint64_t busy_refusals = 0;       // commands on data that waited too long
   uint64_t execs_over_slots = 0;    // EXECs that ran without isolation
+  uint64_t cold_commands = 0;       // commands that waited for the disk before they began
   uint64_t changes = 0;             // writes of this node's clients that changed something
   uint64_t keyspace_hits = 0;       // counted by the handlers of reads
   uint64_t keyspace_misses = 0;
@@ -149,6 +150,8 @@ struct Server {
   std::function<void(ClientOp&&)> submit;
   // Delivers the answers that the core has given so far.
   std::function<void()> deliver;
+  // Calls `done` in a later turn, when threads have read these records (Node::NoteIfCold).
+  std::function<void(std::vector<Stretch>&&, std::function<void()> done)> read_cold;
   // Answers operation `id` with Done once every write applied so far is on this node's disk. This
   // holds for every fsync policy.
   std::function<void(uint64_t id)> await_sync;

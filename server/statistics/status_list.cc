@@ -88,7 +88,8 @@ std::vector<StatusEntry> CountersOf(const Server& server) {
           {"level", server.node->state().level},
           {"execs-over-slots", server.counters.execs_over_slots},
           {"foreign-rings", counters.foreign_rings},
-          {"log-lines-dropped", DroppedLogLines()}};
+          {"log-lines-dropped", DroppedLogLines()},
+          {"cold-waits", counters.cold_waits + server.counters.cold_commands}};
 }
 
 }  // namespace cartwheel

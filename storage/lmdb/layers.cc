@@ -111,6 +111,11 @@ Result<std::optional<Found>> Layers::LocateStored(const Position& position, bool
   }
 }
 
+bool Layers::IsCold(const Position& position, Reach reach) {
+  if (IsBuffered(position) || recent_.Renew(position)) return false;
+  return reads_.Find(position) == nullptr && !tree_->IsInPageCache(position, reach);
+}
+
 Bytes Layers::Share(const Position& position) const {
   if (const auto* const entry = FindBuffered(position, settled_.get())) return entry->image.Share();
   const Bytes* const copy = reads_.Find(position);
@@ -266,17 +271,9 @@ Result<void> Layers::ScanImages(const Position& first, const Position& last,
 }
 
 Result<void> Layers::Scan(const Position& first, const Position& last,
-                          const StorageEngine::Visitor& visit) const {
+                          const StorageEngine::Visitor& visit, const DiskReads* disk) const {
   return ScanImages(first, last, [&](const Position& position, std::string_view image) {
-    const OpenRecord* const open = FindAhead(position);
-    return open != nullptr ? visit(position, open->Encode()) : visit(position, image);
-  });
-}
-
-Result<void> Layers::ScanOutlines(const Position& first, const Position& last,
-                                  const StorageEngine::OutlineVisitor& visit) const {
-  return ScanImages(first, last, [&](const Position& position, std::string_view image) {
-    ScannedRecord record(FindAhead(position) != nullptr ? "" : image, open_.Peek(position));
+    ScannedRecord record(FindAhead(position) != nullptr ? "" : image, open_.Peek(position), disk);
     return visit(position, record);
   });
 }

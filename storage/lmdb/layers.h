@@ -38,9 +38,7 @@ class Layers {
   void LookAhead(std::span<const Position> positions) const;
   Bytes Share(const Position& position) const;
   Result<void> Scan(const Position& first, const Position& last,
-                    const StorageEngine::Visitor& visit) const;
-  Result<void> ScanOutlines(const Position& first, const Position& last,
-                            const StorageEngine::OutlineVisitor& visit) const;
+                    const StorageEngine::Visitor& visit, const DiskReads* disk) const;
   Result<void> ScanDue(DueKind kind, const Due& after,
                        const StorageEngine::DueVisitor& visit) const;
   DueTimes& new_due() { return new_due_; }
@@ -48,6 +46,7 @@ class Layers {
   bool IsBuffered(const Position& position) const {
     return FindBuffered(position, settled_.get()) != nullptr || open_.Peek(position) != nullptr;
   }
+  bool IsCold(const Position& position, Reach reach);
   // Copies about `bytes` more of a large image out of the tree. Returns true when none are left.
   bool CopySome(const Position& position, std::string_view image, size_t bytes);
 

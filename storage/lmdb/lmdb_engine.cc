@@ -79,6 +79,7 @@ bool LmdbEngine::Fetch(std::string_view bytes) const {
 }
 
 bool LmdbEngine::Prepare(const Position& position) {
+  if (FindOpen(position) != nullptr) return true;
   const auto found = Peek(position);
   if (!found || !found->has_value() || (*found)->damaged) return true;
   const std::string_view image = (*found)->image;
@@ -89,11 +90,11 @@ bool LmdbEngine::Prepare(const Position& position) {
   return layers_.CopySome(position, image, options_.part_bytes);
 }
 
-uint64_t LmdbEngine::ReadAhead(std::vector<Stretch>&& stretches) {
+uint64_t LmdbEngine::ReadAhead(std::vector<Stretch>&& stretches, ReadFor purpose) {
   std::erase_if(stretches, [this](const Stretch& stretch) {
     return stretch.first == stretch.last && layers_.IsBuffered(stretch.first);
   });
-  return stretches.empty() ? 0 : reader_->Begin(std::move(stretches));
+  return stretches.empty() ? 0 : readers_->Begin(std::move(stretches), purpose);
 }
 
 void LmdbEngine::Apply(const Position& position, std::string_view image, uint64_t sequence,
@@ -166,6 +167,7 @@ Result<void> LmdbEngine::Flush() {
   if (auto done = Failure(); !done) return done;
   if (std::exchange(has_new_bound_, false)) layers_.Limit(limits_);
   layers_.EndTurn();
+  tree_->cold_spell().EndTurn(readers_->TakeMetCold());
   if (checkpointer_->TakeIndexed()) {
     layers_.CountIndexed();
     for (const DueKind kind : kDueKinds) new_due()[kind] = 0;

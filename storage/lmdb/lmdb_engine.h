@@ -28,7 +28,7 @@
 #include "storage/lmdb/log/log.h"
 #include "storage/lmdb/log/log_syncer.h"
 #include "storage/lmdb/posix_file.h"
-#include "storage/lmdb/read_ahead.h"
+#include "storage/lmdb/readers.h"
 #include "storage/lmdb/tree/tree.h"
 
 namespace cartwheel {
@@ -60,7 +60,7 @@ struct LmdbOptions {
 // roomy disk.
 uint64_t BufferBytesOf(const LmdbOptions& options);
 
-class LmdbEngine final : public StorageEngine {
+class LmdbEngine final : public StorageEngine, public DiskReads {
  public:
   static Result<std::unique_ptr<LmdbEngine>> Open(LmdbOptions options);
   // Closes the engine. If a failure matters, call Close instead.
@@ -89,8 +89,6 @@ class LmdbEngine final : public StorageEngine {
     layers_.LookAhead(positions);
   }
   Result<std::optional<Found>> Peek(const Position& position) override;
-  bool Fetch(std::string_view bytes) const override;
-  bool Prepare(const Position& position) override;
   Bytes Share(const Position& position) override { return layers_.Share(position); }
   uint64_t PutLarge(const Position& position, RecordDraft&& draft) override;
   uint64_t Put(const Position& position, std::string_view image) override;
@@ -108,21 +106,14 @@ class LmdbEngine final : public StorageEngine {
   void SyncSoon(uint64_t sequence) override;
   Result<void> Scan(const Position& first, const Position& last,
                     const Visitor& visit) const override {
-    return layers_.Scan(first, last, visit);
-  }
-  Result<void> ScanOutlines(const Position& first, const Position& last,
-                            const OutlineVisitor& visit) const override {
-    return layers_.ScanOutlines(first, last, visit);
+    return layers_.Scan(first, last, visit, this);
   }
   Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override {
     return layers_.ScanDue(kind, after, visit);
   }
   DueTimes& new_due() override { return layers_.new_due(); }
-  uint64_t ReadAhead(std::vector<Stretch>&& stretches) override;
-  bool HasRead(uint64_t ticket) const override { return reader_->HasRead(ticket); }
   uint64_t swept_flushes() const override { return swept_flushes_; }
   void NoteSweptFlushes(uint64_t hash) override { swept_flushes_ = hash; }
-  uint64_t LeafSum(uint32_t leaf) const override { return layers_.leaves().sum(leaf); }
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override {
     return layers_.leaves().SumOf(first, end);
   }
@@ -134,12 +125,20 @@ class LmdbEngine final : public StorageEngine {
   KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const override {
     return layers_.expiring().Count(layers_.leaves(), db, first, last);
   }
-  uint64_t ValueCount(uint32_t db, uint16_t slot) const override {
-    return layers_.leaves().count(db, slot);
-  }
   bool Full() const override { return reserve_->full() || log_->full(); }
   bool TakesNothing() const override;
   EngineStats stats() const override;
+
+  DiskReads* disk_reads() override { return this; }
+  bool MayBeCold() const override { return !closed_ && tree_->cold_spell().lasts(); }
+  bool IsCold(const Position& position, Reach reach) override {
+    return layers_.IsCold(position, reach);
+  }
+  uint64_t ReadAhead(std::vector<Stretch>&& stretches, ReadFor purpose) override;
+  bool HasRead(uint64_t ticket) override { return readers_->HasRead(ticket); }
+  bool Fetch(std::string_view bytes) const override;
+  bool Prepare(const Position& position) override;
+  std::vector<uint64_t> TakeEndedReads() override { return readers_->TakeEnded(); }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -219,7 +218,7 @@ class LmdbEngine final : public StorageEngine {
   // Declared last, so that their threads end before the members that they use.
   std::unique_ptr<LogSyncer> syncer_;
   std::unique_ptr<Checkpointer> checkpointer_;
-  std::unique_ptr<ReadAheadThread> reader_;
+  std::unique_ptr<Readers> readers_;
 };
 
 }  // namespace cartwheel

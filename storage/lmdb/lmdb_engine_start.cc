@@ -112,7 +112,7 @@ Result<void> LmdbEngine::StartThreads() {
                                    options_.before_commit, options_.checkpoint_records};
   checkpointer_ = std::make_unique<Checkpointer>(std::move(checkpointer), tree_.get(),
                                                  syncer_.get(), reserve_.get());
-  reader_ = std::make_unique<ReadAheadThread>(tree_.get());
+  readers_ = std::make_unique<Readers>(tree_.get(), options_.wake);
   const bool must_wait =
       !replay().damaged.empty() || layers_.active().held() > limits_.buffer_bytes;
   StartCheckpoint({base_, log_->segment()}, true);
@@ -127,7 +127,7 @@ Result<void> LmdbEngine::Close() {
   Result<void> done = Flush();
   while (done && !large_->empty() && !log_->full()) done = Flush();
   if (done) done = CheckpointAll();
-  reader_.reset();
+  readers_.reset();
   checkpointer_.reset();
   syncer_.reset();
   tree_.reset();

@@ -64,6 +64,14 @@ void RecentReads::Add(const Position& position, std::string_view image) {
   head_ += bytes;
 }
 
+bool RecentReads::Renew(const Position& position) {
+  const std::string_view image = Find(position);
+  if (image.empty()) return false;
+  const auto offset = static_cast<uint64_t>(image.data() - kCopyHeadBytes - ring_.get());
+  if (((head_ - offset) & (ring_bytes_ - 1)) > ring_bytes_ / 2) Add(position, image);
+  return true;
+}
+
 void RecentReads::Forget(const Position& position) {
   if (empty()) return;
   for (uint64_t& entry : BucketOf(position)) {

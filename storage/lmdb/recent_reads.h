@@ -36,6 +36,9 @@ class RecentReads {
   std::string_view Find(const Position& position) const;
   // The position has no copy yet. Ignores a large image.
   void Add(const Position& position, std::string_view image);
+  // Returns whether there is a copy. An old one moves to the front. So the reads of cold keys,
+  // which pass through the ring, do not push out the hot ones.
+  bool Renew(const Position& position);
   // Call this for each write.
   void Forget(const Position& position);
   void EndTurn();

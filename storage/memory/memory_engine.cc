@@ -141,13 +141,6 @@ uint64_t MemoryEngine::Drop(const Position& position) {
 
 Result<void> MemoryEngine::Scan(const Position& first, const Position& last,
                                 const Visitor& visit) const {
-  return ScanOutlines(first, last, [&visit](const Position& position, ScannedRecord& met) {
-    return visit(position, met.Image());
-  });
-}
-
-Result<void> MemoryEngine::ScanOutlines(const Position& first, const Position& last,
-                                        const OutlineVisitor& visit) const {
   std::string buffer;
   for (auto cursor = records_.Seek(first, last.slot); cursor.valid(); cursor.Next()) {
     const Position position = cursor.position();

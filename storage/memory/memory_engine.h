@@ -2,7 +2,7 @@
 // stored. Past max_bytes it names victims for its caller to evict. If the policy leaves none, new
 // values are refused. Tombstones and drops are still allowed. One thread.
 //
-// A large collection is open from its write on, and has no image. Get and Scan must encode it.
+// A large collection is open from its write on, and has no image. Get must encode it.
 #pragma once
 
 #include <deque>
@@ -28,7 +28,7 @@ struct MemoryOptions {
   size_t opens_from_bytes = 4096;       // an open collection closes below half of this
 };
 
-class MemoryEngine final : public StorageEngine {
+class MemoryEngine final : public StorageEngine, public Eviction {
  public:
   explicit MemoryEngine(MemoryOptions options = {});
   MemoryEngine(const MemoryEngine&) = delete;
@@ -56,14 +56,11 @@ class MemoryEngine final : public StorageEngine {
   void SyncSoon(uint64_t) override {}
   Result<void> Scan(const Position& first, const Position& last,
                     const Visitor& visit) const override;
-  Result<void> ScanOutlines(const Position& first, const Position& last,
-                            const OutlineVisitor& visit) const override;
   Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override {
     due_.Scan(kind, after, visit);
     return {};
   }
   DueTimes& new_due() override { return new_due_; }
-  uint64_t LeafSum(uint32_t leaf) const override { return leaves_.sum(leaf); }
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override {
     return leaves_.SumOf(first, end);
   }
@@ -72,12 +69,13 @@ class MemoryEngine final : public StorageEngine {
     return leaves_.SumOfFine(slot, first, end);
   }
   Result<void> Recount(const Position& at) override { return leaves_.Recount(*this, at); }
-  uint64_t ValueCount(uint32_t db, uint16_t slot) const override { return leaves_.count(db, slot); }
   KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const override {
     return expiring_.Count(leaves_, db, first, last);
   }
   bool Full() const override;
   EngineStats stats() const override;
+
+  Eviction* eviction() override { return this; }
   void Touch(const Position& position) override;
   KeyUse UseOf(const Position& position) override;
   void NoteExpiry(const Position& position) override;

@@ -244,8 +244,8 @@ class Stage : public WorldObserver {
   std::optional<std::string> CopyAt(int node, const Position& position) {
     std::optional<std::string> text;
     const auto scanned =
-        world_->engine(node).Scan(position, position, [&](const Position&, std::string_view image) {
-          const auto record = ReadIntact(image);
+        world_->engine(node).Scan(position, position, [&](const Position&, ScannedRecord& met) {
+          const auto record = met.Whole();
           text = record ? world_->describer().Of(*DecodeObject(record->object)) : "damaged";
           return true;
         });

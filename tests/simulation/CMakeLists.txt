@@ -48,6 +48,10 @@ add_test(NAME simulation_upgrade
 # Its own node refuses a program again and again. The client must get its answer in time.
 add_test(NAME simulation_refused_program COMMAND cartwheel-sim --upgrade --seed 701945 --seconds 10)
 list(APPEND simulation_tests simulation_upgrade simulation_refused_program)
+# Random records are on a slow disk, so rounds and messages wait for them.
+add_test(NAME simulation_cold
+         COMMAND cartwheel-sim --cold --seed 400000 --seeds ${upgrade_seeds} --seconds 15)
+list(APPEND simulation_tests simulation_cold)
 # Mutants are broken on purpose. A run fails if it finds nothing in 50 seeds.
 foreach(mutant ack-before-stored newest-sibling-wins sibling-lost control-forgotten
         nothing-repaired half-a-batch not-confirmed nobody-woken)

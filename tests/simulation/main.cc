@@ -30,6 +30,7 @@ constexpr std::string_view kUsage =
     "cartwheel-sim [--seed S] [--seeds COUNT] [--failures 10] [--nodes BY-SEED] [--seconds 120]\n"
     "              [--ops-per-second 50] [--faults all|none|KIND,KIND] [--mutant NAME]\n"
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
+    "              [--cold]\n"
     "              [--trace]\n";
 
 struct MutantName {
@@ -118,8 +119,8 @@ Arguments Parse(int argc, char** argv) {
       arguments.cache = true;
       continue;
     }
-    if (flag == "--upgrade") {
-      arguments.one.upgrade = true;
+    if (flag == "--upgrade" || flag == "--cold") {
+      (flag == "--cold" ? arguments.one.cold : arguments.one.upgrade) = true;
       continue;
     }
     if (i + 1 == argc) Refuse("no value for", flag);
@@ -155,8 +156,9 @@ Arguments Parse(int argc, char** argv) {
       Refuse("unknown flag, or a value out of range", flag);
     }
   }
-  if (arguments.cache && (arguments.faults != "all" || arguments.one.cell ||
-                          arguments.matrix_seeds > 0 || arguments.one.upgrade)) {
+  if (arguments.cache &&
+      (arguments.faults != "all" || arguments.one.cell || arguments.matrix_seeds > 0 ||
+       arguments.one.upgrade || arguments.one.cold)) {
     Refuse("the seed alone chooses the faults with", "--cache");
   }
   return arguments;
@@ -180,6 +182,7 @@ std::string Replay(const Arguments& arguments, uint64_t seed) {
                      std::to_string(one.ops_per_second) + " --faults " + arguments.faults;
   if (!arguments.mutant.empty()) line += " --mutant " + arguments.mutant;
   if (arguments.cache) line += " --cache";
+  if (one.cold) line += " --cold";
   if (one.upgrade) line += " --upgrade";
   if (one.cell) line += " --cell " + NameOf(*one.cell);
   return line;

@@ -31,6 +31,7 @@ enum class OperationType : uint8_t {
 enum class Stage : uint8_t {
   kFree,
   kCollecting,  // a round that waits until the one before it has run
+  kFetching,    // a round whose keys are on the disk
   kReading,     // ReadQuorum asks R replicas
   kWarming,     // an operation that needs memory for a large value
   kSliced,      // a round whose program runs in slices, or a write that waits for one
@@ -119,7 +120,7 @@ struct Operation {
   // Whether the round has written nothing yet.
   bool HasNotRun() const {
     return stage == Stage::kReading || stage == Stage::kWarming || stage == Stage::kCollecting ||
-           stage == Stage::kSliced;
+           stage == Stage::kSliced || stage == Stage::kFetching;
   }
 
   // Resets a finished operation in place, and releases what it held.

@@ -112,15 +112,13 @@ void OperationTable::AwaitSlices(const NodeStep& step, Operation* op, int64_t us
   Schedule(*op);
 }
 
-// Without this, the node would stand still while the system finds the memory and reads the disk.
-void OperationTable::WarmUp(const NodeStep& step, Operation* op, size_t bytes,
-                            std::span<const KeyRef> keys) {
-  op->stage = Stage::kWarming;
+bool OperationTable::Ready(const NodeStep& step, Operation* op, const Needs& needs) {
+  const bool is_for_value = needs.value_bytes != 0;
+  if ((is_for_value && op->warm) || context_->waits.Ready(step, op->id, needs)) return true;
+  op->stage = is_for_value ? Stage::kWarming : Stage::kFetching;
   op->hedge_us = op->timeout_us = kNoDeadline;
   Schedule(*op);
-  MemoryWanted wanted{.id = op->id, .bytes = bytes};
-  for (const KeyRef& key : keys) wanted.Add(context_->replica.engine(), key.place());
-  step.effects->memory_wanted.push_back(std::move(wanted));
+  return false;
 }
 
 // Widens a timeout once in each stage, and a hedge as often as needed. Never moves final_us.

@@ -102,9 +102,9 @@ class OperationTable {
   void Prolong(const NodeStep& step, Operation* op);
   // The operation waits for a long program in Stage::kSliced. It is due again after `us`.
   void AwaitSlices(const NodeStep& step, Operation* op, int64_t us);
-  // The operation waits in Stage::kWarming, until the driver has prepared `bytes` of memory and the
-  // stored values of the keys.
-  void WarmUp(const NodeStep& step, Operation* op, size_t bytes, std::span<const KeyRef> keys);
+  // Waits::Ready. If it returns false, the operation waits in Stage::kWarming for a large value, or
+  // else in Stage::kFetching. It waits only once for large values.
+  [[nodiscard]] bool Ready(const NodeStep& step, Operation* op, const Needs& needs);
 
   // This node was paused for `us`. Every operation keeps the time that it had left.
   void Forgive(int64_t us);

@@ -75,7 +75,7 @@ void Forwarder::PassOn(const NodeStep& step, Operation* op) {
     const NodeId way = homes.WayTo(node);
     if (op->FindAsked(way != 0 ? way : node) != nullptr) return false;
     if (node != context_->self()) return way != 0 || homes.MayBeHome(node);
-    return op->when_full || !context_->replica.engine()->Full();
+    return op->when_full || !context_->replica.disk().Full();
   };
   op->stage = Stage::kForwarded;
   const auto list = context_->ring->PreferenceList(slot);

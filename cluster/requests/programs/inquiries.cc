@@ -106,7 +106,7 @@ void Inquiries::Conclude(const NodeStep& step, const Inquiry& inquiry) {
         break;
     }
     forwarder_->OnResponse(step, inquiry.home(), std::move(response),
-                           context_->replica.engine()->sequences().applied);
+                           context_->replica.disk().sequences().applied);
   }
 }
 

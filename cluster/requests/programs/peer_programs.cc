@@ -108,7 +108,7 @@ std::optional<ProgramStatus> PeerPrograms::RefusalOf(const ProgramRequest& reque
     context_->counters.updates_too_late += CountUpdates(request.call);
     return ProgramStatus::kLate;
   }
-  if (context_->replica.engine()->Full() && !request.when_full) {
+  if (context_->replica.disk().Full() && !request.when_full) {
     ++context_->counters.disk_full_refusals;
     return ProgramStatus::kFull;
   }

@@ -26,7 +26,11 @@ struct LocalPage {
   uint64_t next = 0;
   std::vector<Entry> entries;
 };
-LocalPage ScanLocally(const StorageEngine& engine, const ScanRequest& request, const View& view);
+// While records may be cold, the page ends with StretchOfPage, or when the timer is over.
+LocalPage ScanLocally(const Replica& replica, const ScanRequest& request, const View& view,
+                      const SliceTimer& timer = SliceTimer());
+// The records that a thread should read first.
+Stretch StretchOfPage(const Replica& replica, const ScanRequest& request);
 
 // Counts the database's values that this node stores in the partition.
 KeyCount CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uint32_t partition);

@@ -8,10 +8,21 @@
 
 namespace cartwheel {
 
+std::optional<LocalPage> PageFor(NodeContext* context, const NodeStep& step, NodeId from,
+                                 const ScanRequest& request) {
+  if (context->replica.MayBeCold()) {
+    const Stretch stretch = StretchOfPage(context->replica, request);
+    if (!context->waits.Ready(step, from, request, {.stretches = {&stretch, 1}})) return {};
+  }
+  return ScanLocally(context->replica, request, context->ViewOf(request.db, step.now),
+                     SliceTimer(context->options.stopwatch));
+}
+
 void AnswerScan(NodeContext* context, const NodeStep& step, NodeId from,
                 const ScanRequest& request) {
-  const LocalPage page =
-      ScanLocally(*context->replica.engine(), request, context->ViewOf(request.db, step.now));
+  const std::optional<LocalPage> listed = PageFor(context, step, from, request);
+  if (!listed) return;
+  const LocalPage& page = *listed;
   ScanResponse response{.request = request.request,
                         .failed = page.failed,
                         .next = page.next,
@@ -22,7 +33,7 @@ void AnswerScan(NodeContext* context, const NodeStep& step, NodeId from,
     EncodeObject(page.entries[i].object, &objects[i]);
     response.entries.push_back({page.entries[i].key, page.entries[i].type, objects[i]});
   }
-  step.Respond(from, response, context->replica.engine()->sequences().applied);
+  step.Respond(from, response, context->replica.disk().sequences().applied);
 }
 
 void AnswerCount(NodeContext* context, const NodeStep& step, NodeId from,

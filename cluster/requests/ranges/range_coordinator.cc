@@ -6,6 +6,7 @@
 
 #include "base/coding.h"
 #include "cluster/requests/ranges/local_keys.h"
+#include "cluster/requests/ranges/range_answers.h"
 
 namespace cartwheel {
 namespace {
@@ -115,8 +116,8 @@ void RangeCoordinator::AskRun(const NodeStep& step, Scan* scan) {
       step.Request(node, request);
       continue;
     }
-    scan->pages.emplace_back(node, ScanLocally(*context_->replica.engine(), request,
-                                               context_->ViewOf(scan->db, step.now)));
+    auto page = PageFor(context_, {step.now, step.effects}, node, request);
+    if (page) scan->pages.emplace_back(node, *std::move(page));
   }
 }
 
@@ -173,7 +174,7 @@ bool RangeCoordinator::Advance(const NodeStep& step, Scan* scan) {
       scan->cursor > 0 && step.now.mono_us > scan->final_us - context_->timeouts.ReplicaUs();
   const bool enough = scan->keys.size() >= scan->count || scan->full_pages >= kMostFullPages;
   if (over || late || enough) {
-    step.effects->answers.push_back({scan->client, context_->replica.engine()->sequences().applied,
+    step.effects->answers.push_back({scan->client, context_->replica.disk().sequences().applied,
                                      ScanAnswer{over ? 0 : scan->cursor, std::move(scan->keys)}});
     return true;
   }
@@ -206,6 +207,18 @@ void RangeCoordinator::OnScanResponse(const NodeStep& step, NodeId from,
     }
     page.entries.push_back({std::string(entry.key), entry.type, *std::move(object)});
   }
+  AddPage(step, response.request, from, std::move(page));
+}
+
+void RangeCoordinator::OnOwnRequest(const NodeStep& step, const ScanRequest& request) {
+  if (!scans_.contains(request.request)) return;
+  auto page = PageFor(context_, step, context_->self(), request);
+  if (page) AddPage(step, request.request, context_->self(), *std::move(page));
+}
+
+void RangeCoordinator::AddPage(const NodeStep& step, uint64_t id, NodeId from, LocalPage&& page) {
+  const auto it = scans_.find(id);
+  Scan& scan = it->second;
   scan.pages.emplace_back(from, std::move(page));
   if (scan.pages.size() < scan.needed) return;
   Scan ready = std::move(scan);

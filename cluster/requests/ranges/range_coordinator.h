@@ -26,6 +26,8 @@ class RangeCoordinator {
   // Starts the new KeyQuestions, and hands them the answers of this step.
   void ServeScripts(const NodeStep& step);
 
+  // This node's own page of a scan has waited for the disk.
+  void OnOwnRequest(const NodeStep& step, const ScanRequest& request);
   void OnScanResponse(const NodeStep& step, NodeId from, const ScanResponse& response);
   void OnCountResponse(const NodeStep& step, NodeId from, const CountResponse& response);
   void OnPeerLost(const NodeStep& step, NodeId peer);
@@ -101,6 +103,7 @@ class RangeCoordinator {
   bool Conclude(const NodeStep& step, Count* count);
   // Returns true if it has answered the scan. The caller may then erase the scan.
   bool Advance(const NodeStep& step, Scan* scan);
+  void AddPage(const NodeStep& step, uint64_t id, NodeId from, LocalPage&& page);
   void MergePages(const NodeStep& step, Scan* scan);
 
   NodeContext* context_;

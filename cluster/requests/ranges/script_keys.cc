@@ -43,7 +43,7 @@ std::optional<KeyPage> ScriptKeys::ListHere(uint32_t db, uint64_t cursor, uint32
                             .last_slot = slot_,
                             .count = count,
                             .lean = true};
-  LocalPage local = ScanLocally(*context_->replica.engine(), request, context_->ViewOf(db, now_));
+  LocalPage local = ScanLocally(context_->replica, request, context_->ViewOf(db, now_));
   KeyPage page{{}, local.next < end ? local.next : 0};
   for (LocalPage::Entry& entry : local.entries) {
     if (entry.type != KeyType::kNone) page.keys.emplace_back(std::move(entry.key), entry.type);
@@ -64,14 +64,8 @@ bool ScriptKeys::IsCounted(const KeyName& key) const {
   const Position position = context_->Locate(key.db, key.bytes).position;
   // An expired key counts until the sweep reaches it.
   const View view{.wall_ms = 0, .flushed_before = context_->ViewOf(key.db, now_).flushed_before};
-  bool is_counted = false;
-  const auto look = [&](const Position&, ScannedRecord& record) {
-    const Object* const object =
-        record.HoldsValueOf(key.db) && record.Head() ? record.Outline() : nullptr;
-    is_counted = object != nullptr && TypeOf(*object, view) != KeyType::kNone;
-    return false;
-  };
-  return context_->replica.engine()->ScanOutlines(position, position, look) && is_counted;
+  const auto record = context_->replica.RecordAt(position);
+  return record && record->key.db == key.db && TypeOf(record->object, view) != KeyType::kNone;
 }
 
 uint64_t ScriptKeys::CursorOf(const KeyName& key) const {

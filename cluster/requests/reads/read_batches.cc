@@ -37,12 +37,12 @@ bool ReadBatches::TryAdd(const NodeStep& step, uint64_t client, const ReadOperat
   if (!context_->options.has_turns || replica.is_cache() || context_->ring->in_motion())
     return false;
   if (!context_->Replicates(slot, context_->self()) || context_->IsBehind(slot)) return false;
-  // An open collection has no encoded object at hand.
-  if (replica.engine()->FindOpen(key.position) != nullptr) return false;
   std::string_view object;
   const size_t most = std::min(kMostRecordBytes, context_->options.large_value_bytes);
-  const auto head = replica.Head(key, &object, most);
+  const auto head = replica.Head(key, &object);
   if (!head || head->record_bytes + key.bytes.size() > most) return false;
+  // An open collection has no encoded object at hand.
+  if (head->hash != 0 && object.empty()) return false;
   Batch* const batch = BatchFor(step.now, slot);
   if (batch == nullptr) return false;
   batch->reads.push_back({client, key.position, head->hash, head->sequence, key.db,
@@ -194,11 +194,16 @@ void AnswerSameRequest(NodeContext* context, ReplicaService* service, const Node
     places.push_back(asked.back().key.position);
   }
   Replica& replica = context->replica;
-  replica.engine()->LookAhead(places);
-  // A version that is not stored yet gets its own response, so that the others need not wait.
-  const uint64_t stored = replica.engine()->sequences().stored;
+  replica.LookAhead(places);
+  // A version that is cold, or not stored yet, gets its own response, so that the others need not
+  // wait.
+  const uint64_t stored = replica.disk().sequences().stored;
   std::string same;
   for (const auto& [key, have] : asked) {
+    if (context->waits.WouldPark(key.position)) {
+      same.push_back(0);
+      continue;
+    }
     const auto head = replica.Head(key);
     const bool is_same = head && head->hash == have && head->sequence <= stored &&
                          !context->IsBehind(key.position.slot);
@@ -208,8 +213,10 @@ void AnswerSameRequest(NodeContext* context, ReplicaService* service, const Node
   step.Respond(from, SameResponse{request.request, context->placement(), same});
   for (size_t i = same.find('\0'); i != std::string::npos; i = same.find('\0', i + 1)) {
     const auto& [key, have] = asked[i];
-    service->OnRead(step, from,
+    // This step has no frame of its own.
+    service->OnRead({step.now, step.effects}, from,
                     {.request = request.request + i,
+                     .epoch = request.epoch,
                      .have = have,
                      .db = key.db,
                      .key = key.bytes,

@@ -158,17 +158,17 @@ void ReadQuorum::ReadLocally(const NodeStep& step, Operation* op) {
   StoredVersion version;
   // A DEL needs no bytes.
   const Replacing by{.all = op->type == OperationType::kDelete};
+  const auto head = context_->replica.Head(op->Ref());
+  if (!head) return op->MarkFailed(context_->self());
   // If this node is asked first, no other node has sent the value yet.
-  const size_t most =
-      op->warm || op->asked.size() > 1 ? kAnySize : context_->options.large_value_bytes;
-  if (!context_->replica.Load(op->Ref(), &version, by, most)) {
-    return op->MarkFailed(context_->self());
+  if (op->asked.size() == 1 && context_->waits.IsLarge(head->record_bytes) &&
+      (!by.all || context_->replica.NeedsAllBytes(op->Ref()))) {
+    operations_->AllowTransfer(op, head->record_bytes);
+    const Needs needs{
+        .places = {&op->position, 1}, .value_bytes = head->record_bytes, .copies = !by.all};
+    if (!operations_->Ready(step, op, needs)) return;
   }
-  if (version.record_bytes > most && version.object.context.empty()) {
-    operations_->AllowTransfer(op, version.record_bytes);
-    const KeyRef key = op->Ref();
-    return operations_->WarmUp(step, op, by.all ? 0 : version.record_bytes, {&key, 1});
-  }
+  if (!context_->replica.Load(op->Ref(), &version, by)) return op->MarkFailed(context_->self());
   op->after = std::max(op->after, version.sequence);
   operations_->AllowTransfer(op, version.record_bytes);
   if (op->cache) op->cache->AddFloor(0, context_->FloorOf(op->position, version.hash, step.now));

@@ -44,8 +44,8 @@ bool Reads::TryReadAlone(const NodeStep& step, uint64_t client, const ReadOperat
   const uint16_t slot = key.position.slot;
   if (!context_->Replicates(slot, context_->self()) || context_->IsBehind(slot)) return false;
   StoredVersion version;
-  const size_t most = context_->options.large_value_bytes;
-  if (!context_->replica.Load(key, &version, {}, most) || version.record_bytes > most) return false;
+  if (!context_->replica.LoadSmall(key, &version)) return false;
+  if (context_->waits.IsLarge(version.record_bytes)) return false;
   // In a cache another replica may have a key that this one has evicted.
   const bool is_only_miss = version.hash == 0 && context_->ring->n() == 1;
   if (!is_only_miss && context_->FloorOf(key.position, version.hash, step.now) != 0) return false;

@@ -27,7 +27,11 @@ void Confirmation::NoteKeys(const NodeStep& step, Operation* op) {
   };
   for (const Round::Entry& entry : round.entries) entry.call.ForEachKey(note);
   for (const Key& key : round.late) note(key);
-  context_->replica.engine()->LookAhead(round.places);
+}
+
+void Confirmation::NoteVersions(const NodeStep& step, Operation* op) {
+  Round& round = *op->round;
+  context_->replica.LookAhead(round.places);
   size_t index = 0;
   for (const Workspace::Entry& entry : round.workspace.entries()) {
     const auto head = HeadHere({round.places[index++], entry.key.db, entry.key.bytes}, *op);

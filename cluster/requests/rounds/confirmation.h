@@ -21,8 +21,10 @@ class Confirmation {
         repair_(repair),
         answers_(answers) {}
 
-  // Enters the stage. Lists all keys of the round, and the version of each that this node has.
+  // Enters the stage, and lists all keys of the round.
   void NoteKeys(const NodeStep& step, Operation* op);
+  // Notes the version of each key that this node has.
+  void NoteVersions(const NodeStep& step, Operation* op);
   [[nodiscard]] ReadProgress Ask(const NodeStep& step, Operation* op) {
     return quorum_->AskFirst(step, op);
   }

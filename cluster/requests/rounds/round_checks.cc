@@ -8,9 +8,9 @@ namespace cartwheel {
 namespace {
 
 Workspace::Room RoomIn(const NodeContext& context, uint16_t slot, uint8_t w) {
-  const StorageEngine& engine = *context.replica.engine();
-  if (!engine.Full() && !context.full_disks.LeaveTooFew(slot, w)) return Workspace::Room::kEnough;
-  return engine.TakesNothing() ? Workspace::Room::kNone : Workspace::Room::kForRemovals;
+  const DiskState& disk = context.replica.disk();
+  if (!disk.Full() && !context.full_disks.LeaveTooFew(slot, w)) return Workspace::Room::kEnough;
+  return disk.TakesNothing() ? Workspace::Room::kNone : Workspace::Room::kForRemovals;
 }
 
 }  // namespace
@@ -97,13 +97,10 @@ RoundVerdict RoundChecks::AwaitMemory(const NodeStep& step, Operation* op) {
     round.late = std::move(late);
     return RoundVerdict::ConfirmAgain();
   }
-  if (round.largest < context_->options.large_value_bytes || op->warm) return RoundVerdict::GoOn();
-  std::vector<KeyRef> keys;
-  for (const Workspace::Entry& entry : round.workspace.entries()) {
-    keys.push_back({round.places[keys.size()], entry.key.db, entry.key.bytes});
-  }
-  operations_->WarmUp(step, op, round.OnlyRemoves() ? 0 : round.largest, keys);
-  return RoundVerdict::Wait();
+  if (!context_->waits.IsLarge(round.largest)) return RoundVerdict::GoOn();
+  const Needs needs{
+      .places = round.places, .value_bytes = round.largest, .copies = !round.OnlyRemoves()};
+  return operations_->Ready(step, op, needs) ? RoundVerdict::GoOn() : RoundVerdict::Wait();
 }
 
 }  // namespace cartwheel

@@ -45,6 +45,29 @@ void RoundDriver::Ask(const NodeStep& step, Operation* op) {
 
 void RoundDriver::Confirm(const NodeStep& step, Operation* op) {
   confirmation_->NoteKeys(step, op);
+  const Round& round = *op->round;
+  if (context_->replica.MayBeCold()) {
+    const Reach reach = round.NeedsNoValues() ? Reach::kOutline : Reach::kAll;
+    const auto is_cold = [&](const Position& place) {
+      return context_->replica.IsCold(place, reach);
+    };
+    // A cold key must not hold up the programs of other slots.
+    if (round.slots.size() > 1 && std::ranges::any_of(round.places, is_cold)) {
+      return SplitAndAsk(step, op);
+    }
+    const Needs needs{.places = round.places, .reach = reach};
+    if (round.slots.size() == 1 && !operations_->Ready(step, op, needs)) return;
+  }
+  AskReplicas(step, op);
+}
+
+void RoundDriver::OnFetched(const NodeStep& step, Operation* op) {
+  confirmation_->NoteKeys(step, op);
+  AskReplicas(step, op);
+}
+
+void RoundDriver::AskReplicas(const NodeStep& step, Operation* op) {
+  confirmation_->NoteVersions(step, op);
   if (op->round->IsUneven()) return SplitAndAsk(step, op);
   AfterRead(step, op, confirmation_->Ask(step, op));
 }

@@ -42,6 +42,8 @@ class RoundDriver {
   void AskNext(const NodeStep& step, uint16_t slot);
   // The round confirms its keys anew, and ignores answers to its earlier questions.
   void ConfirmAgain(const NodeStep& step, Operation* op);
+  // The round is in Stage::kFetching, and its keys are in memory now.
+  void OnFetched(const NodeStep& step, Operation* op);
   // Runs or refuses the round, unless its confirmation still waits.
   void AfterRead(const NodeStep& step, Operation* op, ReadProgress progress);
   // The round's keys are confirmed.
@@ -59,6 +61,7 @@ class RoundDriver {
   bool MayAsk(const Operation& op) const;
   void Ask(const NodeStep& step, Operation* op);
   void Confirm(const NodeStep& step, Operation* op);
+  void AskReplicas(const NodeStep& step, Operation* op);
   void SplitAndAsk(const NodeStep& step, Operation* op);
   void Follow(const NodeStep& step, Operation* op, const RoundVerdict& verdict);
   void RefuseLaterRounds(const NodeStep& step, uint16_t slot, ScriptKind busy);

@@ -73,7 +73,7 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op,
                                    std::vector<StoredVersion>* versions) {
   Round& round = *op->round;
   const auto replicas = context_->ring->Replicas(op->slot());
-  context_->replica.engine()->LookAhead(round.places);
+  context_->replica.LookAhead(round.places);
   versions->reserve(round.places.size());
   const bool peeks = round.AnyPeeks();
   const bool outlines = round.IsOversized() || HasFinalReply(round);
@@ -127,15 +127,14 @@ RoundVerdict RoundRunner::OnUnreadable(const NodeStep& step, Operation* op, cons
 bool RoundRunner::LoadLate(const NodeStep& step, Operation* op, const KeyName& name,
                            std::vector<StoredVersion>* versions) {
   constexpr size_t kMostKeys = 4096;
-  constexpr size_t kMostBytes = 1 << 20;
   Round& round = *op->round;
   if (!round.slot_sum || round.places.size() >= kMostKeys || !MayName(name.db, name.bytes))
     return false;
   const KeyRef key = context_->Locate(name.db, name.bytes);
   if (key.position.slot != round.slots[0] || context_->IsBehind(key.position.slot)) return false;
   StoredVersion version;
-  if (!context_->replica.Load(key, &version, {}, kMostBytes) || version.record_bytes > kMostBytes)
-    return false;
+  if (context_->replica.IsCold(key.position, Reach::kAll)) return false;
+  if (!context_->replica.LoadSmall(key, &version)) return false;
   // All writes of the round have one time. It must be later than the versions that they replace.
   if (round.time != 0 && round.time <= version.object.LatestTime()) return false;
   if (context_->options.programs.in_memory && !round.AnyPeeks()) context_->replica.Touch(key);

@@ -17,13 +17,24 @@ constexpr int kMostConflicts = 8;
 // A program first lets writes pass for this long. Otherwise a chain of programs would starve them.
 constexpr int64_t kOpenUs = 4 * Slicer::kRetryUs;
 constexpr size_t kMostLateKeys = 256 << 10;
-constexpr size_t kMostGuessedBytes = 1 << 20;
 
 using Inputs = std::vector<Round::Sliced::Input>;
 
 // A cache must first learn what the others have evicted, and a fallback has no copies. There, only
 // a script that has listed keys may guess, and that run only finds out which keys it needs.
 bool TrustsGuesses(const Operation& op) { return !op.cache && op.hint_for == 0; }
+
+// Pauses the run while a thread reads a cold record. Returns false if the run must end. The node
+// may be gone by then.
+bool AwaitRecord(const NodeContext& context, const Position& place, WorkMeter* meter) {
+  if (!meter->pauses() || !context.replica.IsCold(place, Reach::kAll)) return true;
+  DiskReads* const disk = context.replica.disk_reads();
+  const uint64_t ticket = disk->ReadAhead({Stretch::Of(place, Reach::kAll)}, ReadFor::kRequest);
+  while (ticket != 0 && !meter->stopped() && !disk->HasRead(ticket)) {
+    meter->Spend(context.options.programs.slice_work);
+  }
+  return !meter->stopped();
+}
 
 // Gives a run this node's copy of each key that it names late. The round confirms these keys after
 // the run. If one of them was out of date, the program runs again.
@@ -32,23 +43,23 @@ void GuessLateKeys(NodeContext* context, const Operation& op, uint64_t time, con
   const std::shared_ptr<Inputs> inputs = sliced.inputs;
   Workspace* const workspace = sliced.call->workspace();
   const size_t most = inputs->size() + kMostLateKeys;
-  workspace->set_loader([=, slot = op.slot(), trusts = TrustsGuesses(op),
-                         keys = sliced.keys](const KeyName& name) {
-    if (!trusts && !keys->has_asked()) return false;
-    if (inputs->size() >= most || !MayName(name.db, name.bytes)) return false;
-    const KeyRef key = context->Locate(name.db, name.bytes);
-    StoredVersion version;
-    if (key.position.slot != slot || !context->replica.Load(key, &version, {}, kMostGuessedBytes))
-      return false;
-    // The run's writes must be later than the versions that they replace.
-    if (version.record_bytes > kMostGuessedBytes || time <= version.object.LatestTime())
-      return false;
-    const View view = context->ViewOf(name.db, now);
-    UniteCounters(&version.object, view);
-    workspace->Add(name, view, std::move(version.object));
-    inputs->push_back({version.hash, version.mark, view.flushed_before});
-    return true;
-  });
+  workspace->set_loader(
+      [=, slot = op.slot(), trusts = TrustsGuesses(op), keys = sliced.keys](const KeyName& name) {
+        if (!trusts && !keys->has_asked()) return false;
+        if (inputs->size() >= most || !MayName(name.db, name.bytes)) return false;
+        const KeyRef key = context->Locate(name.db, name.bytes);
+        if (key.position.slot != slot || !AwaitRecord(*context, key.position, workspace->meter()))
+          return false;
+        StoredVersion version;
+        // The run's writes must be later than the versions that they replace.
+        if (!context->replica.LoadSmall(key, &version) || time <= version.object.LatestTime())
+          return false;
+        const View view = context->ViewOf(name.db, now);
+        UniteCounters(&version.object, view);
+        workspace->Add(name, view, std::move(version.object));
+        inputs->push_back({version.hash, version.mark, view.flushed_before});
+        return true;
+      });
 }
 
 RoundVerdict RefuseIfKilled(const SlicedCall& call) {

@@ -103,7 +103,7 @@ void PopKeeper::NoteAnswered(Round* round, std::span<const Asked> asked, uint64_
 void PopKeeper::EndTurn(const NodeStep& step) {
   if (HasToldAll()) return;
   const int64_t now_us = step.now.mono_us;
-  const uint64_t stored = context_->replica.engine()->sequences().stored;
+  const uint64_t stored = context_->replica.disk().sequences().stored;
   std::erase_if(answered_, [&](Answered& answered) {
     if (answered.after <= stored) answered.leaves_us = std::min(answered.leaves_us, now_us);
     if (answered.leaves_us >= now_us) return false;

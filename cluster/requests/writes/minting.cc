@@ -109,9 +109,11 @@ void Minting::MintHere(const NodeStep& step, Operation* op, const KeyRef& key) {
     const size_t beside = context_->LargeBytesBeside(key, given);
     operations_->AllowTransfer(op, beside + op->version.bytes.size());
     // If another node may have minted the write, it must not wait (NodeContext::HoldOf).
-    if (beside > context_->options.large_value_bytes && !op->warm && op->version.attempt == 0) {
+    if (context_->waits.IsLarge(beside) && !op->warm && op->version.attempt == 0) {
       operations_->Renumber(op);
-      return operations_->WarmUp(step, op, beside, {&key, 1});
+      const Position place = key.place();
+      const Needs needs{.places = {&place, 1}, .value_bytes = beside, .copies = true};
+      if (!operations_->Ready(step, op, needs)) return;
     }
   }
   auto minted = context_->local_writes.Mint(key, std::move(op->version), step.now);

@@ -19,9 +19,6 @@
 namespace cartwheel {
 namespace {
 
-// From this size on a value is read ahead.
-constexpr size_t kLargeBytes = 1 << 20;
-
 // LMDB maps its lock file and writes to it. Without disk space for the file, a signal would end the
 // process.
 Result<void> ReserveLockFile(const std::string& path) {
@@ -33,22 +30,14 @@ Result<void> ReserveLockFile(const std::string& path) {
   return (*file)->Allocate(kLockBytes);
 }
 
-// Under a PageGuard.
-void ReadPages(std::string_view bytes) {
-  if (bytes.size() >= kLargeBytes) PageGuard::ReadAhead(bytes);
+// Under a PageGuard. The map would read the pages one by one, so many are asked for at once.
+void ReadPages(std::string_view bytes, size_t at_once_from = size_t{1} << 20) {
+  if (bytes.size() >= at_once_from) PageGuard::ReadAhead(bytes);
   PageGuard::Touch(bytes);
 }
 
-// The same, without the pieces of a large record. Returns how many bytes that were.
-size_t ReadFirstPages(std::string_view image) {
-  if (HasOutline(image)) {
-    if (const auto record = ParseRecord(image); record && record->CountPieces() > 0) {
-      image.remove_suffix(record->object.size());
-    }
-  }
-  ReadPages(image);
-  return image.size();
-}
+// The same, without the pieces of a large record.
+void ReadFirstPages(std::string_view image) { ReadPages(PartWithin(image, Reach::kOutline)); }
 
 // Under a PageGuard.
 size_t ReadPiece(std::string_view image, size_t index) {
@@ -158,6 +147,7 @@ Result<void> Tree::Handles::OpenEnvironment(uint64_t map_bytes) {
   if (int error = mdb_env_open(env, path.c_str(), flags, 0600); error != 0) {
     return Fail("cannot open", error);
   }
+  page_bytes = SearchablePageBytes(env);
   return exists ? CheckLength(env, path, file_bytes) : Result<void>();
 }
 
@@ -214,7 +204,9 @@ int Tree::Handles::Commit(MDB_txn* txn) const {
   return mdb_txn_commit(txn);
 }
 
-Tree::Tree(std::unique_ptr<Handles> handles) : handles_(std::move(handles)) {}
+Tree::Tree(std::unique_ptr<Handles> handles) : handles_(std::move(handles)) {
+  if (!handles_->made_new) cold_spell_.Begin();
+}
 Tree::~Tree() = default;
 
 Result<std::unique_ptr<Tree>> Tree::Open(const std::string& path, uint64_t map_bytes) {
@@ -259,6 +251,7 @@ Result<std::optional<std::string_view>> Tree::Get(const Position& position, size
     }
     return 0;
   });
+  cold_spell_.NoteRead();
   if (error == MDB_NOTFOUND) return std::nullopt;
   if (error != 0) return handles_->Fail("cannot read", error);
   return ViewOf(value);
@@ -269,7 +262,7 @@ bool Tree::Fetch(std::string_view bytes) {
 }
 
 void Tree::ReadAhead(const Stretch& stretch) {
-  const std::lock_guard<std::mutex> lock(handles_->remapping);
+  const std::shared_lock<std::shared_mutex> lock(handles_->remapping);
   const auto read = [&stretch](MDB_cursor* cursor) {
     PositionKey first(stretch.first);
     MDB_val key = first.value();
@@ -281,7 +274,11 @@ void Tree::ReadAhead(const Stretch& stretch) {
       if (mdb_cursor_get(cursor, &key, &value, i == 0 ? MDB_SET_RANGE : MDB_NEXT) != 0) return;
       if (key.mv_size != kPositionBytes) return;
       if (DecodePosition(static_cast<const char*>(key.mv_data)) > stretch.last) return;
-      bytes += ReadFirstPages(ViewOf(value));
+      // These pages are probably on the disk, so asking pays for a few already.
+      constexpr size_t kFewPagesBytes = 8 << 10;
+      const std::string_view part = PartWithin(ViewOf(value), stretch.reach);
+      ReadPages(part, kFewPagesBytes);
+      bytes += part.size();
       if (stretch.piece) bytes += ReadPiece(ViewOf(value), i == 0 ? *stretch.piece : 0);
     }
   };
@@ -293,7 +290,7 @@ void Tree::ReadAhead(const Stretch& stretch) {
 
 Result<void> Tree::Grow() {
   CHECK(!handles_->reading);
-  const std::lock_guard<std::mutex> lock(handles_->remapping);
+  const std::lock_guard<std::shared_mutex> lock(handles_->remapping);
   MDB_envinfo info;
   mdb_env_info(handles_->env, &info);
   const int error = mdb_env_set_mapsize(handles_->env, info.me_mapsize * 2);
@@ -379,7 +376,7 @@ Result<std::unique_ptr<Tree::Cursor>> Tree::Seek(const Position& first, const Po
   MDB_cursor* opened = nullptr;
   const int error = mdb_cursor_open(handles_->read, handles_->DatabaseOf(first), &opened);
   if (error != 0) return handles_->Fail("cannot read", error);
-  std::unique_ptr<Cursor> cursor(new Cursor(handles_->path, opened));
+  std::unique_ptr<Cursor> cursor(new Cursor(this, opened));
   PositionKey key(first);
   cursor->last_ = last;
   if (auto done = cursor->Move(MDB_SET_RANGE, {key.bytes, kPositionBytes}); !done) {
@@ -404,13 +401,14 @@ Result<void> Tree::Cursor::Move(int operation, std::string_view start) {
     ReadFirstPages(ViewOf(value));
     return 0;
   });
+  tree_->cold_spell_.NoteRead();
   valid_ = error == 0 && key.mv_size == kPositionBytes;
   if (valid_) {
     image_ = ViewOf(value);
     return {};
   }
   if (error == MDB_NOTFOUND) return {};
-  return TreeError(path_, "cannot read", error == 0 ? MDB_CORRUPTED : error);
+  return tree_->handles_->Fail("cannot read", error == 0 ? MDB_CORRUPTED : error);
 }
 
 }  // namespace cartwheel

@@ -4,7 +4,7 @@
 //
 // The loop's thread reads (tree.cc). Its read transaction begins with the first read of a turn, and
 // ends with EndTurn. An older transaction would keep LMDB from reusing pages. The checkpoint thread
-// writes (tree_writer.cc). Another thread reads ahead.
+// writes (tree_writer.cc). Other threads read ahead.
 //
 //   data:   position:18 bytes -> record (storage/record.h)
 //   hints:  the same, of positions behind the ring's slots
@@ -22,15 +22,16 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "storage/disk_reads.h"
 #include "storage/due.h"
 #include "storage/expiry_counts.h"
 #include "storage/leaf_table.h"
 #include "storage/lmdb/log/log_replay.h"
 #include "storage/lmdb/object_buffer.h"
+#include "storage/lmdb/tree/cold_spell.h"
 #include "storage/lmdb/tree/leaf_row.h"
 #include "storage/position.h"
 #include "storage/record.h"
-#include "storage/stretch.h"
 
 namespace cartwheel {
 
@@ -61,6 +62,9 @@ class Tree {
   // readable. Without an outline, only its first `wanted` bytes are.
   Result<std::optional<std::string_view>> Get(const Position& position, size_t wanted = SIZE_MAX);
   static bool Fetch(std::string_view bytes);
+  // Whether a Get would find its pages in memory. It reads nothing from the disk.
+  bool IsInPageCache(const Position& position, Reach reach);
+  ColdSpell& cold_spell() { return cold_spell_; }
   void EndTurn();
   // Doubles the size of the map. Call it only between turns, and while no WriteBatch runs.
   Result<void> Grow();
@@ -90,10 +94,10 @@ class Tree {
 
    private:
     friend class Tree;
-    Cursor(const std::string& path, void* cursor) : path_(path), cursor_(cursor) {}
+    Cursor(Tree* tree, void* cursor) : tree_(tree), cursor_(cursor) {}
     Result<void> Move(int operation, std::string_view key);
 
-    const std::string& path_;
+    Tree* tree_;
     void* cursor_;
     bool valid_ = false;
     Position last_;
@@ -137,6 +141,7 @@ class Tree {
   Result<void> BeginRead();
 
   std::unique_ptr<Handles> handles_;
+  ColdSpell cold_spell_;
 };
 
 }  // namespace cartwheel

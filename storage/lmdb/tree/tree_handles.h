@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <shared_mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +29,11 @@ tl::unexpected<Status> TreeError(const std::string& path, const char* action, in
 void GuardPages(MDB_env* env);
 // Refuses a cut file: reading a page beyond its end would end the process with a signal.
 Result<void> CheckLength(MDB_env* env, const std::string& path, uint64_t file_bytes);
+
+// The beginning of the image that such a reader touches. It reads the first page of the image.
+std::string_view PartWithin(std::string_view image, Reach reach);
+// The size of the file's pages. 0 if they are not those of this machine.
+size_t SearchablePageBytes(MDB_env* env);
 
 // Returns the result of an LMDB call, or kBadPage if the call would have ended the process.
 template <typename Call>
@@ -67,7 +73,8 @@ struct Tree::Handles {
   size_t due_applied = 0;
   std::mutex expiries_mutex;
   ExpiryChanges indexed_expiries;  // for TakeIndexedExpiries
-  std::mutex remapping;            // the map may not grow while a thread reads ahead
+  std::shared_mutex remapping;     // the map may not grow while a thread reads ahead
+  size_t page_bytes = 0;           // SearchablePageBytes
   MDB_txn* read = nullptr;
   bool reading = false;
   bool made_new = false;

@@ -63,8 +63,8 @@ WorldOptions CacheRun::DrawWorld() {
 
 std::vector<Position> CacheRun::EvictableAt(int node) const {
   std::vector<Position> found;
-  const auto visit = [&](const Position& position, std::string_view image) {
-    const auto record = ParseRecord(image);
+  const auto visit = [&](const Position& position, ScannedRecord& met) {
+    const auto record = met.Whole();
     if (shape_.evicts == Evicts::kAll || !record->has_value ||
         KeyExpiryOf(*DecodeObject(record->object)) != 0) {
       found.push_back(position);

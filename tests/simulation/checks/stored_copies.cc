@@ -10,8 +10,8 @@ std::string Comparable(const SimEngine& engine, const Position& position, Object
   std::string image;
   CHECK(engine
             .Scan(position, position,
-                  [&](const Position&, std::string_view found) {
-                    image = found;
+                  [&](const Position&, ScannedRecord& met) {
+                    image = met.Image().value_or(met.stored_image());
                     return true;
                   })
             .has_value());

@@ -80,19 +80,12 @@ Result<void> SimEngine::Scan(const Position& first, const Position& last,
                              const Visitor& visit) const {
   for (auto it = contents_.records.lower_bound(first);
        it != contents_.records.end() && it->first <= last; ++it) {
-    if (!visit(it->first, it->second.image)) break;
+    const auto open = open_.find(it->first);
+    ScannedRecord met =
+        open == open_.end() ? ScannedRecord(it->second.image) : ScannedRecord({}, &open->second);
+    if (!visit(it->first, met)) break;
   }
   return {};
-}
-
-Result<void> SimEngine::ScanOutlines(const Position& first, const Position& last,
-                                     const OutlineVisitor& visit) const {
-  return Scan(first, last, [&](const Position& position, std::string_view image) {
-    const auto open = open_.find(position);
-    ScannedRecord met =
-        open == open_.end() ? ScannedRecord(image) : ScannedRecord({}, &open->second);
-    return visit(position, met);
-  });
 }
 
 Result<void> SimEngine::ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const {
@@ -100,13 +93,10 @@ Result<void> SimEngine::ScanDue(DueKind kind, const Due& after, const DueVisitor
   return {};
 }
 
-uint64_t SimEngine::LeafSum(uint32_t leaf) const {
-  if (!contents_.used_slots[leaf / kBucketsPerSlot]) return 0;
-  const auto it = contents_.leaf_sums.find(leaf);
-  return it == contents_.leaf_sums.end() ? 0 : it->second;
-}
-
 uint64_t SimEngine::SumOfLeaves(uint32_t first, uint32_t end) const {
+  const uint32_t slot = first / kBucketsPerSlot;
+  if (first >= end || ((end - 1) / kBucketsPerSlot == slot && !contents_.used_slots[slot]))
+    return 0;
   uint64_t sum = 0;
   for (auto it = contents_.leaf_sums.lower_bound(first);
        it != contents_.leaf_sums.end() && it->first < end; ++it) {
@@ -127,9 +117,14 @@ std::optional<uint64_t> SimEngine::SumOfFineLeaves(uint16_t slot, uint32_t first
   return sum;
 }
 
-uint64_t SimEngine::ValueCount(uint32_t db, uint16_t slot) const {
-  const auto it = contents_.value_counts.find(uint64_t{db} << 16 | slot);
-  return it == contents_.value_counts.end() ? 0 : it->second;
+KeyCount SimEngine::CountKeys(uint32_t db, uint16_t first, uint16_t last) const {
+  KeyCount count;
+  for (uint32_t slot = first; slot <= last; ++slot) {
+    if (!contents_.used_slots[slot]) continue;
+    const auto it = contents_.value_counts.find(uint64_t{db} << 16 | slot);
+    count.keys += it == contents_.value_counts.end() ? 0 : it->second;
+  }
+  return count;
 }
 
 EngineStats SimEngine::stats() const {

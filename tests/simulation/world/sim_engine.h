@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/random.h"
 #include "storage/due_index.h"
 #include "storage/engine.h"
 
@@ -29,7 +30,7 @@ enum class SyncPolicy : uint8_t { kAlways, kEverySecond };
 // kSinceCopy: all writes since its disk was copied.
 enum class Loss : uint8_t { kNothing, kTail, kAll, kSinceCopy };
 
-class SimEngine : public StorageEngine {
+class SimEngine : public StorageEngine, public DiskReads, public Eviction {
  public:
   using PutObserver = std::function<void(const Position&, std::string_view image)>;
 
@@ -48,25 +49,37 @@ class SimEngine : public StorageEngine {
   Result<void> Flush() override;
   Sequences sequences() const override;
   void SyncSoon(uint64_t sequence) override { wanted_ = std::max(wanted_, sequence); }
+  // An open record shows no image, as in the memory engine.
   Result<void> Scan(const Position& first, const Position& last,
                     const Visitor& visit) const override;
-  // An open record shows no image, as in the memory engine.
-  Result<void> ScanOutlines(const Position& first, const Position& last,
-                            const OutlineVisitor& visit) const override;
   // A damaged record keeps its entries until it is dropped or replaced.
   Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override;
   DueTimes& new_due() override { return new_due_; }
-  uint64_t LeafSum(uint32_t leaf) const override;
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override;
   std::optional<uint64_t> SumOfFineLeaves(uint16_t slot, uint32_t first,
                                           uint32_t end) const override;
   // A damaged record keeps its share in the sums until it is dropped or replaced. Then its whole
   // share goes, as in the lmdb engine. So the sums are never wrong.
   Result<void> Recount(const Position&) override { return {}; }
-  uint64_t ValueCount(uint32_t db, uint16_t slot) const override;
+  KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const override;
   bool Full() const override { return full_; }
   EngineStats stats() const override;
+
+  Eviction* eviction() override { return this; }
+  void Touch(const Position&) override {}
+  KeyUse UseOf(const Position&) override { return {}; }
+  void NoteExpiry(const Position&) override {}
   std::optional<Position> NextVictim() override { return std::exchange(victim_, std::nullopt); }
+
+  // After MakeCold, each answer is drawn anew. So a record may be cold again right after its read.
+  DiskReads* disk_reads() override { return this; }
+  bool MayBeCold() const override { return cold_.has_value(); }
+  bool IsCold(const Position&, Reach) override { return cold_->Chance(1, 4); }
+  uint64_t ReadAhead(std::vector<Stretch>&&, ReadFor) override { return cold_ ? 1 : 0; }
+  bool HasRead(uint64_t) override { return cold_->Chance(1, 2); }
+  bool Fetch(std::string_view) const override { return true; }
+  bool Prepare(const Position&) override { return true; }
+  void MakeCold(uint64_t seed) { cold_.emplace(seed); }
 
   SyncPolicy policy() const { return policy_; }
   uint64_t written() const { return written_; }
@@ -147,6 +160,7 @@ class SimEngine : public StorageEngine {
   uint64_t syncs_ = 0;
   DueTimes new_due_;
   std::optional<Position> victim_;
+  std::optional<Random> cold_;
   bool full_ = false;
   bool opens_at_write_ = false;
   bool dropped_damaged_ = false;

@@ -71,6 +71,7 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     o.has_turns = true;
     // The other nodes of a cache also hold collections as images.
     n.engine.set_opens_at_write(options.evicts != Evicts::kNothing && i % 2 == 0);
+    if (options.max_read_us > 0) n.engine.MakeCold(random_.Next());
     n.engine.set_put_observer([this, i](const Position& position, std::string_view image) {
       observer_->OnPut(i, position, image);
     });
@@ -356,10 +357,13 @@ void World::Feed(int node, const Input& input) {
   at(node).node->Step(NowOf(node), input, &effects_);
 }
 
-void World::FindMemory(int node, uint64_t id) {
-  Call(now_us_ + kWarmUpUs, [=, this, incarnation = at(node).incarnation] {
+void World::FindMemory(int node, uint64_t id, bool is_cold) {
+  const auto max_read_us = static_cast<uint64_t>(options_.max_read_us);
+  const int64_t takes_us =
+      is_cold ? 1 + static_cast<int64_t>(random_.Below(max_read_us)) : kWarmUpUs;
+  Call(now_us_ + takes_us, [=, this, incarnation = at(node).incarnation] {
     if (!IsUp(node) || at(node).incarnation != incarnation) return;
-    if (StandsStill(at(node))) return FindMemory(node, id);
+    if (StandsStill(at(node))) return FindMemory(node, id, is_cold);
     effects_.Clear();
     Feed(node, MemoryReady{id});
     EndTurn(node);

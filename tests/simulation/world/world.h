@@ -62,6 +62,7 @@ struct WorldOptions {
   int64_t tombstone_min_age_ms = 600'000;
   uint64_t transfer_rate_bytes = 64ULL << 20;
   size_t large_value_bytes = MemoryWanted::kLeastBytes;
+  int64_t max_read_us = 0;  // how long a disk takes to read a cold record; 0: none is cold
   ProgramSettings programs;
   bool anti_entropy = true;  // false: no node is asked to compare, so a test sees the rest alone
   bool expects_forgeries = false;  // a node may refuse a cluster state
@@ -279,7 +280,7 @@ class World {
   template <typename Input>
   void Feed(int node, const Input& input);
   void EndTurn(int node);
-  void FindMemory(int node, uint64_t id);
+  void FindMemory(int node, uint64_t id, bool is_cold);
   void AwaitEnd(int node, uint64_t incarnation, int64_t until_us);
   void BreakEngine(int node);
   bool CrashesAt(int node, int stage) const;

@@ -41,7 +41,9 @@ void World::EndTurn(int node) {
   }
   const bool early = options_.mutant == Mutant::kAckBeforeStored;
   if (!dies || stage == 2) CHECK(n.engine.Flush().has_value());
-  for (const MemoryWanted& wanted : effects_.memory_wanted) FindMemory(node, wanted.id);
+  for (const MemoryWanted& wanted : effects_.memory_wanted) {
+    FindMemory(node, wanted.id, !wanted.cold.empty());
+  }
   if (!dies || early) {
     const Sequences reached =
         early ? Sequences{UINT64_MAX, UINT64_MAX, UINT64_MAX} : n.engine.sequences();

@@ -35,8 +35,8 @@ bool OpensWith(const std::string& directory, const RecordMap& expected) {
   if (!engine) return false;
   RecordMap found = AllRecords(**engine);
   CheckSums(**engine, found);
-  const auto add = [&found](const Position& position, std::string_view image) {
-    return found.emplace(position, image).second;
+  const auto add = [&found](const Position& position, ScannedRecord& met) {
+    return found.emplace(position, met.stored_image()).second;
   };
   return (*engine)->Scan(HintPosition(0, {}), HintPosition(UINT64_MAX, kLastPosition), add) &&
          found == expected;

@@ -10,6 +10,7 @@
 #include "storage/memory/memory_engine.h"
 #include "storage/object_outline.h"
 #include "storage/record.h"
+#include "tests/unit/cluster/replica/lone_replica.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
 
@@ -247,7 +248,8 @@ TEST(FormatOfSums, StaysAsFrozen) {
   const Position place = PlaceOf(1, "7");
   engine.Put(HintPosition(kNodeB, place), RecordOf(1, "7", StringOf("hints have no share")));
   const Ring ring(SettledRing());
-  const MerkleTree tree(&engine, &ring, kNodeA, kNodeB);
+  const LoneReplica lone(&engine);
+  const MerkleTree tree(&lone.replica, &ring, kNodeA, kNodeB);
   const auto check = [&](const std::string& name, TreeLevel level, uint64_t index) {
     samples.Check(name, BytesOfNumbers({tree.Sum(level, index)}));
   };

@@ -133,8 +133,8 @@ class StoreConversionTest : public testing::Test {
     may_have_lost_ = engine->may_have_lost();
     Values values;
     uint64_t sum = 0;
-    const auto note = [&](const Position& place, std::string_view image) {
-      const RecordView record = ReadIntact(image).value();
+    const auto note = [&](const Position& place, ScannedRecord& met) {
+      const RecordView record = met.Whole().value();
       const Object object = DecodeObject(record.object).value();
       EXPECT_EQ(record.version_hash, VersionHash(PlaceOf(record.key, record.db), object));
       sum += IsHint(place) ? 0 : record.version_hash;

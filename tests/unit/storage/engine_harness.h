@@ -23,10 +23,12 @@ namespace cartwheel {
 
 class ScratchDirectory {
  public:
-  ScratchDirectory() {
+  enum Place { kAnywhere, kOnDisk };
+
+  explicit ScratchDirectory(Place place = kAnywhere) {
     // In memory where that is possible: LMDB syncs a lot, and no test pulls the plug of the disk.
     const std::filesystem::path memory = "/dev/shm";
-    const bool usable = access(memory.c_str(), W_OK) == 0;
+    const bool usable = place == kAnywhere && access(memory.c_str(), W_OK) == 0;
     const auto parent = usable ? memory : std::filesystem::temp_directory_path();
     std::string name = (parent / "cartwheel-XXXXXX").string();
     if (mkdtemp(name.data()) == nullptr) ADD_FAILURE() << "no scratch directory " << name;
@@ -82,9 +84,9 @@ using RecordMap = std::map<Position, std::string>;
 
 inline RecordMap AllRecords(const StorageEngine& engine) {
   RecordMap records;
-  const auto done = engine.Scan({}, kLastPosition, [&](const Position& at, std::string_view image) {
+  const auto done = engine.Scan({}, kLastPosition, [&](const Position& at, ScannedRecord& met) {
     EXPECT_TRUE(records.empty() || records.rbegin()->first < at) << "out of order";
-    records.emplace(at, image);
+    records.emplace(at, met.Image().value_or(met.stored_image()));
     return true;
   });
   EXPECT_TRUE(done);

@@ -115,7 +115,7 @@ TYPED_TEST(EngineTest, ScansInOrderBetweenBoundsUntilToldToStop) {
   ASSERT_EQ(all.size(), 500u);
 
   std::vector<Position> seen;
-  const auto collect = [&seen](const Position& at, std::string_view) {
+  const auto collect = [&seen](const Position& at, ScannedRecord&) {
     seen.push_back(at);
     return seen.size() < 20;
   };
@@ -159,8 +159,8 @@ TYPED_TEST(EngineTest, CountsValuesAndNotTombstones) {
 std::vector<uint64_t> FineSumsOf(const StorageEngine& engine, uint16_t slot) {
   std::vector<uint64_t> sums(kFineLeavesPerSlot);
   EXPECT_TRUE(engine.Scan({slot, 0, 0}, {slot, UINT64_MAX, UINT64_MAX},
-                          [&sums](const Position& position, std::string_view image) {
-                            sums[position.fine_leaf()] += HeadOf(image).version_hash;
+                          [&sums](const Position& position, ScannedRecord& met) {
+                            sums[position.fine_leaf()] += met.LeafShare().version_hash;
                             return true;
                           }));
   return sums;

@@ -1,17 +1,21 @@
 // FragileEngine: a MemoryEngine that fails on demand. Its scans or one of its records can fail, and
-// its disk can be late or full.
+// its disk can be late, slow or full.
 #pragma once
+
+#include <set>
+#include <vector>
 
 #include "storage/memory/memory_engine.h"
 
 namespace cartwheel {
 
-class FragileEngine final : public StorageEngine {
+class FragileEngine final : public StorageEngine, public DiskReads {
  public:
   static constexpr uint64_t kUnstored = UINT64_MAX;  // the sequence of the record at `unstored`
 
   Result<std::optional<Found>> Get(const Position& position) override {
     ++reads;
+    cold_reads += cold.count(position);
     if (unreadable == position) return Error(ErrorCode::kIo, "the page cannot be read");
     auto found = inner_.Get(position);
     if (found && found->has_value() && unstored == position) (*found)->sequence = kUnstored;
@@ -39,11 +43,15 @@ class FragileEngine final : public StorageEngine {
     return inner_.ScanDue(kind, after, visit);
   }
   DueTimes& new_due() override { return inner_.new_due(); }
-  uint64_t ReadAhead(std::vector<Stretch>&& /*stretches*/) override { return 1; }
-  bool HasRead(uint64_t /*ticket*/) const override { return !is_cold; }
+  DiskReads* disk_reads() override { return this; }
+  bool MayBeCold() const override { return !cold.empty(); }
+  bool IsCold(const Position& position, Reach) override { return cold.contains(position); }
+  uint64_t ReadAhead(std::vector<Stretch>&& /*stretches*/, ReadFor) override { return 1; }
+  bool HasRead(uint64_t /*ticket*/) override { return !is_cold; }
+  bool Fetch(std::string_view) const override { return true; }
+  bool Prepare(const Position&) override { return true; }
   uint64_t swept_flushes() const override { return swept_flushes_; }
   void NoteSweptFlushes(uint64_t hash) override { swept_flushes_ = hash; }
-  uint64_t LeafSum(uint32_t leaf) const override { return inner_.LeafSum(leaf); }
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override {
     return inner_.SumOfLeaves(first, end);
   }
@@ -52,8 +60,8 @@ class FragileEngine final : public StorageEngine {
     return inner_.SumOfFineLeaves(slot, first, end);
   }
   Result<void> Recount(const Position& at) override { return inner_.Recount(at); }
-  uint64_t ValueCount(uint32_t db, uint16_t slot) const override {
-    return inner_.ValueCount(db, slot);
+  KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const override {
+    return inner_.CountKeys(db, first, last);
   }
   bool Full() const override { return takes_nothing || inner_.Full(); }
   bool TakesNothing() const override { return takes_nothing; }
@@ -66,6 +74,8 @@ class FragileEngine final : public StorageEngine {
   bool is_cold = false;        // no reading ahead ends
   mutable uint64_t reads = 0;  // of single records, and scans
   std::optional<Position> unstored;
+  std::set<Position> cold;
+  uint64_t cold_reads = 0;  // those that would have waited for the disk
 
  private:
   MemoryEngine inner_;

@@ -52,14 +52,13 @@ class RottingEngine final : public StorageEngine {
     return engine_.ScanDue(kind, after, visit);
   }
   DueTimes& new_due() override { return engine_.new_due(); }
-  uint64_t LeafSum(uint32_t leaf) const override {
-    const auto spoiled = spoiled_.find(leaf);
-    return engine_.LeafSum(leaf) + (spoiled == spoiled_.end() ? 0 : spoiled->second);
-  }
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override {
-    uint64_t sum = 0;
-    for (uint32_t leaf = first; leaf < end; ++leaf) sum += LeafSum(leaf);
+    uint64_t sum = engine_.SumOfLeaves(first, end);
+    for (const auto& [leaf, more] : spoiled_) sum += leaf >= first && leaf < end ? more : 0;
     return sum;
+  }
+  std::optional<uint64_t> SumOfFineLeaves(uint16_t, uint32_t, uint32_t) const override {
+    return std::nullopt;
   }
   Result<void> Recount(const Position& at) override {
     for (uint32_t bucket = 0; bucket < kBucketsPerSlot; ++bucket) {
@@ -67,8 +66,8 @@ class RottingEngine final : public StorageEngine {
     }
     return engine_.Recount(at);
   }
-  uint64_t ValueCount(uint32_t db, uint16_t slot) const override {
-    return engine_.ValueCount(db, slot);
+  KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const override {
+    return engine_.CountKeys(db, first, last);
   }
   bool Full() const override { return false; }
   EngineStats stats() const override { return engine_.stats(); }

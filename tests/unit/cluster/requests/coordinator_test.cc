@@ -351,7 +351,7 @@ TEST_F(CoordinatorTest, AProgramWhoseOwnCopyIsGoneMeanwhileAsksAnew) {
   }
   ASSERT_EQ(answers_.size(), 1U);
   ASSERT_EQ(asked_.size(), 1U);
-  context_.replica.engine()->Drop(PositionOf(0, key.bytes, Partitioner::kSlot));
+  context_.replica.DropLeftOver(PositionOf(0, key.bytes, Partitioner::kSlot));
   Confirm(1001, "");
   ASSERT_EQ(asked_.size(), 2U);
   Object object;

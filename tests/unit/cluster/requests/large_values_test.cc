@@ -7,6 +7,7 @@
 #include "tests/simulation/programs.h"
 #include "tests/unit/cluster/node/ring_of_three.h"
 #include "tests/unit/cluster/replica/rotting_engine.h"
+#include "tests/unit/cluster/requests/parked.h"
 
 namespace cartwheel {
 namespace {
@@ -78,8 +79,7 @@ TEST_F(LargeValuesTest, ADeletionNeedsNoMemoryButTheStoredRecord) {
   Begin({"del", key_.bytes});
   const MemoryWanted& wanted = effects_.memory_wanted[0];
   EXPECT_EQ(wanted.bytes, 0U);
-  ASSERT_EQ(wanted.stored.size(), 1U);
-  EXPECT_GE(wanted.stored[0].size(), kLarge);
+  EXPECT_EQ(wanted.large, std::vector{Ref().position});
   EXPECT_EQ(Finish(), "1");
   EXPECT_EQ(Stored().kind, Kind::kTombstone);
 }
@@ -152,11 +152,11 @@ TEST_F(LargeValuesTest, DamageThatShowsLateSendsTheProgramToTheOtherReplicas) {
 
 TEST_F(LargeValuesTest, AReplicaAnnouncesALargeAnswerAndThenSharesItsRecord) {
   ReplicaService service(&context_);
-  service.OnRead(Now(), 2, {.request = 7, .key = std::string(key_.bytes)});
+  service.OnRead(Now(), 2, {.request = 7, .key = key_.bytes, .slot = Ref().position.slot});
   ASSERT_EQ(effects_.outbox.sends.size(), 1U);
   EXPECT_LT(effects_.outbox.sends[0].bytes, 100U);
   ASSERT_EQ(effects_.memory_wanted.size(), 1U);
-  service.OnMemoryReady(Now(), effects_.memory_wanted[0].id);
+  ResumeParked(&context_, Now(), effects_.memory_wanted[0].id);
   ASSERT_EQ(effects_.outbox.large_frames.size(), 1U);
   const Bytes stored = Stored().bytes;
   bool shares = false;
@@ -196,7 +196,7 @@ TEST_F(LargeValuesTest, AReplicaPreparesALargeSiblingBeforeItMergesBesideIt) {
   ASSERT_EQ(effects_.memory_wanted.size(), 1U);
   EXPECT_EQ(effects_.outbox.sends.size(), 1U);  // LargeAnswer
   EXPECT_EQ(CountSiblings(), 1U);
-  service.OnMemoryReady(Now(), effects_.memory_wanted[0].id);
+  ResumeParked(&context_, Now(), effects_.memory_wanted[0].id);
   EXPECT_EQ(CountSiblings(), 2U);
 }
 
@@ -214,7 +214,7 @@ TEST_F(LargeValuesTest, AMinterPreparesALargeSiblingAndMintsOnlyWhenAskedAgain) 
   ReplicaService service(&context_);
   service.OnMint(Now(), 2, request);
   ASSERT_EQ(effects_.memory_wanted.size(), 1U);
-  service.OnMemoryReady(Now(), effects_.memory_wanted[0].id);
+  ResumeParked(&context_, Now(), effects_.memory_wanted[0].id);
   EXPECT_EQ(effects_.outbox.sends.size(), 2U);  // LargeAnswer, and "ask again"
   EXPECT_EQ(CountSiblings(), 1U);
   request.warm = true;

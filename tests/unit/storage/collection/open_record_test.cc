@@ -75,7 +75,7 @@ TEST_F(OpenRecordTest, AWriteLogsItsElementAndNotTheCollection) {
   EXPECT_EQ(records.at(TestPosition("big")), now.Encode());
   CheckSums(*engine, records);
 
-  ASSERT_TRUE(engine->ScanOutlines({}, kLastPosition, [&](const Position& at, ScannedRecord& met) {
+  ASSERT_TRUE(engine->Scan({}, kLastPosition, [&](const Position& at, ScannedRecord& met) {
     EXPECT_EQ(met.Head()->version_hash, now.version_hash);
     EXPECT_EQ(met.Outline(), &engine->FindOpen(at)->object);
     return true;

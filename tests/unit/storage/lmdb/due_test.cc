@@ -199,10 +199,11 @@ TEST_F(DueTableTest, AThreadReadsAheadWhatIsNotInTheBuffers) {
   auto engine = Open(Options());
   Put(engine.get(), 1, 1);
   const Position at = TestPosition("key1");
-  EXPECT_EQ(engine->ReadAhead({{at, at}}), 0U);
+  EXPECT_EQ(engine->ReadAhead({{at, at}}, ReadFor::kBackground), 0U);
   engine.reset();
   engine = Open(Options());
-  const uint64_t ticket = engine->ReadAhead({{at, at}, {{}, kLastPosition, 100}});
+  const uint64_t ticket =
+      engine->ReadAhead({{at, at}, {{}, kLastPosition, 100}}, ReadFor::kBackground);
   ASSERT_NE(ticket, 0U);
   EXPECT_TRUE(waker_.FlushUntil(engine.get(), [&] { return engine->HasRead(ticket); }));
 }

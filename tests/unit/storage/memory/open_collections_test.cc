@@ -68,8 +68,8 @@ TEST_F(OpenCollections, GetAndScanShowTheLatestVersion) {
     EXPECT_EQ((*engine_.Get(position))->image, image);
     EXPECT_EQ(engine_.Share(position), image);
     std::string scanned;
-    ASSERT_TRUE(engine_.Scan(position, position, [&](const Position&, std::string_view met) {
-      scanned = met;
+    ASSERT_TRUE(engine_.Scan(position, position, [&](const Position&, ScannedRecord& met) {
+      scanned = met.Image().value();
       return true;
     }));
     EXPECT_EQ(scanned, image);

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "tests/unit/cluster/replica/fragile_engine.h"
+#include "tests/unit/cluster/replica/lone_replica.h"
 #include "tests/unit/storage/records.h"
 
 namespace cartwheel {
@@ -21,7 +22,7 @@ class LocalKeys : public testing::Test {
     std::set<std::string> keys;
     ScanRequest request{.last_slot = kSlotCount - 1, .count = 10, .lean = lean};
     for (pages_ = 0; request.cursor != kCursorEnd; ++pages_) {
-      const LocalPage page = ScanLocally(engine_, request, {});
+      const LocalPage page = ScanLocally(lone_.replica, request, {});
       for (const LocalPage::Entry& entry : page.entries) keys.insert(entry.key);
       request.cursor = page.next;
     }
@@ -29,6 +30,7 @@ class LocalKeys : public testing::Test {
   }
 
   FragileEngine engine_;
+  LoneReplica lone_{&engine_};
   int pages_ = 0;
 };
 

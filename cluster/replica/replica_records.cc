@@ -1,8 +1,8 @@
-#include "cluster/replica/copies.h"
-
+// Replica, at its records: loads, walks, stores and drops them.
 #include <algorithm>
 #include <utility>
 
+#include "cluster/replica/replica.h"
 #include "storage/collection/liveness.h"
 #include "storage/object_outline.h"
 
@@ -34,7 +34,7 @@ bool HoldsValueSince(const Object& object, uint64_t flushed_before) {
 
 }  // namespace
 
-const OpenRecord* Copies::FindOpen(const KeyRef& key, VersionHead* head) {
+const OpenRecord* Replica::FindOpen(const KeyRef& key, VersionHead* head) {
   const OpenRecord* const open = MayOpen(key) ? engine_->FindOpen(key.position) : nullptr;
   if (open == nullptr || open->db != key.db || open->key != key.bytes) return nullptr;
   if (floors_.has_stale() && IsStale(key.position, ScannedRecord({}, open))) {
@@ -45,7 +45,7 @@ const OpenRecord* Copies::FindOpen(const KeyRef& key, VersionHead* head) {
   return open;
 }
 
-Result<std::optional<RecordView>> Copies::Find(const KeyRef& key, VersionHead* head, size_t most) {
+Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* head, size_t most) {
   const Position place = key.place();
   auto found = engine_->Peek(place);
   if (found && found->has_value() && (*found)->unread && (*found)->image.size() <= most) {
@@ -70,17 +70,49 @@ Result<std::optional<RecordView>> Copies::Find(const KeyRef& key, VersionHead* h
   return *record;
 }
 
-Result<VersionHead> Copies::Head(const KeyRef& key, std::string_view* object, size_t most) {
+Result<VersionHead> Replica::Head(const KeyRef& key, std::string_view* object) {
   VersionHead head;
-  if (object == nullptr && FindOpen(key, &head) != nullptr) return head;
-  const auto record = Find(key, &head, object != nullptr ? most : 0);
+  if (FindOpen(key, &head) != nullptr) return head;
+  const auto record = Find(key, &head, object != nullptr ? kSmallBytes : 0);
   if (!record) return tl::unexpected(record.error());
-  if (!record->has_value()) return head;
-  if (object != nullptr && head.record_bytes <= most) *object = (*record)->object;
+  if (object != nullptr && record->has_value() && head.record_bytes <= kSmallBytes) {
+    *object = (*record)->object;
+  }
   return head;
 }
 
-size_t Copies::BytesBeside(const KeyRef& key, const CausalContext& replaced, size_t least) {
+Result<VersionHead> Replica::Encoded(const KeyRef& key, std::string_view* object) {
+  VersionHead head;
+  const auto record = Find(key, &head, SIZE_MAX);
+  if (!record) return tl::unexpected(record.error());
+  if (record->has_value()) *object = (*record)->object;
+  return head;
+}
+
+bool Replica::NeedsAllBytes(const KeyRef& key) {
+  VersionHead head;
+  const auto record = Find(key, &head, 0);
+  return record && record->has_value() && (*record)->CountPieces() == 0;
+}
+
+size_t Replica::OpenBytes(const Position& position) const {
+  const OpenRecord* const open = engine_->FindOpen(position);
+  return open != nullptr ? ByteSize(open->object) : 0;
+}
+
+Result<std::optional<Position>> Replica::Walk(const Position& first, const Position& last,
+                                              WalkBudget* budget, const Visitor& visit) const {
+  std::optional<Position> stop;
+  const auto done = engine_->Scan(first, last, [&](const Position& position, ScannedRecord& met) {
+    if (budget->IsSpent() || !visit(position, met)) stop = position;
+    if (!stop) budget->spent += met.was_loaded() ? met.ByteSize() : WalkBudget::kPassedBytes;
+    return !stop;
+  });
+  if (!done) return tl::unexpected(done.error());
+  return stop;
+}
+
+size_t Replica::BytesBeside(const KeyRef& key, const CausalContext& replaced, size_t least) {
   VersionHead head;
   if (FindOpen(key, &head) != nullptr) return 0;
   const auto record = Find(key, &head, 0);
@@ -92,7 +124,7 @@ size_t Copies::BytesBeside(const KeyRef& key, const CausalContext& replaced, siz
   return Replaces({.context = &replaced}, outline) ? 0 : head.record_bytes;
 }
 
-Result<void> Copies::Decode(const KeyRef& key, const RecordView& record, StoredVersion* version) {
+Result<void> Replica::Decode(const KeyRef& key, const RecordView& record, StoredVersion* version) {
   const Bytes source = record.CountPieces() > 0 ? engine_->Share(key.place()) : Bytes();
   if (!DecodeIntactObject(record.object, &version->object, source)) {
     SetAside(key.place());
@@ -107,13 +139,13 @@ Result<void> Copies::Decode(const KeyRef& key, const RecordView& record, StoredV
   return {};
 }
 
-void Copies::AppendStored(const KeyRef& key, std::string_view object, Rope* out) {
+void Replica::AppendStored(const KeyRef& key, std::string_view object, Rope* out) {
   if (object.size() >= Bytes::kLarge) return out->Append(engine_->Share(key.place()).Keep(object));
   out->tail()->append(object);
 }
 
-Result<void> Copies::Load(const KeyRef& key, StoredVersion* version, const Replacing& by,
-                          size_t most) {
+Result<void> Replica::LoadUpTo(size_t most, const KeyRef& key, StoredVersion* version,
+                               const Replacing& by) {
   if (const OpenRecord* const open = FindOpen(key, version)) {
     version->object = open->object;
     version->mark = open->mark;
@@ -136,13 +168,13 @@ Result<void> Copies::Load(const KeyRef& key, StoredVersion* version, const Repla
   if (version->record_bytes > most) return {};
   if (version->record_bytes > kLargeObjectBytes) {
     *version = {};
-    record = Find(key, version);
+    record = Find(key, version, SIZE_MAX);
     if (!record) return tl::unexpected(record.error());
   }
   return record->has_value() ? Decode(key, **record, version) : Result<void>();
 }
 
-void Copies::SetAside(const Position& place) {
+void Replica::SetAside(const Position& place) {
   ++counters_->records_set_aside;
   set_aside_.push_back(place);
   // The engine must see the damage too: it tells the next start that something is missing.
@@ -155,23 +187,23 @@ void Copies::SetAside(const Position& place) {
   engine_->Drop(place);
 }
 
-Result<void> Copies::FindHints() {
+Result<void> Replica::FindHints() {
   const Position first{kSlotCount, 0, 0};
   const Position last{kEngineSlots - 1, UINT64_MAX, UINT64_MAX};
-  return engine_->Scan(first, last, [this](const Position& position, std::string_view image) {
-    CountHint(position, 0, image.size());
+  return engine_->Scan(first, last, [this](const Position& position, ScannedRecord& met) {
+    CountHint(position, 0, met.ByteSize());
     return true;
   });
 }
 
-void Copies::CountHint(const Position& place, size_t bytes_before, size_t bytes_after) {
+void Replica::CountHint(const Position& place, size_t bytes_before, size_t bytes_after) {
   hints_.Replace(place, bytes_before, bytes_after);
   counters_->hints_pending = hints_.records();
   counters_->hints_pending_bytes = hints_.bytes();
 }
 
-Result<void> Copies::LoadKept(const KeyRef& key, std::span<const NodeId> nodes,
-                              StoredVersion* version) {
+Result<void> Replica::LoadKept(const KeyRef& key, std::span<const NodeId> nodes,
+                               StoredVersion* version) {
   // A damaged copy counts as none. A fallback's "nothing" counts only beside a replica's answer.
   const auto load = [this](const KeyRef& copy, StoredVersion* to) {
     auto done = Load(copy, to);
@@ -190,7 +222,7 @@ Result<void> Copies::LoadKept(const KeyRef& key, std::span<const NodeId> nodes,
   return {};
 }
 
-bool Copies::Drop(const KeyRef& key, uint64_t hash) {
+bool Replica::Drop(const KeyRef& key, uint64_t hash) {
   const auto head = Head(key);
   if (!head || head->hash != hash) return false;
   if (key.hint_for != 0) CountHint(key.place(), head->record_bytes, 0);
@@ -199,13 +231,13 @@ bool Copies::Drop(const KeyRef& key, uint64_t hash) {
   return true;
 }
 
-KeyCount Copies::CountKeys(uint32_t db, uint16_t first, uint16_t last) const {
+KeyCount Replica::CountKeys(uint32_t db, uint16_t first, uint16_t last) const {
   if (!since_flush_.FlushOf(db)) return engine_->CountKeys(db, first, last);
   return since_flush_.Count(db, first, last,
                             [&](uint16_t slot) { return engine_->ValueCount(db, slot); });
 }
 
-void Copies::CountSinceFlush(const KeyRef& key, const Object* object) {
+void Replica::CountSinceFlush(const KeyRef& key, const Object* object) {
   const std::optional<uint64_t> flushed_before = since_flush_.FlushOf(key.db);
   if (!flushed_before || key.hint_for != 0) return;
   StoredVersion old;
@@ -216,8 +248,8 @@ void Copies::CountSinceFlush(const KeyRef& key, const Object* object) {
                    int{holds && expires(*object)} - int{held && expires(old.object)});
 }
 
-uint64_t Copies::Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
-                       const VersionHead& before, std::string_view encoded) {
+uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
+                        const VersionHead& before, std::string_view encoded) {
   if (key.hint_for != 0 && Caches(key.db)) {
     if (MayEvict(key.db, object)) {
       GiveUp(key, object.LatestTime(), before.hash);
@@ -235,12 +267,12 @@ uint64_t Copies::Store(const KeyRef& key, const Object& object, uint64_t hash, u
     changes_.push_back({{key.db, std::string(key.bytes)}, hash});
   }
   const uint64_t sequence = Put(key, object, hash, mark, before, encoded);
-  if (KeyExpiryOf(object) != 0) engine_->NoteExpiry(place);
+  if (eviction_ != nullptr && KeyExpiryOf(object) != 0) eviction_->NoteExpiry(place);
   return sequence;
 }
 
-uint64_t Copies::Put(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
-                     const VersionHead& before, std::string_view encoded) {
+uint64_t Replica::Put(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
+                      const VersionHead& before, std::string_view encoded) {
   const Position place = key.place();
   if (object.elements && MayOpen(key) &&
       (engine_->KeepsOpen(ByteSize(object)) || engine_->FindOpen(place) != nullptr)) {

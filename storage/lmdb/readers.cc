@@ -1,0 +1,82 @@
+#include "storage/lmdb/readers.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "storage/lmdb/tree/cold_spell.h"
+
+namespace cartwheel {
+
+Readers::~Readers() {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    stop_ = true;
+  }
+  changed_.notify_all();
+  for (std::thread& thread : threads_) thread.join();
+}
+
+uint64_t Readers::Begin(std::vector<Stretch> stretches, ReadFor purpose) {
+  CHECK(!stretches.empty());
+  const bool is_request = purpose == ReadFor::kRequest;
+  std::unique_lock<std::mutex> lock(mutex_);
+  open_[++begun_] = stretches.size();
+  for (const Stretch& stretch : stretches) {
+    (is_request ? requested_ : background_).push_back({begun_, stretch});
+  }
+  const size_t wanted = busy_ + requested_.size() + (MayReadInBackground() ? 1 : 0);
+  lock.unlock();
+  while (threads_.size() < std::min(wanted, kMostThreads)) threads_.emplace_back([this] { Run(); });
+  const size_t woken = is_request ? std::min(stretches.size(), threads_.size()) : 1;
+  for (size_t i = 0; i < woken; ++i) changed_.notify_one();
+  return begun_;
+}
+
+bool Readers::HasRead(uint64_t ticket) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return !open_.contains(ticket);
+}
+
+std::vector<uint64_t> Readers::TakeEnded() {
+  if (!has_ended_) return {};
+  const std::lock_guard<std::mutex> lock(mutex_);
+  has_ended_ = false;
+  return std::exchange(ended_, {});
+}
+
+bool Readers::End(const Task& task) {
+  const auto ticket = open_.find(task.ticket);
+  if (--ticket->second > 0) return false;
+  open_.erase(ticket);
+  return true;
+}
+
+void Readers::Run() {
+  DiskWaits waits;
+  std::unique_lock<std::mutex> lock(mutex_);
+  for (;;) {
+    changed_.wait(lock, [this] { return stop_ || !requested_.empty() || MayReadInBackground(); });
+    if (stop_) return;
+    // Background work gets its one thread first, so that requests cannot starve it.
+    const bool is_request = !MayReadInBackground();
+    std::deque<Task>& tasks = is_request ? requested_ : background_;
+    const Task task = tasks.front();
+    tasks.pop_front();
+    reads_in_background_ = reads_in_background_ || !is_request;
+    ++busy_;
+    lock.unlock();
+    tree_->ReadAhead(task.stretch);
+    if (waits.HasWaited() && is_request) met_cold_ = true;
+    lock.lock();
+    --busy_;
+    reads_in_background_ = reads_in_background_ && is_request;
+    if (!End(task) || !is_request) continue;
+    ended_.push_back(task.ticket);
+    if (has_ended_.exchange(true)) continue;  // the loop has been woken already
+    lock.unlock();
+    wake_();
+    lock.lock();
+  }
+}
+
+}  // namespace cartwheel
