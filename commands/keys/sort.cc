@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cmath>
 #include <cstdlib>
+#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
@@ -199,21 +200,40 @@ std::optional<std::vector<std::string>> Sorted(Execution& x, const SortOptions& 
   return names;
 }
 
-void ReplySorted(Execution& x, const SortOptions& options, const std::vector<std::string>& names) {
-  x.reply().Array(names.size() * std::max<size_t>(options.gets.size(), 1));
+// Looks up all values first. A reply that grows would need their memory three times.
+void ReplyGets(Execution& x, const SortOptions& options, const std::vector<std::string>& names) {
+  // Only the view of a field's number ends with the next look-up.
+  constexpr size_t kMostNumberBytes = 64;
+  constexpr size_t kFramingBytes = 16;
+  std::deque<std::string> short_values;
+  std::deque<std::optional<std::string_view>> values;
+  size_t bytes = 0;
   for (const std::string& name : names) {
+    for (const std::string_view pattern : options.gets) {
+      auto& value = values.emplace_back(LookUp(x, pattern, name));
+      if (value && value->size() <= kMostNumberBytes) value = short_values.emplace_back(*value);
+      x.NoteRead(kFramingBytes);
+      bytes += kFramingBytes + value.value_or("").size();
+    }
     // Many GETs may repeat the same large value.
     if (x.reads_too_much()) return;
-    if (options.gets.empty()) x.reply().Bulk(name);
-    for (const std::string_view pattern : options.gets) {
-      const auto value = LookUp(x, pattern, name);
-      if (value) {
-        x.reply().Bulk(*value);
-      } else {
-        x.reply().Null();
-      }
+  }
+  if (x.misses_keys()) return x.reply().Array(0);  // it runs again
+  x.reply().Reserve(bytes);
+  x.reply().Array(values.size());
+  for (const auto& value : values) {
+    if (value) {
+      x.reply().Bulk(*value);
+    } else {
+      x.reply().Null();
     }
   }
+}
+
+void ReplySorted(Execution& x, const SortOptions& options, const std::vector<std::string>& names) {
+  if (!options.gets.empty()) return ReplyGets(x, options, names);
+  x.reply().Array(names.size());
+  for (const std::string& name : names) x.reply().Bulk(name);
 }
 
 // Stores the result as a list. A GET that finds nothing gives an empty element.
