@@ -94,7 +94,7 @@ uint64_t LmdbEngine::ReadAhead(std::vector<Stretch>&& stretches, ReadFor purpose
   std::erase_if(stretches, [this](const Stretch& stretch) {
     return stretch.first == stretch.last && layers_.IsBuffered(stretch.first);
   });
-  return stretches.empty() ? 0 : readers_->Begin(std::move(stretches), purpose);
+  return stretches.empty() ? 0 : readers_->Begin(stretches, purpose);
 }
 
 void LmdbEngine::Apply(const Position& position, std::string_view image, uint64_t sequence,

@@ -16,7 +16,7 @@ Readers::~Readers() {
   for (std::thread& thread : threads_) thread.join();
 }
 
-uint64_t Readers::Begin(std::vector<Stretch> stretches, ReadFor purpose) {
+uint64_t Readers::Begin(const std::vector<Stretch>& stretches, ReadFor purpose) {
   CHECK(!stretches.empty());
   const bool is_request = purpose == ReadFor::kRequest;
   std::unique_lock<std::mutex> lock(mutex_);

@@ -32,7 +32,7 @@ class Readers {
   Readers& operator=(const Readers&) = delete;
 
   // Returns a ticket: 1, 2, 3 ... There must be a stretch.
-  uint64_t Begin(std::vector<Stretch> stretches, ReadFor purpose);
+  uint64_t Begin(const std::vector<Stretch>& stretches, ReadFor purpose);
   bool HasRead(uint64_t ticket);
   // The tickets for requests that have ended since the last call.
   std::vector<uint64_t> TakeEnded();
