@@ -60,7 +60,7 @@ endif()
 if(FUZZERS)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
-# We throw nothing. Calls into shared libraries need no stub, since all are bound at the start.
+# Only storage/ and commands/ unwind. Calls into shared libraries need no stub, since all are bound at the start.
 add_compile_options(-fno-exceptions -fno-plt)
 # g++ need not collect its own garbage below 1 GB.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
@@ -121,6 +121,8 @@ function(use_headers target headers)
   endif()
 endfunction()
 precompiled_headers(headers)
+precompiled_headers(unwinding_headers)
+target_compile_options(unwinding_headers PRIVATE -fexceptions)
 
 # Each layer is one static library, so a dependency on a higher layer does not link.
 # The folder a/b makes the library a_b.
@@ -132,7 +134,13 @@ function(cartwheel_library folder)
   if(sources)
     add_library(${name} STATIC ${sources})
     target_link_libraries(${name} PUBLIC ${ARGN})
-    use_headers(${name} headers)
+    if(name MATCHES "^(storage|commands)$")
+      # storage/collection/interruption.h
+      target_compile_options(${name} PRIVATE -fexceptions)
+      use_headers(${name} unwinding_headers)
+    else()
+      use_headers(${name} headers)
+    endif()
   else()
     add_library(${name} INTERFACE)
     target_link_libraries(${name} INTERFACE ${ARGN})
@@ -143,7 +151,8 @@ cartwheel_library(base PkgConfig::XXHASH OpenSSL::Crypto fmt::fmt)
 # In a large unit g++ stops inlining XXH3's loads, and a hash takes four times as long.
 set_source_files_properties(base/hash.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 cartwheel_library(protocol base)
-cartwheel_library(storage base absl::btree absl::inlined_vector absl::node_hash_map absl::strings
+cartwheel_library(storage base absl::btree absl::flat_hash_set absl::inlined_vector
+                  absl::node_hash_map absl::strings
                   ${LMDB} Threads::Threads)
 # For storage/lmdb/tree/paced_writes.cc. It works only with the static LMDB.
 target_link_options(storage INTERFACE LINKER:--wrap=pwrite,--wrap=writev,-u,__wrap_pwrite)

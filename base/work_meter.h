@@ -1,7 +1,7 @@
 // WorkMeter: counts the work of a computation, so that a long one does not hold its thread. A unit
 // is about a nanosecond. The meter reads no clock, so a simulation repeats.
 //   - With a fiber, the computation pauses each time it has spent the budget.
-//   - Without one, the computation gives up when Affords says no.
+//   - Without one, the computation gives up when Affords says no, or when IsOverdrawn.
 #pragma once
 
 #include <algorithm>
@@ -37,6 +37,9 @@ class WorkMeter {
     if (fiber_ == nullptr && spent_ + work > budget_) Stop();
     return !stopped_;
   }
+  // Whether the computation must give up, although it is half-way. Only if it can be undone.
+  bool IsOverdrawn() const { return spent_ > budget_ && can_undo_; }
+  void set_can_undo(bool can) { can_undo_ = can; }
   void Stop() { stopped_ = true; }
   bool stopped() const { return stopped_; }
   // The work since the last pause.
@@ -48,6 +51,7 @@ class WorkMeter {
   uint64_t spent_ = 0;
   Fiber* fiber_ = nullptr;
   bool stopped_ = false;
+  bool can_undo_ = false;
 };
 
 // In these helpers the meter may be nullptr.

@@ -79,7 +79,11 @@ void Execution::RunProgram() {
   // In a write of one key each word may be an element.
   const bool adds = (row_.flags & kWrite) != 0 && row_.keys[0].last == row_.keys[0].first;
   const uint64_t word_work = adds ? kWriteElementWork : kReadElementWork;
-  if (Affords(words_.size() * word_work)) row_.action.program(*this);
+  if (!Affords(words_.size() * word_work)) return;
+  if (RunInterruptible([this] { row_.action.program(*this); })) return;
+  // RunCall takes the whole call back.
+  meter()->Stop();
+  opened_.clear();
 }
 
 void Execution::Finish() {

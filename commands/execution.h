@@ -70,10 +70,14 @@ struct ProgramSettings {
   uint64_t inline_work = 5'000'000;
   uint64_t slice_work = 1'000'000;
   ScriptEngine* scripts = nullptr;  // of the node; without one there are no scripts
+  PageCache* pages = nullptr;       // of the node, if it has any
 };
 
 inline constexpr std::string_view kPastMemoryShare =
     "OOM the command, key or transaction is too large for this 'maxmemory'";
+
+inline constexpr std::string_view kLostPageError =
+    "ERR a part of this key is damaged on the node's disk: nothing is written, try again";
 
 // The error for a write without room. These are Redis's texts, because clients recognize them.
 constexpr std::string_view NoRoomError(bool in_memory) {
@@ -183,7 +187,7 @@ class Execution {
 
   // --- long work ---
   // A command calls this before much work, and before its first write. After false the command must
-  // return at once. It then runs again in slices.
+  // return at once. It then runs again in slices. So does a command that a collection interrupts.
   bool Affords(uint64_t work) { return meter()->Affords(work); }
   // A long loop spends its work here. Collections do that by themselves.
   WorkMeter* meter() const { return workspace_->meter(); }

@@ -269,8 +269,23 @@ bool HasChangedSince(uint64_t version, const Object& object, const View& view) {
   return live != 0 || object.LatestTime() >= version;
 }
 
+bool RunCallAtOnce(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
+                   Workspace* workspace, ProgramOutcome* outcome) {
+  PageReader reader(settings.pages, PageReader::IfCold::kInterrupt);
+  const PageReader::Scope scope(&reader);
+  *workspace->meter() = WorkMeter(settings.inline_work);
+  return RunCall(call, settings, now_ms, reader, workspace, outcome);
+}
+
 bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
              Workspace* workspace, ProgramOutcome* outcome) {
+  PageReader reader(settings.pages, PageReader::IfCold::kRead);
+  const PageReader::Scope scope(&reader);
+  return RunCall(call, settings, now_ms, reader, workspace, outcome);
+}
+
+bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
+             const PageReader& reader, Workspace* workspace, ProgramOutcome* outcome) {
   const Execution::Setting setting{.settings = &settings,
                                    .now_ms = now_ms,
                                    .resp = call.resp,
@@ -318,8 +333,13 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
   if (takes_nothing) {
     workspace->ForEachWritten([&](const auto*) { refusal = NoRoomError(settings.in_memory); });
   }
+  workspace->set_missed_page(reader.misses() > 0);
+  if (workspace->missed_page()) workspace->meter()->Stop();
+  // Only a lost page interrupts the other readers.
+  const bool is_lost = reader.misses() > 0 && reader.if_cold() != PageReader::IfCold::kInterrupt;
+  if (is_lost) refusal = kLostPageError;
   if (!refusal.empty()) workspace->TakeMissing();  // more keys would not make it smaller
-  const bool runs_again = workspace->misses() || workspace->needs_slices();
+  const bool runs_again = !is_lost && (workspace->misses() || workspace->needs_slices());
   if (!runs_again && refusal.empty()) {
     if (changed) ReplyWriter(&outcome->reply, call.resp).NullArray();
     return true;

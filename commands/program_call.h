@@ -127,5 +127,11 @@ uint64_t GrowthOf(std::string_view call, const ProgramSettings& settings);
 // then has no effect.
 bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
              Workspace* workspace, ProgramOutcome* outcome);
+// The same under a reader that is the current one of settings.pages, and has missed nothing yet.
+bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
+             const PageReader& reader, Workspace* workspace, ProgramOutcome* outcome);
+// The same on the loop. The call needs slices if it is long, or if it meets a cold page.
+bool RunCallAtOnce(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
+                   Workspace* workspace, ProgramOutcome* outcome);
 
 }  // namespace cartwheel

@@ -44,6 +44,7 @@ RunningScript FirstScriptOf(const ProgramCall& call) {
 SlicedCall::SlicedCall(const ProgramCall& call, const ProgramSettings& settings, int64_t now_ms,
                        Workspace&& workspace)
     : settings_(settings),
+      pages_(settings.pages != nullptr ? settings.pages->shared_from_this() : nullptr),
       now_ms_(now_ms),
       workspace_(std::move(workspace)),
       script_(FirstScriptOf(call)) {
@@ -57,7 +58,7 @@ SlicedCall::SlicedCall(const ProgramCall& call, const ProgramSettings& settings,
 
 SlicedCall::~SlicedCall() {
   Kill("the call is gone");
-  while (has_begun() && !done()) fiber_->Resume();
+  while (has_begun() && !done()) Resume();
 }
 
 void SlicedCall::RunSlice(std::unique_ptr<ScriptEngine>* spare) {
@@ -66,15 +67,24 @@ void SlicedCall::RunSlice(std::unique_ptr<ScriptEngine>* spare) {
       engine_ = *spare ? std::move(*spare) : settings_.scripts->MakeAnother();
     }
     fiber_.emplace([this] { Run(); });
+    reader_.emplace(pages_.get(), &*fiber_);
   }
-  fiber_->Resume();
+  Resume();
   if (!done() || !engine_) return;
   // An idle state must not keep memory from other scripts.
   if (!engine_->holds_much()) *spare = std::move(engine_);
   engine_.reset();
 }
 
+void SlicedCall::Resume() {
+  const PageReader::Scope scope(&*reader_);
+  fiber_->Resume();
+  if (done()) reader_->End();
+  has_worked_long_ = has_worked_long_ || (!done() && !reader_->awaits_page());
+}
+
 void SlicedCall::Kill(std::string_view reason) {
+  if (reader_) reader_->Cancel();
   kill_reason_ = reason;
   workspace_.meter()->Stop();
   // The node may be gone before this call.
@@ -88,7 +98,7 @@ void SlicedCall::Run() {
   if (engine_) CopyScripts(*settings_.scripts);
   settings_.scripts = engine_.get();
   *workspace_.meter() = WorkMeter(settings_.slice_work, &*fiber_);
-  RunCall(call_, settings_, now_ms_, &workspace_, &outcome_);
+  RunCall(call_, settings_, now_ms_, *reader_, &workspace_, &outcome_);
   *workspace_.meter() = {};
   workspace_.set_loader(nullptr);
   workspace_.Detach();

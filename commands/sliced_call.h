@@ -12,6 +12,7 @@
 #include "base/fiber.h"
 #include "commands/program_call.h"
 #include "commands/running_script.h"
+#include "storage/collection/page_reader.h"
 
 namespace cartwheel {
 
@@ -31,6 +32,8 @@ class SlicedCall {
 
   bool has_begun() const { return fiber_.has_value(); }
   bool done() const { return fiber_ && fiber_->done(); }
+  // Whether it has used up a slice, and has not only waited for pages.
+  bool has_worked_long() const { return has_worked_long_; }
   // Empty unless the call was killed.
   std::string_view kill_reason() const { return kill_reason_; }
   // The call's first script. Its kind is kNone if there is no script.
@@ -41,19 +44,23 @@ class SlicedCall {
   ProgramOutcome* outcome() { return &outcome_; }
 
  private:
+  void Resume();
   void Run();
   void CopyScripts(const ScriptEngine& from);
 
   std::string bytes_;
   ProgramCall call_;  // its views point into `bytes_`, or into its source
   ProgramSettings settings_;
+  std::shared_ptr<PageCache> pages_;  // the node may be gone before this call
   int64_t now_ms_;
   Workspace workspace_;
   ProgramOutcome outcome_;
   RunningScript script_;
   std::string_view kill_reason_;
   std::unique_ptr<ScriptEngine> engine_;
+  bool has_worked_long_ = false;
   std::optional<Fiber> fiber_;
+  std::optional<PageReader> reader_;
 };
 
 }  // namespace cartwheel

@@ -16,6 +16,14 @@ Events EventsOfNobody(const Workspace::Entry& entry) {
   return {.next = {Workspace::kNobody, 1}, .time = time, .operation = 1};
 }
 
+// Whether any command on the collection may meet a cold page, or may take too long. Other
+// collections need no copy for that, and so change in place.
+bool MayInterrupt(const Object& object) {
+  constexpr size_t kManyElements = 4096;
+  return object.elements &&
+         (object.elements->file() != nullptr || object.elements->size() >= kManyElements);
+}
+
 }  // namespace
 
 size_t Workspace::SentBytes(const Entry& entry) {
@@ -98,6 +106,7 @@ std::vector<Key> Workspace::TakeMissing() {
 void Workspace::Begin(bool may_fail) {
   begun_ = ++program_;
   may_fail_ = may_fail;
+  meter_.set_can_undo(true);
   undo_.clear();
 }
 
@@ -157,10 +166,11 @@ void Workspace::Write(Entry* entry, Versions&& versions) {
 
 Events* Workspace::BeginEvents(Entry* entry) {
   Undo* const undo = Save(entry);
-  if (may_fail_ && !undo->object) {
+  if (!undo->object && (may_fail_ || MayInterrupt(entry->object))) {
     undo->object = entry->object;
     undo->events = entry->events;
   }
+  if (!undo->object) meter_.set_can_undo(false);
   if (!entry->events) entry->events = minter_ ? minter_(*entry) : EventsOfNobody(*entry);
   return &*entry->events;
 }

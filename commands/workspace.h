@@ -82,6 +82,9 @@ class Workspace {
   WorkMeter* meter() { return &meter_; }
   // The program has given up, and must run again in slices (commands/sliced_call.h).
   bool needs_slices() const { return meter_.stopped() && !misses(); }
+  // Whether a page was the reason.
+  bool missed_page() const { return missed_page_; }
+  void set_missed_page(bool missed) { missed_page_ = missed; }
 
   // Gives a key's events their first dot and their time, when a program begins to change its
   // elements. Without a minter the dots belong to kNobody, and the events must not leave this node.
@@ -97,7 +100,8 @@ class Workspace {
   void Seed(uint64_t seed) { chance_ = Random(seed); }
   Random* chance() { return &chance_; }
 
-  // Call it before each program. With `may_fail`, Rollback can take back all its writes.
+  // Call it before each program. With `may_fail`, Rollback can take back all its writes. It also
+  // can after an interruption (storage/collection/interruption.h).
   void Begin(bool may_fail = true);
   // Marks a point between writes. Rollback(mark) takes back only the later writes.
   size_t SetMark();
@@ -159,6 +163,7 @@ class Workspace {
   uint64_t program_ = 0;  // a mark begins a new one
   uint64_t begun_ = 0;    // `program_` at the last Begin
   bool may_fail_ = true;
+  bool missed_page_ = false;
   Room room_ = Room::kEnough;
   Minter minter_;
   Loader loader_;

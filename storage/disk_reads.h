@@ -24,8 +24,10 @@ struct Stretch {
   uint32_t most_records = 1;
   uint64_t most_bytes = UINT64_MAX;
   // If set, large records are wanted with one piece each: this one of the first, and else piece 0.
+  // The piece of a paged collection is a megabyte of its pages, from that number on.
   std::optional<size_t> piece = {};
   Reach reach = Reach::kOutline;
+  uint64_t page = 0;  // if not 0, only this page of the collection at `first` is wanted
 
   static Stretch Of(const Position& position, Reach reach = Reach::kOutline) {
     return {.first = position, .last = position, .reach = reach};

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "storage/collection/liveness.h"
+#include "storage/collection/paged_record.h"
 #include "storage/object_outline.h"
 #include "storage/record.h"
 
@@ -65,6 +66,11 @@ DueTimes DueOf(const Object& object) {
 // Every write passes here, so the usual objects are not decoded.
 DueTimes DueOf(std::string_view image) {
   if (image.empty()) return {};
+  if (IsPaged(image)) [[unlikely]] {
+    DueTimes times;
+    if (const auto head = PagedHeadOf(image)) times[DueKind::kExpiry] = head->due_ms;
+    return times;
+  }
   const auto record = ParseRecord(image);
   if (!record) return {};
   Glance glance;

@@ -16,6 +16,7 @@
 
 #include "base/status.h"
 #include "storage/collection/open_record.h"
+#include "storage/collection/page_cache.h"
 #include "storage/disk_reads.h"
 #include "storage/engine_views.h"
 #include "storage/position.h"
@@ -30,6 +31,7 @@ struct Found {
   uint64_t sequence;       // of the write that put it there; 0 if that was stored long ago
   bool damaged = false;    // the disk has changed the image
   bool unread = false;     // Peek: only the record's head and outline can be read
+  bool is_open = false;    // Peek: there is no image, and FindOpen has the record
 };
 
 class StorageEngine : public DiskState, public LeafSums, public DueWork {
@@ -70,14 +72,18 @@ class StorageEngine : public DiskState, public LeafSums, public DueWork {
   virtual Bytes Share(const Position&) { return {}; }
 
   // --- for large collections, other than hints (storage/collection/open_record.h)
-  // Get and Peek also show an open record, but they must encode all of it.
+  // Get also shows an open record, but it must encode all of it.
   virtual bool KeepsOpen(size_t /*record_bytes*/) const { return false; }
-  // The caller has decoded the record that the position holds now.
+  // The caller has decoded the record that the position holds now. It has no pages.
   virtual void KeepOpen(const Position&, OpenRecord&&) {}
   // Valid until the position is written, or the turn ends.
   virtual const OpenRecord* FindOpen(const Position&) { return nullptr; }
   // Like Put, for a record that is open. If it returns nothing, the caller must Put the image.
   virtual std::optional<uint64_t> PutOpen(const Position&, OpenRecord&&) { return std::nullopt; }
+  // nullptr if the engine has no pages.
+  virtual PageCache* page_cache() { return nullptr; }
+  // From now on it may store collections as pages. Earlier releases cannot read those.
+  virtual void AllowPages() {}
 
   Result<void> ScanShares(const Position& first, const Position& last,
                           const ShareVisitor& visit) const final {

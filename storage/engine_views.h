@@ -25,6 +25,7 @@ struct EngineStats {
   uint64_t memory_bytes = 0;  // really held for records and buffers
   uint64_t disk_bytes = 0;
   uint64_t checkpoints = 0;
+  uint64_t shrinks = 0;  // of the data file
   uint64_t log_bytes_written = 0;
   uint64_t syncs = 0;
   uint64_t log_cut = 0;          // 1: the start cut an unsynced tail off the log

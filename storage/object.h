@@ -125,6 +125,16 @@ inline bool LacksTombstone(const Object& object) {
 void MergeInto(Object* mine, Object&& theirs);
 inline void MergeInto(Object* mine, const Object& theirs) { MergeInto(mine, Object(theirs)); }
 
+// The same where a collection may have pages. Returns false if one is lost. `mine` is then
+// unusable.
+[[nodiscard]] inline bool TryMergeInto(Object* mine, Object&& theirs) {
+  if (mine->elements || theirs.elements) {
+    return RunInterruptible([&] { MergeInto(mine, std::move(theirs)); });
+  }
+  MergeInto(mine, std::move(theirs));
+  return true;
+}
+
 // Twins are siblings of one operation, minted by two nodes. Clients see them as one, so this keeps
 // only the newest twin. Never store the result: only a write that was minted over a version may
 // replace it. Otherwise two writes that met each other's twins would both be lost.

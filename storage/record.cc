@@ -10,9 +10,10 @@ namespace cartwheel {
 namespace {
 
 constexpr size_t kChecksumAt = 1 + 8;
-constexpr size_t kHeadBytes = kChecksumAt + 4;
+constexpr size_t kHeadBytes = kRecordFlagsAt;
 constexpr size_t kPieceBytes = 1 << 20;
-constexpr uint8_t kKnownFlags = kRecordHasMark | kRecordHasValue | kRecordHasOutline;
+constexpr uint8_t kKnownFlags =
+    kRecordHasMark | kRecordHasValue | kRecordHasOutline | kRecordIsPaged;
 
 uint32_t ChecksumOf(std::string_view bytes, uint64_t seed) {
   return static_cast<uint32_t>(Hash64(bytes, seed));
@@ -59,7 +60,7 @@ void AppendRecord(uint64_t version_hash, uint32_t db, std::string_view key, cons
     return;
   }
   const size_t begin = image->size();
-  BeginRecord({version_hash, mark, HoldsValue(object), db, key, {}, {}, {}}, false, image);
+  BeginRecord({version_hash, mark, HoldsValue(object), db, key, {}, {}, {}}, 0, image);
   if (encoded.empty()) {
     EncodeObject(object, image);
   } else {
@@ -75,7 +76,8 @@ bool NeedsPieces(const Object& object) {
 RecordDraft::RecordDraft(uint64_t version_hash, uint32_t db, std::string_view key,
                          const Object& object, uint64_t mark) {
   std::string head;
-  BeginRecord({version_hash, mark, HoldsValue(object), db, key, {}, {}, {}}, true, &head);
+  BeginRecord({version_hash, mark, HoldsValue(object), db, key, {}, {}, {}}, kRecordHasOutline,
+              &head);
   PutBytes(&head, OutlineOf(object));
   const size_t pieces = (StringBytes(object) + kPieceBytes - 1) / kPieceBytes;
   PutBytes(&head, std::string(pieces * sizeof(uint32_t), '\0'));
@@ -103,12 +105,12 @@ void RecordDraft::FillThrough(std::string_view part) {
   while (!done() && record_.Piece(next_piece_).data() < part.data() + part.size()) Fill(1);
 }
 
-void BeginRecord(const RecordView& head, bool has_outline, std::string* image) {
+void BeginRecord(const RecordView& head, uint8_t form, std::string* image) {
   Writer out(image);
   out.Byte(kRecordVersion);
   out.Fixed64(head.version_hash);
   out.Fixed32(0);
-  out.Byte(head.flags() | (has_outline ? kRecordHasOutline : 0));
+  out.Byte(head.flags() | form);
   if (head.mark != 0) out.Fixed64(head.mark);
   out.Varint(head.db);
   out.Bytes(head.key);

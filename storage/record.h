@@ -28,9 +28,11 @@ namespace cartwheel {
 // directory of another version (storage/lmdb/tree/tree.cc). A new flag needs only a feature level.
 inline constexpr uint8_t kRecordVersion = 5;
 // Flags of a record.
+inline constexpr size_t kRecordFlagsAt = 13;
 inline constexpr uint8_t kRecordHasMark = 1;
 inline constexpr uint8_t kRecordHasValue = 2;
 inline constexpr uint8_t kRecordHasOutline = 4;
+inline constexpr uint8_t kRecordIsPaged = 8;  // storage/collection/paged_record.h
 // A key's strings count as large from this total size on.
 inline constexpr size_t kLargeObjectBytes = 64 << 10;
 
@@ -46,7 +48,7 @@ struct RecordView {
   std::string_view outline;  // for DecodeOutline; the object itself in most records
   std::string_view sums;
 
-  // Without kRecordHasOutline.
+  // Without those of its form.
   uint8_t flags() const {
     return (mark != 0 ? kRecordHasMark : 0) | (has_value ? kRecordHasValue : 0);
   }
@@ -62,8 +64,9 @@ void AppendRecord(uint64_t version_hash, uint32_t db, std::string_view key, cons
                   uint64_t mark, std::string* image, std::string_view encoded = {});
 std::string EncodeRecord(const Position& position, uint32_t db, std::string_view key,
                          const Object& object, uint64_t mark);
-// The same in two steps, between which the caller appends the object.
-void BeginRecord(const RecordView& head, bool has_outline, std::string* image);
+// The same in two steps, between which the caller appends the object. `form` is 0,
+// kRecordHasOutline or kRecordIsPaged.
+void BeginRecord(const RecordView& head, uint8_t form, std::string* image);
 // The record starts at `begin`, and its checksum covers it up to `end`.
 void EndRecord(size_t begin, size_t end, uint64_t version_hash, std::string* image);
 
@@ -104,8 +107,11 @@ class RecordDraft {
 // checksum.
 Result<RecordView> ParseRecord(std::string_view image);
 
-// Looks only at the flags.
+// These two look only at the flags.
 bool HasOutline(std::string_view image);
+inline bool IsPaged(std::string_view image) {
+  return image.size() > kRecordFlagsAt && (image[kRecordFlagsAt] & kRecordIsPaged) != 0;
+}
 // Returns the record if it is intact apart from its pieces. The caller may use `outline`, but not
 // `object`.
 std::optional<RecordView> ReadOutline(std::string_view image);

@@ -24,6 +24,9 @@ Result<std::string_view> ScannedRecord::Image() {
   was_loaded_ = true;
   if (!has_image()) {
     if (encoded_.empty()) encoded_ = open_->Encode();
+    if (open_->HasLostPage()) {
+      return Error(ErrorCode::kIo, "a page of the collection cannot be read");
+    }
     return encoded_;
   }
   if (!Fetch(image_)) return Error(ErrorCode::kIo, "the disk cannot give the record");

@@ -53,9 +53,15 @@ struct StatusCounters {
   uint64_t left_overs_moved = 0;  // left-overs that were handed over and dropped
   // Reads that saw 1, 2, 3, and 4 or more versions (Dynamo, section 6.3).
   std::array<uint64_t, 4> reads_by_siblings{};
+  // Large collections, which travel in parts (docs/internals/large-collections.md).
+  uint64_t pulls = 0;
+  uint64_t pulls_broken_off = 0;
+  uint64_t parts_bytes_sent = 0;  // questions and answers
+
   // Disks (docs/internals/storage.md).
   uint64_t disk_full_refusals = 0;  // values refused because the engine is full
   uint64_t cold_waits = 0;          // rounds and messages that waited for a read from the disk
+  uint64_t elements_lost = 0;       // with a damaged page, while no other replica existed
   uint64_t records_set_aside = 0;   // damaged records that were dropped for others to repair
   uint64_t scrub_records = 0;       // records the scrub has looked at
   uint64_t scrub_rot_found = 0;     // those that were damaged

@@ -24,6 +24,8 @@
 #include "cluster/context/load_gauge.h"
 #include "cluster/context/local_writes.h"
 #include "cluster/context/node_step.h"
+#include "cluster/context/offers.h"
+#include "cluster/context/pulls.h"
 #include "cluster/context/ring_clock.h"
 #include "cluster/context/sloppy_answers.h"
 #include "cluster/context/timeouts.h"
@@ -60,6 +62,8 @@ struct NodeContext : KnownRing {
   CatchUp catch_up;
   Replica replica;
   Waits waits{&options, &replica, &counters};
+  Offers offers{this};
+  Pulls pulls{this};
   Transit transit;
   RingClock ring_clock;
   LoadGauge load;
@@ -75,6 +79,7 @@ struct NodeContext : KnownRing {
   ExpiredEvents expired_events{this, &audience};
 
   NodeId self() const { return options.id; }
+  Slicing slicing() const { return {options.programs.slice_work, options.programs.pages}; }
   // Replica::BytesBeside, if the record needs extra time or memory.
   size_t LargeBytesBeside(const KeyRef& key, const CausalContext& replaced) {
     return replica.BytesBeside(key, replaced, std::min(kSlowBytes, options.large_value_bytes));

@@ -22,6 +22,10 @@ struct NodeStep {
   Bytes source = {};   // contains the frame that this step receives, if that is large
   Fields fields = {};  // of that frame
   Waited waited = Waited::kNot;
+  Stamp renewed = {};  // after a pull: PartsResponse::stamp
+
+  // When the message's objects count as sent.
+  const Stamp& SentAt(const Stamp& stamp) const { return renewed.run != 0 ? renewed : stamp; }
 
   // Sends a request once the engine has stored `after`.
   template <typename Message>

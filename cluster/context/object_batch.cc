@@ -12,7 +12,20 @@ void AppendObject(const RecordView& record, std::string* batch) {
   PutBytes(batch, record.object);
 }
 
-MergedBatch MergeBatch(NodeContext* context, std::string_view batch, const Now& now) {
+bool HasPulledBatch(NodeContext* context, const NodeStep& step, NodeId from,
+                    std::string_view batch) {
+  for (Reader in(batch); in.ok() && !in.done();) {
+    const uint64_t db = in.Varint();
+    const std::string_view name = in.Bytes();
+    const std::string_view encoded = in.Bytes();
+    if (!IsOffer(encoded) || db >= kMaxDatabases) continue;
+    const KeyRef key = context->Locate(static_cast<uint32_t>(db), name);
+    if (!context->pulls.Ready(step, from, key, encoded, Pulls::Purpose::kMerge)) return false;
+  }
+  return true;
+}
+
+MergedBatch MergeBatch(NodeContext* context, const NodeStep& step, std::string_view batch) {
   MergedBatch done;
   Reader in(batch);
   while (in.ok() && !in.done()) {
@@ -21,14 +34,14 @@ MergedBatch MergeBatch(NodeContext* context, std::string_view batch, const Now& 
     const std::string_view encoded = in.Bytes();
     Object object;
     if (!in.ok() || db >= kMaxDatabases || name.size() > kMaxKeyBytes ||
-        !DecodeObject(encoded, &object)) {
+        !context->pulls.Decode(step, encoded, &object)) {
       ++context->counters.messages_bad;
       done.all = false;
       return done;
     }
     const KeyRef key = context->Locate(static_cast<uint32_t>(db), name);
     const auto before = context->replica.Head(key);
-    const auto merged = context->local_writes.Merge(key, std::move(object), now);
+    const auto merged = context->local_writes.Merge(key, std::move(object), step.now);
     done.all = done.all && merged.has_value();
     ++done.objects;
     if (merged && before && before->hash != merged->hash) ++done.changed;

@@ -19,7 +19,10 @@ struct MergedBatch {
   uint64_t changed = 0;  // local copies that changed
   bool all = true;       // false: some are malformed, or could not be stored
 };
+// Pulls::Ready for all objects.
+[[nodiscard]] bool HasPulledBatch(NodeContext* context, const NodeStep& step, NodeId from,
+                                  std::string_view batch);
 // Merges the objects into this node's copies.
-MergedBatch MergeBatch(NodeContext* context, std::string_view batch, const Now& now);
+MergedBatch MergeBatch(NodeContext* context, const NodeStep& step, std::string_view batch);
 
 }  // namespace cartwheel

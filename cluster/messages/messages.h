@@ -20,6 +20,7 @@
 #include "cluster/messages/cache_messages.h"
 #include "cluster/messages/change_messages.h"
 #include "cluster/messages/frame.h"
+#include "cluster/messages/part_messages.h"
 #include "cluster/messages/program_messages.h"
 #include "cluster/messages/script_messages.h"
 #include "cluster/messages/transit.h"
@@ -391,7 +392,7 @@ using DataMessage =
                  Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
                  FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer,
                  PopsSettled, SilenceRequest, SilenceResponse, ReachRequest, ReachResponse,
-                 AudienceUpdate, AudienceHeard, ExpiredNotice>;
+                 AudienceUpdate, AudienceHeard, ExpiredNotice, PartsRequest, PartsResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -47,6 +47,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   options.programs.scripts = scripts.get();
   auto parts = std::make_unique<Parts>(std::move(options), engine,
                                        Births(parsed->births, now.wall_ms, leap), !control.empty());
+  parts->context.options.programs.pages = parts->context.replica.page_cache();
   const auto restored = parts->membership.Restore(parsed->membership, parsed->level);
   if (!restored) return tl::unexpected(restored.error());
   if (auto found = parts->context.replica.FindHints(); !found) {
@@ -189,20 +190,23 @@ std::optional<Address> Node::AddressOf(NodeId member) const {
 int64_t Node::NextDeadline() const {
   const int64_t always = std::min(
       {parts_->membership.NextDeadline(), slicer()->NextDeadline(), parts_->survey.NextDeadline()});
-  if (!ready()) {
-    if (!parts_->OnlyCoordinates()) return always;
-    return std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
-                     audience()->NextDeadline()});
-  }
-  int64_t next = std::min({always, parts_->coordinator.NextDeadline(),
-                           parts_->ranges.NextDeadline(), parts_->handoff.NextDeadline(),
-                           parts_->reaper.NextDeadline(), parts_->anti_entropy.NextDeadline(),
-                           parts_->transfer.NextDeadline(), parts_->motion.NextDeadline(),
-                           parts_->duty.NextDeadline(), parts_->expiry.NextDeadline(),
-                           parts_->flushes.NextDeadline(), parts_->scrub.NextDeadline(),
-                           parts_->follower.NextDeadline(), parts_->cache.NextDeadline(),
-                           parts_->prober.NextDeadline(), audience()->NextDeadline()});
-  return next;
+  if (!serves()) return always;
+  const int64_t serving =
+      std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
+                audience()->NextDeadline(), parts_->context.offers.NextDeadline(),
+                parts_->context.pulls.NextDeadline()});
+  if (!ready()) return serving;
+  return std::min({serving, parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
+                   parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
+                   parts_->motion.NextDeadline(), parts_->duty.NextDeadline(),
+                   parts_->expiry.NextDeadline(), parts_->flushes.NextDeadline(),
+                   parts_->scrub.NextDeadline(), parts_->follower.NextDeadline(),
+                   parts_->cache.NextDeadline(), parts_->prober.NextDeadline()});
+}
+
+bool Node::HasSlices() const {
+  const NodeContext& context = parts_->context;
+  return !context.slicer.empty() || context.offers.has_slices() || context.pulls.has_slices();
 }
 
 bool Node::ready() const { return parts_->membership.ready(); }
@@ -231,6 +235,7 @@ Position Node::Place(const KeyName& key) const {
   return parts_->context.Locate(key.db, key.bytes).position;
 }
 ScriptEngine* Node::scripts() const { return scripts_.get(); }
+PageCache* Node::pages() const { return parts_->context.replica.page_cache(); }
 Audience* Node::audience() const { return &parts_->context.audience; }
 bool Node::IsFirstLiveReplica(const KeyName& key) const {
   return serves() && parts_->context.IsFirstLiveReplica(SlotOf(key));
@@ -250,6 +255,7 @@ void Node::SetUpgradeDelay(int64_t ms) { parts_->context.options.upgrade_delay_m
 void Node::SetProgramSettings(const ProgramSettings& settings) {
   parts_->context.options.programs = settings;
   parts_->context.options.programs.scripts = scripts_.get();
+  parts_->context.options.programs.pages = pages();
 }
 void Node::SetTransferRate(uint64_t bytes_per_second) {
   parts_->transfer.SetRate(bytes_per_second);

@@ -94,6 +94,8 @@ class Node {
   std::optional<Address> AddressOf(NodeId member) const;
   // When Step(Tick) is due next, in mono_us.
   int64_t NextDeadline() const;
+  // Whether long work is under way, whose next slice should follow at once.
+  bool HasSlices() const;
 
   // False until the node knows a ring. Until then it answers data operations with Loading.
   bool ready() const;
@@ -147,6 +149,8 @@ class Node {
   void SetUpgradeDelay(int64_t ms);
   // Runs the scripts of this node's programs.
   ScriptEngine* scripts() const;
+  // For ProgramSettings.
+  PageCache* pages() const;
   // Runs this node's long programs, a slice in each Tick.
   Slicer* slicer() const;
   void SetProgramSettings(const ProgramSettings& settings);

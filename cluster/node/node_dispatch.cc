@@ -117,13 +117,14 @@ void Node::Parts::Dispatch(const NodeStep& step, const FrameReceived& frame) {
   if (context.waits.HasWork()) ResumeParked(step);
 }
 
+void Node::Parts::DispatchAgain(const NodeStep& step, NodeId from) {
+  const bool may = from == context.self() ||
+                   MaySay(membership.StandingOf(from, step.now.mono_us), FrameType(step.fields));
+  DispatchData(step, from, may);
+}
+
 void Node::Parts::ResumeParked(const NodeStep& step) {
-  context.waits.Resume(step, [this](const NodeStep& again, NodeId from) {
-    const bool may =
-        from == context.self() ||
-        MaySay(membership.StandingOf(from, again.now.mono_us), FrameType(again.fields));
-    DispatchData(again, from, may);
-  });
+  context.waits.Resume(step, std::bind_front(&Parts::DispatchAgain, this));
 }
 
 void Node::Parts::DispatchData(const NodeStep& step, NodeId from, bool may) {
@@ -151,6 +152,7 @@ void Node::Parts::DispatchData(const NodeStep& step, NodeId from, bool may) {
     }
     On(step, from, message);
   });
+  context.pulls.EndMessage();
   if (decoding == Decoding::kMalformed) ++context.counters.messages_bad;
   if (decoding == Decoding::kUnknownType) OnUnknown(step, from, may);
 }
@@ -172,6 +174,8 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   coordinator.Tick(step);
   ranges.Tick(step);
   context.audience.Tick(step);
+  context.offers.Tick(step);
+  context.pulls.Tick(step, std::bind_front(&Parts::DispatchAgain, this));
   if (!membership.ready()) return;
   duty.Tick(step);
   handoff.Tick(step);
@@ -215,6 +219,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkUp& link) {
 void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
   context.liveness.Suspect(link.peer);
   context.audience.LookSoon();
+  context.pulls.OnPeerLost(link.peer);
   coordinator.OnPeerLost(step, link.peer);
   ranges.OnPeerLost(step, link.peer);
   anti_entropy.OnPeerLost(step, link.peer);

@@ -34,6 +34,8 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   adopted_epoch = state.epoch;
   context.state = &state;
   context.ring.emplace(state);
+  if (state.level >= 1) context.replica.AllowPages();
+  context.replica.set_is_alone(context.ring->n() == 1 || state.members.size() == 1);
   context.liveness.SetMembers(state.members, step.now.mono_us);
   if (moved) MovePlacement(step, std::exchange(adopted_placement, state.placement_version));
   flushes.SetFlushes(state.flushed_before, state.settings.keys);
@@ -84,6 +86,8 @@ void Node::Parts::PassOnChanges(const NodeStep& step) {
 
 void Node::Parts::Finish(const NodeStep& step) {
   if (context.replica.HasNews()) {
+    context.replica.MendLostPages();
+    replica_log.LogSalvaged(step);
     if (replica_log.LogSetAside(step) && membership.ready()) NoteLost(step);
     replica_log.LogManySiblings(step);
   }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -99,6 +100,12 @@ struct Node::Parts {
   }
   void On(const NodeStep& step, NodeId from, const SameResponse& m) {
     coordinator.reads().OnSameResponse(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const PartsRequest& m) {
+    context.offers.OnRequest(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const PartsResponse& m) {
+    context.pulls.OnResponse(step, from, m, std::bind_front(&Parts::DispatchAgain, this));
   }
   void On(const NodeStep& step, NodeId from, const LargeAnswer& m) {
     coordinator.OnLargeAnswer(step, from, m);
@@ -271,6 +278,8 @@ struct Node::Parts {
   // These handle the frame of the step. `may`: its sender may say that.
   void DispatchData(const NodeStep& step, NodeId from, bool may);
   void OnUnknown(const NodeStep& step, NodeId from, bool may);
+  // The same for a message that has waited.
+  void DispatchAgain(const NodeStep& step, NodeId from);
   void ResumeParked(const NodeStep& step);
   void NoticeComplete(const NodeStep& step);
   // This node has lost keys. It fetches them from the other replicas.

@@ -11,7 +11,24 @@ namespace {
 constexpr int64_t kManySiblingsPauseUs = 10'000'000;
 constexpr size_t kKeyBytesInLog = 100;
 
+std::string KeyForLog(std::string_view whole) {
+  std::string key(whole.substr(0, kKeyBytesInLog));
+  std::replace_if(
+      key.begin(), key.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+  return key;
+}
+
 }  // namespace
+
+void ReplicaLog::LogSalvaged(const NodeStep& step) {
+  for (const Replica::Salvaged& salvaged : replica_.TakeSalvaged()) {
+    step.effects->log.push_back(
+        {LogLevel::kWarning,
+         fmt::format("key '{}' has a damaged page, and no other replica: {} of its {} elements are "
+                     "lost, and the others stay",
+                     KeyForLog(salvaged.key), salvaged.lost, salvaged.before)});
+  }
+}
 
 bool ReplicaLog::LogSetAside(const NodeStep& step) {
   bool lost = false;
@@ -33,13 +50,10 @@ void ReplicaLog::LogManySiblings(const NodeStep& step) {
   const auto many = replica_.TakeManySiblings();
   if (!many || step.now.mono_us < many_siblings_us_) return;
   many_siblings_us_ = step.now.mono_us + kManySiblingsPauseUs;
-  std::string key = many->key.substr(0, kKeyBytesInLog);
-  std::replace_if(
-      key.begin(), key.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
   step.effects->log.push_back(
       {LogLevel::kWarning,
        fmt::format("key '{}' has {} versions, past siblings-warn: its clients do not merge them",
-                   key, many->siblings)});
+                   KeyForLog(many->key), many->siblings)});
 }
 
 }  // namespace cartwheel

@@ -15,6 +15,7 @@ class ReplicaLog {
 
   // Returns true if the replica has lost a key. A lost hint does not count.
   bool LogSetAside(const NodeStep& step);
+  void LogSalvaged(const NodeStep& step);
   void LogManySiblings(const NodeStep& step);
 
  private:

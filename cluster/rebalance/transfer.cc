@@ -91,7 +91,7 @@ void Transfer::OnRequest(const NodeStep& step, NodeId from, const TransferReques
   } else {
     response.status = TransferStatus::kGiven;
     context_->load.Work(step.now.mono_us);
-    Give(slots, request, MostBytes(step), &response, &objects);
+    Give(step, slots, request, &response, &objects);
     for (const SlotSums& slot : slots) {
       response.behind = response.behind || context_->IsBehind(slot.slot);
     }
@@ -103,19 +103,26 @@ void Transfer::OnRequest(const NodeStep& step, NodeId from, const TransferReques
   step.Respond(from, response, context_->replica.disk().sequences().applied);
 }
 
-void Transfer::Give(const std::vector<SlotSums>& slots, const TransferRequest& request,
-                    size_t most_here, TransferResponse* response, std::string* objects) const {
+void Transfer::Give(const NodeStep& step, const std::vector<SlotSums>& slots,
+                    const TransferRequest& request, TransferResponse* response,
+                    std::string* objects) {
   const Replica& replica = context_->replica;
   const LeafSums& sums = replica.sums();
   const Position from = request.from;
-  WalkBudget budget{std::min<uint64_t>(request.most_bytes, most_here),
+  WalkBudget budget{std::min<uint64_t>(request.most_bytes, MostBytes(step)),
                     SliceTimer(context_->options.stopwatch)};
-  const Replica::Visitor append = [&](const Position&, ScannedRecord& met) {
+  const Offers::Charge charge = [this](uint64_t bytes, int64_t mono_us) {
+    giving_.Take(bytes, mono_us);
+    context_->counters.transfer_bytes_sent += bytes;
+  };
+  const Replica::Visitor append = [&](const Position& position, ScannedRecord& met) {
     // A cache gives only the keys that must stay.
     const Object* const outline = replica.is_cache() ? met.Outline() : nullptr;
     if (outline != nullptr && replica.MayEvict(met.Head()->db, *outline)) return true;
     // A damaged record counts as none: other sources have the key.
-    const auto record = met.Whole();
+    const auto record = context_->offers.Whole(position, &met, step.now, charge);
+    // An offer would end while it waits for the pull of another.
+    if (record && IsOffer(record->object)) budget.bytes = 0;
     response->behind = response->behind || !record;
     if (record) AppendObject(*record, objects);
     return true;
@@ -199,8 +206,12 @@ void Transfer::Tick(const NodeStep& step) {
 int64_t Transfer::NextDeadline() const { return gains_.empty() || complete() ? kNever : next_us_; }
 
 void Transfer::Advance(const NodeStep& step, NodeId source, Flow* flow) {
+  if (flow->waits && context_->pulls.HasAnyFrom(source)) {
+    flow->due_us = step.now.mono_us + context_->timeouts.ReplicaUs();
+    return;
+  }
   if (std::exchange(flow->waits, false)) {
-    // The source did not answer in time. Perhaps its answer is one large object.
+    // The source did not answer in time. Perhaps its answer is one large string.
     flow->patience = std::min(flow->patience + 1, kMostPatience);
     EndBatch(source, flow, false);
     flow->due_us = step.now.mono_us + kRetryUs;
@@ -304,6 +315,7 @@ void Transfer::OnResponse(const NodeStep& step, NodeId from, const TransferRespo
   if (it == flows_.end()) return;
   Flow& flow = it->second;
   if (!flow.waits || flow.request != response.request) return;
+  if (!HasPulledBatch(context_, step, from, response.objects)) return;
   flow.waits = false;
   flow.due_us = step.now.mono_us;
   flow.counts = flow.counts && !response.behind;
@@ -352,7 +364,7 @@ void Transfer::EndBatch(NodeId source, Flow* flow, bool compared) {
 bool Transfer::Store(const NodeStep& step, std::string_view objects) {
   context_->load.Work(step.now.mono_us);
   context_->counters.transfer_bytes_received += objects.size();
-  const MergedBatch merged = MergeBatch(context_, objects, step.now);
+  const MergedBatch merged = MergeBatch(context_, step, objects);
   context_->counters.transfer_keys += merged.objects;
   return merged.all;
 }

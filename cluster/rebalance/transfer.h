@@ -101,8 +101,8 @@ class Transfer {
   static bool ReadSlotSums(std::string_view bytes, std::vector<SlotSums>* slots);
   uint32_t EmptySlots(uint32_t first, uint32_t end) const;
   SlotSums SumsFrom(const Position& from) const;
-  void Give(const std::vector<SlotSums>& slots, const TransferRequest& request, size_t most_here,
-            TransferResponse* response, std::string* objects) const;
+  void Give(const NodeStep& step, const std::vector<SlotSums>& slots,
+            const TransferRequest& request, TransferResponse* response, std::string* objects);
   size_t MostBytes(const NodeStep& step);
 
   NodeContext* context_;

@@ -212,7 +212,7 @@ bool Comparison::IsLeaf(const MerkleTree& tree, const Bucket& bucket, uint64_t t
 }
 
 void Comparison::TakeMissed(const NodeStep& step, const TreeResponse& response) {
-  const MergedBatch merged = MergeBatch(context_, response.groups, step.now);
+  const MergedBatch merged = MergeBatch(context_, step, response.groups);
   keys_repaired_ += merged.changed;
   // If an object could not be stored, the full comparison finds it again.
   if (response.more && response.next <= look_.from) return End(ComparisonState::kFailed);
@@ -366,6 +366,10 @@ void Comparison::Tick(const NodeStep& step) {
   if (held_) return CompareWhenRead(step);
   const bool pauses =
       phase_ == ComparePhase::kWaiting || (phase_ == ComparePhase::kMissed && !waits_for_answer_);
+  if (!pauses && fetches() && context_->pulls.HasAnyFrom(peer_)) {
+    due_us_ = step.now.mono_us + PatienceUs();
+    return;
+  }
   if (!pauses) return End(ComparisonState::kFailed);
   if (phase_ == ComparePhase::kWaiting) phase_ = ComparePhase::kConfirming;
   GoOn(step);

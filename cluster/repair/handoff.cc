@@ -123,9 +123,10 @@ bool Handoff::NextLeftOvers(const NodeStep& step, Walk* walk, std::vector<Found>
 
 // Offers a copy to the live replicas, unless too few are alive to drop the copy afterwards.
 void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
-  const auto record = ParseRecord(found.image);
-  Object object;
-  if (!record || !DecodeObject(record->object, &object)) {
+  ScannedRecord scanned(found.image, found.open ? &*found.open : nullptr);
+  const std::optional<RecordView>& record = scanned.Head();
+  Object object = found.open ? found.open->object : Object();
+  if (!record || (!found.open && !DecodeObject(record->object, &object))) {
     context_->replica.SetAside(found.place);
     return;
   }
@@ -134,7 +135,7 @@ void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
   copy.key = {record->db, std::string(record->key)};
   copy.position = context_->Locate(record->db, record->key).position;
   copy.hash = record->version_hash;
-  copy.bytes = found.image.size();
+  copy.bytes = scanned.ByteSize();
   copy.deadline_us =
       step.now.mono_us + 2 * context_->timeouts.ReplicaUs() + kSyncUs + 2 * TransferUs(copy.bytes);
   const NodeList replicas = context_->HoldersOf(copy.position.slot);
@@ -157,7 +158,7 @@ void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
                                                        Object(object), step.now);
       if (merged) copy.own_after = std::max<uint64_t>(merged->sequence, 1);
     } else if (node == target) {
-      if (alive(node)) SendCopy(step, id, copy, record->object, node);
+      if (alive(node)) SendCopy(step, id, copy, node);
     } else if (alive(node)) {
       step.Request(node, HoldsRequest{.request = id,
                                       .epoch = context_->epoch(),
@@ -178,8 +179,14 @@ void Handoff::Offer(const NodeStep& step, NodeId target, const Found& found) {
   copies_.emplace(id, std::move(copy));
 }
 
-void Handoff::SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, std::string_view object,
-                       NodeId to) {
+void Handoff::SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, NodeId to) {
+  const auto charge = [this](uint64_t bytes, int64_t mono_us) {
+    context_->counters.hints_bytes_sent += bytes;
+    limit_.Take(bytes, mono_us);
+  };
+  std::string_view object;
+  const auto head = context_->offers.Encoded(Ref(copy), step.now, &object, charge);
+  if (!head || head->hash != copy.hash) return;
   step.Request(to, MergeRequest{.request = id,
                                 .epoch = context_->epoch(),
                                 .synced = true,
@@ -203,11 +210,8 @@ void Handoff::OnHoldsResponse(const NodeStep& step, NodeId from, const HoldsResp
   const auto it = copies_.find(response.request);
   if (it == copies_.end() || response.placement != context_->placement()) return;
   if (response.holds) return Confirm(response.request, from);
-  std::string_view object;
-  const auto head = context_->replica.Encoded(Ref(it->second), &object);
-  if (!head || head->hash != it->second.hash) return;
   const size_t frames_before = step.effects->outbox.frames.size();
-  SendCopy(step, it->first, it->second, object, from);
+  SendCopy(step, it->first, it->second, from);
   context_->counters.hints_bytes_sent += step.effects->outbox.frames.size() - frames_before;
 }
 

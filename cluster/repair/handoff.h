@@ -90,8 +90,7 @@ class Handoff {
   bool NextHints(NodeId target, Walk* walk, std::vector<Found>* found) const;
   bool NextLeftOvers(const NodeStep& step, Walk* walk, std::vector<Found>* found);
   void Offer(const NodeStep& step, NodeId target, const Found& found);
-  void SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, std::string_view object,
-                NodeId to);
+  void SendCopy(const NodeStep& step, uint64_t id, const Copy& copy, NodeId to);
   void Confirm(uint64_t id, NodeId node);
   void Forget(uint64_t id);
   bool IsOverCap(const Object& object, const Now& now) const;

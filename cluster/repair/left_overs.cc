@@ -165,6 +165,10 @@ std::optional<Position> LeftOvers::CollectCopies(const Replica& replica, const P
                                                  WalkBudget* budget, std::vector<Found>* found) {
   const auto add = [&](const Position& place, ScannedRecord& met) {
     if (found->size() >= most) return false;
+    if (met.open() != nullptr) {
+      found->push_back({place, {}, *met.open()});
+      return true;
+    }
     const auto image = met.Image();
     // An unreadable copy stays where it is.
     if (image || image.error().code == ErrorCode::kDamaged) {

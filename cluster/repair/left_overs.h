@@ -19,7 +19,8 @@ class LeftOvers {
  public:
   struct Found {
     Position place;
-    std::string image;  // empty if it is damaged
+    std::string image;  // empty if it is damaged or open
+    std::optional<OpenRecord> open = {};
   };
   static constexpr size_t kSliceBytes = 4 << 20;
   // Adds copies to `found`, until it has `most`. Returns where it stopped, if before the end.

@@ -13,14 +13,16 @@ enum class Need : uint8_t { kSend, kWait, kExchange };
 
 // A large value may be so recent that its own write is still delivering it. A busy collection is
 // always that recent. If it has a gap, this node has missed a write, and needs the peer's copy.
-Need NeedOf(ScannedRecord* record, int64_t wall_ms) {
+// An offer need not wait: it costs only what differs.
+Need NeedOf(ScannedRecord* record, const Offers& offers, int64_t wall_ms) {
   const int64_t transfer_ms = TransferUs(record->ByteSize()) / 1000;
   const Object* const outline = transfer_ms > 0 ? record->Outline() : nullptr;
   if (outline == nullptr) return Need::kSend;
   const Object& object = *outline;
   const auto latest_ms = static_cast<int64_t>(object.LatestTime() >> 16);
   if (latest_ms == 0 || latest_ms + transfer_ms <= wall_ms) return Need::kSend;
-  return object.elements && !LacksNothing(object, object) ? Need::kExchange : Need::kWait;
+  if (object.elements && !LacksNothing(object, object)) return Need::kExchange;
+  return offers.Takes(object) ? Need::kSend : Need::kWait;
 }
 
 }  // namespace
@@ -104,10 +106,14 @@ void ObjectSender::SendNext(const NodeStep& step, uint64_t number, Job* job) {
   const Position position = job->positions[job->next++];
   auto found = context_->replica.Look(position);
   if (!found || !found->has_value()) return;
-  const Need need = NeedOf(&(*found)->record, step.now.wall_ms);
+  const Need need = NeedOf(&(*found)->record, context_->offers, step.now.wall_ms);
   if (need == Need::kWait) return;  // the next comparison finds it again
   // A damaged record must not spread.
-  const auto record = (*found)->record.Whole();
+  const auto record = context_->offers.Whole(position, &(*found)->record, step.now,
+                                             [this](uint64_t bytes, int64_t mono_us) {
+                                               context_->counters.anti_entropy_bytes_sent += bytes;
+                                               limit_.Take(bytes, mono_us);
+                                             });
   if (!record) return;
   const size_t frames_before = step.effects->outbox.frames.size();
   step.Request(job->to,
@@ -124,10 +130,11 @@ void ObjectSender::SendNext(const NodeStep& step, uint64_t number, Job* job) {
   const uint64_t bytes = step.effects->outbox.frames.size() - frames_before;
   context_->counters.anti_entropy_bytes_sent += bytes;
   limit_.Take(bytes, step.now.mono_us);
+  const uint64_t size = std::max<uint64_t>(bytes, Pulls::SizeOf(record->object));
   ++job->in_flight;
-  job->bytes_in_flight += bytes;
-  const int64_t patience_us = 2 * (context_->timeouts.ReplicaUs() + TransferUs(bytes));
-  flights_[last_request_] = {number, bytes, step.now.mono_us, step.now.mono_us + patience_us};
+  job->bytes_in_flight += size;
+  const int64_t patience_us = 2 * (context_->timeouts.ReplicaUs() + TransferUs(size));
+  flights_[last_request_] = {number, size, step.now.mono_us, step.now.mono_us + patience_us};
 }
 
 void ObjectSender::Tick(const NodeStep& step) {

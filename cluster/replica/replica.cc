@@ -23,6 +23,14 @@ size_t BytesOf(const StoredVersion& version) {
   return std::max(ByteSize(version.object), stored);
 }
 
+// Returns false if a page is lost.
+bool TryPutInto(Object* object, const CausalContext& given, Sibling&& sibling) {
+  if (object->elements)
+    return RunInterruptible([&] { PutInto(object, given, std::move(sibling)); });
+  PutInto(object, given, std::move(sibling));
+  return true;
+}
+
 }  // namespace
 
 tl::unexpected<Status> Replica::Full() {
@@ -128,7 +136,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   const size_t siblings_before = next.siblings.size();
   if (version.plain) {
     // A plain write covers all siblings here, so its delta is the whole new object.
-    PutInto(&next, version.context, std::move(sibling));
+    if (!TryPutInto(&next, version.context, std::move(sibling))) return LostPage();
     minted.delta = std::move(next);
     if (PastBounds(minted.delta, siblings_before, bytes_before)) {
       return Error(ErrorCode::kTooMany, "the value is past object-max-bytes");
@@ -137,7 +145,7 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
         Store(key, minted.delta, VersionHash(key.position, minted.delta), mark, current);
     return minted;
   }
-  PutInto(&next, version.context, std::move(sibling));
+  if (!TryPutInto(&next, version.context, std::move(sibling))) return LostPage();
   minted.delta = DeltaOf(version.context, *next.Find(version.operation));
   EmptyDead(&next, view);
   if (PastBounds(next, siblings_before, bytes_before)) {

@@ -105,6 +105,8 @@ class Replica {
   size_t BytesBeside(const KeyRef& key, const CausalContext& replaced, size_t least);
   // Whether the record lacks an outline, so that even a DEL must load all of it.
   bool NeedsAllBytes(const KeyRef& key);
+  // About the size of the key's collection, or of a string without an outline. Otherwise 0.
+  size_t CollectionBytes(const KeyRef& key);
   // The size of the collection if it is open. Otherwise 0.
   size_t OpenBytes(const Position& position) const;
 
@@ -152,6 +154,26 @@ class Replica {
   void set_notes_changes(bool notes) { notes_changes_ = notes; }
   std::vector<KeyChange> TakeChanges() { return std::exchange(changes_, {}); }
 
+  // --- pages (replica_pages.cc)
+  // The ring's level allows them.
+  void AllowPages() {
+    engine_->AllowPages();
+    page_cache_ = engine_->page_cache();
+  }
+  PageCache* page_cache() const { return engine_->page_cache(); }
+  // Whether no other node has copies of this node's keys.
+  void set_is_alone(bool is_alone) { is_alone_ = is_alone; }
+  // Adds the cold pages that a merge of the delta would meet first.
+  void AddColdPages(const KeyRef& key, const Object& delta, std::vector<Stretch>* cold);
+  // Sets aside each collection that has lost a page. A node that is alone keeps the other elements.
+  void MendLostPages();
+  struct Salvaged {
+    std::string key;
+    size_t lost;
+    size_t before;  // elements
+  };
+  std::vector<Salvaged> TakeSalvaged() { return std::exchange(salvages_, {}); }
+
   // --- new versions (replica.cc, replica_merge.cc)
   // Applies a write here under a new dot. If this node has minted the operation before, returns its
   // delta again. If the write has since been replaced, returns the replacing version and leaves
@@ -182,8 +204,11 @@ class Replica {
   void set_knows_time(bool knows) { knows_time_ = knows; }
   bool knows_time() const { return knows_time_; }
 
-  // Whether TakeSetAside or TakeManySiblings has something for the log.
-  bool HasNews() const { return HasSetAside() || many_siblings_; }
+  // Whether MendLostPages has work, or a Take function has something for the log.
+  bool HasNews() const {
+    return HasSetAside() || many_siblings_ || !salvages_.empty() ||
+           (page_cache_ != nullptr && page_cache_->has_lost());
+  }
   // A key that a write since the last call left with more siblings than siblings_warn.
   struct ManySiblings {
     std::string key;
@@ -255,8 +280,9 @@ class Replica {
   // Returns the key's open record, if any, and fills its head.
   const OpenRecord* FindOpen(const KeyRef& key, VersionHead* head);
   // Returns the key's intact record, if any, and fills its head. If a large record has over `most`
-  // bytes, the caller may read only its head.
-  Result<std::optional<RecordView>> Find(const KeyRef& key, VersionHead* head, size_t most);
+  // bytes, the caller may read only its head. With `open`, an open record goes there instead.
+  Result<std::optional<RecordView>> Find(const KeyRef& key, VersionHead* head, size_t most,
+                                         const OpenRecord** open);
   // If the record has over `most` bytes, and `by` does not replace it, reads only its head.
   Result<void> LoadUpTo(size_t most, const KeyRef& key, StoredVersion* version,
                         const Replacing& by);
@@ -268,11 +294,23 @@ class Replica {
   // The engine's part of Store.
   uint64_t Put(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
                const VersionHead& before, std::string_view encoded);
+  // The same as a whole record. The object has no pages.
+  uint64_t PutImage(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
+                    const VersionHead& before, std::string_view encoded);
+  // The same for a collection that may have pages.
+  uint64_t PutUnpaged(const KeyRef& key, Object object, uint64_t hash, uint64_t mark,
+                      const VersionHead& before);
+  // The object has lost a page. Leaves the readable elements in it, or else sets the copy aside and
+  // returns false.
+  bool Salvage(const KeyRef& key, Object* object);
   // Call this before `object` replaces the record. For a drop, `object` is nullptr.
   void CountSinceFlush(const KeyRef& key, const Object* object);
   void CountHint(const Position& place, size_t bytes_before, size_t bytes_after);
 
   tl::unexpected<Status> Full();
+  static tl::unexpected<Status> LostPage() {
+    return Error(ErrorCode::kIo, "a page of this node's copy of the key is damaged");
+  }
   Dot NextDot(const Object& current, const CausalContext& given, int64_t wall_ms, uint64_t* mark);
   // Returns the head of the record that `current` will replace.
   VersionHead Before(const KeyRef& key, StoredVersion* current);
@@ -297,6 +335,9 @@ class Replica {
   StorageEngine* engine_;
   DiskReads* disk_reads_;
   Eviction* eviction_;
+  PageCache* page_cache_ = nullptr;  // once pages are allowed
+  bool is_alone_ = false;
+  std::vector<Salvaged> salvages_;
   HybridClock* clock_;
   StatusCounters* counters_;
   Births births_;

@@ -4,6 +4,7 @@
 
 #include "cluster/replica/ends.h"
 #include "cluster/replica/replica.h"
+#include "storage/collection/parts.h"
 
 namespace cartwheel {
 
@@ -60,8 +61,8 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
   const bool is_all =
       current.object.context.empty() && !current.object.elements && !incoming.elements;
   Object& merged = is_all ? incoming : current.object;
-  if (!is_all) MergeInto(&merged, std::move(incoming));
-  if (EmptyDead(&merged, view) || !is_all) encoded = {};
+  if (!is_all && !TryMergeInto(&merged, std::move(incoming))) return LostPage();
+  if (EmptyDead(&merged, view) || !is_all || IsOffer(encoded)) encoded = {};
   const uint64_t hash = VersionHash(key.position, merged);
   if (hash == current.hash && mark == current.mark) {
     return VersionHead{hash, current.sequence, current.record_bytes};
@@ -70,7 +71,9 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
     return Error(ErrorCode::kTooMany, "the versions of the key are too large together");
   }
   Touch(key);
+  const size_t set_aside = set_aside_.size();
   const uint64_t sequence = Store(key, merged, hash, mark, current, encoded);
+  if (set_aside_.size() != set_aside) return LostPage();
   return VersionHead{hash, sequence, 0};
 }
 

@@ -45,11 +45,18 @@ const OpenRecord* Replica::FindOpen(const KeyRef& key, VersionHead* head) {
   return open;
 }
 
-Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* head, size_t most) {
+Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* head, size_t most,
+                                                const OpenRecord** open) {
+  const auto is_open = [&] { return open != nullptr && (*open = FindOpen(key, head)) != nullptr; };
+  if (is_open()) return std::nullopt;
   const Position place = key.place();
   auto found = engine_->Peek(place);
-  if (found && found->has_value() && (*found)->unread && (*found)->image.size() <= most) {
-    found = engine_->Get(place);
+  if (found && found->has_value()) {
+    // The engine may have opened the record just now.
+    if ((*found)->is_open && is_open()) return std::nullopt;
+    if ((*found)->is_open || ((*found)->unread && (*found)->image.size() <= most)) {
+      found = engine_->Get(place);
+    }
   }
   if (!found) return tl::unexpected(found.error());
   if (!found->has_value()) {
@@ -72,8 +79,8 @@ Result<std::optional<RecordView>> Replica::Find(const KeyRef& key, VersionHead* 
 
 Result<VersionHead> Replica::Head(const KeyRef& key, std::string_view* object) {
   VersionHead head;
-  if (FindOpen(key, &head) != nullptr) return head;
-  const auto record = Find(key, &head, object != nullptr ? kSmallBytes : 0);
+  const OpenRecord* open = nullptr;
+  const auto record = Find(key, &head, object != nullptr ? kSmallBytes : 0, &open);
   if (!record) return tl::unexpected(record.error());
   if (object != nullptr && record->has_value() && head.record_bytes <= kSmallBytes) {
     *object = (*record)->object;
@@ -83,7 +90,7 @@ Result<VersionHead> Replica::Head(const KeyRef& key, std::string_view* object) {
 
 Result<VersionHead> Replica::Encoded(const KeyRef& key, std::string_view* object) {
   VersionHead head;
-  const auto record = Find(key, &head, SIZE_MAX);
+  const auto record = Find(key, &head, SIZE_MAX, nullptr);
   if (!record) return tl::unexpected(record.error());
   if (record->has_value()) *object = (*record)->object;
   return head;
@@ -91,8 +98,17 @@ Result<VersionHead> Replica::Encoded(const KeyRef& key, std::string_view* object
 
 bool Replica::NeedsAllBytes(const KeyRef& key) {
   VersionHead head;
-  const auto record = Find(key, &head, 0);
+  const OpenRecord* open = nullptr;
+  const auto record = Find(key, &head, 0, &open);
   return record && record->has_value() && (*record)->CountPieces() == 0;
+}
+
+size_t Replica::CollectionBytes(const KeyRef& key) {
+  VersionHead head;
+  const OpenRecord* open = nullptr;
+  const auto record = Find(key, &head, 0, &open);
+  if (open != nullptr) return ByteSize(open->object);
+  return record && record->has_value() && (*record)->CountPieces() == 0 ? head.record_bytes : 0;
 }
 
 size_t Replica::OpenBytes(const Position& position) const {
@@ -114,8 +130,8 @@ Result<std::optional<Position>> Replica::Walk(const Position& first, const Posit
 
 size_t Replica::BytesBeside(const KeyRef& key, const CausalContext& replaced, size_t least) {
   VersionHead head;
-  if (FindOpen(key, &head) != nullptr) return 0;
-  const auto record = Find(key, &head, 0);
+  const OpenRecord* open = nullptr;
+  const auto record = Find(key, &head, 0, &open);
   if (!record || !record->has_value() || head.record_bytes <= least || Caches(key.db)) return 0;
   // A large collection has no outline.
   if (head.record_bytes >= kLargeObjectBytes && (*record)->CountPieces() == 0) return 0;
@@ -135,6 +151,9 @@ Result<void> Replica::Decode(const KeyRef& key, const RecordView& record, Stored
   if (version->object.elements && MayOpen(key) && engine_->KeepsOpen(version->record_bytes)) {
     engine_->KeepOpen(key.position, {version->hash, record.mark, key.db, std::string(key.bytes),
                                      version->object, version->sequence});
+    // The engine may have given it a file.
+    if (const OpenRecord* const open = engine_->FindOpen(key.position))
+      version->object = open->object;
   }
   return {};
 }
@@ -146,12 +165,13 @@ void Replica::AppendStored(const KeyRef& key, std::string_view object, Rope* out
 
 Result<void> Replica::LoadUpTo(size_t most, const KeyRef& key, StoredVersion* version,
                                const Replacing& by) {
-  if (const OpenRecord* const open = FindOpen(key, version)) {
+  const OpenRecord* open = nullptr;
+  auto record = Find(key, version, kLargeObjectBytes, &open);
+  if (open != nullptr) {
     version->object = open->object;
     version->mark = open->mark;
     return {};
   }
-  auto record = Find(key, version, kLargeObjectBytes);
   if (!record) return tl::unexpected(record.error());
   if (!record->has_value()) return {};
   // Merge must see the context of a marked copy, to notice amnesia.
@@ -168,7 +188,7 @@ Result<void> Replica::LoadUpTo(size_t most, const KeyRef& key, StoredVersion* ve
   if (version->record_bytes > most) return {};
   if (version->record_bytes > kLargeObjectBytes) {
     *version = {};
-    record = Find(key, version, SIZE_MAX);
+    record = Find(key, version, SIZE_MAX, nullptr);
     if (!record) return tl::unexpected(record.error());
   }
   return record->has_value() ? Decode(key, **record, version) : Result<void>();
@@ -178,7 +198,8 @@ void Replica::SetAside(const Position& place) {
   ++counters_->records_set_aside;
   set_aside_.push_back(place);
   // The engine must see the damage too: it tells the next start that something is missing.
-  const auto found = engine_->Get(place);
+  const auto found =
+      engine_->FindOpen(place) != nullptr ? engine_->Peek(place) : engine_->Get(place);
   if (IsHint(place)) {
     if (found && found->has_value()) CountHint(place, (*found)->image.size(), 0);
   } else if (missing_.size() < kMostMissing) {
@@ -216,7 +237,7 @@ Result<void> Replica::LoadKept(const KeyRef& key, std::span<const NodeId> nodes,
     if (auto done = load({key.position, key.db, key.bytes, node}, &kept); !done) return done;
     if (kept.hash == 0 || kept.hash == version->hash) continue;
     version->sequence = std::max(version->sequence, kept.sequence);
-    MergeInto(&version->object, std::move(kept.object));
+    if (!TryMergeInto(&version->object, std::move(kept.object))) return LostPage();
     version->hash = VersionHash(key.position, version->object);
   }
   return {};
@@ -280,6 +301,15 @@ uint64_t Replica::Put(const KeyRef& key, const Object& object, uint64_t hash, ui
         engine_->PutOpen(place, {hash, mark, key.db, std::string(key.bytes), object});
     if (sequence) return *sequence;
   }
+  if (page_cache_ != nullptr && object.elements && object.elements->HasShelves()) {
+    return PutUnpaged(key, object, hash, mark, before);
+  }
+  return PutImage(key, object, hash, mark, before, encoded);
+}
+
+uint64_t Replica::PutImage(const KeyRef& key, const Object& object, uint64_t hash, uint64_t mark,
+                           const VersionHead& before, std::string_view encoded) {
+  const Position place = key.place();
   Boxed<RecordDraft> large;
   if (NeedsPieces(object)) {
     large = RecordDraft(hash, key.db, key.bytes, object, mark);

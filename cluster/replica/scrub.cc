@@ -5,10 +5,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/collection/paged_record.h"
 #include "storage/object_outline.h"
 #include "storage/record.h"
 
 namespace cartwheel {
+namespace {
+
+PageFile* PageFileOf(const ScannedRecord& met) {
+  return met.open() != nullptr ? FileOf(*met.open()) : nullptr;
+}
+
+}  // namespace
 
 void Scrub::Tick(const Now& now, Effects* effects) {
   if (now.mono_us < next_us_) return;
@@ -49,7 +57,7 @@ bool Scrub::Slice(Effects* effects) {
         cut_short = piece_ != 0;
         if (cut_short) return false;
         ++records;
-        bytes += image.size();
+        bytes += PageFileOf(met) != nullptr ? met.ByteSize() : image.size();
         if (is_intact && Sound(position, met)) return true;
         damaged_.push_back(position);
         judged_ = false;
@@ -78,6 +86,11 @@ bool Scrub::Slice(Effects* effects) {
 bool Scrub::CheckNextPiece(const ScannedRecord& met) {
   const std::string_view image = met.stored_image();
   const size_t index = std::exchange(piece_, 0);
+  // The replica learns of a lost page from its file.
+  if (PageFile* const file = PageFileOf(met)) {
+    piece_ = file->CheckSome(index);
+    return true;
+  }
   const auto record = HasOutline(image) ? ReadOutline(image) : std::nullopt;
   if (!record || index >= record->CountPieces()) return true;
   if (!met.Fetch(record->Piece(index)) || !record->IsPieceIntact(index)) return false;

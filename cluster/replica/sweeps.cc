@@ -39,10 +39,12 @@ bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, u
 }
 
 Result<std::optional<StoredRecord>> LookAt(StorageEngine* engine, const Position& position) {
-  if (const OpenRecord* const open = engine->FindOpen(position)) {
+  const auto show = [](const OpenRecord* open) {
     return StoredRecord{ScannedRecord({}, open), open->sequence};
-  }
+  };
+  if (const OpenRecord* const open = engine->FindOpen(position)) return show(open);
   auto found = engine->Peek(position);
+  if (found && found->has_value() && (*found)->is_open) return show(engine->FindOpen(position));
   if (found && found->has_value() && (*found)->unread && !HasOutline((*found)->image)) {
     found = engine->Get(position);
   }

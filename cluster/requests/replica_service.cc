@@ -52,6 +52,14 @@ bool ReplicaService::HasValues(const NodeStep& step, NodeId from, const Request&
   return false;
 }
 
+template <typename Request>
+bool ReplicaService::HasPulled(const NodeStep& step, NodeId from, const Request& request,
+                               const KeyRef& key, std::string_view object) {
+  if (context_->pulls.Ready(step, from, key, object, Pulls::Purpose::kMerge)) return true;
+  SayLarge(step, from, request.request, request.slot, Pulls::SizeOf(object));
+  return false;
+}
+
 void ReplicaService::OnRead(const NodeStep& step, NodeId from, const ReadRequest& request) {
   const KeyRef key = context_->Locate(request.db, request.key);
   const std::span<const Position> place(&key.position, 1);
@@ -63,7 +71,7 @@ void ReplicaService::OnRead(const NodeStep& step, NodeId from, const ReadRequest
   std::string_view object;
   if (head && head->hash != 0 && head->hash != request.have) {
     if (!HasValues(step, from, request, place, head->record_bytes)) return;
-    head = context_->replica.Encoded(key, &object);
+    head = context_->offers.Encoded(key, step.now, &object);
   }
   Rope body;
   ReadResponse response{.request = request.request,
@@ -107,7 +115,7 @@ void ReplicaService::OnReadKept(const NodeStep& step, NodeId from, const ReadReq
     response.status = ReadStatus::kSame;
   } else if (kept.hash != 0) {
     response.status = ReadStatus::kObject;
-    EncodeObject(kept.object, &object);
+    context_->offers.Encode(key, kept.object, step.now, &object);
   }
   step.RespondWith(from, response, object, kept.sequence);
 }
@@ -134,7 +142,7 @@ void ReplicaService::OnCompare(const NodeStep& step, NodeId from, const CompareR
 // Read repair. In an exchange, a node without a copy sends an empty object.
 void ReplicaService::SendCopy(const NodeStep& step, NodeId to, const KeyRef& key, bool exchange) {
   std::string_view object;
-  const VersionHead head = context_->replica.Encoded(key, &object).value_or(VersionHead{});
+  const VersionHead head = context_->offers.Encoded(key, step.now, &object).value_or(VersionHead{});
   if (head.hash == 0 && !exchange) return;
   Rope body;
   head.hash == 0 ? EncodeObject(Object(), &body)
@@ -226,8 +234,9 @@ bool ReplicaService::OnMerge(const NodeStep& step, NodeId from, const MergeReque
   const KeyRef key{own.position, own.db, own.bytes, request.hint_for};
   const Position place = key.place();
   if (!context_->waits.Ready(step, from, request, {.places = {&place, 1}})) return false;
+  if (!HasPulled(step, from, request, key, request.object)) return false;
   Object object;
-  if (!DecodeObject(request.object, &object, step.source)) {
+  if (!context_->pulls.Decode(step, request.object, &object)) {
     ++context_->counters.messages_bad;
     return false;
   }
@@ -241,11 +250,12 @@ bool ReplicaService::OnMerge(const NodeStep& step, NodeId from, const MergeReque
   }
   SayLarge(step, from, request.request, request.slot, beside);
   // A very late object may hold versions whose tombstones are already gone.
-  const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
+  const int64_t waited_us =
+      context_->transit.Waited(from, step.SentAt(request.stamp), step.now.mono_us);
   const bool late = waited_us > context_->timeouts.OldestDataUs();
   if (late) ++context_->counters.merges_too_late;
   const bool compares = request.exchange && !object.context.empty();
-  const uint64_t incoming_hash = compares ? VersionHash(key.position, object) : 0;
+  const uint64_t incoming_hash = compares ? Pulls::HashOf(key.position, request.object, object) : 0;
   const Result<VersionHead> merged =
       late ? Error(ErrorCode::kInvalid, "the message is too old")
            : context_->local_writes.Merge(key, std::move(object), step.now, request.object);
@@ -316,7 +326,11 @@ void ReplicaService::OnConfirm(const NodeStep& step, NodeId from, const ConfirmR
       const auto loaded = context_->replica.LoadKept(key, context_->ring->Replicas(slot), &kept);
       response.failed = !loaded;
       head = kept;
-      if (kept.hash != 0 && kept.hash != have) EncodeObject(kept.object, &encoded);
+      if (kept.hash != 0 && kept.hash != have && context_->offers.Takes(kept.object)) {
+        encoded = context_->offers.Add(key, kept.object, step.now);
+      } else if (kept.hash != 0 && kept.hash != have) {
+        EncodeObject(kept.object, &encoded);
+      }
       object = encoded;
     } else {
       head = context_->replica.Head(key);
@@ -327,7 +341,7 @@ void ReplicaService::OnConfirm(const NodeStep& step, NodeId from, const ConfirmR
         large_bytes += head->record_bytes;
         continue;
       }
-      if (differs) head = context_->replica.Encoded(key, &object);
+      if (differs) head = context_->offers.Encoded(key, step.now, &object);
       response.failed = !head;
       response.behind = response.behind || context_->IsBehind(slot);
     }
@@ -363,6 +377,7 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
   };
   std::vector<Write> writes;
   std::vector<Position> places;
+  std::vector<Stretch> cold_pages;
   constexpr size_t kUsualWriteBytes = 64;
   const size_t expected = std::min<size_t>(request.writes.size() / kUsualWriteBytes + 1, 128);
   writes.reserve(expected);
@@ -375,15 +390,20 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
     key = context_->Locate(static_cast<uint32_t>(db), name);
     key.hint_for = request.hint_for;
     encoded = in.Raw(in.Fixed32());
-    stored = MayName(db, name) && DecodeObject(encoded, &object, step.source) && in.ok();
+    stored = MayName(db, name) && in.ok();
+    if (stored && !HasPulled(step, from, request, key, encoded)) return false;
+    stored = stored && context_->pulls.Decode(step, encoded, &object);
     if (!stored) ++context_->counters.messages_bad;
     has_value = has_value || HoldsValue(object);
     places.push_back(key.place());
+    if (stored && object.elements) context_->replica.AddColdPages(key, object, &cold_pages);
   }
   if (late) ++context_->counters.merges_too_late;
   // PopsSettled stands in the sender's line, too. It must not overtake the pops that it names.
-  const Needs needs{
-      .places = places, .in_slot_lines = true, .in_sender_line = !request.pops.empty()};
+  const Needs needs{.places = places,
+                    .stretches = cold_pages,
+                    .in_slot_lines = true,
+                    .in_sender_line = !request.pops.empty()};
   if (stored && !context_->waits.Ready(step, from, request, needs)) return false;
   context_->replica.LookAhead(places);
   stored = stored && !context_->replica.Refuses(has_value);

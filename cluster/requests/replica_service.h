@@ -31,6 +31,10 @@ class ReplicaService {
   template <typename Request>
   bool HasValues(const NodeStep& step, NodeId from, const Request& request,
                  std::span<const Position> places, size_t bytes);
+  // The same for Pulls::Ready.
+  template <typename Request>
+  bool HasPulled(const NodeStep& step, NodeId from, const Request& request, const KeyRef& key,
+                 std::string_view object);
   void SendCopy(const NodeStep& step, NodeId to, const KeyRef& key, bool exchange);
   void OnReadKept(const NodeStep& step, NodeId from, const ReadRequest& request);
 

@@ -38,7 +38,7 @@ Result<void> NewTree::WriteBatch(std::optional<LogMark> mark) {
       .entries = entries, .leaves = &leaves, .mark = mark, .yields = false, .indexes = false};
   auto outcome = tree_->WriteBatch(batch, {});
   while (outcome == Tree::BatchOutcome::kMapFull) {
-    if (auto grown = tree_->Grow(); !grown) return grown;
+    if (auto grown = tree_->Remap(); !grown) return grown;
     outcome = tree_->WriteBatch(batch, {});
   }
   if (!outcome) return tl::unexpected(outcome.error());

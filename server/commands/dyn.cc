@@ -115,7 +115,9 @@ void ReplyElement(Call& call, Answer& answer) {
   const ReadAnswer* read = call.Expect<ReadAnswer>(answer);
   if (read == nullptr) return;
   const View view = call.server().node->ViewOf(call.db(), call.now());
-  const auto versions = VersionsOf(read->object, call.StateAs<ElementState>().name);
+  std::vector<Sibling> versions;
+  const auto find = [&] { versions = VersionsOf(read->object, call.StateAs<ElementState>().name); };
+  if (!RunInterruptible(find)) return call.Error(kLostPageError);
   ReplyWriter reply = call.Reply();
   reply.Array(versions.size());
   for (const Sibling& version : versions) WriteSibling(&reply, version, view);

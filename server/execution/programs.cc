@@ -182,8 +182,7 @@ void RunAtOnce(Call& call, const ProgramCall& program, Workspace* workspace,
                ProgramOutcome* outcome) {
   const ProgramSettings settings = SettingsOf(call.server());
   workspace->Seed(call.server().random.Next());
-  *workspace->meter() = WorkMeter(settings.inline_work);
-  RunCall(program, settings, call.now().wall_ms, workspace, outcome);
+  RunCallAtOnce(program, settings, call.now().wall_ms, workspace, outcome);
 }
 
 // The program in the call's scratch reads one key. Most of those need no further state.
@@ -328,6 +327,7 @@ void ReplyWith(Call& call, ProgramOutcome& outcome) {
 ProgramSettings SettingsOf(const Server& server) {
   ProgramSettings settings = server.options.ForPrograms();
   settings.scripts = server.node->scripts();
+  settings.pages = server.node->pages();
   return settings;
 }
 

@@ -167,7 +167,7 @@ void Driver::ArmTimer() {
   const int64_t deadline_us = std::min(node_->NextDeadline(), server_.timers.NextDue());
   if (deadline_timer_.Covers(deadline_us)) return;
   // Between two slices the loop only looks at its sockets.
-  deadline_timer_.Arm(server_.now.mono_us, deadline_us, node_->slicer()->empty() ? 1 : 0);
+  deadline_timer_.Arm(server_.now.mono_us, deadline_us, node_->HasSlices() ? 0 : 1);
 }
 
 void Driver::OnDeadline() {

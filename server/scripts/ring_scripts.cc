@@ -112,8 +112,11 @@ ReadOperation SearchForLibraries(Call& call) { return {LibrariesKey(), call.r(),
 FunctionCatalog::Texts FoundLibraries(Call& call, ReadAnswer* read) {
   const View view = call.server().node->ViewOf(kLibrariesDb, call.now());
   FunctionCatalog::Texts texts;
-  Collection libraries(ElementKind::kHash, view, &read->object);
-  for (auto at = libraries.First(); !at.AtEnd(); at.Next()) texts.emplace(at.name(), at.value());
+  // The node reads the libraries again within a second. By then it has dealt with a lost page.
+  (void)RunInterruptible([&] {
+    Collection libraries(ElementKind::kHash, view, &read->object);
+    for (auto at = libraries.First(); !at.AtEnd(); at.Next()) texts.emplace(at.name(), at.value());
+  });
   return texts;
 }
 

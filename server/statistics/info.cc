@@ -167,6 +167,7 @@ void PersistenceSection(const Server& server, std::string* out) {
   Field(out, "cartwheel_log_bytes_written", stats.log_bytes_written);
   Field(out, "cartwheel_log_syncs", stats.syncs);
   Field(out, "cartwheel_checkpoints", stats.checkpoints);
+  Field(out, "cartwheel_shrinks", stats.shrinks);
 }
 
 void StatsSection(const Server& server, std::string* out) {

@@ -89,7 +89,11 @@ std::vector<StatusEntry> CountersOf(const Server& server) {
           {"execs-over-slots", server.counters.execs_over_slots},
           {"foreign-rings", counters.foreign_rings},
           {"log-lines-dropped", DroppedLogLines()},
-          {"cold-waits", counters.cold_waits + server.counters.cold_commands}};
+          {"cold-waits", counters.cold_waits + server.counters.cold_commands},
+          {"elements-lost", counters.elements_lost},
+          {"pulls", counters.pulls},
+          {"pulls-broken-off", counters.pulls_broken_off},
+          {"parts-bytes-sent", counters.parts_bytes_sent}};
 }
 
 }  // namespace cartwheel

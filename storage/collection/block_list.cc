@@ -1,5 +1,7 @@
 #include "storage/collection/block_list.h"
 
+#include <absl/container/flat_hash_set.h>
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -8,6 +10,51 @@
 #include "base/check.h"
 
 namespace cartwheel {
+namespace {
+
+const std::vector<Held>& ShelfOf(const Held& held) { return PageReader::Open(held).shelf; }
+
+// Whether the node's first key is not behind `key`.
+bool BeginsInTime(const Held& held, const ElementKey& key) {
+  if (held.first_order != key.order) return held.first_order < key.order;
+  const auto [rest, is_whole] = held.node->first_rest();
+  if (is_whole || !key.rest.starts_with(rest)) return rest <= key.rest;
+  const BlockNode* first = &PageReader::Open(held);
+  while (!first->shelf.empty()) first = &PageReader::Open(first->shelf.front());
+  return first->first_rest().bytes <= key.rest;
+}
+
+void VisitCovered(const Held& held, absl::FunctionRef<void(ElementBlock)> visit) {
+  const BlockNode& node = PageReader::Open(held);
+  if (node.shelf.empty()) visit(ElementBlock(node.block));
+  for (const Held& below : node.shelf) {
+    if (below.sums.covered > 0) VisitCovered(below, visit);
+  }
+}
+
+// The nodes of one level.
+using NodeRow = absl::InlinedVector<const Held*, 64>;
+
+void DropShared(NodeRow* a, NodeRow* b) {
+  const auto is_same = [](const Held* x, const Held* y) { return x->node == y->node; };
+  const auto [a_back, b_back] =
+      std::mismatch(a->rbegin(), a->rend(), b->rbegin(), b->rend(), is_same);
+  a->erase(a_back.base(), a->end());
+  b->erase(b_back.base(), b->end());
+  const auto [a_front, b_front] =
+      std::mismatch(a->begin(), a->end(), b->begin(), b->end(), is_same);
+  a->erase(a->begin(), a_front);
+  b->erase(b->begin(), b_front);
+  if (a->empty() || b->empty() || a->size() + b->size() == 2) return;
+  absl::flat_hash_set<const BlockNode*> only_in_a(a->size());
+  for (const Held* const held : *a) only_in_a.insert(held->node.get());
+  const auto is_in_a = [&](const Held* held) { return only_in_a.erase(held->node.get()) != 0; };
+  b->erase(std::remove_if(b->begin(), b->end(), is_in_a), b->end());
+  const auto is_in_b = [&](const Held* held) { return !only_in_a.contains(held->node.get()); };
+  a->erase(std::remove_if(a->begin(), a->end(), is_in_b), a->end());
+}
+
+}  // namespace
 
 size_t BlockList::CountBlocks() const {
   size_t count = 0;
@@ -15,18 +62,18 @@ size_t BlockList::CountBlocks() const {
   return count;
 }
 
-BlockList::Path<const BlockList::Held> BlockList::PathTo(Spot spot) const {
+BlockList::Path<const Held> BlockList::PathTo(Spot spot) const {
   Path<const Held> path = {};
   path[height_] = &root_;
   for (size_t level = height_; level-- > 0;) {
-    path[level] = &path[level + 1]->node->shelf[spot.on_shelf[level]];
+    path[level] = &ShelfOf(*path[level + 1])[spot.on_shelf[level]];
   }
   return path;
 }
 
-BlockList::Spot BlockList::Behind(const Path<const Held>& path, Spot spot, size_t level) const {
-  std::fill_n(spot.on_shelf.begin(), level, 0);
-  for (; level < height_; ++level) {
+BlockList::Spot BlockList::After(Spot spot) const {
+  const Path<const Held> path = PathTo(spot);
+  for (size_t level = 0; level < height_; ++level) {
     if (++spot.on_shelf[level] < path[level + 1]->node->shelf.size()) return spot;
     spot.on_shelf[level] = 0;
   }
@@ -35,8 +82,9 @@ BlockList::Spot BlockList::Behind(const Path<const Held>& path, Spot spot, size_
 
 BlockList::Spot BlockList::LastIn(const Held* held, Spot spot, size_t level) {
   while (level-- > 0) {
-    spot.on_shelf[level] = static_cast<uint8_t>(held->node->shelf.size() - 1);
-    held = &held->node->shelf.back();
+    const std::vector<Held>& shelf = ShelfOf(*held);
+    spot.on_shelf[level] = static_cast<uint8_t>(shelf.size() - 1);
+    held = &shelf.back();
   }
   return spot;
 }
@@ -51,32 +99,42 @@ BlockList::Spot BlockList::Before(Spot spot) const {
 }
 
 std::optional<BlockList::Spot> BlockList::Search(const ElementKey& key) const {
-  const auto begins_in_time = [&key](const Held& held) {
-    if (held.first_order != key.order) return held.first_order < key.order;
-    const Node* first = held.node.get();
-    while (!first->shelf.empty()) first = first->shelf.front().node.get();
-    return ElementBlock(first->block).At(0).key.rest <= key.rest;
-  };
+  const auto begins_in_time = [&key](const Held& held) { return BeginsInTime(held, key); };
   if (empty() || !begins_in_time(root_)) return std::nullopt;
   Spot spot;
   const Held* held = &root_;
   for (size_t level = height_; level-- > 0;) {
-    const std::vector<Held>& shelf = held->node->shelf;
+    const std::vector<Held>& shelf = ShelfOf(*held);
     held = &*std::prev(std::partition_point(shelf.begin() + 1, shelf.end(), begins_in_time));
     spot.on_shelf[level] = static_cast<uint8_t>(held - shelf.data());
   }
   return spot;
 }
 
-size_t BlockList::ElementsBefore(Spot spot) const {
-  if (spot == end()) return elements();
-  size_t count = 0;
+template <typename NumberOf>
+uint64_t BlockList::SumBefore(Spot spot, const NumberOf& number_of) const {
+  if (spot == end()) return number_of(root_);
+  uint64_t sum = 0;
   const Held* held = &root_;
   for (size_t level = height_; level-- > 0;) {
-    held = held->node->shelf.data();
-    for (size_t left = spot.on_shelf[level]; left > 0; --left) count += held++->elements;
+    held = ShelfOf(*held).data();
+    for (size_t left = spot.on_shelf[level]; left > 0; --left) sum += number_of(*held++);
   }
-  return count;
+  return sum;
+}
+
+size_t BlockList::ElementsBefore(Spot spot) const {
+  return SumBefore(spot, [](const Held& held) { return held.elements; });
+}
+
+uint64_t BlockList::PrintBefore(Spot spot) const {
+  if (spot == Spot()) return 0;
+  if (has_shelves()) return SumBefore(spot, [](const Held& held) { return held.sums.print; });
+  return (*this)[{}].SumsBefore(elements()).print;
+}
+
+void BlockList::ForEachCovered(absl::FunctionRef<void(ElementBlock)> visit) const {
+  if (!empty()) VisitCovered(root_, visit);
 }
 
 BlockList::Spot BlockList::Skip(Spot spot, size_t* count) const {
@@ -88,47 +146,56 @@ BlockList::Spot BlockList::Skip(Spot spot, size_t* count) const {
   }
   const Held* held = &root_;
   for (size_t level = height_; level-- > 0;) {
-    const Held* const first = held->node->shelf.data();
+    const Held* const first = ShelfOf(*held).data();
     for (held = first; held->elements <= *count; ++held) *count -= held->elements;
     spot.on_shelf[level] = static_cast<uint8_t>(held - first);
   }
   return spot;
 }
 
-bool BlockList::SkipShared(Spot* spot, const BlockList& other, Spot* other_spot) const {
-  const Spot first = *spot;
-  const size_t height = std::min(height_, other.height_);
-  while (*spot != end() && *other_spot != other.end()) {
-    const Path<const Held> mine = PathTo(*spot);
-    const Path<const Held> theirs = other.PathTo(*other_spot);
-    if (mine[0]->node != theirs[0]->node) break;
-    size_t level = 0;
-    while (level < height && mine[level + 1]->node == theirs[level + 1]->node) ++level;
-    *spot = Behind(mine, *spot, level);
-    *other_spot = other.Behind(theirs, *other_spot, level);
+std::array<BlockList::Unshared, 2> BlockList::Compare(const BlockList& a, const BlockList& b) {
+  const std::array<const BlockList*, 2> lists = {&a, &b};
+  std::array<Unshared, 2> unshared;
+  std::array<NodeRow, 2> rows;
+  for (size_t level = std::max(a.height_, b.height_) + 1; level-- > 0;) {
+    for (size_t side = 0; side < 2; ++side) {
+      NodeRow& row = rows[side];
+      Unshared::Nodes& shelves = unshared[side].shelves;
+      const size_t above = shelves.size();
+      shelves.insert(shelves.end(), row.begin(), row.end());
+      row.clear();
+      for (size_t i = above; i < shelves.size(); ++i) {
+        for (const Held& held : ShelfOf(*shelves[i])) row.push_back(&held);
+      }
+      const BlockList& list = *lists[side];
+      if (list.height_ == level && !list.empty()) row.push_back(&list.root_);
+    }
+    DropShared(rows.data(), &rows[1]);
   }
-  return *spot != first;
+  for (size_t side = 0; side < 2; ++side) {
+    unshared[side].blocks.assign(rows[side].begin(), rows[side].end());
+  }
+  return unshared;
 }
 
 void BlockList::Append(std::string block) {
-  Held added = Hold({std::move(block), {}});
   if (empty()) {
-    root_ = std::move(added);
+    root_ = {std::make_shared<BlockNode>(std::move(block))};
     height_ = 0;
-    return;
+    return Summarize(&root_);
   }
   const Spot last = Before(end());
   const Path<Held> path = OwnShelves(last);
   Several fresh;
-  fresh.push_back(std::move(*path[0]));
-  fresh.push_back(std::move(added));
+  fresh.push_back(has_shelves() ? std::move(*path[0]) : HoldBlock(std::move(Own(&root_)->block)));
+  fresh.push_back(HoldBlock(std::move(block)));
   Splice(path, last, std::move(fresh), true);
 }
 
 void BlockList::Replace(Spot spot, std::span<std::string> blocks) {
   Several fresh;
   for (std::string& block : blocks) {
-    if (!block.empty()) fresh.push_back(Hold({std::move(block), {}}));
+    if (!block.empty()) fresh.push_back(HoldBlock(std::move(block)));
   }
   Splice(OwnShelves(spot), spot, std::move(fresh), false);
 }
@@ -142,35 +209,46 @@ void BlockList::Splice(const Path<Held>& path, Spot spot, Several fresh, bool ap
     fresh.clear();
     if (shelf.empty()) continue;
     fresh.push_back(std::move(*path[level + 1]));
-    if (shelf.size() > kMostOnShelf) {
+    if (shelf.size() > shape_.most_on_shelf) {
       const auto middle = shelf.end() - (appends ? 1 : std::ssize(shelf) / 2);
-      fresh.push_back(Hold({{}, {moving(middle), moving(shelf.end())}}));
+      fresh.push_back(HoldShelf({moving(middle), moving(shelf.end())}));
       shelf.erase(middle, shelf.end());
       shelf.shrink_to_fit();
     }
     Summarize(&fresh.front());
   }
   if (fresh.empty()) {
-    *this = {};
+    *this = BlockList(shape_);
     return;
   }
   CHECK(height_ < kMostHeight);
   if (fresh.size() == 1) {
     root_ = std::move(fresh.front());
   } else {
-    root_ = Hold({{}, {moving(fresh.begin()), moving(fresh.end())}});
+    root_ = HoldShelf({moving(fresh.begin()), moving(fresh.end())});
     ++height_;
   }
-  for (; root_.node->shelf.size() == 1; --height_) root_ = Held(root_.node->shelf.front());
+  for (; root_.node->shelf.size() == 1; --height_) {
+    root_ = Held(root_.node->shelf.front());
+    Own(&root_);
+    Summarize(&root_);
+  }
 }
 
-BlockList::Path<BlockList::Held> BlockList::OwnShelves(Spot spot) {
+BlockNode* BlockList::Own(Held* held) {
+  const BlockNode& node = PageReader::Open(*held);
+  if (held->node.use_count() > 1 || node.file != nullptr) {
+    held->node = node.shelf.empty() ? std::make_shared<BlockNode>(node.block)
+                                    : std::make_shared<BlockNode>(node.shelf);
+  }
+  return held->node.get();
+}
+
+BlockList::Path<Held> BlockList::OwnShelves(Spot spot) {
   Path<Held> path = {};
   path[height_] = &root_;
   for (size_t level = height_; level-- > 0;) {
-    std::shared_ptr<Node>& node = path[level + 1]->node;
-    if (node.use_count() > 1) node = std::make_shared<Node>(*node);
-    path[level] = &node->shelf[spot.on_shelf[level]];
+    path[level] = &Own(path[level + 1])->shelf[spot.on_shelf[level]];
   }
   return path;
 }
@@ -178,9 +256,10 @@ BlockList::Path<BlockList::Held> BlockList::OwnShelves(Spot spot) {
 // More elements often follow. But a string that doubles would leave a third of the memory unused.
 std::string* BlockList::OwnBlock(Held* held, size_t most_bytes) {
   constexpr size_t kUsualGrowth = 256;
-  const std::string& block = held->node->block;
-  if (held->node.use_count() > 1 || block.capacity() < most_bytes) {
-    auto copy = std::make_shared<Node>();
+  const BlockNode& node = PageReader::Open(*held);
+  const std::string& block = node.block;
+  if (held->node.use_count() > 1 || node.file != nullptr || block.capacity() < most_bytes) {
+    auto copy = std::make_shared<BlockNode>();
     copy->block.reserve(
         std::max({most_bytes, block.size(),
                   std::min(block.size() + kUsualGrowth, ElementBlock::kMostBytes)}));
@@ -190,15 +269,22 @@ std::string* BlockList::OwnBlock(Held* held, size_t most_bytes) {
   return &held->node->block;
 }
 
-BlockList::Held BlockList::Hold(Node&& node) {
-  Held held{std::make_shared<Node>(std::move(node))};
+Held BlockList::HoldBlock(std::string block) {
+  Held held{std::make_shared<BlockNode>(std::move(block))};
+  Summarize(&held);
+  held.sums = ElementBlock(held.node->block).SumsBefore(held.elements);
+  return held;
+}
+
+Held BlockList::HoldShelf(std::vector<Held> shelf) {
+  Held held{std::make_shared<BlockNode>(std::move(shelf))};
   Summarize(&held);
   return held;
 }
 
 void BlockList::Summarize(Held* held) {
-  const Node& node = *held->node;
-  held->allocated = AllocatedForShared(sizeof(Node));
+  const BlockNode& node = *held->node;
+  held->allocated = AllocatedForShared(sizeof(BlockNode));
   if (node.shelf.empty()) {
     held->first_order = ElementBlock(node.block).OrderAt(0);
     held->elements = ElementBlock(node.block).count();
@@ -208,11 +294,13 @@ void BlockList::Summarize(Held* held) {
   }
   held->first_order = node.shelf.front().first_order;
   held->elements = held->bytes = 0;
+  held->sums = {};
   held->allocated += AllocatedBy(node.shelf);
   for (const Held& below : node.shelf) {
     held->elements += below.elements;
     held->bytes += below.bytes;
     held->allocated += below.allocated;
+    held->sums += below.sums;
   }
 }
 

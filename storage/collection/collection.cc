@@ -30,6 +30,12 @@ Collection::Collection(ElementKind kind, const View& view, Object* object, Event
   }
 }
 
+void Collection::Work(uint64_t work) const {
+  if (meter_ == nullptr) return;
+  meter_->Spend(work);
+  if (meter_->IsOverdrawn()) Interrupt();
+}
+
 // --- one element
 
 size_t Collection::Count() const {
@@ -38,7 +44,7 @@ size_t Collection::Count() const {
 
 Element Collection::ElementOf(std::string_view name) const {
   if (!object_->elements || has_ended_) return {};
-  Spend(meter_, kReadElementWork);
+  Work(kReadElementWork);
   return object_->elements->Get(kind_, KeyOf(kind_, name));
 }
 
@@ -77,9 +83,10 @@ void Collection::Begin() {
 
 void Collection::Write(std::string_view name, std::optional<Entry> entry) {
   CHECK(!entry || IsValueOf(kind_, entry->value));
-  Spend(meter_, kWriteElementWork + name.size());
+  Work(kWriteElementWork + name.size());
   if (entry) entry->expires_at_ms = expires_at_ms();
   ChangeElement(kind_, KeyOf(kind_, name), std::move(entry), object_, events_);
+  if (kind_ == ElementKind::kSortedSet && object_->elements) object_->elements->OrderEarly();
 }
 
 // Within one round, one event for the same member, or field and value, is enough.
@@ -228,7 +235,7 @@ Collection::Cursor Collection::Find(std::string_view name, Order order) {
 }
 
 void Collection::Cursor::Next() {
-  Spend(collection_->meter_, kReadElementWork);
+  collection_->Work(kReadElementWork);
   place_ = collection_->AtPlace(order_, *table_, table_->After(place_)).place_;
 }
 
@@ -241,7 +248,7 @@ void Collection::Cursor::Skip(size_t count) {
 }
 
 bool Collection::Cursor::Back() {
-  Spend(collection_->meter_, kReadElementWork);
+  collection_->Work(kReadElementWork);
   const ElementTable::Place before = place_;
   do {
     if (place_ == ElementTable::Place()) {

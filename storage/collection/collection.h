@@ -29,7 +29,8 @@ class Collection {
   Collection(ElementKind kind, const View& view, Object* object, Events* events = nullptr);
   ElementKind kind() const { return kind_; }
   bool MayChange() const { return events_ != nullptr; }
-  // The meter counts the elements that are read and written. It may pause in any call.
+  // The meter counts the elements that are read and written. Any call may pause, or be
+  // interrupted (storage/collection/interruption.h).
   void set_meter(WorkMeter* meter) { meter_ = meter; }
 
   // --- one element
@@ -123,6 +124,7 @@ class Collection {
   void SetExpiry(int64_t expires_at_ms);
 
  private:
+  void Work(uint64_t work) const;
   Element ElementOf(std::string_view name) const;
   std::string_view Shown(const Element& element);
   const ElementTable& Table(Order order);

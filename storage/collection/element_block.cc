@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "base/hash.h"
+
 namespace cartwheel {
 namespace {
 
@@ -20,6 +22,21 @@ size_t DataBytes(const PackedElement& element) {
 }
 
 }  // namespace
+
+ElementSums SumsOf(const PackedElement& element) {
+  constexpr size_t kActorAt = 2;
+  const std::string_view data = element.data;
+  const uint64_t of_key = Hash64(element.key.rest, element.key.order);
+  if (data.size() <= kActorAt) return {of_key, 0};
+  const uint16_t first = ElementBlock::GetFixed16(data.data());
+  return {Hash64(data.substr(kActorAt + 1), of_key + first), first & 1U};
+}
+
+ElementSums ElementBlock::SumsBefore(size_t index) const {
+  ElementSums sums;
+  for (size_t i = 0; i < index; ++i) sums += SumsOf(At(i));
+  return sums;
+}
 
 size_t ElementBlock::LowerBound(const ElementKey& key) const {
   size_t from = 0;

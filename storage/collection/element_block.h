@@ -33,6 +33,25 @@ struct PackedElement {
   std::string_view data;
 };
 
+// What a list knows of some elements without decoding them (storage/collection/element.h).
+struct ElementSums {
+  // A sum of hashes that are cheap, and nearly always the same on all replicas: they leave out the
+  // number of the first actor. Prints only guide the search for differences, so a wrong one costs
+  // only time.
+  uint64_t print = 0;
+  uint64_t covered = 0;  // how many have a cover
+
+  ElementSums& operator+=(const ElementSums& other) {
+    print += other.print;
+    covered += other.covered;
+    return *this;
+  }
+  ElementSums operator-(const ElementSums& other) const {
+    return {print - other.print, covered - other.covered};
+  }
+};
+ElementSums SumsOf(const PackedElement& element);
+
 // A view of a block's bytes.
 class ElementBlock {
  public:
@@ -82,6 +101,7 @@ class ElementBlock {
   }
   // The first element at or behind the key.
   size_t LowerBound(const ElementKey& key) const;
+  ElementSums SumsBefore(size_t index) const;
   // Whether all offsets are valid and the keys are in order.
   bool IsSound() const;
   bool Contains(std::string_view view) const;

@@ -2,13 +2,10 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace cartwheel {
 namespace {
-
-constexpr size_t kBlockBytes = ElementBlock::kMostBytes;
-// Smaller blocks join their neighbours.
-constexpr size_t kSmallBlockBytes = kBlockBytes / 4;
 
 enum Change : uint8_t { kEndOfChanges = 0, kPut = 1, kErase = 2 };
 
@@ -20,26 +17,49 @@ void PutChange(Change change, const PackedElement& element, std::string* out) {
   if (change == kPut) writer.Bytes(element.data);
 }
 
-// How many elements are equal in two blocks from these indices on.
-size_t CountEqual(const ElementBlock& a, size_t in_a, const ElementBlock& b, size_t in_b) {
-  const size_t most = std::min(a.count() - in_a, b.count() - in_b);
-  size_t count = 0;
-  while (count < most && a.OrderAt(in_a + count) == b.OrderAt(in_b + count) &&
-         a.BytesAt(in_a + count) == b.BytesAt(in_b + count)) {
-    ++count;
+// Walks the elements of some blocks.
+class BlocksCursor {
+ public:
+  explicit BlocksCursor(std::span<const Held* const> blocks) : blocks_(blocks) { Enter(); }
+
+  bool AtEnd() const { return blocks_.empty(); }
+  PackedElement element() const { return block_.At(index_); }
+  bool IsAtSame(const BlocksCursor& other) const {
+    return block_.OrderAt(index_) == other.block_.OrderAt(other.index_) &&
+           block_.BytesAt(index_) == other.block_.BytesAt(other.index_);
   }
-  return count;
-}
+  void Next() {
+    if (++index_ < block_.count()) return;
+    blocks_ = blocks_.subspan(1);
+    Enter();
+  }
+
+ private:
+  void Enter() {
+    index_ = 0;
+    if (!AtEnd()) block_ = ElementBlock(PageReader::Open(*blocks_.front()).block);
+  }
+
+  std::span<const Held* const> blocks_;
+  ElementBlock block_{{}};
+  size_t index_ = 0;
+};
 
 }  // namespace
 
-ElementTable::ElementTable(std::span<const Element> elements) {
+ElementTable ElementTable::Reshaped(BlockShape shape) const {
+  std::vector<Element> elements;
+  for (Place place; place != end(); place = After(place)) elements.push_back(At(place));
+  return ElementTable(elements, shape);
+}
+
+ElementTable::ElementTable(std::span<const Element> elements, BlockShape shape) : blocks_(shape) {
   while (!elements.empty()) {
     size_t count = 1;
     size_t bytes = ElementBlock::BytesFor(elements[0]);
     for (; count < elements.size(); ++count) {
       bytes += ElementBlock::BytesFor(elements[count]);
-      if (bytes > kBlockBytes) break;
+      if (bytes > most_block_bytes()) break;
     }
     blocks_.Append(BlockOf(elements.first(count)));
     elements = elements.subspan(count);
@@ -72,6 +92,12 @@ ElementTable::Place ElementTable::Skip(Place place, size_t count) const {
   return place.block == blocks_.end() ? end() : place;
 }
 
+uint64_t ElementTable::PrintBefore(Place place) const {
+  const uint64_t in_block =
+      place.index > 0 ? blocks_[place.block].SumsBefore(place.index).print : 0;
+  return blocks_.PrintBefore(place.block) + in_block;
+}
+
 bool ElementTable::IsAt(Place place, const ElementKey& key) const {
   return place != end() && At(place).key == key;
 }
@@ -90,9 +116,13 @@ void ElementTable::PutAt(Place place, const ElementKey& key, std::string_view da
   const ElementBlock block = blocks_[place.block];
   const size_t old_bytes = exists ? ElementBlock::BytesFor(block.At(place.index)) : 0;
   const size_t new_size = block.bytes().size() - old_bytes + ElementBlock::BytesFor(element);
-  const bool fits = new_size <= kBlockBytes;
+  const bool fits = new_size <= most_block_bytes();
   if (fits && !block.Contains(data) && (exists || !block.Contains(key.rest))) {
-    return blocks_.EditInPlace(place.block, new_size, [&](std::string* bytes) {
+    ElementSums change;
+    if (blocks_.has_shelves()) {
+      change = SumsOf(element) - (exists ? SumsOf(block.At(place.index)) : ElementSums());
+    }
+    return blocks_.EditInPlace(place.block, new_size, change, [&](std::string* bytes) {
       exists ? ReplaceIn(bytes, place.index, data) : InsertInto(bytes, place.index, element);
     });
   }
@@ -106,7 +136,7 @@ void ElementTable::PutAt(Place place, const ElementKey& key, std::string_view da
   if (fits || before.count() + after.count() == 0) {
     return Exchange(place.block, BlockOf({before, added, after}));
   }
-  if ((is_first && !exists) || fresh.size() > kBlockBytes / 2 || count < 4) {
+  if ((is_first && !exists) || fresh.size() > most_block_bytes() / 2 || count < 4) {
     std::string parts[] = {BlockOf({before}), fresh, BlockOf({after})};
     return blocks_.Replace(place.block, parts);
   }
@@ -127,19 +157,21 @@ bool ElementTable::Erase(const ElementKey& key) {
 void ElementTable::EraseAt(Place place) {
   const ElementBlock block = blocks_[place.block];
   if (block.count() == 1) return blocks_.Replace(place.block, {});
-  blocks_.EditInPlace(place.block, block.bytes().size(),
+  ElementSums change;
+  if (blocks_.has_shelves()) change = change - SumsOf(block.At(place.index));
+  blocks_.EditInPlace(place.block, block.bytes().size(), change,
                       [&](std::string* bytes) { EraseFrom(bytes, place.index); });
   JoinSmall(place.block);
 }
 
 void ElementTable::JoinSmall(BlockList::Spot spot) {
-  if (blocks_[spot].bytes().size() > kSmallBlockBytes) return;
+  if (blocks_[spot].bytes().size() > most_block_bytes() / 4) return;
   const BlockList::Spot first = spot == BlockList::Spot() ? spot : blocks_.Before(spot);
   const BlockList::Spot second = blocks_.After(first);
   if (second == blocks_.end()) return;
   const ElementBlock left = blocks_[first];
   const ElementBlock right = blocks_[second];
-  if (left.bytes().size() + right.bytes().size() > kBlockBytes / 4 * 3) return;
+  if (left.bytes().size() + right.bytes().size() > most_block_bytes() / 4 * 3) return;
   Exchange(first, BlockOf({{left, 0, left.count()}, {right, 0, right.count()}}));
   blocks_.Replace(second, {});
 }
@@ -164,41 +196,37 @@ bool ElementTable::Read(Reader* reader, bool checks) {
 }
 
 bool ElementTable::EncodeChanges(const ElementTable& old, size_t most, std::string* out) const {
-  Place now;
-  Place was;
-  while (out->size() <= most && (now != end() || was != old.end())) {
-    if (now.index == 0 && was.index == 0 && blocks_.SkipShared(&now.block, old.blocks_, &was.block))
-      continue;
-    if (now != end() && was != old.end()) {
-      const size_t equal =
-          CountEqual(blocks_[now.block], now.index, old.blocks_[was.block], was.index);
-      now = Skip(now, equal);
-      was = old.Skip(was, equal);
-      if (equal > 0) continue;
+  const auto [gone, added] = BlockList::Compare(old.blocks_, blocks_);
+  BlocksCursor now(added.blocks);
+  BlocksCursor was(gone.blocks);
+  while (out->size() <= most && (!now.AtEnd() || !was.AtEnd())) {
+    const bool has_both = !now.AtEnd() && !was.AtEnd();
+    if (has_both && now.IsAtSame(was)) {
+      now.Next();
+      was.Next();
+    } else if (now.AtEnd() || (has_both && was.element().key < now.element().key)) {
+      PutChange(kErase, was.element(), out);
+      was.Next();
+    } else {
+      PutChange(kPut, now.element(), out);
+      if (has_both && was.element().key == now.element().key) was.Next();
+      now.Next();
     }
-    if (now == end() || (was != old.end() && old.At(was).key < At(now).key)) {
-      PutChange(kErase, old.At(was), out);
-      was = old.After(was);
-      continue;
-    }
-    PutChange(kPut, At(now), out);
-    if (old.IsAt(was, At(now).key)) was = old.After(was);
-    now = After(now);
   }
   out->push_back(static_cast<char>(kEndOfChanges));
   return out->size() <= most;
 }
 
-bool ElementTable::ApplyChanges(Reader* reader) {
+bool ElementTable::ApplyChanges(Reader* reader, const Observer& observe) {
   for (uint8_t change = reader->Byte(); change != kEndOfChanges; change = reader->Byte()) {
     const ElementKey key{reader->Fixed64(), reader->Bytes()};
     const std::string_view data = change == kPut ? reader->Bytes() : std::string_view();
     if (!reader->ok() || change > kErase) return false;
-    if (change == kPut) {
-      Put(key, data);
-    } else if (!Erase(key)) {
-      return false;
-    }
+    const Place place = LowerBound(key);
+    const bool exists = IsAt(place, key);
+    if (change == kErase && !exists) return false;
+    if (observe) observe(key, exists ? At(place).data : std::string_view(), data);
+    change == kPut ? PutAt(place, key, data) : EraseAt(place);
   }
   return reader->ok();
 }

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -31,7 +32,7 @@ class ElementTable {
 
   ElementTable() = default;
   // The elements must be sorted.
-  explicit ElementTable(std::span<const Element> elements);
+  explicit ElementTable(std::span<const Element> elements, BlockShape shape = {});
 
   size_t size() const { return blocks_.elements(); }
   bool empty() const { return blocks_.empty(); }
@@ -53,6 +54,9 @@ class ElementTable {
   // `place` is not the end. The views last until the table changes.
   Element At(Place place) const { return blocks_[place.block].At(place.index); }
 
+  // The print of the elements before the place (ElementSums).
+  uint64_t PrintBefore(Place place) const;
+
   // Whether the element stands at the place, which may be the end.
   bool IsAt(Place place, const ElementKey& key) const;
 
@@ -73,9 +77,17 @@ class ElementTable {
   // Appends the changes that turn `old` into this table. It skips the blocks that the two share.
   // Gives up and returns false once `out` has more than `most` bytes.
   bool EncodeChanges(const ElementTable& old, size_t most, std::string* out) const;
-  bool ApplyChanges(Reader* reader);
+  // It sees each change first: the key, and the data before and after. Empty data is no element.
+  using Observer = std::function<void(const ElementKey&, std::string_view, std::string_view)>;
+  bool ApplyChanges(Reader* reader, const Observer& observe = {});
+
+  // The same elements in blocks of that shape.
+  ElementTable Reshaped(BlockShape shape) const;
+  const BlockList& blocks() const { return blocks_; }
+  BlockList& blocks() { return blocks_; }
 
  private:
+  size_t most_block_bytes() const { return blocks_.shape().block_bytes; }
   bool Read(Reader* reader, bool checks);
   void Exchange(BlockList::Spot spot, std::string fresh) { blocks_.Replace(spot, {&fresh, 1}); }
   void JoinSmall(BlockList::Spot spot);

@@ -71,7 +71,10 @@ Elements::Located Elements::Locate(ElementKind kind, const ElementKey& key) cons
 void Elements::Note(Group* group, const ElementKey& key, const Element& element) {
   sum_ += ElementHash(group->kind, key, element);
   group->bare += element.entries.empty() ? 1 : 0;
-  covered_ += element.cover.empty() ? 0 : 1;
+  if (!element.cover.empty()) {
+    ++covered_;
+    covers_.Join(element.cover);
+  }
   for (const Entry& entry : element.entries) {
     earliest_ = std::min(earliest_, entry.time);
     latest_ = std::max(latest_, entry.time);
@@ -82,7 +85,56 @@ void Elements::Note(Group* group, const ElementKey& key, const Element& element)
 void Elements::Forget(Group* group, const ElementKey& key, const Element& element) {
   sum_ -= ElementHash(group->kind, key, element);
   group->bare -= element.entries.empty() ? 1 : 0;
-  covered_ -= element.cover.empty() ? 0 : 1;
+  if (!element.cover.empty() && --covered_ == 0) covers_.Clear();
+}
+
+void Elements::VisitBlock(ElementKind kind, ElementBlock block, Visitor visit) const {
+  Element element;
+  for (size_t index = 0; index < block.count(); ++index) {
+    const PackedElement at = block.At(index);
+    Read(at.data, &element);
+    visit(kind, at.key, element);
+  }
+}
+
+void Elements::ForEach(Visitor visit) const {
+  for (const Group& group : groups_) {
+    const BlockList& blocks = group.table.blocks();
+    for (BlockList::Spot spot; spot != blocks.end(); spot = blocks.After(spot)) {
+      VisitBlock(group.kind, blocks[spot], visit);
+    }
+  }
+}
+
+void Elements::ForEachCovered(Visitor visit) const {
+  for (const Group& group : groups_) {
+    group.table.blocks().ForEachCovered(
+        [&](ElementBlock block) { VisitBlock(group.kind, block, visit); });
+  }
+}
+
+void Elements::ForEachUnshared(const Elements& a, Visitor visit_a, const Elements& b,
+                               Visitor visit_b) {
+  const BlockList none;
+  for (uint8_t number = 0; number <= static_cast<uint8_t>(kLastElementKind); ++number) {
+    const auto kind = static_cast<ElementKind>(number);
+    const ElementTable* const in_a = a.Find(kind);
+    const ElementTable* const in_b = b.Find(kind);
+    if (in_a == nullptr && in_b == nullptr) continue;
+    const auto [of_a, of_b] = BlockList::Compare(in_a != nullptr ? in_a->blocks() : none,
+                                                 in_b != nullptr ? in_b->blocks() : none);
+    for (const Held* const held : of_a.blocks) {
+      a.VisitBlock(kind, ElementBlock(PageReader::Open(*held).block), visit_a);
+    }
+    for (const Held* const held : of_b.blocks) {
+      b.VisitBlock(kind, ElementBlock(PageReader::Open(*held).block), visit_b);
+    }
+  }
+}
+
+void Elements::OrderEarly() const {
+  constexpr size_t kMembers = 512;
+  if (Count(ElementKind::kSortedSet) == kMembers) OrderByScore(nullptr);
 }
 
 const ElementTable& Elements::OrderByScore(WorkMeter* meter) const {
@@ -91,14 +143,15 @@ const ElementTable& Elements::OrderByScore(WorkMeter* meter) const {
   places.reserve(Count(ElementKind::kSortedSet));
   // A short script would gain nothing if it gave up after this work.
   WorkMeter* const pausing = meter != nullptr && meter->pauses() ? meter : nullptr;
-  ForEach([&](ElementKind kind, const ElementKey& key, const Element& element) {
+  const auto add = [&](ElementKind kind, const ElementKey& key, const Element& element) {
     if (kind != ElementKind::kSortedSet || element.entries.empty()) return;
     Spend(pausing, kReadElementWork);
     places.push_back({{OrderOfScore(ShownScore(element)), key.rest}, {}});
-  });
+  };
+  ForEach(add);
   SortMetered(meter, &places, [](const auto& a, const auto& b) { return a.key < b.key; });
   // Another program may have built this order during our pauses, and may be reading it.
-  if (!*scores_) *scores_ = ElementTable(places);
+  if (!*scores_) *scores_ = ElementTable(places, shape_);
   return **scores_;
 }
 
@@ -122,7 +175,7 @@ void Elements::Set(const Located& old, const Element& element) {
     if (element.empty()) return;
     const auto behind = std::find_if(groups_.begin(), groups_.end(),
                                      [&old](const Group& other) { return other.kind > old.kind; });
-    group = &*groups_.insert(behind, {.kind = kind});
+    group = &*groups_.insert(behind, {.kind = kind, .table = ElementTable({}, shape_)});
   }
   const bool exists = !before.empty();
   if (exists) Forget(group, key, before);
@@ -158,7 +211,8 @@ size_t Elements::ByteSize() const {
 
 size_t Elements::Allocated() const {
   size_t bytes = AllocatedFor(sizeof(Elements)) + AllocatedFor(actors_.size() * sizeof(Actor)) +
-                 (cover.size() + sibling_cover.size()) * sizeof(DotRun) + AllocatedBy(groups_);
+                 (cover.size() + sibling_cover.size() + covers_.size()) * sizeof(DotRun) +
+                 AllocatedBy(groups_);
   for (const Group& group : groups_) bytes += group.table.allocated();
   if (scores_) bytes += AllocatedForShared(sizeof(Scores));
   if (const ElementTable* const scores = FindScores()) bytes += scores->allocated();
@@ -185,7 +239,7 @@ void Elements::Encode(std::string* out) const {
   for (const Group& group : groups_) {
     out->push_back(static_cast<char>(group.kind));
     PutVarint(out, group.bare);
-    group.table.Encode(out);
+    if (!RunInterruptible([&] { group.table.Encode(out); })) return;
   }
 }
 
@@ -203,14 +257,41 @@ bool Elements::EncodeChanges(const Elements& old, size_t most, std::string* out)
 
 bool Elements::DecodeChanges(Reader* reader, const Elements& old) {
   if (!DecodeHead(reader)) return false;
+  file_ = old.file_;
+  shape_ = old.shape_;
+  if (covered_ > 0) covers_ = old.covers_;
   while (!reader->done()) {
-    Group group{.kind = static_cast<ElementKind>(reader->Byte())};
-    group.bare = reader->Varint();
-    if (const ElementTable* const before = old.Find(group.kind)) group.table = *before;
-    if (!group.table.ApplyChanges(reader) || group.table.empty()) return false;
-    AddGroup(std::move(group));
+    const auto kind = static_cast<ElementKind>(reader->Byte());
+    AddGroup({.kind = kind, .table = ElementTable({}, shape_), .bare = reader->Varint()});
+    ElementTable& table = groups_.back().table;
+    if (const ElementTable* const before = old.Find(kind)) table = *before;
+    const bool has_scores = kind == ElementKind::kSortedSet && old.FindScores() != nullptr;
+    if (has_scores) scores_ = old.scores_;
+    const auto observe = [&](const ElementKey& key, std::string_view was, std::string_view is) {
+      Element before;
+      Element after;
+      if (!was.empty()) old.Read(was, &before);
+      if (!is.empty()) Read(is, &after);
+      if (covered_ > 0) covers_.Join(after.cover);
+      if (has_scores) MoveScore(key.rest, before, after);
+    };
+    if (!table.ApplyChanges(reader, observe) || table.empty()) return false;
   }
   return true;
+}
+
+void Elements::EncodeWholeHead(std::string* out) const {
+  EncodeHead(out);
+  std::string covers;
+  EncodeContext(covers_, &covers);
+  PutBytes(out, covers);
+}
+
+bool Elements::DecodeWholeHead(Reader* reader) {
+  if (!DecodeHead(reader)) return false;
+  auto covers = DecodeContext(reader->Bytes());
+  if (covers) covers_ = *std::move(covers);
+  return covers.has_value();
 }
 
 bool Elements::DecodeHead(Reader* reader) {
@@ -253,6 +334,10 @@ bool Elements::DecodeIntact(Reader* reader) {
     if (!group.table.DecodeIntact(reader)) return false;
     AddGroup(std::move(group));
   }
+  if (covered_ == 0) return true;
+  ForEach([this](ElementKind, const ElementKey&, const Element& element) {
+    covers_.Join(element.cover);
+  });
   return true;
 }
 
@@ -267,10 +352,10 @@ bool Elements::Decode(Reader* reader, const CausalContext& context) {
     if (!group.table.Decode(reader) || group.table.empty()) return false;
     AddGroup(std::move(group));
   }
-  return !empty() && IsSound(context);
+  return !empty() && IsSound(context, &covers_);
 }
 
-bool Elements::IsSound(const CausalContext& context) const {
+bool Elements::IsSound(const CausalContext& context, CausalContext* covers) const {
   Elements counted;
   Element element;
   for (const Group& group : groups_) {
@@ -287,6 +372,7 @@ bool Elements::IsSound(const CausalContext& context) const {
     }
     if (counts.bare != group.bare) return false;
   }
+  *covers = std::move(counted.covers_);
   return counted.sum_ == sum_ && counted.covered_ == covered_ && counted.latest_ <= latest_ &&
          counted.earliest_ >= earliest_ && (expires_ || !counted.expires_);
 }

@@ -2,6 +2,8 @@
 // context.
 //
 // An object whose key is a string has no elements. So strings pay nothing for this.
+//
+// A page that is cold or lost interrupts the work on elements (storage/collection/interruption.h).
 #pragma once
 
 #include <algorithm>
@@ -17,6 +19,7 @@
 #include "storage/causal_context.h"
 #include "storage/collection/element.h"
 #include "storage/collection/element_table.h"
+#include "storage/collection/interruption.h"
 
 namespace cartwheel {
 
@@ -59,25 +62,28 @@ class Elements {
   Located Locate(ElementKind kind, const ElementKey& key) const;
   void Set(const Located& old, const Element& element);
 
-  // The members of a sorted set by score and name. This order is derived: it is never stored, sent
-  // or hashed. Once a reader has built it, all unchanged copies have it, and Set keeps it true.
+  // The members of a sorted set by score and name. This order is derived: it is never sent or
+  // hashed, and only pages store it. Once a reader has built it, all unchanged copies have it, and
+  // Set keeps it true.
   const ElementTable* FindScores() const { return scores_ && *scores_ ? &**scores_ : nullptr; }
   // Builds the order if it is missing. There must be a sorted set. The meter may be nullptr.
   const ElementTable& OrderByScore(WorkMeter* meter) const;
+  // Builds it while that is still cheap, if a sorted set has just grown to some hundred members.
+  void OrderEarly() const;
 
   // Calls visit(kind, key, element) for all elements.
-  template <typename Visit>
-  void ForEach(const Visit& visit) const {
-    Element element;
-    for (const Group& group : groups_) {
-      const ElementTable& table = group.table;
-      for (auto place = table.AtRank(0); place != table.end(); place = table.After(place)) {
-        const ElementTable::Element at = table.At(place);
-        Read(at.data, &element);
-        visit(group.kind, at.key, element);
-      }
-    }
+  using Visitor = absl::FunctionRef<void(ElementKind, const ElementKey&, const Element&)>;
+  void ForEach(Visitor visit) const;
+  // The same, but an interruption only ends the walk. It is for questions that anybody may ask, and
+  // whose answer no write rests on. A program learns of it from its PageReader.
+  void ForEachWhileReadable(Visitor visit) const {
+    (void)RunInterruptible([&] { ForEach(visit); });
   }
+  // Visits at least the elements with covers.
+  void ForEachCovered(Visitor visit) const;
+  // Like ForEach, less the blocks that both have. A shared block means the same to both.
+  static void ForEachUnshared(const Elements& a, Visitor visit_a, const Elements& b,
+                              Visitor visit_b);
 
   // The names of all elements for which is_wanted(kind, key, element) is true. Unlike places, they
   // stay valid while the elements change.
@@ -92,6 +98,8 @@ class Elements {
 
   // Whether some elements may have covers, or strays: entries whose dots the context lacks.
   bool HasCovers() const { return covered_ > 0; }
+  // All dots of these covers. It may also have dots that the context or `cover` has.
+  const CausalContext& covers() const { return covers_; }
   bool MayHaveStrays() const { return strays_; }
   void NoteStrays() { strays_ = true; }
   // No entry has an earlier hybrid time.
@@ -115,10 +123,12 @@ class Elements {
   //               cover:runs sibling_cover:runs { kind:byte bare:varint table }*
   // `sum` is that of the elements' hashes, `age` is latest - earliest. flags & 1: MayHaveStrays,
   // flags & 2: MayExpire. `covered` elements have covers, `bare` ones have nothing else.
+  // An interruption ends the bytes early. Decode then refuses them.
   void Encode(std::string* out) const;
   // Decodes into empty elements. Accepts only Encode's form. `context` is the object's.
   bool Decode(Reader* reader, const CausalContext& context);
-  // For bytes that this node has written and that are intact: does not look at single elements.
+  // For bytes that this node has written and that are intact. It looks at single elements only
+  // if some have covers.
   bool DecodeIntact(Reader* reader);
   // Like DecodeIntact, but takes only the head and the key's own expiry.
   bool DecodeExpiry(Reader* reader);
@@ -131,11 +141,42 @@ class Elements {
   // Ignores how the elements are stored.
   bool operator==(const Elements& other) const;
 
+  // --- pages (elements_pages.cc)
+  // The file of the version that these elements grew from, if that was paged.
+  PageFile* file() const { return file_.get(); }
+  bool HasShelves() const;
+  // Calls visit(const BlockList&) for the blocks of all tables. Stops at the first false.
+  bool AllBlocks(absl::FunctionRef<bool(const BlockList&)> visit) const;
+  // The next Save makes the elements pages of the file. They must have no pages yet.
+  void BeginPages(std::shared_ptr<PageFile> file);
+  // These elements have taken the place of `old`, as the newest version in their file.
+  void Succeed(const Elements& old) const;
+  //   paged := head covers:bytes { kind:byte bare:varint root [root of the order by score] }*
+  // `head` is all before the tables in Encode's form.
+  void Save(std::string* out) const;
+  bool Load(Reader* reader, std::shared_ptr<PageFile> file);
+  // Reads all pages, and leaves the file. With `all`, it shares no block with a copy afterwards.
+  void Unpage(bool all = false);
+  // For elements without pages.
+  void Reshape(BlockShape shape);
+  // Makes the pages absent. Returns false if one must stay, or if a copy may have it.
+  bool DropPages() const;
+  // The first cold page on the way to each element that the delta changes.
+  std::vector<Stretch> ColdPagesFor(const Elements& delta) const;
+  // The elements that can still be read, without pages.
+  Elements Salvaged() const;
+
  private:
+  friend class PartGiver;
+  friend class PartTaker;
+
+  // The head with `covers_`, which Encode leaves to be found again.
+  void EncodeWholeHead(std::string* out) const;
+  bool DecodeWholeHead(Reader* reader);
   void EncodeHead(std::string* out) const;
   bool DecodeHead(Reader* reader);
   // Whether the head matches the elements, and every element has EncodeElement's form.
-  bool IsSound(const CausalContext& context) const;
+  bool IsSound(const CausalContext& context, CausalContext* covers) const;
 
   struct Group {
     ElementKind kind;
@@ -146,6 +187,7 @@ class Elements {
   Group* FindGroup(ElementKind kind);
   const Group* FindGroup(ElementKind kind) const;
   void Read(std::string_view data, Element* element) const;
+  void VisitBlock(ElementKind kind, ElementBlock block, Visitor visit) const;
   void Note(Group* group, const ElementKey& key, const Element& element);
   void Forget(Group* group, const ElementKey& key, const Element& element);
   void AddGroup(Group&& group);
@@ -157,7 +199,10 @@ class Elements {
   std::vector<Group> groups_;       // by kind; none is empty
   std::shared_ptr<Scores> scores_;  // set if there is a sorted set
   uint64_t sum_ = 0;                // of the elements' hashes
+  BlockShape shape_;
   size_t covered_ = 0;
+  CausalContext covers_;
+  std::shared_ptr<PageFile> file_;
   bool strays_ = false;
   bool expires_ = false;
   uint64_t earliest_ = UINT64_MAX;

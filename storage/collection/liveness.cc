@@ -78,7 +78,7 @@ int64_t KeyExpiryOf(const Elements& elements) {
   if (!own.LeavesItToEntries()) return own.at_ms;
   int64_t latest_ms = 0;
   bool ends = true;
-  elements.ForEach([&](ElementKind, const ElementKey&, const Element& element) {
+  elements.ForEachWhileReadable([&](ElementKind, const ElementKey&, const Element& element) {
     for (const Entry& entry : element.entries) {
       ends = ends && own.EndOf(entry) != 0;
       latest_ms = std::max(latest_ms, own.EndOf(entry));
@@ -105,7 +105,7 @@ KeyType TypeOf(const Object& object, const View& view) {
   }
   if (types < 2 && !endings.any()) return last;
   uint64_t newest = string != nullptr ? string->time : 0;
-  elements.ForEach([&](ElementKind kind, const ElementKey&, const Element& element) {
+  elements.ForEachWhileReadable([&](ElementKind kind, const ElementKey&, const Element& element) {
     if (kind == ElementKind::kExpiry || element.entries.empty()) return;
     const Entry& entry = element.entries.front();
     if (endings.HasEnded(entry) || (type != KeyType::kNone && entry.time <= newest)) return;

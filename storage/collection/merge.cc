@@ -1,6 +1,7 @@
 #include "storage/collection/merge.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -12,18 +13,19 @@ CausalContext Joined(CausalContext a, const CausalContext& b) {
   return a;
 }
 
-bool Overlap(const CausalContext& a, const CausalContext& b) {
-  CausalContext rest = a;
-  rest.Subtract(b);
-  return rest != a;
+CausalContext Without(CausalContext a, const CausalContext& b) {
+  a.Subtract(b);
+  return a;
 }
+
+bool Overlap(const CausalContext& a, const CausalContext& b) { return Without(a, b) != a; }
 
 CausalContext SeenBy(const CausalContext& context, const Elements& elements) {
   CausalContext seen = Joined(context, elements.cover);
   seen.Join(elements.sibling_cover);
-  if (!elements.HasCovers() && !elements.MayHaveStrays()) return seen;
+  seen.Join(elements.covers());
+  if (!elements.MayHaveStrays()) return seen;
   elements.ForEach([&](ElementKind, const ElementKey&, const Element& element) {
-    seen.Join(element.cover);
     for (const Entry& entry : element.entries) seen.Add(entry.dot);
   });
   return seen;
@@ -61,6 +63,9 @@ bool MayEndOthers(const CausalContext& context, const Elements& mine,
                   const CausalContext& their_heard, const Elements& theirs) {
   if (mine.MayHaveStrays()) return true;
   if (!Overlap(their_heard, context)) return false;
+  // Then `theirs` is no delta, and the test would cost more than it saves.
+  constexpr size_t kManyElements = 4096;
+  if (theirs.size() > kManyElements) return true;
   CausalContext ended = their_heard;
   CausalContext put;
   theirs.ForEach([&](ElementKind, const ElementKey&, const Element& element) {
@@ -70,16 +75,33 @@ bool MayEndOthers(const CausalContext& context, const Elements& mine,
   return Overlap(ended, context);
 }
 
-// The names of the elements that only `mine` has, and that a merge may change.
-std::vector<ElementName> ChangedAlone(const Elements& mine, const CausalContext& their_heard,
-                                      const Elements& theirs) {
-  return mine.NamesOf([&](ElementKind kind, const ElementKey& key, const Element& element) {
-    const bool changes =
-        !element.cover.empty() ||
-        std::any_of(element.entries.begin(), element.entries.end(),
-                    [&](const Entry& entry) { return their_heard.Contains(entry.dot); });
-    return changes && theirs.Get(kind, key).empty();
+// The elements that a merge may change, each once: after its merge, an element has lost the cover
+// that keeps an ended entry of `theirs` away. Unless `ends_others`, it leaves out those of
+// `theirs`.
+std::vector<ElementName> NamesToMerge(const Elements& mine, const CausalContext& their_heard,
+                                      const Elements& theirs, bool ends_others, bool fills_gap) {
+  std::vector<ElementName> names;
+  const auto add = [&](ElementKind kind, const ElementKey& key, const Element&) {
+    names.push_back({kind, key.order, std::string(key.rest)});
+  };
+  const auto add_if_ended = [&](ElementKind kind, const ElementKey& key, const Element& element) {
+    const auto is_heard = [&](const Entry& entry) { return their_heard.Contains(entry.dot); };
+    if (std::ranges::any_of(element.entries, is_heard) && theirs.Get(kind, key).empty()) {
+      add(kind, key, element);
+    }
+  };
+  if (ends_others) Elements::ForEachUnshared(mine, add_if_ended, theirs, add);
+  if (!fills_gap) return names;
+  mine.ForEachCovered([&](ElementKind kind, const ElementKey& key, const Element& element) {
+    if (element.cover.empty()) return;
+    if (ends_others || theirs.Get(kind, key).empty()) add(kind, key, element);
   });
+  const auto parts = [](const ElementName& name) {
+    return std::tie(name.kind, name.order, name.rest);
+  };
+  std::ranges::sort(names, {}, parts);
+  names.erase(std::ranges::unique(names, {}, parts).begin(), names.end());
+  return names;
 }
 
 // `theirs` has fewer elements.
@@ -87,10 +109,11 @@ void MergeElements(const CausalContext& context, Elements* mine, const CausalCon
                    const Elements& theirs) {
   const CausalContext my_heard = Joined(context, mine->cover);
   const CausalContext their_heard = Joined(their_context, theirs.cover);
-  std::vector<ElementName> alone;
-  if (mine->HasCovers() || MayEndOthers(context, *mine, their_heard, theirs)) {
-    alone = ChangedAlone(*mine, their_heard, theirs);
-  }
+  const bool ends_others = MayEndOthers(context, *mine, their_heard, theirs);
+  // A replica that has missed a write keeps covers until it gets that write.
+  const bool fills_gap =
+      mine->HasCovers() && Overlap(Without(their_heard, my_heard), mine->covers());
+  const auto names = NamesToMerge(*mine, their_heard, theirs, ends_others, fills_gap);
   // A cover keeps only the dots that neither the context nor a wider cover has.
   const CausalContext known = Joined(context, their_context);
   mine->cover.Join(theirs.cover);
@@ -102,10 +125,12 @@ void MergeElements(const CausalContext& context, Elements* mine, const CausalCon
     Element merged = Merged(old.element, my_heard, other, their_heard);
     merged.cover.Subtract(known);
     merged.cover.Subtract(mine->cover);
-    mine->Set(old, merged);
+    if (merged != old.element) mine->Set(old, merged);
   };
-  for (const ElementName& name : alone) merge(name.kind, name.key(), {});
-  theirs.ForEach(merge);
+  for (const ElementName& name : names) {
+    merge(name.kind, name.key(), theirs.Get(name.kind, name.key()));
+  }
+  if (!ends_others) theirs.ForEach(merge);
   if (theirs.MayHaveStrays()) mine->NoteStrays();
 }
 
@@ -128,16 +153,18 @@ CausalContext SeenIn(const Object& object) {
 }
 
 size_t DifferentElements(const Boxed<Elements>& a, const Boxed<Elements>& b) {
-  const auto count = [](const Boxed<Elements>& from, const Boxed<Elements>& to, bool missing_only) {
-    size_t different = 0;
-    if (!from) return different;
-    from->ForEach([&](ElementKind kind, const ElementKey& key, const Element& element) {
-      const Element other = to ? to->Get(kind, key) : Element();
-      different += other.entries.empty() || !missing_only ? other.entries != element.entries : 0;
-    });
-    return different;
+  const Elements none;
+  const Elements& in_a = a ? *a : none;
+  const Elements& in_b = b ? *b : none;
+  size_t different = 0;
+  const auto see_a = [&](ElementKind kind, const ElementKey& key, const Element& element) {
+    different += in_b.Get(kind, key).entries != element.entries ? 1 : 0;
   };
-  return count(a, b, false) + count(b, a, true);
+  const auto see_b = [&](ElementKind kind, const ElementKey& key, const Element& element) {
+    different += !element.entries.empty() && in_a.Get(kind, key).empty() ? 1 : 0;
+  };
+  (void)RunInterruptible([&] { Elements::ForEachUnshared(in_a, see_a, in_b, see_b); });
+  return different;
 }
 
 bool LacksNothing(const Object& object, const Object& other) {

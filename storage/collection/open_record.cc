@@ -20,6 +20,12 @@ size_t OpenRecord::Allocated() const {
   return AllocatedBy(key) + head + object.elements->Allocated();
 }
 
+std::string EncodeWithoutElements(const Object& object) {
+  std::string head;
+  EncodeObject({.context = object.context, .siblings = object.siblings}, &head);
+  return head;
+}
+
 std::optional<OpenRecord> DecodeOpenRecord(std::string_view image) {
   const auto record = ParseRecord(image);
   Object object;
@@ -34,9 +40,7 @@ bool EncodeChange(const OpenRecord& old, const OpenRecord& next, size_t most, st
   PutFixed64(out, old.version_hash);
   PutFixed64(out, next.version_hash);
   PutFixed64(out, next.mark);
-  std::string head;
-  EncodeObject({.context = next.object.context, .siblings = next.object.siblings}, &head);
-  PutBytes(out, head);
+  PutBytes(out, EncodeWithoutElements(next.object));
   return next.object.elements->EncodeChanges(*old.object.elements, most, out);
 }
 

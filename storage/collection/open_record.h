@@ -1,6 +1,6 @@
 // OpenRecord: the record of a large collection, decoded. An engine may keep it in memory. Reading
 // or writing one element then costs the same in a collection of any size. The lmdb engine logs only
-// the change from one version to the next (docs/internals/collections.md).
+// the change from one version to the next (docs/internals/large-collections.md).
 //
 //   change := before:fixed64 after:fixed64 mark:fixed64 head:bytes elements
 //
@@ -28,11 +28,16 @@ struct OpenRecord {
   uint64_t sequence = 0;  // as in Found (storage/engine.h)
 
   RecordHead head() const { return {version_hash, db, HoldsValue(object), true}; }
-  // The record as storage/record.h describes it.
+  bool HasLostPage() const {
+    return object.elements->file() != nullptr && object.elements->file()->has_lost_page();
+  }
+  // The record as storage/record.h describes it. Not whole if its file has lost a page.
   std::string Encode() const;
   // The bytes that the allocator holds for the key and the object.
   size_t Allocated() const;
 };
+
+std::string EncodeWithoutElements(const Object& object);
 
 // Decodes an intact record. Returns nothing if it holds no collection.
 std::optional<OpenRecord> DecodeOpenRecord(std::string_view image);

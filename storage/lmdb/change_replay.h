@@ -1,5 +1,5 @@
 // ChangeReplay: applies the log's changes of large collections at a start
-// (docs/internals/collections.md).
+// (docs/internals/large-collections.md).
 //
 // A change applies only to the version that it was made from. A checkpoint that was cut short may
 // have left a later version, which a later change then leads to. Damage may have left an older one.
@@ -28,7 +28,8 @@ class ChangeReplay {
     const OpenRecord* const open = layers_->FindOpen(position);
     if (open == nullptr) return {};
     OpenRecord next = *open;
-    const bool applies = ApplyChange(logged->change, &next);
+    bool applies = false;
+    if (!RunInterruptible([&] { applies = ApplyChange(logged->change, &next); })) return {};
     if (next.version_hash == VersionAfter(logged->change)) behind_.erase(position);
     if (applies) layers_->SetOpen(position, std::move(next));
     return {};
@@ -40,11 +41,12 @@ class ChangeReplay {
 
  private:
   Result<void> Open(const Position& position) {
+    layers_->EndTurn();  // bounds the open records and their pages
     if (layers_->FindOpen(position) != nullptr) return {};
-    layers_->EndTurn();  // bounds the open records
-    const auto found = layers_->Find(position, false);
+    auto found = layers_->Find(position, true);
+    if (found && found->has_value() && (*found)->unread) found = layers_->Find(position, false);
     if (!found) return tl::unexpected(found.error());
-    if (!found->has_value() || (*found)->damaged) return {};
+    if (!found->has_value() || (*found)->damaged || (*found)->is_open) return {};
     if (auto record = DecodeOpenRecord((*found)->image))
       layers_->KeepOpen(position, *std::move(record));
     return {};

@@ -2,7 +2,9 @@
 
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 
@@ -13,6 +15,9 @@ namespace {
 constexpr uint64_t kBatchBytes = 8 << 20;
 // How often the thread checks a full disk again.
 constexpr std::chrono::seconds kRoomInterval{1};
+// How often it asks whether the file should shrink, and how long it rests after a failed copy.
+constexpr std::chrono::seconds kLookInterval{2};
+constexpr std::chrono::minutes kShrinkRetry{10};
 
 // Lowers the priority, so that threads that answer clients go first. Linux sets it per thread.
 void YieldToOthers() {
@@ -51,15 +56,10 @@ Result<void> Checkpointer::state() {
   return state_;
 }
 
-bool Checkpointer::wants_growth() {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  return wants_growth_;
-}
-
-void Checkpointer::Grown() {
+void Checkpointer::Remapped() {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    wants_growth_ = false;
+    wants_remap_ = false;
   }
   changed_.notify_all();
 }
@@ -92,7 +92,7 @@ std::optional<Segment> Checkpointer::TakeSpare() {
 
 void Checkpointer::WaitForChange(JobPhase seen, std::chrono::microseconds limit) {
   std::unique_lock<std::mutex> lock(mutex_);
-  changed_.wait_for(lock, limit, [&] { return phase_ != seen || !state_ || wants_growth_; });
+  changed_.wait_for(lock, limit, [&] { return phase_ != seen || !state_ || wants_remap_; });
 }
 
 void Checkpointer::SetPhase(JobPhase phase) {
@@ -112,11 +112,12 @@ void Checkpointer::Run() {
     const auto has_work = [this] {
       return stop_ || phase_ == JobPhase::kWriting || phase_ == JobPhase::kCleaning;
     };
-    if (!reserve_->made() || index_lacks_room_) {
-      changed_.wait_for(lock, kRoomInterval, has_work);
-    } else if (tree_->IsIndexed()) {
-      changed_.wait(lock, has_work);
-    }
+    const bool is_busy = (reserve_->made() && !tree_->IsIndexed() && !index_lacks_room_) ||
+                         (tree_->HasLoosePages() && !sweep_waits_) || tree_->IsShrinking();
+    const bool polls =
+        !reserve_->made() || !tree_->IsIndexed() || tree_->HasLoosePages() || may_be_sparse_;
+    if (!polls && !is_busy) changed_.wait(lock, has_work);
+    if (polls && !is_busy) changed_.wait_for(lock, kRoomInterval, has_work);
     if (stop_) return;
     const JobPhase phase = phase_;
     lock.unlock();
@@ -125,9 +126,9 @@ void Checkpointer::Run() {
     if (phase == JobPhase::kWriting) {
       done = WriteBuffer(&mark);
     } else if (phase == JobPhase::kCleaning) {
-      done = RemoveSegments(mark);
-    } else if (!tree_->IsIndexed() && reserve_->made()) {
-      done = IndexSome();
+      done = RemoveSegments(mark).and_then([this] { return KeepPace(); });
+    } else {
+      done = Tend();
     }
     if (done && !reserve_->made()) done = reserve_->Restore(tree_->FreeBytes());
     if (!done) return Fail(std::move(done));
@@ -155,6 +156,79 @@ Result<void> Checkpointer::IndexSome() {
   return {};
 }
 
+// The sweep waits while all loose pages are in use, or while it has no room.
+Result<size_t> Checkpointer::SweepSome() {
+  auto swept = tree_->SweepPages(*options_.files_in_use);
+  sweep_waits_ = swept == 0U;
+  may_be_sparse_ = may_be_sparse_ || !sweep_waits_;
+  return swept;
+}
+
+bool Checkpointer::WantsShrink() {
+  if (tree_->IsShrinking()) return true;
+  if (!may_be_sparse_ || Clock::now() < next_look_) return false;
+  may_be_sparse_ = false;
+  next_look_ = Clock::now() + kLookInterval;
+  return tree_->ShouldShrink(options_.least_shrink_bytes);
+}
+
+Result<bool> Checkpointer::ShrinkSome() {
+  const auto step = tree_->ShrinkSome();
+  if (!step) return tl::unexpected(step.error());
+  if (*step == Tree::ShrinkStep::kFailed) next_look_ = Clock::now() + kShrinkRetry;
+  if (*step != Tree::ShrinkStep::kNeedsRemap) return *step == Tree::ShrinkStep::kLags;
+  if (auto done = WaitForRemap(); !done) return tl::unexpected(done.error());
+  tree_->EndShrinking();
+  ++shrinks_;
+  return false;
+}
+
+Result<void> Checkpointer::Tend() {
+  if (tree_->HasLoosePages() && !(sweep_waits_ && tree_->IsShrinking())) {
+    const auto swept = SweepSome();
+    if (swept != 0U) return swept.map([](size_t) {});
+  }
+  if (!tree_->IsIndexed() && reserve_->made()) {
+    if (auto done = IndexSome(); !done) return done;
+  }
+  return WantsShrink() ? ShrinkSome().map([](bool) {}) : Result<void>();
+}
+
+Result<void> Checkpointer::KeepPace() {
+  sweep_waits_ = false;
+  may_be_sparse_ = true;
+  for (size_t left = std::exchange(written_pages_, 0); left > 0 && !sweep_waits_;) {
+    const auto swept = SweepSome();
+    if (!swept) return tl::unexpected(swept.error());
+    left -= std::min(left, *swept);
+  }
+  Result<bool> lags = WantsShrink();
+  while (lags == true) lags = ShrinkSome();
+  return lags.map([](bool) {});
+}
+
+Result<void> Checkpointer::WritePages(const CheckpointJob& job) {
+  std::vector<Tree::NewPage> pages;
+  for (const auto& [position, changes] : *job.pages) {
+    for (const PageChanges::Page& page : changes.pages) pages.push_back({position, &page});
+  }
+  written_pages_ = pages.size();
+  for (std::span<const Tree::NewPage> left(pages); !left.empty();) {
+    uint64_t bytes = 0;
+    size_t count = 0;
+    while (count < left.size() && count < options_.batch_records && bytes < kBatchBytes) {
+      bytes += left[count++].page->bytes().size();
+    }
+    auto done = WriteOne([&] {
+      return tree_->WritePages(left.first(count), job.next_page, options_.before_commit);
+    });
+    if (!done) return done;
+    left = left.subspan(count);
+    progress_ += count;
+  }
+  return {};
+}
+
 Result<void> Checkpointer::WriteBuffer(LogMark* mark) {
   std::unique_lock<std::mutex> lock(mutex_);
   CheckpointJob job = std::exchange(job_, {});
@@ -164,6 +238,7 @@ Result<void> Checkpointer::WriteBuffer(LogMark* mark) {
   // The tree must never be ahead of the log. After a power loss it would show only some of the
   // writes that the log lost.
   if (auto done = syncer_->WaitSynced(job.last_sequence); !done) return done;
+  if (auto done = WritePages(job); !done) return done;
   if (auto done = WriteAll(job); !done) return done;
   if (job.spare.has_value()) {
     if (auto done = MakeSpare(*job.spare, job.mark); !done) return done;
@@ -199,8 +274,11 @@ Result<void> Checkpointer::WriteAll(const CheckpointJob& job) {
       bytes += left[count++]->image.view().size();
     }
     const bool last = count == left.size();
-    const Tree::Batch batch{left.first(count), &job.leaves,
-                            last ? std::optional(job.mark) : std::nullopt, job.swept_flushes};
+    const Tree::Batch batch{.entries = left.first(count),
+                            .leaves = &job.leaves,
+                            .mark = last ? std::optional(job.mark) : std::nullopt,
+                            .swept_flushes = job.swept_flushes,
+                            .pages = job.pages};
     left = left.subspan(count);
     while (last && tree_->HasDueJournal()) {
       auto done = WriteOne([this] { return tree_->ApplySomeDue(options_.before_commit); });
@@ -225,27 +303,32 @@ Result<void> Checkpointer::WriteOne(const std::function<Result<Tree::BatchOutcom
     Result<void> done;
     switch (*outcome) {
       case Tree::BatchOutcome::kDone: return {};
-      case Tree::BatchOutcome::kMapFull: done = WaitForGrowth(); break;
+      case Tree::BatchOutcome::kMapFull: done = WaitForRemap(); break;
       case Tree::BatchOutcome::kDiskFull: done = WaitForRoom(); break;
     }
     if (!done) return done;
   }
 }
 
-Result<void> Checkpointer::WaitForGrowth() {
+Result<void> Checkpointer::WaitForRemap() {
   std::unique_lock<std::mutex> lock(mutex_);
-  wants_growth_ = true;
+  wants_remap_ = true;
   changed_.notify_all();
   lock.unlock();
   options_.wake();
   lock.lock();
-  changed_.wait(lock, [this] { return !wants_growth_ || stop_; });
+  changed_.wait(lock, [this] { return !wants_remap_ || stop_; });
   if (stop_) return Stopped();
   return {};
 }
 
-// Gives up the reserve first. If that was not enough, waits.
+// Gives up a copy of the tree first, and then the reserve. If that was not enough, waits.
 Result<void> Checkpointer::WaitForRoom() {
+  if (tree_->IsShrinking()) {
+    tree_->GiveUpShrinking();
+    next_look_ = Clock::now() + kShrinkRetry;
+    return {};
+  }
   if (!reserve_->full()) {
     reserve_->GiveUp();
     return {};

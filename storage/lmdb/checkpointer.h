@@ -4,9 +4,11 @@
 //
 //   idle --Start--> writing --(written)--> CleanUp --> cleaning --> idle
 //
-// While it is idle, it builds the tree's index of due times anew, if that is needed.
+// While it is idle, it tends the tree in small steps. It builds the index of due times anew,
+// deletes loose pages, and shrinks the file. Checkpoints may leave it no idle time, so each
+// clean-up also does enough of the last two to keep pace.
 //
-// While it writes, it may need the loop: the map grows only while no thread reads (wants_growth).
+// At any time it may need the loop: the map changes only while no thread reads (wants_remap).
 #pragma once
 
 #include <atomic>
@@ -37,6 +39,8 @@ struct CheckpointJob {
   LeafChanges leaves;
   std::shared_ptr<const ObjectBuffer> retired;  // no longer needed; freed first
   uint64_t swept_flushes = 0;
+  const PagesByPosition* pages = nullptr;  // the loop keeps them until the buffer is written
+  uint64_t next_page = 0;
 };
 
 struct CheckpointerOptions {
@@ -45,6 +49,8 @@ struct CheckpointerOptions {
   std::function<void()> wake;
   std::function<void()> before_commit;  // may be empty; tests die here
   size_t batch_records = 0;
+  const FilesInUse* files_in_use = nullptr;
+  uint64_t least_shrink_bytes = 0;
 };
 
 class Checkpointer {
@@ -57,34 +63,47 @@ class Checkpointer {
   enum class JobPhase : uint8_t { kIdle, kWriting, kWritten, kCleaning };
   JobPhase phase();
   Result<void> state();
-  bool wants_growth();
-  void Grown();
+  bool wants_remap() const { return wants_remap_; }
+  void Remapped();
 
   void Start(CheckpointJob job);  // kIdle -> kWriting
   // kWritten -> kCleaning. Frees the buffer unless it is still shared.
   void CleanUp(std::shared_ptr<const ObjectBuffer> buffer);
   std::optional<Segment> TakeSpare();
-  // Waits until the phase, the state or wants_growth changes, at most for `limit`.
+  // Waits until the phase, the state or wants_remap changes, at most for `limit`.
   void WaitForChange(JobPhase seen, std::chrono::microseconds limit);
 
-  // How many entries of the current buffer are in the tree.
+  // How many entries and pages of the current job are in the tree.
   uint64_t progress() const { return progress_.load(std::memory_order_relaxed); }
   // Whether the index has grown since the last call, other than by a checkpoint.
   bool TakeIndexed() {
     return indexed_.load(std::memory_order_relaxed) && indexed_.exchange(false);
   }
   uint64_t checkpoints() const { return checkpoints_.load(std::memory_order_relaxed); }
+  uint64_t shrinks() const { return shrinks_.load(std::memory_order_relaxed); }
 
  private:
+  using Clock = std::chrono::steady_clock;
+
   void Run();
   void Fail(Result<void> failure);
   Result<void> IndexSome();
+  // Returns how many pages it has deleted.
+  Result<size_t> SweepSome();
+  // Whether the copy is under way, or should begin.
+  bool WantsShrink();
+  // Returns whether the copy still lacks some of the latest writes.
+  Result<bool> ShrinkSome();
+  // One step of the idle work.
+  Result<void> Tend();
+  Result<void> KeepPace();
+  Result<void> WritePages(const CheckpointJob& job);
   Result<void> WriteBuffer(LogMark* mark);
   Result<void> MakeSpare(const SegmentPlan& plan, const LogMark& mark);
   Result<void> WriteAll(const CheckpointJob& job);
   Result<void> WriteOne(const std::function<Result<Tree::BatchOutcome>()>& write);
   Result<void> RemoveSegments(const LogMark& mark);
-  Result<void> WaitForGrowth();
+  Result<void> WaitForRemap();
   Result<void> WaitForRoom();
   void SetPhase(JobPhase phase);
 
@@ -95,7 +114,15 @@ class Checkpointer {
   std::atomic<uint64_t> progress_{0};
   std::atomic<uint64_t> checkpoints_{0};
   std::atomic<bool> indexed_{false};
-  bool index_lacks_room_ = false;  // for the thread alone
+  std::atomic<uint64_t> shrinks_{0};
+  std::atomic<bool> wants_remap_{false};  // changes under the lock
+
+  // For the thread alone.
+  bool index_lacks_room_ = false;
+  bool sweep_waits_ = false;
+  size_t written_pages_ = 0;     // by the last checkpoint
+  bool may_be_sparse_ = false;   // the tree has changed since ShouldShrink
+  Clock::time_point next_look_;  // for ShouldShrink
 
   std::mutex mutex_;  // guards all below
   std::condition_variable changed_;
@@ -103,7 +130,6 @@ class Checkpointer {
   CheckpointJob job_;
   std::shared_ptr<const ObjectBuffer> retired_;
   std::optional<Segment> spare_;
-  bool wants_growth_ = false;
   bool stop_ = false;
   Result<void> state_;
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/prefetch.h"
+#include "storage/collection/paged_record.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -24,6 +25,7 @@ Result<void> Layers::Load(Tree* tree) {
   const auto records = tree_->CountRecords();
   if (!records) return tl::unexpected(records.error());
   records_ = *records;
+  next_page_ = tree_->next_page();
   began_indexed_ = tree_->IsIndexed();
   CountIndexed();
   return {};
@@ -36,6 +38,11 @@ const ObjectBuffer::Entry* Layers::FindBuffered(const Position& position,
   return entry == nullptr && settled != nullptr ? settled->Find(position) : entry;
 }
 
+uint64_t Layers::SequenceOf(const Position& position) const {
+  const ObjectBuffer::Entry* const entry = FindBuffered(position, settled_.get());
+  return entry != nullptr ? entry->sequence : 0;
+}
+
 // Every read and write passes here, so all but its rare ways are inlined.
 [[gnu::flatten]] Result<std::optional<Found>> Layers::Locate(const Position& position,
                                                              Source source, bool peek) {
@@ -44,7 +51,7 @@ const ObjectBuffer::Entry* Layers::FindBuffered(const Position& position,
   leaves_.Prefetch(position);
   if (const OpenRecord* const open = FindAhead(position)) {
     memo_ = Memo{position, open->head()};
-    return Found{open_.ImageOf(position), open->sequence};
+    return ShowOpen(position, peek);
   }
   if (const ObjectBuffer::Entry* const entry = FindBuffered(position, settled)) {
     const std::string_view image = entry->image.view();
@@ -82,6 +89,31 @@ Result<std::optional<Found>> Layers::LocateStored(const Position& position, bool
   if (!stored->has_value()) return std::nullopt;
   if (!damaged) recent_.Add(position, image);
   return Found{image, 0, damaged};
+}
+
+Result<std::optional<Found>> Layers::ShowOpen(const Position& position, bool peek) {
+  const uint64_t sequence = open_.Peek(position)->sequence;
+  if (peek) return Found{.image = {}, .sequence = sequence, .is_open = true};
+  const std::string_view image = open_.ImageOf(position);
+  if (image.empty()) return Error(ErrorCode::kIo, "a page of the collection cannot be read");
+  return Found{image, sequence};
+}
+
+bool Layers::OpenPagedImage(const Position& position, std::string_view image,
+                            uint64_t sequence) const {
+  if (open_.Peek(position) != nullptr) return RecordIntact(image);
+  auto record = OpenPaged(open_.pages(), position, image);
+  if (!record) return false;
+  record->sequence = sequence;
+  open_.Set(position, *std::move(record), false);
+  return true;
+}
+
+Result<std::optional<Found>> Layers::FindPaged(const Position& position, bool peek) {
+  auto found = Locate(position, Source::kCopies);
+  if (!found || !*found) return found;
+  (*found)->damaged = !OpenPagedImage(position, (*found)->image, (*found)->sequence);
+  return (*found)->damaged ? found : ShowOpen(position, peek);
 }
 
 // One pass for each place in memory that a look-up visits, so that the cache misses overlap.
@@ -203,7 +235,7 @@ void Layers::SetOpen(const Position& position, OpenRecord&& record) {
 }
 
 void Layers::EndTurn() {
-  if (!open_.empty()) open_.EndTurn(active_.get());
+  open_.EndTurn(active_.get());
   memo_.reset();
   tree_->EndTurn();
   recent_.EndTurn();
@@ -217,7 +249,9 @@ void Layers::Limit(const CacheLimits& limits) {
 }
 
 std::shared_ptr<const ObjectBuffer> Layers::Freeze() {
-  open_.SaveAll(active_.get());
+  const uint64_t first_page = next_page_;
+  frozen_pages_ = open_.SaveAll(active_.get(), &next_page_);
+  frozen_page_count_ = next_page_ - first_page;
   frozen_ = std::exchange(active_, std::make_shared<ObjectBuffer>());
   frozen_due_ = std::exchange(active_due_, {});
   memo_.reset();
@@ -227,6 +261,7 @@ std::shared_ptr<const ObjectBuffer> Layers::Freeze() {
 std::shared_ptr<const ObjectBuffer> Layers::Settle(bool keep) {
   if (keep) settled_ = frozen_;
   frozen_due_ = {};
+  open_.Settle(std::exchange(frozen_pages_, {}));
   memo_.reset();
   return std::exchange(frozen_, nullptr);
 }
@@ -273,7 +308,10 @@ Result<void> Layers::ScanImages(const Position& first, const Position& last,
 Result<void> Layers::Scan(const Position& first, const Position& last,
                           const StorageEngine::Visitor& visit, const DiskReads* disk) const {
   return ScanImages(first, last, [&](const Position& position, std::string_view image) {
-    ScannedRecord record(FindAhead(position) != nullptr ? "" : image, open_.Peek(position), disk);
+    const bool is_only_open =
+        FindAhead(position) != nullptr ||
+        (IsPaged(image) && OpenPagedImage(position, image, SequenceOf(position)));
+    ScannedRecord record(is_only_open ? "" : image, open_.Peek(position), disk);
     return visit(position, record);
   });
 }

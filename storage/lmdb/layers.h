@@ -26,13 +26,19 @@ namespace cartwheel {
 
 class Layers {
  public:
-  Layers(uint64_t open_bytes, size_t recent_bytes) : open_(open_bytes), recent_(recent_bytes) {}
+  Layers(uint64_t open_bytes, size_t recent_bytes, PageSource* pages, BlockShape shape)
+      : open_(open_bytes, pages, shape), recent_(recent_bytes) {}
   // Reads the sums and counts of the tree. Call it first.
   Result<void> Load(Tree* tree);
 
-  // With `peek`, reads only the head of a large image in the tree.
+  // With `peek`, reads only the head of a large image in the tree, and encodes no open record. It
+  // opens a paged record, so it shows no image of that form unless it is damaged. Nor does Scan.
   Result<std::optional<Found>> Find(const Position& position, bool peek) {
-    return Locate(position, Source::kCopies, peek);
+    auto found = Locate(position, Source::kCopies, peek);
+    if (found && *found && IsPaged((*found)->image)) [[unlikely]] {
+      return FindPaged(position, peek);
+    }
+    return found;
   }
   // These are those of StorageEngine.
   void LookAhead(std::span<const Position> positions) const;
@@ -81,6 +87,13 @@ class Layers {
 
   const ObjectBuffer& active() const { return *active_; }
   const std::shared_ptr<const ObjectBuffer>& frozen() const { return frozen_; }
+  const PagesByPosition& frozen_pages() const { return frozen_pages_; }
+  // How many entries and pages the checkpoint must write.
+  size_t frozen_count() const { return frozen_->size() + frozen_page_count_; }
+  uint64_t next_page() const { return next_page_; }
+  // OpenRecords::UnsavedOverflow.
+  uint64_t unsaved_bytes() const { return open_.UnsavedOverflow(); }
+  const std::shared_ptr<PageCache>& page_cache() const { return open_.pages(); }
   uint64_t active_index_bytes() const { return active_due_.held(); }
   LeafTable* leaves() { return &leaves_; }
   const LeafTable& leaves() const { return leaves_; }
@@ -111,15 +124,23 @@ class Layers {
   Result<void> ScanImages(const Position& first, const Position& last, const Visit& visit) const;
   const ObjectBuffer::Entry* FindBuffered(const Position& position,
                                           const ObjectBuffer* settled) const;
+  uint64_t SequenceOf(const Position& position) const;
   // Without kCopies, Locate skips the settled buffer and the recent reads, which repeat the tree.
   enum class Source : uint8_t { kCopies, kTree };
   // Finds the newest image. Fills memo_, so that a following write does not search again. After a
   // peek at a large image in the tree, memo_ stays empty unless the image has an outline.
   Result<std::optional<Found>> Locate(const Position& position, Source source, bool peek = false);
   [[gnu::noinline]] Result<std::optional<Found>> LocateStored(const Position& position, bool peek);
+  [[gnu::noinline]] Result<std::optional<Found>> FindPaged(const Position& position, bool peek);
+  [[gnu::noinline]] Result<std::optional<Found>> ShowOpen(const Position& position, bool peek);
+  // Opens the paged record, unless it is open. Returns false if the image is damaged.
+  bool OpenPagedImage(const Position& position, std::string_view image, uint64_t sequence) const;
 
   Tree* tree_ = nullptr;
-  OpenRecords open_;
+  mutable OpenRecords open_;  // a scan opens paged records
+  PagesByPosition frozen_pages_;
+  size_t frozen_page_count_ = 0;
+  uint64_t next_page_ = 1;
   std::shared_ptr<ObjectBuffer> active_ = std::make_shared<ObjectBuffer>();
   std::shared_ptr<const ObjectBuffer> frozen_;   // a checkpoint writes it
   std::shared_ptr<const ObjectBuffer> settled_;  // already in the tree, but faster to search

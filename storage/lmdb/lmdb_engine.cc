@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "storage/collection/paged_record.h"
 #include "storage/lmdb/log/logged_changes.h"
 #include "storage/lmdb/tree/paced_writes.h"
 #include "storage/record.h"
@@ -18,6 +19,8 @@ constexpr std::chrono::microseconds kLongestDelay{50'000};
 // During a checkpoint the next buffer takes this many bytes of large images. From half of that on,
 // their writers wait for the checkpoint. At the bound the whole loop waits.
 constexpr uint64_t kMostLargeBytes = uint64_t{3} << 30;
+// A larger change of a paged record goes to the log as a whole image, in parts.
+constexpr size_t kMostChangeBytes = 16 << 20;
 // The log and the buffers grow only on a disk with this much room. So a checkpoint still fits.
 constexpr uint64_t kRoomyBytes = 1 << 30;
 // How often the log tries again on a full disk.
@@ -81,7 +84,7 @@ bool LmdbEngine::Fetch(std::string_view bytes) const {
 bool LmdbEngine::Prepare(const Position& position) {
   if (FindOpen(position) != nullptr) return true;
   const auto found = Peek(position);
-  if (!found || !found->has_value() || (*found)->damaged) return true;
+  if (!found || !found->has_value() || (*found)->damaged || (*found)->is_open) return true;
   const std::string_view image = (*found)->image;
   if (RecordDraft* const draft = DraftOf(image)) {
     draft->Fill(options_.part_bytes);
@@ -92,7 +95,7 @@ bool LmdbEngine::Prepare(const Position& position) {
 
 uint64_t LmdbEngine::ReadAhead(std::vector<Stretch>&& stretches, ReadFor purpose) {
   std::erase_if(stretches, [this](const Stretch& stretch) {
-    return stretch.first == stretch.last && layers_.IsBuffered(stretch.first);
+    return stretch.first == stretch.last && stretch.page == 0 && layers_.IsBuffered(stretch.first);
   });
   return stretches.empty() ? 0 : readers_->Begin(stretches, purpose);
 }
@@ -139,20 +142,48 @@ uint64_t LmdbEngine::Put(const Position& position, std::string_view image) {
   return Write(position, image);
 }
 
+bool LmdbEngine::MayPage(const Position& position, OpenRecord* record) {
+  if (!allows_pages_ || FileOf(*record) != nullptr) return true;
+  // On a full disk the new form would not fit beside the old one.
+  const size_t least_bytes = Full() ? SIZE_MAX : options_.pages_from_bytes;
+  return PageIfLarge(layers_.page_cache(), position, least_bytes, record);
+}
+
+void LmdbEngine::SetOpen(const Position& position, OpenRecord&& record) {
+  if (layers_.AllFrozen()) active_since_ = Clock::now();
+  const uint64_t before = layers_.unsaved_bytes();
+  layers_.SetOpen(position, std::move(record));
+  turn_bytes_ += std::max(layers_.unsaved_bytes(), before) - before;
+}
+
+// A record changes its form without a write in the log. After a crash it has its old form again.
+void LmdbEngine::KeepOpen(const Position& position, OpenRecord&& record) {
+  OpenRecord paged = record;
+  layers_.KeepOpen(position, std::move(record));
+  if (MayPage(position, &paged) && FileOf(paged) != nullptr) SetOpen(position, std::move(paged));
+}
+
 std::optional<uint64_t> LmdbEngine::PutOpen(const Position& position, OpenRecord&& record) {
   const OpenRecord* const old = layers_.FindOpen(position);
-  const size_t most = std::min(ByteSize(record.object), options_.part_bytes);
-  if (!old || !EncodeLoggedChange(position, *old, record, most, &change_)) return std::nullopt;
+  if (old == nullptr || FileOf(*old) != FileOf(record)) return std::nullopt;
+  // The whole image of a paged record would need all its pages.
+  const size_t most = std::min(ByteSize(record.object),
+                               FileOf(record) != nullptr ? kMostChangeBytes : options_.part_bytes);
+  bool fits = false;
+  const auto encode = [&] { fits = EncodeLoggedChange(position, *old, record, most, &change_); };
+  if (!RunInterruptible(encode) || !fits || !MayPage(position, &record)) return std::nullopt;
   turn_bytes_ += kLogHeadBytes + change_.size();
   auto sequence = large_->HoldChange(position, change_);
   if (!sequence) sequence = large_->SequenceOf(log_->Append(kChangePosition, change_));
+  if (change_.capacity() > options_.part_bytes) std::string().swap(change_);
   record.sequence = *sequence;
-  if (layers_.AllFrozen()) active_since_ = Clock::now();
-  layers_.SetOpen(position, std::move(record));
+  SetOpen(position, std::move(record));
   return sequence;
 }
 
 uint64_t LmdbEngine::Drop(const Position& position) {
+  const OpenRecord* const open = layers_.FindOpen(position);
+  if (open != nullptr && open->HasLostPage()) run_notes_.NoteDroppedDamaged();
   layers_.ForgetLastFind();
   return Write(position, {});
 }
@@ -260,7 +291,8 @@ bool LmdbEngine::WantsFreeze() const {
   // All parts of an image must lie behind the same checkpoint.
   if (!HasNews() || !large_->empty()) return false;
   // Leave an eighth of the buffer for the turn that reaches the bound.
-  const uint64_t held = layers_.active().held_soon() + layers_.active_index_bytes();
+  const uint64_t held =
+      UnsavedBytes() + layers_.active().large_bytes() + layers_.active_index_bytes();
   return held >= limits_.buffer_bytes - limits_.buffer_bytes / 8 || log_->IsUsedUp() ||
          Clock::now() - active_since_ >= options_.checkpoint_interval;
 }
@@ -290,13 +322,15 @@ void LmdbEngine::StartCheckpoint(const LogMark& mark, bool with_spare) {
                         with_spare ? std::optional(log_->PlanSpare()) : std::nullopt,
                         {std::exchange(recounted_, {}), layers_.leaves()->FineSlots()},
                         std::move(retired),
-                        frozen_flushes_});
+                        frozen_flushes_,
+                        &layers_.frozen_pages(),
+                        layers_.next_page()});
 }
 
 // Bounds the buffers: writes come no faster than the checkpoint makes room for them. Each turn
 // waits for its share, so that no single turn waits for the whole checkpoint.
 Result<void> LmdbEngine::Pace() {
-  const uint64_t held = layers_.active().held_soon() - layers_.active().large_bytes();
+  const uint64_t held = UnsavedBytes();
   const uint64_t log_bytes = log_->segment_offset() - large_->logged_bytes();
   // On a full disk the checkpoint stands still, and only tombstones and drops come.
   if (Full()) return {};
@@ -313,21 +347,22 @@ Result<void> LmdbEngine::Pace() {
   const ObjectBuffer* const frozen = layers_.frozen().get();
   if (frozen == nullptr || frozen->empty() || turn_bytes_ == 0) return {};
   const auto delay = DelayFor(
-      static_cast<double>(checkpointer_->progress()) / static_cast<double>(frozen->size()),
+      static_cast<double>(checkpointer_->progress()) / static_cast<double>(layers_.frozen_count()),
       static_cast<double>(turn_bytes_) / static_cast<double>(room), frozen_since_, last_flush_);
   if (delay.count() <= 0) return {};
   checkpointer_->WaitForChange(Checkpointer::JobPhase::kWriting, delay);
   return ServeCheckpointer();
 }
 
-// Does two things for the checkpoint thread: grows the map, and starts the clean-up once reads see
-// the frozen buffer in the tree. Between turns only.
+// Does two things for the checkpoint thread: changes the map, and starts the clean-up once reads
+// see the frozen buffer in the tree. Between turns only.
 Result<void> LmdbEngine::ServeCheckpointer() {
-  if (!checkpoints_now()) return {};
+  const bool remaps = checkpointer_->wants_remap();
+  if (!checkpoints_now() && !remaps) return {};
   tree_->EndTurn();
-  if (checkpointer_->wants_growth()) {
-    if (auto done = tree_->Grow(); !done) return done;
-    checkpointer_->Grown();
+  if (remaps) {
+    if (auto done = tree_->Remap(); !done) return done;
+    checkpointer_->Remapped();
   }
   switch (checkpointer_->phase()) {
     case Checkpointer::JobPhase::kWritten:
@@ -369,7 +404,8 @@ bool LmdbEngine::TakesNothing() const {
   const uint64_t buffer_bytes = std::max(limits_.buffer_bytes, options_.buffer_bytes);
   return log_->full() ||
          (reserve_->full() &&
-          layers_.active().held() - layers_.active().large_bytes() >= 2 * buffer_bytes);
+          layers_.active().held() - layers_.active().large_bytes() + layers_.unsaved_bytes() >=
+              2 * buffer_bytes);
 }
 
 Sequences LmdbEngine::sequences() const {
@@ -395,6 +431,7 @@ EngineStats LmdbEngine::stats() const {
   stats.records = layers_.records();
   stats.memory_bytes = layers_.memory_bytes();
   stats.disk_bytes = tree_->disk_bytes() + log_->allocated_bytes() + reserve_->bytes();
+  stats.shrinks = checkpointer_->shrinks();
   stats.checkpoints = checkpointer_->checkpoints();
   stats.log_bytes_written = log_->bytes_written();
   stats.syncs = syncer_->syncs();

@@ -36,17 +36,20 @@ namespace cartwheel {
 struct LmdbOptions {
   std::string dir;  // made when missing (its parent must exist); locked while the engine lives
   FsyncPolicy fsync = FsyncPolicy::kEverySecond;
-  bool recover = false;                // skip damaged records instead of refusing
-  std::function<void()> wake = [] {};  // from helper threads
-  uint64_t buffer_bytes = 32 << 20;    // really held, each of two buffers
-  uint64_t buffer_growth = 2;          // on a roomy disk a buffer takes so many times that size
-  size_t recent_bytes = 64 << 20;      // of records that were read from the tree
-  uint64_t open_bytes = 128 << 20;     // of open records, besides the largest
-  uint64_t max_cache_bytes = 0;        // lowers those limits until all fit; 0: no bound
-  size_t opens_from_bytes = 4096;      // smaller collections stay records
-  uint64_t segment_bytes = 32 << 20;   // preallocated; there are at least two
-  uint64_t segment_growth = 4;         // a segment may grow to so many times that size
-  uint64_t reserve_bytes = 64 << 20;   // kept free for a full disk
+  bool recover = false;                    // skip damaged records instead of refusing
+  std::function<void()> wake = [] {};      // from helper threads
+  uint64_t buffer_bytes = 32 << 20;        // really held, each of two buffers
+  uint64_t buffer_growth = 2;              // on a roomy disk a buffer takes so many times that size
+  size_t recent_bytes = 64 << 20;          // of records that were read from the tree
+  uint64_t open_bytes = 128 << 20;         // of open records and their pages
+  uint64_t max_cache_bytes = 0;            // lowers those limits until all fit; 0: no bound
+  size_t opens_from_bytes = 4096;          // smaller collections stay records
+  size_t pages_from_bytes = 32 << 10;      // smaller collections stay in their key's record
+  uint64_t least_shrink_bytes = 64 << 20;  // that a compact copy of the tree must gain
+  BlockShape block_shape;
+  uint64_t segment_bytes = 32 << 20;  // preallocated; there are at least two
+  uint64_t segment_growth = 4;        // a segment may grow to so many times that size
+  uint64_t reserve_bytes = 64 << 20;  // kept free for a full disk
   std::chrono::milliseconds checkpoint_interval{60'000};  // a buffer's maximum age
   size_t checkpoint_records = 4096;                       // in one transaction
   size_t part_bytes = 4 << 20;            // larger images go to the log in such parts, one a turn
@@ -60,7 +63,7 @@ struct LmdbOptions {
 // roomy disk.
 uint64_t BufferBytesOf(const LmdbOptions& options);
 
-class LmdbEngine final : public StorageEngine, public DiskReads {
+class LmdbEngine final : public StorageEngine, public DiskReads, private PageSource {
  public:
   static Result<std::unique_ptr<LmdbEngine>> Open(LmdbOptions options);
   // Closes the engine. If a failure matters, call Close instead.
@@ -93,13 +96,13 @@ class LmdbEngine final : public StorageEngine, public DiskReads {
   uint64_t PutLarge(const Position& position, RecordDraft&& draft) override;
   uint64_t Put(const Position& position, std::string_view image) override;
   bool KeepsOpen(size_t bytes) const override { return bytes >= options_.opens_from_bytes; }
-  void KeepOpen(const Position& position, OpenRecord&& record) override {
-    layers_.KeepOpen(position, std::move(record));
-  }
+  void KeepOpen(const Position& position, OpenRecord&& record) override;
   const OpenRecord* FindOpen(const Position& position) override {
     return layers_.FindOpen(position);
   }
   std::optional<uint64_t> PutOpen(const Position& position, OpenRecord&& record) override;
+  PageCache* page_cache() override { return layers_.page_cache().get(); }
+  void AllowPages() override { allows_pages_ = true; }
   uint64_t Drop(const Position& position) override;
   Result<void> Flush() override;
   Sequences sequences() const override;
@@ -144,7 +147,30 @@ class LmdbEngine final : public StorageEngine, public DiskReads {
   using Clock = std::chrono::steady_clock;
 
   explicit LmdbEngine(LmdbOptions options)
-      : options_(std::move(options)), layers_(limits_.open_bytes, limits_.recent_bytes) {}
+      : options_(std::move(options)),
+        layers_(limits_.open_bytes, limits_.recent_bytes, this, options_.block_shape) {}
+
+  std::optional<std::string_view> ReadPage(const Position& position, uint64_t page) override {
+    return tree_->ReadPage(position, page);
+  }
+  bool IsPageCold(const Position& position, uint64_t page) override {
+    return tree_->IsPageCold(position, page);
+  }
+  bool CheckPages(const Position& position, uint64_t* page, uint64_t end) override {
+    return tree_->CheckPages(position, page, end);
+  }
+  void NoteFile(const Position& position, uint64_t first, bool is_in_use) override {
+    files_in_use_.Note(position, first, is_in_use);
+  }
+  DiskReads& disk() override { return *this; }
+  // Gives a large record its file, if that is allowed. Returns false if a page is lost.
+  bool MayPage(const Position& position, OpenRecord* record);
+  void SetOpen(const Position& position, OpenRecord&& record);
+  // The memory that the next checkpoint will free, without large images.
+  uint64_t UnsavedBytes() const {
+    return layers_.active().held_soon() - layers_.active().large_bytes() + layers_.unsaved_bytes();
+  }
+
   CacheLimits LimitsNow() const;
   Result<void> Start();
   Result<void> StartThreads();
@@ -193,6 +219,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads {
   uint64_t sync_soon_ = 0;            // a large write that must be synced once it is written
   size_t unsynced_parts_ = 0;    // bytes of large writes since the last sync that they asked for
   uint64_t parts_wait_for_ = 0;  // the log's sequence of that sync
+  FilesInUse files_in_use_;
   Layers layers_;
   bool cleaning_ = false;         // old segments are being removed
   std::set<Position> recounted_;  // the next checkpoint recounts these leaves
@@ -203,7 +230,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads {
   uint64_t swept_flushes_ = 0;
   uint64_t frozen_flushes_ = 0;    // swept_flushes_ at the last checkpoint
   std::optional<LogMark> rolled_;  // after a roll of the log: the next checkpoint's mark
-  uint64_t turn_bytes_ = 0;        // of log since the last Flush
+  uint64_t turn_bytes_ = 0;        // of log and of unsaved pages, since the last Flush
   Clock::time_point active_since_;
   Clock::time_point frozen_since_;
   Clock::time_point last_flush_;
@@ -213,6 +240,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads {
                       options_.dir,
                       {.synced = options_.fsync == FsyncPolicy::kAlways, .boot = options_.boot}};
   Result<void> state_;  // our first failure
+  bool allows_pages_ = false;
   bool closed_ = false;
 
   // Declared last, so that their threads end before the members that they use.

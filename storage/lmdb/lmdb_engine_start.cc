@@ -108,8 +108,13 @@ Result<void> LmdbEngine::Replay(const LogMark& mark) {
 // damage is gone.
 Result<void> LmdbEngine::StartThreads() {
   syncer_ = std::make_unique<LogSyncer>(options_.fsync, base_, options_.wake);
-  CheckpointerOptions checkpointer{options_.files, options_.dir, options_.wake,
-                                   options_.before_commit, options_.checkpoint_records};
+  CheckpointerOptions checkpointer{options_.files,
+                                   options_.dir,
+                                   options_.wake,
+                                   options_.before_commit,
+                                   options_.checkpoint_records,
+                                   &files_in_use_,
+                                   options_.least_shrink_bytes};
   checkpointer_ = std::make_unique<Checkpointer>(std::move(checkpointer), tree_.get(),
                                                  syncer_.get(), reserve_.get());
   readers_ = std::make_unique<Readers>(tree_.get(), options_.wake);
@@ -129,6 +134,7 @@ Result<void> LmdbEngine::Close() {
   if (done) done = CheckpointAll();
   readers_.reset();
   checkpointer_.reset();
+  layers_.page_cache()->Close();
   syncer_.reset();
   tree_.reset();
   if (done) done = run_notes_.NoteClosed();

@@ -150,7 +150,7 @@ std::string_view RecordPacker::ImageOf(const HeldRecord& record, std::string* bu
   head.key = packed.Bytes();
 
   buffer->clear();
-  BeginRecord(head, false, buffer);
+  BeginRecord(head, 0, buffer);
   buffer->push_back(1);
   PutFixed64(buffer, nodes_[node >> kRecordFlagBits]);
   PutFixed64(buffer, birth);

@@ -62,6 +62,7 @@ std::optional<uint64_t> MemoryEngine::PutOpen(const Position& position, OpenReco
 }
 
 Result<void> MemoryEngine::Flush() {
+  remains_.FreeSome();
   encoded_.clear();
   if (unpacked_.size() > kSpareBuffers) unpacked_.resize(kSpareBuffers);
   unpacked_used_ = 0;
@@ -89,6 +90,9 @@ DueTimes MemoryEngine::Retire(const Position& position, const HeldRecord& record
   const size_t held = record.held();
   const bool frees_much =
       open != nullptr ? held >= shared + Bytes::kLarge : image.size() >= Bytes::kLarge;
+  // Under a bound the memory must be free at once.
+  if (open != nullptr && shared == 0 && options_.max_bytes == 0)
+    remains_.Add(*open->object.elements);
   if (frees_much && IsLazy(position, old, next)) ++lazily_freed_;
   // The image has ended with its record, so its buffer is free.
   if (!known.empty()) --unpacked_used_;

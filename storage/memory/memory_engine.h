@@ -12,6 +12,7 @@
 #include <string_view>
 #include <utility>
 
+#include "storage/collection/block_remains.h"
 #include "storage/due_index.h"
 #include "storage/engine.h"
 #include "storage/expiry_counts.h"
@@ -122,6 +123,7 @@ class MemoryEngine final : public StorageEngine, public Eviction {
   size_t unpacked_used_ = 0;
   std::map<Position, Bytes> encoded_;  // open records that Get returned in this turn
   std::optional<Position> victim_;     // the last one that NextVictim named
+  BlockRemains remains_;
   LazyFree lazy_;
   uint64_t lazily_freed_ = 0;
   uint64_t applied_ = 0;

@@ -10,7 +10,7 @@ void ReadOp::Begin(const Position& position, uint8_t needed, uint8_t of_replicas
   needed_ = needed;
   of_replicas_ = of_replicas;
   evicts_ = evicts;
-  behind_count_ = false;
+  behind_count_ = is_spoiled_ = false;
   replied_.clear();
   ClearMerged();
 }
@@ -40,11 +40,13 @@ void ReadOp::Add(const Replied& replied, Object&& object) {
     merged_hash_ = hash;
     return;
   }
-  MergeInto(&merged_, std::move(object));
+  is_spoiled_ = is_spoiled_ || !TryMergeInto(&merged_, std::move(object));
+  if (is_spoiled_) return ClearMerged();
   merged_hash_ = VersionHash(position_, merged_);
 }
 
 uint8_t ReadOp::answered() const {
+  if (is_spoiled_) return 0;
   uint8_t all = 0;
   uint8_t with_version = 0;
   // If any key may be evicted, a miss needs no proof.

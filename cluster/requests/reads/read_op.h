@@ -66,6 +66,7 @@ class ReadOp {
   uint8_t of_replicas_ = 1;
   Evicts evicts_ = Evicts::kNothing;
   bool behind_count_ = false;
+  bool is_spoiled_ = false;  // a lost page has broken the merge, so the read fails
   Object merged_;
   uint64_t merged_hash_ = 0;
   absl::InlinedVector<Replied, 3> replied_;

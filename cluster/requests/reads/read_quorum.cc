@@ -226,8 +226,12 @@ ReadProgress ReadQuorum::OnResponse(const NodeStep& step, Operation* op, NodeId 
     case ReadStatus::kNothing: AddReply(step, op, from, response.behind, 0, Object()); break;
     case ReadStatus::kFailed: op->MarkFailed(from); break;
     case ReadStatus::kObject: {
+      if (!context_->pulls.Ready(step, from, op->Ref(), response.object, Pulls::Purpose::kRead)) {
+        operations_->AllowTransfer(op, Pulls::SizeOf(response.object));
+        return ReadProgress::kWaits;
+      }
       Object object;
-      if (!DecodeObject(response.object, &object, step.source)) {
+      if (!context_->pulls.Decode(step, response.object, &object)) {
         ++context_->counters.messages_bad;
         op->MarkFailed(from);
         break;

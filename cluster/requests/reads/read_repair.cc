@@ -29,7 +29,7 @@ void ReadRepair::Repair(const NodeStep& step, Operation* op) {
       (void)context_->local_writes.Merge(op->Ref(), Object(op->read.merged()), step.now);
       continue;
     }
-    if (object.empty()) EncodeObject(op->read.merged(), &object);
+    if (object.empty()) context_->offers.Encode(op->Ref(), op->read.merged(), step.now, &object);
     step.RequestWith(replied.node,
                      MergeRequest{.request = 0,
                                   .epoch = context_->epoch(),

@@ -60,13 +60,14 @@ ReadProgress Confirmation::OnResponse(const NodeStep& step, Operation* op, NodeI
                                       const ConfirmResponse& response) {
   if (op->stage != Stage::kReading || !op->is_round()) return ReadProgress::kWaits;
   if (op->read.HasReplied(from) || op->FindAsked(from) == nullptr) return ReadProgress::kWaits;
+  if (!HasPulled(step, op, from, response.objects)) return ReadProgress::kWaits;
   Round& round = *op->round;
   const bool is_replica = context_->Replicates(op->slot(), from);
   op->placement = std::max(op->placement, response.placement);
   if (round.slot_sum != response.slot_sum || !is_replica) round.slot_sum.reset();
   round.Deny(response.denied);
   if (response.failed || round.HasNamesBefore(step.now.mono_us - response.denied_for_us) ||
-      !MergeObjects(step, op, response.objects)) {
+      !MergeObjects(step, op, from, response.objects)) {
     op->MarkFailed(from);
     return Check(step, op);
   }
@@ -77,16 +78,52 @@ ReadProgress Confirmation::OnResponse(const NodeStep& step, Operation* op, NodeI
   return Check(step, op);
 }
 
+bool Confirmation::HasPulled(const NodeStep& step, Operation* op, NodeId from,
+                             std::string_view objects) {
+  Round& round = *op->round;
+  for (Reader in(objects); in.ok() && !in.done();) {
+    const uint64_t index = in.Varint();
+    const std::string_view bytes = in.Bytes();
+    if (index >= round.places.size()) break;
+    const Key& name = round.workspace.entries()[index].key;
+    const KeyRef key{round.places[index], name.db, name.bytes, op->hint_for};
+    if (context_->pulls.Ready(step, from, key, bytes, Pulls::Purpose::kMerge)) continue;
+    operations_->AllowTransfer(op, Pulls::SizeOf(bytes));
+    if (op->transfer_us > 0) answers_->SayUnderWay(step, round, Pulls::SizeOf(bytes));
+    return false;
+  }
+  return true;
+}
+
+// A small collection goes whole with the round's next write instead (Round::SendsAll).
+void Confirmation::RepairIfLarge(const NodeStep& step, const KeyRef& key, NodeId peer) {
+  const size_t bytes = context_->replica.OpenBytes(key.position);
+  if (key.hint_for != 0 || !context_->Replicates(key.position.slot, peer)) return;
+  if (!context_->offers.BeginsRepair(key.position, peer, bytes, step.now)) return;
+  std::string_view object;
+  const auto head = context_->offers.Encoded(key, step.now, &object);
+  if (!head) return;
+  ++context_->counters.read_repairs;
+  const MergeRequest request{.epoch = context_->epoch(),
+                             .stamp = context_->StampOf(step.now),
+                             .db = key.db,
+                             .key = key.bytes,
+                             .object = object,
+                             .slot = key.position.slot};
+  step.Request(peer, request, head->sequence);
+}
+
 // Merges the newer versions of another replica into this node's copy. The programs run on the
 // result. Returns false if one of them is malformed, or cannot be stored.
-bool Confirmation::MergeObjects(const NodeStep& step, Operation* op, std::string_view objects) {
+bool Confirmation::MergeObjects(const NodeStep& step, Operation* op, NodeId from,
+                                std::string_view objects) {
   auto& entries = op->round->workspace.entries();
   Reader in(objects);
   while (in.ok() && !in.done()) {
     const uint64_t index = in.Varint();
     const std::string_view bytes = in.Bytes();
     Object object;
-    if (!in.ok() || index >= entries.size() || !DecodeObject(bytes, &object, step.source)) {
+    if (!in.ok() || index >= entries.size() || !context_->pulls.Decode(step, bytes, &object)) {
       ++context_->counters.messages_bad;
       return false;
     }
@@ -99,10 +136,12 @@ bool Confirmation::MergeObjects(const NodeStep& step, Operation* op, std::string
       op->cache->Offer(index, std::move(object));
       continue;
     }
-    const uint64_t theirs = VersionHash(key.position, object);
+    const uint64_t theirs = Pulls::HashOf(key.position, bytes, object);
     const auto mine = context_->local_writes.Merge(key, std::move(object), step.now);
     if (!mine) return false;
-    if (mine->hash != theirs) op->round->lacked[index] = true;
+    if (mine->hash == theirs) continue;
+    op->round->lacked[index] = true;
+    RepairIfLarge(step, key, from);
   }
   return true;
 }

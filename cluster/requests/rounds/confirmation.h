@@ -40,7 +40,10 @@ class Confirmation {
 
  private:
   Result<VersionHead> HeadHere(const KeyRef& key, const Operation& op);
-  bool MergeObjects(const NodeStep& step, Operation* op, std::string_view objects);
+  // Pulls::Ready for all objects.
+  bool HasPulled(const NodeStep& step, Operation* op, NodeId from, std::string_view objects);
+  void RepairIfLarge(const NodeStep& step, const KeyRef& key, NodeId peer);
+  bool MergeObjects(const NodeStep& step, Operation* op, NodeId from, std::string_view objects);
 
   NodeContext* context_;
   OperationTable* operations_;

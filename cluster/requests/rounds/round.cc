@@ -37,6 +37,10 @@ bool Round::Entry::Peeks() const {
   });
 }
 
+bool Round::HasTickets() const {
+  return std::ranges::any_of(entries, [](const Entry& entry) { return entry.ticket.number != 0; });
+}
+
 bool Round::AnyPeeks() const { return std::ranges::any_of(entries, &Entry::Peeks); }
 
 bool Round::NeedsNoValues() const {
@@ -49,7 +53,7 @@ bool Round::SendsAll(size_t key, const Object& delta, const Object& collection) 
   const size_t changed = delta.elements ? delta.elements->size() : 0;
   if (changed >= kManyElements && ByteSize(collection) <= 8 * ByteSize(delta)) return true;
   // New elements may rest on events that only this node has. Those must not be lost with it.
-  // Anti-entropy repairs larger collections.
+  // Confirmation::RepairIfLarge repairs larger collections beside the write.
   constexpr size_t kMostRepairedBytes = 1 << 20;
   return key < lacked.size() && lacked[key] && HoldsValue(delta) &&
          ByteSize(collection) <= kMostRepairedBytes;

@@ -46,6 +46,7 @@ struct Round {
     uint64_t woken_by = 0;   // the round that woke its client; 0: a merge did
     bool answered = false;   // its client waits, or it was refused
     bool is_long = false;    // it needs slices, and a round of its own
+    bool is_cold = false;    // so far only because of a page
     uint16_t slot = 0;
     uint64_t seed = 0;  // of a script: each run draws the same numbers, and so names the same keys
     int64_t joined_us = 0;  // when it joined its first round
@@ -128,6 +129,8 @@ struct Round {
   bool RemovesAny() const;
   // Whether all commands of all programs have the flag.
   bool AllHave(CommandFlag flag) const;
+  // Whether the client of a program may wait.
+  bool HasTickets() const;
   // Whether a program counts as no use of its keys.
   bool AnyPeeks() const;
   // Whether its keys are too large to be in memory together.

@@ -190,9 +190,10 @@ bool RoundRunner::RunInline(const NodeStep& step, const Operation& op, Round::En
     workspace->Seed(entry->seed);
   }
   entry->call.may_wait = entry->call.may_wait && entry->ticket.number != 0;
-  *workspace->meter() = WorkMeter(settings.inline_work);
-  if (RunCall(entry->call, settings, step.now.wall_ms, workspace, &entry->outcome)) return true;
+  if (RunCallAtOnce(entry->call, settings, step.now.wall_ms, workspace, &entry->outcome))
+    return true;
   entry->is_long = workspace->needs_slices();
+  entry->is_cold = workspace->missed_page();
   return false;
 }
 

@@ -19,6 +19,22 @@ void RoundWriter::Write(const NodeStep& step, Operation* op, std::vector<StoredV
   storing_->Spread(step, op, {.node = context_->self(), .hint_for = op->hint_for}, Object());
 }
 
+// Returns an offer of the collection, or makes the collection the delta.
+std::string RoundWriter::SendWhole(const NodeStep& step, Operation* op, const KeyRef& key,
+                                   const Object& collection, Object* delta) {
+  // Later messages overtake an offer, but PopsSettled must not overtake its pops.
+  if (context_->offers.Takes(collection) && !op->round->HasTickets()) {
+    operations_->AllowTransfer(op, ByteSize(collection));
+    return std::string(context_->offers.Add(key, collection, step.now));
+  }
+  Object whole = collection;
+  // If a page is lost, the delta must do.
+  if (!whole.elements || RunInterruptible([&whole] { whole.elements->Unpage(); })) {
+    *delta = std::move(whole);
+  }
+  return {};
+}
+
 // Writes this node's copies, and collects the deltas in Round::writes.
 void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
                               std::vector<StoredVersion>* versions) {
@@ -44,14 +60,16 @@ void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
     }
     version.object = std::move(entry.object);
     const KeyRef key{round.places[entry.number], entry.key.db, entry.key.bytes, op->hint_for};
+    std::string offer;
     if (!entry.changed) {
-      const bool sends_all = round.SendsAll(entry.number, entry.events->delta, version.object);
       // A cache drops its copy if a delta does not fit that copy.
       const bool must_stay =
           op->cache && has_receivers && !context_->replica.MayEvict(key.db, version.object);
-      if (sends_all || must_stay) entry.events->delta = version.object;
+      if (must_stay || round.SendsAll(entry.number, entry.events->delta, version.object)) {
+        offer = SendWhole(step, op, key, version.object, &entry.events->delta);
+      }
     }
-    const Minted minted =
+    Minted minted =
         entry.changed
             ? context_->local_writes.Overwrite(
                   key, std::move(version),
@@ -59,6 +77,7 @@ void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
                   step.now)
             : Minted{.delta = std::move(entry.events->delta),
                      .sequence = context_->local_writes.Rewrite(key, std::move(version), step.now)};
+    if (!offer.empty()) minted.encoded = offer;
     op->after = std::max(op->after, minted.sequence);
     if (op->cache) op->cache->NoteWritten(key.position, round.time);
     round.AddWrite(entry.key, minted);

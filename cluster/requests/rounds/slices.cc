@@ -163,8 +163,11 @@ RoundVerdict Slices::Continue(const NodeStep& step, Operation* op) {
   SlicedCall& call = *op->round->sliced.call;
   // The rounds behind also wait while the writes travel.
   const size_t written = call.done() ? call.workspace()->WrittenBytes() : 0;
+  // A short program keeps its deadline while it waits for the disk, as it does for a record.
+  const bool is_short = op->round->entries.front().is_cold && !call.has_worked_long();
   for (Operation* const other : lines_->RoundsOf(op->slot())) {
-    if (other->HasNotRun()) KeepAlive(step, other, std::max(written, op->round->largest));
+    if (other->HasNotRun() && !is_short)
+      KeepAlive(step, other, std::max(written, op->round->largest));
   }
   if (call.done()) return EndRun(op);
   operations_->AwaitSlices(step, op, Slicer::kPauseUs);

@@ -128,9 +128,12 @@ void ClientWaker::Look(const NodeStep& step, const Key& key, bool changed, uint6
   const KeyType type = TypeOf(version.object, view);
   if (type != KeyType::kStream) WakeGroups(step, key, nullptr);
   if (type == KeyType::kNone || !room_->Awaits(key, type)) return;
-  Collection elements(static_cast<ElementKind>(type), view, &version.object);
-  if (type == KeyType::kStream) return WakeGroups(step, key, &elements);
-  WakeFor(step, key, type, elements.Count(), woken_by);
+  // After a lost page the key is repaired, and that wakes its clients.
+  (void)RunInterruptible([&] {
+    Collection elements(static_cast<ElementKind>(type), view, &version.object);
+    if (type == KeyType::kStream) return WakeGroups(step, key, &elements);
+    WakeFor(step, key, type, elements.Count(), woken_by);
+  });
 }
 
 void ClientWaker::TakeBack(const NodeStep& step, const TicketId& id, uint64_t woken_by) {

@@ -74,11 +74,9 @@ void DueTable::NoteChanges(const Position& position, const DueTimes& before, con
 
 int DueTable::Apply(MDB_txn* txn, std::span<const Change> changes) const {
   for (const Change& change : changes) {
-    MDB_val key = ValueOf(KeyIn(change));
-    MDB_val nothing = ValueOf("");
-    const int error = change.adds != 0 ? mdb_put(txn, table_, &key, &nothing, 0)
-                                       : mdb_del(txn, table_, &key, nullptr);
-    if (error != 0 && error != MDB_NOTFOUND) return error;
+    const std::string_view key = KeyIn(change);
+    const int error = change.adds != 0 ? PutRow(txn, table_, key, "") : EraseRow(txn, table_, key);
+    if (error != 0) return error;
   }
   return 0;
 }
@@ -90,10 +88,9 @@ int DueTable::AddToJournal(MDB_txn* txn, std::span<const Change> changes) const 
     std::string bytes(kJournalKey);
     AppendBigEndian(&bytes, mdb_txn_id(txn));
     AppendBigEndian(&bytes, part);
-    MDB_val key = ValueOf(bytes);
-    MDB_val value =
-        ValueOf({reinterpret_cast<const char*>(changes.data()), count * sizeof(Change)});
-    if (const int error = mdb_put(txn, table_, &key, &value, 0); error != 0) return error;
+    const std::string_view row(reinterpret_cast<const char*>(changes.data()),
+                               count * sizeof(Change));
+    if (const int error = PutRow(txn, table_, bytes, row); error != 0) return error;
     changes = changes.subspan(count);
   }
   return 0;
@@ -129,8 +126,7 @@ int DueTable::DropJournal(MDB_txn* txn) const {
   std::string_view part;
   for (std::string bytes(kJournalKey);;) {
     int error = FindRow(txn, &bytes, &part);
-    MDB_val key = ValueOf(bytes);
-    if (error == 0) error = mdb_del(txn, table_, &key, nullptr);
+    if (error == 0) error = EraseRow(txn, table_, bytes);
     if (error != 0) return error == MDB_NOTFOUND ? 0 : error;
   }
 }
@@ -157,9 +153,7 @@ int DueTable::AddToCounts(MDB_txn* txn, const ExpiryChanges& changes) const {
     const auto count = static_cast<uint32_t>(Reader(ViewOf(value)).Fixed32() + change);
     std::string row;
     PutFixed32(&row, count);
-    value = ValueOf(row);
-    error =
-        count == 0 ? mdb_del(txn, table_, &key, nullptr) : mdb_put(txn, table_, &key, &value, 0);
+    error = count == 0 ? EraseRow(txn, table_, name) : PutRow(txn, table_, name, row);
     if (error != 0) return error;
   }
   return 0;
@@ -170,9 +164,7 @@ int DueTable::Seal(MDB_txn* txn, const State& state) const {
   PutFixed64(&bytes, mdb_txn_id(txn));
   PutFixed64(&bytes, state.swept_flushes);
   if (state.unindexed) bytes.append(PositionKey(*state.unindexed).bytes, kPositionBytes);
-  MDB_val key = ValueOf(kSealKey);
-  MDB_val value = ValueOf(bytes);
-  return mdb_put(txn, table_, &key, &value, 0);
+  return PutRow(txn, table_, kSealKey, bytes);
 }
 
 std::string DueTable::KeyOf(DueKind kind, const Due& due) {

@@ -70,8 +70,7 @@ int LeafWriter::DropGroups() {
   int error = 0;
   for (uint32_t group = 0; error == 0 && group < kFineLeavesPerSlot / kFineGroup; ++group) {
     RowKey encoded(*slot_, group);
-    MDB_val key = encoded.value();
-    error = mdb_del(txn_, leaves_, &key, nullptr);
+    error = EraseRow(txn_, leaves_, ViewOf(encoded.value()));
   }
   return error;
 }
@@ -160,8 +159,7 @@ int LeafWriter::RecountAll() {
 int LeafWriter::Read(MDB_val key, MDB_val* value) { return mdb_get(txn_, leaves_, &key, value); }
 
 int LeafWriter::Write(MDB_val key, const std::string& row) {
-  MDB_val value = ValueOf(row);
-  return mdb_put(txn_, leaves_, &key, &value, 0);
+  return PutRow(txn_, leaves_, ViewOf(key), row);
 }
 
 }  // namespace cartwheel

@@ -73,7 +73,8 @@ bool LoadRow(std::string_view key, std::string_view value, LeafTable* leaves) {
   return true;
 }
 
-// The same byte order as LMDB's own comparison, but faster: a search compares a dozen times.
+}  // namespace
+
 int ComparePositions(const MDB_val* a, const MDB_val* b) {
   const auto* left = static_cast<const char*>(a->mv_data);
   const auto* right = static_cast<const char*>(b->mv_data);
@@ -91,7 +92,22 @@ int ComparePositions(const MDB_val* a, const MDB_val* b) {
   return 0;
 }
 
-}  // namespace
+void TouchAll(std::string_view bytes) {
+  // These pages are probably on the disk, so asking pays for a few already.
+  constexpr size_t kFewPagesBytes = 8 << 10;
+  ReadPages(bytes, kFewPagesBytes);
+}
+
+int OpenTreeEnvironment(const std::string& path, uint64_t map_bytes, MDB_env** env) {
+  constexpr MDB_dbi kMostTables = 8;
+  if (const int error = mdb_env_create(env); error != 0) return error;
+  mdb_env_set_mapsize(*env, map_bytes);
+  mdb_env_set_maxdbs(*env, kMostTables);
+  GuardPages(*env);
+  // NOTLS ties the read transaction to its handle. We set NORDAHEAD because reads come in hash
+  // order.
+  return mdb_env_open(*env, path.c_str(), MDB_NOSUBDIR | MDB_NOTLS | MDB_NORDAHEAD, 0600);
+}
 
 tl::unexpected<Status> TreeError(const std::string& path, const char* action, int error) {
   ErrorCode code = ErrorCode::kIo;
@@ -137,14 +153,8 @@ Result<void> Tree::Handles::OpenEnvironment(uint64_t map_bytes) {
   if (auto done = ReserveLockFile(path + "-lock"); !done) return done;
   const uint64_t file_bytes = exists ? static_cast<uint64_t>(info.st_size) : 0;
   while (map_bytes < 2 * file_bytes) map_bytes *= 2;
-  if (int error = mdb_env_create(&env); error != 0) return Fail("cannot open", error);
-  mdb_env_set_mapsize(env, map_bytes);
-  mdb_env_set_maxdbs(env, 5);
-  GuardPages(env);
-  // NOTLS ties the read transaction to its handle. We set NORDAHEAD because reads come in hash
-  // order.
-  const unsigned flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NORDAHEAD;
-  if (int error = mdb_env_open(env, path.c_str(), flags, 0600); error != 0) {
+  TreeCopy::RemoveBeside(path);
+  if (const int error = OpenTreeEnvironment(path, map_bytes, &env); error != 0) {
     return Fail("cannot open", error);
   }
   page_bytes = SearchablePageBytes(env);
@@ -179,6 +189,7 @@ Result<void> Tree::Handles::OpenDatabases() {
   }
   if (error == 0)
     error = Guarded([&] { return due.Open(txn, data, &due_state, &indexed_expiries); });
+  if (error == 0) error = Guarded([&] { return pages.Open(txn, meta, &next_page, &has_loose); });
   if (error != 0) {
     mdb_txn_abort(txn);
     return Fail("cannot open", error);
@@ -263,7 +274,13 @@ bool Tree::Fetch(std::string_view bytes) {
 
 void Tree::ReadAhead(const Stretch& stretch) {
   const std::shared_lock<std::shared_mutex> lock(handles_->remapping);
-  const auto read = [&stretch](MDB_cursor* cursor) {
+  if (stretch.page != 0) {
+    (void)handles_->WithCursor(handles_->pages.pages(), [&](MDB_cursor* pages) {
+      (void)PageGuard::Run([&] { ReadPagesAhead(pages, stretch.first, stretch.page, 0); });
+    });
+    return;
+  }
+  const auto read = [&stretch](MDB_cursor* cursor, MDB_cursor* pages) {
     PositionKey first(stretch.first);
     MDB_val key = first.value();
     MDB_val value;
@@ -273,24 +290,37 @@ void Tree::ReadAhead(const Stretch& stretch) {
       before = bytes;
       if (mdb_cursor_get(cursor, &key, &value, i == 0 ? MDB_SET_RANGE : MDB_NEXT) != 0) return;
       if (key.mv_size != kPositionBytes) return;
-      if (DecodePosition(static_cast<const char*>(key.mv_data)) > stretch.last) return;
-      // These pages are probably on the disk, so asking pays for a few already.
-      constexpr size_t kFewPagesBytes = 8 << 10;
+      const Position position = DecodePosition(static_cast<const char*>(key.mv_data));
+      if (position > stretch.last) return;
       const std::string_view part = PartWithin(ViewOf(value), stretch.reach);
-      ReadPages(part, kFewPagesBytes);
+      TouchAll(part);
       bytes += part.size();
-      if (stretch.piece) bytes += ReadPiece(ViewOf(value), i == 0 ? *stretch.piece : 0);
+      if (!stretch.piece) continue;
+      const size_t piece = i == 0 ? *stretch.piece : 0;
+      bytes += IsPaged(part) ? ReadPagesAhead(pages, position, piece, kCheckedPageBytes)
+                             : ReadPiece(ViewOf(value), piece);
     }
   };
   // The loop meets every error again, and reports it.
   (void)handles_->WithCursor(handles_->DatabaseOf(stretch.first), [&](MDB_cursor* cursor) {
-    (void)PageGuard::Run([&] { read(cursor); });
+    MDB_cursor* pages = nullptr;
+    const auto open = [&] {
+      return mdb_cursor_open(mdb_cursor_txn(cursor), handles_->pages.pages(), &pages);
+    };
+    if (stretch.piece && Guarded(open) != 0) return;
+    const OwnedCursor closes(pages);
+    (void)PageGuard::Run([&] { read(cursor, pages); });
   });
 }
 
-Result<void> Tree::Grow() {
+Result<void> Tree::Remap() {
   CHECK(!handles_->reading);
   const std::lock_guard<std::shared_mutex> lock(handles_->remapping);
+  if (TreeCopy* const copy = handles_->copy.get(); copy != nullptr && copy->has_replaced()) {
+    if (handles_->read != nullptr) mdb_txn_abort(std::exchange(handles_->read, nullptr));
+    copy->SwapEnvironment(&handles_->env);
+    return {};
+  }
   MDB_envinfo info;
   mdb_env_info(handles_->env, &info);
   const int error = mdb_env_set_mapsize(handles_->env, info.me_mapsize * 2);

@@ -11,6 +11,7 @@
 //   leaves: storage/lmdb/tree/leaf_row.h
 //   meta:   "format" -> fixed64; "mark" -> sequence:fixed64 segment:fixed64
 //   due:    storage/lmdb/tree/due_table.h
+//   pages, loose: storage/lmdb/tree/page_table.h
 #pragma once
 
 #include <functional>
@@ -22,6 +23,7 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "storage/collection/page_cache.h"
 #include "storage/disk_reads.h"
 #include "storage/due.h"
 #include "storage/expiry_counts.h"
@@ -29,6 +31,7 @@
 #include "storage/lmdb/log/log_replay.h"
 #include "storage/lmdb/object_buffer.h"
 #include "storage/lmdb/tree/cold_spell.h"
+#include "storage/lmdb/tree/files_in_use.h"
 #include "storage/lmdb/tree/leaf_row.h"
 #include "storage/position.h"
 #include "storage/record.h"
@@ -64,10 +67,17 @@ class Tree {
   static bool Fetch(std::string_view bytes);
   // Whether a Get would find its pages in memory. It reads nothing from the disk.
   bool IsInPageCache(const Position& position, Reach reach);
+  // These are those of PageSource.
+  std::optional<std::string_view> ReadPage(const Position& position, uint64_t page);
+  bool IsPageCold(const Position& position, uint64_t page);
+  bool CheckPages(const Position& position, uint64_t* page, uint64_t end);
+  // No page of the file had this number or a higher one when it was opened.
+  uint64_t next_page() const;
   ColdSpell& cold_spell() { return cold_spell_; }
   void EndTurn();
-  // Doubles the size of the map. Call it only between turns, and while no WriteBatch runs.
-  Result<void> Grow();
+  // Moves to the compact copy, if ShrinkSome needs that. Otherwise doubles the size of the map.
+  // Call it only between turns, and while the checkpoint thread waits.
+  Result<void> Remap();
   Result<LogMark> LoadMark();
   Result<void> LoadLeaves(LeafTable* leaves);
   Result<uint64_t> CountRecords();
@@ -122,6 +132,7 @@ class Tree {
     uint64_t swept_flushes = 0;  // stored with the mark
     bool yields = true;          // to other threads, now and then
     bool indexes = true;  // false: the index of due times begins anew when the file is next opened
+    const PagesByPosition* pages = nullptr;  // of the paged records; the new pages are written
   };
   // Writes the entries, their shares in leaf sums and counts, and the mark, if given, in one
   // transaction. It is on the disk when this returns. before_commit may be empty.
@@ -135,10 +146,41 @@ class Tree {
   // Adds some more records to it.
   Result<BatchOutcome> IndexSome();
 
+  struct NewPage {
+    Position position;
+    const PageChanges::Page* page;
+  };
+  // One transaction. No page has the number `next_page` or a higher one.
+  Result<BatchOutcome> WritePages(std::span<const NewPage> pages, uint64_t next_page,
+                                  const std::function<void()>& before_commit);
+  // Whether there may be pages that no record names.
+  bool HasLoosePages() const;
+  // Deletes some of those that nobody uses. Returns how many. Not during a checkpoint.
+  Result<size_t> SweepPages(const FilesInUse& in_use);
+
+  // Whether a compact copy would be much smaller, by `least_gain` at least, and the disk has room.
+  bool ShouldShrink(uint64_t least_gain) const;
+  bool IsShrinking() const;
+  enum class ShrinkStep : uint8_t {
+    kGoesOn,
+    kLags,        // the copy still lacks some of the latest writes
+    kNeedsRemap,  // write nothing before Remap and EndShrinking
+    kFailed,      // the copy is gone, and nothing is lost
+  };
+  // Begins the copy, or does its next step. Not during a checkpoint.
+  Result<ShrinkStep> ShrinkSome();
+  void GiveUpShrinking();
+  // Frees the old file.
+  void EndShrinking();
+
  private:
   struct Handles;
   explicit Tree(std::unique_ptr<Handles> handles);
   Result<void> BeginRead();
+  // Calls use(PageTable::Cursor&) under a PageGuard. Returns its result, or false after a fault.
+  template <typename Use>
+  bool WithPages(const Position& position, const Use& use);
+  bool IsRowInMemory(const char* table, std::string_view key, size_t name_bytes, Reach reach);
 
   std::unique_ptr<Handles> handles_;
   ColdSpell cold_spell_;

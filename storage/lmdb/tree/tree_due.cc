@@ -87,7 +87,7 @@ Result<Tree::BatchOutcome> Tree::IndexSome() {
     tree.due_state = state;
     return BatchOutcome::kDone;
   }
-  auto outcome = tree.WriteDue(state, [&](MDB_txn* txn) {
+  auto outcome = tree.WriteBeside(state, [&](MDB_txn* txn) {
     const int applied = tree.due.Apply(txn, found);
     return applied == 0 ? tree.due.AddToCounts(txn, counts) : applied;
   });
@@ -121,7 +121,7 @@ Result<Tree::BatchOutcome> Tree::ApplySomeDue(const std::function<void()>& befor
   DueTable::State state = tree.due_state;
   state.has_journal = next.size() > kMostApplied;
   next = next.first(std::min(next.size(), kMostApplied));
-  auto outcome = tree.WriteDue(state, [&](MDB_txn* txn) {
+  auto outcome = tree.WriteBeside(state, [&](MDB_txn* txn) {
     int error = tree.due.Apply(txn, next);
     if (error == 0 && !state.has_journal) error = tree.due.DropJournal(txn);
     if (error == 0 && before_commit) before_commit();
@@ -135,8 +135,8 @@ Result<Tree::BatchOutcome> Tree::ApplySomeDue(const std::function<void()>& befor
   return outcome;
 }
 
-Result<Tree::BatchOutcome> Tree::Handles::WriteDue(const DueTable::State& state,
-                                                   const std::function<int(MDB_txn*)>& write) {
+Result<Tree::BatchOutcome> Tree::Handles::WriteBeside(const DueTable::State& state,
+                                                      const std::function<int(MDB_txn*)>& write) {
   const auto transaction = [&] {
     MDB_txn* txn = nullptr;
     int error = mdb_txn_begin(env, nullptr, 0, &txn);

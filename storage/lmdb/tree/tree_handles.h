@@ -14,7 +14,9 @@
 
 #include "storage/lmdb/tree/due_table.h"
 #include "storage/lmdb/tree/page_guard.h"
+#include "storage/lmdb/tree/page_table.h"
 #include "storage/lmdb/tree/tree.h"
+#include "storage/lmdb/tree/tree_copy.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -29,6 +31,19 @@ tl::unexpected<Status> TreeError(const std::string& path, const char* action, in
 void GuardPages(MDB_env* env);
 // Refuses a cut file: reading a page beyond its end would end the process with a signal.
 Result<void> CheckLength(MDB_env* env, const std::string& path, uint64_t file_bytes);
+
+// Opens a tree's file, or makes it. Even after an error, *env must be closed unless it is nullptr.
+int OpenTreeEnvironment(const std::string& path, uint64_t map_bytes, MDB_env** env);
+// The same byte order as LMDB's own comparison, but faster: a search compares a dozen times.
+int ComparePositions(const MDB_val* a, const MDB_val* b);
+
+// Under a PageGuard. Reads all pages of the bytes, and asks for many at once.
+void TouchAll(std::string_view bytes);
+// The same for the pages of a collection from `first` on, until they have `most_bytes`. Returns
+// their bytes.
+size_t ReadPagesAhead(MDB_cursor* cursor, const Position& position, uint64_t first,
+                      size_t most_bytes);
+inline constexpr size_t kCheckedPageBytes = 1 << 20;  // by one call of CheckPages
 
 // The beginning of the image that such a reader touches. It reads the first page of the image.
 std::string_view PartWithin(std::string_view image, Reach reach);
@@ -49,10 +64,39 @@ inline std::string_view ViewOf(const MDB_val& value) {
   return {static_cast<const char*>(value.mv_data), value.mv_size};
 }
 
+// Every write of a row goes through these, so that a TreeCopy learns of it.
+inline void NoteRow(MDB_txn* txn, MDB_dbi table, std::string_view key) {
+  auto* const copy = static_cast<TreeCopy*>(mdb_env_get_userctx(mdb_txn_env(txn)));
+  if (copy != nullptr) copy->NoteRow(table, key);
+}
+inline int PutRow(MDB_txn* txn, MDB_dbi table, std::string_view key, std::string_view value) {
+  NoteRow(txn, table, key);
+  MDB_val row[] = {ValueOf(key), ValueOf(value)};
+  return mdb_put(txn, table, &row[0], &row[1], 0);
+}
+// A missing row is no error.
+inline int EraseRow(MDB_txn* txn, MDB_dbi table, std::string_view key) {
+  NoteRow(txn, table, key);
+  MDB_val name = ValueOf(key);
+  const int error = mdb_del(txn, table, &name, nullptr);
+  return error == MDB_NOTFOUND ? 0 : error;
+}
+// The same with a cursor, which spares a search. To erase, it must stand at the row.
+inline int PutRowAt(MDB_cursor* cursor, std::string_view key, std::string_view value) {
+  NoteRow(mdb_cursor_txn(cursor), mdb_cursor_dbi(cursor), key);
+  MDB_val row[] = {ValueOf(key), ValueOf(value)};
+  return mdb_cursor_put(cursor, &row[0], &row[1], 0);
+}
+inline int EraseRowAt(MDB_cursor* cursor, std::string_view key) {
+  NoteRow(mdb_cursor_txn(cursor), mdb_cursor_dbi(cursor), key);
+  return mdb_cursor_del(cursor, 0);
+}
+
 struct PositionKey {
   char bytes[kPositionBytes];
   explicit PositionKey(const Position& position) { EncodePosition(position, bytes); }
   MDB_val value() { return {kPositionBytes, bytes}; }
+  std::string_view view() const { return {bytes, kPositionBytes}; }
 };
 
 struct CloseCursor {
@@ -71,15 +115,21 @@ struct Tree::Handles {
   DueTable::State due_state;
   std::vector<DueTable::Change> due_journal;  // while it is being applied
   size_t due_applied = 0;
+  PageTable pages;
+  uint64_t next_page = 1;  // when the file was opened
+  bool has_loose = false;
+  std::unique_ptr<TreeCopy> copy;
+  uint64_t underestimate = 0;  // by how much the last copy was larger than MeasureFill said
   std::mutex expiries_mutex;
   ExpiryChanges indexed_expiries;  // for TakeIndexedExpiries
-  std::shared_mutex remapping;     // the map may not grow while a thread reads ahead
+  std::shared_mutex remapping;     // the map may not change while a thread reads ahead
   size_t page_bytes = 0;           // SearchablePageBytes
   MDB_txn* read = nullptr;
   bool reading = false;
   bool made_new = false;
 
   ~Handles() {
+    copy.reset();
     if (read != nullptr) mdb_txn_abort(read);
     if (env != nullptr) mdb_env_close(env);
   }
@@ -91,9 +141,15 @@ struct Tree::Handles {
   // Runs a write transaction, which returns 0 or LMDB's error. Repeats it after some errors.
   Result<BatchOutcome> TryWriting(const std::function<int()>& transaction) const;
   void AddIndexedExpiries(const ExpiryChanges& changes, int sign);
-  // A transaction on the table of due times alone. `state` holds after it.
-  Result<BatchOutcome> WriteDue(const DueTable::State& state,
-                                const std::function<int(MDB_txn*)>& write);
+  struct Fill {
+    uint64_t used_bytes = 0;    // of the pages that are not free
+    uint64_t needed_bytes = 0;  // an estimate for a compact copy
+  };
+  Fill MeasureFill() const;
+  std::vector<TreeCopy::Table> AllTables() const;
+  // A transaction that changes no record. `state` holds after it.
+  Result<BatchOutcome> WriteBeside(const DueTable::State& state,
+                                   const std::function<int(MDB_txn*)>& write);
   // One transaction: 0, or LMDB's error.
   int TryToWrite(const Batch& batch, const std::function<void()>& before_commit);
   Result<void> OpenEnvironment(uint64_t map_bytes);

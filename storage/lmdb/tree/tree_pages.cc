@@ -1,155 +1,143 @@
-// Tells whether a search in the tree would find all its pages in memory. LMDB has no call for that,
-// and its own search would wait for the disk. So this file follows the pages itself, and asks the
-// kernel about each one before it looks at it. A wrong answer costs only time.
-//
-// These are the parts of LMDB's file format that it needs. The format is the same in all of 0.9.
-//   table := 40 bytes  root:8                      a value of the main table
-//   page  := number:8 2 bytes flags:2 lower:2 2 bytes { offset:2 }*      the offsets end at `lower`
-//   node  := number:4 flags:2 key_length:2 key data
-// In a branch, the first six bytes of a node are the number of a child, and the first key is empty.
-// In a leaf, `number` is the length of the value. A large value begins behind the head of the page
-// that `data` names.
-#include <sys/mman.h>
-#include <unistd.h>
+// The part of Tree that reads, writes and sweeps the pages of large collections (page_table.h).
+#include <vector>
 
-#include <algorithm>
-#include <array>
-#include <cstring>
-
+#include "storage/collection/paged_record.h"
+#include "storage/lmdb/tree/paced_writes.h"
 #include "storage/lmdb/tree/tree_handles.h"
-#include "storage/record.h"
 
 namespace cartwheel {
 namespace {
 
-static_assert(MDB_VERSION_MAJOR == 0 && MDB_VERSION_MINOR == 9 && sizeof(size_t) == 8);
+constexpr size_t kMostSwept = 2048;  // pages in one transaction
 
-constexpr size_t kTableBytes = 48;
-constexpr size_t kRootAt = 40;
-constexpr size_t kPageFlagsAt = 10;
-constexpr size_t kLowerAt = 12;
-constexpr size_t kPageHeadBytes = 16;
-constexpr size_t kNodeFlagsAt = 4;
-constexpr size_t kNodeHeadBytes = 8;
-constexpr uint16_t kBranchPage = 1;
-constexpr uint16_t kLargeValue = 1;
-constexpr uint64_t kNoPage = UINT64_MAX;
-constexpr int kMostDepth = 32;
-
-template <typename Number>
-Number NumberAt(const char* bytes) {
-  Number number = 0;
-  std::memcpy(&number, bytes, sizeof(number));
-  return number;
-}
-
-// Use it under a PageGuard: a damaged page may lead anywhere.
-class PageSearch {
- public:
-  // `table` is the table's description, where it lies in the map.
-  PageSearch(const char* table, size_t page_bytes)
-      : page_bytes_(page_bytes), root_(NumberAt<uint64_t>(table + kRootAt)) {
-    const char* const page = PageOf(table);
-    map_ = page - NumberAt<uint64_t>(page) * page_bytes_;
-  }
-
-  bool FindsAllInMemory(const PositionKey& key, Reach reach) const {
-    uint64_t number = root_;
-    for (int depth = 0; depth < kMostDepth && number != kNoPage; ++depth) {
-      const char* const page = map_ + number * page_bytes_;
-      if (!IsInMemory({page, 1})) return false;
-      const char* const node = LastNodeUpTo(page, key);
-      if ((NumberAt<uint16_t>(page + kPageFlagsAt) & kBranchPage) == 0) {
-        return Compare(node, key) != 0 || HasValueInMemory(node, reach);
-      }
-      number = NumberAt<uint32_t>(node) | uint64_t{NumberAt<uint16_t>(node + kNodeFlagsAt)} << 32;
-    }
-    return true;
-  }
-
- private:
-  static int Compare(const char* node, const PositionKey& key) {
-    return std::memcmp(node + kNodeHeadBytes, key.bytes, kPositionBytes);
-  }
-  // The first node, if all are behind the key.
-  static const char* LastNodeUpTo(const char* page, const PositionKey& key) {
-    const auto node = [page](size_t index) {
-      return page + NumberAt<uint16_t>(page + kPageHeadBytes + index * sizeof(uint16_t));
-    };
-    size_t from = 1;
-    size_t to = (NumberAt<uint16_t>(page + kLowerAt) - kPageHeadBytes) / sizeof(uint16_t);
-    while (from < to) {
-      const size_t middle = from + (to - from) / 2;
-      if (Compare(node(middle), key) <= 0) {
-        from = middle + 1;
-      } else {
-        to = middle;
-      }
-    }
-    return node(from - 1);
-  }
-
-  const char* PageOf(const char* byte) const {
-    return byte - reinterpret_cast<uintptr_t>(byte) % page_bytes_;
-  }
-
-  bool HasValueInMemory(const char* node, Reach reach) const {
-    if ((NumberAt<uint16_t>(node + kNodeFlagsAt) & kLargeValue) == 0) return true;
-    const auto number = NumberAt<uint64_t>(node + kNodeHeadBytes + kPositionBytes);
-    const std::string_view image(map_ + number * page_bytes_ + kPageHeadBytes,
-                                 NumberAt<uint32_t>(node));
-    if (image.size() <= page_bytes_) return IsInMemory(image);
-    return IsInMemory(image.substr(0, 1)) && IsInMemory(PartWithin(image, reach));
-  }
-
-  // Bytes outside the map count as in memory. The read that follows reports the damage.
-  bool IsInMemory(std::string_view bytes) const {
-    constexpr size_t kPagesAtOnce = 1024;
-    std::array<unsigned char, kPagesAtOnce> states;  // NOLINT: mincore fills them
-    const char* const end = bytes.data() + bytes.size();
-    for (const char* page = PageOf(bytes.data()); page < end; page += kPagesAtOnce * page_bytes_) {
-      const size_t pages = std::min(kPagesAtOnce, (end - page + page_bytes_ - 1) / page_bytes_);
-      if (mincore(const_cast<char*>(page), pages * page_bytes_, states.data()) != 0) return true;
-      const auto is_absent = [](unsigned char state) { return (state & 1U) == 0; };
-      if (std::any_of(states.begin(), states.begin() + pages, is_absent)) return false;
-    }
-    return true;
-  }
-
-  size_t page_bytes_;
-  uint64_t root_;
-  const char* map_ = nullptr;
+// A loose position, and the pages that stay.
+struct LooseFile {
+  Position position;
+  PagedHead head;
 };
+
+// Under a PageGuard. Leaves out the positions whose loose pages somebody may still read.
+int FindSweepable(MDB_cursor* loose, MDB_dbi records, const FilesInUse& in_use,
+                  std::vector<LooseFile>* found, bool* has_more) {
+  MDB_val key = {};
+  MDB_val value = {};
+  int error = 0;
+  while ((error = mdb_cursor_get(loose, &key, &value, MDB_NEXT)) == 0) {
+    if (key.mv_size != kPositionBytes) return kBadPage;
+    LooseFile file{DecodePosition(ViewOf(key).data()), {}};
+    error = mdb_get(mdb_cursor_txn(loose), records, &key, &value);
+    if (error != 0 && error != MDB_NOTFOUND) return error;
+    if (error == 0) file.head = PagedHeadOf(ViewOf(value)).value_or(PagedHead());
+    const bool must_wait =
+        found->size() == kMostSwept || in_use.HasOther(file.position, file.head.first);
+    *has_more = *has_more || must_wait;
+    if (!must_wait) found->push_back(file);
+  }
+  return error == MDB_NOTFOUND ? 0 : error;
+}
 
 }  // namespace
 
-std::string_view PartWithin(std::string_view image, Reach reach) {
-  if (reach == Reach::kAll && image.size() <= DiskReads::kLargeValueBytes) return image;
-  if (!HasOutline(image)) return image;
-  const auto record = ParseRecord(image);
-  if (record && record->CountPieces() > 0) image.remove_suffix(record->object.size());
-  return image;
+size_t ReadPagesAhead(MDB_cursor* opened, const Position& position, uint64_t first,
+                      size_t most_bytes) {
+  PageTable::Cursor cursor(opened, position);
+  size_t bytes = 0;
+  for (int error = cursor.Seek(first); error == 0; error = cursor.Next()) {
+    TouchAll(cursor.bytes());
+    bytes += cursor.bytes().size();
+    if (bytes >= most_bytes) break;
+  }
+  return bytes;
 }
 
-bool Tree::IsInPageCache(const Position& position, Reach reach) {
-  constexpr MDB_dbi kMainTable = 1;  // LMDB's own: name -> table
-  if (handles_->page_bytes == 0 || !BeginRead()) return true;
-  MDB_val name = ValueOf(IsHint(position) ? "hints" : "data");
-  const PositionKey key(position);
-  bool is_there = true;
-  (void)PageGuard::Run([&] {
-    MDB_val table = {};
-    if (mdb_get(handles_->read, kMainTable, &name, &table) != 0) return;
-    if (table.mv_size != kTableBytes) return;
-    is_there = PageSearch(ViewOf(table).data(), handles_->page_bytes).FindsAllInMemory(key, reach);
+template <typename Use>
+bool Tree::WithPages(const Position& position, const Use& use) {
+  MDB_cursor* opened = nullptr;
+  if (!BeginRead() || mdb_cursor_open(handles_->read, handles_->pages.pages(), &opened) != 0) {
+    return false;
+  }
+  const OwnedCursor closes(opened);
+  PageTable::Cursor cursor(opened, position);
+  bool is_done = false;
+  const bool is_whole = PageGuard::Run([&] { is_done = use(cursor); });
+  cold_spell_.NoteRead();
+  return is_whole && is_done;
+}
+
+std::optional<std::string_view> Tree::ReadPage(const Position& position, uint64_t page) {
+  std::string_view bytes;
+  const bool is_intact = WithPages(position, [&](PageTable::Cursor& cursor) {
+    if (cursor.Seek(page) != 0 || cursor.number() != page) return false;
+    bytes = cursor.bytes();
+    TouchAll(bytes);
+    return cursor.IsIntact();
   });
-  return is_there;
+  return is_intact ? std::optional(bytes) : std::nullopt;
 }
 
-size_t SearchablePageBytes(MDB_env* env) {
-  MDB_stat stat = {};
-  mdb_env_stat(env, &stat);
-  return int64_t{stat.ms_psize} == sysconf(_SC_PAGESIZE) ? stat.ms_psize : 0;
+bool Tree::CheckPages(const Position& position, uint64_t* page, uint64_t end) {
+  return WithPages(position, [&](PageTable::Cursor& cursor) {
+    int error = cursor.Seek(*page);
+    for (size_t bytes = 0; error == 0 && cursor.number() < end; error = cursor.Next()) {
+      if (!cursor.IsIntact()) return false;
+      *page = cursor.number() + 1;
+      bytes += cursor.bytes().size();
+      if (bytes >= kCheckedPageBytes) return true;
+    }
+    *page = end;
+    return error == 0 || error == MDB_NOTFOUND;
+  });
+}
+
+uint64_t Tree::next_page() const { return handles_->next_page; }
+
+Result<Tree::BatchOutcome> Tree::WritePages(std::span<const NewPage> pages, uint64_t next_page,
+                                            const std::function<void()>& before_commit) {
+  Handles& tree = *handles_;
+  const PacedWrites paced;
+  tree.has_loose = true;
+  return tree.WriteBeside(tree.due_state, [&](MDB_txn* txn) {
+    int error = tree.pages.PutNextPage(txn, next_page);
+    for (size_t i = 0; i < pages.size() && error == 0; ++i) {
+      const Position& position = pages[i].position;
+      if (i == 0 || pages[i - 1].position != position) {
+        error = tree.pages.SetLoose(txn, position, true);
+      }
+      if (error == 0) error = tree.pages.Put(txn, position, *pages[i].page);
+    }
+    if (error == 0 && before_commit) before_commit();
+    return error;
+  });
+}
+
+bool Tree::HasLoosePages() const { return handles_->has_loose; }
+
+Result<size_t> Tree::SweepPages(const FilesInUse& in_use) {
+  Handles& tree = *handles_;
+  std::vector<LooseFile> files;
+  bool has_more = false;
+  int error = 0;
+  const int opened = tree.WithCursor(tree.pages.loose(), [&](MDB_cursor* cursor) {
+    error = Guarded([&] { return FindSweepable(cursor, tree.data, in_use, &files, &has_more); });
+  });
+  if (opened != 0 || error != 0) return tree.Fail("cannot read", opened != 0 ? opened : error);
+  size_t budget = kMostSwept;
+  if (!files.empty()) {
+    const auto outcome = tree.WriteBeside(tree.due_state, [&](MDB_txn* txn) {
+      int failed = 0;
+      budget = kMostSwept;
+      for (const auto& [position, head] : files) {
+        if (failed == 0) failed = tree.pages.Erase(txn, position, 0, head.first, &budget);
+        if (failed == 0) failed = tree.pages.Erase(txn, position, head.end, UINT64_MAX, &budget);
+        if (failed == 0 && budget > 0) failed = tree.pages.SetLoose(txn, position, false);
+      }
+      return failed;
+    });
+    if (!outcome) return tl::unexpected(outcome.error());
+    if (*outcome != BatchOutcome::kDone) return 0;
+  }
+  tree.has_loose = has_more || budget == 0;
+  return kMostSwept - budget;
 }
 
 }  // namespace cartwheel

@@ -48,6 +48,7 @@ class BatchWriter {
     MDB_dbi hints;
     MDB_dbi leaves;
     MDB_dbi meta;
+    const PageTable* pages;
     const DueTable* due;  // nullptr: it is not kept
     std::optional<Position> unindexed;
   };
@@ -58,7 +59,8 @@ class BatchWriter {
     if (txn_ != nullptr) mdb_txn_abort(txn_);  // closes the cursors, too
   }
 
-  int Begin(const LeafChanges* leaves) {
+  int Begin(const LeafChanges* leaves, const PagesByPosition* page_changes) {
+    page_changes_ = page_changes;
     int error = mdb_txn_begin(env_, nullptr, 0, &txn_);
     if (error == 0) error = mdb_cursor_open(txn_, databases_.data, &data_cursor_);
     if (error == 0) error = mdb_cursor_open(txn_, databases_.hints, &hints_cursor_);
@@ -81,6 +83,7 @@ class BatchWriter {
     return error == 0 ? due->Seal(txn_, *state) : error;
   }
   const ExpiryChanges& unindexed_expiries() const { return unindexed_expiries_; }
+  bool leaves_loose() const { return leaves_loose_; }
   // For the commit, which frees the transaction even if it fails.
   MDB_txn* Release() { return std::exchange(txn_, nullptr); }
 
@@ -91,6 +94,8 @@ class BatchWriter {
   MDB_cursor* data_cursor_ = nullptr;
   MDB_cursor* hints_cursor_ = nullptr;
   std::optional<LeafWriter> leaves_;
+  const PagesByPosition* page_changes_ = nullptr;
+  bool leaves_loose_ = false;
   std::vector<DueTable::Change> due_changes_;
   ExpiryChanges expiries_;
   ExpiryChanges unindexed_expiries_;
@@ -120,18 +125,22 @@ int BatchWriter::Write(const Position& position, const Image& image) {
     }
     if (error != 0) return error;
   }
-  if (image.empty()) return existed ? mdb_cursor_del(cursor, 0) : 0;
-  MDB_val value = ValueOf(image.view());
-  return mdb_cursor_put(cursor, &key, &value, 0);
+  const std::string_view old_image = existed ? ViewOf(old) : std::string_view();
+  if (const bool is_paged = IsPaged(image.view()); is_paged || IsPaged(old_image)) {
+    leaves_loose_ = true;
+    error = databases_.pages->Replace(txn_, position, old_image,
+                                      is_paged ? &page_changes_->at(position) : nullptr);
+    if (error != 0) return error;
+  }
+  if (image.empty()) return existed ? EraseRowAt(cursor, encoded.view()) : 0;
+  return PutRowAt(cursor, encoded.view(), image.view());
 }
 
 int BatchWriter::WriteMark(const LogMark& mark) {
   std::string encoded;
   PutFixed64(&encoded, mark.sequence);
   PutFixed64(&encoded, mark.segment);
-  MDB_val key = ValueOf(kMarkKey);
-  MDB_val value = ValueOf(encoded);
-  return mdb_put(txn_, databases_.meta, &key, &value, 0);
+  return PutRow(txn_, databases_.meta, kMarkKey, encoded);
 }
 
 }  // namespace
@@ -157,13 +166,13 @@ Result<Tree::BatchOutcome> Tree::Handles::TryWriting(
 
 int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& before_commit) {
   const PacedWrites paced;
-  BatchWriter writer(
-      env, {data, hints, leaves, meta, batch.indexes ? &due : nullptr, due_state.unindexed});
+  BatchWriter writer(env, {data, hints, leaves, meta, &pages, batch.indexes ? &due : nullptr,
+                           due_state.unindexed});
   DueTable::State state = due_state;
   if (batch.mark.has_value()) state.swept_flushes = batch.swept_flushes;
   int error = 0;
   const bool whole = PageGuard::Run([&] {
-    error = writer.Begin(batch.leaves);
+    error = writer.Begin(batch.leaves, batch.pages);
     for (size_t i = 0; i < batch.entries.size(); ++i) {
       ObjectBuffer::LookAhead(batch.entries, i);
       const ObjectBuffer::Entry& entry = *batch.entries[i];
@@ -183,6 +192,7 @@ int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& b
   }
   if (error != 0) return error;
   due_state = state;
+  has_loose = has_loose || writer.leaves_loose();
   // The loop has counted these writes, and IndexSome will count them again.
   AddIndexedExpiries(writer.unindexed_expiries(), -1);
   return 0;

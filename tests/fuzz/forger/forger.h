@@ -102,6 +102,8 @@ class Forger {
   void Fill(AudienceUpdate* m);
   void Fill(AudienceHeard* m);
   void Fill(ExpiredNotice* m);
+  void Fill(PartsRequest* m);
+  void Fill(PartsResponse* m);
   void Fill(FollowRequest* m);
   void Fill(ChangeReport* m);
   void Fill(MissesRequest* m);

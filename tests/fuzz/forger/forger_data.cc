@@ -223,6 +223,8 @@ void Forger::Fill(AudienceHeard* m) { *m = {Request(), Flag()}; }
 void Forger::Fill(ExpiredNotice* m) {
   *m = {Epoch(), Db(), static_cast<int64_t>(Epoch()), Flag(), Bytes()};
 }
+void Forger::Fill(PartsRequest* m) { *m = {Request(), Epoch(), Number(), Bytes()}; }
+void Forger::Fill(PartsResponse* m) { *m = {Request(), SentNow(), Bytes()}; }
 void Forger::Fill(Publish* m) { *m = {Epoch(), Flag(), Bytes(), Bytes()}; }
 
 void Forger::Fill(MissesRequest* m) {

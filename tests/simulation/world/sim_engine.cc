@@ -17,10 +17,35 @@ Result<std::optional<Found>> SimEngine::Get(const Position& position) {
   return std::optional<Found>(Found{stored.image, stored.sequence, !stored.written.empty()});
 }
 
+Result<std::optional<Found>> SimEngine::Peek(const Position& position) {
+  auto record = pages_ && !open_.contains(position) ? pages_->Reopen(position) : std::nullopt;
+  if (!record) return Get(position);
+  record->sequence = contents_.records.at(position).sequence;
+  open_[position] = *std::move(record);
+  return Found{.image = {}, .sequence = open_[position].sequence, .is_open = true};
+}
+
+PageCache* SimEngine::page_cache() {
+  if (!cold_) return nullptr;
+  if (!pages_) pages_.emplace(this, cold_->Next());
+  return pages_->cache().get();
+}
+
+void SimEngine::Close(const Position& position) {
+  open_.erase(position);
+  if (pages_) pages_->NoteWritten(position);
+}
+
+void SimEngine::KeepOpen(const Position& position, OpenRecord&& record) {
+  if (allows_pages_ && FileOf(record) == nullptr)
+    CHECK(PageIfLarge(pages_->cache(), position, 0, &record));
+  open_[position] = std::move(record);
+}
+
 uint64_t SimEngine::Put(const Position& position, std::string_view given) {
   if (observer_) observer_(position, given);
   std::string image(given);
-  open_.erase(position);
+  Close(position);
   if (mutation_) image = mutation_(position, std::move(image));
   const auto [it, fresh] = contents_.records.try_emplace(position);
   ++applied_;
@@ -39,6 +64,7 @@ const OpenRecord* SimEngine::FindOpen(const Position& position) {
 std::optional<uint64_t> SimEngine::PutOpen(const Position& position, OpenRecord&& record) {
   const OpenRecord* const old = FindOpen(position);
   if (old == nullptr && !opens_at_write_) return std::nullopt;
+  if (FileOf(record) != (old != nullptr ? FileOf(*old) : nullptr)) return std::nullopt;
   auto stored = DecodeOpenRecord(old != nullptr ? std::string(Written(position)) : record.Encode());
   if (old != nullptr) {
     std::string change;
@@ -46,13 +72,14 @@ std::optional<uint64_t> SimEngine::PutOpen(const Position& position, OpenRecord&
     CHECK(stored && ApplyChange(change, &*stored));
   }
   CHECK(stored && stored->object == record.object);
+  if (FileOf(record) != nullptr) record.object.elements->Succeed(*old->object.elements);
   record.sequence = Put(position, stored->Encode());
   KeepOpen(position, std::move(record));
   return applied_;
 }
 
 uint64_t SimEngine::Drop(const Position& position) {
-  open_.erase(position);
+  Close(position);
   const auto it = contents_.records.find(position);
   ++applied_;
   if (it == contents_.records.end()) return applied_;
@@ -69,6 +96,7 @@ uint64_t SimEngine::Drop(const Position& position) {
 
 Result<void> SimEngine::Flush() {
   written_ = applied_;
+  if (pages_) pages_->EndTurn(&open_);
   return {};
 }
 
@@ -150,7 +178,7 @@ std::optional<Position> SimEngine::Flip(uint64_t choice) {
   const Position position = whole[choice % whole.size()];
   Stored& stored = contents_.records.at(position);
   stored.written = stored.image;
-  open_.erase(position);
+  Close(position);
   char& byte = stored.image[choice / whole.size() % stored.image.size()];
   byte = static_cast<char>(byte ^ 1 << (choice >> 60) % 8);
   CHECK(!RecordIntact(stored.image));
@@ -209,6 +237,8 @@ std::vector<std::string> SimEngine::Crash(Loss loss,
   // Before it serves, the node replays the surviving writes from the log and syncs them.
   undo_.clear();
   open_.clear();
+  pages_.reset();
+  allows_pages_ = false;
   new_due_ = {};
   for (auto& [position, stored] : contents_.records) {
     stored.sequence = 0;

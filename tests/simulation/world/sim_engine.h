@@ -21,6 +21,7 @@
 #include "base/random.h"
 #include "storage/due_index.h"
 #include "storage/engine.h"
+#include "tests/simulation/world/sim_pages.h"
 
 namespace cartwheel::sim {
 
@@ -41,9 +42,11 @@ class SimEngine : public StorageEngine, public DiskReads, public Eviction {
   uint64_t Drop(const Position& position) override;
   // Small collections are open here, too. Each change goes through the form that the log has.
   bool KeepsOpen(size_t bytes) const override { return bytes >= kOpensFromBytes && !mutation_; }
-  void KeepOpen(const Position& position, OpenRecord&& record) override {
-    open_[position] = std::move(record);
-  }
+  void KeepOpen(const Position& position, OpenRecord&& record) override;
+  Result<std::optional<Found>> Peek(const Position& position) override;
+  // Only after MakeCold.
+  PageCache* page_cache() override;
+  void AllowPages() override { allows_pages_ = cold_.has_value(); }
   const OpenRecord* FindOpen(const Position& position) override;
   std::optional<uint64_t> PutOpen(const Position& position, OpenRecord&& record) override;
   Result<void> Flush() override;
@@ -135,6 +138,7 @@ class SimEngine : public StorageEngine, public DiskReads, public Eviction {
     std::optional<Stored> old;  // the record before the write
   };
 
+  void Close(const Position& position);
   void Account(const Position& position, std::string_view image, bool add);
 
   struct Contents {
@@ -151,6 +155,7 @@ class SimEngine : public StorageEngine, public DiskReads, public Eviction {
   const SyncPolicy policy_;
   Contents contents_;
   Contents copy_;
+  std::optional<SimPages> pages_;
   std::map<Position, OpenRecord> open_;
   std::deque<Undo> undo_;  // for the unsynced writes, oldest first
   uint64_t applied_ = 0;
@@ -161,6 +166,7 @@ class SimEngine : public StorageEngine, public DiskReads, public Eviction {
   DueTimes new_due_;
   std::optional<Position> victim_;
   std::optional<Random> cold_;
+  bool allows_pages_ = false;
   bool full_ = false;
   bool opens_at_write_ = false;
   bool dropped_damaged_ = false;

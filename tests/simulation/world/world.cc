@@ -29,6 +29,8 @@ constexpr uint64_t kNumberOf<Ending> = 5;
 template <>
 constexpr uint64_t kNumberOf<MemoryReady> = 6;
 
+constexpr size_t kTinyPartsBytes = 150;
+
 ContextKey KeyFrom(uint64_t seed) {
   Random random(seed);
   ContextKey key;
@@ -65,6 +67,7 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     o.tombstone_min_age_ms = options.tombstone_min_age_ms;
     o.transfer_rate_bytes = options.transfer_rate_bytes;
     o.large_value_bytes = options.large_value_bytes;
+    if (options.max_read_us > 0) o.parts_from_bytes = kTinyPartsBytes;
     o.programs = options.programs;
     o.evicts = options.evicts;
     o.mode = options.mode;

@@ -62,7 +62,9 @@ struct WorldOptions {
   int64_t tombstone_min_age_ms = 600'000;
   uint64_t transfer_rate_bytes = 64ULL << 20;
   size_t large_value_bytes = MemoryWanted::kLeastBytes;
-  int64_t max_read_us = 0;  // how long a disk takes to read a cold record; 0: none is cold
+  // How long a disk takes to read a cold record; 0: none is cold. Otherwise blocks are tiny, too.
+  // So most collections have pages, and travel in parts.
+  int64_t max_read_us = 0;
   ProgramSettings programs;
   bool anti_entropy = true;  // false: no node is asked to compare, so a test sees the rest alone
   bool expects_forgeries = false;  // a node may refuse a cluster state

@@ -10,12 +10,15 @@
 
 #include "base/coding.h"
 #include "server/process/data_directory.h"
+#include "storage/collection/paged_record.h"
+#include "storage/collection/parts.h"
 #include "storage/control_file.h"
 #include "storage/lmdb/lmdb_engine.h"
 #include "storage/lmdb/log/logged_changes.h"
 #include "storage/lmdb/tree/tree_handles.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
+#include "tests/unit/storage/collection/scores.h"
 #include "tests/unit/storage/engine_harness.h"
 
 namespace cartwheel::frozen {
@@ -69,8 +72,11 @@ class RawTree {
     for (Reader in(names); !in.done(); in.Bytes()) {
       const std::string name(in.Bytes());
       if ((name == "due") != derived) continue;
+      const std::string rows = Rows(name.c_str());
+      // A release without pages ignores their tables. They stay empty at its level.
+      if (rows.empty() && (name == PageTable::kName || name == PageTable::kLooseName)) continue;
       PutBytes(&tables, name);
-      PutBytes(&tables, Rows(name.c_str()));
+      PutBytes(&tables, rows);
     }
     return tables;
   }
@@ -167,6 +173,66 @@ TEST(FormatOfDueTable, StaysAsFrozen) {
   records[PlaceOf(0, "expires")] =
       RecordOf(0, "expires", After({{"set", "k", "v", "px", "5000"}}).object);
   Samples(1, "tree").Check("due.2", TablesAfterCheckpoint(records, {}, {}, true));
+}
+
+// --- large collections ---
+
+// A sorted set with two levels of shelves.
+OpenRecord LargeCollection() {
+  Random random(1);
+  OpenRecord record{.mark = 1, .key = "large", .object = {}};
+  ChangeScores(kNodeA, 25, 100, &random, &record.object);
+  record.object.elements->Reshape(kTinyBlocks);
+  record.version_hash = VersionHash(PlaceOf(0, record.key), record.object);
+  record.object.elements->OrderByScore(nullptr);
+  return record;
+}
+
+TEST(FormatOfPages, StaysAsFrozen) {
+  const Position position = PlaceOf(0, "large");
+  const ScratchDirectory directory;
+  const std::string path = directory.path() + "/tree.mdb";
+  {
+    OpenRecord record = LargeCollection();
+    ASSERT_TRUE(
+        PageIfLarge(std::make_shared<PageCache>(nullptr, kTinyBlocks), position, 0, &record));
+    uint64_t next_page = 300;
+    PagesByPosition changes;
+    ObjectBuffer buffer;
+    buffer.Copy(position, SavePaged(&record, &next_page, &changes[position]), 1);
+    std::vector<Tree::NewPage> pages;
+    for (const auto& page : changes[position].pages) pages.push_back({position, &page});
+    const LeafChanges leaves;
+    const auto tree = Tree::Open(path, kMapBytes).value();
+    ASSERT_TRUE(tree->WritePages(pages, next_page, {}));
+    ASSERT_TRUE(tree->WriteBatch(
+        {.entries = buffer.InOrder(), .leaves = &leaves, .mark = LogMark(), .pages = &changes},
+        {}));
+  }
+  Samples(1, "pages").Check("tables", RawTree(path).Tables(false), [&](const std::string& tables) {
+    const ScratchDirectory frozen;
+    RawTree(frozen.path() + "/tree.mdb").SetTables(tables);
+    return OpensWith(frozen.path(), {{position, LargeCollection().Encode()}});
+  });
+}
+
+TEST(FormatOfParts, StaysAsFrozen) {
+  const OpenRecord record = LargeCollection();
+  Random random(2);
+  Object own = record.object;
+  ChangeScores(kNodeB, 2, 100, &random, &own);
+  Samples samples(1, "parts");
+  const std::string offer = PartGiver::EncodeOffer(record.version_hash, record.object);
+  samples.Check("offer", offer);
+  PartTaker taker(PartTaker::DecodeOffer(offer).value(), own, {});
+  for (int step = 0; taker.Work() == PartTaker::State::kAsks; ++step) {
+    PartGiver giver(*record.object.elements, taker.question(), {});
+    ASSERT_TRUE(giver.Work());
+    samples.Check("question." + std::to_string(step), taker.question());
+    samples.Check("answer." + std::to_string(step), giver.answer());
+    taker.TakeAnswer(giver.answer());
+  }
+  EXPECT_EQ(taker.TakeObject(), record.object);
 }
 
 // --- the log ---

@@ -292,6 +292,10 @@ void CheckLevel1(Frames* frames) {
   frames->Check("AudienceHeard", AudienceHeard{.request = kRequest, .taken = true});
   frames->Check("ExpiredNotice", ExpiredNotice{.epoch = kEpoch, .db = kDb, .at_ms = 300,
       .met = true, .key = "key"});
+  frames->Check("PartsRequest", PartsRequest{.request = kRequest, .epoch = kEpoch, .offer = kHash,
+      .question = "question"});
+  frames->Check("PartsResponse", PartsResponse{.request = kRequest, .stamp = kStamp,
+      .answer = "answer"});
 }
 // clang-format on
 

@@ -102,6 +102,8 @@ std::vector<DataMessage> Samples() {
       AudienceUpdate{67, 68, 69, true, {70, 71}, {{Subscription::kPattern, "news.*", 72}}},
       AudienceHeard{73, true},
       ExpiredNotice{74, 3, 75, true, "key"},
+      PartsRequest{76, 77, 78, "question"},
+      PartsResponse{79, {80, 81}, "answer"},
       InquiryRequest{54, "names"},
       InquiryResponse{55, 56, "denied", "receipts"},
       DutyNotice{42, true, {43, 44}},

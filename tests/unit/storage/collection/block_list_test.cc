@@ -88,23 +88,19 @@ TEST(BlockList, GrowsAndShrinksOverSeveralLevelsWhileItsCopiesStay) {
   for (const NumberedList& copy : copies) copy.ExpectModel();
 }
 
-TEST(BlockList, SkipsExactlyTheSharedBlocks) {
+TEST(BlockList, ComparesWithoutTheSharedNodes) {
   // The new block makes the first list higher than its copy.
   for (const uint64_t blocks : {1024, 3000}) {
     const NumberedList old(blocks);
     NumberedList now = old;
     now.Toggle(70'001);
-    BlockList::Spot mine;
-    BlockList::Spot theirs;
-    ASSERT_TRUE(now.list.SkipShared(&mine, old.list, &theirs));
-    EXPECT_EQ(now.list.ElementsBefore(mine), 700U);
-    EXPECT_EQ(old.list.ElementsBefore(theirs), 700U);
-    EXPECT_FALSE(now.list.SkipShared(&mine, old.list, &theirs));
-    mine = now.list.After(now.list.After(mine));
-    theirs = old.list.After(theirs);
-    ASSERT_TRUE(now.list.SkipShared(&mine, old.list, &theirs));
-    EXPECT_EQ(mine, now.list.end());
-    EXPECT_EQ(theirs, old.list.end());
+    const auto [gone, added] = BlockList::Compare(old.list, now.list);
+    ASSERT_EQ(gone.blocks.size(), 1U);
+    ASSERT_EQ(added.blocks.size(), 2U);
+    EXPECT_EQ(gone.blocks[0]->node->block, NumberedBlock(70'000).bytes());
+    EXPECT_EQ(added.blocks[1]->node->block, NumberedBlock(70'001).bytes());
+    EXPECT_LE(gone.shelves.size(), 3U);
+    EXPECT_LE(added.shelves.size(), 5U);
   }
 }
 
@@ -113,7 +109,7 @@ TEST(BlockList, ACopyAndItsChangeTakeLittleMemoryAtAnySize) {
   const NumberedList large(100'000);
   const int64_t before = HeapBytes();
   BlockList copy = large.list;
-  copy.EditInPlace({}, 100, [](std::string* block) { ReplaceIn(block, 0, "other"); });
+  copy.EditInPlace({}, 100, {}, [](std::string* block) { ReplaceIn(block, 0, "other"); });
   EXPECT_LT(HeapBytes() - before, 8000);
   EXPECT_EQ(copy[{}].At(0).data, "other");
   EXPECT_EQ(large.list[{}].At(0).data, "data");

@@ -1,0 +1,188 @@
+#include "cluster/context/pulls.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/coding.h"
+#include "cluster/context/node_context.h"
+#include "storage/collection/merge.h"
+
+namespace cartwheel {
+namespace {
+
+uint64_t HashOfOffer(std::string_view bytes) {
+  return Reader(bytes.substr(kOfferMagic.size())).Fixed64();
+}
+
+}  // namespace
+
+uint64_t Pulls::HashOf(const Position& position, std::string_view bytes, const Object& object) {
+  return IsOffer(bytes) ? HashOfOffer(bytes) : VersionHash(position, object);
+}
+
+size_t Pulls::SizeOf(std::string_view bytes) {
+  if (!IsOffer(bytes)) return bytes.size();
+  Reader in(bytes.substr(kOfferMagic.size()));
+  in.Fixed64();
+  return std::min<uint64_t>(in.Varint(), UINT32_MAX);
+}
+
+bool Pulls::FindPulled(std::string_view bytes, Object* object) const {
+  const auto found = std::ranges::find(pulled_, HashOfOffer(bytes), &Pulled::value_type::first);
+  if (found != pulled_.end()) *object = found->second;
+  return found != pulled_.end();
+}
+
+bool Pulls::HasOffered(const KeyRef& key, const Offer& offer, Purpose purpose, Object* own) const {
+  StoredVersion version;
+  // A string is of no use here, and may be huge.
+  if (context_->replica.CollectionBytes(key) == 0 || !context_->replica.Load(key, &version)) {
+    return false;
+  }
+  *own = std::move(version.object);
+  if (version.hash == offer.hash) return true;
+  // A cache takes the later version, whatever the contexts say.
+  return purpose == Purpose::kMerge && !context_->replica.is_cache() &&
+         !offer.outline.elements->MayHaveStrays() && LacksNothing(*own, offer.outline);
+}
+
+// A malformed offer is ready, so that Decode refuses it.
+bool Pulls::ReadyOffer(const NodeStep& step, NodeId from, const KeyRef& key, std::string_view bytes,
+                       Purpose purpose) {
+  Object own;
+  if (FindPulled(bytes, &own)) return true;
+  auto offer = PartTaker::DecodeOffer(bytes);
+  if (!offer || step.fields.empty() || VersionHash(key.position, offer->outline) != offer->hash) {
+    return true;
+  }
+  if (HasOffered(key, *offer, purpose, &own)) {
+    pulled_.emplace_back(offer->hash, std::move(own));
+    return true;
+  }
+  const auto of_key = std::ranges::count(pulls_, key.position, &Pull::position);
+  if (pulls_.size() == kMostPulls || of_key == kMostOfOneKey) return false;
+  Pull& pull = pulls_.emplace_back();
+  pull.from = from;
+  pull.key = {key.db, std::string(key.bytes)};
+  pull.position = key.position;
+  pull.hint_for = key.hint_for;
+  pull.purpose = purpose;
+  pull.hash = offer->hash;
+  pull.offer = *std::move(offer);
+  pull.source = step.source;
+  for (const std::string_view field : step.fields) pull.fields.push_back(step.source.Keep(field));
+  pull.renewed = step.renewed;
+  pull.pulled = std::exchange(pulled_, {});
+  next_us_ = step.now.mono_us;
+  return false;
+}
+
+bool Pulls::HasAnyFrom(NodeId peer) const {
+  return std::ranges::find(pulls_, peer, &Pull::from) != pulls_.end();
+}
+
+bool Pulls::has_slices() const {
+  return std::ranges::any_of(pulls_,
+                             [](const Pull& pull) { return pull.taker && pull.request == 0; });
+}
+
+std::vector<Pulls::At> Pulls::Runnable() {
+  std::vector<At> runnable;
+  std::set<Position> taken;
+  for (auto pull = pulls_.begin(); pull != pulls_.end() && taken.size() < kMostAtOnce; ++pull) {
+    if (taken.insert(pull->Ref().place()).second && pull->request == 0) runnable.push_back(pull);
+  }
+  return runnable;
+}
+
+// The pulls take turns, one slice in each tick.
+void Pulls::Tick(const NodeStep& step, Run run) {
+  const int64_t now_us = step.now.mono_us;
+  if (pulls_.empty() || now_us < next_us_) return;
+  for (auto pull = pulls_.begin(); pull != pulls_.end();) {
+    const auto at = pull++;
+    if (at->request != 0 && at->deadline_us <= now_us) BreakOff(at);
+  }
+  const std::vector<At> runnable = Runnable();
+  if (!runnable.empty()) {
+    next_us_ = now_us + Slicer::kPauseUs;
+    return Advance(step, runnable[turn_++ % runnable.size()], run);
+  }
+  next_us_ = INT64_MAX;
+  for (const Pull& pull : pulls_) {
+    if (pull.request != 0) next_us_ = std::min(next_us_, pull.deadline_us);
+  }
+}
+
+void Pulls::Advance(const NodeStep& step, At pull, Run run) {
+  if (!pull->taker) {
+    Object own;
+    if (HasOffered(pull->Ref(), pull->offer, pull->purpose, &own)) {
+      return Deliver(step, pull, std::move(own), run);
+    }
+    pull->taker = std::make_unique<PartTaker>(std::move(pull->offer), own, context_->slicing());
+  }
+  switch (pull->taker->Work()) {
+    case PartTaker::State::kWorks: break;
+    case PartTaker::State::kAsks:
+      pull->request = context_->NewOperation();
+      // One element may be as large as a whole collection.
+      pull->deadline_us =
+          step.now.mono_us + 2 * context_->timeouts.ReplicaUs() + TransferUs(pull->offer.size);
+      context_->counters.parts_bytes_sent += pull->taker->question().size();
+      step.Request(pull->from, PartsRequest{pull->request, context_->epoch(), pull->hash,
+                                            pull->taker->question()});
+      break;
+    case PartTaker::State::kDone:
+      ++context_->counters.pulls;
+      DeliverToAll(step, pull, run);
+      break;
+    case PartTaker::State::kFailed: BreakOff(pull); break;
+  }
+}
+
+void Pulls::DeliverToAll(const NodeStep& step, At pull, Run run) {
+  const Object object = pull->taker->TakeObject();
+  std::vector<At> same;
+  for (auto other = pulls_.begin(); other != pulls_.end(); ++other) {
+    if (other->hash == pull->hash) same.push_back(other);
+  }
+  for (const At other : same) Deliver(step, other, Object(object), run);
+}
+
+void Pulls::Deliver(const NodeStep& step, At pull, Object&& object, Run run) {
+  const Pull ended = std::move(*pull);
+  pulls_.erase(pull);
+  pulled_ = ended.pulled;
+  pulled_.emplace_back(ended.hash, std::move(object));
+  const FrameFields fields(ended.fields.begin(), ended.fields.end());
+  run(NodeStep{step.now, step.effects, ended.source, fields, Waited::kForValue, ended.renewed},
+      ended.from);
+}
+
+void Pulls::BreakOff(At pull) {
+  ++context_->counters.pulls_broken_off;
+  pulls_.erase(pull);
+  next_us_ = 0;  // the next one of its key may begin
+}
+
+void Pulls::OnResponse(const NodeStep& step, NodeId from, const PartsResponse& response, Run run) {
+  const auto pull = std::ranges::find(pulls_, response.request, &Pull::request);
+  if (pull == pulls_.end() || response.request == 0 || pull->from != from) return;
+  if (response.answer.empty()) return BreakOff(pull);
+  pull->request = 0;
+  // The message's earlier objects stay as old as they are.
+  if (pull->pulled.empty() && response.stamp.run != 0) pull->renewed = response.stamp;
+  pull->taker->TakeAnswer(response.answer);
+  next_us_ = std::min(next_us_, step.now.mono_us + Slicer::kPauseUs);
+  Advance(step, pull, run);
+}
+
+void Pulls::OnPeerLost(NodeId peer) {
+  for (auto pull = pulls_.begin(); pull != pulls_.end();) {
+    const auto at = pull++;
+    if (at->from == peer) BreakOff(at);
+  }
+}
+
+}  // namespace cartwheel

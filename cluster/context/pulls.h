@@ -1,0 +1,109 @@
+// Pulls: the receiving side of large collections. A message may have an offer in the place of an
+// object (storage/collection/parts.h). Its handler first asks Ready. Pulls then keeps the message,
+// as if its link had delayed it, and fetches what this node lacks. After that the handler runs
+// again, and Decode gives it the whole object. If a pull breaks off, the message is lost, and
+// nothing has changed here.
+//
+// The pulls of one key run one after the other. So each finds what the last one has brought.
+#pragma once
+
+#include <absl/container/inlined_vector.h>
+#include <absl/functional/function_ref.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cluster/context/node_step.h"
+#include "cluster/replica/versions.h"
+#include "storage/collection/parts.h"
+#include "storage/key.h"
+
+namespace cartwheel {
+
+struct NodeContext;
+
+class Pulls {
+ public:
+  explicit Pulls(NodeContext* context) : context_(context) {}
+
+  // kMerge: the handler only merges the object into this copy of the key. If the copy has all that
+  // is offered, Decode gives the copy instead.
+  enum class Purpose : uint8_t { kRead, kMerge };
+  // Returns false if the message must wait. The handler must have changed nothing so far.
+  [[nodiscard]] bool Ready(const NodeStep& step, NodeId from, const KeyRef& key,
+                           std::string_view bytes, Purpose purpose) {
+    return !IsOffer(bytes) || ReadyOffer(step, from, key, bytes, purpose);
+  }
+  // Like DecodeObject.
+  bool Decode(const NodeStep& step, std::string_view bytes, Object* object) const {
+    return IsOffer(bytes) ? FindPulled(bytes, object) : DecodeObject(bytes, object, step.source);
+  }
+  // The version hash and the size of the sender's object. `object` is what Decode has given.
+  static uint64_t HashOf(const Position& position, std::string_view bytes, const Object& object);
+  static size_t SizeOf(std::string_view bytes);
+  // Call it after each message.
+  void EndMessage() { pulled_.clear(); }
+
+  bool HasAnyFrom(NodeId peer) const;
+  // These call run(step, from) for each message that may go on.
+  using Run = absl::FunctionRef<void(const NodeStep&, NodeId)>;
+  void OnResponse(const NodeStep& step, NodeId from, const PartsResponse& response, Run run);
+  void Tick(const NodeStep& step, Run run);
+  void OnPeerLost(NodeId peer);
+  int64_t NextDeadline() const { return pulls_.empty() ? INT64_MAX : next_us_; }
+  bool has_slices() const;
+
+ private:
+  using Pulled = std::vector<std::pair<uint64_t, Object>>;  // by the offer's hash
+  struct Pull {
+    NodeId from = 0;
+    Key key;
+    Position position;
+    NodeId hint_for = 0;
+    Purpose purpose = Purpose::kRead;
+    uint64_t hash = 0;
+    Offer offer;  // until the pull begins
+    absl::InlinedVector<Bytes, 4> fields;
+    Bytes source;
+    Pulled pulled;  // for the message's earlier offers
+    Stamp renewed = {};
+    std::unique_ptr<PartTaker> taker;
+    uint64_t request = 0;  // 0: it awaits no answer
+    int64_t deadline_us = 0;
+
+    KeyRef Ref() const { return {position, key.db, key.bytes, hint_for}; }
+  };
+  using At = std::list<Pull>::iterator;
+
+  // More messages are dropped, as a link may do.
+  static constexpr size_t kMostPulls = 1024;
+  static constexpr ptrdiff_t kMostOfOneKey = 64;
+  static constexpr size_t kMostAtOnce = 32;
+
+  bool ReadyOffer(const NodeStep& step, NodeId from, const KeyRef& key, std::string_view bytes,
+                  Purpose purpose);
+  bool FindPulled(std::string_view bytes, Object* object) const;
+  // Loads this node's copy. Returns whether that makes a pull needless.
+  bool HasOffered(const KeyRef& key, const Offer& offer, Purpose purpose, Object* own) const;
+  // Does one slice of the pull. It may end the pull.
+  void Advance(const NodeStep& step, At pull, Run run);
+  // Ends the pull, and all others that want the same version.
+  void DeliverToAll(const NodeStep& step, At pull, Run run);
+  void Deliver(const NodeStep& step, At pull, Object&& object, Run run);
+  void BreakOff(At pull);
+  // The pulls that may run now, and await no answer.
+  std::vector<At> Runnable();
+
+  NodeContext* context_;
+  std::list<Pull> pulls_;  // in the order of arrival
+  Pulled pulled_;          // for the message that is being handled
+  size_t turn_ = 0;
+  int64_t next_us_ = 0;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,212 @@
+#include "storage/collection/page_cache.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "storage/collection/page_reader.h"
+
+namespace cartwheel {
+namespace {
+
+BlockNode::FirstRest ShortRestOf(const BlockNode& node) {
+  const auto [bytes, is_whole] = node.first_rest();
+  constexpr size_t kMost = BlockNode::FirstRest::kMostBytes;
+  return {bytes.substr(0, kMost), is_whole && bytes.size() <= kMost};
+}
+
+// Only among equal orders does a search need more than those.
+bool SharesOrder(std::span<const Held> shelf, size_t index) {
+  const uint64_t order = shelf[index].first_order;
+  return (index > 0 && shelf[index - 1].first_order == order) ||
+         (index + 1 < shelf.size() && shelf[index + 1].first_order == order);
+}
+
+}  // namespace
+
+// --- PageCache
+
+void PageCache::Add(BlockNode* node) {
+  node->in_cache = nodes_.insert(nodes_.end(), node);
+  bytes_ += node->Weight();
+}
+
+void PageCache::Remove(BlockNode* node) {
+  if (!node->in_cache) return;
+  nodes_.erase(*std::exchange(node->in_cache, std::nullopt));
+  bytes_ -= node->Weight();
+}
+
+bool PageCache::Load(BlockNode* node) {
+  if (source_ == nullptr) return false;
+  PageFile& file = *node->file;
+  const auto bytes = source_->ReadPage(file.position(), node->page);
+  if (bytes && node->level > 0) node->shelf = file.LoadShelf(*bytes, node->level);
+  if (!bytes || (node->level > 0 && node->shelf.empty())) {
+    file.NoteLostPage();
+    return false;
+  }
+  node->block = node->level == 0 ? std::string(*bytes) : std::string();
+  node->is_absent = false;
+  Add(node);
+  ++loads_;
+  return true;
+}
+
+bool PageCache::Evict(BlockNode* node) {
+  if (node->is_absent) return true;
+  // If another shelf had one of its nodes, reading this one again would give that page a second.
+  const auto may_go = [](const Held& held) {
+    return held.node->is_absent && held.node.use_count() == 1;
+  };
+  if (!node->in_cache || node->pins > 0 || !std::ranges::all_of(node->shelf, may_go)) return false;
+  Remove(node);
+  const auto [rest, is_whole] = ShortRestOf(*node);
+  std::string(rest).swap(node->block);
+  std::vector<Held>().swap(node->shelf);
+  node->has_whole_rest = is_whole;
+  node->is_absent = true;
+  return true;
+}
+
+void PageCache::Trim(uint64_t most_bytes) {
+  // A checkpoint adds many pages at once. They leave over several turns.
+  constexpr size_t kLeastSteps = 2048;
+  size_t steps = std::min(kLeastSteps + 4 * std::exchange(loads_, 0), 2 * nodes_.size());
+  for (; steps > 0 && bytes_ > most_bytes; --steps) {
+    BlockNode* const node = nodes_.front();
+    if (std::exchange(node->was_used, false) || !Evict(node)) {
+      nodes_.splice(nodes_.end(), nodes_, nodes_.begin());
+    }
+  }
+}
+
+void PageCache::Settle(const PageChanges& changes) {
+  for (const PageChanges::Page& page : changes.pages) {
+    if (page.node->file != nullptr && page.node->page == page.number) Add(page.node.get());
+  }
+}
+
+uint64_t PageCache::ReadAhead(std::vector<Stretch>&& pages) {
+  return source_->disk().ReadAhead(std::move(pages), ReadFor::kRequest);
+}
+
+bool PageCache::HasRead(uint64_t ticket) {
+  return ticket == 0 || source_ == nullptr || source_->disk().HasRead(ticket);
+}
+
+// --- PageFile
+
+PageFile::PageFile(std::shared_ptr<PageCache> cache, const Position& position, uint64_t first,
+                   uint64_t end)
+    : cache_(std::move(cache)), position_(position), end_(end) {
+  if (first != 0) Begin(first);
+}
+
+PageFile::~PageFile() {
+  if (first_ != 0 && cache_->source_ != nullptr)
+    cache_->source_->NoteFile(position_, first_, false);
+}
+
+void PageFile::Begin(uint64_t first) {
+  first_ = first;
+  if (cache_->source_ != nullptr) cache_->source_->NoteFile(position_, first_, true);
+}
+
+bool PageFile::IsCold(uint64_t page) const {
+  PageSource* const source = cache_->source_;
+  return source != nullptr && source->disk().MayBeCold() && source->IsPageCold(position_, page);
+}
+
+uint64_t PageFile::CheckSome(uint64_t page) {
+  page = std::max(page, first_);
+  if (page >= end_) return 0;
+  if (cache_->source_->CheckPages(position_, &page, end_)) return page < end_ ? page : 0;
+  NoteLostPage();
+  return 0;
+}
+
+void PageFile::NoteLostPage() {
+  if (!std::exchange(has_lost_page_, true)) cache_->lost_.push_back(weak_from_this());
+}
+
+void PageFile::NoteAdded(BlockNode* node) {
+  if (node->cache == nullptr) node->cache = cache_;
+  unsaved_bytes_ += node->Weight();
+}
+
+void PageFile::NoteReplaced(const Held& held) {
+  BlockNode& node = *held.node;
+  if (node.file == nullptr) {
+    unsaved_bytes_ -= std::min<uint64_t>(unsaved_bytes_, node.Weight());
+    return;
+  }
+  PageReader::Open(held);
+  changes_.dead.push_back(node.page);
+  cache_->Remove(&node);
+  node.file.reset();
+}
+
+void PageFile::BeginSave(uint64_t next_page) {
+  if (first_ == 0) Begin(next_page);
+  end_ = changes_.first_new = next_page;
+}
+
+PageChanges PageFile::EndSave() {
+  unsaved_bytes_ = 0;
+  return std::exchange(changes_, {});
+}
+
+std::string PageFile::SaveShelf(std::span<const Held> shelf, size_t level) {
+  std::string bytes;
+  for (size_t index = 0; index < shelf.size(); ++index) {
+    const Held& held = shelf[index];
+    BlockNode& node = *held.node;
+    if (node.file == nullptr) {
+      std::string below = SaveShelf(node.shelf, level - 1);
+      node.cache = cache_;
+      node.file = shared_from_this();
+      node.page = end_++;
+      node.level = static_cast<uint8_t>(level - 1);
+      changes_.pages.push_back({node.page, held.node, std::move(below)});
+    }
+    CHECK(node.file.get() == this);
+    const auto rest = SharesOrder(shelf, index) ? ShortRestOf(node) : BlockNode::FirstRest();
+    Writer out(&bytes);
+    out.Varint(node.page);
+    out.Fixed64(held.first_order);
+    out.Varint(held.elements);
+    out.Varint(held.bytes);
+    out.Fixed64(held.sums.print);
+    out.Varint(held.sums.covered);
+    out.Byte(rest.is_whole ? 1 : 0);
+    out.Bytes(rest.bytes);
+  }
+  return bytes;
+}
+
+std::vector<Held> PageFile::LoadShelf(std::string_view bytes, size_t level) {
+  std::vector<Held> shelf;
+  const std::shared_ptr<PageFile> self = shared_from_this();
+  Reader in(bytes);
+  while (in.ok() && !in.done()) {
+    Held& held = shelf.emplace_back();
+    held.node = std::make_shared<BlockNode>();
+    BlockNode& node = *held.node;
+    node.cache = cache_;
+    node.file = self;
+    node.page = in.Varint();
+    node.level = static_cast<uint8_t>(level - 1);
+    node.is_absent = true;
+    held.first_order = in.Fixed64();
+    held.elements = in.Varint();
+    held.bytes = in.Varint();
+    held.sums = {in.Fixed64(), in.Varint()};
+    node.has_whole_rest = in.Byte() != 0;
+    node.block = in.Bytes();
+  }
+  if (!in.ok()) shelf.clear();
+  return shelf;
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,78 @@
+#include "storage/collection/page_reader.h"
+
+#include "storage/collection/interruption.h"
+
+namespace cartwheel {
+
+PageReader::PageReader(PageCache* cache, Fiber* fiber)
+    : cache_(cache), if_cold_(IfCold::kPause), fiber_(fiber) {
+  if (cache_ != nullptr) ++cache_->pausing_readers_;
+}
+
+void PageReader::End() {
+  Unpin();
+  if (!std::exchange(has_ended_, true) && cache_ != nullptr) --cache_->pausing_readers_;
+}
+
+void PageReader::Miss() {
+  ++misses_;
+  Interrupt();
+}
+
+void PageReader::Pause() {
+  if (!is_cancelled_) fiber_->Pause();
+  if (is_cancelled_) Miss();
+}
+
+void PageReader::Pin(const Held& held) {
+  held.node->pinned_by = this;
+  if (!is_pinned_.insert(held.node.get()).second) return;
+  pinned_.push_back(held.node);
+  ++held.node->pins;
+}
+
+void PageReader::Unpin() {
+  for (const std::weak_ptr<BlockNode>& pinned : std::exchange(pinned_, {})) {
+    const std::shared_ptr<BlockNode> node = pinned.lock();
+    if (node == nullptr) continue;
+    --node->pins;
+    if (node->pinned_by == this) node->pinned_by = nullptr;
+  }
+  is_pinned_.clear();
+}
+
+void PageReader::Visit(const Held& held, std::span<const Held> neighbours) {
+  BlockNode& node = *held.node;
+  PageReader* const reader = node.cache->reader_;
+  if (reader == nullptr) {
+    if (!node.cache->Load(&node)) Interrupt();
+    return;
+  }
+  if (reader->pauses()) reader->Pin(held);
+  if (!node.is_absent) return;
+  if (reader->is_cancelled_) reader->Miss();
+  if (reader->if_cold_ != IfCold::kRead && node.file->IsCold(node.page)) {
+    reader->AwaitPage(node, neighbours);
+  }
+  // Other work may have read it meanwhile.
+  if (node.is_absent && !node.cache->Load(&node)) reader->Miss();
+}
+
+void PageReader::AwaitPage(const BlockNode& node, std::span<const Held> neighbours) {
+  // A look-up needs a page or two in each table. Work that needs more probably walks.
+  constexpr uint64_t kWaitsOfALookUp = 6;
+  wanted_.push_back(node.file->StretchOf(node.page));
+  if (!pauses()) Miss();
+  if (++waits_ <= kWaitsOfALookUp) neighbours = {};
+  for (const Held& other : neighbours) {
+    if (other.node->is_absent && other.node.get() != &node) {
+      wanted_.push_back(node.file->StretchOf(other.node->page));
+    }
+  }
+  const uint64_t ticket = cache_->ReadAhead(TakeWanted());
+  awaits_page_ = true;
+  while (!cache_->HasRead(ticket)) Pause();
+  awaits_page_ = false;
+}
+
+}  // namespace cartwheel
