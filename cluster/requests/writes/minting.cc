@@ -29,6 +29,10 @@ void Minting::TryFirstMinter(const NodeStep& step, Operation* op) {
   TryNextMinter(step, op);
 }
 
+bool Minting::IsPromptReplica(const Operation& op, NodeId node) const {
+  return node != 0 && context_->Replicates(op.slot(), node) && context_->liveness.IsPrompt(node);
+}
+
 // The first live replica mints plain writes. So two consecutive writes leave one version, as long
 // as the nodes agree on liveness. This node mints other writes itself if it is a replica.
 void Minting::TryNextMinter(const NodeStep& step, Operation* op) {
@@ -40,10 +44,20 @@ void Minting::TryNextMinter(const NodeStep& step, Operation* op) {
     operations_->Schedule(*op);
   }
   NodeId node = NextCandidate(*context_, *op, !op->version.plain);
-  // If this node is not up to date, it leaves plain writes to another live replica, if any.
+  // A replica that has passed the write on is still better than one that stalls.
+  const auto passer = std::ranges::find_if(op->asked, [&](const Asked& asked) {
+    return asked.passed && IsPromptReplica(*op, asked.node);
+  });
+  const bool takes_back = passer != op->asked.end() && !IsPromptReplica(*op, node);
+  const bool has_passer = passer != op->asked.end() && !takes_back;
+  if (takes_back) {
+    node = passer->node;
+    passer->passed = false;
+    op->failed.erase(std::remove(op->failed.begin(), op->failed.end(), node), op->failed.end());
+  }
+  // If this node is not up to date, it leaves plain writes to another prompt replica, if any.
   const NodeId other = op->version.plain ? NextCandidate(*context_, *op, false, node) : 0;
-  const bool may_pass =
-      other != 0 && context_->Replicates(op->slot(), other) && context_->liveness.IsAlive(other);
+  const bool may_pass = IsPromptReplica(*op, other);
   // But the other replica knows nothing of a script that holds the slot here.
   if (may_pass && node == context_->self() && !context_->MintsPlain(op->slot()) &&
       !context_->HoldOf(op->slot(), op->version.attempt, step.now).waits) {
@@ -58,10 +72,9 @@ void Minting::TryNextMinter(const NodeStep& step, Operation* op) {
   }
   const bool fallback = !context_->Replicates(op->slot(), node);
   const NodeId hint_for = fallback ? context_->FirstDown(op->slot()) : 0;
-  op->asked.push_back({.node = node, .have = 0, .hint_for = hint_for});
+  op->asked.push_back({.node = node, .have = 0, .hint_for = hint_for, .may_pass = may_pass});
   if (node != context_->self()) {
-    const bool hedged = may_pass && context_->liveness.IsPrompt(other);
-    return RequestMint(step, *op, may_pass, GrantTime(step, op, node, hedged));
+    return RequestMint(step, *op, GrantTime(step, op, node, may_pass || has_passer));
   }
   const Slicer::Hold hold = context_->HoldOf(op->slot(), op->version.attempt, step.now);
   if (hold.busy != ScriptKind::kNone) {
@@ -74,8 +87,7 @@ void Minting::TryNextMinter(const NodeStep& step, Operation* op) {
 }
 
 // Sends the write to the node that was asked last.
-void Minting::RequestMint(const NodeStep& step, const Operation& op, bool may_pass,
-                          int64_t patience_us) const {
+void Minting::RequestMint(const NodeStep& step, const Operation& op, int64_t patience_us) const {
   std::string given;
   EncodeContext(op.version.context, &given);
   std::string replaces;
@@ -85,7 +97,7 @@ void Minting::RequestMint(const NodeStep& step, const Operation& op, bool may_pa
                                .epoch = context_->epoch(),
                                .operation = op.version.operation,
                                .plain = op.version.plain,
-                               .may_pass = may_pass,
+                               .may_pass = op.asked.back().may_pass,
                                .warm = op.warm,
                                .attempt = op.version.attempt,
                                .kind = op.version.kind,
@@ -227,6 +239,8 @@ void Minting::OnResponse(const NodeStep& step, NodeId from, const MintResponse& 
     case MintStatus::kFailed:
     case MintStatus::kPassed:
       if (op->asked.back().node != from) return;
+      if (response.status == MintStatus::kPassed && !op->asked.back().may_pass) return;
+      op->asked.back().passed = response.status == MintStatus::kPassed;
       op->asked.back().full = response.status == MintStatus::kFull;
       return TryNextMinter(step, op);
   }

@@ -28,9 +28,9 @@ class Minting {
   void Hedge(const NodeStep& step, Operation* op);
 
  private:
+  bool IsPromptReplica(const Operation& op, NodeId node) const;
   void TryNextMinter(const NodeStep& step, Operation* op);
-  void RequestMint(const NodeStep& step, const Operation& op, bool may_pass,
-                   int64_t patience_us) const;
+  void RequestMint(const NodeStep& step, const Operation& op, int64_t patience_us) const;
   void MintHere(const NodeStep& step, Operation* op, const KeyRef& key);
   int64_t GrantTime(const NodeStep& step, Operation* op, NodeId minter, bool hedged);
   void HoldWrite(const NodeStep& step, Operation* op);
