@@ -4,65 +4,14 @@
 #include <iterator>
 
 #include "commands/programs.h"
-#include "storage/shown.h"
+#include "commands/string_parts.h"
 
 namespace cartwheel {
-namespace {
-
-// The newest live value of a string.
-std::optional<Execution::Value> NewestValue(const Workspace::Entry& entry) {
-  if (entry.changed) {
-    for (const SiblingCopy& version : entry.versions) {
-      if (version.LiveAt(entry.view.wall_ms)) {
-        return Execution::Value{version.bytes, version.expires_at_ms};
-      }
-    }
-    return std::nullopt;
-  }
-  const Sibling* newest = entry.object.Newest(entry.view);
-  if (newest == nullptr) return std::nullopt;
-  return Execution::Value{newest->bytes, newest->expires_at_ms};
-}
-
-// All live values of a string, newest first.
-std::vector<Execution::Value> LiveValues(const Workspace::Entry& entry) {
-  std::vector<Execution::Value> values;
-  if (entry.changed) {
-    for (const SiblingCopy& version : entry.versions) {
-      if (version.LiveAt(entry.view.wall_ms)) {
-        values.push_back({version.bytes, version.expires_at_ms});
-      }
-    }
-    return values;
-  }
-  for (const Sibling& sibling : entry.object.siblings) {
-    if (!IsShown(entry.object, sibling, entry.view)) continue;
-    values.push_back({sibling.bytes, sibling.expires_at_ms});
-  }
-  return values;
-}
-
-// The live versions, to be written again with another expiry or a sum.
-Versions KeptVersions(const Workspace::Entry& entry) {
-  if (!entry.changed) return CopiesOf(entry.object, entry.view);
-  Versions versions = entry.versions;
-  std::erase_if(versions,
-                [&](const SiblingCopy& version) { return !version.LiveAt(entry.view.wall_ms); });
-  return versions;
-}
-
-bool HoldsCollection(const Workspace::Entry& entry) {
-  if (!entry.object.elements) return false;
-  const KeyType type = entry.type();
-  return type != KeyType::kNone && type != KeyType::kString;
-}
-
-}  // namespace
 
 Workspace::Entry* Execution::Find(const KeyName& key) {
   if (!refusal_.empty()) return nullptr;
   Workspace::Entry* entry = workspace_->Find(key);
-  if (entry != nullptr) return entry;
+  if (entry != nullptr && (!entry->is_excerpt || ReadsAPart(row_))) return entry;
   if (key.bytes.size() > kMaxKeyBytes) {
     Refuse(kKeyTooLong);
   } else if (!reads_too_much()) {
@@ -182,7 +131,7 @@ int64_t Execution::ExpiryOf(const KeyName& key) {
   if (entry == nullptr) return 0;
   switch (entry->type()) {
     case KeyType::kNone: return 0;
-    case KeyType::kString: return NewestValue(*entry)->expires_at_ms;
+    case KeyType::kString: return NewestOf(*entry)->expires_at_ms;
     default: return KeyExpiryOf(*entry->object.elements);
   }
 }
@@ -196,9 +145,7 @@ void Execution::SetExpiry(const KeyName& key, int64_t expires_at_ms) {
   if (entry == nullptr) return;
   const KeyType type = entry->type();
   if (type == KeyType::kString) {
-    Versions versions = KeptVersions(*entry);
-    for (SiblingCopy& version : versions) version.expires_at_ms = expires_at_ms;
-    PutVersions(key, std::move(versions));
+    SetStringExpiry(entry, expires_at_ms);
   } else if (type != KeyType::kNone) {
     Open(key, static_cast<ElementKind>(type)).SetExpiry(expires_at_ms);
   }
@@ -322,7 +269,7 @@ void Execution::CopyKey(const KeyName& from, const KeyName& to) {
   if (source == nullptr) return;
   const KeyType type = source->type();
   if (type == KeyType::kNone || type == KeyType::kString) {
-    Versions versions = KeptVersions(*source);
+    Versions versions = KeptVersions(source);
     for (SiblingCopy& version : versions)
       version = {version.expires_at_ms, std::move(version.bytes)};
     return PutVersions(to, std::move(versions));
@@ -333,77 +280,6 @@ void Execution::CopyKey(const KeyName& from, const KeyName& to) {
   Collection& copy = Renew(to, kind);
   for (auto at = elements.First(); !at.AtEnd(); at.Next()) copy.Put(at.name(), at.value());
   if (elements.expires_at_ms() != 0) copy.SetExpiry(elements.expires_at_ms());
-}
-
-// --- strings
-
-std::optional<Execution::Value> Execution::Get(const KeyName& key) {
-  const Workspace::Entry* entry = Find(key);
-  if (entry == nullptr) return std::nullopt;
-  if (HoldsCollection(*entry)) Refuse(kWrongType);
-  return GetIfString(key);
-}
-
-std::optional<Execution::Value> Execution::GetIfString(const KeyName& key) {
-  const Workspace::Entry* entry = Find(key);
-  if (entry == nullptr) return std::nullopt;
-  std::optional<Value> value;
-  if (!entry->object.elements || entry->type() == KeyType::kString) value = NewestValue(*entry);
-  if (value) read_bytes_ += value->bytes.size();
-  if (reads_too_much()) return std::nullopt;
-  if (only_reads()) CountRead(key, value.has_value());
-  return value;
-}
-
-std::optional<Execution::Value> Execution::GetShown(const KeyName& key) {
-  CountRead(key, Peek(key) != KeyType::kNone);
-  return Get(key);
-}
-
-std::vector<Execution::Value> Execution::GetVersions(const KeyName& key) {
-  const Workspace::Entry* entry = Find(key);
-  if (entry == nullptr) return {};
-  if (HoldsCollection(*entry)) {
-    Refuse(kWrongType);
-    return {};
-  }
-  return LiveValues(*entry);
-}
-
-void Execution::PutVersions(const KeyName& key, Versions&& versions) {
-  Workspace::Entry* entry = Find(key);
-  if (entry == nullptr) return;
-  if (setting_.wants_events && !versions.empty() && entry->type() == KeyType::kNone)
-    Note(kNotifyNew, "new", key);
-  for (const SiblingCopy& version : versions) {
-    written_bytes_ += version.bytes.size();
-    meter()->Spend(version.bytes.size());
-  }
-  outcome_->changed = true;
-  workspace_->Write(entry, std::move(versions));
-}
-
-void Execution::Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms) {
-  Versions versions;
-  versions.push_back({expires_at_ms, std::move(bytes)});
-  PutVersions(key, std::move(versions));
-}
-
-void Execution::PutSum(const KeyName& key, std::string sum, std::optional<Amount> amount) {
-  const Workspace::Entry* entry = Find(key);
-  if (entry == nullptr) return;
-  Versions versions = KeptVersions(*entry);
-  const bool begins = versions.empty() && !entry->changed;
-  versions.resize(1);
-  SiblingCopy& number = versions.front();
-  if (begins) number.counter = NewCounter(entry->object, entry->view);
-  if (number.counter) number.added += amount.value_or(0);
-  if (!amount || !InRange(number.added) || !ParseAmount(sum)) {
-    number.counter = {};
-    number.added = 0;
-  }
-  number.bytes = std::move(sum);
-  PutVersions(key, std::move(versions));
 }
 
 }  // namespace cartwheel

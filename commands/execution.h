@@ -2,8 +2,8 @@
 // and writes its reply. It knows nothing of nodes, quorums or sockets, and never waits.
 //
 //   void StrLen(Execution& x) {
-//     const auto value = x.Get(x.Key(1));
-//     x.reply().Integer(value ? static_cast<int64_t>(value->bytes.size()) : 0);
+//     const auto string = x.GetString(x.Key(1));
+//     x.reply().Integer(string ? static_cast<int64_t>(string->size) : 0);
 //   }
 //
 //   void SAdd(Execution& x) {
@@ -40,6 +40,7 @@
 #include "commands/notification.h"
 #include "commands/workspace.h"
 #include "protocol/reply_writer.h"
+#include "values/index_range.h"
 
 namespace cartwheel {
 
@@ -143,6 +144,17 @@ class Execution {
     std::string_view bytes;  // valid until the key is written
     int64_t expires_at_ms = 0;
   };
+  // The same, for a program that needs only parts of it. Valid until the key is written.
+  struct String {
+    uint64_t size = 0;
+    int64_t expires_at_ms = 0;
+    std::string_view plain = {};
+    const Object* chunked = nullptr;  // has the bytes, in the place of `plain`
+    WorkMeter* meter = nullptr;
+
+    // Cuts the range to the string. The result may be a view of `room`. It may be interrupted.
+    std::string_view Read(IndexRange range, std::string* room) const;
+  };
   struct Setting {
     const ProgramSettings* settings;
     int64_t now_ms;
@@ -189,6 +201,8 @@ class Execution {
   // A command calls this before much work, and before its first write. After false the command must
   // return at once. It then runs again in slices. So does a command that a collection interrupts.
   bool Affords(uint64_t work) { return meter()->Affords(work); }
+  // The same for a copy. Slices cost a second confirmation. Only a very large copy is worth that.
+  bool AffordsCopy(size_t bytes) { return bytes < 16 * Bytes::kLarge || Affords(bytes); }
   // A long loop spends its work here. Collections do that by themselves.
   WorkMeter* meter() const { return workspace_->meter(); }
   // Whether the engine is full. A call that has begun to write may finish, as in Redis.
@@ -244,6 +258,8 @@ class Execution {
   // --- strings ---
   // The value that GET shows.
   std::optional<Value> Get(const KeyName& key);
+  // The same at a cost that does not depend on its size.
+  std::optional<String> GetString(const KeyName& key);
   // The same, but another type gives nothing instead of an error.
   std::optional<Value> GetIfString(const KeyName& key);
   // Get, for a command that writes and also shows the value. It counts as a hit or a miss.
@@ -253,6 +269,9 @@ class Execution {
   // These replace the key's whole contents.
   void Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms = 0);
   void PutVersions(const KeyName& key, Versions&& versions);
+  // Changes the string that GetString shows, and keeps its expiry. Zeros first extend it to
+  // `length`, behind which no edit ends. If this returns false, the program must return.
+  [[nodiscard]] bool Edit(const KeyName& key, std::span<const StringEdit> edits, uint64_t length);
   // Puts `sum`, which is `amount` more than Get shows, and keeps the expiry. Additions on two sides
   // of a network partition add up. Without an amount the sum is a plain value.
   void PutSum(const KeyName& key, std::string sum, std::optional<Amount> amount);
@@ -327,6 +346,14 @@ class Execution {
   Workspace::Entry* FindOfKind(const KeyName& key, ElementKind kind);
   Collection& Change(Workspace::Entry* entry, ElementKind kind);
   Collection& OpenNothing(ElementKind kind);
+  // The newest live version of a string.
+  std::optional<String> NewestOf(const Workspace::Entry& entry) const;
+  static const Bytes& Joined(Workspace::Entry* entry, const String& string);
+  // The live versions, to be written again with another expiry or a sum.
+  Versions KeptVersions(Workspace::Entry* entry) const;
+  bool EditChunks(Workspace::Entry* entry, const String& old, std::span<const StringEdit> edits,
+                  uint64_t length);
+  void SetStringExpiry(Workspace::Entry* entry, int64_t expires_at_ms);
 
   const CommandRow& row_;
   const std::span<const std::string_view> words_;

@@ -249,7 +249,7 @@ uint64_t LiveVersion(const Object& object, const View& view) {
     // A number changes without a new newest version when another side's INCRs arrive.
     if (sibling.counter) hash = Hash64(sibling.bytes, hash);
   }
-  if (object.elements && TypeOf(object, view) > KeyType::kNone) {
+  if (HasCollection(object) && TypeOf(object, view) > KeyType::kNone) {
     // Only the context shows an element that came and went.
     const uint64_t elements = object.elements->Hash() + ContextHash(object.context, 0);
     hash = Hash64({reinterpret_cast<const char*>(&elements), sizeof(elements)}, hash + 1);

@@ -27,7 +27,8 @@ bool MayInterrupt(const Object& object) {
 }  // namespace
 
 size_t Workspace::SentBytes(const Entry& entry) {
-  return entry.events ? ByteSize(entry.events->delta) : 0;
+  if (!entry.events) return 0;
+  return ByteSize(entry.events->delta) + (entry.events->string ? entry.events->string->bytes : 0);
 }
 
 KeyType Workspace::Entry::type() const {
@@ -125,6 +126,7 @@ void Workspace::Rollback(size_t mark) {
     entry->undo = undo.undo;
     entry->collection.reset();
     if (!undo.object) continue;
+    entry->joined.clear();
     entry->object = std::move(*undo.object);
     entry->events = std::move(undo.events);
   }
@@ -197,6 +199,15 @@ Collection& Workspace::Change(Entry* entry, ElementKind kind) {
   entry->collection = std::make_unique<Collection>(kind, entry->view, &entry->object, events);
   entry->collection->set_meter(&meter_);
   return *entry->collection;
+}
+
+void Workspace::Change(Entry* entry, const StringChange& change) {
+  Events* const events = BeginEvents(entry);
+  entry->changed = false;
+  entry->versions.clear();
+  entry->collection.reset();
+  entry->joined.clear();
+  ChangeString(change, &meter_, &entry->object, events);
 }
 
 }  // namespace cartwheel

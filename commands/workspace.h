@@ -20,6 +20,7 @@
 #include "base/work_meter.h"
 #include "storage/collection/collection.h"
 #include "storage/collection/liveness.h"
+#include "storage/collection/patch.h"
 #include "storage/key.h"
 #include "storage/object.h"
 #include "storage/sibling_copy.h"
@@ -52,6 +53,9 @@ class Workspace {
     size_t number = 0;                            // its index among all entries
     size_t undo = 0;                              // its index in undo_ for that program
     KeyUse use = {};                              // before these programs
+
+    Bytes joined = {};        // the bytes of a chunked string, once a program has needed all
+    bool is_excerpt = false;  // `object` has only the parts that the calls' words name
 
     // The key's current type.
     KeyType type() const;
@@ -96,6 +100,10 @@ class Workspace {
   void set_room(Room room) { room_ = room; }
   Room room() const { return room_; }
 
+  // Strings of this length get chunks when they change in place. That needs a minter.
+  void set_chunks_from(uint64_t bytes) { chunks_from_ = bytes; }
+  uint64_t chunks_from() const { return chunks_from_; }
+
   // For commands that choose by chance: seeded by the node.
   void Seed(uint64_t seed) { chance_ = Random(seed); }
   Random* chance() { return &chance_; }
@@ -125,6 +133,8 @@ class Workspace {
   // The collection of a key that holds this kind, or no live value.
   Collection& Read(Entry* entry, ElementKind kind);
   Collection& Change(Entry* entry, ElementKind kind);
+  // Replaces all versions of the key by a chunked string.
+  void Change(Entry* entry, const StringChange& change);
 
   // A program asked for a key that is not here. It must run again with that key.
   void NoteMissing(const KeyName& key);
@@ -165,6 +175,7 @@ class Workspace {
   bool may_fail_ = true;
   bool missed_page_ = false;
   Room room_ = Room::kEnough;
+  uint64_t chunks_from_ = UINT64_MAX;
   Minter minter_;
   Loader loader_;
   std::shared_ptr<KeySource> key_source_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "storage/collection/chunks.h"
 #include "storage/collection/merge.h"
 
 namespace cartwheel {
@@ -171,6 +172,7 @@ const Sibling* Object::Newest(const View& view) const {
 }
 
 void MergeInto(Object* mine, Object&& theirs) {
+  if (IsChunked(*mine) || IsChunked(theirs)) return MergeChunked(mine, std::move(theirs));
   if (mine->elements || theirs.elements) return MergeCollections(mine, std::move(theirs));
   if (theirs.context.Covers(mine->context)) {
     MergeCovered(&theirs, mine);
@@ -235,6 +237,10 @@ std::vector<Replaced> ReplacedWith(const Object& object) {
 
 void PutInto(Object* object, const CausalContext& given, Sibling sibling) {
   Siblings& siblings = object->siblings;
+  if (IsChunked(*object)) {
+    if (!given.Contains(siblings.front().dot)) Unchunk(object);
+    object->elements = {};
+  }
   const auto dropped =
       std::remove_if(siblings.begin(), siblings.end(), [&given, &sibling](const Sibling& old) {
         if (!given.Contains(old.dot)) return false;
@@ -275,6 +281,7 @@ bool DropDeadBytes(Object* object, const View& view) {
     // A node whose clock is behind must not show the emptied value as a live one.
     sibling.kind = Kind::kTombstone;
     sibling.bytes.clear();
+    if (std::exchange(sibling.chunked_bytes, 0) != 0) object->elements = {};
   }
   return dropped;
 }
@@ -285,7 +292,7 @@ Object WithoutBytes(const Object& object) {
   copy.siblings.reserve(object.siblings.size());
   for (const Sibling& sibling : object.siblings) {
     copy.siblings.push_back({sibling.dot, sibling.time, sibling.operation, sibling.expires_at_ms,
-                             sibling.kind, sibling.attempt, Bytes(), sibling.replaces});
+                             sibling.kind, sibling.attempt, 0, Bytes(), sibling.replaces});
     if (sibling.counter) copy.siblings.back().counter = Counter{.base = sibling.counter->base};
   }
   return copy;
@@ -311,7 +318,7 @@ uint64_t VersionHash(const Position& position, const Object& object) {
     if (EndedWithoutExpiry(object, sibling)) append(sibling.dot.actor, sibling.dot.counter);
     if (sibling.attempt != 0) add(sibling.operation, sibling.attempt);
   }
-  if (object.elements) add(object.elements->Hash());
+  if (HasCollection(object)) add(object.elements->Hash());
   const uint64_t hash =
       Hash64({reinterpret_cast<const char*>(words.data()), reinterpret_cast<const char*>(end)});
   return hash == 0 ? 1 : hash;

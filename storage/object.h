@@ -55,6 +55,9 @@ struct Sibling {
   // How many nodes were asked to mint the operation before this one, and did not answer. Each may
   // have minted it earlier. If two copies of a sibling differ here, the greater number wins.
   uint8_t attempt = 0;
+  // If not 0, the length of a value whose bytes are the object's elements, and not in `bytes`
+  // (storage/collection/chunks.h).
+  uint32_t chunked_bytes = 0;
   Bytes bytes;
   // The retried siblings that this one replaced, directly or indirectly, the latest last. The
   // siblings of their earlier attempts count as replaced, too. The list is fixed with the dot.
@@ -63,6 +66,7 @@ struct Sibling {
   // together with such a number.
   Boxed<Counter> counter = {};
 
+  size_t size() const { return chunked_bytes + bytes.size(); }
   // The base from which the number grew. A plain write is a base itself. Its operation names it,
   // because a retried write may have two dots.
   uint64_t base() const { return counter ? counter->base : operation; }
@@ -91,7 +95,8 @@ struct Object {
   CausalContext context;
   // Newest first: by time, then by dot.
   absl::InlinedVector<Sibling, 1> siblings;
-  // The elements of a hash, a set or another collection (storage/collection/). A string has none.
+  // The elements of a hash, a set or another collection (storage/collection/), or a string's
+  // chunks.
   Boxed<Elements> elements = {};
 
   // The sibling of an operation, the newest of its twins, or nullptr.
@@ -109,6 +114,12 @@ struct Object {
   const Sibling* Newest(const View& view) const;
   bool operator==(const Object&) const = default;
 };
+
+inline bool IsChunked(const Object& object) {
+  return !object.siblings.empty() && object.siblings.front().chunked_bytes != 0;
+}
+// Whether it has elements that are no chunks.
+inline bool HasCollection(const Object& object) { return object.elements && !IsChunked(object); }
 
 // Whether the object holds more than tombstones. Expired and flushed values count.
 bool HoldsValue(const Object& object);
@@ -165,7 +176,7 @@ bool DropDeadBytes(Object* object, const View& view);
 // A copy without any value bytes and parts, for listings.
 Object WithoutBytes(const Object& object);
 
-// 64 bits over the position, the context, the siblings' dots and attempts, and the elements' hash.
+// 64 bits over the position, the context, the siblings' dots and attempts, and a collection's hash.
 // It also covers which numbers have ended without an expiry that shows it. Equal versions have
 // equal hashes. Never 0, which stands for "nothing there". Merkle leaves add it up, and "same"
 // answers compare it.
@@ -183,6 +194,7 @@ size_t ByteSize(const Object& object);
 //                              [attempt:byte when kind & 2] [replaces when kind & 4]
 //                              [counter when kind & 8] }
 //              [elements] (storage/collection/elements.h)
+//              kind & 16 exists from level 1 on: `bytes` is then only the length of a chunked value
 //   replaces := count { operation:fixed64 attempt:byte }   of which no attempt is 0
 //   counter := base:fixed64 count { actor:varint [node:fixed64 birth:fixed64] first:varint
 //                                   more:varint whole:signed fraction:signed }
@@ -202,6 +214,8 @@ Result<Object> DecodeObject(std::string_view bytes);
 bool DecodeObject(std::string_view bytes, Object* object, const Bytes& source = {});
 // For the object of an intact record: does not look at the single elements of a collection.
 bool DecodeIntactObject(std::string_view bytes, Object* object, const Bytes& source = {});
+// For an object that was encoded without its elements.
+bool DecodeHead(std::string_view bytes, Object* object);
 // Whether `next` replaces all of an intact encoded object, and shares no sibling with it. Their
 // merge is then just `next`. Costs far less than decoding. For rare forms it always returns false.
 bool Supersedes(const Object& next, std::string_view bytes);

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "storage/collection/chunks.h"
 #include "storage/counter/counter_coding.h"
 #include "storage/object.h"
 #include "storage/object_outline.h"
@@ -26,6 +27,7 @@ constexpr size_t kLeastSiblingBytes = 21;
 constexpr uint8_t kRetried = 2;
 constexpr uint8_t kReplaces = 4;
 constexpr uint8_t kCounts = 8;
+constexpr uint8_t kChunked = 16;
 
 using ActorList = absl::InlinedVector<CausalContext::Entry, 4>;
 
@@ -89,8 +91,9 @@ void WriteObject(const Object& object, std::string* text, Rope* rope) {
     const uint8_t retried = sibling.attempt != 0 ? kRetried : 0;
     const uint8_t replaces = sibling.replaces.empty() ? 0 : kReplaces;
     const uint8_t counts = sibling.counter ? kCounts : 0;
-    out.Byte(static_cast<uint8_t>(sibling.kind) | retried | replaces | counts);
-    out.Varint(sibling.bytes.size());
+    const uint8_t chunked = sibling.chunked_bytes != 0 ? kChunked : 0;
+    out.Byte(static_cast<uint8_t>(sibling.kind) | retried | replaces | counts | chunked);
+    out.Varint(sibling.size());
     if (rope != nullptr && sibling.bytes.is_large()) {
       out.Flush();
       rope->Append(sibling.bytes);
@@ -172,6 +175,12 @@ bool ReadContext(Reader* reader, ActorList* actors, CausalContext* context) {
   return reader->ok();
 }
 
+[[gnu::noinline]] bool ReadChunkedBytes(Reader* reader, uint8_t kind, Sibling* sibling) {
+  const uint64_t length = reader->Varint();
+  sibling->chunked_bytes = static_cast<uint32_t>(length);
+  return length > 0 && length <= UINT32_MAX && (kind & ~(kRetried | kReplaces)) == kChunked;
+}
+
 // Without a source the sibling gets no bytes.
 bool ReadSibling(Reader* reader, Actors actors, const Bytes* source, Sibling* sibling) {
   const auto dot = ReadDot(reader, actors);
@@ -181,8 +190,10 @@ bool ReadSibling(Reader* reader, Actors actors, const Bytes* source, Sibling* si
   sibling->operation = reader->Fixed64();
   sibling->expires_at_ms = static_cast<int64_t>(reader->Varint());
   const uint8_t kind = reader->Byte();
-  const std::string_view bytes = reader->Bytes();
-  const uint8_t kind_alone = kind & static_cast<uint8_t>(~(kRetried | kReplaces | kCounts));
+  const std::string_view bytes = (kind & kChunked) == 0 ? reader->Bytes() : std::string_view();
+  if ((kind & kChunked) != 0 && !ReadChunkedBytes(reader, kind, sibling)) return false;
+  const uint8_t kind_alone =
+      kind & static_cast<uint8_t>(~(kRetried | kReplaces | kCounts | kChunked));
   if (sibling->time > kLatestTime) return false;
   if (!reader->ok() || kind_alone > static_cast<uint8_t>(Kind::kTombstone)) return false;
   sibling->kind = static_cast<Kind>(kind_alone);
@@ -200,7 +211,7 @@ bool ReadSibling(Reader* reader, Actors actors, const Bytes* source, Sibling* si
   const auto& siblings = object.siblings;
   std::vector<Dot> dots;
   for (size_t i = 0; i < siblings.size(); ++i) {
-    if (!object.context.Contains(siblings[i].dot)) return false;
+    if (!object.context.Contains(siblings[i].dot) || siblings[i].chunked_bytes != 0) return false;
     if (i > 0 && !siblings[i - 1].NewerThan(siblings[i])) return false;
     dots.push_back(siblings[i].dot);
   }
@@ -254,14 +265,23 @@ namespace {
   object->elements = {};
 }
 
-[[gnu::noinline]] bool ReadElements(Reader* reader, bool intact, Object* object) {
+enum class Form : uint8_t { kUnchecked, kIntact, kHead };
+
+[[gnu::noinline]] bool ReadElements(Reader* reader, Form form, Object* object) {
+  if (form == Form::kHead) return false;
   object->elements = Elements();
   Elements* const elements = &*object->elements;
-  return intact ? elements->DecodeIntact(reader) : elements->Decode(reader, object->context);
+  if (form == Form::kIntact) return elements->DecodeIntact(reader);
+  if (!elements->Decode(reader, object->context)) return false;
+  const ElementTable* const chunks = elements->Find(ElementKind::kChunk);
+  if (!IsChunked(*object) || chunks == nullptr) return !IsChunked(*object) && chunks == nullptr;
+  const uint64_t count = CountChunks(object->siblings.front().chunked_bytes);
+  return elements->size() == count && chunks->size() == count && elements->CoversNothing() &&
+         chunks->LowerBound({count, {}}) == chunks->end();
 }
 
 // Every read and write decodes an object, so all but the rare forms are inlined.
-[[gnu::flatten]] bool Decode(std::string_view bytes, const Bytes* source, bool intact,
+[[gnu::flatten]] bool Decode(std::string_view bytes, const Bytes* source, Form form,
                              Object* object) {
   Reader reader(bytes);
   ActorList actors;
@@ -272,7 +292,8 @@ namespace {
   for (size_t i = 0; i < *count; ++i) {
     if (!ReadSibling(&reader, actors, source, &object->siblings.emplace_back())) return false;
   }
-  if (!reader.done() && !ReadElements(&reader, intact, object)) return false;
+  const bool has_elements = !reader.done() || (form != Form::kHead && IsChunked(*object));
+  if (has_elements && !ReadElements(&reader, form, object)) return false;
   if (!reader.done()) return false;
   return *count == 1 ? object->context.Contains(object->siblings[0].dot) : AreSiblings(*object);
 }
@@ -280,15 +301,20 @@ namespace {
 }  // namespace
 
 bool DecodeObject(std::string_view bytes, Object* object, const Bytes& source) {
-  return Decode(bytes, &source, false, object);
+  return Decode(bytes, &source, Form::kUnchecked, object);
 }
 
 bool DecodeIntactObject(std::string_view bytes, Object* object, const Bytes& source) {
-  return Decode(bytes, &source, true, object);
+  return Decode(bytes, &source, Form::kIntact, object);
 }
 
 bool DecodeOutline(std::string_view bytes, Object* object) {
-  return Decode(bytes, nullptr, true, object);
+  return Decode(bytes, nullptr, Form::kIntact, object);
+}
+
+bool DecodeHead(std::string_view bytes, Object* object) {
+  const Bytes none;
+  return Decode(bytes, &none, Form::kHead, object);
 }
 
 bool GlanceAt(std::string_view bytes, size_t most_context, Glance* glance) {
@@ -308,8 +334,10 @@ bool GlanceAt(std::string_view bytes, size_t most_context, Glance* glance) {
     glance->time = reader.Fixed64();
     reader.Fixed64();
     glance->expires_at_ms = static_cast<int64_t>(reader.Varint());
-    const uint8_t kind = reader.Byte();
-    reader.Bytes();
+    const uint8_t flags = reader.Byte();
+    const uint64_t length = reader.Varint();
+    if (flags != kChunked) reader.Raw(length);
+    const uint8_t kind = flags != kChunked ? flags : 0;
     if ((kind & ~kCounts) > static_cast<int>(Kind::kTombstone)) return false;
     glance->kind = static_cast<Kind>(kind & ~kCounts);
     if ((kind & kCounts) != 0) SkipCounter(&reader, actors);
@@ -339,7 +367,7 @@ bool Supersedes(const Object& next, std::string_view bytes) {
   reader.Varint();
   const uint8_t kind = reader.Byte();
   reader.Bytes();
-  if ((kind & (kRetried | kReplaces)) != 0) return false;
+  if ((kind & (kRetried | kReplaces | kChunked)) != 0) return false;
   if ((kind & kCounts) != 0) SkipCounter(&reader, actors);
   return reader.done();
 }

@@ -48,6 +48,10 @@ std::string_view RecordView::Piece(size_t index) const {
   return object.substr(begin, index + 1 < CountPieces() ? kPieceBytes : object.size());
 }
 
+size_t RecordView::PieceOf(const char* byte) const {
+  return std::min(static_cast<size_t>(byte - object.data()) / kPieceBytes, CountPieces() - 1);
+}
+
 bool RecordView::IsPieceIntact(size_t index) const {
   return ChecksumOf(Piece(index), version_hash) ==
          GetFixed32(sums.data() + index * sizeof(uint32_t));

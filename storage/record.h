@@ -55,6 +55,8 @@ struct RecordView {
   // 0 if the record has no outline of its own.
   size_t CountPieces() const { return sums.size() / sizeof(uint32_t); }
   std::string_view Piece(size_t index) const;
+  // The index of the piece with this byte of the object.
+  size_t PieceOf(const char* byte) const;
   bool IsPieceIntact(size_t index) const;
 };
 

@@ -35,6 +35,7 @@
 #include "cluster/messages/transit.h"
 #include "cluster/replica/replica.h"
 #include "cluster/ring/node_options.h"
+#include "commands/program_call.h"
 #include "commands/slicer.h"
 
 namespace cartwheel {
@@ -80,6 +81,16 @@ struct NodeContext : KnownRing {
 
   NodeId self() const { return options.id; }
   Slicing slicing() const { return {options.programs.slice_work, options.programs.pages}; }
+  // About the largest string that the call makes, beyond those that are here in chunks.
+  size_t MadeBytes(const ProgramCall& call) const {
+    const size_t reach = ReachOf(call, options.programs);
+    if (reach == 0) return 0;
+    size_t open = 0;
+    call.ForEachKey([&](const KeyName& key) {
+      open = std::max(open, replica.OpenBytes(Locate(key.db, key.bytes).position));
+    });
+    return reach <= open + kMostPatchBytes && open != 0 ? 0 : reach;
+  }
   // Replica::BytesBeside, if the record needs extra time or memory.
   size_t LargeBytesBeside(const KeyRef& key, const CausalContext& replaced) {
     return replica.BytesBeside(key, replaced, std::min(kSlowBytes, options.large_value_bytes));

@@ -84,7 +84,31 @@ bool Offers::BeginsRepair(const Position& position, NodeId peer, size_t bytes, c
   return repairs_.try_emplace({position, peer}, until_us).second;
 }
 
+// If a large plain string has replaced the chunks, its own write is on its way.
+void Offers::AnswerWithVersion(const NodeStep& step, NodeId from, const PartsRequest& request) {
+  Reader in(request.question);
+  const uint64_t db = in.Varint();
+  Replica& replica = context_->replica;
+  StoredVersion kept;
+  std::string answer;
+  if (in.ok() && MayName(db, in.rest())) {
+    const KeyRef key = context_->Locate(static_cast<uint32_t>(db), in.rest());
+    const bool may_load = replica.CollectionBytes(key) != 0 ||
+                          replica.Head(key).value_or(VersionHead{}).record_bytes <= Bytes::kLarge;
+    if (may_load && replica.LoadKept(key, context_->ring->Replicas(key.position.slot), &kept)) {
+      if (Takes(kept.object)) {
+        answer = Add(key, kept.object, step.now);
+      } else if (ByteSize(kept.object) <= Bytes::kLarge) {
+        EncodeObject(kept.object, &answer);
+      }
+    }
+  }
+  context_->counters.parts_bytes_sent += answer.size();
+  step.Respond(from, PartsResponse{request.request, {}, answer}, kept.sequence);
+}
+
 void Offers::OnRequest(const NodeStep& step, NodeId from, const PartsRequest& request) {
+  if (request.offer == 0) return AnswerWithVersion(step, from, request);
   const auto offered = offers_.find(request.offer);
   if (offered == offers_.end() || answers_.size() == kMostAnswers) {
     return step.Respond(from, PartsResponse{request.request, {}, {}});
@@ -107,7 +131,8 @@ bool Offers::StillHolds(uint64_t hash, const Offered& offered) const {
   if (!stored || !*stored) return false;
   const OpenRecord* const open = (*stored)->record.open();
   if (open == nullptr) return (*stored)->record.LeafShare().version_hash == hash;
-  return open->object.siblings == offered.object.siblings &&
+  const bool are_chunked = IsChunked(open->object) && IsChunked(offered.object);
+  return (are_chunked || open->object.siblings == offered.object.siblings) &&
          open->object.context.Covers(offered.object.context);
 }
 

@@ -79,6 +79,7 @@ class Offers {
   int64_t LifeUs() const;
   // Whether this node's copy is still that life of the collection.
   bool StillHolds(uint64_t hash, const Offered& offered) const;
+  void AnswerWithVersion(const NodeStep& step, NodeId from, const PartsRequest& request);
   // Returns whether it is done, and sent.
   bool Work(const NodeStep& step, Answer* answer);
 

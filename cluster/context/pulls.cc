@@ -21,7 +21,7 @@ uint64_t Pulls::HashOf(const Position& position, std::string_view bytes, const O
 }
 
 size_t Pulls::SizeOf(std::string_view bytes) {
-  if (!IsOffer(bytes)) return bytes.size();
+  if (!StandsIn(bytes)) return bytes.size();
   Reader in(bytes.substr(kOfferMagic.size()));
   in.Fixed64();
   return std::min<uint64_t>(in.Varint(), UINT32_MAX);
@@ -59,22 +59,58 @@ bool Pulls::ReadyOffer(const NodeStep& step, NodeId from, const KeyRef& key, std
     pulled_.emplace_back(offer->hash, std::move(own));
     return true;
   }
+  if (Pull* const pull = Park(step, from, key, bytes)) {
+    pull->purpose = purpose;
+    pull->offer = *std::move(offer);
+  }
+  return false;
+}
+
+std::optional<Object> Pulls::Patched(const KeyRef& key, std::string_view bytes) const {
+  const std::optional<Patch> patch = Patch::Decode(bytes);
+  if (!patch) return std::nullopt;
+  Replica& replica = context_->replica;
+  StoredVersion own;
+  if (replica.Load(key, &own, {.all = true})) {
+    if (own.object.context.Covers(patch->head().context)) return Object();
+    if (patch->Apply(&own.object)) return std::move(own.object);
+  }
+  // A cache gives up its copy instead.
+  return replica.MayEvict(key.db, patch->head()) ? std::optional(patch->head()) : std::nullopt;
+}
+
+bool Pulls::ReadyPatch(const NodeStep& step, NodeId from, const KeyRef& key, std::string_view bytes,
+                       bool may_wait) {
+  Object pulled;
+  if (FindPulled(bytes, &pulled)) return true;
+  if (std::optional<Object> object = Patched(key, bytes)) {
+    pulled_.emplace_back(HashOfOffer(bytes), *std::move(object));
+    return true;
+  }
+  if (!may_wait || step.fields.empty()) return true;
+  if (Pull* const pull = Park(step, from, key, bytes)) {
+    pull->purpose = Purpose::kMerge;
+    pull->patch = step.source.Keep(bytes);
+  }
+  return false;
+}
+
+Pulls::Pull* Pulls::Park(const NodeStep& step, NodeId from, const KeyRef& key,
+                         std::string_view bytes) {
   const auto of_key = std::ranges::count(pulls_, key.position, &Pull::position);
-  if (pulls_.size() == kMostPulls || of_key == kMostOfOneKey) return false;
+  if (pulls_.size() == kMostPulls || of_key == kMostOfOneKey) return nullptr;
   Pull& pull = pulls_.emplace_back();
   pull.from = from;
   pull.key = {key.db, std::string(key.bytes)};
   pull.position = key.position;
   pull.hint_for = key.hint_for;
-  pull.purpose = purpose;
-  pull.hash = offer->hash;
-  pull.offer = *std::move(offer);
+  pull.hash = HashOfOffer(bytes);
   pull.source = step.source;
   for (const std::string_view field : step.fields) pull.fields.push_back(step.source.Keep(field));
   pull.renewed = step.renewed;
   pull.pulled = std::exchange(pulled_, {});
   next_us_ = step.now.mono_us;
-  return false;
+  return &pull;
 }
 
 bool Pulls::HasAnyFrom(NodeId peer) const {
@@ -114,40 +150,82 @@ void Pulls::Tick(const NodeStep& step, Run run) {
   }
 }
 
+void Pulls::Ask(const NodeStep& step, At pull, uint64_t offer, std::string_view question) {
+  pull->request = context_->NewOperation();
+  // One element may be as large as a whole collection.
+  pull->deadline_us =
+      step.now.mono_us + 2 * context_->timeouts.ReplicaUs() + TransferUs(pull->offer.size);
+  context_->counters.parts_bytes_sent += question.size();
+  step.Request(pull->from, PartsRequest{pull->request, context_->epoch(), offer, question});
+}
+
+void Pulls::TakeVersion(const NodeStep& step, At pull, std::string_view bytes, Run run) {
+  const std::optional<Patch> patch = Patch::Decode(pull->patch);
+  const auto is_later = [&](const Object& object) {
+    return patch && object.context.Covers(patch->head().context);
+  };
+  if (!IsOffer(bytes)) {
+    Object object;
+    if (!DecodeObject(bytes, &object) || !is_later(object)) return BreakOff(pull);
+    ++context_->counters.pulls;
+    return DeliverToAll(step, pull, object, run);
+  }
+  std::optional<Offer> offer = PartTaker::DecodeOffer(bytes);
+  if (!offer || !is_later(offer->outline)) return BreakOff(pull);
+  pull->offer = *std::move(offer);
+  pull->patch.clear();
+  Advance(step, pull, run);
+}
+
 void Pulls::Advance(const NodeStep& step, At pull, Run run) {
+  if (!pull->patch.empty()) {
+    if (const std::optional<Object> object = Patched(pull->Ref(), pull->patch)) {
+      return DeliverToAll(step, pull, *object, run);
+    }
+    std::string key;
+    PutVarint(&key, pull->key.db);
+    return Ask(step, pull, 0, key += pull->key.bytes);
+  }
   if (!pull->taker) {
     Object own;
     if (HasOffered(pull->Ref(), pull->offer, pull->purpose, &own)) {
-      return Deliver(step, pull, std::move(own), run);
+      const Position place = pull->Ref().place();
+      Deliver(step, pull, std::move(own), run);
+      return DeliverPatches(step, place, run);
     }
     pull->taker = std::make_unique<PartTaker>(std::move(pull->offer), own, context_->slicing());
   }
   switch (pull->taker->Work()) {
     case PartTaker::State::kWorks: break;
-    case PartTaker::State::kAsks:
-      pull->request = context_->NewOperation();
-      // One element may be as large as a whole collection.
-      pull->deadline_us =
-          step.now.mono_us + 2 * context_->timeouts.ReplicaUs() + TransferUs(pull->offer.size);
-      context_->counters.parts_bytes_sent += pull->taker->question().size();
-      step.Request(pull->from, PartsRequest{pull->request, context_->epoch(), pull->hash,
-                                            pull->taker->question()});
-      break;
+    case PartTaker::State::kAsks: Ask(step, pull, pull->offer.hash, pull->taker->question()); break;
     case PartTaker::State::kDone:
       ++context_->counters.pulls;
-      DeliverToAll(step, pull, run);
+      DeliverToAll(step, pull, pull->taker->TakeObject(), run);
       break;
     case PartTaker::State::kFailed: BreakOff(pull); break;
   }
 }
 
-void Pulls::DeliverToAll(const NodeStep& step, At pull, Run run) {
-  const Object object = pull->taker->TakeObject();
+void Pulls::DeliverToAll(const NodeStep& step, At pull, const Object& object, Run run) {
+  const Position place = pull->Ref().place();
   std::vector<At> same;
   for (auto other = pulls_.begin(); other != pulls_.end(); ++other) {
     if (other->hash == pull->hash) same.push_back(other);
   }
   for (const At other : same) Deliver(step, other, Object(object), run);
+  DeliverPatches(step, place, run);
+}
+
+// At one patch in a tick, a replica would never catch up with a busy string.
+void Pulls::DeliverPatches(const NodeStep& step, const Position& place, Run run) {
+  for (ptrdiff_t count = 0; count < kMostOfOneKey; ++count) {
+    const auto next =
+        std::ranges::find(pulls_, place, [](const Pull& pull) { return pull.Ref().place(); });
+    if (next == pulls_.end() || next->patch.empty()) return;
+    std::optional<Object> object = Patched(next->Ref(), next->patch);
+    if (!object) return;
+    Deliver(step, next, *std::move(object), run);
+  }
 }
 
 void Pulls::Deliver(const NodeStep& step, At pull, Object&& object, Run run) {
@@ -173,8 +251,9 @@ void Pulls::OnResponse(const NodeStep& step, NodeId from, const PartsResponse& r
   pull->request = 0;
   // The message's earlier objects stay as old as they are.
   if (pull->pulled.empty() && response.stamp.run != 0) pull->renewed = response.stamp;
-  pull->taker->TakeAnswer(response.answer);
   next_us_ = std::min(next_us_, step.now.mono_us + Slicer::kPauseUs);
+  if (!pull->taker) return TakeVersion(step, pull, response.answer, run);
+  pull->taker->TakeAnswer(response.answer);
   Advance(step, pull, run);
 }
 

@@ -4,6 +4,9 @@
 // again, and Decode gives it the whole object. If a pull breaks off, the message is lost, and
 // nothing has changed here.
 //
+// A patch waits in the same way if this node lacks its parent (storage/collection/patch.h). Its
+// pull first asks the sender for an offer of its newest version.
+//
 // The pulls of one key run one after the other. So each finds what the last one has brought.
 #pragma once
 
@@ -14,6 +17,7 @@
 #include <cstdint>
 #include <list>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -21,6 +25,7 @@
 #include "cluster/context/node_step.h"
 #include "cluster/replica/versions.h"
 #include "storage/collection/parts.h"
+#include "storage/collection/patch.h"
 #include "storage/key.h"
 
 namespace cartwheel {
@@ -39,9 +44,12 @@ class Pulls {
                            std::string_view bytes, Purpose purpose) {
     return !IsOffer(bytes) || ReadyOffer(step, from, key, bytes, purpose);
   }
+  // The same for a patch, whose handler only merges it. Without `may_wait`, Decode fails instead.
+  [[nodiscard]] bool ReadyPatch(const NodeStep& step, NodeId from, const KeyRef& key,
+                                std::string_view bytes, bool may_wait);
   // Like DecodeObject.
   bool Decode(const NodeStep& step, std::string_view bytes, Object* object) const {
-    return IsOffer(bytes) ? FindPulled(bytes, object) : DecodeObject(bytes, object, step.source);
+    return StandsIn(bytes) ? FindPulled(bytes, object) : DecodeObject(bytes, object, step.source);
   }
   // The version hash and the size of the sender's object. `object` is what Decode has given.
   static uint64_t HashOf(const Position& position, std::string_view bytes, const Object& object);
@@ -68,6 +76,7 @@ class Pulls {
     Purpose purpose = Purpose::kRead;
     uint64_t hash = 0;
     Offer offer;  // until the pull begins
+    Bytes patch;  // until an offer takes its place
     absl::InlinedVector<Bytes, 4> fields;
     Bytes source;
     Pulled pulled;  // for the message's earlier offers
@@ -82,9 +91,17 @@ class Pulls {
 
   // More messages are dropped, as a link may do.
   static constexpr size_t kMostPulls = 1024;
-  static constexpr ptrdiff_t kMostOfOneKey = 64;
+  static constexpr ptrdiff_t kMostOfOneKey = 256;
   static constexpr size_t kMostAtOnce = 32;
 
+  static bool StandsIn(std::string_view bytes) { return IsOffer(bytes) || IsPatch(bytes); }
+  // Keeps the message. Returns nullptr if it is dropped.
+  Pull* Park(const NodeStep& step, NodeId from, const KeyRef& key, std::string_view bytes);
+  // Returns what a handler merges for the patch, unless that needs a pull.
+  std::optional<Object> Patched(const KeyRef& key, std::string_view bytes) const;
+  // The sender has answered with its version of a patched string.
+  void TakeVersion(const NodeStep& step, At pull, std::string_view bytes, Run run);
+  void Ask(const NodeStep& step, At pull, uint64_t offer, std::string_view question);
   bool ReadyOffer(const NodeStep& step, NodeId from, const KeyRef& key, std::string_view bytes,
                   Purpose purpose);
   bool FindPulled(std::string_view bytes, Object* object) const;
@@ -93,8 +110,10 @@ class Pulls {
   // Does one slice of the pull. It may end the pull.
   void Advance(const NodeStep& step, At pull, Run run);
   // Ends the pull, and all others that want the same version.
-  void DeliverToAll(const NodeStep& step, At pull, Run run);
+  void DeliverToAll(const NodeStep& step, At pull, const Object& object, Run run);
   void Deliver(const NodeStep& step, At pull, Object&& object, Run run);
+  // Ends the pulls of the patches that are next in the key's line, as far as they apply.
+  void DeliverPatches(const NodeStep& step, const Position& place, Run run);
   void BreakOff(At pull);
   // The pulls that may run now, and await no answer.
   std::vector<At> Runnable();

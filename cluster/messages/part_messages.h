@@ -13,7 +13,9 @@ struct PartsRequest {
   static constexpr uint8_t kType = 123;
   uint64_t request = 0;
   uint64_t epoch = 0;
-  uint64_t offer = 0;  // its version hash
+  // Its version hash. With 0, the question is `db:varint key`, and the answer is the key's object,
+  // or an offer of it.
+  uint64_t offer = 0;
   std::string_view question;
 };
 struct PartsResponse {

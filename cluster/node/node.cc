@@ -144,13 +144,16 @@ void Node::NoteIfCold(const KeyName& key, Reach reach, std::vector<Stretch>* col
   }
 }
 
-bool Node::ReadsBetterAtHome(const KeyName& key, bool wants_collection) const {
+bool Node::ReadsBetterAtHome(const KeyName& key, Wanted wanted) const {
   constexpr size_t kLargeBytes = 32 << 10;
-  const NodeContext& context = parts_->context;
-  if (!ready() || context.state->members.size() == 1) return false;
-  const Position position = context.Locate(key.db, key.bytes).position;
-  if (!context.Replicates(position.slot, context.self())) return wants_collection;
-  return context.replica.OpenBytes(position) >= kLargeBytes;
+  NodeContext& context = parts_->context;
+  const bool is_alone = ready() && context.state->members.size() == 1;
+  if (!ready() || (is_alone && wanted != Wanted::kPart)) return false;
+  const KeyRef own = context.Locate(key.db, key.bytes);
+  if (!context.Replicates(own.position.slot, context.self())) return wanted != Wanted::kValue;
+  if (!is_alone && context.replica.OpenBytes(own.position) >= kLargeBytes) return true;
+  return wanted == Wanted::kPart &&
+         context.replica.Head(own).value_or(VersionHead{}).record_bytes >= kLargeObjectBytes;
 }
 
 void Node::EndTurn(const Now& now, Effects* effects) {

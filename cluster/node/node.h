@@ -120,8 +120,9 @@ class Node {
   Position Place(const KeyName& key) const;
   // Whether a read here could make a whole collection travel. It can if this node is no replica of
   // the key. It also can if the key is a large open collection, because the read may meet a write
-  // on its way.
-  bool ReadsBetterAtHome(const KeyName& key, bool wants_collection) const;
+  // on its way. And only a home reads a part of a large string without the rest.
+  enum class Wanted : uint8_t { kValue, kElements, kPart };
+  bool ReadsBetterAtHome(const KeyName& key, Wanted wanted) const;
   uint16_t SlotOf(const KeyName& key) const { return Place(key).slot; }
   // The nodes that a ring in motion waits for, as far as this node has heard. These are gainers
   // that have not fetched everything, sources that this node lacks, or nodes that do not know of

@@ -21,8 +21,11 @@ class HintIndex {
     absl::btree_map<uint16_t, uint32_t> slots;  // hints by slot; no entry is 0
   };
 
-  // The record at the hint's position has changed its size. A size of 0 means no record.
-  void Replace(const Position& hint, size_t bytes_before, size_t bytes_after) {
+  // The record at the hint's position has changed its size. A size of 0 means no record. An open
+  // record cannot tell the size under which it was counted, so the index remembers that.
+  void Replace(const Position& hint, size_t bytes_before, size_t bytes_after, bool may_open) {
+    if (const auto counted = counted_.extract(hint)) bytes_before = counted.mapped();
+    if (may_open) counted_.emplace(hint, bytes_after);
     bytes_ += bytes_after - bytes_before;
     if ((bytes_before == 0) == (bytes_after == 0)) return;
     const auto slot = static_cast<uint16_t>(hint.slot - kSlotCount);
@@ -51,6 +54,7 @@ class HintIndex {
 
  private:
   std::map<NodeId, Target> targets_;
+  absl::btree_map<Position, size_t> counted_;
   uint64_t records_ = 0;
   uint64_t bytes_ = 0;
 };

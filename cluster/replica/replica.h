@@ -31,6 +31,7 @@
 #include "cluster/replica/values_since_flush.h"
 #include "cluster/replica/versions.h"
 #include "storage/engine.h"
+#include "storage/excerpt.h"
 
 namespace cartwheel {
 
@@ -93,6 +94,11 @@ class Replica {
   // Loads a key of which this node is no replica. Merges the hints for `nodes` and any left-over.
   // The hash is that of the merge. Ignores key.hint_for.
   Result<void> LoadKept(const KeyRef& key, std::span<const NodeId> nodes, StoredVersion* version);
+  // Nothing unless the record is such a string. Valid until the key is written or the turn ends.
+  std::optional<LoneString> FindLoneString(const KeyRef& key);
+  // Like Load, but of such a string it reads and checks only what the ranges need.
+  Result<void> LoadExcerpt(const KeyRef& key, std::span<const StringRange> ranges,
+                           StoredVersion* version);
   // Like Load, without the object. It does not check a large record for damage. If the record is
   // small and not open, `object` gets its encoded object, as from Encoded.
   Result<VersionHead> Head(const KeyRef& key, std::string_view* object = nullptr);
@@ -155,9 +161,10 @@ class Replica {
   std::vector<KeyChange> TakeChanges() { return std::exchange(changes_, {}); }
 
   // --- pages (replica_pages.cc)
-  // The ring's level allows them.
+  // The ring's level allows them, and open hints.
   void AllowPages() {
     engine_->AllowPages();
+    opens_hints_ = true;
     page_cache_ = engine_->page_cache();
   }
   PageCache* page_cache() const { return engine_->page_cache(); }
@@ -195,7 +202,8 @@ class Replica {
   uint64_t TimeAbove(uint64_t covered, int64_t wall_ms);
   // Merges another node's object into this copy. Writes nothing if the object adds nothing, or only
   // a version that was just reaped here. Fails with kTooMany if the merge is too large for a
-  // record. A caller that has the bytes of `incoming` passes them as `encoded`.
+  // record. A caller that has the bytes of `incoming` passes them as `encoded`. A cache
+  // takes a chunked string without its chunks for a write that it cannot store.
   Result<VersionHead> Merge(const KeyRef& key, Object&& incoming, const View& view,
                             std::string_view encoded = {});
 
@@ -275,8 +283,7 @@ class Replica {
   friend class FlushSweep;
   friend class Scrub;
 
-  // The bounds on hints need the record's bytes.
-  static bool MayOpen(const KeyRef& key) { return key.hint_for == 0; }
+  bool MayOpen(const KeyRef& key) const { return key.hint_for == 0 || opens_hints_; }
   // Returns the key's open record, if any, and fills its head.
   const OpenRecord* FindOpen(const KeyRef& key, VersionHead* head);
   // Returns the key's intact record, if any, and fills its head. If a large record has over `most`
@@ -305,7 +312,8 @@ class Replica {
   bool Salvage(const KeyRef& key, Object* object);
   // Call this before `object` replaces the record. For a drop, `object` is nullptr.
   void CountSinceFlush(const KeyRef& key, const Object* object);
-  void CountHint(const Position& place, size_t bytes_before, size_t bytes_after);
+  void CountHint(const Position& place, size_t bytes_before, size_t bytes_after,
+                 bool is_open = false);
 
   tl::unexpected<Status> Full();
   static tl::unexpected<Status> LostPage() {
@@ -336,6 +344,7 @@ class Replica {
   DiskReads* disk_reads_;
   Eviction* eviction_;
   PageCache* page_cache_ = nullptr;  // once pages are allowed
+  bool opens_hints_ = false;
   bool is_alone_ = false;
   std::vector<Salvaged> salvages_;
   HybridClock* clock_;

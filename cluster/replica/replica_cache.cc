@@ -111,7 +111,8 @@ VersionHead Replica::KeepLatest(const KeyRef& key, StoredVersion&& current, Obje
   // floor does not matter then.
   const bool is_latest = time > floors()->At(key.position) || !MayEvict(key.db, incoming) ||
                          (current.hash != 0 && MayEvict(key.db, current.object));
-  if (!is_latest || (is_delta && !IsBaseOf(current.object, incoming))) {
+  const bool lacks_chunks = IsChunked(incoming) && !incoming.elements;
+  if (!is_latest || lacks_chunks || (is_delta && !IsBaseOf(current.object, incoming))) {
     GiveUp(key, time, current.hash);
     return {};
   }

@@ -13,7 +13,7 @@ namespace cartwheel {
 bool Replica::WasReaped(const KeyRef& key, const Object& incoming, const Object& current,
                         const View& view) const {
   const uint64_t reaped = reaped_.Find(key.position);
-  if (reaped == 0 || key.hint_for != 0 || incoming.elements ||
+  if (reaped == 0 || key.hint_for != 0 || HasCollection(incoming) ||
       VersionHash(key.position, incoming) != reaped) {
     return false;
   }

@@ -2,13 +2,14 @@
 #include <utility>
 
 #include "cluster/replica/replica.h"
+#include "storage/collection/chunks.h"
 #include "storage/collection/paged_record.h"
 
 namespace cartwheel {
 
 void Replica::AddColdPages(const KeyRef& key, const Object& delta, std::vector<Stretch>* cold) {
   if (!delta.elements || !MayOpen(key) || !MayBeCold()) return;
-  const OpenRecord* const open = engine_->FindOpen(key.position);
+  const OpenRecord* const open = engine_->FindOpen(key.place());
   if (open == nullptr || FileOf(*open) == nullptr) return;
   for (const Stretch& page : open->object.elements->ColdPagesFor(*delta.elements)) {
     cold->push_back(page);
@@ -18,7 +19,7 @@ void Replica::AddColdPages(const KeyRef& key, const Object& delta, std::vector<S
 // Another replica would take the lost elements for removed ones: the context still has their dots.
 // So a copy with holes may stay only if no other exists.
 bool Replica::Salvage(const KeyRef& key, Object* object) {
-  if (!is_alone_ || !MayOpen(key)) {
+  if (!is_alone_ || IsHint(key.place())) {
     SetAside(key.place());
     return false;
   }
@@ -26,6 +27,8 @@ bool Replica::Salvage(const KeyRef& key, Object* object) {
   object->elements = object->elements->Salvaged();
   salvages_.push_back({std::string(key.bytes), before - object->elements->size(), before});
   counters_->elements_lost += salvages_.back().lost;
+  if (IsChunked(*object))
+    FillChunks(0, object->siblings.front().size(), nullptr, &*object->elements);
   if (object->elements->empty()) object->elements = {};
   return true;
 }
@@ -46,13 +49,13 @@ void Replica::MendLostPages() {
 
 uint64_t Replica::PutUnpaged(const KeyRef& key, Object object, uint64_t hash, uint64_t mark,
                              const VersionHead& before) {
-  if (!RunInterruptible([&object] { object.elements->Unpage(); })) {
+  if (!RunInterruptible([&] { object.elements->Unpage(hints_.records() != 0); })) {
     if (!Salvage(key, &object)) return engine_->sequences().applied;
     hash = VersionHash(key.position, object);
   }
   const uint64_t sequence = PutImage(key, object, hash, mark, before, {});
   // Otherwise the next command would decode the image again.
-  if (object.elements && MayOpen(key) && engine_->KeepsOpen(ByteSize(object))) {
+  if (object.elements && !IsHint(key.place()) && engine_->KeepsOpen(ByteSize(object))) {
     engine_->KeepOpen(key.position,
                       {hash, mark, key.db, std::string(key.bytes), std::move(object), sequence});
   }

@@ -35,9 +35,9 @@ bool HoldsValueSince(const Object& object, uint64_t flushed_before) {
 }  // namespace
 
 const OpenRecord* Replica::FindOpen(const KeyRef& key, VersionHead* head) {
-  const OpenRecord* const open = MayOpen(key) ? engine_->FindOpen(key.position) : nullptr;
+  const OpenRecord* const open = MayOpen(key) ? engine_->FindOpen(key.place()) : nullptr;
   if (open == nullptr || open->db != key.db || open->key != key.bytes) return nullptr;
-  if (floors_.has_stale() && IsStale(key.position, ScannedRecord({}, open))) {
+  if (floors_.has_stale() && IsStale(key.place(), ScannedRecord({}, open))) {
     Evict(key.position);
     return nullptr;
   }
@@ -149,10 +149,10 @@ Result<void> Replica::Decode(const KeyRef& key, const RecordView& record, Stored
   }
   version->mark = record.mark;
   if (version->object.elements && MayOpen(key) && engine_->KeepsOpen(version->record_bytes)) {
-    engine_->KeepOpen(key.position, {version->hash, record.mark, key.db, std::string(key.bytes),
-                                     version->object, version->sequence});
+    engine_->KeepOpen(key.place(), {version->hash, record.mark, key.db, std::string(key.bytes),
+                                    version->object, version->sequence});
     // The engine may have given it a file.
-    if (const OpenRecord* const open = engine_->FindOpen(key.position))
+    if (const OpenRecord* const open = engine_->FindOpen(key.place()))
       version->object = open->object;
   }
   return {};
@@ -194,6 +194,34 @@ Result<void> Replica::LoadUpTo(size_t most, const KeyRef& key, StoredVersion* ve
   return record->has_value() ? Decode(key, **record, version) : Result<void>();
 }
 
+std::optional<LoneString> Replica::FindLoneString(const KeyRef& key) {
+  VersionHead head;
+  const OpenRecord* open = nullptr;
+  const auto record = Find(key, &head, 0, &open);
+  return record && record->has_value() ? LoneString::Of(**record) : std::nullopt;
+}
+
+Result<void> Replica::LoadExcerpt(const KeyRef& key, std::span<const StringRange> ranges,
+                                  StoredVersion* version) {
+  const OpenRecord* open = nullptr;
+  const auto found = Find(key, version, 0, &open);
+  const std::optional<RecordView> record = found.value_or(std::nullopt);
+  const std::optional<LoneString> string = record ? LoneString::Of(*record) : std::nullopt;
+  const auto stored = engine_->Peek(key.place());
+  const auto is_intact = [&](size_t piece) {
+    return !(*stored)->unread ||
+           (disk_reads_->Fetch(record->Piece(piece)) && record->IsPieceIntact(piece));
+  };
+  // Load deals with damage.
+  if (!string || !stored || !*stored || !std::ranges::all_of(string->PiecesOf(ranges), is_intact)) {
+    *version = {};
+    return Load(key, version);
+  }
+  version->object = string->Excerpt(ranges);
+  version->mark = record->mark;
+  return {};
+}
+
 void Replica::SetAside(const Position& place) {
   ++counters_->records_set_aside;
   set_aside_.push_back(place);
@@ -212,13 +240,16 @@ Result<void> Replica::FindHints() {
   const Position first{kSlotCount, 0, 0};
   const Position last{kEngineSlots - 1, UINT64_MAX, UINT64_MAX};
   return engine_->Scan(first, last, [this](const Position& position, ScannedRecord& met) {
-    CountHint(position, 0, met.ByteSize());
+    CountHint(position, 0, met.ByteSize(), met.open() != nullptr);
     return true;
   });
 }
 
-void Replica::CountHint(const Position& place, size_t bytes_before, size_t bytes_after) {
-  hints_.Replace(place, bytes_before, bytes_after);
+void Replica::CountHint(const Position& place, size_t bytes_before, size_t bytes_after,
+                        bool is_open) {
+  const bool may_open = is_open || (bytes_after != 0 && engine_->KeepsOpen(bytes_after));
+  hints_.Replace(place, bytes_before, bytes_after, may_open);
+  if (PageCache* const pages = page_cache()) pages->set_has_hints(hints_.records() != 0);
   counters_->hints_pending = hints_.records();
   counters_->hints_pending_bytes = hints_.bytes();
 }
@@ -299,6 +330,7 @@ uint64_t Replica::Put(const KeyRef& key, const Object& object, uint64_t hash, ui
       (engine_->KeepsOpen(ByteSize(object)) || engine_->FindOpen(place) != nullptr)) {
     const auto sequence =
         engine_->PutOpen(place, {hash, mark, key.db, std::string(key.bytes), object});
+    if (sequence && IsHint(place)) CountHint(place, before.record_bytes, ByteSize(object), true);
     if (sequence) return *sequence;
   }
   if (page_cache_ != nullptr && object.elements && object.elements->HasShelves()) {

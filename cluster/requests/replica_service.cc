@@ -370,6 +370,7 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
   // Store all writes or none, so that programs see another program's writes as a whole.
   bool stored = !late && context_->local_writes.HasRoomFor(request.hint_for);
   bool has_value = false;
+  bool has_patches = false;
   struct Write {
     KeyRef key;
     std::string_view encoded;
@@ -391,8 +392,15 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
     key.hint_for = request.hint_for;
     encoded = in.Raw(in.Fixed32());
     stored = MayName(db, name) && in.ok();
-    if (stored && !HasPulled(step, from, request, key, encoded)) return false;
-    stored = stored && context_->pulls.Decode(step, encoded, &object);
+    if (stored && IsPatch(encoded)) {
+      const std::optional<Patch> patch = Patch::Decode(encoded);
+      stored = patch.has_value();
+      if (patch && context_->replica.MayBeCold()) object = patch->Changed();
+      has_value = has_patches = true;
+    } else {
+      if (stored && !HasPulled(step, from, request, key, encoded)) return false;
+      stored = stored && context_->pulls.Decode(step, encoded, &object);
+    }
     if (!stored) ++context_->counters.messages_bad;
     has_value = has_value || HoldsValue(object);
     places.push_back(key.place());
@@ -407,6 +415,16 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
   if (stored && !context_->waits.Ready(step, from, request, needs)) return false;
   context_->replica.LookAhead(places);
   stored = stored && !context_->replica.Refuses(has_value);
+  // The parent of a patch may have waited in the same line.
+  for (auto& [key, encoded, object] : writes) {
+    if (!stored || !has_patches) break;
+    if (!IsPatch(encoded)) continue;
+    if (!context_->pulls.ReadyPatch(step, from, key, encoded, request.pops.empty())) {
+      SayLarge(step, from, request.request, request.slot, Pulls::SizeOf(encoded));
+      return false;
+    }
+    stored = context_->pulls.Decode(step, std::exchange(encoded, {}), &object);
+  }
   uint64_t after = 0;
   for (auto& [key, encoded, object] : writes) {
     if (!stored) break;

@@ -49,6 +49,7 @@ struct NodeOptions {
   // Values from this size on wait for memory (Effects::memory_wanted).
   size_t large_value_bytes = MemoryWanted::kLeastBytes;
   size_t parts_from_bytes = 256 << 10;  // a collection of this size travels in parts
+  size_t chunks_from_bytes = 8 << 10;   // a string of this size changes in place
   uint64_t object_max_bytes = 1ULL << 30;
   uint64_t hints_max_bytes = 1ULL << 30;
   int64_t hints_max_age_ms = 10'800'000;

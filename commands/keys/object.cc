@@ -27,6 +27,14 @@ std::string_view EncodingOf(std::string_view string) {
   return string.size() <= kMostEmbeddedBytes ? "embstr" : "raw";
 }
 
+// Enough bytes to tell the encoding.
+std::optional<std::string> StartOfString(Execution& x) {
+  const auto string = x.GetString(x.Key(2));
+  if (!string) return std::nullopt;
+  std::string room;
+  return std::string(string->Read({0, kMostEmbeddedBytes + 1}, &room));
+}
+
 bool HasOnlyIntegers(Collection* set) {
   for (auto at = set->First(); !at.AtEnd(); at.Next()) {
     if (!ParseInteger(at.name())) return false;
@@ -68,16 +76,16 @@ void Encoding(Execution& x) {
     Collection& elements = x.Open(x.Key(2), static_cast<ElementKind>(type));
     return x.reply().Bulk(EncodingOf(&elements, x.settings()));
   }
-  const auto value = x.Get(x.Key(2));
-  if (!value) return x.reply().Null();
-  x.reply().Bulk(EncodingOf(value->bytes));
+  const auto start = StartOfString(x);
+  if (!start) return x.reply().Null();
+  x.reply().Bulk(EncodingOf(*start));
 }
 
 void References(Execution& x) {
   if (HoldsElements(x.Peek(x.Key(2)))) return x.reply().Integer(1);
-  const auto value = x.Get(x.Key(2));
-  if (!value) return x.reply().Null();
-  const auto number = IntegerOf(value->bytes);
+  const auto start = StartOfString(x);
+  if (!start) return x.reply().Null();
+  const auto number = IntegerOf(*start);
   const bool shared = number && *number >= 0 && *number < kSharedIntegers;
   x.reply().Integer(shared ? kSharedCount : 1);
 }

@@ -1,6 +1,7 @@
 // BITFIELD and BITFIELD_RO: integers of any width at any bit of a value.
 #include "values/bitfield.h"
 
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,7 +12,6 @@
 #include "commands/execution.h"
 #include "commands/programs.h"
 #include "commands/strings/bit_offset.h"
-#include "commands/strings/large_strings.h"
 
 namespace cartwheel {
 namespace {
@@ -66,49 +66,68 @@ Result<std::vector<FieldStep>> ParseSteps(std::span<const std::string_view> word
   return steps;
 }
 
-void ReadFields(Execution& x, const std::vector<FieldStep>& steps) {
-  const auto value = x.Get(x.Key(1));
+// The bytes that the steps have changed, by their offset.
+using ChangedBytes = std::map<uint64_t, char>;
+
+// Runs the step on the few bytes that its field lies in.
+std::optional<int64_t> TakeStepOn(const Execution::String& string, FieldStep step,
+                                  ChangedBytes* changed) {
+  const IndexRange range{step.offset / 8, (step.offset + step.type.bits + 7) / 8};
+  std::string room;
+  std::string before(string.Read(range, &room));
+  before.resize(range.size());
+  for (auto at = changed->lower_bound(range.begin); at != changed->end() && at->first < range.end;
+       ++at) {
+    before[at->first - range.begin] = at->second;
+  }
+  std::string after = before;
+  step.offset %= 8;
+  const std::optional<int64_t> result = TakeStep(step, &after);
+  for (size_t i = 0; i < after.size(); ++i) {
+    if (after[i] != before[i]) (*changed)[range.begin + i] = after[i];
+  }
+  return result;
+}
+
+void TakeSteps(Execution& x, const std::vector<FieldStep>& steps) {
+  const Execution::String string = x.GetString(x.Key(1)).value_or(Execution::String());
+  ChangedBytes changed;
   ReplyWriter reply = x.reply();
   reply.Array(steps.size());
   for (const FieldStep& step : steps) {
-    reply.Integer(ReadField(value ? value->bytes : std::string_view(), step.type, step.offset));
-  }
-}
-
-void BitField(Execution& x) {
-  const uint64_t most = x.settings().max_value_bytes;
-  const auto steps = ParseSteps(x.words().subspan(2), most);
-  if (!steps) return x.Error(steps.error().message);
-  // As in Redis, the value grows to fit every write step, even one that then fails.
-  const uint64_t reach = ReachOf(*steps);
-  if (reach == 0) return ReadFields(x, *steps);
-  // A field may begin in the last byte and end behind it.
-  if (reach > most + 8) return x.Error(kValueTooLong);
-  const auto old = x.Get(x.Key(1));
-  const std::string_view before = old ? old->bytes : std::string_view();
-  auto copy = Overlay(x, before, reach);
-  if (!copy) return;
-  std::string& bytes = *copy;
-  ReplyWriter reply = x.reply();
-  reply.Array(steps->size());
-  for (const FieldStep& step : *steps) {
-    const std::optional<int64_t> result = TakeStep(step, &bytes);
+    const std::optional<int64_t> result = TakeStepOn(string, step, &changed);
     if (result) {
       reply.Integer(*result);
     } else {
       reply.Null();
     }
   }
-  if (bytes == before) return;
-  x.Put(x.Key(1), std::move(bytes), old ? old->expires_at_ms : 0);
-  x.Note(kNotifyString, "setbit", x.Key(1));
+  std::vector<StringEdit> edits;
+  std::string room;
+  for (const auto& [offset, byte] : changed) {
+    const std::string_view next(&byte, 1);
+    if (string.Read({offset, offset + 1}, &room) != next) edits.push_back({offset, next});
+  }
+  // As in Redis, the value grows to fit every write step, even one that then fails.
+  const uint64_t reach = ReachOf(steps);
+  if (edits.empty() && reach <= string.size) return;
+  if (x.Edit(x.Key(1), edits, reach)) x.Note(kNotifyString, "setbit", x.Key(1));
+}
+
+void BitField(Execution& x) {
+  const uint64_t most = x.settings().max_value_bytes;
+  const auto steps = ParseSteps(x.words().subspan(2), most);
+  if (!steps) return x.Error(steps.error().message);
+  // A field may begin in the last byte and end behind it.
+  if (ReachOf(*steps) > most + 8) return x.Error(kValueTooLong);
+  TakeSteps(x, *steps);
 }
 
 void BitFieldRo(Execution& x) {
   const auto steps = ParseSteps(x.words().subspan(2), x.settings().max_value_bytes);
   if (!steps) return x.Error(steps.error().message);
   if (ReachOf(*steps) > 0) return x.Error("ERR BITFIELD_RO only supports the GET subcommand");
-  ReadFields(x, *steps);
+  TakeSteps(x, *steps);
 }
 
 constexpr CommandRow kBitfieldPrograms[] = {

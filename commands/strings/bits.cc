@@ -12,7 +12,6 @@
 #include "commands/execution.h"
 #include "commands/programs.h"
 #include "commands/strings/bit_offset.h"
-#include "commands/strings/large_strings.h"
 #include "values/index_range.h"
 
 namespace cartwheel {
@@ -74,36 +73,57 @@ Result<BitSpan> ParsePositionSpan(std::span<const std::string_view> words) {
 }
 
 // In bits.
-IndexRange RangeOf(const BitSpan& span, std::string_view bytes) {
+IndexRange RangeOf(const BitSpan& span, uint64_t length) {
   if (span.nothing) return {};
-  if (span.in_bits) return CutRange(span.first, span.last, bytes.size() * 8);
-  const IndexRange range = CutRange(span.first, span.last, bytes.size());
+  if (span.in_bits) return CutRange(span.first, span.last, length * 8);
+  const IndexRange range = CutRange(span.first, span.last, length);
   return {range.begin * 8, range.end * 8};
 }
 
-// Calls visit(begin, end) for pieces of a range of bits, until it returns false or the work meter
-// refuses.
+// Some bytes of a string, and the wanted bits among them.
+struct BitPiece {
+  uint64_t bits_before;
+  std::string_view bytes;
+  IndexRange bits;
+};
+
+// Calls visit(piece) for a range of bits, until it returns false or the work meter refuses.
 template <typename Visit>
-void VisitBits(Execution& x, const IndexRange& range, Visit visit) {
-  constexpr uint64_t kPieceBits = 1 << 21;
-  for (uint64_t begin = range.begin; begin < range.end && x.Affords(0); begin += kPieceBits) {
-    const uint64_t end = std::min<uint64_t>(range.end, begin + kPieceBits);
-    if (!visit(begin, end)) return;
-    x.meter()->Spend((end - begin) / 8);
+void VisitBits(Execution& x, const Execution::String& string, const IndexRange& range,
+               Visit visit) {
+  // The pieces grow, because BITPOS often ends early.
+  constexpr uint64_t kMostBits = 1 << 21;
+  uint64_t count = 1 << 12;
+  std::string room;
+  for (uint64_t begin = range.begin; begin < range.end && x.Affords(0);) {
+    const uint64_t end = std::min(range.end, begin + count);
+    const uint64_t before = begin / 8 * 8;
+    const std::string_view bytes = string.Read({begin / 8, (end + 7) / 8}, &room);
+    if (!visit(BitPiece{before, bytes, {begin - before, end - before}})) return;
+    x.meter()->Spend(bytes.size());
+    begin = end;
+    count = std::min(2 * count, kMostBits);
   }
+}
+
+// 0 past the end.
+char ByteOf(const std::optional<Execution::String>& string, uint64_t index) {
+  std::string room;
+  const std::string_view byte = string ? string->Read({index, index + 1}, &room) : "";
+  return byte.empty() ? '\0' : byte.front();
 }
 
 // A missing key gives 0 even if the span is invalid.
 void BitCount(Execution& x) {
   const auto span = ParseCountSpan(x.words().subspan(2));
-  const auto value = x.Get(x.Key(1));
-  if (!value) return x.reply().Integer(0);
+  const auto string = x.GetString(x.Key(1));
+  if (!string) return x.reply().Integer(0);
   if (!span) return x.Error(span.error().message);
-  const IndexRange range = RangeOf(*span, value->bytes);
+  const IndexRange range = RangeOf(*span, string->size);
   if (!x.Affords(range.size() / 8)) return;
   uint64_t count = 0;
-  VisitBits(x, range, [&](uint64_t begin, uint64_t end) {
-    count += CountBits(value->bytes, begin, end);
+  VisitBits(x, *string, range, [&](const BitPiece& piece) {
+    count += CountBits(piece.bytes, piece.bits.begin, piece.bits.end);
     return true;
   });
   x.reply().Integer(static_cast<int64_t>(count));
@@ -114,14 +134,15 @@ void BitPos(Execution& x) {
   if (!bit) return x.Error(kNotAnInteger);
   if (*bit != 0 && *bit != 1) return x.Error("ERR The bit argument must be 1 or 0.");
   const auto span = ParsePositionSpan(x.words().subspan(3));
-  const auto value = x.Get(x.Key(1));
-  if (!value) return x.reply().Integer(*bit == 1 ? -1 : 0);
+  const auto string = x.GetString(x.Key(1));
+  if (!string) return x.reply().Integer(*bit == 1 ? -1 : 0);
   if (!span) return x.Error(span.error().message);
-  const IndexRange range = RangeOf(*span, value->bytes);
+  const IndexRange range = RangeOf(*span, string->size);
   if (range.empty()) return x.reply().Integer(-1);
   std::optional<uint64_t> found;
-  VisitBits(x, range, [&](uint64_t begin, uint64_t end) {
-    found = FindBit(value->bytes.substr(0, (end + 7) / 8), *bit == 1, begin, end);
+  VisitBits(x, *string, range, [&](const BitPiece& piece) {
+    found = FindBit(piece.bytes, *bit == 1, piece.bits.begin, piece.bits.end);
+    if (found) *found += piece.bits_before;
     return !found;
   });
   if (found) return x.reply().Integer(static_cast<int64_t>(*found));
@@ -133,8 +154,8 @@ void BitPos(Execution& x) {
 void GetBit(Execution& x) {
   const auto offset = ParseBitOffset(x.word(2), x.settings().max_value_bytes);
   if (!offset) return x.Error(kBadBitOffset);
-  const auto value = x.Get(x.Key(1));
-  x.reply().Integer(value && BitAt(value->bytes, *offset) ? 1 : 0);
+  const char byte = ByteOf(x.GetString(x.Key(1)), *offset / 8);
+  x.reply().Integer(BitAt({&byte, 1}, *offset % 8) ? 1 : 0);
 }
 
 void SetBit(Execution& x) {
@@ -144,17 +165,15 @@ void SetBit(Execution& x) {
     return x.Error("ERR bit is not an integer or out of range");
   }
   const bool bit = x.word(3) == "1";
-  const auto old = x.Get(x.Key(1));
-  const std::string_view bytes = old ? old->bytes : std::string_view();
-  const bool was = BitAt(bytes, *offset);
+  const auto old = x.GetString(x.Key(1));
+  const uint64_t index = *offset / 8;
+  std::string byte(1, ByteOf(old, index));
+  const bool was = BitAt(byte, *offset % 8);
   x.reply().Integer(was ? 1 : 0);
-  const size_t least = *offset / 8 + 1;
-  if (bit == was && bytes.size() >= least) return;
-  auto changed = Overlay(x, bytes, least);
-  if (!changed) return;
-  PutBit(&*changed, *offset, bit);
-  x.Put(x.Key(1), *std::move(changed), old ? old->expires_at_ms : 0);
-  x.Note(kNotifyString, "setbit", x.Key(1));
+  if (bit == was && old && old->size > index) return;
+  PutBit(&byte, *offset % 8, bit);
+  const StringEdit edit{index, byte};
+  if (x.Edit(x.Key(1), {&edit, 1}, index + 1)) x.Note(kNotifyString, "setbit", x.Key(1));
 }
 
 std::optional<Bitwise> ParseBitwise(std::string_view word) {

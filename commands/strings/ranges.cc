@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "commands/execution.h"
 #include "commands/programs.h"
+#include "commands/string_parts.h"
 #include "commands/strings/large_strings.h"
 #include "values/index_range.h"
 #include "values/lcs.h"
@@ -18,32 +19,28 @@ namespace {
 constexpr uint64_t kLcsCellBytes = 4;
 
 void GetRange(Execution& x) {
-  const auto first = ParseInteger(x.word(2));
-  const auto last = ParseInteger(x.word(3));
-  if (!first || !last) return x.Error(kNotAnInteger);
-  const auto value = x.Get(x.Key(1));
-  if (!value || IsReversed(*first, *last)) return x.reply().Bulk("");
-  const IndexRange range = CutRange(*first, *last, value->bytes.size());
-  ReplyString(x, value->bytes.substr(range.begin, range.end - range.begin));
+  if (!ParseInteger(x.word(2)) || !ParseInteger(x.word(3))) return x.Error(kNotAnInteger);
+  const auto string = x.GetString(x.Key(1));
+  if (!string) return x.reply().Bulk("");
+  const IndexRange range = PartOf(x.words(), string->size);
+  x.NoteRead(range.size());
+  std::string room;
+  if (!x.reads_too_much()) ReplyString(x, string->Read(range, &room));
 }
 
 void SetRange(Execution& x) {
   const auto offset = ParseInteger(x.word(2));
   if (!offset) return x.Error(kNotAnInteger);
   if (*offset < 0) return x.Error("ERR offset is out of range");
-  const auto old = x.Get(x.Key(1));
-  const std::string_view bytes = old ? old->bytes : std::string_view();
-  const std::string_view part = x.word(3);
-  if (part.empty()) return x.reply().Integer(static_cast<int64_t>(bytes.size()));
-  const auto begin = static_cast<uint64_t>(*offset);
+  const uint64_t before = x.GetString(x.Key(1)).value_or(Execution::String()).size;
+  const StringEdit edit{static_cast<uint64_t>(*offset), x.word(3)};
+  if (edit.bytes.empty()) return x.reply().Integer(static_cast<int64_t>(before));
   const uint64_t most = x.settings().max_value_bytes;
-  if (part.size() > most || begin > most - part.size()) return x.Error(kValueTooLong);
-  auto changed = Overlay(x, bytes, begin, part);
-  if (!changed) return;
-  const auto length = static_cast<int64_t>(changed->size());
-  x.Put(x.Key(1), *std::move(changed), old ? old->expires_at_ms : 0);
+  const uint64_t end = edit.offset + edit.bytes.size();
+  if (end > most) return x.Error(kValueTooLong);
+  if (!x.Edit(x.Key(1), {&edit, 1}, end)) return;
   x.Note(kNotifyString, "setrange", x.Key(1));
-  x.reply().Integer(length);
+  x.reply().Integer(static_cast<int64_t>(std::max(before, end)));
 }
 
 struct LcsOptions {

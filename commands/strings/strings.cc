@@ -110,7 +110,7 @@ void MGet(Execution& x) {
   values.reserve(x.word_count());
   for (size_t index = 1; index < x.word_count(); ++index)
     values.push_back(x.GetIfString(x.Key(index)));
-  if (x.reads_too_much() || !AffordsCopy(x, x.read_bytes())) return;
+  if (x.reads_too_much() || !x.AffordsCopy(x.read_bytes())) return;
   x.reply().Reserve(x.read_bytes() + values.size() * kFramingBytes);
   x.reply().Array(values.size());
   for (const auto& value : values) ReplyValue(x, value);
@@ -141,20 +141,17 @@ void MSetNx(Execution& x) {
 
 void Append(Execution& x) {
   const KeyName key = x.Key(1);
-  const auto old = x.Get(key);
-  const std::string_view before = old ? old->bytes : std::string_view();
-  const size_t length = before.size() + x.word(2).size();
+  const StringEdit edit{x.GetString(key).value_or(Execution::String()).size, x.word(2)};
+  const size_t length = edit.offset + edit.bytes.size();
   if (length > x.settings().max_value_bytes) return x.Error(kValueTooLong);
-  auto bytes = Overlay(x, before, before.size(), x.word(2));
-  if (!bytes) return;
-  x.Put(key, *std::move(bytes), old ? old->expires_at_ms : 0);
+  if (!x.Edit(key, {&edit, 1}, length)) return;
   x.Note(kNotifyString, "append", key);
   x.reply().Integer(static_cast<int64_t>(length));
 }
 
 void StrLen(Execution& x) {
-  const auto value = x.Get(x.Key(1));
-  x.reply().Integer(value ? static_cast<int64_t>(value->bytes.size()) : 0);
+  const auto string = x.GetString(x.Key(1));
+  x.reply().Integer(string ? static_cast<int64_t>(string->size) : 0);
 }
 
 constexpr CommandRow kStringPrograms[] = {

@@ -58,7 +58,7 @@ void ReplyObject(Call& call, Answer& answer) {
   if (newest == nullptr) return call.Error("ERR no such key");
   call.Reply().Simple(fmt::format("Value at:slot {} refcount:1 serializedlength:{} siblings:{}",
                                   call.server().node->SlotOf({call.db(), call.scratch}),
-                                  newest->bytes.size(), read->object.siblings.size()));
+                                  newest->size(), read->object.siblings.size()));
 }
 
 void DebugObject(Call& call) {

@@ -22,9 +22,20 @@ void ReplyString(Call& call, const Sibling* newest) {
   call.Reply().Bulk(newest->bytes);
 }
 
+// Chunks may be many, or cold. So the command's program joins them, in slices if need be.
+[[gnu::noinline]] void ReplyChunked(Call& call, std::span<Answer> answers) {
+  std::vector<Object> objects;
+  for (Answer& answer : answers) {
+    objects.push_back(std::move(std::get<ReadAnswer>(answer.result).object));
+  }
+  RunOnObjects(call, std::move(objects));
+}
+
 void ReplyValue(Call& call, Answer& answer) {
   const ReadAnswer* read = call.Expect<ReadAnswer>(answer);
   if (read == nullptr) return;
+  if (IsChunked(read->object)) [[unlikely]]
+    return ReplyChunked(call, {&answer, 1});
   if (HoldsCollection(call, *read)) return call.Error(kWrongType);
   ReplyString(call, NewestOf(call, *read));
 }
@@ -82,6 +93,10 @@ void Del(Call& call) {
 
 void ReplyValues(Call& call) {
   if (!call.ExpectAll<ReadAnswer>()) return;
+  const auto is_chunked = [](const Answer& answer) {
+    return IsChunked(std::get<ReadAnswer>(answer.result).object);
+  };
+  if (std::ranges::any_of(call.answers(), is_chunked)) return ReplyChunked(call, call.answers());
   call.Reply().Reserve(call.joined_bytes());
   call.Reply().Array(call.answers().size());
   for (const Answer& answer : call.answers()) {

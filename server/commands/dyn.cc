@@ -40,10 +40,23 @@ void StartRead(Call& call, uint8_t r, bool explain, Continuation then) {
   call.Start(ReadOperation{call.KeyAt(1), r, explain}, then);
 }
 
+// Returns the answer with plain bytes, or replies with an error.
+const ReadAnswer* ExpectString(Call& call, Answer& answer) {
+  auto* const read = call.Expect<ReadAnswer>(answer);
+  if (read == nullptr) return nullptr;
+  if (HoldsCollection(call, *read)) {
+    call.Error(kNotOneValue);
+  } else if (!RunInterruptible([read] { Unchunk(&read->object); })) {
+    call.Error(kLostPageError);
+  } else {
+    return read;
+  }
+  return nullptr;
+}
+
 void ReplySiblingValues(Call& call, Answer& answer) {
-  const ReadAnswer* read = call.Expect<ReadAnswer>(answer);
+  const ReadAnswer* read = ExpectString(call, answer);
   if (read == nullptr) return;
-  if (HoldsCollection(call, *read)) return call.Error(kNotOneValue);
   NewestOf(call, *read);  // counts the hit
   const View view = call.server().node->ViewOf(call.db(), call.now());
   const auto& siblings = read->object.siblings;
@@ -124,9 +137,8 @@ void ReplyElement(Call& call, Answer& answer) {
 }
 
 void ReplySiblings(Call& call, Answer& answer) {
-  const ReadAnswer* read = call.Expect<ReadAnswer>(answer);
+  const ReadAnswer* read = ExpectString(call, answer);
   if (read == nullptr) return;
-  if (HoldsCollection(call, *read)) return call.Error(kNotOneValue);
   NewestOf(call, *read);
   const View view = call.server().node->ViewOf(call.db(), call.now());
   ReplyWriter reply = call.Reply();

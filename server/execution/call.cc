@@ -104,7 +104,7 @@ void Call::KeepJoined(Answer&& answer) {
       for (size_t i = 0; i < heads.siblings.size(); ++i) {
         if (heads.siblings[i].counter) heads.siblings[i].bytes = read->object.siblings[i].bytes;
       }
-      heads.elements = std::move(read->object.elements);
+      if (HasCollection(read->object)) heads.elements = std::move(read->object.elements);
       read = &answer.result.emplace<ReadAnswer>(ReadAnswer{std::move(heads), {}});
     }
     joined_bytes_ += ByteSize(read->object);

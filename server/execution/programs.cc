@@ -11,6 +11,7 @@
 #include "commands/node_programs.h"
 #include "commands/programs.h"
 #include "commands/sliced_call.h"
+#include "commands/string_parts.h"
 #include "server/execution/batcher.h"
 #include "server/execution/key_by_key.h"
 #include "server/pipeline/pipeline.h"
@@ -52,9 +53,12 @@ void StartAtHome(Call& call, const KeyName& key, std::string bytes) {
   call.Start(ProgramOperation{key.Copy(), std::move(bytes), call.r(), call.w()}, ReplyFromHome);
 }
 
-bool IsOfCollections(const Command& command) {
-  constexpr std::string_view kGroups[] = {"hash", "set", "sorted-set", "list", "stream", "geo"};
-  return std::ranges::count(kGroups, command.group) > 0;
+Node::Wanted WantedBy(const Command& command) {
+  constexpr std::string_view kGroups[] = {"hash",   "set", "sorted-set", "list",
+                                          "stream", "geo", "bitmap"};
+  if (ReadsAPart(command)) return Node::Wanted::kPart;
+  return std::ranges::count(kGroups, command.group) > 0 ? Node::Wanted::kElements
+                                                        : Node::Wanted::kValue;
 }
 
 void ReplyScattered(Call& call) {
@@ -249,6 +253,25 @@ void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, A
   AwaitSlices(call);
 }
 
+// The command's words are gone by now, so the keys get numbers as their names.
+void RunOnObjects(Call& call, std::vector<Object> objects) {
+  std::vector<std::string> names;
+  Workspace workspace;
+  for (Object& object : objects) {
+    names.push_back(std::to_string(names.size()));
+    workspace.Add({call.db(), names.back()}, call.server().node->ViewOf(call.db(), call.now()),
+                  std::move(object));
+  }
+  ProgramCall program;
+  program.resp = call.Reply().version();
+  program.commands.push_back({call.db(), &call.command(), {call.command().name}});
+  for (const std::string& name : names) program.commands.back().words.push_back(name);
+  std::string bytes;
+  EncodeCall(program, &bytes);
+  call.state = MakeState(std::move(bytes));
+  RunLocally(call, call.StateAs<ScatteredState>().program, std::move(workspace), FinishWithoutKeys);
+}
+
 void RunProgram(Call& call) {
   Batcher* const batcher = call.server().batcher;
   if (batcher != nullptr && batcher->Take(call, ReplyFromHome)) return;
@@ -266,7 +289,7 @@ void RunProgram(Call& call) {
   const bool reads = (command.flags & kWrite) == 0;
   const bool one_slot = NeedsOneSlot(command, call.args());
   if (reads && keys == 1 && !one_slot &&
-      !call.server().node->ReadsBetterAtHome(*first, IsOfCollections(command))) {
+      !call.server().node->ReadsBetterAtHome(*first, WantedBy(command))) {
     EncodeCall(program, &call.scratch);
     return call.Start(ReadOf(call, first->Copy()), RunOnOneKey);
   }

@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "commands/program_call.h"
 #include "commands/slicer.h"
@@ -27,6 +28,9 @@ struct LocalRunState : CallState {
 // Runs a program on this node, in slices if it is long. The call's state must be a LocalRunState.
 // If the program is killed, the client gets an error and `then` is not called.
 void RunLocally(Call& call, const ProgramCall& program, Workspace&& workspace, AfterRun then);
+
+// Runs the program of a command whose words are only keys. The command has read their objects.
+void RunOnObjects(Call& call, std::vector<Object> objects);
 
 // Whether all keys of the call share a slot. True for none.
 bool ShareSlot(const Server& server, const ProgramCall& program);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "commands/keys/value_use.h"
+#include "commands/string_parts.h"
 #include "protocol/skim.h"
 
 namespace cartwheel {
@@ -16,7 +17,8 @@ bool ColdKeys::Await(const Command& command, uint32_t db, std::span<const std::s
   constexpr size_t kMostKeys = 16 << 10;
   constexpr size_t kFollowingCommands = 64;
   const bool overwrites = (command.keys[0].flags & kKeyOverwrite) != 0 || command.name == "set";
-  const Reach reach = overwrites || IgnoresValues(command) ? Reach::kOutline : Reach::kAll;
+  const Reach reach =
+      overwrites || IgnoresValues(command) || ReadsAPart(command) ? Reach::kOutline : Reach::kAll;
   std::vector<Stretch> cold;
   const auto note = [&](std::string_view key) {
     if (cold.size() < kMostKeys) server_->node->NoteIfCold({db, key}, reach, &cold);

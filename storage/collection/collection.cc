@@ -19,7 +19,7 @@ Collection::Collection(ElementKind kind, const View& view, Object* object, Event
   if (expires_at_ms != 0 && expires_at_ms <= view.wall_ms) {
     has_ended_ = true;
     ended_ms_ = expires_at_ms;
-  } else if (object_->elements->latest() < view.flushed_before) {
+  } else if (object_->elements->latest() < view.flushed_before || IsChunked(*object_)) {
     has_ended_ = true;
   } else if (SomeMayHaveEnded(view, *object_->elements)) {
     if (events_ == nullptr) {

@@ -144,6 +144,13 @@ bool IsValueOf(ElementKind kind, std::string_view value) {
   }
 }
 
+bool IsChunk(const ElementKey& key, const Element& element) {
+  if (!key.rest.empty() || element.entries.size() != 1 || !element.cover.empty()) return false;
+  const Entry& entry = element.entries.front();
+  return entry.value.size() == kChunkBytes &&
+         entry == Entry{.dot = entry.dot, .value = entry.value};
+}
+
 std::string_view NameOf(ElementKind kind, const ElementKey& key, std::string* room) {
   if (!HasIdentifiers(kind)) return key.rest;
   room->clear();
@@ -164,7 +171,9 @@ uint64_t ContextHash(const CausalContext& context, uint64_t seed) {
 
 uint64_t ElementHash(ElementKind kind, const ElementKey& key, const Element& element) {
   uint64_t sum = 0;
-  for (const Entry& entry : element.entries) sum += DotHash(entry.dot);
+  for (const Entry& entry : element.entries) {
+    sum += kind == ElementKind::kChunk ? Hash64(entry.value, key.order) : DotHash(entry.dot);
+  }
   if (element.cover.empty()) return sum;
   return sum +
          ContextHash(element.cover, Hash64(key.rest, key.order + static_cast<uint64_t>(kind)));

@@ -26,8 +26,13 @@ enum class ElementKind : uint8_t {
   kSortedSet = 3,
   kList = 4,
   kStream = 5,
+  kChunk = 6,  // of a string, from level 1 on (storage/collection/chunks.h)
 };
-inline constexpr auto kLastElementKind = ElementKind::kStream;
+inline constexpr auto kLastCollectionKind = ElementKind::kStream;
+inline constexpr auto kLastElementKind = ElementKind::kChunk;
+
+// Four chunks fill a block. Zeros fill up the last one of a string.
+inline constexpr size_t kChunkBytes = 992;
 
 // When an element entered its collection: the hybrid time and the dot's counter of that event.
 struct Insertion {
@@ -92,11 +97,13 @@ bool IsKeyOf(ElementKind kind, const ElementKey& key);
 double ScoreOf(std::string_view value);
 // Scores are doubles of 8 bytes, and no NaN. Members of sets have no value.
 bool IsValueOf(ElementKind kind, std::string_view value);
+// A chunk's order is its number. It has one entry, with nothing but the bytes.
+bool IsChunk(const ElementKey& key, const Element& element);
 // Returns a view of the key, or of `room`.
 std::string_view NameOf(ElementKind kind, const ElementKey& key, std::string* room);
 
 // The element's share of the collection's sum. Dots identify the entries, so their values are not
-// hashed. Indices of actors play no part.
+// hashed, except those of chunks. Indices of actors play no part.
 uint64_t ElementHash(ElementKind kind, const ElementKey& key, const Element& element);
 uint64_t ContextHash(const CausalContext& context, uint64_t seed);
 

@@ -7,7 +7,7 @@
 namespace cartwheel {
 namespace {
 
-enum Change : uint8_t { kEndOfChanges = 0, kPut = 1, kErase = 2 };
+enum Change : uint8_t { kEndOfChanges = 0, kPut = 1, kErase = 2, kSplice = 3 };
 
 void PutChange(Change change, const PackedElement& element, std::string* out) {
   Writer writer(out);
@@ -15,6 +15,18 @@ void PutChange(Change change, const PackedElement& element, std::string* out) {
   writer.Fixed64(element.key.order);
   writer.Bytes(element.key.rest);
   if (change == kPut) writer.Bytes(element.data);
+}
+
+// Both have the same key, and data of the same size.
+void PutSplice(const PackedElement& old, const PackedElement& next, std::string* out) {
+  std::string_view data = next.data;
+  const auto offset = std::ranges::mismatch(data, old.data).in1 - data.begin();
+  const auto behind = std::mismatch(data.rbegin(), data.rend() - offset, old.data.rbegin()).first;
+  data.remove_suffix(static_cast<size_t>(behind - data.rbegin()));
+  data.remove_prefix(static_cast<size_t>(offset));
+  PutChange(kSplice, next, out);
+  PutVarint(out, static_cast<uint64_t>(offset));
+  PutBytes(out, data);
 }
 
 // Walks the elements of some blocks.
@@ -195,7 +207,8 @@ bool ElementTable::Read(Reader* reader, bool checks) {
   return reader->ok();
 }
 
-bool ElementTable::EncodeChanges(const ElementTable& old, size_t most, std::string* out) const {
+bool ElementTable::EncodeChanges(const ElementTable& old, size_t most, std::string* out,
+                                 bool splices) const {
   const auto [gone, added] = BlockList::Compare(old.blocks_, blocks_);
   BlocksCursor now(added.blocks);
   BlocksCursor was(gone.blocks);
@@ -208,8 +221,13 @@ bool ElementTable::EncodeChanges(const ElementTable& old, size_t most, std::stri
       PutChange(kErase, was.element(), out);
       was.Next();
     } else {
-      PutChange(kPut, now.element(), out);
-      if (has_both && was.element().key == now.element().key) was.Next();
+      const bool replaces = has_both && was.element().key == now.element().key;
+      if (splices && replaces && was.element().data.size() == now.element().data.size()) {
+        PutSplice(was.element(), now.element(), out);
+      } else {
+        PutChange(kPut, now.element(), out);
+      }
+      if (replaces) was.Next();
       now.Next();
     }
   }
@@ -220,13 +238,20 @@ bool ElementTable::EncodeChanges(const ElementTable& old, size_t most, std::stri
 bool ElementTable::ApplyChanges(Reader* reader, const Observer& observe) {
   for (uint8_t change = reader->Byte(); change != kEndOfChanges; change = reader->Byte()) {
     const ElementKey key{reader->Fixed64(), reader->Bytes()};
-    const std::string_view data = change == kPut ? reader->Bytes() : std::string_view();
-    if (!reader->ok() || change > kErase) return false;
+    const uint64_t offset = change == kSplice ? reader->Varint() : 0;
+    std::string_view data = change != kErase ? reader->Bytes() : std::string_view();
+    if (!reader->ok() || change > kSplice) return false;
     const Place place = LowerBound(key);
     const bool exists = IsAt(place, key);
-    if (change == kErase && !exists) return false;
-    if (observe) observe(key, exists ? At(place).data : std::string_view(), data);
-    change == kPut ? PutAt(place, key, data) : EraseAt(place);
+    if (change != kPut && !exists) return false;
+    const std::string_view old = exists ? At(place).data : std::string_view();
+    std::string spliced;
+    if (change == kSplice) {
+      if (offset > old.size() || data.size() > old.size() - offset) return false;
+      data = spliced.assign(old).replace(offset, data.size(), data);
+    }
+    if (observe) observe(key, old, data);
+    change != kErase ? PutAt(place, key, data) : EraseAt(place);
   }
   return reader->ok();
 }

@@ -3,8 +3,11 @@
 // the block that it is in, so it costs the same in a table of any size. Copies share their blocks.
 //
 //   table   := count { length:varint block }     count: of blocks
-//   changes := { put:byte(1) key data:bytes | erase:byte(2) key }* end:byte(0)
+//   changes := { put:byte(1) key data:bytes | erase:byte(2) key
+//                | splice:byte(3) key offset:varint bytes }* end:byte(0)
 //   key     := order:fixed64 rest:bytes
+//
+// A splice overwrites a part of an element's data. It exists from level 1 on.
 #pragma once
 
 #include <cstddef>
@@ -76,7 +79,8 @@ class ElementTable {
 
   // Appends the changes that turn `old` into this table. It skips the blocks that the two share.
   // Gives up and returns false once `out` has more than `most` bytes.
-  bool EncodeChanges(const ElementTable& old, size_t most, std::string* out) const;
+  bool EncodeChanges(const ElementTable& old, size_t most, std::string* out,
+                     bool splices = false) const;
   // It sees each change first: the key, and the data before and after. Empty data is no element.
   using Observer = std::function<void(const ElementKey&, std::string_view, std::string_view)>;
   bool ApplyChanges(Reader* reader, const Observer& observe = {});

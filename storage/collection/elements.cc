@@ -250,7 +250,10 @@ bool Elements::EncodeChanges(const Elements& old, size_t most, std::string* out)
     out->push_back(static_cast<char>(group.kind));
     PutVarint(out, group.bare);
     const ElementTable* const before = old.Find(group.kind);
-    if (!group.table.EncodeChanges(before != nullptr ? *before : nothing, most, out)) return false;
+    const bool splices = group.kind == ElementKind::kChunk;
+    if (!group.table.EncodeChanges(before != nullptr ? *before : nothing, most, out, splices)) {
+      return false;
+    }
   }
   return out->size() <= most;
 }
@@ -363,8 +366,13 @@ bool Elements::IsSound(const CausalContext& context, CausalContext* covers) cons
     const ElementTable& table = group.table;
     for (auto place = table.AtRank(0); place != table.end(); place = table.After(place)) {
       const ElementTable::Element at = table.At(place);
-      if (!IsKeyOf(group.kind, at.key) || !DecodeElement(at.data, actors_, &element)) return false;
+      if (!DecodeElement(at.data, actors_, &element)) return false;
       counted.Note(&counts, at.key, element);
+      if (group.kind == ElementKind::kChunk) {
+        if (IsChunk(at.key, element)) continue;
+        return false;
+      }
+      if (!IsKeyOf(group.kind, at.key)) return false;
       for (const Entry& entry : element.entries) {
         if (!IsValueOf(group.kind, entry.value)) return false;
         if (!strays_ && !context.Contains(entry.dot)) return false;

@@ -1,7 +1,7 @@
 // Elements: the part that a collection adds to its key's object. All elements share the object's
 // context.
 //
-// An object whose key is a string has no elements. So strings pay nothing for this.
+// A string has no elements, unless it is chunked. So most strings pay nothing for this.
 //
 // A page that is cold or lost interrupts the work on elements (storage/collection/interruption.h).
 #pragma once
@@ -98,6 +98,7 @@ class Elements {
 
   // Whether some elements may have covers, or strays: entries whose dots the context lacks.
   bool HasCovers() const { return covered_ > 0; }
+  bool CoversNothing() const { return !HasCovers() && cover.empty() && sibling_cover.empty(); }
   // All dots of these covers. It may also have dots that the context or `cover` has.
   const CausalContext& covers() const { return covers_; }
   bool MayHaveStrays() const { return strays_; }

@@ -8,11 +8,19 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "storage/collection/element.h"
 #include "storage/object.h"
 
 namespace cartwheel {
+
+// What the events have changed in a chunked string (storage/collection/patch.h).
+struct StringEvents {
+  Dot parent = {};  // with counter 0, the replicas need the whole string
+  std::string edits = {};
+  size_t bytes = 0;  // that they have changed or added; at least one for each event
+};
 
 // The events of one program on one key.
 struct Events {
@@ -20,7 +28,8 @@ struct Events {
   uint64_t time = 0;       // of all events; later than all entries and siblings they replace
   uint64_t operation = 0;  // for siblings
   Object delta = {};
-  uint32_t level = 0;  // the ring's feature level, which decides the form of entries
+  uint32_t level = 0;               // the ring's feature level, which decides the form of entries
+  Boxed<StringEvents> string = {};  // if the delta is chunked, it has no chunks
 
   bool empty() const { return delta.context.empty(); }
   Dot Mint() {

@@ -90,7 +90,7 @@ int64_t KeyExpiryOf(const Elements& elements) {
 KeyType TypeOf(const Object& object, const View& view) {
   const Sibling* string = object.Newest(view);
   KeyType type = string != nullptr ? KeyType::kString : KeyType::kNone;
-  if (!object.elements) return type;
+  if (!HasCollection(object)) return type;
   const Elements& elements = *object.elements;
   const int64_t expires_at_ms = KeyExpiryOf(elements);
   if (expires_at_ms != 0 && expires_at_ms <= view.wall_ms) return type;

@@ -41,7 +41,7 @@ int64_t KeyExpiryOf(const Elements& elements);
 std::optional<int64_t> OwnExpiryOf(const Elements& elements);
 // The same for a collection, or for a string's newest version.
 inline int64_t KeyExpiryOf(const Object& object) {
-  if (object.elements) return KeyExpiryOf(*object.elements);
+  if (HasCollection(object)) return KeyExpiryOf(*object.elements);
   return object.siblings.empty() ? 0 : object.siblings.front().expires_at_ms;
 }
 

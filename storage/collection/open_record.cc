@@ -56,7 +56,7 @@ bool ApplyChange(std::string_view change, OpenRecord* record) {
   const uint64_t version_hash = reader.Fixed64();
   const uint64_t mark = reader.Fixed64();
   Object object;
-  if (!DecodeIntactObject(reader.Bytes(), &object)) return false;
+  if (!DecodeHead(reader.Bytes(), &object)) return false;
   object.elements = Elements();
   if (!object.elements->DecodeChanges(&reader, *record->object.elements)) return false;
   record->version_hash = version_hash;

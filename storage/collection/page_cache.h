@@ -68,6 +68,9 @@ class PageCache : public std::enable_shared_from_this<PageCache> {
   // The current one, or nullptr.
   PageReader* reader() const { return reader_; }
   bool has_pausing_readers() const { return pausing_readers_ > 0; }
+  // A hint and another copy of its key may share blocks. No block may become a page of both.
+  void set_has_hints(bool has) { has_hints_ = has; }
+  bool has_hints() const { return has_hints_; }
   // The engine is gone. No page can be read from now on.
   void Close() { source_ = nullptr; }
 
@@ -100,6 +103,7 @@ class PageCache : public std::enable_shared_from_this<PageCache> {
   const BlockShape shape_;
   PageReader* reader_ = nullptr;
   size_t pausing_readers_ = 0;
+  bool has_hints_ = false;
   std::list<BlockNode*> nodes_;  // Trim takes the first, and gives a used one another turn
   uint64_t bytes_ = 0;
   size_t loads_ = 0;  // since the last Trim

@@ -30,7 +30,7 @@ bool PageIfLarge(const std::shared_ptr<PageCache>& cache, const Position& positi
     if (!elements.HasShelves()) return;
     const bool is_large = elements.ByteSize() >= least_bytes;
     // A paused reader has not pinned the blocks that it has seen so far.
-    elements.Unpage(is_large && cache->has_pausing_readers());
+    elements.Unpage(is_large && (cache->has_pausing_readers() || cache->has_hints()));
     if (is_large) elements.BeginPages(std::make_shared<PageFile>(cache, position));
   };
   return RunInterruptible(unpage);
@@ -73,7 +73,7 @@ std::optional<OpenRecord> OpenPaged(const std::shared_ptr<PageCache>& cache,
   Reader in(record->object);
   const PagedHead head = ReadPagedHead(&in);
   Object object;
-  if (!DecodeIntactObject(in.Bytes(), &object)) return std::nullopt;
+  if (!DecodeHead(in.Bytes(), &object)) return std::nullopt;
   object.elements = Elements();
   auto file = std::make_shared<PageFile>(cache, position, head.first, head.end);
   if (!object.elements->Load(&in, std::move(file))) return std::nullopt;

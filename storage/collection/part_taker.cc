@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "storage/collection/chunks.h"
 #include "storage/collection/parts.h"
 
 namespace cartwheel {
@@ -19,7 +20,7 @@ std::optional<Offer> PartTaker::DecodeOffer(std::string_view bytes) {
   Offer offer;
   offer.hash = in.Fixed64();
   offer.size = in.Varint();
-  if (!DecodeObject(in.Bytes(), &offer.outline) || offer.outline.elements) return std::nullopt;
+  if (!DecodeHead(in.Bytes(), &offer.outline)) return std::nullopt;
   offer.outline.elements = Elements();
   Reader head(in.Bytes());
   if (!offer.outline.elements->DecodeWholeHead(&head) || !head.done()) return std::nullopt;
@@ -30,6 +31,14 @@ std::optional<Offer> PartTaker::DecodeOffer(std::string_view bytes) {
     offer.tables.push_back(table);
   }
   if (!in.ok() || offer.tables.empty() || offer.size > UINT32_MAX) return std::nullopt;
+  const Offer::Table& first = offer.tables.front();
+  const bool has_chunks = offer.tables.back().kind == ElementKind::kChunk;
+  if (has_chunks != IsChunked(offer.outline)) return std::nullopt;
+  if (has_chunks &&
+      (first.kind != ElementKind::kChunk || !offer.outline.elements->CoversNothing() ||
+       first.count != CountChunks(offer.outline.siblings.front().size()))) {
+    return std::nullopt;
+  }
   return offer;
 }
 
@@ -141,6 +150,9 @@ bool PartTaker::TakeShorter(const Run& run, Reader* in) {
 
 bool PartTaker::IsOffered(ElementKind kind, const ElementKey& key, const Element& element) const {
   const Elements& head = *offer_.outline.elements;
+  if (kind == ElementKind::kChunk) {
+    return IsChunk(key, element) && key.order < offer_.tables.front().count;
+  }
   return IsKeyOf(kind, key) && std::ranges::all_of(element.entries, [&](const Entry& entry) {
            return IsValueOf(kind, entry.value) && entry.time >= head.earliest_ &&
                   entry.time <= head.latest_ && (head.expires_ || entry.expires_at_ms == 0) &&

@@ -54,6 +54,7 @@ WorldOptions WorldOf(const SimulationOptions& options, Random* random) {
   // In some of the runs most programs wait for memory.
   if (random->Chance(1, 4)) world.large_value_bytes = 30;
   if (options.seed % 2 == 0) world.programs = kSmallSlices;
+  if (options.cold || options.seed % 4 == 3) world.chunks_from_bytes = 16;
   if (options.cold) world.max_read_us = disks_us[random->Below(3)] / 2;
   world.mutant = options.mutant;
   if (options.cell) {

@@ -73,8 +73,8 @@ bool Home::Join(const NodeStep& step, Operation* op, uint16_t slot, Round::Entry
     answers_->Respond(step, from, std::move(refusal));
     return false;
   }
-  op->round->largest = std::max<size_t>(
-      {op->round->largest, added.bytes.size(), ReachOf(added.call, context_->options.programs)});
+  op->round->largest =
+      std::max<size_t>({op->round->largest, added.bytes.size(), context_->MadeBytes(added.call)});
   operations_->AllowTransfer(op, op->round->largest);
   return true;
 }

@@ -59,9 +59,9 @@ class PageFiller {
     if (object == nullptr) return;
     const KeyType type = TypeOf(*object, view_);
     if (type != KeyType::kNone) ++alive_;
-    page_->entries.push_back(
-        {std::string(record->key), type,
-         object->elements ? Object{.context = SeenIn(*object), .siblings = {}} : *object});
+    Object head = HasCollection(*object) ? Object{.context = SeenIn(*object), .siblings = {}}
+                                         : WithoutBytes(*object);
+    page_->entries.push_back({std::string(record->key), type, std::move(head)});
   }
 
   const ScanRequest& request_;

@@ -207,7 +207,7 @@ void ReadQuorum::AddReply(const NodeStep& step, Operation* op, NodeId node, bool
                             .object = WithoutBytes(object),
                             .different_elements = 0,
                             .same = false});
-    op->replicas.back().object.elements = object.elements;
+    if (HasCollection(object)) op->replicas.back().object.elements = object.elements;
   }
   op->read.Add({node, hash, fallback, behind}, std::move(object));
 }

@@ -72,8 +72,9 @@ void Reads::AfterRead(const NodeStep& step, Operation* op, ReadProgress progress
 void Reads::AnswerRead(const NodeStep& step, Operation* op) {
   const size_t siblings = op->read.merged().siblings.size();
   for (ReplicaAnswer& replica : op->replicas) {
-    replica.different_elements =
-        DifferentElements(op->read.merged().elements, replica.object.elements);
+    const Object& merged = op->read.merged();
+    replica.different_elements = DifferentElements(
+        HasCollection(merged) ? merged.elements : Boxed<Elements>(), replica.object.elements);
     replica.same = replica.object.context == op->read.merged().context &&
                    replica.object.siblings.size() == siblings && replica.different_elements == 0;
   }

@@ -8,6 +8,7 @@
 #include "cluster/messages/messages.h"
 #include "cluster/replica/replica.h"
 #include "commands/keys/value_use.h"
+#include "commands/string_parts.h"
 #include "storage/record.h"
 
 namespace cartwheel {
@@ -45,6 +46,10 @@ bool Round::AnyPeeks() const { return std::ranges::any_of(entries, &Entry::Peeks
 
 bool Round::NeedsNoValues() const {
   return AllRowsAre(*this, [](const CommandRow* row) { return IgnoresValues(*row); });
+}
+
+bool Round::OnlyReadsParts() const {
+  return AllRowsAre(*this, [](const CommandRow* row) { return ReadsAPart(*row); });
 }
 
 bool Round::SendsAll(size_t key, const Object& delta, const Object& collection) const {

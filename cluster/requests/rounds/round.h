@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "cluster/api/types.h"
 #include "commands/program_call.h"
+#include "storage/excerpt.h"
 
 namespace cartwheel {
 
@@ -84,6 +85,11 @@ struct Round {
     int conflicts = 0;      // runs whose keys changed meanwhile
   };
 
+  struct Excerpt {
+    size_t key;  // its index in `places`
+    std::vector<StringRange> ranges;
+  };
+
   uint64_t number = 0;  // counts up; a round that RunLater splits off keeps the number
   absl::InlinedVector<uint16_t, 4> slots;
   size_t waits = 0;              // slots in which an earlier round is not answered yet
@@ -113,6 +119,8 @@ struct Round {
   std::string receipts;   // WritesRequest::receipts
   std::string pops;       // WritesRequest::pops
   Sliced sliced;
+  std::vector<Excerpt> excerpts;  // of its large strings, if that is all it needs
+  bool has_fetched = false;       // it has waited for their pieces
   // This node's sum of the slot when it asked. It stays set only if all answers had the same sum,
   // which confirms every key.
   std::optional<uint64_t> slot_sum;
@@ -137,6 +145,8 @@ struct Round {
   bool IsOversized() const { return places.size() > 1 && stored_bytes > kMostLoadedBytes; }
   // Whether no command looks at the bytes of a string.
   bool NeedsNoValues() const;
+  // Whether each command reads one short part of a string.
+  bool OnlyReadsParts() const;
   // Moves a program to the end of this round.
   Entry& Add(Entry&& entry);
   // Pushes overtake earlier programs whose clients may wait. Those clients then need not wait.
@@ -168,7 +178,7 @@ struct Round {
     has_copies = knows_all = true;
     largest = 0;
     woken_clients = 0;
-    ran = stored = binds = is_bound = doomed = false;
+    ran = stored = binds = is_bound = doomed = has_fetched = false;
     time = 0;
     writes.Clear();
     for (std::string* const buffer : {&receipts, &pops}) {

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/requests/rounds/excerpts.h"
+
 namespace cartwheel {
 namespace {
 
@@ -77,14 +79,37 @@ RoundVerdict RoundChecks::CheckRoom(const NodeStep& step, Operation* op) {
   const bool has_room = context_->local_writes.HasRoomFor(op->hint_for);
   const Workspace::Room room = RoomIn(*context_, op->slot(), op->w);
   op->round->workspace.set_room(room);
+  if (context_->state->level >= 1) {
+    op->round->workspace.set_chunks_from(context_->options.chunks_from_bytes);
+  }
   if (room == Workspace::Room::kEnough && has_room) return RoundVerdict::GoOn();
   ++context_->counters.disk_full_refusals;
   const auto needs_room = [&](const Round::Entry& entry) { return !has_room || !entry.when_full; };
   return answers_->RefuseSome(step, op, RoundVerdict::Refuse(ProgramStatus::kFull), needs_room);
 }
 
+// Plans the excerpts. Returns false if the round waits for the disk, and then confirms again.
+bool RoundChecks::HasExcerpts(const NodeStep& step, Operation* op) {
+  Round& round = *op->round;
+  round.excerpts.clear();
+  if (round.largest < kLargeObjectBytes) return true;
+  std::vector<Stretch> pieces;
+  if (op->hint_for == 0 && round.late.empty()) {
+    round.excerpts = PlanExcerpts(context_, &round, &pieces);
+  }
+  const bool needs_rest = round.excerpts.empty() && round.OnlyReadsParts();
+  if ((pieces.empty() && !needs_rest) || !context_->replica.MayBeCold()) return true;
+  if (std::exchange(round.has_fetched, true)) return true;
+  operations_->Renumber(op);
+  return operations_->Ready(step, op,
+                            needs_rest ? Needs{.places = round.places, .reach = Reach::kAll}
+                                       : Needs{.stretches = pieces});
+}
+
 RoundVerdict RoundChecks::AwaitMemory(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
+  if (!HasExcerpts(step, op)) return RoundVerdict::Wait();
+  if (!round.excerpts.empty()) return RoundVerdict::GoOn();
   if (round.IsOversized()) {
     if (round.NeedsNoValues()) return RoundVerdict::GoOn();
     if (round.entries.size() == 1) {

@@ -24,6 +24,7 @@ class RoundChecks {
   RoundVerdict AfterPause(const NodeStep& step, Operation* op);
   RoundVerdict RefuseDenied(const NodeStep& step, Operation* op);
   RoundVerdict CheckRoom(const NodeStep& step, Operation* op);
+  bool HasExcerpts(const NodeStep& step, Operation* op);
   RoundVerdict AwaitMemory(const NodeStep& step, Operation* op);
 
   NodeContext* context_;

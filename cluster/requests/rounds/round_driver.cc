@@ -47,7 +47,8 @@ void RoundDriver::Confirm(const NodeStep& step, Operation* op) {
   confirmation_->NoteKeys(step, op);
   const Round& round = *op->round;
   if (context_->replica.MayBeCold()) {
-    const Reach reach = round.NeedsNoValues() ? Reach::kOutline : Reach::kAll;
+    const Reach reach =
+        round.NeedsNoValues() || round.OnlyReadsParts() ? Reach::kOutline : Reach::kAll;
     const auto is_cold = [&](const Position& place) {
       return context_->replica.IsCold(place, reach);
     };

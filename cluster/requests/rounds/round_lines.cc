@@ -155,8 +155,8 @@ void RoundLines::Split(const NodeStep& step, Operation* op) {
     for (Round::Entry& entry : round.entries) {
       if (entry.slot != slot) continue;
       Round::Entry& moved = own->round->Add(std::move(entry));
-      own->round->largest = std::max<size_t>({own->round->largest, moved.bytes.size(),
-                                              ReachOf(moved.call, context_->options.programs)});
+      own->round->largest = std::max<size_t>(
+          {own->round->largest, moved.bytes.size(), context_->MadeBytes(moved.call)});
     }
     for (Key& key : round.late) {
       if (context_->SlotOf(key) == slot) {

@@ -82,8 +82,12 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op,
     StoredVersion& version = versions->emplace_back();
     const KeyRef key{round.places[index], entry.key.db, entry.key.bytes};
     if (op->cache && op->cache->Decide(index, key, step.now)) round.have[index] = 0;
-    const auto loaded = op->hint_for == 0 ? context_->replica.Load(key, &version, {.all = outlines})
-                                          : context_->replica.LoadKept(key, replicas, &version);
+    const auto excerpt = std::ranges::find(round.excerpts, index, &Round::Excerpt::key);
+    entry.is_excerpt = excerpt != round.excerpts.end();
+    Replica& replica = context_->replica;
+    const auto loaded = entry.is_excerpt    ? replica.LoadExcerpt(key, excerpt->ranges, &version)
+                        : op->hint_for == 0 ? replica.Load(key, &version, {.all = outlines})
+                                            : replica.LoadKept(key, replicas, &version);
     if (!loaded) return OnUnreadable(step, op, entry.key, loaded.error());
     // The copy that the other replicas compared with may have been dropped.
     if (version.hash == 0 && round.have[index] != 0) return RoundVerdict::ConfirmAgain();
@@ -91,6 +95,7 @@ RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op,
     op->after = std::max(op->after, version.sequence);
     NoteIfExpired(context_, step, round, key, version.object);
     entry.object = std::move(version.object);
+    entry.joined.clear();
     entry.use = context_->replica.Use(key, peeks);
     entry.view = context_->ViewOf(entry.key.db, step.now);  // FLUSHDB may have come since
     UniteCounters(&entry.object, entry.view);

@@ -35,6 +35,26 @@ std::string RoundWriter::SendWhole(const NodeStep& step, Operation* op, const Ke
   return {};
 }
 
+// Returns the offer or the patch that the replicas get in the place of the entry's delta, if any.
+std::string RoundWriter::StandIn(const NodeStep& step, Operation* op, Workspace::Entry* entry,
+                                 const Object& object) {
+  const Round& round = *op->round;
+  const KeyRef key{round.places[entry->number], entry->key.db, entry->key.bytes, op->hint_for};
+  Events& events = *entry->events;
+  const bool has_receivers = context_->ring->n() > 1 || context_->ring->in_motion() ||
+                             !context_->Replicates(op->slot(), context_->self());
+  // A cache drops its copy if a collection's delta does not fit that copy.
+  const bool must_stay =
+      op->cache && !IsChunked(object) && !context_->replica.MayEvict(key.db, object);
+  if ((has_receivers && (must_stay || NeedsWholeString(events))) ||
+      round.SendsAll(entry->number, events.delta, object)) {
+    std::string offer = SendWhole(step, op, key, object, &events.delta);
+    if (!offer.empty()) return offer;
+  }
+  if (!IsChunked(events.delta) || events.delta.elements) return {};
+  return EncodePatch(VersionHash(key.position, events.delta), events);
+}
+
 // Writes this node's copies, and collects the deltas in Round::writes.
 void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
                               std::vector<StoredVersion>* versions) {
@@ -43,8 +63,6 @@ void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
   // In a cache a missing key gets a tombstone: another replica may still hold a version of it.
   const bool buries = op->cache && !round.AllHave(kReadonly);
   const bool buries_dead = buries && round.RemovesAny();
-  const bool has_receivers = context_->ring->n() > 1 || context_->ring->in_motion() ||
-                             !context_->Replicates(op->slot(), context_->self());
   for (Workspace::Entry& entry : round.workspace.entries()) {
     StoredVersion& version = (*versions)[entry.number];
     const bool has_events = entry.events && !entry.events->empty();
@@ -60,15 +78,7 @@ void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
     }
     version.object = std::move(entry.object);
     const KeyRef key{round.places[entry.number], entry.key.db, entry.key.bytes, op->hint_for};
-    std::string offer;
-    if (!entry.changed) {
-      // A cache drops its copy if a delta does not fit that copy.
-      const bool must_stay =
-          op->cache && has_receivers && !context_->replica.MayEvict(key.db, version.object);
-      if (must_stay || round.SendsAll(entry.number, entry.events->delta, version.object)) {
-        offer = SendWhole(step, op, key, version.object, &entry.events->delta);
-      }
-    }
+    const std::string stand_in = entry.changed ? "" : StandIn(step, op, &entry, version.object);
     Minted minted =
         entry.changed
             ? context_->local_writes.Overwrite(
@@ -77,7 +87,7 @@ void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
                   step.now)
             : Minted{.delta = std::move(entry.events->delta),
                      .sequence = context_->local_writes.Rewrite(key, std::move(version), step.now)};
-    if (!offer.empty()) minted.encoded = offer;
+    if (!stand_in.empty()) minted.encoded = stand_in;
     op->after = std::max(op->after, minted.sequence);
     if (op->cache) op->cache->NoteWritten(key.position, round.time);
     round.AddWrite(entry.key, minted);

@@ -27,6 +27,8 @@ class RoundWriter {
   void Write(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions);
 
  private:
+  std::string StandIn(const NodeStep& step, Operation* op, Workspace::Entry* entry,
+                      const Object& object);
   std::string SendWhole(const NodeStep& step, Operation* op, const KeyRef& key,
                         const Object& collection, Object* delta);
   void MintChanged(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions);

@@ -14,7 +14,7 @@
 namespace cartwheel {
 
 ElementKind Forger::AnyKind() {
-  return static_cast<ElementKind>(1 + random_.Below(static_cast<uint64_t>(kLastElementKind)));
+  return static_cast<ElementKind>(1 + random_.Below(static_cast<uint64_t>(kLastCollectionKind)));
 }
 
 // It may be too short for its kind.

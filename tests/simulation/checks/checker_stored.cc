@@ -4,6 +4,7 @@
 
 #include "base/decimal.h"
 #include "base/hash.h"
+#include "storage/collection/chunks.h"
 #include "storage/record.h"
 #include "tests/simulation/checks/checker.h"
 
@@ -30,11 +31,12 @@ void Checker::OnPut(uint64_t node, const Position& position, std::string_view im
     Fail("a record that nobody wrote is stored");
     return;
   }
-  const auto object = DecodeObject(record->object);
+  auto object = DecodeObject(record->object);
   if (!object) {
     Fail("an object that does not decode is stored: " + object.error().message);
     return;
   }
+  Unchunk(&*object);
   for (const Sibling& sibling : object->siblings) {
     Meet(&keys_[it->second], node, *object, sibling, given, now_us);
   }

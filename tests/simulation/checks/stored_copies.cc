@@ -1,6 +1,7 @@
 #include "tests/simulation/checks/stored_copies.h"
 
 #include "base/check.h"
+#include "storage/collection/chunks.h"
 #include "storage/due.h"
 #include "storage/record.h"
 
@@ -20,6 +21,7 @@ std::string Comparable(const SimEngine& engine, const Position& position, Object
   const auto record = ReadIntact(image);
   if (!record) return "a damaged record";
   *object = *DecodeObject(record->object);
+  Unchunk(object);
   Object plain = *object;
   for (Sibling& sibling : plain.siblings) {
     if (sibling.expires_at_ms == 0) continue;

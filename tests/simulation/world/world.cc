@@ -68,6 +68,7 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     o.transfer_rate_bytes = options.transfer_rate_bytes;
     o.large_value_bytes = options.large_value_bytes;
     if (options.max_read_us > 0) o.parts_from_bytes = kTinyPartsBytes;
+    o.chunks_from_bytes = options.chunks_from_bytes;
     o.programs = options.programs;
     o.evicts = options.evicts;
     o.mode = options.mode;

@@ -62,6 +62,7 @@ struct WorldOptions {
   int64_t tombstone_min_age_ms = 600'000;
   uint64_t transfer_rate_bytes = 64ULL << 20;
   size_t large_value_bytes = MemoryWanted::kLeastBytes;
+  size_t chunks_from_bytes = NodeOptions().chunks_from_bytes;
   // How long a disk takes to read a cold record; 0: none is cold. Otherwise blocks are tiny, too.
   // So most collections have pages, and travel in parts.
   int64_t max_read_us = 0;

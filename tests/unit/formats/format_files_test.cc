@@ -18,6 +18,7 @@
 #include "storage/lmdb/tree/tree_handles.h"
 #include "tests/unit/formats/frozen_values.h"
 #include "tests/unit/formats/samples.h"
+#include "tests/unit/storage/collection/chunked.h"
 #include "tests/unit/storage/collection/scores.h"
 #include "tests/unit/storage/engine_harness.h"
 
@@ -233,6 +234,30 @@ TEST(FormatOfParts, StaysAsFrozen) {
     taker.TakeAnswer(giver.answer());
   }
   EXPECT_EQ(taker.TakeObject(), record.object);
+}
+
+TEST(FormatOfChunks, StaysAsFrozen) {
+  const Position position = PlaceOf(0, "bits");
+  OpenRecord old{.mark = 1, .key = "bits", .object = {}};
+  EditString(1, {1500, "first"}, &old.object);
+  old.version_hash = VersionHash(position, old.object);
+  OpenRecord next = old;
+  const Events events = EditString(1, {1982, "second"}, &next.object);
+  next.version_hash = VersionHash(position, next.object);
+  Samples samples(1, "chunks");
+  samples.Check("record", old.Encode(), [&](const std::string& image) {
+    return DecodeObject(ReadIntact(image).value().object).value() == old.object;
+  });
+  samples.Check("patch", EncodePatch(next.version_hash, events), [&](const std::string& patch) {
+    Object object = old.object;
+    return Patch::Decode(patch).value().Apply(&object) && object == next.object;
+  });
+  std::string change;
+  ASSERT_TRUE(EncodeChange(old, next, SIZE_MAX, &change));
+  samples.Check("change", change, [&](const std::string& frozen) {
+    OpenRecord record = old;
+    return ApplyChange(frozen, &record) && record.object == next.object;
+  });
 }
 
 // --- the log ---

@@ -10,6 +10,7 @@
 
 #include "storage/collection/merge.h"
 #include "tests/unit/storage/collection/scores.h"
+#include "tests/unit/storage/collection/sent.h"
 
 namespace cartwheel {
 namespace {
@@ -38,13 +39,6 @@ Pulled Pull(const Object& offered, const Object& own,
     pulled.bytes += taker.question().size() + answer.size();
     taker.TakeAnswer(answer);
   }
-}
-
-// A copy that shares no block, and that a node has checked as it checks a peer's.
-Object Sent(const Object& object) {
-  std::string bytes;
-  EncodeObject(object, &bytes);
-  return DecodeObject(bytes).value();
 }
 
 // Three writers lose a third of their deltas, so the copies have gaps, covers and several entries.

@@ -1,0 +1,228 @@
+// Execution, at strings. A large one may be chunked (storage/collection/chunks.h).
+#include <algorithm>
+#include <utility>
+
+#include "commands/execution.h"
+#include "storage/collection/patch.h"
+#include "storage/shown.h"
+
+namespace cartwheel {
+namespace {
+
+bool HoldsCollection(const Workspace::Entry& entry) {
+  if (!entry.object.elements) return false;
+  const KeyType type = entry.type();
+  return type != KeyType::kNone && type != KeyType::kString;
+}
+
+bool IsChunked(const Workspace::Entry& entry) { return !entry.changed && IsChunked(entry.object); }
+
+}  // namespace
+
+std::string_view Execution::String::Read(IndexRange range, std::string* room) const {
+  range = {std::min(range.begin, size), std::min(range.end, size)};
+  if (chunked == nullptr) return plain.substr(range.begin, range.size());
+  room->clear();
+  if (!meter->Affords(range.size())) Interrupt();
+  ReadChunks(*chunked, range.begin, range.size(), meter, room);
+  return *room;
+}
+
+// --- reading
+
+std::optional<Execution::String> Execution::NewestOf(const Workspace::Entry& entry) const {
+  if (entry.changed) {
+    for (const SiblingCopy& version : entry.versions) {
+      if (!version.LiveAt(entry.view.wall_ms)) continue;
+      return String{version.bytes.size(), version.expires_at_ms, version.bytes};
+    }
+    return std::nullopt;
+  }
+  const Sibling* const newest = entry.object.Newest(entry.view);
+  if (newest == nullptr) return std::nullopt;
+  return String{newest->size(), newest->expires_at_ms, newest->bytes,
+                newest->chunked_bytes != 0 ? &entry.object : nullptr, meter()};
+}
+
+const Bytes& Execution::Joined(Workspace::Entry* entry, const String& string) {
+  if (entry->joined.empty()) {
+    std::string bytes;
+    string.Read({0, string.size}, &bytes);
+    entry->joined = std::move(bytes);
+  }
+  return entry->joined;
+}
+
+Versions Execution::KeptVersions(Workspace::Entry* entry) const {
+  Versions versions;
+  if (IsChunked(*entry)) {
+    const std::optional<String> string = NewestOf(*entry);
+    if (string) versions.push_back({string->expires_at_ms, Joined(entry, *string)});
+    return versions;
+  }
+  if (!entry->changed) return CopiesOf(entry->object, entry->view);
+  versions = entry->versions;
+  std::erase_if(versions,
+                [&](const SiblingCopy& version) { return !version.LiveAt(entry->view.wall_ms); });
+  return versions;
+}
+
+std::optional<Execution::String> Execution::GetString(const KeyName& key) {
+  const Workspace::Entry* entry = Find(key);
+  if (entry == nullptr) return std::nullopt;
+  if (HoldsCollection(*entry)) {
+    Refuse(kWrongType);
+    return std::nullopt;
+  }
+  const std::optional<String> string = NewestOf(*entry);
+  if (only_reads()) CountRead(key, string.has_value());
+  return string;
+}
+
+std::optional<Execution::Value> Execution::Get(const KeyName& key) {
+  const Workspace::Entry* entry = Find(key);
+  if (entry == nullptr) return std::nullopt;
+  if (HoldsCollection(*entry)) Refuse(kWrongType);
+  return GetIfString(key);
+}
+
+std::optional<Execution::Value> Execution::GetIfString(const KeyName& key) {
+  Workspace::Entry* entry = Find(key);
+  if (entry == nullptr) return std::nullopt;
+  const std::optional<String> string = HoldsCollection(*entry) ? std::nullopt : NewestOf(*entry);
+  if (string) read_bytes_ += string->size;
+  if (reads_too_much()) return std::nullopt;
+  if (only_reads()) CountRead(key, string.has_value());
+  if (!string) return std::nullopt;
+  return Value{string->chunked != nullptr ? Joined(entry, *string).view() : string->plain,
+               string->expires_at_ms};
+}
+
+std::optional<Execution::Value> Execution::GetShown(const KeyName& key) {
+  CountRead(key, Peek(key) != KeyType::kNone);
+  return Get(key);
+}
+
+std::vector<Execution::Value> Execution::GetVersions(const KeyName& key) {
+  Workspace::Entry* entry = Find(key);
+  std::vector<Value> values;
+  if (entry == nullptr) return values;
+  if (HoldsCollection(*entry)) {
+    Refuse(kWrongType);
+  } else if (entry->changed) {
+    for (const SiblingCopy& version : entry->versions) {
+      if (version.LiveAt(entry->view.wall_ms))
+        values.push_back({version.bytes, version.expires_at_ms});
+    }
+  } else if (IsChunked(*entry)) {
+    const std::optional<String> string = NewestOf(*entry);
+    if (string) values.push_back({Joined(entry, *string), string->expires_at_ms});
+  } else {
+    for (const Sibling& sibling : entry->object.siblings) {
+      if (IsShown(entry->object, sibling, entry->view))
+        values.push_back({sibling.bytes, sibling.expires_at_ms});
+    }
+  }
+  return values;
+}
+
+// --- writing
+
+void Execution::PutVersions(const KeyName& key, Versions&& versions) {
+  Workspace::Entry* entry = Find(key);
+  if (entry == nullptr) return;
+  if (setting_.wants_events && !versions.empty() && entry->type() == KeyType::kNone)
+    Note(kNotifyNew, "new", key);
+  for (const SiblingCopy& version : versions) {
+    written_bytes_ += version.bytes.size();
+    meter()->Spend(version.bytes.size());
+  }
+  outcome_->changed = true;
+  workspace_->Write(entry, std::move(versions));
+}
+
+void Execution::Put(const KeyName& key, Bytes bytes, int64_t expires_at_ms) {
+  Versions versions;
+  versions.push_back({expires_at_ms, std::move(bytes)});
+  PutVersions(key, std::move(versions));
+}
+
+void Execution::PutSum(const KeyName& key, std::string sum, std::optional<Amount> amount) {
+  Workspace::Entry* entry = Find(key);
+  if (entry == nullptr) return;
+  Versions versions = KeptVersions(entry);
+  const bool begins = versions.empty() && !entry->changed;
+  versions.resize(1);
+  SiblingCopy& number = versions.front();
+  if (begins) number.counter = NewCounter(entry->object, entry->view);
+  if (number.counter) number.added += amount.value_or(0);
+  if (!amount || !InRange(number.added) || !ParseAmount(sum)) {
+    number.counter = {};
+    number.added = 0;
+  }
+  number.bytes = std::move(sum);
+  PutVersions(key, std::move(versions));
+}
+
+bool Execution::Edit(const KeyName& key, std::span<const StringEdit> edits, uint64_t length) {
+  Workspace::Entry* entry = Find(key);
+  if (entry == nullptr) return false;
+  const String old = NewestOf(*entry).value_or(String());
+  if (length > old.size && !HasRoomFor(length)) return false;
+  length = std::max(length, old.size);
+  uint64_t written = 0;
+  for (const StringEdit& edit : edits) written += edit.bytes.size();
+  const bool is_little = std::max(written, length - old.size) <= kMostPatchBytes;
+  if (is_little && length >= workspace_->chunks_from() && length <= UINT32_MAX &&
+      !HasCollection(entry->object)) {
+    return EditChunks(entry, old, edits, length);
+  }
+  if (!AffordsCopy(length)) return false;
+  std::string bytes;
+  bytes.reserve(length);
+  if (old.chunked != nullptr) old.Read({0, old.size}, &bytes);
+  AppendMetered(meter(), old.plain, &bytes);
+  ForEachPiece(meter(), length - old.size, [&](size_t, size_t count) { bytes.append(count, 0); });
+  for (const StringEdit& edit : edits) {
+    ForEachPiece(meter(), edit.bytes.size(), [&](size_t begin, size_t count) {
+      edit.bytes.copy(bytes.data() + edit.offset + begin, count, begin);
+    });
+  }
+  Put(key, std::move(bytes), old.expires_at_ms);
+  return true;
+}
+
+bool Execution::EditChunks(Workspace::Entry* entry, const String& old,
+                           std::span<const StringEdit> edits, uint64_t length) {
+  uint64_t written = length - (old.chunked != nullptr ? old.size : 0);
+  for (const StringEdit& edit : edits) written += edit.bytes.size();
+  if (!Affords(2 * written)) return false;
+  if (setting_.wants_events && entry->type() == KeyType::kNone) Note(kNotifyNew, "new", entry->key);
+  written_bytes_ += written;
+  outcome_->changed = true;
+  // The workspace moves the versions that the program has written.
+  const Bytes kept = entry->changed && old.size != 0 ? KeptVersions(entry).front().bytes : Bytes();
+  const std::string_view plain = entry->changed ? kept.view() : old.plain;
+  workspace_->Change(entry, {old.chunked != nullptr ? std::nullopt : std::optional(plain), edits,
+                             length, old.expires_at_ms});
+  return true;
+}
+
+void Execution::SetStringExpiry(Workspace::Entry* entry, int64_t expires_at_ms) {
+  // Chunks make a GET dearer, and most such strings never change in place.
+  constexpr size_t kTimesLarger = 32;
+  String string = NewestOf(*entry).value_or(String());
+  const bool is_lone = !entry->changed && entry->object.siblings.size() == 1 &&
+                       !HasCollection(entry->object) && string.size <= UINT32_MAX;
+  const uint64_t size = string.chunked != nullptr ? UINT32_MAX : string.size / kTimesLarger;
+  if (is_lone && size >= workspace_->chunks_from()) {
+    string.expires_at_ms = expires_at_ms;
+    EditChunks(entry, string, {}, string.size);
+    return;
+  }
+  Versions versions = KeptVersions(entry);
+  for (SiblingCopy& version : versions) version.expires_at_ms = expires_at_ms;
+  PutVersions(entry->key, std::move(versions));
+}
+
+}  // namespace cartwheel
