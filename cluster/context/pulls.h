@@ -84,6 +84,7 @@ class Pulls {
     std::unique_ptr<PartTaker> taker;
     uint64_t request = 0;  // 0: it awaits no answer
     int64_t deadline_us = 0;
+    int64_t warm_until_us = 0;
 
     KeyRef Ref() const { return {position, key.db, key.bytes, hint_for}; }
   };
