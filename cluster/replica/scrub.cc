@@ -99,17 +99,19 @@ bool Scrub::CheckNextPiece(const ScannedRecord& met) {
 }
 
 bool Scrub::Sound(const Position& position, const ScannedRecord& met) {
+  // A hint's hash depends on the key's own position, and the hint's position has only part of that.
+  const auto has_hash = [&](const Object& object, uint64_t hash) {
+    if (IsHint(position)) return true;
+    sum_ += hash;
+    return VersionHash(position, object) == hash;
+  };
   // A record that exists only decoded has no checksum.
   if (const OpenRecord* const open = met.open(); open != nullptr && met.stored_image().empty()) {
-    sum_ += open->version_hash;
-    return VersionHash(position, open->object) == open->version_hash;
+    return has_hash(open->object, open->version_hash);
   }
   const auto record = ReadOutline(met.stored_image());
-  if (!record || !DecodeOutline(record->outline, &object_)) return false;
-  // A hint's hash depends on the key's own position, and the hint's position has only part of that.
-  if (IsHint(position)) return true;
-  sum_ += record->version_hash;
-  return VersionHash(position, object_) == record->version_hash;
+  return record && DecodeOutline(record->outline, &object_) &&
+         has_hash(object_, record->version_hash);
 }
 
 // Judges the current leaf, and the leaves without records between it and `position`.
