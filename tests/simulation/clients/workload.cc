@@ -290,7 +290,11 @@ ClientOp Workload::Announce(int node, int client, size_t key, ClientOp op, bool 
   auto* const program = std::get_if<ProgramOperation>(&op.operation);
   const bool meets_scripts =
       has_scripts_ && program != nullptr && key >= group_ && key <= group_ + group_size_;
-  const int64_t most_us = kDeadlineUs + grace_us_ + (meets_scripts ? kScriptsUs : 0);
+  // A program that meets cold pages runs in slices. A write that it holds up gets its time anew.
+  const bool may_be_held =
+      world_->has_cold_records() && !std::holds_alternative<ReadOperation>(op.operation);
+  const int64_t most_us =
+      kDeadlineUs + grace_us_ + (meets_scripts ? kScriptsUs : 0) + (may_be_held ? kDeadlineUs : 0);
   checker_->Begin(op.id, key, op, world_->now_us(), world_->now_us() + most_us);
   if (meets_scripts && keys_[key].use == Use::kGroup && random_.Chance(1, 4)) {
     *program = AsScript(*program);

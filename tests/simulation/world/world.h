@@ -55,6 +55,7 @@ struct WorldOptions {
   uint64_t seed = 1;
   ClusterSettings settings;
   Release release = kThisRelease;  // of all nodes, until Install
+  bool shares_users = false;
   SyncPolicy sync = SyncPolicy::kEverySecond;
   int64_t min_latency_us = 100;
   int64_t max_latency_us = 1500;
@@ -97,6 +98,7 @@ class World {
   int IndexOf(NodeId id) const;  // -1: none of ours
 
   int size() const { return static_cast<int>(nodes_.size()); }
+  bool has_cold_records() const { return options_.max_read_us > 0; }
   int founders() const { return options_.nodes; }
   const KeyPlacement& keys() const { return options_.settings.keys; }
   const ProgramSettings& programs() const { return options_.programs; }
