@@ -27,14 +27,15 @@ int64_t LastEventOf(uint64_t hybrid_time, int64_t expires_at_ms) {
   return RoundedUp(std::max(static_cast<int64_t>(hybrid_time >> 16), expires_at_ms));
 }
 
-DueTimes DueOfDecoded(std::string_view image) {
+[[gnu::noinline]] DueTimes DueOfDecoded(std::string_view image) {
   const auto record = ReadOutline(image);
   Object object;
   return record && DecodeOutline(record->outline, &object) ? DueOf(object) : DueTimes();
 }
 
 // Returns nothing if only the whole collection can tell.
-std::optional<int64_t> ExpiryOfEncoded(std::string_view image, std::string_view elements) {
+[[gnu::noinline]] std::optional<int64_t> ExpiryOfEncoded(std::string_view image,
+                                                         std::string_view elements) {
   if (!Elements::MayExpire(elements)) return 0;
   Elements head;
   Reader reader(elements);
@@ -64,7 +65,7 @@ DueTimes DueOf(const Object& object) {
 }
 
 // Every write passes here, so the usual objects are not decoded.
-DueTimes DueOf(std::string_view image) {
+[[gnu::flatten]] DueTimes DueOf(std::string_view image) {
   if (image.empty()) return {};
   if (IsPaged(image)) [[unlikely]] {
     DueTimes times;

@@ -40,8 +40,18 @@ uint16_t HashSlot(std::string_view key, Partitioner partitioner) {
 
 std::optional<uint16_t> KeyPlacement::SlotOfAll(uint32_t db) const {
   if (!together.Contains(db)) return std::nullopt;
-  char name[12] = "db";
-  return Crc16({name, std::to_chars(name + 2, std::end(name), db).ptr}) & (kSlotCount - 1);
+  static constexpr auto kCompute = [](uint32_t number) {
+    char name[12] = "db";
+    const uint16_t crc = Crc16({name, std::to_chars(name + 2, std::end(name), number).ptr});
+    return static_cast<uint16_t>(crc & (kSlotCount - 1));
+  };
+  // Each command asks several times, and nearly always about one of these.
+  static const auto kUsual = [] {
+    std::array<uint16_t, 16> slots{};
+    for (uint32_t number = 0; number < slots.size(); ++number) slots[number] = kCompute(number);
+    return slots;
+  }();
+  return db < kUsual.size() ? kUsual[db] : kCompute(db);
 }
 
 uint16_t KeyPlacement::SlotOf(uint32_t db, std::string_view key) const {

@@ -412,8 +412,8 @@ bool ReplicaService::OnWrites(const NodeStep& step, NodeId from, const WritesReq
                     .stretches = cold_pages,
                     .in_slot_lines = true,
                     .in_sender_line = !request.pops.empty()};
-  if (stored && !context_->waits.Ready(step, from, request, needs)) return false;
   context_->replica.LookAhead(places);
+  if (stored && !context_->waits.Ready(step, from, request, needs)) return false;
   stored = stored && !context_->replica.Refuses(has_value);
   // The parent of a patch may have waited in the same line.
   for (auto& [key, encoded, object] : writes) {

@@ -1,5 +1,6 @@
 #include "storage/collection/page_reader.h"
 
+#include "base/check.h"
 #include "storage/collection/interruption.h"
 
 namespace cartwheel {
@@ -20,6 +21,7 @@ void PageReader::Miss() {
 }
 
 void PageReader::Pause() {
+  CHECK(fiber_ != nullptr);
   if (!is_cancelled_) fiber_->Pause();
   if (is_cancelled_) Miss();
 }

@@ -47,6 +47,7 @@ void RoundDriver::Confirm(const NodeStep& step, Operation* op) {
   confirmation_->NoteKeys(step, op);
   const Round& round = *op->round;
   if (context_->replica.MayBeCold()) {
+    context_->replica.LookAhead(round.places);
     const Reach reach =
         round.NeedsNoValues() || round.OnlyReadsParts() ? Reach::kOutline : Reach::kAll;
     const auto is_cold = [&](const Position& place) {
