@@ -35,7 +35,8 @@ def random_command(chance):
     return chance.choice([
         ("SETBIT", key, at * 8 + chance.randrange(8), chance.randrange(2)), ("APPEND", key, text),
         ("SETRANGE", key, at, text), ("GETBIT", key, at * 8 + 3), ("STRLEN", key),
-        ("BITFIELD", key, "SET", field, at * 8 + 5, 77, "INCRBY", "u4", at * 8 + 9, 3, "GET", field, at * 8),
+        ("BITFIELD", key, "SET", field, at * 8 + 5, 77, "INCRBY", "u4", at * 8 + 9, 3,
+         "GET", field, at * 8),
         ("BITFIELD_RO", key, "GET", field, at * 8 + 1), ("GETRANGE", key, at, at + 1500),
         ("GETRANGE", key, -at, -1), ("BITCOUNT", key, at, -3, "BIT"), ("BITPOS", key, 1, at),
         ("EXPIREAT", key, 4_000_000_000 + at), ("PERSIST", key), ("EXPIRETIME", key), ("GET", key),
@@ -56,11 +57,13 @@ class LargeStringsTest(unittest.TestCase):
                 for node in ring.nodes:
                     with node.connect() as client:
                         for _ in range(400 // nodes):
-                            commands = [random_command(chance) for _ in range(chance.choice([1, 8]))]
+                            commands = [random_command(chance)
+                                        for _ in range(chance.choice([1, 8]))]
                             for command in commands:
                                 client.send(*command)
                             for command in commands:
-                                self.assertTrue(shown(client.read()[1]) == shown(expected.ask(*command)),
+                                self.assertTrue(shown(client.read()[1]) ==
+                                                shown(expected.ask(*command)),
                                                 str(command)[:100])
 
     def test_a_change_costs_what_it_changes_and_survives_a_kill(self):
@@ -70,7 +73,8 @@ class LargeStringsTest(unittest.TestCase):
                 client.call("SET", "k", bytes(value))
                 client.call("EXPIRE", "k", 5000)
                 cluster.wait_until(lambda: sum(node.status("pulls") for node in ring.nodes) >= 2)
-                cluster.wait_until(lambda: all(bytes_written(node) > 24 * MB for node in ring.nodes))
+                cluster.wait_until(lambda: all(bytes_written(node) > 24 * MB
+                                               for node in ring.nodes))
                 before = sum(map(bytes_written, ring.nodes))
                 for i in range(100):
                     value[i * 100_003] = 255
@@ -78,7 +82,7 @@ class LargeStringsTest(unittest.TestCase):
                     client.call("SETBIT", "k", i * 100_003 * 8 + 7, 1)
                     client.call("APPEND", "k", "more")
                     client.call("EXPIRE", "k", 9000)
-                # A checkpoint may write the value once more on each node. 400 copies would be 14 GB.
+                # A checkpoint may write the value once more on each node. 400 copies are 14 GB.
                 self.assertLess(sum(map(bytes_written, ring.nodes)) - before, 100 * MB)
             for node in ring.nodes:
                 node.kill()

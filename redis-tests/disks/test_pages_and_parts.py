@@ -71,7 +71,8 @@ class PagesTest(unittest.TestCase):
                 self.assertEqual(client.call("LRANGE", "list", 0, -1),
                                  [b"%d" % i for i in range(ELEMENTS)])
                 for i in range(0, ELEMENTS, 200):
-                    self.assertEqual(client.call("ZINCRBY", "zset", 0.5, f"ranked:{i}"), b"%d.5" % i)
+                    self.assertEqual(client.call("ZINCRBY", "zset", 0.5, f"ranked:{i}"),
+                                     b"%d.5" % i)
                 self.assertLess(bytes_read(node, only_loop=True) - before, 500_000)
 
     def test_writes_of_pages_survive_a_kill(self):
