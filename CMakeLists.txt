@@ -172,7 +172,7 @@ file(GLOB server_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/*/*.cc)
 list(REMOVE_ITEM server_sources ${CMAKE_SOURCE_DIR}/server/process/main.cc)
 add_library(server STATIC ${server_sources})
 target_link_libraries(server PUBLIC legacy_conversion cluster PkgConfig::UV spdlog::spdlog
-                      Threads::Threads)
+                      OpenSSL::SSL Threads::Threads)
 use_headers(server headers)
 # spdlog's headers have try blocks.
 set_source_files_properties(server/process/log.cc PROPERTIES COMPILE_OPTIONS -fexceptions

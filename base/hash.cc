@@ -81,6 +81,10 @@ std::string HmacSha256(std::string_view key, std::string_view bytes) {
   return std::string(reinterpret_cast<char*>(digest), length);
 }
 
+std::string HkdfSha256(std::string_view secret, std::string_view info) {
+  return HmacSha256(HmacSha256(std::string(32, '\0'), secret), std::string(info) + '\1');
+}
+
 bool SameBytes(std::string_view a, std::string_view b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }

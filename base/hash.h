@@ -23,9 +23,10 @@ uint16_t Crc16(std::string_view bytes);
 
 std::array<uint8_t, 16> Md5(std::string_view bytes);
 
-// Both return 32 bytes.
+// These return 32 bytes.
 std::array<uint8_t, 32> Sha256(std::string_view bytes);
 std::string HmacSha256(std::string_view key, std::string_view bytes);
+std::string HkdfSha256(std::string_view secret, std::string_view info);  // RFC 5869, without salt
 
 // Compares in constant time, for proofs and signatures.
 bool SameBytes(std::string_view a, std::string_view b);

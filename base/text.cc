@@ -30,6 +30,18 @@ std::string UpperCase(std::string_view text) {
   return upper;
 }
 
+std::vector<std::string_view> SplitAt(std::string_view text, std::string_view separators) {
+  std::vector<std::string_view> pieces;
+  while (true) {
+    const size_t begin = text.find_first_not_of(separators);
+    if (begin == std::string_view::npos) return pieces;
+    text.remove_prefix(begin);
+    const size_t end = std::min(text.find_first_of(separators), text.size());
+    pieces.push_back(text.substr(0, end));
+    text.remove_prefix(end);
+  }
+}
+
 std::string Hex(std::string_view bytes) {
   std::string text;
   for (const char byte : bytes) {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/decimal.h"
 
@@ -13,6 +14,8 @@ bool EqualsIgnoreCase(std::string_view a, std::string_view b);
 // ASCII letters only.
 std::string LowerCase(std::string_view text);
 std::string UpperCase(std::string_view text);
+// Splits `text` at the characters of `separators`, and omits empty pieces.
+std::vector<std::string_view> SplitAt(std::string_view text, std::string_view separators);
 // Two lower-case digits for each byte.
 std::string Hex(std::string_view bytes);
 // As Redis prints a string for people: in quotes, with escapes.

@@ -88,6 +88,12 @@ void Execution::Log(int level, std::string_view text) {
   outcome_->logged.emplace_back(level, text);
 }
 
+void Execution::NoteDenial(const ScriptDenial& denial) {
+  NoteRead(sizeof(KeyspaceEvent) + denial.object.size());
+  outcome_->events.push_back(
+      {{db_, std::string(denial.object)}, std::string(denial.reason), kNotifyDenial});
+}
+
 Execution::Mark Execution::SetMark() {
   return {workspace_->SetMark(), outcome_->events.size(), outcome_->messages.size(),
           outcome_->changed};
@@ -95,7 +101,10 @@ Execution::Mark Execution::SetMark() {
 
 void Execution::TakeBack(const Mark& mark) {
   workspace_->Rollback(mark.undo);
-  outcome_->events.resize(mark.events);
+  auto& events = outcome_->events;
+  const auto is_undone = [](const auto& event) { return event.event_class != kNotifyDenial; };
+  const auto first = events.begin() + static_cast<ptrdiff_t>(mark.events);
+  events.erase(std::remove_if(first, events.end(), is_undone), events.end());
   outcome_->messages.resize(mark.messages);
   outcome_->changed = mark.changed;
 }

@@ -95,6 +95,13 @@ struct KeyspaceEvent {
   bool operator==(const KeyspaceEvent&) const = default;
 };
 
+// Why a script's user may not run a command.
+struct ScriptDenial {
+  std::string error;
+  std::string_view reason = {};  // for ACL LOG; empty: it has no entry there
+  std::string_view object = {};
+};
+
 // A message of PUBLISH or SPUBLISH in a script.
 struct ScriptMessage {
   bool sharded = false;
@@ -164,6 +171,7 @@ class Execution {
     bool may_wait = false;
     bool has_waited = false;
     const Bytes* source = nullptr;  // may contain the words
+    std::string_view rights = {};
   };
 
   Execution(const CommandRow& row, std::span<const std::string_view> words, uint32_t db,
@@ -290,6 +298,10 @@ class Execution {
   void Publish(bool sharded, std::string_view channel, std::string_view message);
   // For the log of the node that runs the program. The levels are those of redis.log.
   void Log(int level, std::string_view text);
+  // The rights of the script's user, as ScriptHost reads them. Empty if it may do everything.
+  std::string_view rights() const { return setting_.rights; }
+  // Adds an event of the class kNotifyDenial. It stays even if the script fails.
+  void NoteDenial(const ScriptDenial& denial);
   // Whether the program must run again, with keys that it has named late.
   bool misses_keys() const { return workspace_->misses(); }
   // A point in the run. TakeBack undoes the program's later effects.

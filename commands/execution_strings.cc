@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "commands/execution.h"
+#include "commands/programs.h"
 #include "storage/collection/patch.h"
 #include "storage/shown.h"
 

@@ -24,6 +24,8 @@ enum Notification : uint32_t {
   kNotifyKeyevent = 1 << 11,  // E: on __keyevent@<db>__ channels
   kNotifyMiss = 1 << 12,      // m: a key that is not there
   kNotifyNew = 1 << 13,       // n: a key that was not there
+  // No letter asks for this one. A script's user was refused, and the client's node logs that.
+  kNotifyDenial = 1 << 30,
 };
 // A: all classes about the values of keys.
 inline constexpr uint32_t kNotifyAll = (1 << 10) - 1;

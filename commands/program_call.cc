@@ -19,6 +19,7 @@ constexpr uint8_t kMayWait = 16;
 constexpr uint8_t kHasWaited = 32;
 constexpr uint8_t kIsBatch = 64;
 constexpr uint8_t kMovesGroup = 128;
+constexpr char kRightsFollow = 2;
 constexpr uint64_t kLiveBit = uint64_t{1} << 63;  // no hybrid time has it
 constexpr std::string_view kWritesTooMuch =
     "ERR a command may write no more than 64 MB, or one value";
@@ -106,6 +107,7 @@ bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
     last = call->commands.back().row;
   }
   if (call->is_batch && !IsSoundBatch(*call)) return false;
+  if (in.rest().starts_with(kRightsFollow) && in.Byte() != 0) call->rights = in.Bytes();
   call->no_touch = in.rest() == "\1" && in.Byte() != 0;
   return in.done() && (call->transaction || call->commands.size() == 1);
 }
@@ -166,6 +168,9 @@ void EncodeCall(const ProgramCall& call, std::string* out) {
   for (const ProgramCall::Command& command : call.commands) {
     WriteWords(command.db, *command.row, command.words, &writer);
   }
+  if (call.rights.empty()) return;
+  writer.Byte(kRightsFollow);
+  writer.Bytes(call.rights);
 }
 
 void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out) {
@@ -292,7 +297,8 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
                                    .wants_events = call.wants_events,
                                    .may_wait = call.may_wait,
                                    .has_waited = call.has_waited,
-                                   .source = &call.source};
+                                   .source = &call.source,
+                                   .rights = call.rights};
   const bool takes_nothing = workspace->room() == Workspace::Room::kNone;
   const bool may_fail = MayFail(call);
   workspace->Begin(takes_nothing || may_fail);

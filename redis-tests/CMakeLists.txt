@@ -64,7 +64,7 @@ if(TEST process_redis_suite)
   set_tests_properties(process_redis_suite PROPERTIES TIMEOUT 1500)
 endif()
 # They install the same packages of npm.
-set_tests_properties(process_examples process_node process_sessions PROPERTIES
+set_tests_properties(process_examples process_node process_secure_clients process_sessions PROPERTIES
   RESOURCE_LOCK node_packages)
 # The longest tests begin first.
 foreach(name redis_suite ring_changes chaos unusual_clients ring_errors cache power_loss

@@ -59,12 +59,12 @@ def free_ports(count):
     return ports
 
 
-def port_with_bus():
-    """Returns a free port whose default bus port is free, too."""
+def port_with_bus(count=1):
+    """Returns the first of `count` free ports whose default bus ports are free, too."""
     while True:
-        port = random.SystemRandom().randrange(11000, 20000)
-        if claim_port(port) and claim_port(port + BUS):
-            return port
+        first = random.SystemRandom().randrange(11000, 20000 - count)
+        if all(claim_port(port) and claim_port(port + BUS) for port in range(first, first + count)):
+            return first
 
 
 def wait_until(true, what="that", seconds=PATIENT_SECONDS):
@@ -95,9 +95,11 @@ def encoded(*arguments):
 class Connection:
     """A client connection that sends arrays of bulk strings and reads RESP2 and RESP3."""
 
-    def __init__(self, port, timeout=20, host="127.0.0.1"):
+    def __init__(self, port, timeout=20, host="127.0.0.1", tls=None):
         self.socket = socket.create_connection((host, port), timeout=timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls is not None:
+            self.socket = tls.wrap_socket(self.socket, server_hostname=host)
         self.buffer = b""
 
     def __enter__(self):
@@ -249,9 +251,12 @@ class Node:
         self.log_path = directory + ".log"
         self.environment = {}  # added to this process's environment
         self.binary = BINARY
+        self.tls = None  # a client's SSLContext; with it, `port` is for TLS, and no port is plain
+        self.login = ()  # the arguments of AUTH, for each connection
 
     def command(self):
-        command = [self.binary, "--port", str(self.port), "--bus-port", str(self.bus_port),
+        port = ["--port"] if self.tls is None else ["--port", "0", "--tls-port"]
+        command = [self.binary, *port, str(self.port), "--bus-port", str(self.bus_port),
                    "--dir", self.directory]
         if self.seeds:
             command += ["--seeds", self.seeds]
@@ -266,7 +271,10 @@ class Node:
                                             env=dict(os.environ, **self.environment))
 
     def connect(self, timeout=20):
-        return Connection(self.port, timeout)
+        connection = Connection(self.port, timeout, tls=self.tls)
+        if self.login:
+            connection.ask("AUTH", *self.login)
+        return connection
 
     def log(self):
         with open(self.log_path, encoding="utf-8", errors="replace") as log:
@@ -332,9 +340,9 @@ class Node:
 
 class Cluster:
     """A context manager that runs `count` nodes in a temporary directory. If an option is a list,
-    each node gets its own value from it."""
+    each node gets its own value from it. `tls` and `login` are those of Node."""
 
-    def __init__(self, count=3, **options):
+    def __init__(self, count=3, tls=None, login=(), **options):
         self.directory = tempfile.mkdtemp(prefix="cartwheel-test-")
         ports = free_ports(2 * count)
         clients, buses = ports[:count], ports[count:]
@@ -347,6 +355,8 @@ class Cluster:
                     for name, value in options.items()}
         self.nodes = [Node(clients[i], buses[i], os.path.join(self.directory, "node%d" % i), seeds,
                            options_of(i)) for i in range(count)]
+        for node in self.nodes:
+            node.tls, node.login = tls, login
 
     def __enter__(self):
         return self.start()

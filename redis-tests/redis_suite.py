@@ -2,10 +2,11 @@
 """Runs Redis 7.0.15's own test suite, as a black box, against a ring of three Cartwheel nodes.
 
 Each unit gets a harness process and a fresh ring. The suite works in database 9, whose keys share a
-slot.
+slot. The units about logins and TLS start their own servers, each a lone node.
 
     redis_suite.py [UNIT]...          default: all; a unit is named as in the table, e.g. `string`
                    --quick            without the tests that take most of the time
+                   --tls              the rings take only TLS
                    --baseline         on redis-server instead
                    --check-reasons    checks the skip file instead: if a skipped test needs, say,
                                       lists, it must fail on a redis-server without them
@@ -23,6 +24,7 @@ available."""
 import argparse
 import collections
 import concurrent.futures
+import contextlib
 import json
 import os
 import subprocess
@@ -34,8 +36,8 @@ import suite_harness
 import suite_sources
 from cluster import BINARY, Cluster, RedisServer
 
-Unit = collections.namedtuple("Unit", "name path without at_home cache",
-                              defaults=[None, False, False])
+Unit = collections.namedtuple("Unit", "name path without at_home cache starts_servers",
+                              defaults=[None, False, False, False])
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 # All units in which redis-server passes a test. `without` skips a whole unit, with a reason as in
@@ -77,6 +79,10 @@ UNITS = [
     Unit("functions", "unit/functions"),
     Unit("tracking", "unit/tracking"),
     Unit("maxmemory", "unit/maxmemory", cache=True),
+    Unit("acl", "unit/acl", starts_servers=True),
+    Unit("acl-v2", "unit/acl-v2", starts_servers=True),
+    Unit("auth", "unit/auth", starts_servers=True),
+    Unit("tls", "unit/tls", starts_servers=True),
 ]
 # This test runs but does not count. The next test needs the key that it moves.
 RUN_ANYWAY = {"MOVE basic usage"}
@@ -187,7 +193,8 @@ class Suite:
     """The suite's sources, the logs, and the tests that redis-server passes. The tests in `slow` do
     not run at all."""
 
-    def __init__(self, source, logs, skips, slow=()):
+    def __init__(self, source, logs, skips, slow=(), tls=False):
+        self.tls = tls
         self.source = source
         self.logs = logs
         self.skips = skips
@@ -200,10 +207,17 @@ class Suite:
 
     def on_redis(self, unit, what="redis-server", options=(), **choice):
         """A run against a fresh redis-server."""
+        if unit.starts_servers:
+            return self.on_own_servers(unit, "redis-server", what, **choice)
         with RedisServer("--enable-debug-command", "yes", "--enable-protected-configs", "yes",
                          "--enable-module-command", "yes", *options) as server:
             return suite_harness.run_unit(self.source, unit, server.port, self.log(unit, what),
                                           **choice)
+
+    def on_own_servers(self, unit, program, what, **choice):
+        with suite_harness.own_copy(self.source, program) as (copy, _):
+            return suite_harness.run_unit(copy, unit, None, self.log(unit, what),
+                                          tls=self.tls or unit.name == "tls", **choice)
 
     def baseline(self, unit):
         """Returns how often redis-server passes each test of the unit. Caches the result."""
@@ -235,15 +249,24 @@ class Suite:
         if unit.without:
             return suite_harness.Outcome()
         skips = self.slow | set(self.skips_of(unit)) - RUN_ANYWAY
-        nodes, engine = (1, {"engine": "memory"}) if unit.cache else (3, {})
-        with Cluster(nodes, **engine, **ring_options()) as ring:
+        if unit.starts_servers:
+            return self.on_own_servers(unit, os.path.join(HERE, "suite_server.py"), "cartwheel",
+                                       skip=skips)
+        nodes, options = (1, {"engine": "memory"}) if unit.cache else (3, {})
+        with contextlib.ExitStack() as stack:
+            source = self.source
+            if self.tls:
+                source, authority = stack.enter_context(suite_harness.own_copy(source))
+                options.update(authority.options(), tls=authority.client())
+            ring = stack.enter_context(Cluster(nodes, **options, **ring_options()))
             node = home_of(ring) if unit.at_home else ring.nodes[UNITS.index(unit) % len(ring.nodes)]
             apart = AT_HOME.get(unit.name, set())
-            outcome = suite_harness.run_unit(self.source, unit, node.port,
-                                             self.log(unit, "cartwheel"), skip=skips | apart)
+            outcome = suite_harness.run_unit(source, unit, node.port, self.log(unit, "cartwheel"),
+                                             skip=skips | apart, tls=self.tls)
             if apart:
-                outcome.add(suite_harness.run_unit(self.source, unit, home_of(ring).port,
-                                                   self.log(unit, "cartwheel at home"), only=apart))
+                outcome.add(suite_harness.run_unit(source, unit, home_of(ring).port,
+                                                   self.log(unit, "cartwheel at home"), only=apart,
+                                                   tls=self.tls))
             ended = [other.log()[-600:] for other in ring.nodes
                      if other.process.poll() is not None]
         outcome.early += ["a node ended: " + log for log in ended]
@@ -271,7 +294,7 @@ class Suite:
                  self.skips.get(unit.path, {}).items()
                  if not reason.startswith(suite_harness.DIFFERENCE)}
         baseline = self.baseline(unit)
-        if not skips:
+        if not skips or unit.starts_servers:
             return []
         # A failed test may leave a mess for the next. So run alone the tests that can run alone.
         outcome = self.on_redis(unit, "with all", only=skips)
@@ -381,6 +404,7 @@ def main():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("units", nargs="*", metavar="UNIT")
     parser.add_argument("--quick", action="store_true")
+    parser.add_argument("--tls", action="store_true")
     parser.add_argument("--baseline", action="store_true")
     parser.add_argument("--check-reasons", action="store_true")
     parser.add_argument("--skip", default=os.path.join(HERE, "redis_suite.skip"))
@@ -409,7 +433,7 @@ def main():
         return 2
     logs = arguments.logs or os.path.join(suite_sources.cache_directory(), "logs")
     slow = (SLOW if arguments.quick else []) + ([] if speed.TIMED else TIMED)
-    return run(Suite(source, logs, skips, slow), units, arguments)
+    return run(Suite(source, logs, skips, slow, arguments.tls), units, arguments)
 
 
 if __name__ == "__main__":

@@ -4,15 +4,18 @@ its own harness process, so a hang or a crash affects no other unit.
 This module also reads the skip file, which lists the skipped tests and the reasons."""
 
 import collections
+import contextlib
 import os
 import re
 import shutil
 import signal
 import subprocess
+import tempfile
 import time
 
 import cluster
 import speed
+from certificates import Authority
 
 # These flags leave out the tests that need replicas' streams, RDB files or Redis's memory limit.
 FLAGS = ["--ignore-encoding", "--ignore-digest", "--no-latency", "--tags",
@@ -22,6 +25,7 @@ FLAGS = ["--ignore-encoding", "--ignore-digest", "--no-latency", "--tags",
 IDLE_SECONDS = 600
 # The harness listens this far below its base port, and tries the bus port of that one.
 BELOW_BASE = 32
+OWN_PORTS = 16  # for the servers that a unit starts
 
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 MARK = re.compile(r"^\[(ok|err|skip|ignore|exception|TIMEOUT|ready|testing|\d+/\d+ done)\]: ?(.*)$")
@@ -93,11 +97,33 @@ def parse(path, text):
     return outcome
 
 
-def run_unit(source, unit, port, log_path, skip=(), only=()):
-    """Runs `unit` against 127.0.0.1:`port`, without the tests named in `skip`, or `only` some."""
-    command = ["tclsh", "tests/test_helper.tcl", "--host", "127.0.0.1", "--port", str(port),
+@contextlib.contextmanager
+def own_copy(source, server="redis-server"):
+    """Yields a copy of the suite and the authority of its certificates. In that copy, a unit starts
+    the program `server`."""
+    with tempfile.TemporaryDirectory(prefix="suite-") as copy:
+        shutil.copytree(os.path.join(source, "tests"), os.path.join(copy, "tests"),
+                        ignore=lambda directory, names: names if directory.endswith("/tmp") else ())
+        os.mkdir(os.path.join(copy, "src"))
+        os.symlink(shutil.which(server), os.path.join(copy, "src", "redis-server"))
+        authority = Authority(os.path.join(copy, "tests", "tls"), "rsa:2048")
+        authority.issue("redis", "serverAuth,clientAuth")
+        authority.openssl("genpkey -genparam -algorithm DH -pkeyopt group:ffdhe2048 -out redis.dh")
+        yield copy, authority
+
+
+def run_unit(source, unit, port, log_path, skip=(), only=(), tls=False):
+    """Runs `unit` against 127.0.0.1:`port`, without the tests named in `skip`, or `only` some.
+    Without a port, the unit starts its own servers. That, and `tls`, need an own_copy."""
+    if port is None:
+        servers = ["--portcount", str(OWN_PORTS)]
+        first_port = cluster.port_with_bus(BELOW_BASE + OWN_PORTS)
+    else:
+        servers = ["--host", "127.0.0.1", "--port", str(port)]
+        first_port = cluster.port_with_bus()
+    command = ["tclsh", "tests/test_helper.tcl", *servers, *(["--tls"] if tls else []),
                "--clients", "1", "--durable", "--timeout", str(IDLE_SECONDS), *FLAGS,
-               "--baseport", str(cluster.port_with_bus() + BELOW_BASE), "--single", unit.path]
+               "--baseport", str(first_port + BELOW_BASE), "--single", unit.path]
     if skip:
         with open(log_path + ".skip", "w", encoding="utf-8") as file:
             file.write("\n".join(sorted(skip)) + "\n")
@@ -110,6 +136,7 @@ def run_unit(source, unit, port, log_path, skip=(), only=()):
         harness = subprocess.Popen(command, cwd=source, stdout=log, stderr=subprocess.STDOUT,
                                    stdin=subprocess.DEVNULL, start_new_session=True,
                                    env=dict(os.environ, LC_ALL="C.UTF-8",
+                                            CARTWHEEL=os.path.abspath(cluster.BINARY),
                                             SUITE_STRETCH=str(speed.STRETCH ** 2)))
         try:
             harness.wait(4 * IDLE_SECONDS)

@@ -141,6 +141,9 @@ struct EventOperation {
 // Waits until the live peers know this node's subscribers and events (cluster/context/audience.h).
 struct AudienceOperation {};
 
+// Waits until the live peers have this node's users (cluster/context/ring_users.h).
+struct UsersOperation {};
+
 // Compares this node's data with its live peers now. It has no deadline while it makes progress.
 struct RepairOperation {};
 
@@ -149,7 +152,8 @@ struct ClientOp {
   std::variant<ReadOperation, PutOperation, DeleteOperation, ProgramOperation, ScanOperation,
                CountOperation, JoinOperation, LeaveOperation, RemoveOperation, SettingsOperation,
                FlushOperation, RepairOperation, PublishOperation, EndWaitOperation,
-               ScriptsOperation, UpgradeOperation, EventOperation, AudienceOperation>
+               ScriptsOperation, UpgradeOperation, EventOperation, AudienceOperation,
+               UsersOperation>
       operation;
 };
 

@@ -7,6 +7,7 @@
 //   level 0   cluster state 4, control image 4, bus 14
 //   level 1   cluster state 5, control image 5, bus 15; a ring replaces a provisional context key;
 //             a node asks its peers before it takes over as a home; nodes share their subscribers
+//             and users
 #pragma once
 
 #include <cstdint>

@@ -27,6 +27,7 @@
 #include "cluster/context/offers.h"
 #include "cluster/context/pulls.h"
 #include "cluster/context/ring_clock.h"
+#include "cluster/context/ring_users.h"
 #include "cluster/context/sloppy_answers.h"
 #include "cluster/context/timeouts.h"
 #include "cluster/context/waits.h"
@@ -76,6 +77,7 @@ struct NodeContext : KnownRing {
   FullDisks full_disks;
   CacheTrust cache_trust;
   SloppyAnswers sloppy_answers;
+  RingUsers users{this};
   Audience audience{this};
   ExpiredEvents expired_events{this, &audience};
 

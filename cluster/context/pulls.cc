@@ -158,7 +158,8 @@ void Pulls::Ask(const NodeStep& step, At pull, uint64_t offer, std::string_view 
   // The record of a new collection is made in one step, most of which would be page faults.
   constexpr uint64_t kWarmedBytes = 8 << 20;
   if (pull->offer.size >= kWarmedBytes && step.now.mono_us >= pull->warm_until_us &&
-      context_->replica.page_cache() != nullptr && context_->replica.OpenBytes(pull->Ref().place()) == 0) {
+      context_->replica.page_cache() != nullptr &&
+      context_->replica.OpenBytes(pull->Ref().place()) == 0) {
     pull->warm_until_us = step.now.mono_us + 2'000'000;
     step.effects->memory_wanted.push_back({.bytes = pull->offer.size * 65 / 64});
   }

@@ -17,6 +17,7 @@ namespace {
 constexpr size_t kMaxNameBytes = 255;
 // A refusal sends this instead of a proof. A peer without a secret would accept an empty one.
 constexpr std::string_view kRefused = "refused";
+constexpr std::string_view kOwnSecretLacks = "it has a cluster-secret, this node has none";
 
 std::string Printable(std::string_view text) {
   std::string shown;
@@ -68,14 +69,17 @@ std::optional<uint64_t> BusVersionOf(std::string_view head) {
 namespace coding {
 
 bool Layout(auto& frame, Is<Challenge> auto& m) {
-  return frame.Number(m.bus_version).Number(m.node).End(m.nonce) && m.node != 0;
+  frame.Number(m.bus_version).Number(m.node);
+  if (frame.GoesOn(m.offers.any())) frame.Flags(m.offers.by_secret, m.offers.by_certificate);
+  return frame.End(m.nonce) && m.node != 0;
 }
 
 // The reader accepts any number as the port, and keeps its low 16 bits.
 bool Layout(auto& frame, Is<Hello> auto& m) {
   frame.Number(m.bus_version).Number(m.node).Number(m.ring_id);
   frame.Number(m.started_at_ms).Number(m.up_ms).Number(m.address.port, UINT64_MAX);
-  if (frame.GoesOn(m.level > 0)) frame.Number(m.level);
+  if (frame.GoesOn(m.level > 0 || m.tls_port > 0)) frame.Number(m.level);
+  if (frame.GoesOn(m.tls_port > 0)) frame.Number(m.tls_port);
   return frame.End(m.cluster_name, m.nonce, m.proof, m.address.host) && m.node != 0 &&
          m.nonce.size() == kNonceBytes && m.cluster_name.size() <= kMaxNameBytes &&
          m.address.host.size() <= kMaxNameBytes;
@@ -142,16 +146,20 @@ Result<void> CheckLevels(const Hello& self, const Hello& peer) {
 }
 
 std::string Handshake::Open(const Hello& self) const {
-  return Encode(Challenge{.node = self.node, .nonce = nonce_});
+  return Encode(Challenge{.node = self.node, .nonce = nonce_, .offers = own_});
 }
 
 Result<bool> Handshake::Receive(std::span<const std::string_view> fields, Hello self,
                                 std::string_view secret, std::string* out) {
-  if (awaits_challenge()) {
-    Result<void> taken = TakeChallenge(fields);
-    if (!taken) return tl::unexpected(std::move(taken.error()));
-    SayHello(std::move(self), secret, false, out);
-    return false;
+  const bool is_challenge = awaits_challenge();
+  if (is_challenge) {
+    if (Result<void> read = TakeChallenge(fields); !read) return tl::unexpected(read.error());
+  }
+  if (taken_.by_certificate) secret = {};
+  if (is_challenge) {
+    const Result<void> is_protected = CheckProtection();
+    SayHello(std::move(self), secret, !is_protected, out);
+    return is_protected.map([] { return false; });
   }
   Result<Hello> hello = DecodeHello(fields);
   if (!hello) return tl::unexpected(std::move(hello.error()));
@@ -181,7 +189,20 @@ Result<void> Handshake::TakeChallenge(std::span<const std::string_view> fields) 
   peer_nonce_ = std::move(challenge->nonce);
   peer_.node = challenge->node;
   peer_.bus_version = challenge->bus_version;
+  offered_ = challenge->offers;
+  taken_.by_certificate = own_.by_certificate && offered_.by_certificate;
+  taken_.by_secret = own_.by_secret && offered_.by_secret && !taken_.by_certificate;
   return {};
+}
+
+Result<void> Handshake::CheckProtection() const {
+  const bool may_be_plain =
+      own_.by_secret ? peer_.bus_version == kOldestBusVersion : !own_.any() && !offered_.any();
+  if (taken_.any() || may_be_plain) return {};
+  if (own_.by_certificate) return Refuse("it has no tls-cluster, and shares no cluster-secret");
+  if (own_.by_secret && !offered_.by_certificate) return Refuse(std::string(kOtherSecret));
+  return Refuse(
+      std::string(offered_.by_secret ? kOwnSecretLacks : "it has tls-cluster, this node has not"));
 }
 
 // Checks that the sender of peer_ belongs to this cluster.
@@ -194,9 +215,9 @@ Result<void> Handshake::Check(const Hello& self, std::string_view secret) const 
                   Printable(self.cluster_name) + "'");
   }
   const HelloRole role = role_ == HelloRole::kDialler ? HelloRole::kAcceptor : HelloRole::kDialler;
+  if (Result<void> is_protected = CheckProtection(); !is_protected) return is_protected;
   if (SameBytes(peer_.proof, ProofOf(secret, role, peer_, self.node, nonce_))) return {};
-  return Refuse(secret.empty() ? "it has a cluster-secret, this node has none"
-                               : "its cluster-secret is another one or none");
+  return Refuse(std::string(secret.empty() ? kOwnSecretLacks : kOtherSecret));
 }
 
 void Handshake::SayHello(Hello self, std::string_view secret, bool refuses,

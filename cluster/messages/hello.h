@@ -1,17 +1,20 @@
 // Handshake: how two nodes authenticate each other before the first message on a bus connection.
 //
-//   acceptor -> dialler   Challenge   its identity, its nonce
+//   acceptor -> dialler   Challenge   its identity, its nonce, its offers of TLS
+//   both                              the TLS handshake, if the dialler takes an offer
 //   dialler  -> acceptor  Hello       its identity, the dialled address, its nonce, its proof
 //   acceptor -> dialler   Hello       its identity, the address that it announces, its proof
 //
 // A proof is an HMAC over the hello, the other node and both nonces. Its key is the cluster's
-// secret. Without a secret the proof is empty. The handshake fails unless the acceptor announces
-// exactly the dialled address. So a stranger at a dead node's address cannot relay the proofs of
-// two live nodes. The handshake does not encrypt the bus: docs/security.md says what that leaves
-// open.
+// secret. Without a secret, or with certificates, the proof is empty. The handshake fails unless
+// the acceptor announces exactly the dialled address. So a stranger at a dead node's address cannot
+// relay the proofs of two live nodes.
+//
+// A node that offers TLS keeps a plain link only with a node of level 0, which has no TLS. The
+// proofs cover both bus versions, so a relay cannot talk two newer nodes out of TLS.
 //
 // An acceptor that refuses a dialler still sends its hello, so that both sides can say why. The
-// functions are pure: the caller provides the nonces.
+// functions are pure: the caller provides the nonces, and runs TLS.
 #pragma once
 
 #include <cstdint>
@@ -34,11 +37,22 @@ inline constexpr size_t kNonceBytes = 32;
 inline constexpr std::string_view kIsClientPort =
     "it is a port for clients: the bus has another one, by default 10000 higher";
 
+inline constexpr std::string_view kOtherSecret = "its cluster-secret is another one or none";
+
+// How the two ends of a TLS link prove themselves.
+struct TlsOffers {
+  bool by_secret = false;
+  bool by_certificate = false;
+
+  bool any() const { return by_secret || by_certificate; }
+};
+
 struct Challenge {
   static constexpr uint8_t kType = 1;
   uint64_t bus_version = kBusVersion;
   NodeId node = 0;
   std::string nonce;
+  TlsOffers offers = {};
 };
 
 struct Hello {
@@ -54,6 +68,7 @@ struct Hello {
   std::string proof;
   // The sender refuses peers below this level. The proof lacks it: it only explains a refusal.
   uint32_t level = 0;
+  uint16_t tls_port = 0;  // announced to clients; 0: there is none
 };
 
 // Checks that each of the two nodes supports the level that the other demands.
@@ -70,7 +85,8 @@ Result<Hello> DecodeHello(std::span<const std::string_view> fields);
 // One side of one connection.
 class Handshake {
  public:
-  Handshake(HelloRole role, std::string nonce) : role_(role), nonce_(std::move(nonce)) {}
+  Handshake(HelloRole role, std::string nonce, TlsOffers own = {})
+      : role_(role), nonce_(std::move(nonce)), own_(own) {}
 
   // The acceptor's first frame.
   std::string Open(const Hello& self) const;
@@ -79,6 +95,11 @@ class Handshake {
   // An error says why the peer may not talk to this node.
   Result<bool> Receive(std::span<const std::string_view> fields, Hello self,
                        std::string_view secret, std::string* out);
+
+  // The offer that the dialler has taken. Its hello must then wait for the TLS handshake.
+  const TlsOffers& taken() const { return taken_; }
+  // The acceptor learns that from its TLS handshake.
+  void set_taken(TlsOffers taken) { taken_ = taken; }
 
   // The peer's hello. Trust it only after Receive has returned true.
   const Hello& peer() const { return peer_; }
@@ -89,11 +110,15 @@ class Handshake {
 
  private:
   Result<void> TakeChallenge(std::span<const std::string_view> fields);
+  Result<void> CheckProtection() const;
   Result<void> Check(const Hello& self, std::string_view secret) const;
   void SayHello(Hello self, std::string_view secret, bool refuses, std::string* out) const;
 
   HelloRole role_;
   std::string nonce_;
+  TlsOffers own_;
+  TlsOffers offered_;  // by the acceptor
+  TlsOffers taken_;
   std::string peer_nonce_;
   Hello peer_;
   std::optional<Address> elsewhere_;

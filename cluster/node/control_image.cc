@@ -18,6 +18,7 @@ std::string EncodeControlImage(const ControlImage& image) {
   PutFixed64(&bytes, image.births);
   bytes.push_back(image.may_have_lost ? 1 : 0);
   PutBytes(&bytes, image.membership);
+  if (!image.users.empty()) PutBytes(&bytes, image.users);
   return bytes;
 }
 
@@ -43,6 +44,7 @@ Result<ControlImage> DecodeControlImage(std::string_view bytes, const Release& r
   image.births = in.Fixed64();
   image.may_have_lost = in.Byte() != 0;
   image.membership = in.Bytes();
+  if (level > 0 && in.ok() && !in.done()) image.users = in.Bytes();
   if (!in.ok()) return Error(ErrorCode::kCorrupt, "the node's control image is damaged");
   return image;
 }

@@ -16,7 +16,8 @@ std::string Node::Parts::EncodedControl() {
   return EncodeControlImage({.level = membership.NeededLevel(),
                              .births = context.replica.births()->bound(),
                              .may_have_lost = context.catch_up.may_have_lost(),
-                             .membership = membership.Durable()});
+                             .membership = membership.Durable(),
+                             .users = context.users.Durable()});
 }
 
 Result<void> Node::CheckControl(std::string_view control) {
@@ -50,6 +51,10 @@ Result<std::unique_ptr<Node>> Node::Start(NodeOptions options, StorageEngine* en
   parts->context.options.programs.pages = parts->context.replica.page_cache();
   const auto restored = parts->membership.Restore(parsed->membership, parsed->level);
   if (!restored) return tl::unexpected(restored.error());
+  if (!parts->context.users.Restore(parsed->users)) {
+    return Error(ErrorCode::kCorrupt, "the users in the node's control image are damaged");
+  }
+  parts->stored_ring = parts->membership.ready() ? parts->membership.state().ring_id : 0;
   if (auto found = parts->context.replica.FindHints(); !found) {
     return tl::unexpected(found.error());
   }
@@ -196,8 +201,8 @@ int64_t Node::NextDeadline() const {
   if (!serves()) return always;
   const int64_t serving =
       std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
-                audience()->NextDeadline(), parts_->context.offers.NextDeadline(),
-                parts_->context.pulls.NextDeadline()});
+                audience()->NextDeadline(), users()->NextDeadline(),
+                parts_->context.offers.NextDeadline(), parts_->context.pulls.NextDeadline()});
   if (!ready()) return serving;
   return std::min({serving, parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
                    parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
@@ -240,6 +245,7 @@ Position Node::Place(const KeyName& key) const {
 ScriptEngine* Node::scripts() const { return scripts_.get(); }
 PageCache* Node::pages() const { return parts_->context.replica.page_cache(); }
 Audience* Node::audience() const { return &parts_->context.audience; }
+RingUsers* Node::users() const { return &parts_->context.users; }
 bool Node::IsFirstLiveReplica(const KeyName& key) const {
   return serves() && parts_->context.IsFirstLiveReplica(SlotOf(key));
 }

@@ -26,6 +26,7 @@
 namespace cartwheel {
 
 class Audience;
+class RingUsers;
 
 // An encoded message that arrived from a peer, as the fields of its RESP array. Views live for the
 // Step only.
@@ -134,6 +135,7 @@ class Node {
 
   // The subscribers of the ring.
   Audience* audience() const;
+  RingUsers* users() const;
   bool IsFirstLiveReplica(const KeyName& key) const;
 
   // Whether Effects::changed tells of the keys that change in the ring.

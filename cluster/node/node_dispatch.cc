@@ -88,6 +88,8 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
           SpreadPublish(step, context, op.id, operation);
         } else if constexpr (std::is_same_v<Type, AudienceOperation>) {
           context.audience.Await(step, op.id);
+        } else if constexpr (std::is_same_v<Type, UsersOperation>) {
+          context.users.Await(step, op.id);
         } else if constexpr (!std::is_same_v<Type, JoinOperation> &&
                              !std::is_same_v<Type, EventOperation>) {
           coordinator.Start(step, op.id, std::move(operation));
@@ -174,6 +176,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   coordinator.Tick(step);
   ranges.Tick(step);
   context.audience.Tick(step);
+  context.users.Tick(step);
   context.offers.Tick(step);
   context.pulls.Tick(step, std::bind_front(&Parts::DispatchAgain, this));
   if (!membership.ready()) return;
@@ -219,6 +222,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkUp& link) {
 void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
   context.liveness.Suspect(link.peer);
   context.audience.LookSoon();
+  context.users.LookSoon();
   context.pulls.OnPeerLost(link.peer);
   coordinator.OnPeerLost(step, link.peer);
   ranges.OnPeerLost(step, link.peer);

@@ -41,6 +41,8 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   flushes.SetFlushes(state.flushed_before, state.settings.keys);
   coordinator.NoteFlushes();
   context.audience.LookSoon();
+  const bool has_joined = std::exchange(stored_ring, state.ring_id) != state.ring_id;
+  context.users.OnState(step, has_joined, membership.NeededLevel());
   follower.AnnounceAll(step);  // a flush, other replicas, or another R
 }
 
@@ -112,6 +114,7 @@ void Node::Parts::Finish(const NodeStep& step) {
     control_dirty = true;
   }
   if (membership.TakeDirty()) control_dirty = true;
+  if (context.users.TakeDirty()) control_dirty = true;
   context.counters.states_refused = membership.refused_states();
   context.counters.foreign_rings = membership.sightings().foreign_rings();
   context.counters.may_have_lost = context.catch_up.may_have_lost() ? 1 : 0;

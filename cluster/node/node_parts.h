@@ -76,6 +76,12 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const AudienceHeard& m) {
     context.audience.OnHeard(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const UsersPush& m) {
+    context.users.OnPush(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const UsersHeard& m) {
+    context.users.OnHeard(step, from, m);
+  }
   void On(const NodeStep& step, NodeId, const ExpiredNotice& m) {
     context.expired_events.OnNotice(step, m);
   }
@@ -211,6 +217,7 @@ struct Node::Parts {
     membership.SetRelease(step.now, from, m.release);
     prober.OnPong(step, from, m);
     context.audience.OnPong(from);
+    context.users.LookSoon();
     coordinator.hearsay().OnPong(step, from, m);
     // A node that has just started is about to be a home again. It should have its hints by then.
     if (m.off_duty && membership.ready()) handoff.OnAlive(from, step.now);
@@ -308,6 +315,7 @@ struct Node::Parts {
   FlushSweep flushes;
   Scrub scrub;
 
+  uint64_t stored_ring = 0;  // the last one of which this node was a member, also before its start
   uint64_t adopted_ring = 0;
   uint64_t adopted_epoch = 0;
   uint64_t adopted_placement = 0;

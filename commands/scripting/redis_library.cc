@@ -17,7 +17,8 @@
 namespace cartwheel {
 namespace {
 
-constexpr int kAllReplicas = 3;  // REPL_ALL
+constexpr int kAllReplicas = 3;   // REPL_ALL
+constexpr int kMostDenials = 16;  // that one run of a script reports to ACL LOG
 constexpr uint64_t kHashedByteWork = 2;
 constexpr uint64_t kHostWork = 100'000;  // the server's commands do not count their own
 constexpr std::string_view kSpreadDatabase =
@@ -36,6 +37,20 @@ bool MakeWords(lua_State* lua) {
     lua_replace(lua, i);
   }
   return true;
+}
+
+absl::InlinedVector<std::string_view, 8> WordsOnStack(lua_State* lua) {
+  absl::InlinedVector<std::string_view, 8> words;
+  for (int i = 1; i <= lua_gettop(lua); ++i) words.push_back(TextAt(lua, i));
+  return words;
+}
+
+std::optional<ScriptDenial> DenialOf(ScriptEngine* engine,
+                                     std::span<const std::string_view> words) {
+  const std::string_view rights = engine->running().x->rights();
+  if (rights.empty()) return std::nullopt;
+  if (engine->host() == nullptr) return ScriptDenial{"ERR this node cannot check a user's rights"};
+  return engine->host()->Deny(rights, words);
 }
 
 }  // namespace
@@ -85,6 +100,11 @@ void RedisLibrary::RunCommand(ScriptEngine* engine, std::span<const std::string_
     return reply.Error("ERR Wrong number of args calling Redis command from script");
   }
   const bool allowed = (row->flags & (kNoScript | kRunsScript)) == 0;
+  if (const auto denial = allowed ? DenialOf(engine, words) : std::nullopt) {
+    if (!denial->reason.empty() && ++running.denials <= kMostDenials)
+      running.x->NoteDenial(*denial);
+    return reply.Error(denial->error);
+  }
   if (allowed && running.only_reads && (row->flags & (kWrite | kMayReplicate)) != 0) {
     return reply.Error("ERR Write commands are not allowed from read-only scripts.");
   }
@@ -116,8 +136,7 @@ void RedisLibrary::RunWords(lua_State* lua, ScriptEngine* engine) {
   if (!MakeWords(lua)) {
     return refusal.Error("ERR Lua redis lib command arguments must be strings or integers");
   }
-  absl::InlinedVector<std::string_view, 8> words;
-  for (int i = 1; i <= lua_gettop(lua); ++i) words.push_back(TextAt(lua, i));
+  const auto words = WordsOnStack(lua);
   // A killed script may outlive the server.
   Execution& x = *engine->running().x;
   if (!engine->running().stopped && x.Affords(0)) RunCommand(engine, words);
@@ -231,11 +250,13 @@ int RedisLibrary::CheckAcl(lua_State* lua) {
   if (!MakeWords(lua)) {
     Raise(lua, "ERR Lua redis lib command arguments must be strings or integers");
   }
-  const std::string_view name = TextAt(lua, 1);
-  if (EngineOf(lua)->RowOf({&name, 1}) == nullptr) {
-    Raise(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
-  }
-  lua_pushboolean(lua, 1);
+  ScriptEngine* const engine = EngineOf(lua);
+  const auto words = WordsOnStack(lua);
+  const CommandRow* const row = engine->RowOf(words);
+  if (row == nullptr) Raise(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
+  // A killed script may outlive the server.
+  const bool is_allowed = !engine->running().stopped && !DenialOf(engine, words);
+  lua_pushboolean(lua, is_allowed ? 1 : 0);
   return 1;
 }
 

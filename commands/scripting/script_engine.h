@@ -119,6 +119,7 @@ class ScriptEngine {
     FunctionLibrary* library = nullptr;  // receives the registered functions
     Resp resp = Resp::k2;                // the version of the replies that the script gets
     bool stopped = false;                // nothing that it does has an effect any more
+    int64_t denials = 0;
     uint64_t steps = 0;
     uint64_t most_steps = 0;
     int64_t checked_us = 0;     // the stopwatch after the last check

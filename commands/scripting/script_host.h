@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
 #include "base/work_meter.h"
+#include "commands/execution.h"
 #include "protocol/reply_writer.h"
 
 namespace cartwheel {
@@ -20,6 +22,9 @@ class ScriptHost {
   // The time that TIME shows to a client, in microseconds.
   virtual int64_t TimeUs() = 0;
   virtual bool StaysTogether(uint32_t db) = 0;
+  // Nothing if a user with these rights may run the command.
+  virtual std::optional<ScriptDenial> Deny(std::string_view rights,
+                                           std::span<const std::string_view> words) = 0;
   // Runs a command of the server, such as INFO. Returns false if that command would have to wait.
   virtual bool Run(std::span<const std::string_view> words, uint32_t db, ReplyWriter reply) = 0;
 };

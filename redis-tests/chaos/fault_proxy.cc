@@ -4,7 +4,7 @@
 //   fault_proxy LISTEN_PORT:BUS_PORT ...     one pair per node, numbered 0, 1, ... in this order
 //
 // A node announces the proxy's port to all others, so the port identifies a connection's target.
-// The hello (cluster/messages/hello.h) identifies the dialler, and the proxy reads it as it passes.
+// The dialler names itself in its TLS handshake, and the proxy reads that as it passes.
 // Distinct loopback addresses would not identify diallers, because nodes do not bind their outgoing
 // sockets.
 //

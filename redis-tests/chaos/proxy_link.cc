@@ -1,11 +1,9 @@
 #include "redis-tests/chaos/proxy_link.h"
 
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
 #include "base/check.h"
-#include "cluster/messages/hello.h"
 
 namespace cartwheel::chaos {
 namespace {
@@ -21,10 +19,6 @@ Proxy::Proxy(uv_loop_t* the_loop, size_t nodes)
       ids(nodes),
       rules(nodes + 1, std::vector<Rule>(nodes + 1)),
       half_open(nodes) {}
-
-int Proxy::NumberOf(NodeId id) const {
-  return static_cast<int>(std::find(ids.begin(), ids.end(), id) - ids.begin());
-}
 
 void Proxy::Release(Link* link) {
   std::erase_if(links, [link](const auto& other) { return other.get() == link; });
@@ -159,25 +153,17 @@ void Link::OnRead(End* end, std::string_view bytes) {
   Forward(end);
 }
 
-// The first frame that the dialler sends is its hello.
+// The dialler's first bytes begin a TLS handshake, and have its id as their label.
 void Link::LearnDialler(std::string_view bytes) {
-  if (introduced_) return;
-  while (!bytes.empty()) {
-    const auto space = greeting_.Prepare();
-    const size_t count = std::min(space.size(), bytes.size());
-    std::memcpy(space.data(), bytes.data(), count);
-    greeting_.Commit(count);
-    bytes.remove_prefix(count);
-  }
-  const auto outcome = greeting_.Next();
-  if (outcome == RequestParser::Outcome::kNeedMore) return;
-  introduced_ = true;
-  if (outcome != RequestParser::Outcome::kCommand) return;
-  if (const auto hello = DecodeHello(greeting_.arguments())) {
-    dialler_ = proxy_->NumberOf(hello->node);
-    SetReading(&ends_[0]);
-    SetReading(&ends_[1]);
-  }
+  constexpr size_t kMostBytes = 1024;
+  if (first_bytes_.size() >= kMostBytes) return;
+  first_bytes_.append(bytes);
+  const auto is_named = [this](NodeId id) {
+    return id != 0 && first_bytes_.find(FormatNodeId(id)) != std::string::npos;
+  };
+  dialler_ = static_cast<int>(std::ranges::find_if(proxy_->ids, is_named) - proxy_->ids.begin());
+  SetReading(&ends_[0]);
+  SetReading(&ends_[1]);
 }
 
 void Link::Forward(End* end) {

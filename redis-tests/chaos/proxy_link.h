@@ -1,7 +1,7 @@
 // Proxy and Link: they forward the bytes for fault_proxy, in one thread with one uv loop. A link is
 // an accepted connection and the connection that the proxy dialled for it. Each of its two ways
 // follows the rule for (from, to). One end is the node that listens behind the port. The other end
-// is known once its hello has passed.
+// is known once its first bytes have passed.
 #pragma once
 
 #include <uv.h>
@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "cluster/api/types.h"
-#include "protocol/request_parser.h"
 
 namespace cartwheel::chaos {
 
@@ -38,7 +37,6 @@ struct Proxy {
 
   // The number that stands for a dialler which is not known yet.
   int stranger() const { return static_cast<int>(ids.size()); }
-  int NumberOf(NodeId id) const;
   int64_t now_us() const { return static_cast<int64_t>(uv_now(loop)) * 1000; }
   void Release(Link* link);
   // For all ways that `from` and `to` name; either may be kAnyNode.
@@ -101,8 +99,7 @@ class Link {
   const int target_;
   std::array<End, 2> ends_;  // the dialler's, the target's
   uv_connect_t connect_{};
-  RequestParser greeting_{ParserLimits()};
-  bool introduced_ = false;
+  std::string first_bytes_;  // of the dialler
   bool connected_ = false;
   bool swallowed_ = false;
   bool closing_ = false;

@@ -298,12 +298,12 @@ class Acl(unittest.TestCase):
             user = pairs(client.call("ACL", "GETUSER", "default"))
             self.assertEqual((user["flags"], user["passwords"]), ([b"on"], [digest]))
 
-    def test_acl_refuses_to_make_users(self):
+    def test_acl_without_a_file(self):
         with Cluster(1) as cluster, cluster.nodes[0].connect() as client:
-            for words in (("SETUSER", "x", "on"), ("LOAD",), ("SAVE",)):
+            for words in (("LOAD",), ("SAVE",)):
                 reply = client.ask("ACL", *words)
                 self.assertIsInstance(reply, ReplyError)
-                self.assertIn("default", str(reply))
+                self.assertIn("aclfile", str(reply))
             self.assertEqual(len(client.call("ACL", "GENPASS")), 64)
             self.assertEqual(len(client.call("ACL", "GENPASS", 5)), 2)
             self.assertNotEqual(client.call("ACL", "GENPASS"), client.call("ACL", "GENPASS"))

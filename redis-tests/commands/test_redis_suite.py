@@ -115,8 +115,10 @@ def main():
     runner = unittest.main(exit=False)
     if not runner.result.wasSuccessful():
         return 1
-    return subprocess.call([sys.executable, redis_suite.__file__, "--quick", "--jobs", "2"],
-                           env=dict(os.environ, CARTWHEEL_TIMED=str(int(speed.TIMED))))
+    return max(
+        subprocess.call([sys.executable, redis_suite.__file__, "--quick", "--jobs", "2", *more],
+                        env=dict(os.environ, CARTWHEEL_TIMED=str(int(speed.TIMED))))
+        for more in ([], ["--tls", "protocol", "quit", "pubsub", "multi"]))
 
 
 if __name__ == "__main__":

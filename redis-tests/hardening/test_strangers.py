@@ -5,6 +5,7 @@ member's address. A stranger that opens endless connections does not hold up the
 import contextlib
 import os
 import resource
+import select
 import socket
 import threading
 import time
@@ -22,7 +23,7 @@ class Relay:
 
     def __init__(self, port, target):
         self.target = target
-        self.answers = []  # the replies after the challenge and the hello
+        self.answers = []  # the replies to that PING
         self.listener = socket.create_server(("127.0.0.1", port))
         threading.Thread(target=self.accept, daemon=True).start()
 
@@ -36,13 +37,13 @@ class Relay:
 
     def relay(self, dialler):
         with dialler, socket.create_connection(("127.0.0.1", self.target)) as acceptor:
-            for end in (dialler, acceptor):
-                end.settimeout(2)
+            other = {dialler: acceptor, acceptor: dialler}
+            acceptor.settimeout(2)
             with contextlib.suppress(OSError):
-                dialler.sendall(acceptor.recv(4096))  # the challenge
-                acceptor.sendall(dialler.recv(4096))  # the dialler's hello, with its proof
-                hello = acceptor.recv(4096)
-                dialler.sendall(hello)
+                while ready := select.select(list(other), [], [], 2)[0]:
+                    if not (piece := ready[0].recv(4096)):
+                        break
+                    other[ready[0]].sendall(piece)
                 acceptor.sendall(PING)
                 self.answers.append(acceptor.recv(4096))
                 return

@@ -1,34 +1,38 @@
-// ACL: there is one user, "default", who may do everything. Its password is requirepass. Commands
-// that would create or change users fail.
+// ACL: shows and changes the ring's users (server/execution/users.h).
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <set>
 #include <string>
+#include <vector>
 
-#include "base/hash.h"
 #include "base/text.h"
 #include "server/commands/families.h"
+#include "server/execution/acl_denials.h"
+#include "server/execution/client_control.h"
 #include "server/execution/command.h"
 #include "server/execution/command_categories.h"
+#include "server/execution/replies.h"
+#include "server/options/acl_file.h"
+#include "server/options/config_file.h"
+#include "server/pipeline/pipeline.h"
 #include "server/process/random_bytes.h"
 
 namespace cartwheel {
 namespace {
 
-constexpr std::string_view kUser = "default";
-constexpr std::string_view kOneUser =
-    "ERR there is one user here, 'default', and requirepass is its password: users cannot be made "
-    "or changed";
 constexpr std::string_view kNoFile =
-    "ERR there is no ACL file here: the one user is 'default', and requirepass is its password";
+    "ERR This Redis instance is not configured to use an ACL file. The ring keeps its users "
+    "without one; see the option aclfile";
+// Each change writes all users to the disk, and sends them to all peers.
+constexpr size_t kMostUserBytes = 4 << 20;
+constexpr std::string_view kTooManyUsers = "ERR the rules of all users may have 4 MB together";
 constexpr int64_t kMostPasswordBits = 4096;
 constexpr int64_t kPasswordBits = 256;
 
-// The password's hash, or an empty string if there is no password.
-std::string PasswordHash(const Call& call) {
-  const std::string& password = call.server().options.requirepass;
-  if (password.empty()) return {};
-  const auto digest = Sha256(password);
-  return Hex(std::string_view(reinterpret_cast<const char*>(digest.data()), digest.size()));
+void ReplyTooManyArguments(Call& call) {
+  call.Error(fmt::format(
+      "ERR unknown subcommand or wrong number of arguments for '{}'. Try ACL HELP.", call.arg(1)));
 }
 
 void AclCat(Call& call) {
@@ -38,10 +42,7 @@ void AclCat(Call& call) {
     for (const std::string_view name : CategoryNames()) reply.Bulk(name);
     return;
   }
-  if (call.arg_count() > 3) {
-    return call.Error(
-        "ERR unknown subcommand or wrong number of arguments for 'cat'. Try ACL HELP.");
-  }
+  if (call.arg_count() > 3) return ReplyTooManyArguments(call);
   const auto category = FindCategory(call.arg(2));
   if (!category) {
     return call.Error(fmt::format("ERR Unknown category '{}'", Shown(call.arg(2))));
@@ -60,48 +61,54 @@ void AclCat(Call& call) {
   for (const std::string_view name : names) reply.Bulk(name);
 }
 
-void AclWhoAmI(Call& call) { call.Reply().Bulk(kUser); }
+void AclWhoAmI(Call& call) { call.Reply().Bulk(call.session().user->name()); }
+
+std::string LineOfUser(const User& user) { return "user " + user.name() + " " + user.Describe(); }
 
 void AclUsers(Call& call) {
-  call.Reply().Array(1);
-  call.Reply().Bulk(kUser);
+  const std::vector<const User*> users = call.server().users.All();
+  call.Reply().Array(users.size());
+  for (const User* const user : users) call.Reply().Bulk(user->name());
 }
 
 void AclList(Call& call) {
-  const std::string hash = PasswordHash(call);
-  call.Reply().Array(1);
-  call.Reply().Bulk(
-      fmt::format("user {} on {} ~* &* +@all", kUser, hash.empty() ? "nopass" : "#" + hash));
+  const std::vector<const User*> users = call.server().users.All();
+  call.Reply().Array(users.size());
+  for (const User* const user : users) call.Reply().Bulk(LineOfUser(*user));
+}
+
+void WriteSelector(const Selector& selector, ReplyWriter* reply) {
+  reply->Bulk("commands");
+  reply->Bulk(selector.Commands());
+  reply->Bulk("keys");
+  reply->Bulk(selector.Keys());
+  reply->Bulk("channels");
+  reply->Bulk(selector.Channels());
 }
 
 void AclGetUser(Call& call) {
   ReplyWriter reply = call.Reply();
-  if (call.arg(2) != kUser) return reply.Null();
-  const std::string hash = PasswordHash(call);
+  const auto user = call.server().users.Find(call.arg(2));
+  if (user == nullptr) return reply.Null();
   reply.Map(6);
   reply.Bulk("flags");
-  reply.Set(hash.empty() ? 2 : 1);
-  reply.Bulk("on");
-  if (hash.empty()) reply.Bulk("nopass");
+  reply.Set(user->Flags().size());
+  for (const std::string_view flag : user->Flags()) reply.Bulk(flag);
   reply.Bulk("passwords");
-  reply.Array(hash.empty() ? 0 : 1);
-  if (!hash.empty()) reply.Bulk(hash);
-  reply.Bulk("commands");
-  reply.Bulk("+@all");
-  reply.Bulk("keys");
-  reply.Bulk("~*");
-  reply.Bulk("channels");
-  reply.Bulk("&*");
+  reply.Array(user->password_hashes().size());
+  for (const std::string& hash : user->password_hashes()) reply.Bulk(hash);
+  WriteSelector(user->selectors().front(), &reply);
   reply.Bulk("selectors");
-  reply.Array(0);
+  reply.Array(user->selectors().size() - 1);
+  for (const Selector& selector : std::span(user->selectors()).subspan(1)) {
+    reply.Map(3);
+    WriteSelector(selector, &reply);
+  }
 }
 
 void AclGenPass(Call& call) {
   int64_t bits = kPasswordBits;
-  if (call.arg_count() > 3) {
-    return call.Error(
-        "ERR unknown subcommand or wrong number of arguments for 'genpass'. Try ACL HELP.");
-  }
+  if (call.arg_count() > 3) return ReplyTooManyArguments(call);
   if (call.arg_count() == 3) {
     const auto number = ParseInteger(call.arg(2));
     if (!number) return call.Error("ERR value is not an integer or out of range");
@@ -120,7 +127,8 @@ void AclGenPass(Call& call) {
 }
 
 void AclDryRun(Call& call) {
-  if (call.arg(2) != kUser) {
+  const auto user = call.server().users.Find(call.arg(2));
+  if (user == nullptr) {
     return call.Error(fmt::format("ERR User '{}' not found", Shown(call.arg(2))));
   }
   const auto words = call.args().subspan(3);
@@ -131,69 +139,159 @@ void AclDryRun(Call& call) {
   if (!ArityFits(*command, words.size())) {
     return call.Error(fmt::format("ERR wrong number of arguments for '{}' command", command->name));
   }
+  const std::optional<Denial> denial = user->Check(*command, words);
+  denial ? call.Reply().Bulk(ExplainDenial(*denial)) : call.Reply().Ok();
+}
+
+void WriteLogEntry(const AclLog::Entry& entry, int64_t now_us, ReplyWriter* reply) {
+  const auto write = [reply](std::string_view name, std::string_view value) {
+    reply->Bulk(name);
+    reply->Bulk(value);
+  };
+  reply->Map(7);
+  reply->Bulk("count");
+  reply->Integer(entry.count);
+  write("reason", entry.refusal.reason);
+  write("context", entry.refusal.context);
+  write("object", entry.refusal.object);
+  write("username", entry.refusal.user);
+  reply->Bulk("age-seconds");
+  const int64_t age_ms = (now_us - entry.at_us) / 1000;
+  reply->Double(static_cast<double>(age_ms) / 1000);
+  write("client-info", entry.client);
+}
+
+void AclShowLog(Call& call) {
+  constexpr int64_t kUsualCount = 10;
+  if (call.arg_count() > 3) return ReplyTooManyArguments(call);
+  AclLog& log = call.server().acl_log;
+  if (call.arg_count() == 3 && EqualsIgnoreCase(call.arg(2), "RESET")) {
+    log.Clear();
+    return call.Reply().Ok();
+  }
+  const auto wanted = call.arg_count() == 3 ? ParseInteger(call.arg(2)) : kUsualCount;
+  if (!wanted) return call.Error("ERR value is not an integer or out of range");
+  const auto count =
+      static_cast<size_t>(std::clamp<int64_t>(*wanted, 0, std::ssize(log.entries())));
+  ReplyWriter reply = call.Reply();
+  reply.Array(count);
+  for (size_t i = 0; i < count; ++i) WriteLogEntry(log.entries()[i], call.now().mono_us, &reply);
+}
+
+// If users cannot change now, replies with the reason.
+bool MayChangeUsers(Call& call) {
+  const std::string line = call.server().users.WhyFixed();
+  if (!line.empty()) call.Error(line);
+  return line.empty();
+}
+
+// The change holds here at once. The reply waits until it holds on the live peers.
+void SpreadUsers(Call& call, Continuation reply) {
+  CHECK(call.server().users.Follow(&call.session()).has_value());
+  call.pipeline().HoldUpBehind(&call);
+  call.Start(UsersOperation{}, reply);
+}
+
+void AclSetUser(Call& call) {
+  const std::string_view name = call.arg(2);
+  if (HasBlank(name)) return call.Error(fmt::format("ERR {}", kBadUserName));
+  if (!MayChangeUsers(call)) return;
+  Users& users = call.server().users;
+  const RuleSettings settings{call.server().options.all_channels_by_default};
+  const auto old = users.Find(name);
+  User user = old != nullptr ? *old : User(std::string(name), settings);
+  if (const auto bad = user.Apply(call.args().subspan(3), settings)) {
+    return call.Error(
+        bad->reason.empty()
+            ? fmt::format("ERR Unmatched parenthesis in acl selector starting at '{}'.", bad->rule)
+            : fmt::format("ERR Error in ACL SETUSER modifier '{}': {}", bad->rule, bad->reason));
+  }
+  std::string rules = user.Stored();
+  if (users.BytesWith(name, rules) > kMostUserBytes) return call.Error(kTooManyUsers);
+  users.Change(name, std::move(rules));
+  SpreadUsers(call, ReplyDone);
+}
+
+void AclDelUser(Call& call) {
+  Users& users = call.server().users;
+  const auto given = call.args().subspan(2);
+  if (std::ranges::count(given, kDefaultUser) > 0) {
+    return call.Error("ERR The 'default' user cannot be removed");
+  }
+  std::set<std::string_view> names(given.begin(), given.end());
+  std::erase_if(names, [&users](std::string_view name) { return users.Find(name) == nullptr; });
+  if (names.empty() && users.are_settled()) return call.Reply().Integer(0);
+  if (!MayChangeUsers(call)) return;
+  for (const std::string_view name : names) users.Change(name, std::nullopt);
+  call.counter = std::ssize(names);
+  SpreadUsers(call, [](Call& spread, Answer&) { spread.Reply().Integer(spread.counter); });
+}
+
+// As in Redis, all clients of this node but those of `default` must log in again.
+void AclLoad(Call& call) {
+  Server& server = call.server();
+  if (server.options.aclfile.empty()) return call.Error(kNoFile);
+  if (!MayChangeUsers(call)) return;
+  const Result<UserRules> read = ReadUsers(server.options);
+  if (!read) {
+    return call.Error(fmt::format(
+        "ERR {}. WARNING: ACL errors detected, no change to the previously active ACL rules was "
+        "performed",
+        read.error().message));
+  }
+  size_t bytes = 0;
+  for (const auto& [name, rules] : *read) bytes += name.size() + rules.size();
+  if (bytes > kMostUserBytes) return call.Error(kTooManyUsers);
+  server.users.ReplaceAll(*read);
+  CloseClients(&server, &call.session(),
+               [](const Session& session) { return session.user->name() != kDefaultUser; });
+  SpreadUsers(call, ReplyDone);
+}
+
+void AclSave(Call& call) {
+  const Options& options = call.server().options;
+  if (options.aclfile.empty()) return call.Error(kNoFile);
+  if (!call.server().users.are_settled()) return call.Error(kUsersUnknown);
+  std::string text;
+  for (const User* const user : call.server().users.All()) text += LineOfUser(*user) + "\n";
+  const std::string path = ResolvePath(options, options.aclfile);
+  if (const Result<void> saved = ReplaceTextFile(path, text); !saved) {
+    return call.Error(fmt::format("ERR {}: cannot be written: {}", path, saved.error().message));
+  }
   call.Reply().Ok();
 }
 
-// Nothing is ever denied to the one user.
-void AclLog(Call& call) {
-  if (call.arg_count() > 3) {
-    return call.Error(
-        "ERR unknown subcommand or wrong number of arguments for 'log'. Try ACL HELP.");
-  }
-  if (call.arg_count() == 2) return call.Reply().Array(0);
-  if (EqualsIgnoreCase(call.arg(2), "RESET")) return call.Reply().Ok();
-  if (!ParseInteger(call.arg(2))) {
-    return call.Error("ERR value is not an integer or out of range");
-  }
-  call.Reply().Array(0);
-}
-
-void AclSetUser(Call& call) { call.Error(kOneUser); }
-
-void AclDelUser(Call& call) {
-  for (const std::string_view user : call.args().subspan(2)) {
-    if (user == kUser) return call.Error("ERR The 'default' user cannot be removed");
-  }
-  call.Reply().Integer(0);
-}
-
-void AclFile(Call& call) { call.Error(kNoFile); }
-
 constexpr uint32_t kAclFlags = kAdmin | kNoScript | kAnytime;
 constexpr uint32_t kOpenFlags = kNoScript | kAnytime;
-constexpr std::string_view kAclDifference = "there is one user, 'default'";
+constexpr std::string_view kOnAllNodes = "holds on all nodes, and outlasts a restart";
 
 constexpr CommandRow kAclTable[] = {
     {"acl|cat", -2, kOpenFlags, kNoKeys, AclCat, "6.0.0",
      "The categories of commands, or the commands of one.", "[categoryname]"},
     {"acl|deluser", -3, kAclFlags, kNoKeys, AclDelUser, "6.0.0",
-     "Removes users. Only 'default' exists, and it stays.", "username ...", kAclDifference},
+     "Removes users, and closes their connections.", "username ...", kOnAllNodes},
     {"acl|dryrun", -4, kAclFlags, kNoKeys, AclDryRun, "7.0.0", "Whether a user may run a command.",
-     "username command [arg ...]", kAclDifference},
+     "username command [arg ...]"},
     {"acl|genpass", -2, kOpenFlags, kNoKeys, AclGenPass, "6.0.0",
      "A random password in hexadecimal digits.", "[bits]"},
     {"acl|getuser", 3, kAclFlags, kNoKeys, AclGetUser, "6.0.0", "The permissions of a user.",
-     "username", kAclDifference},
-    {"acl|list", 2, kAclFlags, kNoKeys, AclList, "6.0.0",
-     "Lists the only user, 'default', with its permissions.", "", kAclDifference},
-    {"acl|load", 2, kAclFlags, kNoKeys, AclFile, "6.0.0", "An error: there is no ACL file.", "",
-     "always an error: there is no ACL file"},
-    {"acl|log", -2, kAclFlags, kNoKeys, AclLog, "6.0.0",
-     "Lists denied commands. The list is always empty.", "operation:[count | RESET]",
-     "always empty: the only user may run every command"},
-    {"acl|save", 2, kAclFlags, kNoKeys, AclFile, "6.0.0", "An error: there is no ACL file.", "",
-     "always an error: there is no ACL file"},
+     "username", "shows the rules for commands in the order in which they were given"},
+    {"acl|list", 2, kAclFlags, kNoKeys, AclList, "6.0.0", "Lists all users with their rules."},
+    {"acl|load", 2, kAclFlags, kNoKeys, AclLoad, "6.0.0", "Replaces all users by those of aclfile.",
+     "", kOnAllNodes},
+    {"acl|log", -2, kAclFlags, kNoKeys, AclShowLog, "6.0.0", "Lists refused commands and logins.",
+     "operation:[count | RESET]", "lists those of this node's clients"},
+    {"acl|save", 2, kAclFlags, kNoKeys, AclSave, "6.0.0",
+     "Writes all users into this node's aclfile."},
     {"acl|setuser", -3, kAclFlags, kNoKeys, AclSetUser, "6.0.0",
-     "An error: there is one user, 'default'.", "username [rule ...]",
-     "always an error: there is one user, 'default', and requirepass is its password"},
-    {"acl|users", 2, kAclFlags, kNoKeys, AclUsers, "6.0.0", "All users' names.", "",
-     kAclDifference},
+     "Makes a user, or changes its rules.", "username [rule ...]", kOnAllNodes},
+    {"acl|users", 2, kAclFlags, kNoKeys, AclUsers, "6.0.0", "All users' names."},
     {"acl|whoami", 2, kOpenFlags, kNoKeys, AclWhoAmI, "6.0.0", "The user of this connection."},
 };
 
 constexpr CommandRow kAclCommands[] = {
-    {"acl", -2, 0, kNoKeys, nullptr, "6.0.0", "Shows users and their permissions.", "", "",
-     kAclTable},
+    {"acl", -2, 0, kNoKeys, nullptr, "6.0.0", "Shows and changes users and their permissions.", "",
+     "", kAclTable},
 };
 
 }  // namespace

@@ -71,10 +71,10 @@ void ClusterNodes(Call& call) {
   std::string text;
   for (const Member& member : node.state().members) {
     const bool alive = node.IsAlive(member.id);
-    text +=
-        fmt::format("{} {}:{}@{} {}master{} - 0 0 {} {}", FormatNodeId(member.id), member.host,
-                    member.port, member.bus_port, member.id == node.id() ? "myself," : "",
-                    alive ? "" : ",fail", node.state().epoch, alive ? "connected" : "disconnected");
+    text += fmt::format("{} {}:{}@{} {}master{} - 0 0 {} {}", FormatNodeId(member.id), member.host,
+                        call.server().PortFor(call.session(), member), member.bus_port,
+                        member.id == node.id() ? "myself," : "", alive ? "" : ",fail",
+                        node.state().epoch, alive ? "connected" : "disconnected");
     const auto found = runs.find(member.id);
     if (found != runs.end()) {
       for (const SlotRun& run : found->second) {
@@ -102,15 +102,16 @@ void ClusterSlots(Call& call) {
       const Member* member = node.state().Find(id);
       reply.Array(4);
       reply.Bulk(member != nullptr ? std::string_view(member->host) : "");
-      reply.Integer(member != nullptr ? member->port : 0);
+      reply.Integer(member != nullptr ? call.server().PortFor(call.session(), *member) : 0);
       reply.Bulk(FormatNodeId(id));
       reply.Map(0);
     }
   }
 }
 
-void WriteShard(ReplyWriter* reply, const Member& member, bool alive,
+void WriteShard(Call& call, ReplyWriter* reply, const Member& member, bool alive,
                 const std::vector<SlotRun>& runs) {
+  const uint16_t tls_port = call.server().TlsPortOf(member.id);
   reply->Map(2);
   reply->Bulk("slots");
   reply->Array(2 * runs.size());
@@ -120,11 +121,15 @@ void WriteShard(ReplyWriter* reply, const Member& member, bool alive,
   }
   reply->Bulk("nodes");
   reply->Array(1);
-  reply->Map(7);
+  reply->Map(tls_port != 0 ? 8 : 7);
   reply->Bulk("id");
   reply->Bulk(FormatNodeId(member.id));
   reply->Bulk("port");
-  reply->Integer(member.port);
+  reply->Integer(call.server().PortFor(call.session(), member));
+  if (tls_port != 0) {
+    reply->Bulk("tls-port");
+    reply->Integer(tls_port);
+  }
   reply->Bulk("ip");
   reply->Bulk(member.host);
   reply->Bulk("endpoint");
@@ -148,7 +153,7 @@ void ClusterShards(Call& call) {
   reply.Array(node.state().members.size());
   for (const Member& member : node.state().members) {
     const auto found = runs.find(member.id);
-    WriteShard(&reply, member, node.IsAlive(member.id),
+    WriteShard(call, &reply, member, node.IsAlive(member.id),
                found != runs.end() ? found->second : std::vector<SlotRun>{});
   }
 }

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "server/commands/families.h"
 #include "server/execution/command_categories.h"
+#include "server/execution/command_keys.h"
 
 namespace cartwheel {
 namespace {
@@ -62,8 +63,6 @@ void WriteNumber(ReplyWriter* reply, std::string_view name, int64_t value) {
   reply->Bulk(name);
   reply->Integer(value);
 }
-
-constexpr uint32_t kStoredKey = kKeyOverwrite | kKeyUpdate;
 
 constexpr std::pair<KeyFlag, std::string_view> kKeyFlagNames[] = {
     {kKeyRead, "RO"},
@@ -149,15 +148,6 @@ void WriteUnknownKeySpec(ReplyWriter* reply, uint32_t flags) {
     reply->Bulk("spec");
     reply->Map(0);
   }
-}
-
-bool HasFixedPlace(const KeyRange& range) { return range.count == 0 && range.word.empty(); }
-
-// Whether the command has keys that no range describes. kMovableKeys alone does not tell: Redis
-// also calls keys movable if an argument counts them or they follow a keyword.
-bool HasUnknownKeys(const Command& command) {
-  return (command.flags & kMovableKeys) != 0 &&
-         std::all_of(command.keys.begin(), command.keys.end(), HasFixedPlace);
 }
 
 void WriteKeySpecs(ReplyWriter* reply, const Command& command) {
@@ -326,41 +316,8 @@ void CommandList(Call& call) {
   call.Error("ERR syntax error");
 }
 
-struct FoundKey {
-  std::string_view key;
-  uint32_t flags;  // KeyFlag
-};
-
-// The key flags of SET and BITFIELD depend on the arguments. Returns the flags for these words.
-uint32_t FlagsHere(const KeyRange& range, std::span<const std::string_view> words) {
-  if ((range.flags & kKeyVariable) == 0) return range.flags;
-  const auto has = [words](std::string_view word) {
-    return std::any_of(words.begin() + 2, words.end(),
-                       [word](std::string_view other) { return EqualsIgnoreCase(word, other); });
-  };
-  if (EqualsIgnoreCase(words[0], "set")) {
-    return has("GET") ? kChangesKey : kStoredKey;
-  }
-  return has("SET") || has("INCRBY") ? kChangesKey : kReadsKey;
-}
-
-// The position of the key after SORT's last STORE, or 0 if there is none.
-size_t StoredKeyOf(std::span<const std::string_view> words) {
-  size_t found = 0;
-  for (size_t i = 2; i < words.size(); ++i) {
-    if (EqualsIgnoreCase(words[i], "LIMIT")) {
-      i += 2;
-    } else if (EqualsIgnoreCase(words[i], "BY") || EqualsIgnoreCase(words[i], "GET")) {
-      i += 1;
-    } else if (EqualsIgnoreCase(words[i], "STORE") && i + 1 < words.size()) {
-      found = i + 1;
-    }
-  }
-  return found;
-}
-
 // The keys of the command that begins at the third word. On an error, replies and returns nothing.
-std::optional<std::vector<FoundKey>> KeysOf(Call& call) {
+std::optional<UsedKeys> KeysOf(Call& call) {
   const auto words = call.args().subspan(2);
   const Command* const command = FindCommand(words);
   if (command == nullptr) {
@@ -375,18 +332,7 @@ std::optional<std::vector<FoundKey>> KeysOf(Call& call) {
     call.Error("ERR Invalid number of arguments specified for command");
     return std::nullopt;
   }
-  std::vector<FoundKey> keys;
-  for (const KeyRange& range : command->keys) {
-    const uint32_t flags = FlagsHere(range, words);
-    ForEachKey(range, words, [&](size_t index) { keys.push_back({words[index], flags}); });
-  }
-  // With KEYS, an empty word stands in the place of MIGRATE's one key.
-  if (command->name == "migrate" && keys.size() > 1) keys.erase(keys.begin());
-  if ((command->flags & kWrite) != 0 && HasUnknownKeys(*command)) {
-    const size_t stored = StoredKeyOf(words);
-    if (stored != 0) keys.push_back({words[stored], kStoredKey});
-  }
-  return keys;
+  return KeysUsedBy(*command, words);
 }
 
 void CommandGetKeys(Call& call) {
@@ -394,7 +340,7 @@ void CommandGetKeys(Call& call) {
   if (!keys) return;
   ReplyWriter reply = call.Reply();
   reply.Array(keys->size());
-  for (const FoundKey& found : *keys) reply.Bulk(found.key);
+  for (const UsedKey& found : *keys) reply.Bulk(found.name);
 }
 
 void CommandGetKeysAndFlags(Call& call) {
@@ -402,9 +348,9 @@ void CommandGetKeysAndFlags(Call& call) {
   if (!keys) return;
   ReplyWriter reply = call.Reply();
   reply.Array(keys->size());
-  for (const FoundKey& found : *keys) {
+  for (const UsedKey& found : *keys) {
     reply.Array(2);
-    reply.Bulk(found.key);
+    reply.Bulk(found.name);
     WriteSimpleSet(&reply, KeyFlagNames(found.flags));
   }
 }

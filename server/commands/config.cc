@@ -139,10 +139,17 @@ void ConfigSet(Call& call) {
   for (size_t index = 2; index < call.arg_count(); index += 2) {
     const OptionRow* const row = FindOption(call.arg(index));
     if (row == nullptr || !row->changeable) continue;  // it has this value already
+    if (IsHiddenOption(row->name) && !Changes(changed, row->name, call.arg(index + 1))) continue;
+    if (row->name.starts_with("tls-")) ++changed.tls_changes;
     const std::string obstacle = TakeValue(&changed, *row, call.arg(index + 1));
     if (!obstacle.empty()) return call.Error(SetFailure(row->name, obstacle));
     last = row->name;
     shares_events = shares_events || (changed.IsStandalone() && last == kEventsOption);
+  }
+  if (changed.requirepass != call.server().options.requirepass &&
+      call.server().users.HaveDefault()) {
+    return call.Error(
+        SetFailure("requirepass", "the ring has its own user 'default': use ACL SETUSER"));
   }
   Node& node = *call.server().node;
   if (shares_events && node.state().level == 0 && node.state().members.size() > 1) {

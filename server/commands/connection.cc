@@ -119,7 +119,7 @@ void HelloCommand(Call& call) {
 // AUTH [user] password
 void AuthCommand(Call& call) {
   if (call.arg_count() > 3) return call.Error("ERR syntax error");
-  if (call.arg_count() == 2 && call.server().options.requirepass.empty()) {
+  if (call.arg_count() == 2 && call.server().users.Find(kDefaultUser)->needs_no_password()) {
     return call.Error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
@@ -128,7 +128,7 @@ void AuthCommand(Call& call) {
   check->then = [](Call& authenticated) { authenticated.Reply().Ok(); };
   call.state = std::move(check);
   const bool named = call.arg_count() == 3;
-  CheckPassword(call, named ? call.arg(1) : "default", call.arg(named ? 2 : 1));
+  CheckPassword(call, named ? call.arg(1) : kDefaultUser, call.arg(named ? 2 : 1));
 }
 
 void SelectCommand(Call& call) {
@@ -147,7 +147,7 @@ void QuitCommand(Call& call) {
 void ResetCommand(Call& call) {
   Session& session = call.session();
   session.db = 0;
-  session.authenticated = call.server().options.requirepass.empty();
+  call.server().users.LogOut(&session);
   session.readonly = false;
   session.asked_for_map = false;
   session.no_evict = false;

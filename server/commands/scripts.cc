@@ -26,7 +26,8 @@ struct ScriptState : LocalRunState {
   bool sends_text = false;
   std::string script;  // takes the place of the second word
   ProgramCall program;
-  std::string words;  // of `program`, one after the other
+  std::string rights;  // of `program`
+  std::string words;   // of `program`, one after the other
   std::optional<Key> key;
 };
 
@@ -38,6 +39,7 @@ std::unique_ptr<ScriptState> MakeScriptState(Call& call) {
   state->words.reserve(size);
   state->program.resp = call.Reply().version();
   state->program.wants_events = call.wants_events();
+  state->program.rights = state->rights = call.session().user->script_rights();
   ProgramCall::Command& command = state->program.commands.emplace_back();
   command.db = call.db();
   command.row = &call.command();

@@ -11,6 +11,7 @@
 #include "commands/scripting/key_listing.h"
 #include "commands/scripting/script_engine.h"
 #include "server/commands/families.h"
+#include "server/execution/acl_denials.h"
 #include "server/execution/command.h"
 #include "server/execution/programs.h"
 #include "server/execution/replies.h"
@@ -151,6 +152,9 @@ ProgramCall ProgramOf(Call& call) {
       command.row = FindProgram("eval_ro");
       command.words.insert(command.words.begin(), {command.row->name, kRunsItsArguments, "0"});
     }
+    if ((queued.command->flags & kRunsScript) != 0) {
+      program.rights = call.session().user->script_rights();
+    }
     if (IsFcall(queued)) program.commands.back().words[1] = queued.function;
     if (const Script* script = ScriptOf(call, queued)) {
       // The home may not know the script.
@@ -285,6 +289,14 @@ void ExecCommand(Call& call) {
   if (transaction.aborted) {
     transaction = {};
     return call.Error("EXECABORT Transaction discarded because of previous errors.");
+  }
+  if (!call.session().user->has_all_rights()) {
+    for (const QueuedCommand& queued : transaction.queue) {
+      const std::string line = DenyQueued(&call.server(), call.session(), queued);
+      if (line.empty()) continue;
+      transaction = {};
+      return call.Error(line);
+    }
   }
   // A missing key may have come and gone. After this long its tombstone may be gone, too.
   const int64_t min_age_us = call.server().options.tombstone_min_age_s * 1'000'000;

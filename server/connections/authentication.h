@@ -14,8 +14,8 @@ struct PasswordCheck : CallState {
   Joined then = nullptr;  // runs once the session is authenticated
 
   // Filled in by CheckPassword.
-  bool user_exists = false;
-  std::string digest;    // of the password
+  std::string user;
+  std::string hash;      // of the password
   int64_t until_us = 0;  // the deadline for the check
 };
 

@@ -14,6 +14,7 @@ namespace {
 constexpr int64_t kFirstBackoffUs = 50'000;
 constexpr int64_t kLastBackoffUs = 1'000'000;
 constexpr int64_t kMinuteUs = 60'000'000;
+constexpr int64_t kSecretTurnMs = 1000;
 constexpr int64_t kMinOpeningUs = 100'000;
 constexpr size_t kMaxStrangers = 64;  // accepted links whose handshake is not done
 constexpr size_t kMaxLoggedPeers = 1024;
@@ -32,7 +33,8 @@ bool StartedEarlier(const Hello& other, const Hello& own) {
 Bus::Bus(uv_loop_t* loop, Server* server, Resolver* resolver, BusEvents events)
     : loop_(loop), server_(server), resolver_(resolver), events_(std::move(events)) {
   link_events_.hello = events_.hello;
-  link_events_.secret = server->options.cluster_secret;
+  link_events_.secrets = &server->options.cluster_secrets;
+  link_events_.tls = &server->tls;
   link_events_.now_us = [this] { return server_->now.mono_us; };
   // The core finds silent links to members. This is for all others.
   link_events_.unacknowledged_ms = static_cast<unsigned>(2 * server->options.node_timeout_ms);
@@ -260,6 +262,7 @@ void Bus::OnUp(BusLink* link) {
   if (IsClone(link)) return;
   if (link == clone_search_) return link->Close("another node is there now");
   CloseLinksToOtherRuns(link->peer_hello());
+  server_->tls_ports[peer] = link->peer_hello().tls_port;
   WantFlush(link);
   if (link->role() == HelloRole::kAcceptor) {
     accepted_[peer] = link;  // a newer one takes over
@@ -396,14 +399,40 @@ void Bus::LogRefusal(const BusLink& link, std::string_view reason) {
   const auto [found, first] = logged_at_us_.try_emplace(kind, now);
   if (!first && now - found->second < kMinuteUs) return;
   found->second = now;
-  const bool may_be_closed = link_events_.secret.empty() && by_address_.contains(link.address()) &&
+  const bool may_be_closed = !server_->options.ProtectsBus() &&
+                             by_address_.contains(link.address()) &&
                              reason == uv_strerror(UV_ECONNREFUSED);
   LogEvent(
       level, "bus link {} {} ended: {}{}", dialled ? "to" : "from", peer, reason,
       may_be_closed ? " (no node runs there, or it has requirepass and no cluster-secret)" : "");
 }
 
+// Whoever has stolen a secret must lose its links with it. The members take turns, and each parts
+// with one peer in its turn. So the ring lacks the links of one pair at a time.
+void Bus::CloseLinksOfOldSecrets() {
+  const auto& secrets = server_->options.cluster_secrets;
+  const ClusterState& state = server_->node->state();
+  const int64_t turn = server_->now.wall_ms / kSecretTurnMs;
+  const bool has_turn =
+      turn != secret_turn_ && !state.members.empty() &&
+      state.members[static_cast<size_t>(turn) % state.members.size()].id == server_->node->id();
+  NodeId chosen = 0;
+  for (size_t i = 0; i < links_.size(); ++i) {
+    BusLink* const link = links_[i].get();
+    if (!link->up() || link->secret().empty() || std::ranges::count(secrets, link->secret()) > 0) {
+      continue;
+    }
+    const bool is_member = state.Find(link->peer()) != nullptr;
+    if (is_member && has_turn && chosen == 0) {
+      chosen = link->peer();
+      secret_turn_ = turn;
+    }
+    if (!is_member || link->peer() == chosen) link->Close("its cluster-secret is no longer valid");
+  }
+}
+
 void Bus::Sweep() {
+  CloseLinksOfOldSecrets();
   std::vector<BusLink*> outdated;
   for (const auto& [node, route] : by_node_) {
     if (route.link == nullptr || route.link->up()) continue;

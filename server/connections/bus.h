@@ -66,7 +66,7 @@ class Bus {
   // Nothing waits to be written to a peer that is connected.
   bool Drained() const;
   // Ends handshakes that take too long, dials of a member's old address, and links to peers that
-  // the ring's level has left behind. Call it a few times a second.
+  // the ring's level or secret has left behind. Call it a few times a second.
   void Sweep();
   // Closes all links. Until Reopen, the bus dials nobody.
   void CloseAll();
@@ -96,6 +96,7 @@ class Bus {
   BusLink* Add(HelloRole role);
   void Dial(BusLink* link, const Address& address);
   void CloseLinksToOtherRuns(const Hello& peer);
+  void CloseLinksOfOldSecrets();
   void OnUp(BusLink* link);
   void OnDown(BusLink* link, std::string_view reason);
   void OnReleased(BusLink* link);
@@ -120,6 +121,7 @@ class Bus {
   BusLink* clone_search_ = nullptr;
   bool asks_first_ = false;
   std::map<std::string, int64_t> logged_at_us_;  // by peer and kind of reason
+  int64_t secret_turn_ = 0;                      // the last in which this node closed links
   bool closing_ = false;
 };
 

@@ -6,7 +6,6 @@
 #include <cstring>
 #include <utility>
 
-#include "base/check.h"
 #include "server/connections/listener.h"
 #include "server/network/hosts.h"
 #include "server/process/random_bytes.h"
@@ -39,26 +38,21 @@ ParserLimits LimitsFor(uint64_t max_bulk_bytes) {
 
 BusLink::BusLink(uv_loop_t* loop, const BusLinkEvents* events, HelloRole role,
                  uint64_t max_value_bytes, int64_t now_us)
-    : loop_(loop),
-      events_(events),
+    : events_(events),
       role_(role),
       started_at_us_(now_us),
-      handshake_(role, RandomBytes(kNonceBytes)),
+      handshake_(role, RandomBytes(kNonceBytes),
+                 {!events->secrets->empty(), events->tls->peers != nullptr}),
+      secret_(events->secrets->empty() ? "" : events->secrets->front()),
+      stream_(loop, this),
       max_bulk_bytes_(max_value_bytes + kFrameSlackBytes),
       parser_(LimitsFor(max_bulk_bytes_)),
-      warm_up_(loop),
-      writer_(stream(), [this](int error) {
-        if (error != 0) return Close(uv_strerror(error));
-        Flush();
-      }) {
-  CHECK(uv_tcp_init(loop, &tcp_) == 0);
-  tcp_.data = connect_.data = this;
-}
+      warm_up_(loop) {}
 
 int BusLink::Accept(uv_stream_t* listener) {
-  const int error = AcceptWithin(listener, stream(), FileUse::kPeer);
+  const int error = AcceptWithin(listener, stream_.handle(), FileUse::kPeer);
   if (error != 0) return error;
-  address_.host = PeerAddress(&tcp_);
+  address_.host = PeerAddress(stream_.tcp());
   address_.host.resize(address_.host.rfind(':'));
   greeting_ = handshake_.Open(events_->hello());
   Begin();
@@ -77,15 +71,12 @@ void BusLink::ConnectToFirst() {
   const char* const ip = ips_.front().c_str();
   int error = IsIpv6(ip) ? uv_ip6_addr(ip, address_.port, reinterpret_cast<sockaddr_in6*>(&to))
                          : uv_ip4_addr(ip, address_.port, reinterpret_cast<sockaddr_in*>(&to));
-  const auto connected = [](uv_connect_t* request, int status) {
-    auto* self = static_cast<BusLink*>(request->data);
-    if (self->state_ != LinkState::kConnecting) return;
-    status == 0 ? self->Begin() : self->GiveUpIp(uv_strerror(status));
-  };
-  if (error == 0) {
-    error = uv_tcp_connect(&connect_, &tcp_, reinterpret_cast<sockaddr*>(&to), connected);
-  }
+  if (error == 0) error = stream_.Connect(reinterpret_cast<sockaddr*>(&to));
   if (error != 0) GiveUpIp(uv_strerror(error));
+}
+
+void BusLink::OnConnected(int error) {
+  if (state_ == LinkState::kConnecting) error == 0 ? Begin() : GiveUpIp(uv_strerror(error));
 }
 
 // A socket connects only once, so the next address needs another.
@@ -95,13 +86,12 @@ void BusLink::GiveUpIp(std::string_view reason) {
   events_->ip_failed(this);
   ips_.erase(ips_.begin());
   state_ = LinkState::kReopening;
-  uv_close(handle(), [](uv_handle_t* old) { static_cast<BusLink*>(old->data)->OnHandleClosed(); });
+  stream_.Close();
 }
 
-void BusLink::OnHandleClosed() {
+void BusLink::OnClosed() {
   if (closed()) return events_->released(this);
-  CHECK(uv_tcp_init(loop_, &tcp_) == 0);
-  tcp_.data = this;
+  stream_.Reopen();
   ConnectToFirst();
 }
 
@@ -111,32 +101,24 @@ void BusLink::Begin() {
   const auto host_of = [](const std::string& address) {
     return address.substr(0, address.rfind(':'));
   };
-  is_local_ = PeerIsLoopback(&tcp_) || host_of(PeerAddress(&tcp_)) == host_of(LocalAddress(&tcp_));
+  is_local_ = PeerIsLoopback(stream_.tcp()) ||
+              host_of(PeerAddress(stream_.tcp())) == host_of(LocalAddress(stream_.tcp()));
   if (const std::string own = events_->hello().address.host;
       role_ == HelloRole::kDialler && !is_local_ && IsLoopback(own)) {
     return Close("this node announces " + own +
                  ", which that machine cannot dial: see `bind` and `announce-host`");
   }
-  uv_tcp_nodelay(&tcp_, 1);
-  uv_tcp_keepalive(&tcp_, 1, kKeepaliveSeconds);
-  uv_os_fd_t socket = -1;
-  uv_fileno(handle(), &socket);
-  setsockopt(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, &events_->unacknowledged_ms, sizeof(unsigned));
+  uv_tcp_nodelay(stream_.tcp(), 1);
+  uv_tcp_keepalive(stream_.tcp(), 1, kKeepaliveSeconds);
+  setsockopt(stream_.fd(), IPPROTO_TCP, TCP_USER_TIMEOUT, &events_->unacknowledged_ms,
+             sizeof(unsigned));
   StartReading();
   if (!closed()) events_->activity(this);
 }
 
 void BusLink::StartReading() {
   if (closed()) return;
-  const auto allocate = [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
-    const std::span<char> space = static_cast<BusLink*>(handle->data)->parser_.Prepare();
-    *buffer = uv_buf_init(space.data(),
-                          static_cast<unsigned>(std::min<size_t>(space.size(), size_t{1} << 30)));
-  };
-  const auto on_read = [](uv_stream_t* stream, ssize_t count, const uv_buf_t*) {
-    static_cast<BusLink*>(stream->data)->OnRead(count);
-  };
-  const int error = uv_read_start(stream(), allocate, on_read);
+  const int error = stream_.StartReading();
   if (error != 0) Close(uv_strerror(error));
 }
 
@@ -148,19 +130,48 @@ void BusLink::WarmUpForLarge() {
     warmed_up_ = large;
     return;
   }
+  if (warm_up_.busy()) return;
   warmed_up_ = true;
-  uv_read_stop(stream());
+  stream_.StopReading();
   warm_up_.Begin(awaited, [this] { StartReading(); });
 }
 
-void BusLink::OnRead(ssize_t count) {
-  if (count == 0) return;
-  if (count < 0) {
-    return Close(count == UV_EOF ? "the connection was closed"
-                                 : uv_strerror(static_cast<int>(count)));
-  }
-  bytes_in_ += static_cast<uint64_t>(count);
-  parser_.Commit(static_cast<size_t>(count));
+// Returns true if these are the dialler's first bytes, and they take our offer of TLS.
+bool BusLink::AcceptTls(std::string_view first) {
+  const TlsContexts& tls = *events_->tls;
+  const TlsContext& context = tls.peers != nullptr ? tls.peers : tls.secrets;
+  if (role_ != HelloRole::kAcceptor || stream_.tls() != nullptr || context == nullptr) return false;
+  if (!TlsSession::Begins(first)) return false;
+  stream_.Secure(TlsSession::Accept(context, *events_->secrets), first);
+  return true;
+}
+
+// The label lets a capture tell whose link this is.
+void BusLink::DialTls() {
+  if (!parser_.rest().empty()) return Close("it sends plain text after its offer of TLS");
+  const bool by_secret = handshake_.taken().by_secret;
+  if (!by_secret) secret_.clear();
+  const TlsContext& context = by_secret ? events_->tls->secrets : events_->tls->peers;
+  if (context == nullptr) return Close("this node's options for TLS have changed");
+  stream_.Secure(TlsSession::Dial(context, secret_, FormatNodeId(events_->hello().node)));
+}
+
+void BusLink::OnSecured() {
+  secret_ = stream_.tls()->secret();
+  handshake_.set_taken({!secret_.empty(), secret_.empty()});
+  events_->activity(this);
+}
+
+void BusLink::OnWritten(int error) { error == 0 ? Flush() : Close(stream_.Explain(error)); }
+
+void BusLink::OnReadEnd(int error) {
+  Close(error == UV_EOF ? "the connection was closed" : stream_.Explain(error));
+}
+
+void BusLink::OnRead(std::string_view bytes) {
+  if (bytes_in_ == 0 && AcceptTls(bytes)) return;
+  bytes_in_ += bytes.size();
+  parser_.Commit(bytes.size());
   events_->activity(this);
   while (!closed()) {
     const RequestParser::Outcome outcome = parser_.Next();
@@ -194,14 +205,16 @@ void BusLink::HandOver(const Bytes& source) {
 void BusLink::OnHandshake(std::span<const std::string_view> fields) {
   Hello self = events_->hello();
   if (role_ == HelloRole::kDialler) self.address = address_;
-  const Result<bool> sure =
-      handshake_.Receive(fields, std::move(self), events_->secret, &greeting_);
+  const Result<bool> sure = handshake_.Receive(fields, std::move(self), secret_, &greeting_);
   events_->activity(this);
   if (!sure) {
     Flush();  // send the acceptor's hello, so that the peer can log the reason too
     return Close(sure.error().message);
   }
-  if (!*sure) return;
+  if (!*sure) {
+    if (handshake_.taken().any()) DialTls();
+    return;
+  }
   parser_.set_authenticated(true);
   parser_.set_max_bulk_bytes(max_bulk_bytes_);
   state_ = LinkState::kUp;
@@ -218,7 +231,7 @@ void BusLink::Knock() {
 
 void BusLink::Send(std::string_view frame) {
   if (closed()) return;
-  if (output_.size() + backlog_.size() + writer_.kept_bytes() + frame.size() > kMaxQueuedBytes) {
+  if (output_.size() + backlog_.size() + stream_.kept_bytes() + frame.size() > kMaxQueuedBytes) {
     return Close("it does not read: its queue is full");
   }
   // One growing string would take up to three times the bound while it doubles.
@@ -231,7 +244,7 @@ void BusLink::Send(std::string_view frame) {
 
 void BusLink::Send(Rope frame) {
   if (closed()) return;
-  if (shared_bytes_ + writer_.kept_bytes() + frame.size() > kMaxSharedBytes) {
+  if (shared_bytes_ + stream_.kept_bytes() + frame.size() > kMaxSharedBytes) {
     return Close("it does not read: its queue is full");
   }
   shared_bytes_ += frame.size();
@@ -239,7 +252,7 @@ void BusLink::Send(Rope frame) {
 }
 
 void BusLink::Flush() {
-  if (closed() || state_ < LinkState::kHandshake || writer_.busy()) return;
+  if (closed() || state_ < LinkState::kHandshake || stream_.busy() || stream_.securing()) return;
   std::string* source = &output_;
   if (!greeting_.empty()) {
     if (up() && backlog_.empty()) {
@@ -253,7 +266,7 @@ void BusLink::Flush() {
     return Write(std::exchange(backlog_, {}));
   }
   if (source->empty()) return FlushShared();
-  const ssize_t written = writer_.TryWrite(*source);
+  const ssize_t written = stream_.TryWrite(*source);
   if (written < 0) return Close(uv_strerror(static_cast<int>(written)));
   bytes_out_ += source->size();
   const size_t count = static_cast<size_t>(written);
@@ -262,7 +275,7 @@ void BusLink::Flush() {
     if (source->capacity() > kKeptFrameBytes) source->shrink_to_fit();
     return Flush();
   }
-  const int error = writer_.Keep(std::exchange(*source, std::string()), count);
+  const int error = stream_.Keep(std::exchange(*source, std::string()), count);
   if (error != 0) Close(uv_strerror(error));
 }
 
@@ -277,17 +290,14 @@ void BusLink::FlushShared() {
 
 void BusLink::Write(Rope bytes) {
   bytes_out_ += bytes.size();
-  const int error = writer_.Keep(std::move(bytes));
+  const int error = stream_.Keep(std::move(bytes));
   if (error != 0) Close(uv_strerror(error));
 }
 
 void BusLink::Close(std::string_view reason) {
   if (closed()) return;
   if (!up()) events_->ip_failed(this);
-  if (std::exchange(state_, LinkState::kClosed) != LinkState::kReopening) {
-    uv_close(handle(),
-             [](uv_handle_t* old) { static_cast<BusLink*>(old->data)->OnHandleClosed(); });
-  }
+  if (std::exchange(state_, LinkState::kClosed) != LinkState::kReopening) stream_.Close();
   events_->down(this, reason);
 }
 

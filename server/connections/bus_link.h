@@ -18,8 +18,8 @@
 #include "cluster/api/types.h"
 #include "cluster/messages/hello.h"
 #include "protocol/request_parser.h"
-#include "server/connections/stream_writer.h"
 #include "server/memory/warm_up.h"
+#include "server/network/stream.h"
 
 namespace cartwheel {
 
@@ -28,7 +28,8 @@ class BusLink;
 struct BusLinkEvents {
   // Returns this node's current identity and announced address, without nonce and proof.
   std::function<Hello()> hello;
-  std::string secret;
+  const std::vector<std::string>* secrets = nullptr;  // it offers the first, and accepts all
+  const TlsContexts* tls = nullptr;
   std::function<int64_t()> now_us;
   // The kernel ends a connection whose data gets no acknowledgement for this long.
   unsigned unacknowledged_ms = 0;
@@ -45,7 +46,7 @@ struct BusLinkEvents {
   std::function<void(BusLink*)> released;  // the loop has let go of it: it may be destroyed
 };
 
-class BusLink {
+class BusLink final : Stream::Owner {
  public:
   // The link fails if its unsent frames exceed these bounds.
   static constexpr size_t kMaxQueuedBytes = 256 << 20;
@@ -87,13 +88,15 @@ class BusLink {
   NodeId peer() const { return handshake_.peer().node; }
   const Hello& peer_hello() const { return handshake_.peer(); }
   const std::optional<Address>& elsewhere() const { return handshake_.elsewhere(); }
+  // The secret that the peer has proven. It is empty if the link rests on none.
+  const std::string& secret() const { return secret_; }
   const Address& address() const { return address_; }  // dialled, or the peer's
   int64_t started_at_us() const { return started_at_us_; }
   uint64_t bytes_in() const { return bytes_in_; }
   uint64_t bytes_out() const { return bytes_out_; }
   size_t queued_bytes() const {
     return greeting_.size() + backlog_.size() + output_.size() + shared_bytes_ +
-           writer_.kept_bytes();
+           stream_.kept_bytes();
   }
   // For the owner.
   bool flush_due = false;  // it is on the list of those to flush
@@ -106,30 +109,35 @@ class BusLink {
 
   enum class LinkState : uint8_t { kLookingUp, kConnecting, kReopening, kHandshake, kUp, kClosed };
 
+  std::span<char> Room() override { return parser_.Prepare(); }
+  void OnRead(std::string_view bytes) override;
+  void OnReadEnd(int error) override;
+  void OnWritten(int error) override;
+  void OnClosed() override;
+  void OnConnected(int error) override;
+  void OnSecured() override;
+
   void ConnectToFirst();
-  void OnHandleClosed();
   void Begin();
   void StartReading();
-  void OnRead(ssize_t count);
+  bool AcceptTls(std::string_view first);
+  void DialTls();
   void HandOver(const Bytes& source);
   void WarmUpForLarge();
   void OnHandshake(std::span<const std::string_view> fields);
   void FlushShared();
   void Write(Rope bytes);
-  uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&tcp_); }
-  uv_handle_t* handle() { return reinterpret_cast<uv_handle_t*>(&tcp_); }
 
-  uv_loop_t* loop_;
   const BusLinkEvents* events_;
   const HelloRole role_;  // ours on this connection
   LinkState state_ = LinkState::kLookingUp;
   int64_t started_at_us_;
   Address address_;
   Handshake handshake_;
+  std::string secret_;
   bool knocked_ = false;
 
-  uv_tcp_t tcp_{};
-  uv_connect_t connect_{};
+  Stream stream_;
   std::vector<std::string> ips_;  // the current one, and those to try after it
   bool is_local_ = false;
 
@@ -138,9 +146,8 @@ class BusLink {
   std::vector<FrameFields> frames_;  // received, and not yet passed to the owner
   WarmUp warm_up_;
   bool warmed_up_ = false;  // for the large frame that is coming
-  StreamWriter writer_;
-  std::string greeting_;  // the handshake's output, which may leave before the link is up
-  Rope backlog_;          // before `output_`
+  std::string greeting_;    // the handshake's output, which may leave before the link is up
+  Rope backlog_;            // before `output_`
   std::string output_;
   std::deque<Rope> shared_;  // behind `output_`
   size_t shared_bytes_ = 0;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "server/connections/listener.h"
 #include "server/connections/socket_buffers.h"
 
@@ -16,44 +15,37 @@ constexpr size_t kLittleTurnBytes = 16 << 10;  // before AUTH, too
 
 }  // namespace
 
-Client::Client(uv_loop_t* loop, Server* server, const ClientEvents* events, bool unix_socket)
+Client::Client(uv_loop_t* loop, Server* server, const ClientEvents* events, ClientPort port)
     : server_(server),
       events_(events),
-      unix_socket_(unix_socket),
+      port_(port),
+      stream_(loop, this, port == ClientPort::kUnixSocket),
       pipeline_(server, [this] { events_->woken(this); }),
-      warm_up_(loop),
-      writer_(stream(), [this](int error) {
-        session().kept_bytes = 0;
-        error == 0 ? events_->woken(this) : NoteGone();
-      }) {
-  const int error =
-      unix_socket ? uv_pipe_init(loop, &handle_.pipe, 0) : uv_tcp_init(loop, &handle_.tcp);
-  CHECK(error == 0);
-  handle_.any.data = this;
-}
+      warm_up_(loop) {}
 
 int Client::Accept(uv_stream_t* listener) {
-  return AcceptWithin(listener, stream(), FileUse::kClient);
+  const int error = AcceptWithin(listener, stream_.handle(), FileUse::kClient);
+  session().connected_at_us = session().last_command_at_us = server_->now.mono_us;
+  session().tls = port_ == ClientPort::kTls;
+  if (error == 0 && session().tls) stream_.Secure(TlsSession::Accept(server_->tls.clients));
+  return error;
 }
 
 void Client::Start(uint64_t id) {
   Session& own = session();
   own.id = id;
-  own.connected_at_us = own.last_command_at_us = server_->now.mono_us;
-  uv_os_fd_t fd = -1;
-  uv_fileno(&handle_.any, &fd);
-  own.fd = fd;
-  own.unix_socket = unix_socket_;
-  if (unix_socket_) {
+  own.fd = stream_.fd();
+  own.unix_socket = port_ == ClientPort::kUnixSocket;
+  if (own.unix_socket) {
     own.local = true;
     own.address = own.local_address = server_->options.unixsocket + ":0";
   } else {
-    own.local = PeerIsLoopback(&handle_.tcp);
-    own.address = PeerAddress(&handle_.tcp);
-    own.local_address = LocalAddress(&handle_.tcp);
-    uv_tcp_nodelay(&handle_.tcp, 1);
+    own.local = PeerIsLoopback(tcp());
+    own.address = PeerAddress(tcp());
+    own.local_address = LocalAddress(tcp());
+    uv_tcp_nodelay(tcp(), 1);
     const int64_t delay = server_->options.tcp_keepalive_s;
-    if (delay > 0) uv_tcp_keepalive(&handle_.tcp, 1, static_cast<unsigned>(delay));
+    if (delay > 0) uv_tcp_keepalive(tcp(), 1, static_cast<unsigned>(delay));
   }
   NoteStranger();
   StartReading();
@@ -63,7 +55,7 @@ void Client::NoteStranger() {
   const bool stranger = server_->NeedsAuth(session());
   if (stranger == (stranger_since_us_ != 0)) return;
   stranger_since_us_ = stranger ? server_->now.mono_us : 0;
-  if (!unix_socket_) (stranger ? KeepSocketBuffersSmall : FreeSocketBuffers)(session().fd);
+  if (!session().unix_socket) (stranger ? KeepSocketBuffersSmall : FreeSocketBuffers)(session().fd);
 }
 
 int64_t Client::StrangerForUs() const {
@@ -71,43 +63,50 @@ int64_t Client::StrangerForUs() const {
 }
 
 void Client::Refuse(std::string_view line) {
-  const std::string text = std::string(line) + "\r\n";
-  writer_.TryWrite(text);
+  refusal_ = line;
+  securing() ? StartReading() : OnSecured();
+}
+
+void Client::OnSecured() {
+  if (refusal_.empty()) return;
+  if (!stream_.busy()) stream_.TryWrite(std::string(refusal_) + "\r\n");
   Close();
 }
 
 void Client::StartReading() {
-  const auto allocate = [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
-    auto* const self = static_cast<Client*>(handle->data);
-    const std::span<char> space =
-        self->spools_ ? self->spool_.Prepare() : self->pipeline_.Prepare();
-    *buffer = uv_buf_init(space.data(),
-                          static_cast<unsigned>(std::min<size_t>(space.size(), size_t{1} << 30)));
-  };
-  const auto on_read = [](uv_stream_t* stream, ssize_t count, const uv_buf_t*) {
-    static_cast<Client*>(stream->data)->OnRead(count);
-  };
-  if (uv_read_start(stream(), allocate, on_read) != 0) return Close();
+  if (stream_.StartReading() != 0) return Close();
   reading_ = true;
 }
 
 void Client::StopReading() {
-  if (reading_) uv_read_stop(stream());
+  if (reading_) stream_.StopReading();
   reading_ = false;
 }
 
-void Client::OnRead(ssize_t count) {
-  if (count == 0) return;  // nothing there after all
-  if (count < 0) {
-    end_of_input_ = true;
-    pipeline_.pops().DoubtClient();
-    StopReading();
-    return count == UV_EOF ? events_->woken(this) : NoteGone();
+void Client::OnWritten(int error) {
+  session().kept_bytes = 0;
+  error == 0 ? events_->woken(this) : NoteGone();
+}
+
+void Client::OnReadEnd(int error) {
+  if (error == UV_EPROTO) events_->tls_failed(this, stream_.Explain(error));
+  if (securing()) return Close();
+  end_of_input_ = true;
+  pipeline_.pops().DoubtClient();
+  StopReading();
+  error == UV_EOF ? events_->woken(this) : NoteGone();
+}
+
+void Client::OnRead(std::string_view bytes) {
+  // Such a client would wait for ever for the other half of its handshake.
+  if (!std::exchange(has_spoken_, true) && port_ == ClientPort::kPlain &&
+      TlsSession::Begins(bytes)) {
+    events_->tls_failed(this, "it speaks TLS, and this port is for plain text: see tls-port");
+    return Close();
   }
-  server_->counters.input_bytes += static_cast<uint64_t>(count);
-  spools_ ? spool_.Commit(static_cast<size_t>(count))
-          : pipeline_.Commit(static_cast<size_t>(count));
-  read_bytes_ += static_cast<size_t>(count);
+  server_->counters.input_bytes += bytes.size();
+  spools_ ? spool_.Commit(bytes.size()) : pipeline_.Commit(bytes.size());
+  read_bytes_ += bytes.size();
   const bool reads_little = stranger_since_us_ != 0 || reading == Reading::kLittle;
   if (read_bytes_ >= (reads_little ? kLittleTurnBytes : kTurnBytes)) {
     StopReading();  // until this turn's end
@@ -140,7 +139,7 @@ void Client::FeedFromSpool() {
 
 // Also decides where that input goes.
 bool Client::WantsSocketInput() {
-  spools_ = writer_.busy() && pipeline_.AwaitsReader();
+  spools_ = stream_.busy() && pipeline_.AwaitsReader();
   if (spools_) return spool_.size() < server_->options.MostSpooledBytes();
   return spool_.empty() && PipelineTakesInput();
 }
@@ -151,7 +150,7 @@ void Client::FollowInputWish() {
 }
 
 int64_t Client::StuckForUs() {
-  const uint64_t taken = written_bytes_ - uv_stream_get_write_queue_size(stream());
+  const uint64_t taken = written_bytes_ - stream_.UnsentBytes();
   const bool is_full = spools_ && spool_.size() >= server_->options.MostSpooledBytes();
   if (std::exchange(taken_bytes_, taken) != taken || !is_full) taken_at_us_ = server_->now.mono_us;
   return server_->now.mono_us - taken_at_us_;
@@ -180,11 +179,11 @@ void Client::WarmUpForLarge() {
 
 bool Client::Flush(uint64_t stored) {
   if (closing()) return true;
-  if (!writer_.busy() && (end_of_input_ || gone_) && pipeline_.HeldUp()) {
+  if (!stream_.busy() && (end_of_input_ || gone_) && pipeline_.HeldUp()) {
     Close();  // a blocked client has disconnected
     return true;
   }
-  const bool is_done = writer_.busy() || Write(stored);
+  const bool is_done = stream_.busy() || Write(stored);
   if (CanFeed()) events_->woken(this);
   if ((end_of_input_ || pipeline_.closing()) && Quiet()) {
     // The next sweep looks again.
@@ -200,13 +199,14 @@ bool Client::Write(uint64_t stored) {
   const std::string_view ready = pipeline_.Writable(stored);
   const bool all = ready.size() == pipeline_.output_bytes();
   if (ready.empty()) return all;
-  const ssize_t written = gone_ ? 0 : writer_.TryWrite(ready);
+  const ssize_t written = gone_ ? 0 : stream_.TryWrite(ready);
   if (written < 0) NoteGone();
   if (!gone_) server_->counters.output_bytes += ready.size();
   written_bytes_ += ready.size();
   const auto count = static_cast<size_t>(written);
   if (gone_ || count == ready.size()) {
     pipeline_.Consume(ready.size());
+    session().kept_bytes = stream_.kept_bytes();
     return all;
   }
   std::string rest;
@@ -216,14 +216,14 @@ bool Client::Write(uint64_t stored) {
     rest = ready.substr(count);
     pipeline_.Consume(ready.size());
   }
-  if (writer_.Keep(std::move(rest), all ? count : 0) != 0) NoteGone();
-  session().kept_bytes = writer_.kept_bytes();
+  if (stream_.Keep(std::move(rest), all ? count : 0) != 0) NoteGone();
+  session().kept_bytes = stream_.kept_bytes();
   return true;
 }
 
 bool Client::Quiet() const {
   return (spool_.empty() || pipeline_.closing()) && pipeline_.Idle() &&
-         pipeline_.output_bytes() == 0 && !writer_.busy();
+         pipeline_.output_bytes() == 0 && !stream_.busy();
 }
 
 void Client::Finish() {
@@ -241,10 +241,7 @@ void Client::Close() {
   }
   pipeline_.pops().DoubtClient();
   reading_ = false;
-  uv_close(&handle_.any, [](uv_handle_t* handle) {
-    auto* self = static_cast<Client*>(handle->data);
-    self->events_->closed(self);
-  });
+  stream_.Close();
 }
 
 }  // namespace cartwheel

@@ -11,8 +11,8 @@
 #include <string>
 
 #include "server/connections/input_spool.h"
-#include "server/connections/stream_writer.h"
 #include "server/memory/warm_up.h"
+#include "server/network/stream.h"
 #include "server/pipeline/pipeline.h"
 
 namespace cartwheel {
@@ -23,24 +23,29 @@ class Client;
 struct ClientEvents {
   std::function<void(Client*)> woken;   // the owner must call Process and Flush in this turn
   std::function<void(Client*)> closed;  // the loop has let go of it: it may be destroyed
+  std::function<void(Client*, std::string_view reason)> tls_failed;
 };
 
-class Client {
+enum class ClientPort : uint8_t { kPlain, kTls, kUnixSocket };
+
+class Client final : Stream::Owner {
  public:
-  Client(uv_loop_t* loop, Server* server, const ClientEvents* events, bool unix_socket);
+  Client(uv_loop_t* loop, Server* server, const ClientEvents* events, ClientPort port);
 
   // Accepts the waiting connection. Returns 0 or a libuv error.
   int Accept(uv_stream_t* listener);
   // Begins to serve it.
   void Start(uint64_t id);
-  // Answers with one line and closes.
+  // Answers with one line and closes. The line must outlive the client.
   void Refuse(std::string_view line);
 
   void Process();
   // Writes the output that is ready. Returns false if some must wait for the engine.
   bool Flush(uint64_t stored);
   void Close();
-  bool closing() const { return uv_is_closing(&handle_.any) != 0; }
+  bool closing() const { return stream_.closing(); }
+  // Whether its TLS handshake is under way.
+  bool securing() const { return stream_.securing(); }
   // An EXEC is still running. Keep calling Process, even if the socket is gone.
   bool Replaying() const { return pipeline_.Replaying(); }
   void RunOut() {
@@ -49,9 +54,9 @@ class Client {
   }
   bool running_out() const { return running_out_; }
 
-  uv_tcp_t* tcp() { return &handle_.tcp; }
+  uv_tcp_t* tcp() { return stream_.tcp(); }
   Session& session() { return pipeline_.session(); }
-  size_t output_bytes() const { return pipeline_.output_bytes() + writer_.kept_bytes(); }
+  size_t output_bytes() const { return pipeline_.output_bytes() + stream_.kept_bytes(); }
   // A turn's share of commands.
   void Grant(size_t commands);
   bool Spent() const { return pipeline_.Spent(); }
@@ -92,6 +97,13 @@ class Client {
   int64_t soft_since_us = 0;  // when it passed the soft output limit; 0: it is below
 
  private:
+  std::span<char> Room() override { return spools_ ? spool_.Prepare() : pipeline_.Prepare(); }
+  void OnRead(std::string_view bytes) override;
+  void OnReadEnd(int error) override;
+  void OnWritten(int error) override;
+  void OnClosed() override { events_->closed(this); }
+  void OnSecured() override;
+
   void StartReading();
   void StopReading();
   bool PipelineTakesInput() const {
@@ -104,18 +116,14 @@ class Client {
   // Returns false if some output must wait for the engine.
   bool Write(uint64_t stored);
   void NoteGone();
-  void OnRead(ssize_t count);
   void WarmUpForLarge();
-  uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&handle_); }
 
   Server* server_;
   const ClientEvents* events_;
-  union {
-    uv_handle_t any;
-    uv_tcp_t tcp;
-    uv_pipe_t pipe;
-  } handle_{};
-  bool unix_socket_;
+  const ClientPort port_;
+  Stream stream_;
+  std::string_view refusal_;  // waits for the TLS handshake
+  bool has_spoken_ = false;
   bool reading_ = false;
   size_t read_bytes_ = 0;          // since the last share was granted
   int64_t stranger_since_us_ = 0;  // since when it must authenticate; 0: it need not
@@ -124,13 +132,12 @@ class Client {
   bool running_out_ = false;
   bool spools_ = false;  // the socket's next bytes go to the spool
   InputSpool spool_;
-  uint64_t written_bytes_ = 0;  // handed to the writer
+  uint64_t written_bytes_ = 0;  // handed to the stream
   uint64_t taken_bytes_ = 0;    // by the socket, when StuckForUs last looked
   int64_t taken_at_us_ = 0;
   Pipeline pipeline_;
   WarmUp warm_up_;
   bool warmed_up_ = false;  // for the large value that is coming
-  StreamWriter writer_;
 };
 
 }  // namespace cartwheel

@@ -14,6 +14,8 @@ constexpr int64_t kSecondUs = 1000000;
 constexpr int64_t kReleaseAfterUs = 2 * kSecondUs;
 // At the bound on input, a client that reads slowly only has to send slowly. This ends the others.
 constexpr int64_t kMostStuckUs = 5 * kSecondUs;
+constexpr int64_t kHandshakeUs = 10 * kSecondUs;
+constexpr int64_t kTlsLogPauseUs = 10 * kSecondUs;
 
 // The clients share this many commands in a turn, but each gets at least kLeastShare. A client with
 // more continues in the next turn.
@@ -34,12 +36,13 @@ constexpr std::string_view kProtected =
 Clients::Clients(uv_loop_t* loop, Server* server) : loop_(loop), server_(server) {
   events_.woken = [this](Client* client) { Wake(client); };
   events_.closed = [this](Client* client) { Closed(client); };
+  events_.tls_failed = std::bind_front(&Clients::LogTlsFailure, this);
 }
 
 Clients::~Clients() = default;
 
-void Clients::Accept(uv_stream_t* listener, bool unix_socket) {
-  auto client = std::make_unique<Client>(loop_, server_, &events_, unix_socket);
+void Clients::Accept(uv_stream_t* listener, ClientPort port) {
+  auto client = std::make_unique<Client>(loop_, server_, &events_, port);
   Client* const raw = client.get();
   clients_.push_back(std::move(client));
   const int error = raw->Accept(listener);
@@ -48,7 +51,7 @@ void Clients::Accept(uv_stream_t* listener, bool unix_socket) {
     return raw->Close();
   }
   ++server_->counters.connections_received;
-  if (!Admit(raw, unix_socket)) {
+  if (!Admit(raw, port)) {
     ++server_->counters.connections_rejected;
     return;
   }
@@ -57,7 +60,7 @@ void Clients::Accept(uv_stream_t* listener, bool unix_socket) {
   server_->sessions.emplace(raw->session().id, &raw->session());
 }
 
-bool Clients::Admit(Client* client, bool unix_socket) {
+bool Clients::Admit(Client* client, ClientPort port) {
   if (finishing_) {
     client->Close();
     return false;
@@ -67,8 +70,8 @@ bool Clients::Admit(Client* client, bool unix_socket) {
     client->Refuse(kTooManyClients);
     return false;
   }
-  if (options.protected_mode && options.requirepass.empty() && !unix_socket &&
-      !PeerIsLoopback(client->tcp())) {
+  if (options.protected_mode && !server_->users.AskForPassword() &&
+      port != ClientPort::kUnixSocket && !PeerIsLoopback(client->tcp())) {
     client->Refuse(kProtected);
     return false;
   }
@@ -77,9 +80,23 @@ bool Clients::Admit(Client* client, bool unix_socket) {
 
 // Makes room for a client with the password, however many strangers are connected.
 bool Clients::CloseOldestStranger() {
-  return std::any_of(server_->sessions.begin(), server_->sessions.end(), [this](const auto& entry) {
-    return server_->NeedsAuth(*entry.second) && CloseNow(entry.first);
-  });
+  uint64_t oldest = UINT64_MAX;
+  for (const auto& client : clients_) {
+    const Session& session = client->session();
+    if (session.id == 0 || client->closing()) continue;
+    if (client->securing() || server_->NeedsAuth(session)) oldest = std::min(oldest, session.id);
+  }
+  return CloseNow(oldest);
+}
+
+// A client with wrong settings tries again and again. The reasons are ours, so they are few.
+void Clients::LogTlsFailure(Client* client, std::string_view reason) {
+  int64_t& next_us = tls_logged_us_[std::string(reason)];
+  const bool is_news = server_->now.mono_us >= next_us;
+  if (is_news) next_us = server_->now.mono_us + kTlsLogPauseUs;
+  const std::string& known = client->session().address;
+  LogEvent(is_news ? LogLevel::kWarning : LogLevel::kVerbose, "client {} closed: {}",
+           known.empty() ? PeerAddress(client->tcp()) : known, reason);
 }
 
 void Clients::Wake(Client* client) {
@@ -243,7 +260,10 @@ void Clients::Sweep() {
     const int64_t idle = now - client->session().last_command_at_us;
     const bool timed_out = timeout > 0 && idle > timeout && client->Quiet();
     const bool stranger = client->StrangerForUs() >= auth_timeout;
-    if (timed_out || stranger || OverLimit(client.get())) {
+    if (client->securing() && now - client->session().connected_at_us >= kHandshakeUs) {
+      LogTlsFailure(client.get(), "its TLS handshake does not end");
+      client->Close();
+    } else if (timed_out || stranger || OverLimit(client.get())) {
       client->Close();
     } else if (client->StuckForUs() >= kMostStuckUs) {
       LogEvent(LogLevel::kWarning,

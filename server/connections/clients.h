@@ -5,7 +5,10 @@
 #include <uv.h>
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "server/connections/client.h"
@@ -19,7 +22,7 @@ class Clients {
   Clients(uv_loop_t* loop, Server* server);
   ~Clients();
 
-  void Accept(uv_stream_t* listener, bool unix_socket);
+  void Accept(uv_stream_t* listener, ClientPort port);
 
   // Gives every client its share of commands. Clients that spent their last share go first.
   void BeginTurn();
@@ -39,7 +42,8 @@ class Clients {
   // Whether the node has evicted enough.
   void NoteRoom(bool has_room);
 
-  // Once a second: `timeout`, `auth-timeout`, the soft output limit, and a line on wrong passwords.
+  // Once a second: `timeout`, `auth-timeout`, slow handshakes, the soft output limit, and a line on
+  // wrong passwords.
   void Sweep();
   // Begins no more commands. Each client closes after its last reply.
   void Finish();
@@ -47,7 +51,8 @@ class Clients {
   bool empty() const { return clients_.empty(); }
 
  private:
-  bool Admit(Client* client, bool unix_socket);
+  bool Admit(Client* client, ClientPort port);
+  void LogTlsFailure(Client* client, std::string_view reason);
   bool CloseOldestStranger();
   void Wake(Client* client);
   void WakeStarved();
@@ -68,9 +73,10 @@ class Clients {
   std::vector<Client*> run_out_;  // gone, and done with their EXEC
   std::vector<Client*> working_;  // the list that is being processed
   uint64_t turn_ = 0;
-  int64_t turn_us_ = 0;   // when the turn began
-  size_t share_ = 0;      // commands for each client
-  int64_t evict_us_ = 0;  // when the buffers are added up next
+  int64_t turn_us_ = 0;                           // when the turn began
+  size_t share_ = 0;                              // commands for each client
+  int64_t evict_us_ = 0;                          // when the buffers are added up next
+  std::map<std::string, int64_t> tls_logged_us_;  // by reason
   uint64_t next_id_ = 1;
   size_t served_ = 0;
   bool finishing_ = false;

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "server/connections/stream_writer.h"
+#include "server/network/stream.h"
 
 namespace cartwheel {
 namespace {
@@ -25,35 +25,43 @@ const sockaddr* PreferredAddress(const addrinfo& first) {
 
 }  // namespace
 
-class Conversations::Link {
+class Conversations::Link final : Stream::Owner {
  public:
-  Link(Conversations* owner, std::shared_ptr<Conversation> conversation, std::function<void()> done)
-      : owner_(owner), conversation_(std::move(conversation)), done_(std::move(done)) {}
+  Link(Conversations* owner, std::shared_ptr<Conversation> conversation, TlsContext tls,
+       std::function<void()> done)
+      : owner_(owner),
+        conversation_(std::move(conversation)),
+        tls_(std::move(tls)),
+        done_(std::move(done)),
+        stream_(owner->loop_, this) {}
 
   void Start();
   void End(std::string_view failure);
 
  private:
-  uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&tcp_); }
+  std::span<char> Room() override { return read_; }
+  void OnRead(std::string_view bytes) override;
+  void OnReadEnd(int error) override { GoesOn(error); }
+  void OnWritten(int error) override {
+    if (GoesOn(error)) SendNextBatch();
+  }
+  void OnClosed() override { Release(); }
+  void OnConnected(int error) override;
+  void OnSecured() override { SendNextBatch(); }
+
   // Ends the conversation if libuv's status is an error. False if it has ended.
   bool GoesOn(int status);
   void ArmTimeout();
-  void Connect(const sockaddr* address);
-  void OnConnected();
   void SendNextBatch();
-  void OnRead(size_t bytes);
   void Release();
 
   Conversations* owner_;
   std::shared_ptr<Conversation> conversation_;
+  TlsContext tls_;
   std::function<void()> done_;
+  Stream stream_;
   uv_getaddrinfo_t lookup_{};
-  uv_connect_t connect_{};
-  uv_tcp_t tcp_{};
   uv_timer_t timer_{};
-  StreamWriter writer_{stream(), [this](int status) {
-                         if (GoesOn(status)) SendNextBatch();
-                       }};
   int held_by_loop_ = 2;  // the socket, the timer, and the look-up while it runs
   bool ended_ = false;
   size_t next_batch_ = 0;
@@ -64,13 +72,12 @@ class Conversations::Link {
 };
 
 void Conversations::Link::Start() {
-  CHECK(uv_tcp_init(owner_->loop_, &tcp_) == 0);
   CHECK(uv_timer_init(owner_->loop_, &timer_) == 0);
-  lookup_.data = connect_.data = tcp_.data = timer_.data = this;
+  lookup_.data = timer_.data = this;
   ArmTimeout();
   const auto found = [](uv_getaddrinfo_t* lookup, int status, addrinfo* result) {
     auto* self = static_cast<Link*>(lookup->data);
-    if (self->GoesOn(status)) self->Connect(PreferredAddress(*result));
+    if (self->GoesOn(status)) self->GoesOn(self->stream_.Connect(PreferredAddress(*result)));
     uv_freeaddrinfo(result);
     self->Release();
   };
@@ -85,55 +92,43 @@ void Conversations::Link::Start() {
 }
 
 bool Conversations::Link::GoesOn(int status) {
-  if (status < 0) End(uv_strerror(status));
+  if (status < 0) End(stream_.Explain(status));
   return !ended_;
 }
 
 void Conversations::Link::ArmTimeout() {
   const auto due = [](uv_timer_t* timer) {
     auto* self = static_cast<Link*>(timer->data);
-    if (uv_stream_get_write_queue_size(self->stream()) != self->unsent_bytes_)
-      return self->ArmTimeout();
+    if (self->stream_.UnsentBytes() != self->unsent_bytes_) return self->ArmTimeout();
     self->End(uv_strerror(UV_ETIMEDOUT));
   };
-  unsent_bytes_ = uv_stream_get_write_queue_size(stream());
+  unsent_bytes_ = stream_.UnsentBytes();
   uv_update_time(owner_->loop_);
   uv_timer_start(&timer_, due, static_cast<uint64_t>(conversation_->timeout_ms), 0);
 }
 
-void Conversations::Link::Connect(const sockaddr* address) {
-  GoesOn(uv_tcp_connect(&connect_, &tcp_, address, [](uv_connect_t* request, int status) {
-    auto* self = static_cast<Link*>(request->data);
-    if (self->GoesOn(status)) self->OnConnected();
-  }));
-}
-
-void Conversations::Link::OnConnected() {
-  uv_tcp_nodelay(&tcp_, 1);
-  const auto allocate = [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
-    *buffer = uv_buf_init(static_cast<Link*>(handle->data)->read_.data(), kMostReplyLineBytes);
-  };
-  const auto on_read = [](uv_stream_t* from, ssize_t count, const uv_buf_t*) {
-    auto* self = static_cast<Link*>(from->data);
-    if (self->GoesOn(static_cast<int>(count))) self->OnRead(static_cast<size_t>(count));
-  };
-  if (GoesOn(uv_read_start(stream(), allocate, on_read))) SendNextBatch();
+void Conversations::Link::OnConnected(int error) {
+  if (!GoesOn(error) || !GoesOn(stream_.StartReading())) return;
+  uv_tcp_nodelay(stream_.tcp(), 1);
+  if (tls_ == nullptr) return SendNextBatch();
+  const std::string& host = conversation_->server.host;
+  stream_.Secure(TlsSession::Dial(tls_, {}, IsNumericHost(host) ? "" : host));
 }
 
 // Does nothing until the last batch is written and answered.
 void Conversations::Link::SendNextBatch() {
   const std::vector<std::string>& replies = conversation_->replies;
-  if (writer_.busy() || replies.size() < commands_sent_) return;
+  if (stream_.busy() || stream_.securing() || replies.size() < commands_sent_) return;
   const bool refused =
       std::ranges::any_of(replies, [](const std::string& line) { return line[0] == '-'; });
   if (refused || next_batch_ == conversation_->batches.size()) return End({});
   Conversation::Batch& batch = conversation_->batches[next_batch_++];
   commands_sent_ += batch.commands;
-  if (GoesOn(writer_.Keep(std::move(batch.bytes), 0))) ArmTimeout();
+  if (GoesOn(stream_.Keep(std::move(batch.bytes), 0))) ArmTimeout();
 }
 
-void Conversations::Link::OnRead(size_t bytes) {
-  input_.append(read_.data(), bytes);
+void Conversations::Link::OnRead(std::string_view bytes) {
+  input_.append(bytes);
   std::vector<std::string>& replies = conversation_->replies;
   for (size_t end = input_.find("\r\n"); end != std::string::npos; end = input_.find("\r\n")) {
     const bool is_status = input_[0] == '+' || input_[0] == '-';
@@ -152,8 +147,7 @@ void Conversations::Link::End(std::string_view failure) {
   const auto closed = [](uv_handle_t* handle) { static_cast<Link*>(handle->data)->Release(); };
   uv_close(reinterpret_cast<uv_handle_t*>(&timer_), closed);
   // A reset frees the port at once: a tool may migrate a million keys one by one.
-  if (uv_tcp_close_reset(&tcp_, closed) != 0)
-    uv_close(reinterpret_cast<uv_handle_t*>(&tcp_), closed);
+  stream_.Close(true);
   done_();
 }
 
@@ -165,12 +159,13 @@ void Conversations::Link::Release() {
 Conversations::Conversations(uv_loop_t* loop) : loop_(loop) {}
 Conversations::~Conversations() = default;
 
-void Conversations::Begin(std::shared_ptr<Conversation> conversation, std::function<void()> done) {
+void Conversations::Begin(std::shared_ptr<Conversation> conversation, TlsContext tls,
+                          std::function<void()> done) {
   if (links_.size() >= kMostConversations) {
     conversation->failure = "this node has too many connections to other servers";
     return done();
   }
-  links_.emplace_back(this, std::move(conversation), std::move(done)).Start();
+  links_.emplace_back(this, std::move(conversation), std::move(tls), std::move(done)).Start();
 }
 
 void Conversations::CloseAll() {

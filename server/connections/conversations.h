@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "server/connections/conversation.h"
+#include "server/network/tls_contexts.h"
 
 namespace cartwheel {
 
@@ -17,8 +18,10 @@ class Conversations {
   explicit Conversations(uv_loop_t* loop);
   ~Conversations();
 
-  // Calls `done` once, when the conversation has its outcome. That may be at once.
-  void Begin(std::shared_ptr<Conversation> conversation, std::function<void()> done);
+  // Calls `done` once, when the conversation has its outcome. That may be at once. If `tls` is
+  // null, the connection is plain.
+  void Begin(std::shared_ptr<Conversation> conversation, TlsContext tls,
+             std::function<void()> done);
   // The loop must run once more before this object ends.
   void CloseAll();
 

@@ -10,9 +10,14 @@
 namespace cartwheel {
 
 Result<void> Ports::Bind(const Options& options) {
-  Result<std::vector<int>> clients = BindAll(options.bind, options.port, "port");
-  if (!clients) return tl::unexpected(std::move(clients.error()));
-  client_descriptors_ = std::move(*clients);
+  const auto bind = [&options](uint16_t port, std::string_view name, std::vector<int>* into) {
+    if (port == 0) return Result<void>();
+    return BindAll(options.bind, port, name).map([into](std::vector<int> bound) {
+      *into = std::move(bound);
+    });
+  };
+  if (Result<void> bound = bind(options.port, "port", &client_descriptors_); !bound) return bound;
+  if (auto bound = bind(options.tls_port, "tls-port", &tls_descriptors_); !bound) return bound;
   if (!options.KeepsBusClosed()) {
     if (Result<void> bound = BindBus(options); !bound) return bound;
   }
@@ -47,8 +52,15 @@ void Ports::CloseBus() {
 
 void Ports::Listen(uv_loop_t* loop, Clients* clients, Bus* bus) {
   const auto accept_client = [](uv_stream_t* listener, void* context) {
-    static_cast<Clients*>(context)->Accept(listener, listener->type == UV_NAMED_PIPE);
+    static_cast<Clients*>(context)->Accept(
+        listener, listener->type == UV_NAMED_PIPE ? ClientPort::kUnixSocket : ClientPort::kPlain);
   };
+  const auto accept_tls = [](uv_stream_t* listener, void* context) {
+    static_cast<Clients*>(context)->Accept(listener, ClientPort::kTls);
+  };
+  for (const int fd : std::exchange(tls_descriptors_, {})) {
+    listeners_.push_back(Listener::OnTcp(loop, fd, accept_tls, clients));
+  }
   for (const int fd : std::exchange(client_descriptors_, {})) {
     listeners_.push_back(Listener::OnTcp(loop, fd, accept_client, clients));
   }
@@ -65,6 +77,7 @@ void Ports::StopListening() {
 
 void Ports::Unbind() {
   for (const int fd : client_descriptors_) close(fd);
+  for (const int fd : tls_descriptors_) close(fd);
   for (const int fd : bus_descriptors_) close(fd);
   if (unix_descriptor_ >= 0) close(unix_descriptor_);
   if (!unix_path_.empty()) unlink(unix_path_.c_str());

@@ -34,6 +34,7 @@ class Ports {
 
  private:
   std::vector<int> client_descriptors_;
+  std::vector<int> tls_descriptors_;
   std::vector<int> bus_descriptors_;
   int unix_descriptor_ = -1;
   std::string unix_path_;                             // empty: no file is ours to remove

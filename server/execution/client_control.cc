@@ -10,9 +10,28 @@
 #include "base/text.h"
 #include "server/execution/replies.h"
 #include "server/pipeline/pipeline.h"
+#include "server/tracking/tracking_commands.h"
 
 namespace cartwheel {
 namespace {
+
+// The connection's state, in Redis's flag letters.
+std::string FlagsOf(const Session& session) {
+  std::string flags;
+  if (session.monitor) flags += 'O';
+  if (session.Subscriptions() > 0) flags += 'P';
+  if (session.transaction.open) flags += 'x';
+  if (session.blocked) flags += 'b';
+  if (session.tracking.on) flags += 't';
+  if (session.tracking.broken_redirect) flags += 'R';
+  if (session.tracking.mode.broadcast) flags += 'B';
+  if (session.close_after_reply) flags += 'c';
+  if (session.unix_socket) flags += 'U';
+  if (session.readonly) flags += 'r';
+  if (session.no_evict) flags += 'e';
+  if (session.no_touch) flags += 'T';
+  return flags.empty() ? "N" : flags;
+}
 
 // The filters of CLIENT KILL. An unset filter matches every client.
 struct KillFilter {
@@ -20,34 +39,26 @@ struct KillFilter {
   std::optional<ClientType> type;
   std::optional<std::string> address;
   std::optional<std::string> local_address;
+  std::shared_ptr<const User> user;
   bool skip_me = true;
 
   bool Fits(const Session& session, const Session& me) const {
     return (!id || *id == session.id) && (!type || *type == TypeOf(session)) &&
            (!address || *address == session.address) &&
            (!local_address || *local_address == session.local_address) &&
-           !(skip_me && &session == &me);
+           (user == nullptr || user == session.user) && !(skip_me && &session == &me);
   }
 };
 
 // Closes the matching clients and returns their number.
 int64_t Kill(Call& call, const KillFilter& filter) {
-  std::vector<uint64_t> ids;
-  for (const auto& [id, session] : call.server().sessions) {
-    if (filter.Fits(*session, call.session())) ids.push_back(id);
-  }
-  for (const uint64_t id : ids) {
-    if (id == call.session().id) {
-      call.session().close_after_reply = true;
-    } else {
-      call.server().close_client(id);
-    }
-  }
-  return static_cast<int64_t>(ids.size());
+  return CloseClients(&call.server(), &call.session(),
+                      [&](const Session& session) { return filter.Fits(session, call.session()); });
 }
 
 // Parses one filter. Returns an error line, or an empty string on success.
-std::string TakePair(std::string_view word, std::string_view value, KillFilter* filter) {
+std::string TakePair(Users* users, std::string_view word, std::string_view value,
+                     KillFilter* filter) {
   if (EqualsIgnoreCase(word, "ID")) {
     const auto id = ParseInteger(value);
     if (!id || *id < 1) return "ERR client-id should be greater than 0";
@@ -60,7 +71,8 @@ std::string TakePair(std::string_view word, std::string_view value, KillFilter* 
   } else if (EqualsIgnoreCase(word, "LADDR")) {
     filter->local_address = value;
   } else if (EqualsIgnoreCase(word, "USER")) {
-    if (value != "default") return fmt::format("ERR No such user '{}'", Shown(value));
+    filter->user = users->Find(value);
+    if (filter->user == nullptr) return fmt::format("ERR No such user '{}'", Shown(value));
   } else if (EqualsIgnoreCase(word, "SKIPME") && EqualsIgnoreCase(value, "yes")) {
     filter->skip_me = true;
   } else if (EqualsIgnoreCase(word, "SKIPME") && EqualsIgnoreCase(value, "no")) {
@@ -78,6 +90,45 @@ void EndPause(Server* server) {
 }
 
 }  // namespace
+
+std::string DescribeClient(const Session& session, const Server& server) {
+  const int64_t now_us = server.now.mono_us;
+  const size_t free_bytes = session.input_allocated_bytes > session.input_bytes
+                                ? session.input_allocated_bytes - session.input_bytes
+                                : 0;
+  const Transaction& transaction = session.transaction;
+  const size_t total = session.BufferBytes() + sizeof(Session);
+  const int64_t queued = transaction.open ? static_cast<int64_t>(transaction.queue.size()) : -1;
+  return fmt::format(
+      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
+      "multi={} qbuf={} qbuf-free={} argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll={} omem={} "
+      "tot-mem={} events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}",
+      session.id, session.address, session.local_address, session.fd, session.name,
+      (now_us - session.connected_at_us) / 1'000'000,
+      (now_us - session.last_command_at_us) / 1'000'000, FlagsOf(session), session.db,
+      session.subscriptions[0].size(), session.subscriptions[1].size(),
+      session.subscriptions[2].size(), queued, session.input_bytes, free_bytes, transaction.bytes,
+      session.output_bytes, session.kept_bytes > 0 ? 1 : 0, session.kept_bytes, total,
+      session.kept_bytes > 0 ? "rw" : "r",
+      session.last_command.empty() ? "NULL" : session.last_command, session.user->name(),
+      RedirectOf(session), session.resp == Resp::k3 ? 3 : 2, session.library_name,
+      session.library_version);
+}
+
+int64_t CloseClients(Server* server, Session* current, const std::function<bool(Session&)>& fits) {
+  std::vector<Session*> chosen;
+  for (const auto& [id, session] : server->sessions) {
+    if (fits(*session)) chosen.push_back(session);
+  }
+  for (Session* const session : chosen) {
+    if (session == current) {
+      session->close_after_reply = true;
+    } else {
+      server->close_client(session->id);
+    }
+  }
+  return std::ssize(chosen);
+}
 
 std::optional<ClientType> ParseClientType(std::string_view word) {
   if (EqualsIgnoreCase(word, "normal")) return ClientType::kNormal;
@@ -107,7 +158,8 @@ void ClientKillCommand(Call& call) {
   }
   if (call.arg_count() % 2 != 0) return call.Error("ERR syntax error");
   for (size_t index = 2; index < call.arg_count(); index += 2) {
-    const std::string error = TakePair(call.arg(index), call.arg(index + 1), &filter);
+    const std::string error =
+        TakePair(&call.server().users, call.arg(index), call.arg(index + 1), &filter);
     if (!error.empty()) return call.Error(error);
   }
   call.Reply().Integer(Kill(call, filter));

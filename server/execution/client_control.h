@@ -15,6 +15,12 @@ std::optional<ClientType> ParseClientType(std::string_view word);
 ClientType TypeOf(const Session& session);
 void ReplyUnknownType(Call& call, std::string_view type);
 
+// Closes the clients that fit, and returns their number. `current` is the one whose command is
+// running, or nullptr. It still gets its reply.
+int64_t CloseClients(Server* server, Session* current, const std::function<bool(Session&)>& fits);
+// One line of CLIENT LIST, in Redis's fields.
+std::string DescribeClient(const Session& session, const Server& server);
+
 void ClientKillCommand(Call& call);
 void ClientPauseCommand(Call& call);
 void ClientUnpauseCommand(Call& call);

@@ -12,6 +12,7 @@
 #include "commands/programs.h"
 #include "commands/sliced_call.h"
 #include "commands/string_parts.h"
+#include "server/execution/acl_denials.h"
 #include "server/execution/batcher.h"
 #include "server/execution/key_by_key.h"
 #include "server/pipeline/pipeline.h"
@@ -359,7 +360,10 @@ void NoteOutcome(Call& call, const ProgramOutcome& outcome) {
   server.counters.keyspace_hits += outcome.hits;
   server.counters.keyspace_misses += outcome.misses;
   server.counters.changes += outcome.changed ? 1 : 0;
-  for (const KeyspaceEvent& event : outcome.events) PublishEvent(&server, event);
+  for (const KeyspaceEvent& event : outcome.events) {
+    event.event_class == kNotifyDenial ? LogScriptDenial(&server, call.session(), event)
+                                       : PublishEvent(&server, event);
+  }
   for (const auto& [level, text] : outcome.logged) {
     LogEvent(static_cast<LogLevel>(level), "script: {}", text);
   }

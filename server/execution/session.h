@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -16,6 +17,7 @@
 namespace cartwheel {
 
 class Pipeline;
+class User;
 
 struct Session {
   uint64_t id = 0;  // CLIENT ID, never reused
@@ -34,6 +36,7 @@ struct Session {
   bool skip_next_reply = false;
   bool monitor = false;
   bool unix_socket = false;
+  bool tls = false;
   // The client's command waits, in WAIT or for keys. `waits_for` is the waiting operation.
   bool blocked = false;
   std::optional<uint64_t> waits_for;
@@ -43,6 +46,9 @@ struct Session {
   uint8_t r = 0;
   uint8_t w = 0;
 
+  std::shared_ptr<const User> user;  // follows the changes of that user
+  // Set if it came in before the node knew the ring's users: the hash of its password, if any.
+  std::optional<std::string> unconfirmed_password;
   Transaction transaction;
   TrackingState tracking;
   Pipeline* pipeline = nullptr;  // owns this session

@@ -8,7 +8,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
+#include <fstream>
 #include <set>
+#include <sstream>
 #include <utility>
 #include <vector>
 
@@ -20,19 +23,10 @@ namespace {
 
 constexpr std::string_view kHeading = "# Written by CONFIG REWRITE";
 
-// A value as one word of a configuration file.
-std::string Quoted(std::string_view value) {
-  const auto plain = [](char c) {
-    return c > ' ' && c < 0x7f && c != '"' && c != '\'' && c != '\\' && c != '#';
-  };
-  if (!value.empty() && std::all_of(value.begin(), value.end(), plain)) return std::string(value);
-  std::string quoted;
-  AppendQuoted(value, &quoted);
-  return quoted;
-}
-
 std::string LineOf(const OptionRow& row, const Options& options) {
-  return fmt::format("{} {}", row.name, Quoted(row.print(options)));
+  const std::string value = row.print(options);
+  return fmt::format("{} {}", row.name,
+                     row.has_words && !value.empty() ? value : AsConfigWord(value));
 }
 
 // Returns the option that the line sets, and puts its value into `trial`. Returns nullptr for a
@@ -89,6 +83,34 @@ Result<void> Replace(const std::string& path, const std::string& text, const str
 }
 
 }  // namespace
+
+std::string AsConfigWord(std::string_view value) {
+  const auto plain = [](char c) {
+    return c > ' ' && c < 0x7f && c != '"' && c != '\'' && c != '\\' && c != '#';
+  };
+  if (!value.empty() && std::all_of(value.begin(), value.end(), plain)) return std::string(value);
+  std::string quoted;
+  AppendQuoted(value, &quoted);
+  return quoted;
+}
+
+Result<std::string> ReadTextFile(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  if (!file) return Failed();
+  if (std::filesystem::is_directory(path)) return Error(ErrorCode::kIo, std::strerror(EISDIR));
+  std::ostringstream text;
+  text << file.rdbuf();
+  // An empty file sets the fail bit of `text`, so check only `file`.
+  if (file.bad()) return Failed();
+  return text.str();
+}
+
+Result<void> ReplaceTextFile(const std::string& path, const std::string& text) {
+  struct stat before {};
+  return ReadRegular(path, &before).and_then([&](const auto&) {
+    return Replace(path, text, before);
+  });
+}
 
 std::string RewriteConfig(std::string_view text, const Options& options) {
   Options defaults;

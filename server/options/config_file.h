@@ -19,4 +19,12 @@ std::string RewriteConfig(std::string_view text, const Options& options);
 // why it failed.
 Result<void> RewriteConfigFile(const std::string& path, const Options& options);
 
+// A value as one word of a line, in quotes if it needs them.
+std::string AsConfigWord(std::string_view value);
+
+// The errors of these two give only the reason.
+Result<std::string> ReadTextFile(const std::string& path);
+// Replaces a file in one step, and keeps its owner and mode.
+Result<void> ReplaceTextFile(const std::string& path, const std::string& text);
+
 }  // namespace cartwheel

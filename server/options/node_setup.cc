@@ -51,12 +51,34 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
   node.programs = options.ForPrograms();
   node.evicts = options.maxmemory_policy.evicts;
   node.has_turns = true;
+  node.shares_users = true;
   node.stopwatch = MonotonicUs;
   node.seed = RandomNumber();
   const std::string key = RandomBytes(node.context_key.size());
   std::copy(key.begin(), key.end(), node.context_key.begin());
   node.may_have_lost = may_have_lost;
   return node;
+}
+
+Result<TlsContexts> MakeTlsContexts(const Options& options) {
+  TlsSettings settings = options.tls;
+  for (std::string* const path :
+       {&settings.cert_file, &settings.key_file, &settings.ca_cert_file, &settings.ca_cert_dir}) {
+    *path = ResolvePath(options, *path);
+  }
+  TlsContexts contexts;
+  if (!options.cluster_secrets.empty()) contexts.secrets = ContextForSecrets();
+  Result<void> made;
+  const auto make = [&](auto maker, TlsContext* into) {
+    if (made)
+      made = maker(settings).map([into](TlsContext context) { *into = std::move(context); });
+  };
+  if (options.tls_port != 0) make(ContextForClients, &contexts.clients);
+  if (options.tls_cluster) {
+    make(ContextForPeers, &contexts.peers);
+    make(ContextForServers, &contexts.servers);
+  }
+  return made.map([&contexts] { return contexts; });
 }
 
 void ReconfigureNode(const Options& options, Now now, Node* node) {

@@ -14,4 +14,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
 // Gives a running node the options that CONFIG SET may change.
 void ReconfigureNode(const Options& options, Now now, Node* node);
 
+// Reads the certificates and keys that the options name.
+Result<TlsContexts> MakeTlsContexts(const Options& options);
+
 }  // namespace cartwheel

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "commands/notification.h"
 #include "server/memory/process_memory.h"
+#include "server/options/config_file.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -73,6 +74,12 @@ constexpr Names<EvictionPolicy, 8> kEvictionPolicies = {
      {"allkeys-random", {Evicts::kAll, EvictionOrder::kRandom}},
      {"noeviction", {}}}};
 
+constexpr Names<ClientCertificates, 3> kClientCertificates = {
+    {{"no", ClientCertificates::kNo},
+     {"yes", ClientCertificates::kYes},
+     {"optional", ClientCertificates::kOptional}}};
+constexpr Names<bool, 2> kDefaultChannels = {{{"allchannels", true}, {"resetchannels", false}}};
+
 constexpr Names<DebugCommand, 3> kDebugCommandNames = {
     {{"no", DebugCommand::kNo}, {"yes", DebugCommand::kYes}, {"local", DebugCommand::kLocal}}};
 
@@ -109,19 +116,6 @@ std::string ReadShare(Words words, std::string_view malformed, MemoryShare* shar
   return {};
 }
 
-// Splits `text` at the characters of `separators`, and omits empty pieces.
-std::vector<std::string_view> Split(std::string_view text, std::string_view separators) {
-  std::vector<std::string_view> pieces;
-  while (true) {
-    const size_t begin = text.find_first_not_of(separators);
-    if (begin == std::string_view::npos) return pieces;
-    text.remove_prefix(begin);
-    const size_t end = std::min(text.find_first_of(separators), text.size());
-    pieces.push_back(text.substr(0, end));
-    text.remove_prefix(end);
-  }
-}
-
 }  // namespace
 
 std::string OutOfRange(int64_t least, int64_t most) {
@@ -131,7 +125,7 @@ std::string OutOfRange(int64_t least, int64_t most) {
 std::string ReadBind(Options* options, Words words) {
   std::vector<std::string> addresses;
   for (const std::string& word : words) {
-    for (const std::string_view address : Split(word, " \t")) {
+    for (const std::string_view address : SplitAt(word, " \t")) {
       addresses.emplace_back(address == "*" ? "0.0.0.0" : address);
     }
   }
@@ -147,19 +141,68 @@ std::string PrintBind(const Options& options) {
 
 std::string ReadClusterSecret(Options* options, Words words) {
   constexpr size_t kLeastBytes = 16;
-  if (words.size() == 1 && !words[0].empty() && words[0].size() < kLeastBytes) {
+  constexpr size_t kMostBytes = 4096;
+  if (words.empty()) return std::string(kWrongCount);
+  if (words.size() > 2) return "it takes one secret or two: put a secret with blanks in quotes";
+  if (words.size() == 1 && words[0].empty()) words = {};
+  for (const std::string& secret : words) {
+    if (secret.size() > kMostBytes) return "argument is too long";
+    if (secret.size() >= kLeastBytes) continue;
     return fmt::format(
         "it has {} bytes, and must have {} or more: give all nodes the same longer one, such as "
         "the output of `head -c 32 /dev/urandom | base64`",
-        words[0].size(), kLeastBytes);
+        secret.size(), kLeastBytes);
   }
-  return ReadText<&Options::cluster_secret, 4096, true>(options, words);
+  options->cluster_secrets.assign(words.begin(), words.end());
+  return {};
+}
+std::string PrintClusterSecret(const Options& options) {
+  std::string text;
+  for (const std::string& secret : options.cluster_secrets) {
+    text.append(text.empty() ? "" : " ").append(AsConfigWord(secret));
+  }
+  return text;
+}
+
+std::string ReadAuthClients(Options* options, Words words) {
+  return ReadName(kClientCertificates, words, &options->tls.auth_clients);
+}
+std::string PrintAuthClients(const Options& options) {
+  return PrintName(kClientCertificates, options.tls.auth_clients);
+}
+
+std::string ReadServerCiphers(Options* options, Words words) {
+  return ReadSwitch(words, &options->tls.prefer_server_ciphers);
+}
+std::string PrintServerCiphers(const Options& options) {
+  return options.tls.prefer_server_ciphers ? "yes" : "no";
+}
+
+// Each line adds a user. The start checks the rules. One word may hold the whole line.
+std::string ReadUser(Options* options, Words words) {
+  std::vector<std::string> line(words.begin(), words.end());
+  if (words.size() == 1) {
+    const std::vector<std::string_view> parts = SplitAt(words[0], " \t");
+    line.assign(parts.begin(), parts.end());
+  }
+  if (words.empty()) return std::string(kWrongCount);
+  if (!line.empty()) options->users.push_back(std::move(line));
+  return {};
+}
+// ACL LIST shows the users. CONFIG REWRITE leaves their lines alone.
+std::string PrintUser(const Options& /*options*/) { return {}; }
+
+std::string ReadDefaultChannels(Options* options, Words words) {
+  return ReadName(kDefaultChannels, words, &options->all_channels_by_default);
+}
+std::string PrintDefaultChannels(const Options& options) {
+  return PrintName(kDefaultChannels, options.all_channels_by_default);
 }
 
 std::string ReadSeeds(Options* options, Words words) {
   std::vector<Address> seeds;
   for (const std::string& word : words) {
-    for (const std::string_view text : Split(word, ", \t")) {
+    for (const std::string_view text : SplitAt(word, ", \t")) {
       std::optional<Address> seed = ParseAddress(text);
       if (!seed) return "argument must be host:busport[,host:busport ...]";
       seeds.push_back(std::move(*seed));
@@ -260,7 +303,7 @@ std::string PrintLogLevel(const Options& options) { return PrintName(kLevels, op
 std::string ReadOutputLimits(Options* options, Words words) {
   std::vector<std::string_view> parts;
   for (const std::string& word : words) {
-    for (const std::string_view part : Split(word, " \t")) parts.push_back(part);
+    for (const std::string_view part : SplitAt(word, " \t")) parts.push_back(part);
   }
   if (parts.empty() || parts.size() % 4 != 0) {
     return "Wrong number of arguments in buffer limit configuration.";
@@ -328,7 +371,7 @@ std::string PrintDebugCommand(const Options& options) {
 std::string ReadPercentiles(Options* options, Words words) {
   std::vector<double> percentiles;
   for (const std::string& word : words) {
-    for (const std::string_view part : Split(word, " \t")) {
+    for (const std::string_view part : SplitAt(word, " \t")) {
       double number = 0;
       const char* const end = part.data() + part.size();
       const auto [rest, error] = std::from_chars(part.data(), end, number);

@@ -106,6 +106,18 @@ std::string PrintLazy(const Options& options) {
   return options.lazy_free.*kMember ? "yes" : "no";
 }
 
+// tls-*
+template <auto kMember>
+std::string ReadTlsText(Options* options, Words words) {
+  if (words.size() != 1) return std::string(kWrongCount);
+  options->tls.*kMember = words[0];
+  return {};
+}
+template <auto kMember>
+std::string PrintTlsText(const Options& options) {
+  return options.tls.*kMember;
+}
+
 template <auto kMember>
 std::string PrintShare(const Options& options) {
   const MemoryShare& share = options.*kMember;
@@ -113,6 +125,15 @@ std::string PrintShare(const Options& options) {
 }
 
 std::string ReadClusterSecret(Options* options, Words words);
+std::string PrintClusterSecret(const Options& options);
+std::string ReadAuthClients(Options* options, Words words);
+std::string PrintAuthClients(const Options& options);
+std::string ReadServerCiphers(Options* options, Words words);
+std::string PrintServerCiphers(const Options& options);
+std::string ReadUser(Options* options, Words words);
+std::string PrintUser(const Options& options);
+std::string ReadDefaultChannels(Options* options, Words words);
+std::string PrintDefaultChannels(const Options& options);
 std::string ReadBind(Options* options, Words words);
 std::string PrintBind(const Options& options);
 std::string ReadSeeds(Options* options, Words words);

@@ -3,16 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
-#include <sstream>
 
 #include "base/check.h"
 #include "base/text.h"
 #include "protocol/inline_command.h"
 #include "server/network/hosts.h"
+#include "server/options/config_file.h"
 #include "server/options/option_values.h"
 #include "server/options/secrets.h"
 
@@ -77,21 +74,6 @@ Result<void> SetWords(Options* options, std::string_view name, std::span<const s
   return {};
 }
 
-Result<std::string> ReadFile(const std::string& path) {
-  const auto failure = [&path](int error) {
-    return Error(ErrorCode::kIo,
-                 fmt::format("config file '{}': cannot be read: {}", path, std::strerror(error)));
-  };
-  std::ifstream file(path, std::ios::binary);
-  if (!file) return failure(errno);
-  if (std::filesystem::is_directory(path)) return failure(EISDIR);
-  std::ostringstream text;
-  text << file.rdbuf();
-  // An empty file sets the fail bit of `text`, so check only `file`.
-  if (file.bad()) return failure(errno);
-  return text.str();
-}
-
 // A word with one dash is more likely a wrong flag, unless such a file exists.
 bool NamesFile(std::string_view word) {
   std::error_code error;
@@ -125,6 +107,19 @@ bool Options::Given(std::string_view name) const {
   return std::find(given.begin(), given.end(), name) != given.end();
 }
 
+bool Options::KeepsBusClosed() const {
+  if (ProtectsBus()) return false;
+  return !requirepass.empty() ||
+         (HasUsers() && seeds.empty() && !std::ranges::all_of(bind, IsLoopback));
+}
+
+std::string ResolvePath(const Options& options, const std::string& path) {
+  std::error_code error;
+  if (path.empty() || std::filesystem::exists(path, error)) return path;
+  const std::filesystem::path in_dir = std::filesystem::path(options.dir) / path;
+  return std::filesystem::exists(in_dir, error) ? in_dir.string() : path;
+}
+
 const OptionRow* FindOption(std::string_view name) {
   for (const OptionRow& row : OptionTable()) {
     if (EqualsIgnoreCase(row.name, name)) return &row;
@@ -138,8 +133,13 @@ Result<void> SetOption(Options* options, std::string_view name, std::string_view
 }
 
 std::string TakeValue(Options* options, const OptionRow& row, std::string_view value) {
-  const std::string word(value);
-  std::string obstacle = row.parse(options, std::span(&word, 1));
+  std::string text(value);
+  std::vector<std::string_view> views = {text};
+  if (row.has_words && !text.empty()) {
+    views.clear();
+    if (!SplitInlineCommand(text.data(), text.size(), &views)) return "unbalanced quotes";
+  }
+  std::string obstacle = row.parse(options, std::vector<std::string>(views.begin(), views.end()));
   if (obstacle.empty() && !options->Given(row.name)) options->given.push_back(row.name);
   return obstacle;
 }
@@ -179,8 +179,11 @@ Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
   }
   if (result.help || result.version) return result;
   if (!arguments.empty() && NamesFile(arguments[0])) {
-    const Result<std::string> text = ReadFile(arguments[0]);
-    if (!text) return tl::unexpected(text.error());
+    const Result<std::string> text = ReadTextFile(arguments[0]);
+    if (!text) {
+      return Error(ErrorCode::kIo, fmt::format("config file '{}': cannot be read: {}", arguments[0],
+                                               text.error().message));
+    }
     std::error_code error;
     result.config_file = std::filesystem::absolute(arguments[0], error).string();
     if (error) result.config_file = arguments[0];
@@ -224,13 +227,25 @@ Result<void> CheckOptions(const Options& options) {
     return wrong("lazyfree-lazy-*", "yes",
                  "it concerns the memory engine, and this node's is lmdb");
   }
-  if (options.bus_port == 0 && options.port > 65535 - 10000) {
+  if (options.MainPort() == 0) return wrong("port", 0, "without plain text, tls-port is needed");
+  if (options.bus_port == 0 && options.MainPort() > 65535 - 10000) {
     return wrong("bus-port", "", "port + 10000 is past 65535, so it must be given");
   }
-  if (options.bus_port == options.port) return wrong("bus-port", options.bus_port, "that is port");
+  const int bus_port = options.bus_port != 0 ? options.bus_port : options.MainPort() + 10000;
+  if (bus_port == options.port) return wrong("bus-port", bus_port, "that is port");
+  if (bus_port == options.tls_port) return wrong("bus-port", bus_port, "that is tls-port");
+  if (options.tls_port == options.port) {
+    return wrong("tls-port", options.tls_port, "that is port: `port 0` turns plain text off");
+  }
+  if (options.announce_tls_port != 0 && options.tls_port == 0) {
+    return wrong("announce-tls-port", options.announce_tls_port, "there is no tls-port");
+  }
+  if (!options.users.empty() && !options.aclfile.empty()) {
+    return wrong("aclfile", options.aclfile, "there are `user` lines too: keep users in one place");
+  }
   if (options.KeepsBusClosed()) return CheckSeedsAreOwn(options);
   for (const std::string& host : options.bind) {
-    if (!IsLoopback(host) && options.cluster_secret.empty()) {
+    if (!IsLoopback(host) && !options.ProtectsBus()) {
       return wrong("bind", host, "beyond loopback the bus needs a cluster-secret");
     }
   }
@@ -255,8 +270,12 @@ void CompleteOptions(Options* options) {
   }
   options->r = std::min(options->r, options->n);
   options->w = std::min(options->w, options->n);
-  if (options->bus_port == 0) options->bus_port = static_cast<uint16_t>(options->port + 10000);
-  if (options->announce_port == 0) options->announce_port = options->port;
+  if (options->bus_port == 0)
+    options->bus_port = static_cast<uint16_t>(options->MainPort() + 10000);
+  if (options->announce_tls_port == 0) options->announce_tls_port = options->tls_port;
+  if (options->announce_port == 0) {
+    options->announce_port = options->port != 0 ? options->port : options->announce_tls_port;
+  }
   if (options->announce_bus_port == 0) options->announce_bus_port = options->bus_port;
   // The start chooses in all other cases (server/network/own_host.h).
   const auto& bind = options->bind;

@@ -18,6 +18,7 @@
 #include "cluster/ring/node_options.h"
 #include "cluster/ring/placement.h"
 #include "commands/execution.h"
+#include "server/network/tls_contexts.h"
 #include "storage/lmdb/log/log_syncer.h"
 #include "storage/memory/eviction_policy.h"
 #include "storage/position.h"
@@ -53,12 +54,17 @@ struct MemoryShare {
 inline constexpr uint64_t kEmptyNodeBytes = 4'000'000;
 
 struct Options {
-  uint16_t port = 6379;
+  uint16_t port = 6379;   // 0: no plain text
+  uint16_t tls_port = 0;  // 0: no TLS for clients
   std::vector<std::string> bind = {"127.0.0.1"};
-  uint16_t bus_port = 0;      // 0: port + 10000
+  uint16_t bus_port = 0;      // 0: MainPort() + 10000
   std::string announce_host;  // empty: the first of bind
   uint16_t announce_port = 0;
+  uint16_t announce_tls_port = 0;
   uint16_t announce_bus_port = 0;
+  TlsSettings tls;
+  bool tls_cluster = false;
+  uint64_t tls_changes = 0;  // each CONFIG SET of a tls- option reads the files again
   std::string dir = "./data";
   EngineKind engine = EngineKind::kLmdb;
   MemoryShare maxmemory;  // `bytes` is set even for a percentage
@@ -73,7 +79,7 @@ struct Options {
   bool bootstrap = false;
   NodeId replace = 0;  // 0: nobody
   std::string cluster_name = "cartwheel";
-  std::string cluster_secret;
+  std::vector<std::string> cluster_secrets;  // the node offers the first, and accepts both
   uint8_t n = 3;
   uint8_t r = 2;
   uint8_t w = 2;
@@ -90,6 +96,10 @@ struct Options {
   int64_t gossip_interval_ms = 1000;
   int64_t node_timeout_ms = 3000;
   std::string requirepass;
+  std::vector<std::vector<std::string>> users;  // for each line, the name and its rules
+  std::string aclfile;
+  bool all_channels_by_default = false;
+  uint64_t acllog_max_entries = 128;
   int64_t auth_timeout_s = 60;
   bool protected_mode = true;
   uint32_t maxclients = 10000;
@@ -136,8 +146,12 @@ struct Options {
   bool IsStandalone() const { return mode == RedisMode::kStandalone; }
   // For INFO and HELLO.
   std::string_view ShownMode() const { return IsStandalone() ? "standalone" : "cluster"; }
-  // Without a secret, the bus would give everything away to somebody who lacks the password.
-  bool KeepsBusClosed() const { return !requirepass.empty() && cluster_secret.empty(); }
+  uint16_t MainPort() const { return port != 0 ? port : tls_port; }
+  bool HasUsers() const { return !users.empty() || !aclfile.empty(); }
+  std::string_view UsersOption() const { return aclfile.empty() ? "user" : "aclfile"; }
+  bool ProtectsBus() const { return !cluster_secrets.empty() || tls_cluster; }
+  // An unprotected bus would give everything away to somebody who lacks the password.
+  bool KeepsBusClosed() const;
   ProgramSettings ForPrograms() const {
     return {.max_value_bytes = proto_max_bulk_bytes,
             .max_key_bytes = object_max_bytes,
@@ -183,6 +197,8 @@ struct OptionRow {
   // Parses the value's words. If they are invalid, changes nothing and returns the reason.
   std::string (*parse)(Options* options, std::span<const std::string> words);
   std::string (*print)(const Options& options);
+  // CONFIG SET splits the value as a line of the file is split, and `print` returns such a text.
+  bool has_words = false;
 };
 
 std::span<const OptionRow> OptionTable();
@@ -211,6 +227,10 @@ Status RingNeedsSecret(std::string_view cause);
 Status RingNeedsSecret(size_t members);
 // Fills in the defaults that depend on other options (bus-port, announce-...).
 void CompleteOptions(Options* options);
+
+// A relative path counts from the working directory. If no such file is there, it counts from
+// `dir`, as in Redis.
+std::string ResolvePath(const Options& options, const std::string& path);
 
 std::string HelpText();
 

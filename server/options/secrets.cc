@@ -26,7 +26,9 @@ void HideMigrateSecrets(std::span<std::string> words) {
 
 bool IsSecretOption(std::string_view name) {
   const std::string lower = LowerCase(name);
-  return std::any_of(std::begin(kSecretParts), std::end(kSecretParts),
+  // A `user` line has passwords among its rules.
+  return lower == "user" ||
+         std::any_of(std::begin(kSecretParts), std::end(kSecretParts),
                      [&](std::string_view part) { return lower.find(part) != std::string::npos; });
 }
 
@@ -35,15 +37,17 @@ bool IsHiddenOption(std::string_view name) {
 }
 
 std::string ShownValue(std::string_view name, std::span<const std::string> words) {
-  // A `user` line of redis.conf has passwords among its rules.
-  if (!words.empty() && (IsSecretOption(name) || EqualsIgnoreCase(name, "user")))
-    return std::string(kRedacted);
+  // A misspelt `user` line still has its passwords.
+  const bool has_password =
+      std::ranges::any_of(words, [](const auto& word) { return word.find('>') != word.npos; });
+  if (has_password || (!words.empty() && IsSecretOption(name))) return std::string(kRedacted);
   return fmt::format("{}", fmt::join(words, " "));
 }
 
 void HideSecrets(const CommandRow& command, std::span<std::string> words) {
   if (command.name == "auth") return Hide(words, 1);
   if (command.name == "acl|setuser") return Hide(words, 2);
+  if (command.name == "acl|dryrun") return Hide(words, 4);  // of any command, also AUTH
   if (command.name == "hello") {
     const auto auth = std::find_if(words.begin(), words.end(), [](std::string_view word) {
       return EqualsIgnoreCase(word, "AUTH");

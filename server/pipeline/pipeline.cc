@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "commands/execution.h"
 #include "protocol/skim.h"
+#include "server/execution/acl_denials.h"
 #include "server/execution/programs.h"
 #include "server/pipeline/monitor_line.h"
 #include "server/pipeline/refusals.h"
@@ -21,10 +22,10 @@ namespace {
 
 constexpr size_t kKeptInputBytes = 2 * InputBuffer::kMaxReadBytes;
 
-ParserLimits LimitsOf(const Options& options) {
+ParserLimits LimitsOf(const Server& server) {
   ParserLimits limits;
-  limits.max_bulk_bytes = options.proto_max_bulk_bytes;
-  limits.authenticated = options.requirepass.empty();
+  limits.max_bulk_bytes = server.options.proto_max_bulk_bytes;
+  limits.authenticated = !server.users.AskForPassword();
   return limits;
 }
 
@@ -33,9 +34,9 @@ ParserLimits LimitsOf(const Options& options) {
 Pipeline::Pipeline(Server* server, std::function<void()> wake)
     : server_(server),
       wake_(std::move(wake)),
-      parser_(LimitsOf(server->options)),
+      parser_(LimitsOf(*server)),
       calls_(server, &output_) {
-  session_.authenticated = server->options.requirepass.empty();
+  server->users.LogOut(&session_);
   session_.pipeline = this;
 }
 
@@ -136,10 +137,13 @@ void Pipeline::Dispatch() {
   if (command == nullptr || command->handler == nullptr || !ArityFits(*command, words_.size())) {
     return Refuse(words_);
   }
-  // EXEC's commands were checked when they were queued.
-  const std::string line =
-      Replaying() ? std::string() : WhyRefused(*server_, session_, *command, words_);
-  if (!line.empty()) return Reject(*command, line);
+  // EXEC has checked its commands.
+  if (!Replaying()) {
+    const bool is_free = server_->users.are_settled() && session_.user->has_all_rights();
+    if (!is_free && !PassesUser(*command)) return;
+    const std::string line = WhyRefused(*server_, session_, *command, words_);
+    if (!line.empty()) return Reject(*command, line);
+  }
   if (session_.transaction.open && (command->flags & kEndsMulti) == 0) return Queue(*command);
   paused_ = IsPaused(*command);
   if (paused_) Hold();
@@ -160,6 +164,19 @@ void Pipeline::Dispatch() {
     return Execute(*command, verdict == KeyOrder::Verdict::kBeginsAtHome);
   ++server_->counters.busy_refusals;
   Reject(*command, "BUSY this node is overloaded, try again later");
+}
+
+// If the user's rights do not let the command go on, refuses it or leaves it for later.
+bool Pipeline::PassesUser(const Command& command) {
+  const Users& users = server_->users;
+  blocked_ = !users.are_settled() && users.HoldUp(command);
+  if (blocked_) return false;
+  if (server_->NeedsAuth(session_)) return true;  // WhyRefused has the error
+  const std::string line = !users.are_settled() && users.Refuse(command)
+                               ? std::string(kUsersUnknown)
+                               : DenyCommand(server_, session_, command, words_);
+  if (!line.empty()) Reject(command, line);
+  return line.empty();
 }
 
 // Commands on data wait while the core is at its limit of operations. Other commands always run.

@@ -154,6 +154,7 @@ class Pipeline {
   void Dispatch();
   void Refuse(std::span<const std::string_view> words);
   void Reject(const Command& command, std::string_view line);
+  bool PassesUser(const Command& command);
   bool IsPaused(const Command& command);
   bool HasRoom(const Command& command);
   void Queue(const Command& command);

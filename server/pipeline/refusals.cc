@@ -39,7 +39,7 @@ std::string MovedText(const Server& server, const Session& session, const Comman
   if (holds && session.readonly && (command.flags & kReadonly) != 0) return {};
   const Member* const member = node.state().Find(*first);
   if (member == nullptr) return {};
-  return fmt::format("MOVED {} {}:{}", slot, member->host, member->port);
+  return fmt::format("MOVED {} {}:{}", slot, member->host, server.PortFor(session, *member));
 }
 
 // For CLIENT PAUSE. A script may say that it only reads.

@@ -33,8 +33,9 @@ Result<DataDirectory> DataDirectory::Prepare(const Options& options) {
   Result<DataDirectory> directory = Open(options.dir);
   if (!directory) return directory;
   const std::string store = options.engine == EngineKind::kLmdb ? options.dir + "/store" : "";
-  auto conversion = legacy::Conversion::Plan(
-      {store, options.cluster_secret, options.recover, LogText}, directory->control());
+  const std::string secret = options.cluster_secrets.empty() ? "" : options.cluster_secrets.front();
+  auto conversion =
+      legacy::Conversion::Plan({store, secret, options.recover, LogText}, directory->control());
   if (!conversion) return tl::unexpected(std::move(conversion.error()));
   // After the conversion, the first release could no longer serve the directory.
   if (options.KeepsBusClosed() && conversion->members() > 1) {

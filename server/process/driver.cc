@@ -73,6 +73,7 @@ void Driver::EndTurn() {
   if (const auto flags = std::exchange(effects_.event_flags, std::nullopt)) {
     server_.options.notifications = *flags;
   }
+  if (Result<void> fits = server_.users.Follow(); !fits) effects_.stop = fits.error().message;
   clients_->BeginTurn();
   std::optional<bool> has_room;
   bool is_first = true;
@@ -181,6 +182,10 @@ void Driver::OnSignal(int number) {
   if (number != SIGHUP) return BeginStop(0, number == SIGTERM ? "SIGTERM" : "SIGINT");
   const Result<void> opened = OpenLog(server_.options.logfile, server_.options.loglevel);
   LogEvent(LogLevel::kNotice, "SIGHUP: {}", opened ? "log reopened" : opened.error().message);
+  if (server_.options.tls_port == 0 && !server_.options.tls_cluster) return;
+  const Result<void> read = ReadCertificates();
+  if (read) return LogText(LogLevel::kNotice, "SIGHUP: certificates read again");
+  LogEvent(LogLevel::kWarning, "SIGHUP: the old certificates stay: {}", read.error().message);
 }
 
 void Driver::BeginStop(int exit_status, std::string_view why) {

@@ -57,6 +57,7 @@ class Driver {
   };
 
   // --- start (driver_start.cc) ---
+  Result<void> ReadCertificates();
   Result<void> Bind();
   Result<void> ChooseHost();
   Result<void> StartNode();

@@ -13,6 +13,7 @@
 #include "server/execution/command_table.h"
 #include "server/memory/process_memory.h"
 #include "server/network/own_host.h"
+#include "server/options/acl_file.h"
 #include "server/options/node_setup.h"
 #include "server/process/driver.h"
 #include "server/process/file_limit.h"
@@ -55,8 +56,21 @@ Result<std::unique_ptr<Driver>> Driver::Open(CommandLine command_line) {
   return driver;
 }
 
+Result<void> Driver::ReadCertificates() {
+  return MakeTlsContexts(server_.options).map([this](TlsContexts made) {
+    server_.tls = std::move(made);
+  });
+}
+
 Result<void> Driver::Bind() {
   Options& options = server_.options;
+  if (Result<void> read = ReadCertificates(); !read) return read;
+  Result<UserRules> users = ReadUsers(options);
+  if (!users) {
+    return Error(users.error().code,
+                 fmt::format("option '{}': {}", options.UsersOption(), users.error().message));
+  }
+  server_.users.Start(*std::move(users));
   if (Result<void> bound = ports_.Bind(options); !bound) return bound;
   Result<void> log = OpenLog(options.logfile, options.loglevel);
   if (!log) return log;
@@ -119,6 +133,9 @@ Result<void> Driver::StartNode() {
     if (Result<void> alone = CheckAlone(); !alone) return alone;
   }
   if (Result<void> fits = CheckMode(); !fits) return fits;
+  if (server_.options.HasUsers() && node_->ready() && node_->state().level == 0) {
+    return tl::unexpected(UsersNeedLevel(server_.options));
+  }
   server_.startup_bytes = MeasureMemory(memory_engine_ != nullptr).allocated;
   if (memory_engine_ != nullptr) memory_bound_.emplace(memory_engine_).Configure(server_.options);
   const auto read_clock = [this] {
@@ -138,6 +155,7 @@ Hello Driver::MakeHello() const {
   hello.started_at_ms = server_.started.wall_ms;
   hello.up_ms = (server_.now.mono_us - server_.started.mono_us) / 1000;
   hello.level = node_->LevelOfPeers();
+  hello.tls_port = server_.options.announce_tls_port;
   hello.cluster_name = server_.options.cluster_name;
   hello.address = {server_.options.announce_host, server_.options.announce_bus_port};
   return hello;
@@ -173,7 +191,7 @@ void Driver::ConnectServer() {
     waiting_syncs_.push_back({id, applied});
   };
   server_.converse = [this](uint64_t id, std::shared_ptr<Conversation> conversation) {
-    conversations_.Begin(std::move(conversation), [this, id] {
+    conversations_.Begin(std::move(conversation), server_.tls.servers, [this, id] {
       effects_.answers.push_back({id, 0, Done{}});
     });
   };
@@ -247,8 +265,9 @@ void Driver::StartHandles() {
   uv_timer_start(&chores_timer_, run_chores, Chores::kIntervalMs, Chores::kIntervalMs);
   signals_.Start(&loop_, [this](int number) { OnSignal(number); });
   const Options& options = server_.options;
-  LogEvent(LogLevel::kNotice, "Cartwheel {}, node {}, port {}, bus {}, data in {}", Version(),
+  LogEvent(LogLevel::kNotice, "Cartwheel {}, node {}, port {}{}, bus {}, data in {}", Version(),
            FormatNodeId(directory_->id()), options.port,
+           options.tls_port != 0 ? fmt::format(", TLS port {}", options.tls_port) : "",
            options.KeepsBusClosed() ? "closed" : std::to_string(options.bus_port), options.dir);
   if (geteuid() == 0) {
     LogEvent(LogLevel::kWarning,
@@ -280,8 +299,9 @@ void Driver::CloseBus() {
   ports_.CloseBus();
   bus_->CloseAll();
   LogEvent(LogLevel::kNotice,
-           "the bus is closed, because this node has requirepass and no cluster-secret: to let "
-           "other nodes join, start it with a cluster-secret");
+           "the bus is closed, because this node has {} and no cluster-secret: to let "
+           "other nodes join, start it with a cluster-secret",
+           server_.options.requirepass.empty() ? "users" : "requirepass");
 }
 
 Result<void> Driver::OpenOrCloseBus(const Options& changed) {
@@ -304,10 +324,26 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
                              "clients, try with {}",
                              served));
   }
+  const Options& old = server_.options;
+  const bool changes_protection = changed.ProtectsBus() != old.ProtectsBus();
+  if (changes_protection && node_->state().members.size() > 1) {
+    *name = "cluster-secret";
+    return Error(
+        ErrorCode::kInvalid,
+        "a ring gets its first secret, or drops its last, only while all nodes are stopped");
+  }
+  Result<TlsContexts> tls = server_.tls;
+  if (changed.tls_changes != old.tls_changes) tls = MakeTlsContexts(changed);
+  if (!tls) {
+    return Error(tls.error().code, "Unable to update TLS configuration: " + tls.error().message);
+  }
+  if (tls->secrets == nullptr && !changed.cluster_secrets.empty())
+    tls->secrets = ContextForSecrets();
   if (Result<void> done = OpenOrCloseBus(changed); !done) {
     *name = "requirepass";
     return done;
   }
+  server_.tls = *std::move(tls);
   if (memory_bound_) memory_bound_->Configure(changed);
   BoundCaches(engine_.get(), changed);
   if (changed.maxmemory.bytes != server_.options.maxmemory.bytes) LogMaxMemory(changed);

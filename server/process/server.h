@@ -19,8 +19,10 @@
 #include "commands/workspace.h"
 #include "server/connections/password_guard.h"
 #include "server/connections/pubsub.h"
+#include "server/execution/acl_log.h"
 #include "server/execution/call_pool.h"
 #include "server/execution/session.h"
+#include "server/execution/users.h"
 #include "server/memory/process_memory.h"
 #include "server/options/options.h"
 #include "server/process/timers.h"
@@ -115,6 +117,10 @@ struct Server {
   Random random{0};  // for random choices (RANDOMKEY)
   CallPool calls;
   PasswordGuard passwords;
+  Users users{this};
+  AclLog acl_log;
+  TlsContexts tls;
+  std::map<NodeId, uint16_t> tls_ports;   // as the peers have announced them on the bus
   std::map<uint64_t, Session*> sessions;  // by id
   Timers timers;
   PubSub pubsub{&now, &timers};
@@ -128,7 +134,16 @@ struct Server {
   // As in Redis, removing the password admits everybody. A new password does not affect clients
   // that are authenticated already.
   bool NeedsAuth(const Session& session) const {
-    return !session.authenticated && !options.requirepass.empty();
+    return !session.authenticated && users.AskForPassword();
+  }
+  // A peer that has not spoken yet most likely has the same port as this node.
+  uint16_t TlsPortOf(NodeId member) const {
+    const auto found = tls_ports.find(member);
+    return found != tls_ports.end() ? found->second : options.announce_tls_port;
+  }
+  // The port at which this client reaches the member.
+  uint16_t PortFor(const Session& session, const Member& member) const {
+    return session.tls ? TlsPortOf(member.id) : member.port;
   }
 
   static uint64_t EverAllocatedBytes() { return EverAllocatedByLoop(); }

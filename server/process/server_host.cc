@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "commands/scripting/script_engine.h"
+#include "server/execution/acl_denials.h"
 #include "server/execution/command.h"
 #include "server/process/clocks.h"
 #include "server/statistics/info.h"
@@ -36,6 +37,14 @@ class ServerHost final : public ScriptHost {
 
   bool StaysTogether(uint32_t db) override {
     return server_->node->state().settings.keys.SlotOfAll(db).has_value();
+  }
+
+  std::optional<ScriptDenial> Deny(std::string_view rights,
+                                   std::span<const std::string_view> words) override {
+    const Command* const command = FindCommand(words);
+    CHECK(command != nullptr);
+    const std::optional<Denial> denial = server_->users.WithRights(rights).Check(*command, words);
+    return denial ? std::optional(DenialInScript(*denial)) : std::nullopt;
   }
 
   bool Run(std::span<const std::string_view> words, uint32_t db, ReplyWriter reply) override {

@@ -71,7 +71,7 @@ void ServerSection(const Server& server, std::string* out) {
   Field(out, "process_id", getpid());
   Field(out, "process_supervised", "no");
   Field(out, "run_id", server.run_id);
-  Field(out, "tcp_port", server.options.port);
+  Field(out, "tcp_port", server.options.MainPort());
   Field(out, "server_time_usec", server.now.wall_ms * 1000);
   Field(out, "uptime_in_seconds", uptime);
   Field(out, "uptime_in_days", uptime / 86400);

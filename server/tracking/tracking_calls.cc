@@ -83,7 +83,8 @@ void Tracking::NoteAnswer(const Call& call, const Answer& answer, TrackedCall* t
   if (outcome.hits > 0 || outcome.misses > 0) tracked->has_read = true;
   for (const KeyspaceEvent& event : outcome.events) {
     const auto found = tracked->written.find(event.key.bytes);
-    if (found != tracked->written.end() && event.event_class != kNotifyMiss) found->second = true;
+    const bool is_write = (event.event_class & (kNotifyMiss | kNotifyDenial)) == 0;
+    if (found != tracked->written.end() && is_write) found->second = true;
   }
 }
 

@@ -27,6 +27,7 @@ NodeOptions OptionsOfOne() {
   options.programs.max_value_bytes = OneNode::kMaxBulkBytes;
   options.object_max_bytes = 4 * OneNode::kMaxBulkBytes;
   options.seed = 1;
+  options.shares_users = true;
   return options;
 }
 
@@ -36,7 +37,7 @@ OneNode::OneNode(uint64_t engine_max_bytes) : engine_(MemoryOptions{engine_max_b
   server_.options.engine = EngineKind::kMemory;
   server_.options.proto_max_bulk_bytes = kMaxBulkBytes;
   server_.options.announce_host = "127.0.0.1";
-  server_.options.cluster_secret = "for CONFIG SET requirepass";
+  server_.options.cluster_secrets = {"for CONFIG SET requirepass"};
   server_.now = server_.started = kStart;
   server_.run_id = std::string(40, 'a');
   Result<std::unique_ptr<Node>> node =

@@ -101,6 +101,8 @@ class Forger {
   void Fill(Publish* m);
   void Fill(AudienceUpdate* m);
   void Fill(AudienceHeard* m);
+  void Fill(UsersPush* m);
+  void Fill(UsersHeard* m);
   void Fill(ExpiredNotice* m);
   void Fill(PartsRequest* m);
   void Fill(PartsResponse* m);

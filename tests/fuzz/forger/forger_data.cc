@@ -220,6 +220,15 @@ void Forger::Fill(AudienceUpdate* m) {
   m->counts.push_back({Small(Subscription::kShard), std::string(Bytes()), Epoch()});
 }
 void Forger::Fill(AudienceHeard* m) { *m = {Request(), Flag()}; }
+void Forger::Fill(UsersPush* m) {
+  *m = {Epoch(), Flag()};
+  m->table[std::string(Bytes())] = {Epoch(), Epoch(), Epoch(), std::string(Bytes())};
+}
+void Forger::Fill(UsersHeard* m) {
+  UsersPush push;
+  Fill(&push);
+  *m = {push.knows, Number(), push.table};
+}
 void Forger::Fill(ExpiredNotice* m) {
   *m = {Epoch(), Db(), static_cast<int64_t>(Epoch()), Flag(), Bytes()};
 }

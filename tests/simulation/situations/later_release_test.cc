@@ -11,7 +11,7 @@ namespace cartwheel::sim {
 namespace {
 
 TEST(LaterRelease, HearsThatItsRequestIsUnsupported) {
-  for (const char type : {'\x31', '\x7e'}) {  // a control message, and a data message
+  for (const char type : {'\x31', '\x7f'}) {  // a control message, and a data message
     SmallWorld ring(3);
     const std::string head = {type, '\x07'};
     bool sent = false;

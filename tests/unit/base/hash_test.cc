@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/text.h"
+
 namespace cartwheel {
 namespace {
 
@@ -61,6 +63,11 @@ TEST(Hash, Xxh3IsTheSameOnEveryMachineAndRelease) {
   EXPECT_EQ(HashWide("", 0).high, 0x99aa06d3014798d8u);
   EXPECT_EQ(HashWide("", 0).low, 0x6001c324468d497fu);
   EXPECT_EQ(HashWide("cartwheel", 1).high, 7184896565521281543u);
+}
+
+TEST(Hash, HkdfMatchesTheThirdCaseOfRfc5869) {
+  EXPECT_EQ(Hex(HkdfSha256(std::string(22, '\x0b'), "")),
+            "8da4e775a563c18f715f802a063c5a31b8a11f5c5ee1879ec3454e5f3c738d2d");
 }
 
 TEST(Hash, SeedsMatter) {

@@ -296,6 +296,10 @@ void CheckLevel1(Frames* frames) {
       .question = "question"});
   frames->Check("PartsResponse", PartsResponse{.request = kRequest, .stamp = kStamp,
       .answer = "answer"});
+  const UserTable users = {{"app", {.life = 2, .time = 300, .follows = 200, .rules = "on\n+get"}},
+                           {"gone", {.life = 1, .time = 400, .follows = 1, .rules = ""}}};
+  frames->Check("UsersPush", UsersPush{.epoch = kEpoch, .knows = true, .table = users});
+  frames->Check("UsersHeard", UsersHeard{.knows = true, .hash = kHash, .table = users});
 }
 // clang-format on
 
@@ -429,6 +433,13 @@ TEST(FormatOfHandshake, AtLevel1StaysAsFrozen) {
   CheckHandshake(&samples, "before_the_rise", acceptor, dialler, kClusterSecret);
   acceptor.level = dialler.level = 1;
   CheckHandshake(&samples, "after_the_rise", acceptor, dialler, kClusterSecret);
+  acceptor.tls_port = dialler.tls_port = 6380;
+  CheckHandshake(&samples, "with_tls_port", acceptor, dialler, kClusterSecret);
+  const Challenge offer{kBusOfLevel1, kNodeA, std::string(kNonceBytes, 'a'), {.by_secret = true}};
+  samples.Check("offer_of_tls", Encode(offer), [](const std::string& frame) {
+    const Result<Challenge> read = DecodeChallenge(FrameReader(frame).fields());
+    return read && read->offers.by_secret && !read->offers.by_certificate;
+  });
 }
 
 }  // namespace

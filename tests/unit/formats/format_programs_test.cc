@@ -89,6 +89,18 @@ TEST(FormatOfCalls, StaysAsFrozen) {
   check("batch", batch.TakeCall());
 }
 
+TEST(FormatOfCalls, ACallMayCarryRightsFromLevel1On) {
+  ProgramCall call;
+  call.commands.push_back({0, FindProgram("eval"), {"eval", "return 1", "0"}});
+  call.rights = "~a*\n+eval";
+  std::string written;
+  EncodeCall(call, &written);
+  Samples(1, "calls_with_rights").Check("eval", WithNoTouch(written), [&](const auto& bytes) {
+    ProgramCall decoded;
+    return DecodeCall(bytes, &decoded) && decoded.no_touch && decoded.rights == call.rights;
+  });
+}
+
 TEST(FormatOfCalls, ACallMaySayNoTouchFromLevel1On) {
   const CommandWords words = {"get", "k"};
   ProgramCall call;

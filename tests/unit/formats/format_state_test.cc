@@ -105,6 +105,9 @@ TEST(FormatOfControlImages, AtLevel1StaysAsFrozen) {
              before);
   CheckImage(&samples, "member_behind",
              ImageOf({.level = 1, .may_have_lost = true, .state = BytesOf(after)}), kNodeA, after);
+  std::string with_users = ImageOf({.level = 1, .state = BytesOf(after)});
+  PutBytes(&with_users, std::string("\0\3app\2\7\1\2on", 11));
+  CheckImage(&samples, "with_users", with_users, kNodeA, after);
 }
 
 }  // namespace

@@ -45,8 +45,8 @@ Hello SomeHello() {
 
 // One node of a handshake.
 struct Side {
-  Side(HelloRole role, NodeId node, std::string its_secret)
-      : handshake(role, Nonce(role == HelloRole::kDialler ? 'd' : 'a')),
+  Side(HelloRole role, NodeId node, std::string its_secret, TlsOffers offers = {})
+      : handshake(role, Nonce(role == HelloRole::kDialler ? 'd' : 'a'), offers),
         secret(std::move(its_secret)) {
     self = SomeHello();
     self.node = node;
@@ -80,6 +80,38 @@ void Converse(
     Side* dialler, Side* acceptor, const Change& change = [](const auto& f) { return f; }) {
   const std::string hello = dialler->Take(change(acceptor->handshake.Open(acceptor->self)));
   dialler->Take(change(acceptor->Take(change(hello))));
+}
+
+TEST(HelloTest, TheDiallerPrefersCertificatesAndThenNeedsNoSecret) {
+  Side dialler(HelloRole::kDialler, 1, "one", {true, true});
+  Side acceptor(HelloRole::kAcceptor, 2, "another", {true, true});
+  acceptor.handshake.set_taken({.by_certificate = true});
+  Converse(&dialler, &acceptor);
+  EXPECT_TRUE(dialler.handshake.taken().by_certificate && !dialler.handshake.taken().by_secret);
+  EXPECT_EQ(dialler.end, "sure");
+  EXPECT_EQ(acceptor.end, "sure");
+}
+
+TEST(HelloTest, ARelayCannotTakeTheOfferOfTlsAway) {
+  for (const uint64_t version : {kOldestBusVersion, kBusVersion}) {
+    Side dialler(HelloRole::kDialler, 1, "secret", {.by_secret = true});
+    Side acceptor(HelloRole::kAcceptor, 2, "secret", {.by_secret = true});
+    dialler.Take(acceptor.Take(dialler.Take(Encode(Challenge{version, 2, Nonce('a')}))));
+    EXPECT_EQ(dialler.end, kOtherSecret);
+    EXPECT_EQ(acceptor.end, kOtherSecret);
+  }
+}
+
+TEST(HelloTest, OnlyASecretLetsANodeOfLevel0InWithoutTls) {
+  for (const bool has_secret : {true, false}) {
+    const std::string secret = has_secret ? "secret" : "";
+    Side old = Dialler(secret);
+    old.self.bus_version = kOldestBusVersion;
+    Side acceptor(HelloRole::kAcceptor, 2, secret, {has_secret, true});
+    acceptor.Take(old.Take(Encode(Challenge{.node = 2, .nonce = Nonce('a')})));
+    EXPECT_EQ(acceptor.end,
+              has_secret ? "sure" : "it has no tls-cluster, and shares no cluster-secret");
+  }
 }
 
 TEST(HelloTest, ComesOutAsItWentIn) {

@@ -104,6 +104,8 @@ std::vector<DataMessage> Samples() {
       ExpiredNotice{74, 3, 75, true, "key"},
       PartsRequest{76, 77, 78, "question"},
       PartsResponse{79, {80, 81}, "answer"},
+      UsersPush{82, true, {{"name", {2, 84, 83, "on"}}}},
+      UsersHeard{true, 85, {{"gone", {1, 87, 86, ""}}}},
       InquiryRequest{54, "names"},
       InquiryResponse{55, 56, "denied", "receipts"},
       DutyNotice{42, true, {43, 44}},

@@ -85,7 +85,7 @@ TEST(OptionsTest, ARowReadsBackItsOwnText) {
 
 TEST(OptionsTest, AnUnreadableValueIsNamedAndChangesNothing) {
   const std::pair<const char*, const char*> values[] = {
-      {"port", "0"},
+      {"port", "-1"},
       {"port", "65536"},
       {"port", "80x"},
       {"port", ""},
@@ -172,7 +172,7 @@ TEST(OptionsTest, NoErrorRepeatsAPassword) {
        {"requirepass hunter2 x", "requirepass \"hunter2", "requirepass=hunter2",
         "requirepass\"hunter2", "requirepass: hunter2", "reqirepass hunter2", "requirepas hunter2",
         "cluster-secret hunter2 x", "cluster-secet hunter2", "masterauth hunter2",
-        "tls-key-file-pass hunter2"}) {
+        "tls-key-file-pass hunter2 x", "usr app on >hunter2"}) {
     const Result<void> parsed = ParseConfig(line, "a.conf", &options);
     ASSERT_FALSE(parsed) << line;
     EXPECT_EQ(parsed.error().message.find("hunter2"), std::string::npos) << parsed.error().message;
@@ -219,8 +219,8 @@ TEST(OptionsTest, TheCommandLineNamesWhatIsWrong) {
   EXPECT_EQ(ErrorOf({"/nowhere/x.conf"}),
             "config file '/nowhere/x.conf': cannot be read: No such file or directory");
   EXPECT_EQ(ErrorOf({"/tmp"}), "config file '/tmp': cannot be read: Is a directory");
-  EXPECT_EQ(ErrorOf({"--user", "default", "on", ">hunter2"}),
-            "unknown option 'user' (value '(redacted)')");
+  EXPECT_EQ(ErrorOf({"--users", "default", "on", ">hunter2"}),
+            "unknown option 'users' (value '(redacted)')");
 }
 
 TEST(OptionsTest, OptionsThatContradictEachOtherAreRefused) {

@@ -41,11 +41,11 @@ TEST(SecretsTest, PasswordsAreHiddenWhereAWordIsMissing) {
 
 TEST(SecretsTest, OnlyRequirepassIsShownByConfigGet) {
   for (const OptionRow& row : OptionTable()) {
-    const bool secret = row.name == "requirepass" || row.name == "cluster-secret";
-    EXPECT_EQ(IsSecretOption(row.name), secret) << row.name;
-    EXPECT_EQ(IsHiddenOption(row.name), row.name == "cluster-secret") << row.name;
+    const bool hidden =
+        row.name == "cluster-secret" || row.name == "tls-key-file-pass" || row.name == "user";
+    EXPECT_EQ(IsSecretOption(row.name), hidden || row.name == "requirepass") << row.name;
+    EXPECT_EQ(IsHiddenOption(row.name), hidden) << row.name;
   }
-  EXPECT_TRUE(IsHiddenOption("tls-key-file-pass"));
   EXPECT_TRUE(IsSecretOption("RequirePas"));
   EXPECT_FALSE(IsSecretOption("tls-auth-clients"));
 }

@@ -1,0 +1,194 @@
+#include "cluster/context/ring_users.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "base/hash.h"
+#include "cluster/context/node_context.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr int64_t kMostCompareUs = 2'000'000;
+// After the first answer, the other peers get this long.
+constexpr int64_t kOtherAnswersUs = 200'000;
+// While clients wait, a lost push is repeated this soon.
+constexpr int64_t kEagerPushUs = 250'000;
+constexpr uint64_t kSeedTime = 1;
+
+uint64_t HashOfUsers(const UserTable& table) {
+  return table.empty() ? 0 : Hash64(EncodeUsers(table));
+}
+
+// All nodes forget the same ones, so their tables become equal.
+void ForgetOldDeletions(UserTable* table) {
+  std::vector<std::pair<uint64_t, std::string_view>> deleted;
+  for (const auto& [name, entry] : *table) {
+    if (entry.is_deleted()) deleted.emplace_back(entry.time, name);
+  }
+  if (deleted.size() <= RingUsers::kMostDeletions) return;
+  std::ranges::sort(deleted);
+  deleted.resize(deleted.size() - RingUsers::kMostDeletions);
+  for (const auto& [time, name] : deleted) table->erase(table->find(name));
+}
+
+}  // namespace
+
+void RingUsers::Change(std::string_view name, std::optional<std::string> rules, int64_t wall_ms) {
+  CHECK(state_ == State::kKnown && context_->state->level >= 1);
+  UserEntry& entry = table_[std::string(name)];
+  if (entry.is_deleted() == rules.has_value()) ++entry.life;
+  entry.follows = entry.time;
+  entry.time = std::max(entry.time + 1, context_->clock.Tick(wall_ms));
+  entry.rules = std::move(rules).value_or("");
+  NoteChange();
+}
+
+void RingUsers::Seed(std::string_view name, std::string rules) {
+  CHECK(state_ == State::kKnown && context_->state->level >= 1);
+  table_.emplace(name, UserEntry{.time = kSeedTime, .rules = std::move(rules)});
+  NoteChange();
+}
+
+void RingUsers::NoteChange() {
+  ForgetOldDeletions(&table_);
+  hash_ = HashOfUsers(table_);
+  ++version_;
+  dirty_ = true;
+  next_us_ = 0;
+}
+
+void RingUsers::SetState(State state) {
+  if (std::exchange(state_, state) != state) ++version_;
+}
+
+std::string RingUsers::Durable() const {
+  if (table_.empty() && !is_new_) return {};
+  return (is_new_ ? '\1' : '\0') + EncodeUsers(table_);
+}
+
+bool RingUsers::Restore(std::string_view image) {
+  if (image.empty()) return true;
+  is_new_ = image.front() != 0;
+  const bool is_sound = DecodeUsers(image.substr(1), &table_);
+  hash_ = HashOfUsers(table_);
+  return is_sound;
+}
+
+void RingUsers::OnState(const NodeStep& step, bool has_joined, uint32_t level) {
+  if (!context_->options.shares_users) return;
+  if (has_joined || state_ == State::kNoRing) {
+    is_new_ = is_new_ || has_joined;
+    peers_.clear();
+    compare_until_us_ = step.now.mono_us + kMostCompareUs;
+    SetState(State::kComparing);
+  }
+  if (level == 0 && !table_.empty()) {
+    step.effects->log.push_back(
+        {LogLevel::kWarning, "this node's users are gone: its new ring is at level 0"});
+    table_.clear();
+    NoteChange();
+  }
+  if (level == 0 || context_->state->members.size() == 1) {
+    is_new_ = false;
+    SetState(State::kKnown);
+  }
+  dirty_ = dirty_ || has_joined;
+  next_us_ = 0;
+}
+
+void RingUsers::Await(const NodeStep& step, uint64_t client) {
+  waiters_.push_back({client, step.now.mono_us + 2 * context_->timeouts.ReplicaUs()});
+  GoOn(step);
+}
+
+// The users of a node's own past count only in a ring that has none.
+void RingUsers::Merge(const NodeStep& step, const UserTable& other) {
+  bool has_changed = std::exchange(is_new_, false);
+  if (has_changed && !other.empty()) table_.clear();
+  for (const auto& [name, entry] : other) {
+    const auto [own, is_added] = table_.try_emplace(name, entry);
+    if (!is_added && own->second >= entry) continue;
+    if (!is_added && entry.follows < own->second.time && own->second.time != kSeedTime) {
+      step.effects->log.push_back(
+          {LogLevel::kWarning,
+           fmt::format("user '{}' was changed on two nodes at once: {} holds, and the other "
+                       "change is undone",
+                       name, entry.is_deleted() ? "its deletion" : "the later change")});
+    }
+    own->second = entry;
+    has_changed = true;
+  }
+  if (has_changed) NoteChange();
+}
+
+void RingUsers::OnPush(const NodeStep& step, NodeId from, const UsersPush& push) {
+  if (state_ == State::kNoRing || context_->state->level == 0) return;
+  if (push.knows) Merge(step, push.table);
+  const bool has_more = !is_new_ && hash_ != HashOfUsers(push.table);
+  step.Respond(from, UsersHeard{!is_new_, hash_, has_more ? table_ : UserTable()});
+  // The peer is there now, so an unanswered push need not wait for its time.
+  if (Peer& peer = peers_[from]; !peer.has_answered) peer.again_us = next_us_ = 0;
+}
+
+void RingUsers::OnHeard(const NodeStep& step, NodeId from, const UsersHeard& heard) {
+  if (state_ == State::kNoRing || context_->state->level == 0) return;
+  Peer& peer = peers_[from];
+  peer.has_answered = true;
+  if (heard.knows) {
+    Merge(step, heard.table);
+    peer.hash = heard.hash;
+    compare_until_us_ = std::min(compare_until_us_, step.now.mono_us + kOtherAnswersUs);
+  }
+  GoOn(step);
+}
+
+bool RingUsers::PushTo(const NodeStep& step, NodeId to, Peer* peer) {
+  if (peer->hash == hash_ && !is_new_) return true;
+  const int64_t now_us = step.now.mono_us;
+  if (context_->liveness.IsAlive(to) || state_ == State::kComparing) {
+    if (peer->pushed_hash != hash_ || now_us >= peer->again_us) {
+      step.Request(to, UsersPush{context_->epoch(), !is_new_, is_new_ ? UserTable() : table_});
+      peer->pushed_hash = hash_;
+      peer->again_us =
+          now_us + (state_ == State::kKnown ? context_->timeouts.ReplicaUs() : kEagerPushUs);
+    }
+    next_us_ = std::min(next_us_, peer->again_us);
+  } else {
+    next_us_ = std::min(next_us_, now_us + kMostCompareUs);
+  }
+  return false;
+}
+
+void RingUsers::GoOn(const NodeStep& step) {
+  const int64_t now_us = step.now.mono_us;
+  const ClusterState& state = *context_->state;
+  std::erase_if(peers_, [&state](const auto& peer) { return state.Find(peer.first) == nullptr; });
+  next_us_ = INT64_MAX;
+  bool have_answered = true;
+  bool have_stored = true;
+  for (const Member& member : state.members) {
+    if (member.id == context_->self()) continue;
+    Peer& peer = peers_[member.id];
+    const bool has_table = state.level >= 1 && PushTo(step, member.id, &peer);
+    if (!context_->liveness.IsAlive(member.id)) continue;
+    have_answered = have_answered && peer.has_answered;
+    have_stored = have_stored && has_table;
+  }
+  if (state_ == State::kComparing && (is_new_ || !have_answered) && now_us < compare_until_us_) {
+    next_us_ = std::min(next_us_, compare_until_us_);
+  } else if (state_ != State::kNoRing) {
+    SetState(is_new_ ? State::kLacking : State::kKnown);
+  }
+  for (; !waiters_.empty(); waiters_.pop_front()) {
+    if (!have_stored && now_us < waiters_.front().until_us) {
+      next_us_ = std::min(next_us_, waiters_.front().until_us);
+      break;
+    }
+    step.effects->answers.push_back({waiters_.front().client, 0, Done{}});
+  }
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,50 @@
+"""Certificates for the tests, made by the `openssl` program."""
+
+import pathlib
+import ssl
+import subprocess
+
+
+class Authority:
+    """An authority in `directory`, with NAME.crt and NAME.key for `server` and `client`."""
+
+    def __init__(self, directory: pathlib.Path | str, key_kind: str = "ec") -> None:
+        self.directory = pathlib.Path(directory)
+        self.directory.mkdir(parents=True, exist_ok=True)
+        self.new_key = "-newkey " + ("ec -pkeyopt ec_paramgen_curve:P-256" if key_kind == "ec"
+                                     else key_kind)
+        self.openssl(f"req -x509 {self.new_key} -nodes -subj /CN=authority -keyout ca.key "
+                     "-out ca.crt")
+        self.issue("server", "serverAuth,clientAuth")
+        self.issue("client", "clientAuth")
+
+    def openssl(self, arguments: str) -> None:
+        subprocess.run(["openssl", *arguments.split()], cwd=self.directory, check=True,
+                       capture_output=True)
+
+    def issue(self, name: str, uses: str, days: int = 2) -> None:
+        """With negative days, the certificate has expired."""
+        self.openssl(f"req -new {self.new_key} -nodes -subj /CN={name} -keyout {name}.key "
+                     f"-out {name}.csr -addext extendedKeyUsage={uses} "
+                     "-addext subjectAltName=IP:127.0.0.1,DNS:localhost")
+        self.openssl(f"x509 -req -in {name}.csr -CA ca.crt -CAkey ca.key -days {days} "
+                     f"-copy_extensions copy -out {name}.crt")
+
+    def path(self, name: str) -> str:
+        return str(self.directory / name)
+
+    def options(self, name: str = "server") -> dict[str, str]:
+        """For a Cluster."""
+        return {"tls_cert_file": self.path(name + ".crt"), "tls_key_file": self.path(name + ".key"),
+                "tls_ca_cert_file": self.path("ca.crt")}
+
+    def flags(self) -> list[str]:
+        """For redis-cli and redis-benchmark."""
+        return ["--tls", "--cacert", self.path("ca.crt"), "--cert", self.path("client.crt"),
+                "--key", self.path("client.key")]
+
+    def client(self, name: str | None = "client") -> ssl.SSLContext:
+        context = ssl.create_default_context(cafile=self.path("ca.crt"))
+        if name is not None:
+            context.load_cert_chain(self.path(name + ".crt"), self.path(name + ".key"))
+        return context

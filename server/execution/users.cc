@@ -1,0 +1,223 @@
+#include "server/execution/users.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/context/ring_users.h"
+#include "server/execution/client_control.h"
+#include "server/pipeline/pipeline.h"
+#include "server/process/log.h"
+#include "server/process/server.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr std::string_view kAllRights = "on\n~*\n&*\n+@all\n";
+constexpr size_t kMostScriptUsers = 256;
+
+bool KeepsItsChannels(const Session& session) {
+  for (size_t kind = 0; kind < std::size(session.subscriptions); ++kind) {
+    const bool is_pattern = static_cast<Subscription>(kind) == Subscription::kPattern;
+    for (const std::string& name : session.subscriptions[kind]) {
+      if (!session.user->AllowsChannel(name, is_pattern)) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+Status UsersNeedLevel(const Options& options) {
+  return {ErrorCode::kInvalid,
+          fmt::format("option '{}': users need level 1, and this ring is at level 0: start without "
+                      "the option, upgrade all nodes, and send DYN.UPGRADE",
+                      options.UsersOption())};
+}
+
+Users::Users(Server* server)
+    : server_(server),
+      default_(std::make_shared<User>(User::FromStored(std::string(kDefaultUser), kAllRights))) {
+  known_.emplace(kDefaultUser, Known{default_, {}});
+}
+
+void Users::Start(UserRules of_options) {
+  of_options_ = std::move(of_options);
+  are_settled_ = false;
+}
+
+Result<void> Users::Follow(Session* current) {
+  RingUsers& ring = *server_->node->users();
+  if (version_ == ring.version()) return {};
+  const bool was_unsettled = !std::exchange(are_settled_, ring.state() == RingUsers::State::kKnown);
+  Result<void> fits;
+  if (are_settled_ && was_unsettled && server_->options.HasUsers()) {
+    if (server_->node->state().level == 0) {
+      fits = tl::unexpected(UsersNeedLevel(server_->options));
+    } else if (ring.table().empty()) {
+      for (const auto& [name, rules] : of_options_) ring.Seed(name, rules);
+    } else {
+      LogDifferences(RulesOfRing());
+    }
+  }
+  version_ = ring.version();
+  Adopt(ring.table().empty() && (!are_settled_ || !fits) ? of_options_ : RulesOfRing());
+
+  CloseClients(server_, current, [&](Session& session) {
+    if (was_unsettled) session.pipeline->Wake();
+    return !MayStay(&session, was_unsettled);
+  });
+  return fits;
+}
+
+UserRules Users::RulesOfRing() const {
+  UserRules users;
+  for (const auto& [name, entry] : server_->node->users()->table()) {
+    if (!entry.is_deleted()) users.emplace_hint(users.end(), name, entry.rules);
+  }
+  return users;
+}
+
+// A session keeps its User. So a change goes into that object, and a deletion empties it.
+void Users::Adopt(const UserRules& users) {
+  const UserTable& table = server_->node->users()->table();
+  const auto life_of = [&table](const std::string& name) {
+    const auto entry = table.find(name);
+    return entry != table.end() ? entry->second.life : 0;
+  };
+  std::erase_if(known_, [&](const auto& entry) {
+    const auto& [name, known] = entry;
+    if (name == kDefaultUser || (users.contains(name) && known.life == life_of(name))) return false;
+    *known.user = User(name, {});
+    return true;
+  });
+  const bool had_one = known_.size() == 1 && !has_default_;
+  for (const auto& [name, rules] : users) {
+    Known& known = known_[name];
+    if (known.user == nullptr) known.user = std::make_shared<User>(name, RuleSettings{});
+    if (known.rules != rules) *known.user = User::FromStored(name, known.rules = rules);
+    known.life = life_of(name);
+  }
+  has_default_ = users.contains(kDefaultUser);
+  RefreshDefault();
+  const Options& options = server_->options;
+  if (had_one && !users.empty() && !options.ProtectsBus() && !options.KeepsBusClosed()) {
+    LogText(LogLevel::kWarning,
+            "there are users, and no cluster-secret: any process on this machine can get past "
+            "them through the bus");
+  }
+}
+
+void Users::RefreshDefault() {
+  if (has_default_) return;
+  const std::string& password = server_->options.requirepass;
+  const std::string login = password.empty() ? "nopass" : "#" + HashOfPassword(password);
+  *default_ = User::FromStored(default_->name(), std::string(kAllRights) + login);
+  known_.find(kDefaultUser)->second.rules.clear();
+}
+
+// A client that came in before the node knew the ring's users must also pass by those.
+bool Users::MayStay(Session* session, bool was_unsettled) const {
+  const auto known = known_.find(session->user->name());
+  if (known == known_.end() || known->second.user != session->user) return false;
+  if (was_unsettled && session->unconfirmed_password && session->authenticated &&
+      !session->user->Accepts(*session->unconfirmed_password)) {
+    if (!session->last_command.empty()) return false;
+    session->authenticated = false;
+  }
+  if (are_settled_) session->unconfirmed_password.reset();
+  return KeepsItsChannels(*session);
+}
+
+void Users::LogDifferences(const UserRules& of_ring) const {
+  constexpr size_t kMostNames = 10;
+  std::vector<std::string_view> names;
+  for (const auto& [name, rules] : of_options_) {
+    const auto same = of_ring.find(name);
+    if (same == of_ring.end() || same->second != rules) names.push_back(name);
+  }
+  for (const auto& [name, rules] : of_ring) {
+    if (!of_options_.contains(name)) names.push_back(name);
+  }
+  if (names.empty()) return;
+  const size_t count = names.size();
+  names.resize(std::min(count, kMostNames));
+  const Options& options = server_->options;
+  LogEvent(LogLevel::kWarning, "option '{}' differs from the ring's users, which hold: {}{}; {}",
+           options.UsersOption(), fmt::join(names, ", "), count > kMostNames ? ", ..." : "",
+           options.aclfile.empty() ? "ACL SETUSER changes a user" : "ACL LOAD applies the file");
+}
+
+std::shared_ptr<const User> Users::Find(std::string_view name) {
+  if (name == kDefaultUser) RefreshDefault();
+  const auto known = known_.find(name);
+  return known != known_.end() ? known->second.user : nullptr;
+}
+
+std::vector<const User*> Users::All() {
+  RefreshDefault();
+  std::vector<const User*> users;
+  for (const auto& [name, known] : known_) users.push_back(known.user.get());
+  return users;
+}
+
+void Users::LogOut(Session* session) const {
+  session->user = default_;
+  session->authenticated = !AskForPassword();
+  session->unconfirmed_password = are_settled_ ? std::nullopt : std::optional<std::string>("");
+}
+
+bool Users::AskForPassword() const {
+  if (!has_default_) return !server_->options.requirepass.empty();
+  return !default_->is_on() || !default_->needs_no_password();
+}
+
+// A probe should not take a node for dead that has just started.
+bool Users::HoldUp(const Command& command) const {
+  return server_->node->users()->state() == RingUsers::State::kComparing &&
+         !(command.name == "ping" && AreOpen());
+}
+
+bool Users::Refuse(const Command& command) const {
+  const bool needs_ring = (command.flags & kLoading) == 0 && command.name != "ping";
+  return needs_ring && server_->node->users()->state() == RingUsers::State::kLacking;
+}
+
+std::string Users::WhyFixed() const {
+  if (!are_settled_ || !server_->node->ready()) return std::string(kUsersUnknown);
+  if (server_->node->state().level >= 1) return {};
+  return "ERR users need level 1, and this ring is at level 0: upgrade all nodes, and send "
+         "DYN.UPGRADE";
+}
+
+void Users::Change(std::string_view name, std::optional<std::string> rules) {
+  server_->node->users()->Change(name, std::move(rules), server_->now.wall_ms);
+}
+
+void Users::ReplaceAll(const UserRules& users) {
+  const UserRules old = RulesOfRing();
+  for (const auto& [name, rules] : old) {
+    if (!users.contains(name)) Change(name, std::nullopt);
+  }
+  for (const auto& [name, rules] : users) {
+    const auto same = old.find(name);
+    if (same == old.end() || same->second != rules) Change(name, rules);
+  }
+}
+
+size_t Users::BytesWith(std::string_view name, std::string_view rules) const {
+  size_t bytes = name.size() + rules.size();
+  for (const auto& [other, known] : known_) {
+    if (other != name) bytes += other.size() + known.rules.size();
+  }
+  return bytes;
+}
+
+const User& Users::WithRights(std::string_view rights) {
+  if (const auto found = by_rights_.find(rights); found != by_rights_.end()) return found->second;
+  if (by_rights_.size() >= kMostScriptUsers) by_rights_.clear();
+  return by_rights_.emplace(rights, User::FromStored({}, rights)).first->second;
+}
+
+}  // namespace cartwheel

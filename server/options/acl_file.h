@@ -1,0 +1,18 @@
+// AclFile: the users that a node's options name, in `user` lines or in the file of `aclfile`.
+//
+//   line := "user" name { rule } | "#" comment
+#pragma once
+
+#include <string_view>
+
+#include "base/status.h"
+#include "server/execution/acl_user.h"
+#include "server/options/options.h"
+
+namespace cartwheel {
+
+// An error names every wrong line, and no password.
+Result<UserRules> ReadUsers(const Options& options);
+Result<UserRules> ParseAclFile(std::string_view text, std::string_view path, bool all_channels);
+
+}  // namespace cartwheel
