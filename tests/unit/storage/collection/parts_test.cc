@@ -105,7 +105,11 @@ TEST(Parts, AChangedAnswerGivesNothingOrASoundObject) {
     const Pulled pulled = Pull(offered, run % 2 == 0 ? own : Object(), [&](std::string* answer) {
       if (answer->empty() || !random.Chance(1, 8)) return;
       const size_t at = random.Below(answer->size());
-      random.Chance(1, 4) ? answer->resize(at) : void((*answer)[at] ^= 1 << random.Below(8));
+      if (random.Chance(1, 4)) {
+        answer->resize(at);
+      } else {
+        (*answer)[at] = static_cast<char>((*answer)[at] ^ 1 << random.Below(8));
+      }
     });
     failed += pulled.object ? 0 : 1;
     if (!pulled.object) continue;

@@ -82,7 +82,7 @@ class PagedCollectionsTest : public LmdbEngineTest {
     return TreeReader::Open(directory + "/" + kTreeName).value()->Count(table).value();
   }
   // Waits for the sweep, with the engine's thread at rest for each look.
-  void ExpectNoSparePage(std::unique_ptr<LmdbEngine>* engine, LmdbOptions options) {
+  void ExpectNoSparePage(std::unique_ptr<LmdbEngine>* engine, const LmdbOptions& options) {
     Settle(engine->get());
     const size_t used = CountUsedPages(engine->get());
     for (int tries = 0; tries < 1000; ++tries) {
