@@ -1,6 +1,6 @@
-// Offers: the sending side of large collections. Whoever puts an object into a message asks here
-// for its bytes. A large collection becomes an offer (storage/collection/parts.h). Offers keeps
-// that version for a while, which costs little, and answers the receivers' questions about it.
+// Offers: the sending side of large collections. Offers encodes each object for its message. It
+// turns a large collection into an offer (storage/collection/parts.h). It keeps that version for a
+// while, which costs little, and answers the receivers' questions about it.
 #pragma once
 
 #include <cstddef>

@@ -7,7 +7,7 @@
 // A patch waits in the same way if this node lacks its parent (storage/collection/patch.h). Its
 // pull first asks the sender for an offer of its newest version.
 //
-// The pulls of one key run one after the other. So each finds what the last one has brought.
+// A node runs the pulls of one key one after the other. So a pull reuses the parts of the last one.
 #pragma once
 
 #include <absl/container/inlined_vector.h>

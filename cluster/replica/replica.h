@@ -96,7 +96,7 @@ class Replica {
   Result<void> LoadKept(const KeyRef& key, std::span<const NodeId> nodes, StoredVersion* version);
   // Nothing unless the record is such a string. Valid until the key is written or the turn ends.
   std::optional<LoneString> FindLoneString(const KeyRef& key);
-  // Like Load, but of such a string it reads and checks only what the ranges need.
+  // Like Load. For a lone string, it reads and checks only the chunks that the ranges need.
   Result<void> LoadExcerpt(const KeyRef& key, std::span<const StringRange> ranges,
                            StoredVersion* version);
   // Like Load, without the object. It does not check a large record for damage. If the record is

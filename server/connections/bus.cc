@@ -407,8 +407,8 @@ void Bus::LogRefusal(const BusLink& link, std::string_view reason) {
       may_be_closed ? " (no node runs there, or it has requirepass and no cluster-secret)" : "");
 }
 
-// Whoever has stolen a secret must lose its links with it. The members take turns, and each parts
-// with one peer in its turn. So the ring lacks the links of one pair at a time.
+// A node closes the links that use a retired secret, because a thief may hold one of them. Each
+// member drops one peer in its turn. So the ring lacks the links of one pair at a time.
 void Bus::CloseLinksOfOldSecrets() {
   const auto& secrets = server_->options.cluster_secrets;
   const ClusterState& state = server_->node->state();

@@ -150,7 +150,7 @@ struct Options {
   bool HasUsers() const { return !users.empty() || !aclfile.empty(); }
   std::string_view UsersOption() const { return aclfile.empty() ? "user" : "aclfile"; }
   bool ProtectsBus() const { return !cluster_secrets.empty() || tls_cluster; }
-  // An unprotected bus would give everything away to somebody who lacks the password.
+  // The node keeps an unprotected bus closed, because a stranger could bypass the password there.
   bool KeepsBusClosed() const;
   ProgramSettings ForPrograms() const {
     return {.max_value_bytes = proto_max_bulk_bytes,

@@ -33,7 +33,7 @@ struct PackedElement {
   std::string_view data;
 };
 
-// What a list knows of some elements without decoding them (storage/collection/element.h).
+// Sums up some elements, so that a list need not decode them (storage/collection/element.h).
 struct ElementSums {
   // A sum of hashes that are cheap, and nearly always the same on all replicas: they leave out the
   // number of the first actor. Prints only guide the search for differences, so a wrong one costs

@@ -15,7 +15,7 @@
 
 namespace cartwheel {
 
-// What the events have changed in a chunked string (storage/collection/patch.h).
+// Holds the edits that events made to a chunked string (storage/collection/patch.h).
 struct StringEvents {
   Dot parent = {};  // with counter 0, the replicas need the whole string
   std::string edits = {};

@@ -45,7 +45,7 @@ class PageSource {
   ~PageSource() = default;
 };
 
-// What a checkpoint must write for one collection. The checkpoint's thread may read it.
+// Lists one collection's changes for a checkpoint. The checkpoint's thread may read it.
 struct PageChanges {
   struct Page {
     uint64_t number = 0;
