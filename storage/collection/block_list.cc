@@ -14,13 +14,14 @@ namespace {
 
 const std::vector<Held>& ShelfOf(const Held& held) { return PageReader::Open(held).shelf; }
 
-// Whether the node's first key is not behind `key`.
-bool BeginsInTime(const Held& held, const ElementKey& key) {
+// Whether the node's first key is not behind `key`. `shelf` holds the node. A run of look-ups opens
+// each block here first, so this must let the reader read ahead.
+bool BeginsInTime(const Held& held, std::span<const Held> shelf, const ElementKey& key) {
   if (held.first_order != key.order) return held.first_order < key.order;
   const auto [rest, is_whole] = held.node->first_rest();
   if (is_whole || !key.rest.starts_with(rest)) return rest <= key.rest;
-  const BlockNode* first = &PageReader::Open(held);
-  while (!first->shelf.empty()) first = &PageReader::Open(first->shelf.front());
+  const BlockNode* first = &PageReader::Open(held, shelf);
+  while (!first->shelf.empty()) first = &PageReader::Open(first->shelf.front(), first->shelf);
   return first->first_rest().bytes <= key.rest;
 }
 
@@ -99,12 +100,12 @@ BlockList::Spot BlockList::Before(Spot spot) const {
 }
 
 std::optional<BlockList::Spot> BlockList::Search(const ElementKey& key) const {
-  const auto begins_in_time = [&key](const Held& held) { return BeginsInTime(held, key); };
-  if (empty() || !begins_in_time(root_)) return std::nullopt;
+  if (empty() || !BeginsInTime(root_, {}, key)) return std::nullopt;
   Spot spot;
   const Held* held = &root_;
   for (size_t level = height_; level-- > 0;) {
     const std::vector<Held>& shelf = ShelfOf(*held);
+    const auto begins_in_time = [&](const Held& below) { return BeginsInTime(below, shelf, key); };
     held = &*std::prev(std::partition_point(shelf.begin() + 1, shelf.end(), begins_in_time));
     spot.on_shelf[level] = static_cast<uint8_t>(held - shelf.data());
   }
