@@ -25,6 +25,8 @@ if(WERROR)
 endif()
 if(CMAKE_BUILD_TYPE STREQUAL Dev)
   add_link_options(-fuse-ld=mold)
+  # At -Og, g++ 12 takes the move of a long string for an access past its inline buffer.
+  add_compile_options("$<$<CXX_COMPILER_ID:GNU>:-Wno-stringop-overread;-Wno-stringop-overflow>")
   # No object names the work tree, so all work trees share ccache's entries.
   add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
   if(CMAKE_CXX_COMPILER_LAUNCHER STREQUAL ccache)
