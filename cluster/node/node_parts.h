@@ -174,7 +174,7 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const ScriptsResponse& m) {
     survey.OnResponse(step, from, m);
   }
-  void On(const NodeStep&, NodeId from, const DutyNotice& m) { duty.OnNotice(from, m); }
+  void On(const NodeStep& step, NodeId from, const DutyNotice& m) { duty.OnNotice(step, from, m); }
   void On(const NodeStep&, NodeId from, const DutyHeard& m) { duty.OnHeard(from, m); }
   void On(const NodeStep& step, NodeId from, const ReadResponse& m) {
     coordinator.OnReadResponse(step, from, m);

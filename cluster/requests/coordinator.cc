@@ -142,6 +142,23 @@ void Coordinator::GoOn(const NodeStep& step) {
   forwarder_.ResumeAll(step);
 }
 
+void Coordinator::YieldRoundsTo(const NodeStep& step, NodeId home, uint64_t last) {
+  const auto waits = [last](const Operation& op) {
+    return op.is_round() && op.HasNotRun() && op.round->number <= last;
+  };
+  operations_.ForEach([&](Operation* op) {
+    if (waits(*op) && op->round->slots.size() > 1) lines_.Split(step, op);
+  });
+  operations_.ForEach([&](Operation* op) {
+    if (!waits(*op)) return;
+    if (context_->homes.Of(op->slot()) == home) {
+      driver_.Refuse(step, op, {.status = ProgramStatus::kElsewhere, .outcome = {}});
+    } else {
+      driver_.AskNext(step, op->slot());
+    }
+  });
+}
+
 // One task may add others. The loop runs them in sequence, so that none runs inside another.
 void Coordinator::FinishWaits(const NodeStep& step) {
   if (hearsay_.Finish(step)) {

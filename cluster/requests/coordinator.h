@@ -106,6 +106,8 @@ class Coordinator {
   // For HomeDuty. Between Hold and GoOn, this node's rounds take no programs. New programs wait.
   void Hold(const NodeStep& step);
   void GoOn(const NodeStep& step);
+  // Sends back the programs of the rounds up to `last` that have not run, if `home` is their home.
+  void YieldRoundsTo(const NodeStep& step, NodeId home, uint64_t last);
   bool HasRounds() const { return !lines_.empty() || !gates_.empty(); }
   // Whether a peer's program that this node has passed on still lacks its answer.
   bool ServesPeers() const { return peer_programs_.ServesPeers(); }

@@ -47,7 +47,9 @@ add_test(NAME simulation_upgrade
          COMMAND cartwheel-sim --upgrade --seed 300000 --seeds ${upgrade_seeds} --seconds 15)
 # Its own node refuses a program again and again. The client must get its answer in time.
 add_test(NAME simulation_refused_program COMMAND cartwheel-sim --upgrade --seed 701945 --seconds 10)
-list(APPEND simulation_tests simulation_upgrade simulation_refused_program)
+# A home returns while its stand-in has a round without a quorum. Only one of them may pop.
+add_test(NAME simulation_stuck_round COMMAND cartwheel-sim --upgrade --seed 800497 --seconds 10)
+list(APPEND simulation_tests simulation_upgrade simulation_refused_program simulation_stuck_round)
 # Random records are on a slow disk, so rounds and messages wait for them.
 add_test(NAME simulation_cold
          COMMAND cartwheel-sim --cold --seed 400000 --seeds ${upgrade_seeds} --seconds 15)

@@ -111,7 +111,7 @@ void HomeDuty::Tick(const NodeStep& step) {
                             context_->ring->n() == 1;
     if (is_settled && HasHeardAll()) {
       state_ = DutyState::kComes;
-      deadline_us_ = now_us + context_->timeouts.ReplicaUs() / 2;
+      deadline_us_ = now_us + PatienceUs();
       coordinator_->Hold(step);
       Announce(step, false);
     }
@@ -121,28 +121,43 @@ void HomeDuty::Tick(const NodeStep& step) {
   next_us_ = state_ == DutyState::kOn ? kNever : now_us + kAgainUs;
 }
 
-void HomeDuty::OnNotice(NodeId from, const DutyNotice& notice) {
+void HomeDuty::OnNotice(const NodeStep& step, NodeId from, const DutyNotice& notice) {
   // The notice counts for more than a ping of the same moment.
   Note(from, notice.off_duty, {notice.stamp.run, notice.stamp.sent_us + 1});
   std::erase_if(owed_,
                 [&](const Owed& owed) { return owed.peer == from && owed.stamp < notice.stamp; });
   const bool known = std::any_of(owed_.begin(), owed_.end(),
                                  [from](const Owed& owed) { return owed.peer == from; });
-  if (!known) owed_.push_back({from, notice.stamp, coordinator_->hand_over().last_round()});
+  if (known) return;
+  owed_.push_back({from, notice.stamp, coordinator_->hand_over().last_round(),
+                   notice.off_duty ? kNever : step.now.mono_us + PatienceUs() * 4 / 5});
 }
 
 void HomeDuty::OnHeard(NodeId from, const DutyHeard& heard) {
   if (heard.stamp == told_) std::erase(deaf_, from);
 }
 
+int64_t HomeDuty::NextDeadline() const {
+  int64_t next_us = next_us_;
+  for (const Owed& owed : owed_) next_us = std::min(next_us, owed.yield_us);
+  return next_us;
+}
+
+bool HomeDuty::HasHandedBack(const NodeStep& step, Owed* owed) {
+  const bool yields = step.now.mono_us >= owed->yield_us;
+  if (yields) owed->yield_us = kNever;
+  if (!context_->homes.IsOffDuty(owed->peer) && !context_->liveness.IsAlive(owed->peer)) {
+    // This node is still home in its place.
+    owed->last_round = coordinator_->hand_over().last_round();
+    return false;
+  }
+  if (yields) coordinator_->YieldRoundsTo(step, owed->peer, owed->last_round);
+  return !coordinator_->hand_over().HasRoundFor(owed->peer, owed->last_round);
+}
+
 void HomeDuty::GoOn(const NodeStep& step) {
   std::erase_if(owed_, [&](Owed& owed) {
-    if (!context_->homes.IsOffDuty(owed.peer) && !context_->liveness.IsAlive(owed.peer)) {
-      owed.last_round =
-          coordinator_->hand_over().last_round();  // this node is still home in its place
-      return false;
-    }
-    if (coordinator_->hand_over().HasRoundFor(owed.peer, owed.last_round)) return false;
+    if (!HasHandedBack(step, &owed)) return false;
     step.Request(owed.peer, DutyHeard{.epoch = context_->epoch(), .stamp = owed.stamp});
     return true;
   });

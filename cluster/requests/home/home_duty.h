@@ -2,7 +2,7 @@
 // stop and start again, a slot keeps one home at a time:
 //   - A stopping node finishes its rounds, then tells its peers that it is off duty.
 //   - A starting node announces its return. It begins when its peers have finished the rounds
-//     that they began in its place.
+//     that they began in its place. It waits only briefly, so a peer passes a stuck round to it.
 //   - A node that no peer can dial goes off duty, and returns as a starting node does.
 // Programs that arrive meanwhile wait. During a network partition each side has a home of its own.
 #pragma once
@@ -27,7 +27,7 @@ class HomeDuty {
   // After Leave: no peer needs this node any more.
   bool HasLeft() const;
 
-  void OnNotice(NodeId from, const DutyNotice& notice);
+  void OnNotice(const NodeStep& step, NodeId from, const DutyNotice& notice);
   void OnHeard(NodeId from, const DutyHeard& heard);
   void OnPing(NodeId from, const Ping& ping);
   void OnPong(const NodeStep& step, NodeId from, const Pong& pong);
@@ -37,7 +37,7 @@ class HomeDuty {
   void Finish(const NodeStep& step) {
     if (state_ != DutyState::kOn || !owed_.empty()) GoOn(step);
   }
-  int64_t NextDeadline() const { return next_us_; }
+  int64_t NextDeadline() const;
 
  private:
   enum class DutyState : uint8_t {
@@ -52,6 +52,7 @@ class HomeDuty {
     NodeId peer;
     Stamp stamp;
     uint64_t last_round;
+    int64_t yield_us;  // From then on, the rounds that have not run go to the peer.
   };
   static constexpr int64_t kNever = INT64_MAX;
   static constexpr int64_t kAgainUs = 50'000;
@@ -59,6 +60,10 @@ class HomeDuty {
   // A peer's message says whether the peer is off duty.
   void Note(NodeId peer, bool off_duty, const Stamp& stamp);
   void GoOn(const NodeStep& step);
+  // Whether this node has finished its rounds in the peer's place.
+  bool HasHandedBack(const NodeStep& step, Owed* owed);
+  // How long a returning node waits for the rounds of others.
+  int64_t PatienceUs() const { return context_->timeouts.ReplicaUs() / 2; }
   bool HasHeardAll() const;
   void Announce(const NodeStep& step, bool off_duty);
   void Tell(const NodeStep& step);
