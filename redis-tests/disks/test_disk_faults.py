@@ -1,6 +1,7 @@
 """Real nodes whose disk is full, fails, or corrupts data. The shim power_loss.cc makes calls fail
 on demand."""
 
+import glob
 import os
 import sys
 import tempfile
@@ -35,11 +36,17 @@ class FailingDiskTest(unittest.TestCase):
         with open(self.journal + ".fail", "w", encoding="ascii") as order:
             order.write(word)
 
+    def has_spare_segment(self):
+        segments = glob.glob(os.path.join(self.node.directory, "store", "log-*"))
+        return sum(os.path.getsize(path) > 0 for path in segments) >= 2
+
     def heal(self):
         os.unlink(self.journal + ".fail")
 
     def test_a_full_disk_refuses_values_takes_deletions_and_heals(self):
         taken = []
+        # The start's checkpoint would meet the full disk, and the node would refuse values at once.
+        cluster.wait_until(self.has_spare_segment, "the log has its spare segment")
         with self.node.connect() as connection:
             self.break_disk("full")
             for number in range(2000):
