@@ -192,9 +192,12 @@ bool Queues::OnAnswer(int, const Answer& answer) {
   return true;
 }
 
-// An element may be popped, and its client does not know of it.
+// An element may be pushed or popped, and its client does not know of it.
 void Queues::NoteUnheard(const Asked& asked) {
-  if (asked.pushes) return;
+  if (asked.pushes) {
+    queues_[asked.queues[0]].items[asked.item].may_be_late = true;
+    return;
+  }
   for (const size_t queue : asked.queues) queues_[queue].unheard_us.push_back(asked.began_us);
 }
 
@@ -249,6 +252,7 @@ void Queues::TakeElement(const Asked& asked, const std::vector<std::string>& tex
   if (!homes_agree_ || queue.may_put_back || item->second.sloppy) return;
   if (item->second.popped > 1 && !item->second.may_return) Fail(number, name + " was popped twice");
   if (!queue.moves && world_->last_end_us() >= 0) return;  // a dead node's pops go back late
+  if (item->second.may_be_late) return;
   const int64_t producer = std::stoll(name.substr(0, name.find(':')));
   const int64_t place = std::stoll(name.substr(name.find(':') + 1));
   int64_t& last = consumers_[asked.client].last[producer];

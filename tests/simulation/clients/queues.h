@@ -56,8 +56,9 @@ class Queues {
     int popped = 0;
     int taker = -1;  // the coordinator of its last pop
     int64_t popped_us = 0;
-    bool sloppy = false;      // its push or pop needed fallbacks, so other quorums may miss that
-    bool may_return = false;  // that node died soon after
+    bool sloppy = false;       // its push or pop needed fallbacks, so other quorums may miss that
+    bool may_return = false;   // that node died soon after
+    bool may_be_late = false;  // its push has an unknown outcome, so it may show up at any time
   };
   struct Queue {
     ElementKind kind = ElementKind::kList;
