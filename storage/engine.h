@@ -71,7 +71,7 @@ class StorageEngine : public DiskState, public LeafSums, public DueWork {
   // After Get: the image, if it can outlast the turn without a copy. Otherwise nothing.
   virtual Bytes Share(const Position&) { return {}; }
 
-  // --- for large collections, other than hints (storage/collection/open_record.h)
+  // --- for large collections, also hints (storage/collection/open_record.h)
   // Get also shows an open record, but it must encode all of it.
   virtual bool KeepsOpen(size_t /*record_bytes*/) const { return false; }
   // The caller has decoded the record that the position holds now. It has no pages.

@@ -21,6 +21,7 @@ class ChangeReplay {
   // `image` is that of a log record at kChangePosition.
   Result<void> Apply(std::string_view image) {
     const auto logged = DecodeLoggedChange(image);
+    has_skipped_ = has_skipped_ || !logged;
     if (!logged) return {};
     const Position& position = logged->position;
     if (auto done = Open(position); !done) return done;
@@ -37,7 +38,7 @@ class ChangeReplay {
   // The log has replaced or dropped the whole record.
   void NoteReplaced(const Position& position) { behind_.erase(position); }
   // Whether some record lacks the last change that the log has of it.
-  bool LeftAnyBehind() const { return !behind_.empty(); }
+  bool LeftAnyBehind() const { return has_skipped_ || !behind_.empty(); }
 
  private:
   Result<void> Open(const Position& position) {
@@ -54,6 +55,7 @@ class ChangeReplay {
 
   Layers* const layers_;
   std::set<Position> behind_;
+  bool has_skipped_ = false;
 };
 
 }  // namespace cartwheel

@@ -32,7 +32,7 @@ struct LoggedChange {
 inline std::optional<LoggedChange> DecodeLoggedChange(std::string_view image) {
   if (image.size() < kPositionBytes) return std::nullopt;
   const Position position = DecodePosition(image.data());
-  if (position.slot >= kSlotCount) return std::nullopt;
+  if (position.slot >= kEngineSlots) return std::nullopt;
   return LoggedChange{position, image.substr(kPositionBytes)};
 }
 

@@ -17,7 +17,8 @@ struct LooseFile {
 };
 
 // Under a PageGuard. Leaves out the positions whose loose pages somebody may still read.
-int FindSweepable(MDB_cursor* loose, MDB_dbi records, const FilesInUse& in_use,
+template <typename DatabaseOf>
+int FindSweepable(MDB_cursor* loose, const DatabaseOf& database_of, const FilesInUse& in_use,
                   std::vector<LooseFile>* found, bool* has_more) {
   MDB_val key = {};
   MDB_val value = {};
@@ -25,7 +26,7 @@ int FindSweepable(MDB_cursor* loose, MDB_dbi records, const FilesInUse& in_use,
   while ((error = mdb_cursor_get(loose, &key, &value, MDB_NEXT)) == 0) {
     if (key.mv_size != kPositionBytes) return kBadPage;
     LooseFile file{DecodePosition(ViewOf(key).data()), {}};
-    error = mdb_get(mdb_cursor_txn(loose), records, &key, &value);
+    error = mdb_get(mdb_cursor_txn(loose), database_of(file.position), &key, &value);
     if (error != 0 && error != MDB_NOTFOUND) return error;
     if (error == 0) file.head = PagedHeadOf(ViewOf(value)).value_or(PagedHead());
     const bool must_wait =
@@ -117,8 +118,9 @@ Result<size_t> Tree::SweepPages(const FilesInUse& in_use) {
   std::vector<LooseFile> files;
   bool has_more = false;
   int error = 0;
+  const auto database_of = [&tree](const Position& position) { return tree.DatabaseOf(position); };
   const int opened = tree.WithCursor(tree.pages.loose(), [&](MDB_cursor* cursor) {
-    error = Guarded([&] { return FindSweepable(cursor, tree.data, in_use, &files, &has_more); });
+    error = Guarded([&] { return FindSweepable(cursor, database_of, in_use, &files, &has_more); });
   });
   if (opened != 0 || error != 0) return tree.Fail("cannot read", opened != 0 ? opened : error);
   size_t budget = kMostSwept;

@@ -37,8 +37,11 @@ class PagedCollectionsTest : public LmdbEngineTest {
     }
   }
 
+  static Position PlaceOf(const std::string& key) {
+    return key.starts_with("hint") ? HintPosition(7, TestPosition(key)) : TestPosition(key);
+  }
   static OpenRecord Load(LmdbEngine* engine, const std::string& key) {
-    const Position position = TestPosition(key);
+    const Position position = PlaceOf(key);
     const auto found = engine->Peek(position).value();
     if (const OpenRecord* const open = engine->FindOpen(position)) return *open;
     if (!found) return {.key = key, .object = {}};
@@ -47,7 +50,7 @@ class PagedCollectionsTest : public LmdbEngineTest {
   }
   // As a replica does.
   static void Store(LmdbEngine* engine, OpenRecord record) {
-    const Position position = TestPosition(record.key);
+    const Position position = PlaceOf(record.key);
     record.version_hash = VersionHash(position, record.object);
     if (engine->PutOpen(position, OpenRecord(record))) return;
     record.object.elements->Unpage();
@@ -136,12 +139,12 @@ TEST_F(PagedCollectionsTest, OldVersionsStayReadableAndNoPageIsLeftOver) {
   auto engine = OpenPaging(options);
   std::deque<std::pair<Object, ScoreMap>> copies;
   for (int step = 0; step < 1500; ++step) {
-    const std::string key = std::to_string(random_.Below(5));
+    const std::string key = random_.Chance(1, 5) ? "hint" : std::to_string(random_.Below(4));
     // Some shrink to one block, and grow again.
     Change(engine.get(), key, 1 + step % 9, key == "0" ? 6 : 200);
     if (step % 20 == 0) copies.emplace_back(Load(engine.get(), key).object, models_[key]);
     if (random_.Chance(1, 100)) {
-      engine->Drop(TestPosition(key));
+      engine->Drop(PlaceOf(key));
       models_.erase(key);
     }
     step % 5 == 0 ? Settle(engine.get()) : void(engine->Flush());
@@ -170,13 +173,15 @@ TEST_F(PagedCollectionsTest, ACrashBeforeAnyTransactionLosesNothing) {
   };
   {
     const auto engine = OpenPaging(options);
-    for (const char* key : {"changed", "replaced", "deleted"}) Change(engine.get(), key, 60, 100);
+    for (const char* key : {"changed", "hint", "replaced", "deleted"}) {
+      Change(engine.get(), key, 60, 100);
+    }
     Settle(engine.get());
     for (const char* key : {"replaced", "deleted"}) {
       engine->Drop(TestPosition(key));
       models_.erase(key);
     }
-    for (const char* key : {"changed", "changed", "replaced", "new"}) {
+    for (const char* key : {"changed", "changed", "hint", "hint", "replaced", "new"}) {
       Change(engine.get(), key, 30, 100);
     }
     crashes_now = true;
