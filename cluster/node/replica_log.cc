@@ -25,7 +25,7 @@ void ReplicaLog::LogSalvaged(const NodeStep& step) {
     step.effects->log.push_back(
         {LogLevel::kWarning,
          fmt::format("key '{}' has a damaged page, and no other replica: {} of its {} elements are "
-                     "lost, and the others stay",
+                     "lost with that page",
                      KeyForLog(salvaged.key), salvaged.lost, salvaged.before)});
   }
 }

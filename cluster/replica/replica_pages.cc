@@ -17,9 +17,9 @@ void Replica::AddColdPages(const KeyRef& key, const Object& delta, std::vector<S
 }
 
 // Another replica would take the lost elements for removed ones: the context still has their dots.
-// So a copy with holes may stay only if no other exists.
+// So a copy with holes may stay only if no other exists. A string with holes is no value at all.
 bool Replica::Salvage(const KeyRef& key, Object* object) {
-  if (!is_alone_ || IsHint(key.place())) {
+  if (!is_alone_ || IsHint(key.place()) || IsChunked(*object)) {
     SetAside(key.place());
     return false;
   }
@@ -27,8 +27,6 @@ bool Replica::Salvage(const KeyRef& key, Object* object) {
   object->elements = object->elements->Salvaged();
   salvages_.push_back({std::string(key.bytes), before - object->elements->size(), before});
   counters_->elements_lost += salvages_.back().lost;
-  if (IsChunked(*object))
-    FillChunks(0, object->siblings.front().size(), nullptr, &*object->elements);
   if (object->elements->empty()) object->elements = {};
   return true;
 }

@@ -106,6 +106,36 @@ class PagesTest(unittest.TestCase):
                 self.assertEqual(client.call("HSET", "hash", "field:777:", 1), 1)
             cluster.wait_until(lambda: f"{lost} of its {ELEMENTS} elements are lost" in node.log())
 
+    def test_a_lone_node_serves_no_string_with_a_hole(self):
+        with cluster.Cluster(1) as ring:
+            node = ring.nodes[0]
+            with node.connect() as client:
+                client.call("SET", "text", b"".join(b"field:%d:" % i for i in range(ELEMENTS)))
+                client.call("APPEND", "text", "!")
+            restart(node, meanwhile=damage)
+            with node.connect() as client:
+                for _ in range(2):
+                    self.assertNotIsInstance(client.ask("GET", "text"), bytes)
+            self.assertEqual(node.status("records-set-aside"), 1)
+
+    def test_a_large_hint_survives_kill_9_of_its_keepers(self):
+        with cluster.Cluster(5) as ring:
+            *replicas, first, second = ring.in_order_of("set")
+            for node in replicas[:2]:
+                node.stop()
+            with first.connect() as client:
+                client.call("SADD", "set", "first")  # a fallback must have seen the key
+                replicas[2].stop()
+                for start in range(0, 10_000, 100):
+                    self.assertEqual(client.call("SADD", "set", *range(start, start + 100)), 100)
+            for node in (first, second):
+                node.kill()
+            for node in ring.nodes:
+                node.start()
+            ring.wait_ready()
+            with replicas[0].connect() as client:
+                cluster.wait_until(lambda: client.ask("SCARD", "set") == 10_001, "all are back")
+
     def test_a_ring_repairs_a_damaged_page(self):
         with cluster.Cluster(3) as ring:
             home = ring.in_order_of("hash")[0]
