@@ -180,7 +180,7 @@ void EvalShaCommand(Call& call) {
 void CallFunction(Call& call) {
   auto& state = call.StateAs<ScriptState>();
   const std::string* const text = call.server().functions.LibraryOf(state.function);
-  if (text == nullptr) return call.Error("ERR Function not found");
+  if (text == nullptr) return call.Error(call.server().functions.NotFoundError());
   const auto library = ScriptsOf(call).LoadLibrary(*text);
   if (!library) return call.Error(library.error().message);
   state.sha = (*library)->sha;

@@ -1,9 +1,12 @@
 #include "server/scripts/function_catalog.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "base/text.h"
 #include "commands/scripting/script_engine.h"
+#include "server/process/log.h"
 
 namespace cartwheel {
 
@@ -16,9 +19,16 @@ void FunctionCatalog::Take(Texts&& texts, const Now& now, ScriptEngine* engine) 
   if (texts == texts_) return;
   texts_ = std::move(texts);
   by_function_.clear();
+  load_failure_.clear();
   for (const auto& [name, text] : texts_) {
     const auto library = engine->LoadLibrary(text);
-    if (!library) continue;  // a newer version of Cartwheel stored it
+    if (!library) {
+      // Another release has stored it, with another Lua.
+      load_failure_ =
+          fmt::format("the stored library '{}' does not load: {}", name, library.error().message);
+      LogText(LogLevel::kWarning, load_failure_ + "; mend it with FUNCTION LOAD REPLACE");
+      continue;
+    }
     // Two sides of a network partition may each define the same name. The first library wins.
     for (const auto& function : (*library)->functions) {
       by_function_.emplace(LowerCase(function.name), &text);
@@ -29,6 +39,10 @@ void FunctionCatalog::Take(Texts&& texts, const Now& now, ScriptEngine* engine) 
 const std::string* FunctionCatalog::LibraryOf(std::string_view function) const {
   const auto found = by_function_.find(LowerCase(function));
   return found == by_function_.end() ? nullptr : found->second;
+}
+
+std::string FunctionCatalog::NotFoundError() const {
+  return "ERR Function not found" + (load_failure_.empty() ? "" : "; " + load_failure_);
 }
 
 }  // namespace cartwheel

@@ -27,11 +27,14 @@ class FunctionCatalog {
   size_t function_count() const { return by_function_.size(); }
   // The text of the library with this function; nullptr if there is none.
   const std::string* LibraryOf(std::string_view function) const;
+  // The error for a function that no library has. It names a stored library that does not load.
+  std::string NotFoundError() const;
 
  private:
   int64_t fresh_until_ms_ = 0;
   Texts texts_;
   std::map<std::string, const std::string*> by_function_;  // by lowercase name
+  std::string load_failure_;                               // of one library, or empty
 };
 
 }  // namespace cartwheel
