@@ -32,6 +32,10 @@ void Chores::LogFullness() {
   full_ = full;
   LogText(LogLevel::kWarning, full ? "no room: new values are refused, deletions still work"
                                    : "there is room again: new values are accepted");
+  if (!full || server_->node->counters().may_have_lost == 0) return;
+  LogText(LogLevel::kWarning,
+          "this node lacks room for the keys that it is fetching: give it more, and stop no other "
+          "node until `may-have-lost` is 0");
 }
 
 void Chores::LogFaults() {
