@@ -34,6 +34,15 @@ void ForgetOldDeletions(UserTable* table) {
   for (const auto& [time, name] : deleted) table->erase(table->find(name));
 }
 
+Status UnconfirmedBy(std::span<const Member* const> members) {
+  const size_t others = members.size() - 1;
+  return {ErrorCode::kIo,
+          fmt::format("the change holds on this node and will still spread, but node {}{} did not "
+                      "confirm it in time",
+                      ToString(Address{members[0]->host, members[0]->port}),
+                      others > 0 ? fmt::format(" and {} more", others) : "")};
+}
+
 }  // namespace
 
 void RingUsers::Change(std::string_view name, std::optional<std::string> rules, int64_t wall_ms) {
@@ -168,26 +177,34 @@ void RingUsers::GoOn(const NodeStep& step) {
   std::erase_if(peers_, [&state](const auto& peer) { return state.Find(peer.first) == nullptr; });
   next_us_ = INT64_MAX;
   bool have_answered = true;
-  bool have_stored = true;
+  std::vector<const Member*> lacking;
   for (const Member& member : state.members) {
     if (member.id == context_->self()) continue;
     Peer& peer = peers_[member.id];
     const bool has_table = state.level >= 1 && PushTo(step, member.id, &peer);
     if (!context_->liveness.IsAlive(member.id)) continue;
     have_answered = have_answered && peer.has_answered;
-    have_stored = have_stored && has_table;
+    if (!has_table) lacking.push_back(&member);
   }
   if (state_ == State::kComparing && (is_new_ || !have_answered) && now_us < compare_until_us_) {
     next_us_ = std::min(next_us_, compare_until_us_);
   } else if (state_ != State::kNoRing) {
     SetState(is_new_ ? State::kLacking : State::kKnown);
   }
+  AnswerWaiters(step, lacking);
+}
+
+void RingUsers::AnswerWaiters(const NodeStep& step, std::span<const Member* const> lacking) {
   for (; !waiters_.empty(); waiters_.pop_front()) {
-    if (!have_stored && now_us < waiters_.front().until_us) {
-      next_us_ = std::min(next_us_, waiters_.front().until_us);
+    const Waiter& waiter = waiters_.front();
+    if (lacking.empty()) {
+      step.effects->answers.push_back({waiter.client, 0, Done{}});
+    } else if (step.now.mono_us >= waiter.until_us) {
+      step.effects->answers.push_back({waiter.client, 0, UnconfirmedBy(lacking)});
+    } else {
+      next_us_ = std::min(next_us_, waiter.until_us);
       break;
     }
-    step.effects->answers.push_back({waiters_.front().client, 0, Done{}});
   }
 }
 

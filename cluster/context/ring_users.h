@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +22,7 @@
 
 namespace cartwheel {
 
+struct Member;
 struct NodeContext;
 
 class RingUsers {
@@ -55,7 +57,8 @@ class RingUsers {
   // The node has a new state. `has_joined`: the ring is new to it. `level` is the highest that the
   // ring may have reached.
   void OnState(const NodeStep& step, bool has_joined, uint32_t level);
-  // Answers once the live peers have stored the table, or when they have had their time.
+  // Answers Done once the live peers have stored the table. After twice replica-timeout, it answers
+  // a Status that names those which have not.
   void Await(const NodeStep& step, uint64_t client);
   void OnPush(const NodeStep& step, NodeId from, const UsersPush& push);
   void OnHeard(const NodeStep& step, NodeId from, const UsersHeard& heard);
@@ -86,6 +89,8 @@ class RingUsers {
   void GoOn(const NodeStep& step);
   // Returns whether the peer has this node's table.
   bool PushTo(const NodeStep& step, NodeId to, Peer* peer);
+  // `lacking` are the live peers without this node's table.
+  void AnswerWaiters(const NodeStep& step, std::span<const Member* const> lacking);
 
   NodeContext* context_;
   UserTable table_;

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Tests that users belong to the ring: on nodes that run, return, join or are cut off."""
 
+import contextlib
 import os
 import pathlib
 import signal
@@ -31,6 +32,15 @@ def first_connection(node):
         except ConnectionRefusedError:
             if time.monotonic() > deadline:
                 raise
+
+
+@contextlib.contextmanager
+def standing_still(node):
+    node.process.send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        node.process.send_signal(signal.SIGCONT)
 
 
 class RingTest(unittest.TestCase):
@@ -73,6 +83,19 @@ class RingTest(unittest.TestCase):
             replies = early.pipeline([("GET", "k"), ("AUTH", "app", "pw"), ("AUTH", "new")])
         self.assertEqual([str(reply).split()[0] for reply in replies],
                          ["NOAUTH", "WRONGPASS", "OK"])
+
+    def test_a_change_that_a_live_node_lacks_is_not_answered_as_done(self):
+        ring = self.enterContext(Cluster(2, engine="memory", node_timeout=600_000))
+        admin = self.enterContext(ring.nodes[0].connect())
+        admin.call("ACL", "SETUSER", "app", "on", ">pw", *ALL)
+        admin.call("CONFIG", "SET", "replica-timeout", 100)
+        with standing_still(ring.nodes[1]):
+            for words in (["SETUSER", "new", "on", ">pw"], ["DELUSER", "app"], ["DELUSER", "app"]):
+                self.assertRegex(str(admin.ask("ACL", *words)),
+                                 "^NOQUORUM the change holds on this node and will still spread")
+            self.assertFalse(logs_in(ring.nodes[0], "app", "pw"))
+        wait_until(lambda: admin.ask("ACL", "DELUSER", "app") == 0)
+        self.assertTrue(logs_in(ring.nodes[1], "new", "pw"))
 
     def test_users_outlast_a_flush_and_a_crash_of_all_nodes(self):
         self.admin.call("ACL", "SETUSER", "app", "on", ">pw", "~app:*", "+get", "(+set ~other)")

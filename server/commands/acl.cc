@@ -12,7 +12,6 @@
 #include "server/execution/client_control.h"
 #include "server/execution/command.h"
 #include "server/execution/command_categories.h"
-#include "server/execution/replies.h"
 #include "server/options/acl_file.h"
 #include "server/options/config_file.h"
 #include "server/pipeline/pipeline.h"
@@ -192,6 +191,20 @@ void SpreadUsers(Call& call, Continuation reply) {
   call.Start(UsersOperation{}, reply);
 }
 
+// If a live peer lacks the change, replies with an error and returns false.
+bool HasSpread(Call& call, const Answer& answer) {
+  if (const auto* const late = std::get_if<Status>(&answer.result)) {
+    call.Error("NOQUORUM " + late->message);
+  } else if (!std::holds_alternative<Done>(answer.result)) {
+    call.ReplyFailure(answer);
+  }
+  return std::holds_alternative<Done>(answer.result);
+}
+
+void ReplySpread(Call& call, Answer& answer) {
+  if (HasSpread(call, answer)) call.Reply().Ok();
+}
+
 void AclSetUser(Call& call) {
   const std::string_view name = call.arg(2);
   if (HasBlank(name)) return call.Error(fmt::format("ERR {}", kBadUserName));
@@ -209,7 +222,7 @@ void AclSetUser(Call& call) {
   std::string rules = user.Stored();
   if (users.BytesWith(name, rules) > kMostUserBytes) return call.Error(kTooManyUsers);
   users.Change(name, std::move(rules));
-  SpreadUsers(call, ReplyDone);
+  SpreadUsers(call, ReplySpread);
 }
 
 void AclDelUser(Call& call) {
@@ -220,11 +233,16 @@ void AclDelUser(Call& call) {
   }
   std::set<std::string_view> names(given.begin(), given.end());
   std::erase_if(names, [&users](std::string_view name) { return users.Find(name) == nullptr; });
-  if (names.empty() && users.are_settled()) return call.Reply().Integer(0);
+  // A repeated deletion changes nothing here, but must wait for the peers like the first.
+  if (names.empty() && users.are_settled() && !users.WhyFixed().empty()) {
+    return call.Reply().Integer(0);
+  }
   if (!MayChangeUsers(call)) return;
   for (const std::string_view name : names) users.Change(name, std::nullopt);
   call.counter = std::ssize(names);
-  SpreadUsers(call, [](Call& spread, Answer&) { spread.Reply().Integer(spread.counter); });
+  SpreadUsers(call, [](Call& spread, Answer& answer) {
+    if (HasSpread(spread, answer)) spread.Reply().Integer(spread.counter);
+  });
 }
 
 // As in Redis, all clients of this node but those of `default` must log in again.
@@ -245,7 +263,7 @@ void AclLoad(Call& call) {
   server.users.ReplaceAll(*read);
   CloseClients(&server, &call.session(),
                [](const Session& session) { return session.user->name() != kDefaultUser; });
-  SpreadUsers(call, ReplyDone);
+  SpreadUsers(call, ReplySpread);
 }
 
 void AclSave(Call& call) {
