@@ -86,13 +86,29 @@ bool RingUsers::Restore(std::string_view image) {
   return is_sound;
 }
 
+void RingUsers::BeginComparing(const NodeStep& step) {
+  peers_.clear();
+  compare_until_us_ = step.now.mono_us + kMostCompareUs;
+  next_us_ = 0;
+  SetState(State::kComparing);
+}
+
+// A ring without users does not pay for this.
+void RingUsers::OnPause(const NodeStep& step, int64_t paused_us) {
+  const int64_t unnoticed_us =
+      std::min(context_->timeouts.ReplicaUs(), context_->options.node_timeout_ms * 1000 / 3);
+  if (paused_us < unnoticed_us || table_.empty() || is_new_) return;
+  if (state_ == State::kNoRing || context_->state->members.size() == 1) return;
+  ++pauses_;
+  needs_answer_ = true;
+  BeginComparing(step);
+}
+
 void RingUsers::OnState(const NodeStep& step, bool has_joined, uint32_t level) {
   if (!context_->options.shares_users) return;
   if (has_joined || state_ == State::kNoRing) {
     is_new_ = is_new_ || has_joined;
-    peers_.clear();
-    compare_until_us_ = step.now.mono_us + kMostCompareUs;
-    SetState(State::kComparing);
+    BeginComparing(step);
   }
   if (level == 0 && !table_.empty()) {
     step.effects->log.push_back(
@@ -137,18 +153,20 @@ void RingUsers::OnPush(const NodeStep& step, NodeId from, const UsersPush& push)
   if (state_ == State::kNoRing || context_->state->level == 0) return;
   if (push.knows) Merge(step, push.table);
   const bool has_more = !is_new_ && hash_ != HashOfUsers(push.table);
-  step.Respond(from, UsersHeard{!is_new_, hash_, has_more ? table_ : UserTable()});
+  step.Respond(from, UsersHeard{!is_new_, hash_, has_more ? table_ : UserTable(), push.pauses});
   // The peer is there now, so an unanswered push need not wait for its time.
   if (Peer& peer = peers_[from]; !peer.has_answered) peer.again_us = next_us_ = 0;
 }
 
 void RingUsers::OnHeard(const NodeStep& step, NodeId from, const UsersHeard& heard) {
   if (state_ == State::kNoRing || context_->state->level == 0) return;
+  if (state_ == State::kComparing && heard.pauses != pauses_) return;  // from before the pause
   Peer& peer = peers_[from];
   peer.has_answered = true;
   if (heard.knows) {
     Merge(step, heard.table);
     peer.hash = heard.hash;
+    needs_answer_ = false;
     compare_until_us_ = std::min(compare_until_us_, step.now.mono_us + kOtherAnswersUs);
   }
   GoOn(step);
@@ -159,7 +177,8 @@ bool RingUsers::PushTo(const NodeStep& step, NodeId to, Peer* peer) {
   const int64_t now_us = step.now.mono_us;
   if (context_->liveness.IsAlive(to) || state_ == State::kComparing) {
     if (peer->pushed_hash != hash_ || now_us >= peer->again_us) {
-      step.Request(to, UsersPush{context_->epoch(), !is_new_, is_new_ ? UserTable() : table_});
+      step.Request(to,
+                   UsersPush{context_->epoch(), !is_new_, is_new_ ? UserTable() : table_, pauses_});
       peer->pushed_hash = hash_;
       peer->again_us =
           now_us + (state_ == State::kKnown ? context_->timeouts.ReplicaUs() : kEagerPushUs);
@@ -186,9 +205,11 @@ void RingUsers::GoOn(const NodeStep& step) {
     have_answered = have_answered && peer.has_answered;
     if (!has_table) lacking.push_back(&member);
   }
-  if (state_ == State::kComparing && (is_new_ || !have_answered) && now_us < compare_until_us_) {
+  const bool knows_enough = have_answered && !is_new_ && !needs_answer_;
+  if (state_ == State::kComparing && !knows_enough && now_us < compare_until_us_) {
     next_us_ = std::min(next_us_, compare_until_us_);
   } else if (state_ != State::kNoRing) {
+    needs_answer_ = false;
     SetState(is_new_ ? State::kLacking : State::kKnown);
   }
   AnswerWaiters(step, lacking);

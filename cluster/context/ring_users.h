@@ -3,7 +3,7 @@
 //
 // A node pushes its table to each live peer until that peer reports the same hash. The peer merges,
 // stores and answers, with its own table if that has more. A node that starts knows no peer's hash,
-// so it compares with all of them.
+// so it compares with all of them. So does a node that has stood still.
 #pragma once
 
 #include <cstddef>
@@ -57,6 +57,8 @@ class RingUsers {
   // The node has a new state. `has_joined`: the ring is new to it. `level` is the highest that the
   // ring may have reached.
   void OnState(const NodeStep& step, bool has_joined, uint32_t level);
+  // The node has stood still for `paused_us`. If its peers may have taken it for down, it compares.
+  void OnPause(const NodeStep& step, int64_t paused_us);
   // Answers Done once the live peers have stored the table. After twice replica-timeout, it answers
   // a Status that names those which have not.
   void Await(const NodeStep& step, uint64_t client);
@@ -86,6 +88,7 @@ class RingUsers {
   void Merge(const NodeStep& step, const UserTable& other);
   void NoteChange();
   void SetState(State state);
+  void BeginComparing(const NodeStep& step);
   void GoOn(const NodeStep& step);
   // Returns whether the peer has this node's table.
   bool PushTo(const NodeStep& step, NodeId to, Peer* peer);
@@ -99,6 +102,9 @@ class RingUsers {
   State state_ = State::kNoRing;
   bool is_new_ = false;  // the table is not yet that of the node's ring
   bool dirty_ = false;
+  uint64_t pauses_ = 0;
+  // After a pause, a lost link does not show that the peer is down: the peer may have hung up.
+  bool needs_answer_ = false;
   int64_t compare_until_us_ = 0;
   std::map<NodeId, Peer> peers_;
   std::deque<Waiter> waiters_;

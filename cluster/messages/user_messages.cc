@@ -29,11 +29,15 @@ bool DecodeUsers(std::string_view bytes, UserTable* table) {
 namespace coding {
 
 bool Layout(auto& frame, Is<UsersPush> auto& m) {
-  return frame.Number(m.epoch).Flags(m.knows).End(Packed(m.table, EncodeUsers, DecodeUsers));
+  frame.Number(m.epoch).Flags(m.knows);
+  if (frame.GoesOn(m.pauses > 0)) frame.Number(m.pauses);
+  return frame.End(Packed(m.table, EncodeUsers, DecodeUsers));
 }
 
 bool Layout(auto& frame, Is<UsersHeard> auto& m) {
-  return frame.Flags(m.knows).Fixed(m.hash).End(Packed(m.table, EncodeUsers, DecodeUsers));
+  frame.Flags(m.knows).Fixed(m.hash);
+  if (frame.GoesOn(m.pauses > 0)) frame.Number(m.pauses);
+  return frame.End(Packed(m.table, EncodeUsers, DecodeUsers));
 }
 
 }  // namespace coding

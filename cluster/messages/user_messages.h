@@ -36,12 +36,14 @@ struct UsersPush {
   uint64_t epoch = 0;
   bool knows = false;  // else the sender is new in the ring, and only asks
   UserTable table = {};
+  uint64_t pauses = 0;  // how often the sender has stood still
 };
 struct UsersHeard {
   static constexpr uint8_t kType = 126;
   bool knows = false;
   uint64_t hash = 0;     // of the sender's table, after the push
   UserTable table = {};  // empty if it equals the pushed one
+  uint64_t pauses = 0;   // of the push
 };
 
 }  // namespace cartwheel

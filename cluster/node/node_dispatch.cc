@@ -242,6 +242,7 @@ void Node::Parts::NoticePause(const NodeStep& step) {
   const int64_t late_us = now_us - due_us;
   if (late_us <= kPauseUs) return;
   context.liveness.Forgive(gap);
+  context.users.OnPause(step, gap);
   // Add a little time to read the answers that peers have sent meanwhile.
   const int64_t paused_us = std::min(gap, late_us + kReadingUs);
   coordinator.Forgive(paused_us);

@@ -4,6 +4,7 @@
 import contextlib
 import os
 import pathlib
+import select
 import signal
 import subprocess
 import tempfile
@@ -96,6 +97,23 @@ class RingTest(unittest.TestCase):
             self.assertFalse(logs_in(ring.nodes[0], "app", "pw"))
         wait_until(lambda: admin.ask("ACL", "DELUSER", "app") == 0)
         self.assertTrue(logs_in(ring.nodes[1], "new", "pw"))
+
+    def test_a_node_that_stood_still_serves_no_deleted_user(self):
+        self.admin.call("ACL", "SETUSER", "app", "on", ">pw", *ALL)
+        old, new = (self.as_user(self.nodes[2], "app", "pw") for _ in range(2))
+        new.call("RESET")
+        with standing_still(self.nodes[2]):
+            wait_until(lambda: not all(pairs(n)["alive"] for n in self.admin.call("DYN.NODES")))
+            self.admin.call("ACL", "DELUSER", "app")
+            old.send("SET", "k", "v")
+            new.send("AUTH", "app", "pw")
+            # The node wakes first, so its peers cannot be quicker than its clients.
+            with standing_still(self.nodes[0]), standing_still(self.nodes[1]):
+                self.nodes[2].process.send_signal(signal.SIGCONT)
+                select.select([old.socket, new.socket], [], [], 0.2)
+        self.assertTrue(old.closed_by_server())
+        self.assertRegex(str(new.read()[1]), "^WRONGPASS")
+        self.assertIsNone(new.call("GET", "k"))
 
     def test_users_outlast_a_flush_and_a_crash_of_all_nodes(self):
         self.admin.call("ACL", "SETUSER", "app", "on", ">pw", "~app:*", "+get", "(+set ~other)")

@@ -185,7 +185,10 @@ bool Users::Refuse(const Command& command) const {
 }
 
 std::string Users::WhyFixed() const {
-  if (!are_settled_ || !server_->node->ready()) return std::string(kUsersUnknown);
+  // The core may have begun to compare within this turn.
+  const bool are_known =
+      are_settled_ && server_->node->users()->state() == RingUsers::State::kKnown;
+  if (!are_known || !server_->node->ready()) return std::string(kUsersUnknown);
   if (server_->node->state().level >= 1) return {};
   return "ERR users need level 1, and this ring is at level 0: upgrade all nodes, and send "
          "DYN.UPGRADE";

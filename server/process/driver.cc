@@ -14,6 +14,7 @@
 namespace cartwheel {
 namespace {
 
+constexpr int64_t kLongTurnUs = 100'000;
 constexpr int64_t kStopTimeoutUs = 5'000'000;
 
 }  // namespace
@@ -70,6 +71,12 @@ bool Driver::HasWork() const {
 void Driver::EndTurn() {
   RefreshTime();
   wake_policy_.NoteTurn(server_.now.mono_us);
+  // The core must notice a pause before any command runs, because the users may have changed.
+  const int64_t long_ago_us = server_.now.mono_us - kLongTurnUs;
+  if (std::exchange(turn_us_, server_.now.mono_us) < long_ago_us &&
+      node_->NextDeadline() < long_ago_us) {
+    Step(Tick{});
+  }
   if (const auto flags = std::exchange(effects_.event_flags, std::nullopt)) {
     server_.options.notifications = *flags;
   }

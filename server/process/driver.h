@@ -122,6 +122,7 @@ class Driver {
   std::unique_ptr<Clients> clients_;
   Conversations conversations_{&loop_};
 
+  int64_t turn_us_ = 0;  // when the last turn began
   Effects effects_;
   std::vector<Answer> answers_;  // being delivered; their calls may cause more
   std::optional<FrameSender> frame_sender_;

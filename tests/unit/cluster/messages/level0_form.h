@@ -14,6 +14,7 @@ std::variant<Messages...> AsOfLevel0(std::variant<Messages...> message) {
         if constexpr (requires { m.release; }) m.release = Release();
         if constexpr (requires { m.occupant; }) m.occupant = 0;
         if constexpr (requires { m.lean; }) m.lean = false;
+        if constexpr (requires { m.pauses; }) m.pauses = 0;
         if constexpr (requires { m.expiring; }) m.expiring = false;
         if constexpr (requires {
                         m.names;
