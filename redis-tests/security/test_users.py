@@ -149,6 +149,14 @@ class RingTest(unittest.TestCase):
         with self.assertRaisesRegex(ReplyError, "use ACL SETUSER"):
             self.admin.call("CONFIG", "SET", "requirepass", "other")
 
+    def test_a_requirepass_without_effect_is_logged(self):
+        self.admin.call("ACL", "SETUSER", "default", "-flushall")
+        self.nodes[1].stop()
+        self.nodes[1].options["requirepass"] = "hunter2"
+        self.nodes[1].start()
+        said = "'requirepass' has no effect: the ring has its own user 'default', which needs no"
+        wait_until(lambda: said in self.nodes[1].log(), self.nodes[1].log)
+
     def test_no_reply_or_log_repeats_a_password(self):
         self.admin.call("CONFIG", "SET", "slowlog-log-slower-than", 0, "loglevel", "debug")
         said = [self.admin.ask("ACL", "SETUSER", "app", *rules) for rules in (
@@ -196,6 +204,24 @@ class FileTest(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn(said, done.stderr)
         self.assertNotIn("hunter2", done.stdout + done.stderr)
+
+    def test_a_file_that_has_lost_its_default_user_opens_nothing(self):
+        first, _ = self.ring.start().nodes
+        for text in ("user admin on >a ~* &* +@all\n", ""):
+            self.file.write_text(text)
+            with first.connect() as admin:
+                self.assertIn("users.acl: it has no user 'default'", str(admin.ask("ACL", "LOAD")))
+        with cluster.Connection(first.port) as stranger:
+            self.assertRegex(str(stranger.ask("GET", "k")), "^NOAUTH")
+
+    def test_save_writes_no_file_that_would_be_read_differently(self):
+        before = self.file.read_text()
+        with self.ring.start().nodes[0].connect() as admin:
+            for name, *rules in (["", "on", ">pw", *ALL], ["odd", "(~a) +get)"]):
+                admin.call("ACL", "SETUSER", name, *rules)
+                self.assertIn("would be read back as another one", str(admin.ask("ACL", "SAVE")))
+                admin.call("ACL", "DELUSER", name)
+        self.assertEqual(self.file.read_text(), before)
 
     def test_save_keeps_the_files_mode_and_writes_no_password(self):
         self.file.chmod(0o600)

@@ -257,6 +257,11 @@ void AclLoad(Call& call) {
         "performed",
         read.error().message));
   }
+  if (server.users.HaveDefault() && !read->contains(kDefaultUser)) {
+    return call.Error(fmt::format(
+        "ERR {}: it has no user 'default', so that user would get all rights: add a line for it",
+        ResolvePath(server.options, server.options.aclfile)));
+  }
   size_t bytes = 0;
   for (const auto& [name, rules] : *read) bytes += name.size() + rules.size();
   if (bytes > kMostUserBytes) return call.Error(kTooManyUsers);
@@ -266,12 +271,28 @@ void AclLoad(Call& call) {
   SpreadUsers(call, ReplySpread);
 }
 
+bool FitsFile(const User& user) {
+  const std::string rules = user.Describe();
+  const RuleSettings settings{.is_stored = true};
+  User read(user.name(), settings);
+  return !user.name().empty() && !read.Apply(SplitAt(rules, " "), settings) &&
+         read.Stored() == user.Stored();
+}
+
 void AclSave(Call& call) {
   const Options& options = call.server().options;
   if (options.aclfile.empty()) return call.Error(kNoFile);
   if (!call.server().users.are_settled()) return call.Error(kUsersUnknown);
   std::string text;
-  for (const User* const user : call.server().users.All()) text += LineOfUser(*user) + "\n";
+  for (const User* const user : call.server().users.All()) {
+    if (!FitsFile(*user)) {
+      return call.Error(fmt::format(
+          "ERR user '{}' would be read back as another one: a file cannot hold an empty name, or a "
+          "rule that ends with ')' inside a selector",
+          Shown(user->name())));
+    }
+    text += LineOfUser(*user) + "\n";
+  }
   const std::string path = ResolvePath(options, options.aclfile);
   if (const Result<void> saved = ReplaceTextFile(path, text); !saved) {
     return call.Error(fmt::format("ERR {}: cannot be written: {}", path, saved.error().message));

@@ -99,9 +99,15 @@ void Users::Adopt(const UserRules& users) {
     if (known.rules != rules) *known.user = User::FromStored(name, known.rules = rules);
     known.life = life_of(name);
   }
-  has_default_ = users.contains(kDefaultUser);
+  const bool had_default = std::exchange(has_default_, users.contains(kDefaultUser));
   RefreshDefault();
   const Options& options = server_->options;
+  if (has_default_ && !had_default && !options.requirepass.empty() &&
+      (!default_->Accepts(HashOfPassword(options.requirepass)) || !AskForPassword())) {
+    LogEvent(LogLevel::kWarning,
+             "option 'requirepass' has no effect: the ring has its own user 'default'{}",
+             AskForPassword() ? "" : ", which needs no password");
+  }
   if (had_one && !users.empty() && !options.ProtectsBus() && !options.KeepsBusClosed()) {
     LogText(LogLevel::kWarning,
             "there are users, and no cluster-secret: any process on this machine can get past "
