@@ -161,9 +161,14 @@ class RingTest(unittest.TestCase):
         self.admin.call("CONFIG", "SET", "slowlog-log-slower-than", 0, "loglevel", "debug")
         said = [self.admin.ask("ACL", "SETUSER", "app", *rules) for rules in (
             [">hunter2"], ["<hunter22"], ["#hunter2"], ["!hunter2"], ["(+get", ">hunter2)"],
-            ["(>hunter2"])]
+            ["(>hunter2"], ["on\t>hunter2"], ["pass>hunter2"], [">my", "hunter2"])]
         said += [self.admin.ask(*words) for words in (
             ["AUTH", "app", "hunter2"], ["ACL", "DRYRUN", "app", "AUTH", "hunter2"],
+            ["ACL", "SETUSER", ">hunter2", "on"], ["HELLO", 3, "app", "hunter2"],
+            ["CONFIG", "SET", "cluster-secret", "old", "hunter2"],
+            ["CONFIG", "SET", "requirepass=hunter2", "x"],
+            ["MIGRATE", "127.0.0.1", self.nodes[1].port, "k", 0, "AUTH", "hunter2"],
+            ["COMMAND", "GETKEYS", "MIGRATE", "h", 1, "k", 0, 1, "AUTH", "hunter2"],
             ["CONFIG", "SET", "user", "app >hunter2"], ["ACL", "LIST"], ["ACL", "LOG"],
             ["SLOWLOG", "GET", 100])]
         self.assertNotIn("hunter2", repr(said) + self.nodes[0].log())

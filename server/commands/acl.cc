@@ -208,6 +208,7 @@ void ReplySpread(Call& call, Answer& answer) {
 void AclSetUser(Call& call) {
   const std::string_view name = call.arg(2);
   if (HasBlank(name)) return call.Error(fmt::format("ERR {}", kBadUserName));
+  if (name.starts_with('>')) return call.Error(fmt::format("ERR {}", kPasswordAsName));
   if (!MayChangeUsers(call)) return;
   Users& users = call.server().users;
   const RuleSettings settings{call.server().options.all_channels_by_default};

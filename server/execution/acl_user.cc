@@ -1,5 +1,7 @@
 #include "server/execution/acl_user.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <tuple>
 
@@ -16,10 +18,7 @@ bool IsAboutPassword(std::string_view rule) { return rule.find_first_of("><#!") 
 
 std::string WithoutPasswords(std::string_view rule) {
   for (size_t at = 0; at < rule.size(); ++at) {
-    const bool begins_word = at == 0 || rule[at - 1] == ' ' || rule[at - 1] == '(';
-    if (begins_word && IsAboutPassword(rule.substr(at))) {
-      return std::string(rule.substr(0, at + 1)) + "(redacted)";
-    }
+    if (IsAboutPassword(rule.substr(at))) return std::string(rule.substr(0, at + 1)) + "(redacted)";
   }
   return std::string(Shown(rule));
 }
@@ -49,8 +48,9 @@ std::optional<BadRule> User::Apply(std::span<const std::string_view> words,
     }
     const std::string_view reason = ApplyRule(rule, settings);
     if (!reason.empty()) {
-      const bool may_be_password = is_logged && follows_password && reason == kBadRuleSyntax;
-      return BadRule{may_be_password ? "(the word after a password)" : WithoutPasswords(rule),
+      if (reason != kBadRuleSyntax) return BadRule{WithoutPasswords(rule), reason};
+      if (follows_password) return BadRule{"(the word after a password)", reason};
+      return BadRule{is_logged ? fmt::format("(number {})", i + 1) : WithoutPasswords(rule),
                      reason};
     }
     follows_password = rule.starts_with('>') || rule.starts_with('<');

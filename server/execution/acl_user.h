@@ -19,6 +19,9 @@ inline constexpr std::string_view kDefaultUser = "default";
 inline constexpr std::string_view kBadUserName =
     "Usernames can't contain spaces or null characters";
 
+inline constexpr std::string_view kPasswordAsName =
+    "the user's name must stand before its password";
+
 // User::Stored, by name.
 using UserRules = std::map<std::string, std::string, std::less<>>;
 
@@ -38,8 +41,9 @@ class User {
   // Reads the text of Stored() or script_rights(). After a wrong rule, the user may do nothing.
   static User FromStored(std::string name, std::string_view text);
 
-  // A selector in parentheses may span several words. After an error, drop the user. With
-  // `is_logged`, an error also hides the words after a password: it may have had a blank.
+  // A selector in parentheses may span several words. After an error, drop the user. An error
+  // hides the word after a password, which may have had a blank. With `is_logged`, it hides every
+  // word that is no rule, because a password may lack its '>'.
   std::optional<BadRule> Apply(std::span<const std::string_view> words,
                                const RuleSettings& settings, bool is_logged = false);
 

@@ -16,7 +16,7 @@ namespace {
 std::string AddUser(std::span<const std::string_view> words, bool all_channels, UserRules* users) {
   const std::string_view name = words[0];
   if (HasBlank(name)) return std::string(kBadUserName);
-  if (name.starts_with('>')) return "the user's name must stand before its password";
+  if (name.starts_with('>')) return std::string(kPasswordAsName);
   if (users->contains(name)) return fmt::format("Duplicate user '{}' found", Shown(name));
   const RuleSettings settings{all_channels};
   User user(std::string(name), settings);

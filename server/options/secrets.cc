@@ -16,10 +16,41 @@ void Hide(std::span<std::string> words, size_t first) {
   for (size_t i = first; i < words.size(); ++i) words[i] = kRedacted;
 }
 
+// The search begins behind the key, in case a number is missing.
 void HideMigrateSecrets(std::span<std::string> words) {
-  for (size_t i = 6; i < words.size(); ++i) {
+  for (size_t i = 4; i < words.size(); ++i) {
     Hide(words.first(std::min(words.size(), i + 1 + SecretsAfter(words[i]))), i + 1);
   }
+}
+
+// Only the version and SETNAME stay. Other words may be a login that lacks its AUTH.
+void HideHelloSecrets(std::span<std::string> words) {
+  const auto is = [words](size_t i, std::string_view option) {
+    return i < words.size() && EqualsIgnoreCase(words[i], option);
+  };
+  size_t i = words.size() > 1 && ParseInteger(words[1]) ? 2 : 1;
+  while (is(i, "SETNAME") && !is(i + 1, "AUTH")) i += 2;
+  if (is(i, "SETNAME")) ++i;
+  Hide(words, is(i, "AUTH") ? i + 1 : i);
+}
+
+// The pairs may be out of step, as when two secrets lack their quotes. So all later words go.
+void HideConfigSecrets(std::span<std::string> words) {
+  for (size_t i = 2; i < words.size(); ++i) {
+    if (!IsSecretOption(words[i])) continue;
+    const size_t end = words[i].find_first_of("=: ");
+    if (end != std::string::npos) words[i].erase(end + 1).append(kRedacted);
+    return Hide(words, i + 1);
+  }
+}
+
+void HideSecretsOf(std::string_view name, std::span<std::string> words) {
+  if (name == "auth") return Hide(words, 1);
+  if (name == "acl|setuser") return Hide(words, 2);
+  if (name == "acl|dryrun") return Hide(words, 4);  // of any command, also AUTH
+  if (name == "hello") return HideHelloSecrets(words);
+  if (name == "migrate") return HideMigrateSecrets(words);
+  if (name == "config|set") HideConfigSecrets(words);
 }
 
 }  // namespace
@@ -45,21 +76,12 @@ std::string ShownValue(std::string_view name, std::span<const std::string> words
 }
 
 void HideSecrets(const CommandRow& command, std::span<std::string> words) {
-  if (command.name == "auth") return Hide(words, 1);
-  if (command.name == "acl|setuser") return Hide(words, 2);
-  if (command.name == "acl|dryrun") return Hide(words, 4);  // of any command, also AUTH
-  if (command.name == "hello") {
-    const auto auth = std::find_if(words.begin(), words.end(), [](std::string_view word) {
-      return EqualsIgnoreCase(word, "AUTH");
-    });
-    return Hide(words, static_cast<size_t>(auth - words.begin()) + 1);
-  }
-  if (command.name == "migrate") return HideMigrateSecrets(words);
-  if (command.name != "config|set") return;
-  // Check every word, in case the pairs are out of step.
-  for (size_t i = words.size() - 1; i > 2; --i) {
-    if (IsSecretOption(words[i - 1])) words[i] = kRedacted;
-  }
+  if (!command.name.starts_with("command|getkeys")) return HideSecretsOf(command.name, words);
+  // These carry another command.
+  if (words.size() < 4) return;
+  const std::string name = LowerCase(words[2]);
+  HideSecretsOf(name, words.subspan(2));
+  HideSecretsOf(name + "|" + LowerCase(words[3]), words.subspan(2));
 }
 
 }  // namespace cartwheel

@@ -80,11 +80,12 @@ TEST(AclTest, AFileMayBeSavedByAnyEditor) {
 TEST(AclTest, AFilesErrorsNameEveryLineAndNoPassword) {
   const auto users = ParseAclFile(
       "user a on\nuser a off\nuser b >hunter2 +nothing\nuser c >hun hunter2\nuser d <hunter2\n"
-      "user e (>hunter2 +get)\nuser f #hunter2\nhunter2\nuser >hunter2\nuser g (>hunter2\n",
+      "user e (>hunter2 +get)\nuser f #hunter2\nhunter2\nuser >hunter2\nuser g (>hunter2\n"
+      "user h on hunter2\n",
       "f", false);
   ASSERT_FALSE(users);
   const std::string& error = users.error().message;
-  for (int line = 2; line <= 10; ++line) {
+  for (int line = 2; line <= 11; ++line) {
     EXPECT_NE(error.find("f:" + std::to_string(line) + ": "), std::string::npos) << error;
   }
   EXPECT_EQ(error.find("hunter2"), std::string::npos) << error;

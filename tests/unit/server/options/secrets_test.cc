@@ -27,15 +27,15 @@ TEST(SecretsTest, PasswordsAreHiddenWhereverTheyStand) {
   EXPECT_EQ(Hidden({"hello", "3", "SETNAME", "auth", "auth", "u", "p"}),
             (Arguments{"hello", "3", "SETNAME", "auth", "(redacted)", "(redacted)", "(redacted)"}));
   EXPECT_EQ(Hidden({"config", "set", "timeout", "1", "RequirePass", "p", "cluster-secret", "q"}),
-            (Arguments{"config", "set", "timeout", "1", "RequirePass", "(redacted)",
-                       "cluster-secret", "(redacted)"}));
+            (Arguments{"config", "set", "timeout", "1", "RequirePass", "(redacted)", "(redacted)",
+                       "(redacted)"}));
   EXPECT_EQ(Hidden({"acl", "setuser", "u", ">p"}),
             (Arguments{"acl", "setuser", "(redacted)", "(redacted)"}));
 }
 
 TEST(SecretsTest, PasswordsAreHiddenWhereAWordIsMissing) {
   EXPECT_EQ(Hidden({"config", "set", "timeout", "requirepass", "p", "masterauth", "q"}),
-            (Arguments{"config", "set", "timeout", "requirepass", "(redacted)", "masterauth",
+            (Arguments{"config", "set", "timeout", "requirepass", "(redacted)", "(redacted)",
                        "(redacted)"}));
 }
 
