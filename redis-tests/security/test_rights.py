@@ -125,6 +125,13 @@ class RightsTest(unittest.TestCase):
                 self.assertIn("@admin", categories, name)
         self.assertRegex(str(user.ask("CLUSTER", "FORGET", "0" * 40)), "^NOPERM")
 
+    def test_no_command_on_data_escapes_the_categories_of_data(self):
+        kinds = "keyspace string bitmap hyperloglog list set sortedset hash geo stream scripting"
+        user = self.user("~*", "+@all", *("-@" + kind for kind in kinds.split()))
+        for name, arity, flags, _, specifications in self.rows:
+            if specifications and {"write", "readonly"} & set(flags) and name != "memory|usage":
+                self.assertRegex(str(user.ask(*words_of(name, arity, "k"))), "^NOPERM", name)
+
     def test_a_script_is_refused_at_its_home_and_logged_at_its_clients_node(self):
         user = self.user("+@all", "%R~{own}*", "~{own}")
         script = "redis.call('SET', KEYS[1], 'half') redis.call('SET', '{own}there', 'x')"
