@@ -1,15 +1,13 @@
 #!/usr/bin/python3
 """Tests TLS on the bus: what a relay sees and can change, who may join, and a new secret."""
 
-import contextlib
 import os
-import socket
 import tempfile
-import threading
 import unittest
 
 from certificates import Authority
 from cluster import SECRET, Cluster, Connection, ReplyError, free_ports, pairs, wait_until
+from relay import Relay
 
 NEW_SECRET = "another-secret-of-enough-bytes"
 
@@ -19,51 +17,6 @@ def setUpModule():
     directory = tempfile.TemporaryDirectory(prefix="cartwheel-tls-")
     unittest.addModuleCleanup(directory.cleanup)
     OURS, FOREIGN = Authority(directory.name + "/ours"), Authority(directory.name + "/foreign")
-
-
-class Relay:
-    """Forwards connections from one port to another, and records their bytes. After `spoil`, it
-    changes one bit of the next long piece."""
-
-    def __init__(self, port, target):
-        self.target = target
-        self.seen = []
-        self.spoil = threading.Semaphore(0)
-        self.listener = socket.create_server(("127.0.0.1", port))
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self):
-        while True:
-            try:
-                near, _ = self.listener.accept()
-            except OSError:
-                return
-            threading.Thread(target=self.serve, args=(near,), daemon=True).start()
-
-    def serve(self, near):
-        with near, contextlib.suppress(OSError), \
-                socket.create_connection(("127.0.0.1", self.target)) as far:
-            back = threading.Thread(target=self.forward, args=(far, near), daemon=True)
-            back.start()
-            self.forward(near, far)
-            back.join()
-
-    def forward(self, source, sink):
-        stream = bytearray()
-        self.seen.append(stream)
-        sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        with contextlib.suppress(OSError):
-            while piece := bytearray(source.recv(1 << 16)):
-                stream += piece
-                if len(piece) > 3000 and self.spoil.acquire(blocking=False):
-                    piece[1000] ^= 1
-                sink.sendall(piece)
-        with contextlib.suppress(OSError):
-            sink.shutdown(socket.SHUT_RDWR)
-
-    def close(self):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
 
 
 class RelayedTest(unittest.TestCase):

@@ -3,7 +3,8 @@
 
     CARTWHEEL_LEVEL0=OLD_BINARY PYTHONPATH=redis-tests redis-tests/upgrades/rolling_upgrade.py
 
-`make soak` builds the old binary, and runs this. Each count must give every number exactly once."""
+`make soak` builds the old binary, and runs this. Each count must give every number exactly once.
+A second ring shows that its bus moves to TLS, link by link."""
 
 import collections
 import os
@@ -14,13 +15,15 @@ from typing import Any
 
 import make_directories
 import samples
-from cluster import BINARY, Cluster, Node, ReplyError, pairs, wait_until
+from cluster import BINARY, Cluster, Node, ReplyError, free_ports, pairs, wait_until
+from relay import Relay
 
 OLD = os.environ["CARTWHEEL_LEVEL0"]
 CLIENTS = 8
 EACH_PER_SECOND = 250
 KEYS = 5  # of each kind, in each database
 STEP_SECONDS = 2
+TLS_HANDSHAKE = b"\x16\x03"  # the first bytes of a dialler that speaks TLS
 APPEND_AND_COUNT = "redis.call('XADD', KEYS[1], '*', 'n', 1) return redis.call('XLEN', KEYS[1])"
 ADD_AND_COUNT = "redis.call('SADD', KEYS[1], ARGV[1]) return redis.call('SCARD', KEYS[1])"
 
@@ -212,6 +215,50 @@ class RollingUpgrade(unittest.TestCase):
         requests = sum(client.requests for client in self.clients)
         print(f"{requests} requests in {seconds:.0f} s, {requests / seconds:.0f} a second: "
               f"none refused, every count exact, {len(before)} resting keys equal")
+
+
+class BusMovesToTls(unittest.TestCase):
+    """The ring has a cluster-secret, and relays see all of its bus."""
+
+    def setUp(self) -> None:
+        ports = free_ports(3)
+        self.ring = Cluster(3, announce_bus_port=ports, w=3)
+        self.relays = [Relay(port, node.bus_port) for port, node in zip(ports, self.ring.nodes)]
+        for relay, node in zip(self.relays, self.ring.nodes):
+            self.addCleanup(relay.close)
+            node.binary = OLD
+        self.enterContext(self.ring)
+
+    def streams(self) -> list[bytearray]:
+        return [stream for relay in self.relays for stream in list(relay.seen)]
+
+    def check_links(self, upgraded: int) -> None:
+        """Each upgraded node must dial each other one with TLS, and all links must carry writes."""
+        value = os.urandom(16).hex()
+        before = {id(stream): len(stream) for stream in self.streams()}
+
+        def has_all_links() -> bool:
+            for number, node in enumerate(self.ring.nodes):
+                self.assertEqual(ask(node, "SET", f"key:{number}", value), "OK")
+            encrypted = [stream for stream in self.streams() if stream.startswith(TLS_HANDSHAKE)
+                         and len(stream) > before.get(id(stream), 0)]
+            return len(encrypted) == upgraded * (upgraded - 1)
+        wait_until(has_all_links, f"{upgraded} upgraded nodes have their links")
+        showing = [stream for stream in self.streams() if value.encode() in stream]
+        self.assertEqual(bool(showing), upgraded < len(self.ring.nodes))
+        print(f"{upgraded} upgraded: {upgraded * (upgraded - 1)} of 6 links with TLS, "
+              f"{len(showing)} streams show a value")
+
+    def test_links_between_upgraded_nodes_are_encrypted(self) -> None:
+        self.check_links(0)
+        for upgraded, node in enumerate(self.ring.nodes, 1):
+            self.assertEqual(node.stop(), 0)
+            node.binary = BINARY
+            node.start()
+            self.ring.wait_ready()
+            self.check_links(upgraded)
+        self.assertEqual(ask(self.ring.nodes[0], "DYN.UPGRADE"), "OK")
+        self.check_links(len(self.ring.nodes))
 
 
 if __name__ == "__main__":
