@@ -71,8 +71,8 @@ class RingTest(unittest.TestCase):
         self.assertEqual(self.admin.call("ACL", "DELUSER", "app", "app", "nobody"), 1)
         for client in clients:
             self.assertTrue(client.closed_by_server())
-        if speed.TIMED:
-            print("closed on all nodes after %.1f ms" % ((time.monotonic() - began) * 1000))
+        speed.at_most("ms until a deleted user's connections are closed on all nodes",
+                      (time.monotonic() - began) * 1000, 2000)
 
     def test_a_node_that_was_down_lets_no_deleted_user_in(self):
         self.admin.call("ACL", "SETUSER", "app", "on", ">pw", *ALL)
