@@ -84,6 +84,17 @@ bool IsSoundBatch(const ProgramCall& call) {
   });
 }
 
+// The name of the one command of a call that is no transaction. `in` stands behind the flags.
+std::string_view OnlyNameOf(Reader in) {
+  for (uint64_t watched = in.Varint(); watched > 0 && in.ok(); --watched) {
+    in.Varint();
+    in.Bytes();
+    in.Fixed64();
+  }
+  for (int number = 0; number < 3; ++number) in.Varint();
+  return in.Bytes();
+}
+
 bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
   Reader in(bytes);
   const uint8_t flags = in.Byte();
@@ -222,12 +233,7 @@ uint64_t GrowthOf(std::string_view bytes, const ProgramSettings& settings) {
   Reader in(bytes);
   const uint8_t flags = in.Byte();
   if ((flags & (kMayWait | kIsBatch)) != 0) return bytes.size();
-  // The first letters rule out most commands without decoding the call.
-  if ((flags & kTransaction) == 0) {
-    for (int number = 0; number < 4; ++number) in.Varint();
-    const std::string_view name = in.Bytes();
-    if (!name.starts_with("set") && !name.starts_with("bit")) return bytes.size();
-  }
+  if ((flags & kTransaction) == 0 && !HasReach(OnlyNameOf(in))) return bytes.size();
   ProgramCall call;
   if (!DecodeCall(bytes, &call)) return bytes.size();
   return bytes.size() + ReachOf(call, settings);
@@ -235,14 +241,19 @@ uint64_t GrowthOf(std::string_view bytes, const ProgramSettings& settings) {
 
 uint64_t CountUpdates(std::string_view bytes) {
   Reader in(bytes);
-  if ((in.Byte() & kIsBatch) != 0) {
+  const uint8_t flags = in.Byte();
+  if ((flags & kIsBatch) != 0) {
     in.Varint();  // no watched keys
     return in.Varint();
   }
+  const auto writes = [](const CommandRow* row) {
+    return row != nullptr && (row->flags & kReadonly) == 0;
+  };
+  if ((flags & kTransaction) == 0) return writes(FindProgram(OnlyNameOf(in))) ? 1 : 0;
   ProgramCall call;
   if (!DecodeCall(bytes, &call)) return 0;
-  const auto may_write = [](const auto& command) { return (command.row->flags & kReadonly) == 0; };
-  return static_cast<uint64_t>(std::ranges::count_if(call.commands, may_write));
+  return static_cast<uint64_t>(
+      std::ranges::count_if(call.commands, writes, &ProgramCall::Command::row));
 }
 
 uint64_t LiveVersion(const Object& object, const View& view) {

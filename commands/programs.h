@@ -77,8 +77,11 @@ std::span<const CommandFamily> ProgramFamilies();
 // Whether the command gets -CROSSSLOT when its keys lie in several slots.
 bool NeedsOneSlot(const CommandRow& row, std::span<const std::string_view> words);
 
-// How many bytes SETBIT, SETRANGE and BITFIELD may create from nothing. 0 for arguments that they
-// refuse, and for all other commands.
+inline bool HasReach(std::string_view name) {
+  return name == "setbit" || name == "setrange" || name == "bitfield";
+}
+// How many bytes those commands may create from nothing. 0 for arguments that they refuse, and for
+// all other commands.
 uint64_t ReachOf(std::string_view name, std::span<const std::string_view> words,
                  uint64_t max_value_bytes);
 

@@ -278,6 +278,20 @@ TEST(ProgramCallTest, GrowthIsWhatACommandMakesOfNothing) {
   EXPECT_EQ(GrowthBy(many), 11U);
 }
 
+TEST(ProgramCallTest, OnlyCommandsThatMayWriteCountAsUpdates) {
+  ProgramCall call;
+  call.commands.push_back(CommandOf({"strlen", "k"}));
+  EXPECT_EQ(CountUpdates(Encoded(call)), 0U);
+  call.commands[0] = CommandOf({"append", "k", "abc"});
+  EXPECT_EQ(CountUpdates(Encoded(call)), 1U);
+  call.watched.push_back({{200, "watched"}, 7});
+  EXPECT_EQ(CountUpdates(Encoded(call)), 1U);
+  call.transaction = true;
+  call.commands.push_back(CommandOf({"strlen", "k"}));
+  call.commands.push_back(CommandOf({"incr", "k"}));
+  EXPECT_EQ(CountUpdates(Encoded(call)), 2U);
+}
+
 TEST(ProgramCallTest, ACommandThatWillBeRefusedCountsNoGrowth) {
   EXPECT_EQ(GrowthBy({"setrange", "k", "61", "abc"}), kMaxValue);
   EXPECT_EQ(GrowthBy({"setrange", "k", "62", "abc"}), 0U);
