@@ -110,7 +110,8 @@ fuzz:
 	@exec scripts/fuzz build-fuzz $(FUZZ_SECONDS)
 
 # A thousand kills, new seeds of the simulator, new schedules of faults, and the process tests.
-soak:
+# No other check compiles the build of `make dev`, so this one begins with `make quick`.
+soak: quick
 	@scripts/install-deps test
 	@$(CONFIGURE) -B $(BUILD) -DTESTS=ON > /dev/null
 	@ninja -C $(BUILD)
