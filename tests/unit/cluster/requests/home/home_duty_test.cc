@@ -144,11 +144,15 @@ TEST_F(HomeDutyTest, APeerThatComesIsAnsweredWhenItsRoundsAreDone) {
   ASSERT_EQ(context_.homes.Of(SlotOf(key_)), kSelf);
   Increment(2 * kMs);
   const DutyNotice notice{.epoch = 1, .off_duty = false, .stamp = {1, 2}};
-  Step(3 * kMs, [&](const NodeStep&) { duty_->OnNotice(2, notice); });
+  Step(3 * kMs, [&](const NodeStep& step) { duty_->OnNotice(step, 2, notice); });
   EXPECT_EQ(context_.homes.Of(SlotOf(key_)), 2u);
+  Tick(190 * kMs);
   EXPECT_EQ(sent_[DutyHeard::kType], 0);
-  WaitForAnAnswer(4 * kMs);
+  // The round has no quorum. Its program goes to the peer before that stops waiting.
+  Tick(210 * kMs);
   EXPECT_EQ(sent_[DutyHeard::kType], 1);
+  Tick(249 * kMs);
+  EXPECT_EQ(sent_[ProgramRequest::kType], 1);
   // News that comes late changes nothing.
   Step(3000 * kMs, [&](const NodeStep&) { duty_->OnPing(2, {.stamp = {1, 1}, .off_duty = true}); });
   EXPECT_EQ(context_.homes.Of(SlotOf(key_)), 2u);
