@@ -16,6 +16,8 @@ from cluster import Cluster, ReplyError, encoded, pairs, wait_until
 # "Are you there?" (cluster/messages/messages.h). A node answers it only if it takes the sender for
 # another node.
 PING = encoded(bytes([24, 7, 0, 0, 0]))
+# The head of a TLS record with two bytes inside: an alert, as when a link ends. No frame fits in.
+ALERT_HEAD, ALERT_BYTES = bytes([23, 3, 3, 0, 19]), 24
 
 
 class Relay:
@@ -45,7 +47,9 @@ class Relay:
                         break
                     other[ready[0]].sendall(piece)
                 acceptor.sendall(PING)
-                self.answers.append(acceptor.recv(4096))
+                answer = acceptor.recv(4096)
+                is_alert = answer.startswith(ALERT_HEAD) and len(answer) == ALERT_BYTES
+                self.answers.append(b"" if is_alert else answer)
                 return
             self.answers.append(b"")
 
