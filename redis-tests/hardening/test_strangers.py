@@ -7,37 +7,25 @@ import os
 import resource
 import select
 import socket
-import threading
 import time
 import unittest
 
 from cluster import Cluster, ReplyError, encoded, pairs, wait_until
+from relay import Relay
 
 # "Are you there?" (cluster/messages/messages.h). A node answers it only if it takes the sender for
 # another node.
 PING = encoded(bytes([24, 7, 0, 0, 0]))
-# The head of a TLS record with two bytes inside: an alert, as when a link ends. No frame fits in.
-ALERT_HEAD, ALERT_BYTES = bytes([23, 3, 3, 0, 19]), 24
 
 
-class Relay:
+class Stranger(Relay):
     """Listens at a port and relays the handshake to another port. Then sends its own PING there."""
 
     def __init__(self, port, target):
-        self.target = target
         self.answers = []  # the replies to that PING
-        self.listener = socket.create_server(("127.0.0.1", port))
-        threading.Thread(target=self.accept, daemon=True).start()
+        super().__init__(port, target)
 
-    def accept(self):
-        while True:
-            try:
-                dialler, _ = self.listener.accept()
-            except OSError:
-                return
-            threading.Thread(target=self.relay, args=(dialler,), daemon=True).start()
-
-    def relay(self, dialler):
+    def serve(self, dialler):
         with dialler, socket.create_connection(("127.0.0.1", self.target)) as acceptor:
             other = {dialler: acceptor, acceptor: dialler}
             acceptor.settimeout(2)
@@ -47,25 +35,19 @@ class Relay:
                         break
                     other[ready[0]].sendall(piece)
                 acceptor.sendall(PING)
-                answer = acceptor.recv(4096)
-                is_alert = answer.startswith(ALERT_HEAD) and len(answer) == ALERT_BYTES
-                self.answers.append(b"" if is_alert else answer)
+                self.answers.append(acceptor.recv(4096))
                 return
             self.answers.append(b"")
-
-    def close(self):
-        # Ends the accept that waits, too.
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
 
 
 class StrangersTest(unittest.TestCase):
 
     def test_a_stranger_at_a_dead_members_address_gets_nothing(self):
-        with Cluster(3, gossip_interval=300, node_timeout=1500) as cluster:
+        # With a secret the link has TLS, and no node could read the PING.
+        with Cluster(3, cluster_secret="", gossip_interval=300, node_timeout=1500) as cluster:
             first, second, dead = cluster.nodes
             dead.kill()
-            relay = Relay(dead.bus_port, second.bus_port)
+            relay = Stranger(dead.bus_port, second.bus_port)
             self.addCleanup(relay.close)
             # The first node dials the dead one at its address in the ring.
             wait_until(lambda: "bus link to 127.0.0.1:%d ended: it announces another address, "
@@ -76,7 +58,7 @@ class StrangersTest(unittest.TestCase):
             # A new node has the dead node's address as a seed. It finds the ring, without the
             # stranger.
             before = len(relay.answers)
-            new = cluster.new_node(seeds="127.0.0.1:%d" % dead.bus_port)
+            new = cluster.new_node(seeds="127.0.0.1:%d" % dead.bus_port, cluster_secret="")
             new.start()
             self.addCleanup(new.stop)
             wait_until(lambda: "joined ring" in new.log(), new.log)
