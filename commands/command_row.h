@@ -72,6 +72,8 @@ enum CommandFlag : uint32_t {
   kPeeks = 1 << 23,
   // Ours: adds to its one key, with little work for each word. Several may travel as one call.
   kBatches = 1 << 22,
+  // Ours: a home of level 0 does not know it. New options are listed in commands/level_gate.cc.
+  kFromLevel1 = 1 << 21,
 };
 
 // How a command uses its keys, in the terms of COMMAND's key specifications.
@@ -123,8 +125,8 @@ constexpr KeyRange AllKeys(uint32_t flags) { return {1, -1, 1, flags}; }
 constexpr KeyRange EverySecondKey(uint32_t flags) { return {1, -1, 2, flags}; }
 
 // ZUNION 2 a b: an argument says how many keys follow it.
-constexpr KeyRange CountedKeys(int count, uint32_t flags) {
-  return {count + 1, -1, 1, flags, count};
+constexpr KeyRange CountedKeys(int count, uint32_t flags, int step = 1) {
+  return {count + 1, -1, step, flags, count};
 }
 
 // GEORADIUS ... STORE key: the key follows a word.
@@ -223,7 +225,8 @@ void ForEachKey(const KeyRange& range, std::span<const std::string_view> words, 
   int last = std::min(range.last >= 0 ? range.last : size + range.last, size - 1);
   if (range.count != 0) {
     const int64_t count = range.count < size ? ParseInteger(words[range.count]).value_or(0) : 0;
-    last = std::min(last, range.first - 1 + static_cast<int>(std::clamp<int64_t>(count, 0, size)));
+    const int words_of_keys = static_cast<int>(std::clamp<int64_t>(count, 0, size)) * range.step;
+    last = std::min(last, range.first - 1 + words_of_keys);
   }
   for (int index = range.first; index <= last; index += range.step) {
     visit(static_cast<size_t>(index));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "commands/string_parts.h"
 
@@ -25,6 +26,10 @@ Workspace::Entry* Execution::Find(const KeyName& key) {
 
 void Execution::RunProgram() {
   meter()->Spend(kCommandWork);
+  if (settings().level == 0) [[unlikely]] {
+    const std::string line = WhyAboveLevel(row_, words_, settings().level);
+    if (!line.empty()) return Error(line);
+  }
   // In a write of one key each word may be an element.
   const bool adds = (row_.flags & kWrite) != 0 && row_.keys[0].last == row_.keys[0].first;
   const uint64_t word_work = adds ? kWriteElementWork : kReadElementWork;

@@ -59,6 +59,8 @@ struct ProgramSettings {
   uint64_t hash_max_listpack_entries = 512;
   uint64_t hash_max_listpack_value = 64;
   uint64_t set_max_intset_entries = 512;
+  uint64_t set_max_listpack_entries = 0;
+  uint64_t set_max_listpack_value = 64;
   uint64_t zset_max_listpack_entries = 128;
   uint64_t zset_max_listpack_value = 64;
   // XTRIM with ~ removes this many entries at a time.
@@ -70,6 +72,7 @@ struct ProgramSettings {
   // slices.
   uint64_t inline_work = 5'000'000;
   uint64_t slice_work = 1'000'000;
+  uint32_t level = 1;               // the ring's feature level (commands/level_gate.h)
   ScriptEngine* scripts = nullptr;  // of the node; without one there are no scripts
   PageCache* pages = nullptr;       // of the node, if it has any
 };
@@ -183,7 +186,7 @@ class Execution {
         workspace_(workspace),
         outcome_(outcome),
         first_reply_(outcome->reply.size()) {}
-  // Runs the program of the row, unless it has more words than the meter affords.
+  // Runs the program of the row, unless the level or the meter forbids that.
   void RunProgram();
   // After the program has run.
   void Finish();

@@ -262,7 +262,9 @@ void Node::SetEvicts(Evicts evicts, const Now& now) { parts_->cache.SetEvicts(ev
 void Node::SetHedgeDelay(int64_t ms) { parts_->context.options.hedge_delay_ms = ms; }
 void Node::SetUpgradeDelay(int64_t ms) { parts_->context.options.upgrade_delay_ms = ms; }
 void Node::SetProgramSettings(const ProgramSettings& settings) {
+  const uint32_t level = parts_->context.options.programs.level;
   parts_->context.options.programs = settings;
+  parts_->context.options.programs.level = level;
   parts_->context.options.programs.scripts = scripts_.get();
   parts_->context.options.programs.pages = pages();
 }

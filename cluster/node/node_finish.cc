@@ -34,6 +34,7 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   adopted_epoch = state.epoch;
   context.state = &state;
   context.ring.emplace(state);
+  context.options.programs.level = state.level;
   if (state.level >= 1) context.replica.AllowPages();
   context.replica.set_is_alone(context.ring->n() == 1 || state.members.size() == 1);
   context.liveness.SetMembers(state.members, step.now.mono_us);

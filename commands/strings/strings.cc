@@ -85,6 +85,14 @@ void GetDel(Execution& x) {
   x.Note(kNotifyGeneric, "del", x.Key(1));
 }
 
+void DelIfEq(Execution& x) {
+  const auto old = x.Get(x.Key(1));
+  if (!old || old->bytes != x.word(2)) return x.reply().Integer(0);
+  x.Remove(x.Key(1));
+  x.Note(kNotifyGeneric, "del", x.Key(1));
+  x.reply().Integer(1);
+}
+
 // Keeps every version, like EXPIRE and PERSIST: a read must not lose one.
 void GetEx(Execution& x) {
   const auto options = ParseGetExOptions(x.words().subspan(2));
@@ -157,6 +165,9 @@ void StrLen(Execution& x) {
 constexpr CommandRow kStringPrograms[] = {
     {"append", 3, kValueWrite | kFast, OneKey(kKeyReadWrite | kKeyInsert), Append, "2.0.0",
      "Adds bytes to the end of a value.", "key value", kConcurrentUpdates},
+    {"delifeq", 3, kFastWrite | kFromLevel1, OneKey(kKeyRemove | kKeyDelete), DelIfEq, "9.0.0",
+     "Deletes a key if it has this value.", "key value",
+     "compares the newest sibling; both sides of a network partition accept it"},
     {"get", 2, kFastRead, OneKey(kReadsKey), Get, "1.0.0", "Reads the newest version of a key.",
      "key", "shows the newest sibling; DYN.GET shows all siblings"},
     {"getdel", 2, kFastWrite, OneKey(kKeyReadWrite | kKeyAccess | kKeyDelete), GetDel, "6.2.0",

@@ -168,7 +168,7 @@ class CommandTable(unittest.TestCase):
         """A misspelt name, or a subcommand that only later versions have, would stand out."""
         extra = {name for name in self.ours.keys() - self.theirs.keys()
                  if not name.startswith("dyn.")}
-        self.assertEqual(extra, {"client|no-touch", "client|setinfo"})
+        self.assertEqual(extra, {"client|no-touch", "client|setinfo", "delifeq"})
 
 
 if __name__ == "__main__":

@@ -2,10 +2,16 @@
 
 These are the commands of docs/upgrading.md. rolling_upgrade.py also has the old binary."""
 
+import itertools
 import unittest
 
 import samples
 from cluster import Cluster, ReplyError, pairs, wait_until
+
+NEEDS_LEVEL = r"^ERR [A-Z]+ (\S+ )?needs level 1, .* send DYN.UPGRADE"
+NEW_COMMANDS = [
+    ("DELIFEQ", "k", "v"),
+]
 
 
 def ask(node, *command):
@@ -56,6 +62,27 @@ class Levels(unittest.TestCase):
             node.kill()
         third.start()
         wait_until(lambda: f"3 members, level {highest}" in third.log(), "the level is durable")
+
+    def test_new_programs_wait_for_the_level_also_in_transactions_and_scripts(self):
+        ring = self.ring_of_level_0(upgrade_delay=0)
+        script = ("EVAL", "return redis.call(unpack(ARGV))", 1, "k")
+        for node in ring.nodes:
+            ask(node, "CONFIG", "SET", "hll-sparse-max-bytes", 100)  # renews the programs' settings
+            for command in NEW_COMMANDS:
+                with self.subTest(command), node.connect() as client:
+                    client.call("SET", "k", "v")
+                    self.assertRegex(str(client.ask(*command)), NEEDS_LEVEL)
+                    self.assertRegex(str(client.ask(*script, *command)), NEEDS_LEVEL)
+                    client.call("MULTI")
+                    self.assertRegex(str(client.ask(*command)), NEEDS_LEVEL)
+                    self.assertRegex(str(client.ask("EXEC")), "^EXECABORT")
+                    self.assertEqual(client.call("GET", "k"), b"v")
+        self.assertEqual(ask(ring.nodes[0], "DYN.UPGRADE"), "OK")
+        wait_until(lambda: all(node.status("level") > 0 for node in ring.nodes), "the rise")
+        for node, command in itertools.product(ring.nodes, NEW_COMMANDS):
+            for words in (command, (*script, *command)):
+                ask(node, "DEL", "k")
+                self.assertNotIsInstance(ask(node, *words), ReplyError, words)
 
     def test_the_level_rises_by_itself_after_the_delay(self):
         ring = self.ring_of_level_0()

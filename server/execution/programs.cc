@@ -352,6 +352,7 @@ ProgramSettings SettingsOf(const Server& server) {
   ProgramSettings settings = server.options.ForPrograms();
   settings.scripts = server.node->scripts();
   settings.pages = server.node->pages();
+  if (server.node->serves()) settings.level = server.node->state().level;
   return settings;
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "server/execution/programs.h"
 #include "server/scripts/ring_scripts.h"
@@ -66,6 +67,10 @@ std::string WhyRefused(const Server& server, const Session& session, const Comma
   }
   if (session.transaction.open && (command.flags & kNoMulti) != 0) {
     return "ERR Command not allowed inside a transaction";
+  }
+  if (server.node->serves() && server.node->state().level == 0) [[unlikely]] {
+    std::string line = WhyAboveLevel(command, words, server.node->state().level);
+    if (!line.empty()) return line;
   }
   if (server.options.moved && session.asked_for_map) {
     return MovedText(server, session, command, words);
