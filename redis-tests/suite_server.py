@@ -31,7 +31,7 @@ def main() -> None:
     if not arguments[0].startswith("--"):
         usage = subprocess.run([BINARY, "--help"], capture_output=True, text=True,
                                check=True).stdout
-        known = set(re.findall(r"^  --(\S+)", usage, re.M))
+        known = set(re.findall(r"^  --(\S+)", usage, re.M)) - {"pidfile"}  # that is in /var/run
         lines = pathlib.Path(arguments[0]).read_text(encoding="utf-8").splitlines()
         text = "".join(line + "\n" for line in lines if line.partition(" ")[0] in known)
         arguments[0] += ".cartwheel"

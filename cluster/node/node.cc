@@ -259,6 +259,8 @@ bool Node::FollowsAll() const { return !ready() || parts_->follower.FollowsAll()
 void Node::SetReplicaTimeout(int64_t ms) { parts_->context.options.replica_timeout_ms = ms; }
 void Node::SetActiveExpire(bool active) { parts_->expiry.set_active(active); }
 void Node::SetEvicts(Evicts evicts, const Now& now) { parts_->cache.SetEvicts(evicts, now); }
+void Node::SetLogsKeys(bool logs) { parts_->replica_log.set_names_keys(logs); }
+
 void Node::SetHedgeDelay(int64_t ms) { parts_->context.options.hedge_delay_ms = ms; }
 void Node::SetUpgradeDelay(int64_t ms) { parts_->context.options.upgrade_delay_ms = ms; }
 void Node::SetProgramSettings(const ProgramSettings& settings) {

@@ -148,6 +148,7 @@ class Node {
   // Settings that CONFIG SET changes.
   void SetReplicaTimeout(int64_t ms);
   void SetEvicts(Evicts evicts, const Now& now);
+  void SetLogsKeys(bool logs);
   void SetHedgeDelay(int64_t ms);
   void SetUpgradeDelay(int64_t ms);
   // Runs the scripts of this node's programs.

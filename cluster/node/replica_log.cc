@@ -11,14 +11,15 @@ namespace {
 constexpr int64_t kManySiblingsPauseUs = 10'000'000;
 constexpr size_t kKeyBytesInLog = 100;
 
-std::string KeyForLog(std::string_view whole) {
+}  // namespace
+
+std::string ReplicaLog::KeyForLog(std::string_view whole) const {
+  if (!names_keys_) return "(redacted)";
   std::string key(whole.substr(0, kKeyBytesInLog));
   std::replace_if(
       key.begin(), key.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
   return key;
 }
-
-}  // namespace
 
 void ReplicaLog::LogSalvaged(const NodeStep& step) {
   for (const Replica::Salvaged& salvaged : replica_.TakeSalvaged()) {

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "cluster/context/node_step.h"
 #include "cluster/replica/replica.h"
@@ -17,9 +19,13 @@ class ReplicaLog {
   bool LogSetAside(const NodeStep& step);
   void LogSalvaged(const NodeStep& step);
   void LogManySiblings(const NodeStep& step);
+  void set_names_keys(bool names) { names_keys_ = names; }
 
  private:
+  std::string KeyForLog(std::string_view whole) const;
+
   Replica& replica_;
+  bool names_keys_ = true;
   int64_t many_siblings_us_ = 0;  // the earliest time for the next warning
 };
 

@@ -45,6 +45,11 @@ absl::InlinedVector<std::string_view, 8> WordsOnStack(lua_State* lua) {
   return words;
 }
 
+// No command has an empty name.
+void UseRealName(ScriptEngine* engine, std::string_view* name) {
+  if (engine->host() != nullptr) *name = engine->host()->RealName(*name).value_or("");
+}
+
 std::optional<ScriptDenial> DenialOf(ScriptEngine* engine,
                                      std::span<const std::string_view> words) {
   const std::string_view rights = engine->running().x->rights();
@@ -136,10 +141,13 @@ void RedisLibrary::RunWords(lua_State* lua, ScriptEngine* engine) {
   if (!MakeWords(lua)) {
     return refusal.Error("ERR Lua redis lib command arguments must be strings or integers");
   }
-  const auto words = WordsOnStack(lua);
+  auto words = WordsOnStack(lua);
   // A killed script may outlive the server.
   Execution& x = *engine->running().x;
-  if (!engine->running().stopped && x.Affords(0)) RunCommand(engine, words);
+  if (!engine->running().stopped && x.Affords(0)) {
+    UseRealName(engine, words.data());
+    RunCommand(engine, words);
+  }
   if (x.misses_keys()) engine->Stop("ERR the script needs another key");
   engine->Spend(kCommandWork + reply.size());
   if (!engine->running().stopped) return;
@@ -251,7 +259,8 @@ int RedisLibrary::CheckAcl(lua_State* lua) {
     Raise(lua, "ERR Lua redis lib command arguments must be strings or integers");
   }
   ScriptEngine* const engine = EngineOf(lua);
-  const auto words = WordsOnStack(lua);
+  auto words = WordsOnStack(lua);
+  if (!engine->running().stopped) UseRealName(engine, words.data());
   const CommandRow* const row = engine->RowOf(words);
   if (row == nullptr) Raise(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
   // A killed script may outlive the server.

@@ -22,6 +22,8 @@ class ScriptHost {
   // The time that TIME shows to a client, in microseconds.
   virtual int64_t TimeUs() = 0;
   virtual bool StaysTogether(uint32_t db) = 0;
+  // The command that a script means by this name. Nothing if `rename-command` took the name away.
+  virtual std::optional<std::string_view> RealName(std::string_view spoken) = 0;
   // Nothing if a user with these rights may run the command.
   virtual std::optional<ScriptDenial> Deny(std::string_view rights,
                                            std::span<const std::string_view> words) = 0;

@@ -182,7 +182,8 @@ class Start(unittest.TestCase):
     def test_options_that_cannot_work_are_refused(self):
         for options, error in [("--engine memory --maxmemory 1mb --maxmemory-policy allkeys-lru",
                                 "an empty node needs"),
-                               ("--maxmemory-policy allkeys-lru", "only the memory engine")]:
+                               ("--engine lmdb --maxmemory 1gb --maxmemory-policy allkeys-lru",
+                                "only the memory engine")]:
             ports = "--port %d --bus-port %d " % tuple(free_ports(2))
             with tempfile.TemporaryDirectory() as directory:
                 done = subprocess.run([BINARY, *(ports + options).split()], cwd=directory,

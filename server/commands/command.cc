@@ -236,20 +236,36 @@ void WriteDoc(ReplyWriter* reply, const Command& command) {
   for (const Command& subcommand : command.subcommands) WriteDoc(reply, subcommand);
 }
 
-void ReplyAllCommands(Call& call) {
-  ReplyWriter reply = call.Reply();
-  reply.Array(CommandTable().size());
-  for (const Command& command : CommandTable()) WriteCommandInfo(&reply, command);
+// Without those that `rename-command` has removed. As in Redis, no new name shows.
+std::vector<const Command*> OfferedCommands(const Call& call) {
+  std::vector<const Command*> commands;
+  for (const Command& command : CommandTable()) {
+    if (call.server().options.command_names.SpokenName(command.name)) commands.push_back(&command);
+  }
+  return commands;
 }
 
-void CommandCount(Call& call) { call.Reply().Integer(static_cast<int64_t>(CommandTable().size())); }
+const Command* FindOffered(const Call& call, std::string_view full_name) {
+  const size_t bar = std::min(full_name.find('|'), full_name.size());
+  const auto real = call.server().options.command_names.RealName(full_name.substr(0, bar));
+  return real ? FindByFullName(std::string(*real).append(full_name.substr(bar))) : nullptr;
+}
+
+void ReplyAllCommands(Call& call) {
+  const std::vector<const Command*> commands = OfferedCommands(call);
+  ReplyWriter reply = call.Reply();
+  reply.Array(commands.size());
+  for (const Command* command : commands) WriteCommandInfo(&reply, *command);
+}
+
+void CommandCount(Call& call) { call.Reply().Integer(std::ssize(OfferedCommands(call))); }
 
 void CommandInfo(Call& call) {
   if (call.arg_count() == 2) return ReplyAllCommands(call);
   ReplyWriter reply = call.Reply();
   reply.Array(call.arg_count() - 2);
   for (const std::string_view name : call.args().subspan(2)) {
-    const Command* const command = FindByFullName(name);
+    const Command* const command = FindOffered(call, name);
     if (command == nullptr) {
       reply.Null();
     } else {
@@ -260,11 +276,9 @@ void CommandInfo(Call& call) {
 
 void CommandDocs(Call& call) {
   std::vector<const Command*> commands;
-  if (call.arg_count() == 2) {
-    for (const Command& command : CommandTable()) commands.push_back(&command);
-  }
+  if (call.arg_count() == 2) commands = OfferedCommands(call);
   for (const std::string_view name : call.args().subspan(2)) {
-    const Command* const command = FindByFullName(name);
+    const Command* const command = FindOffered(call, name);
     if (command != nullptr) commands.push_back(command);
   }
   ReplyWriter reply = call.Reply();
@@ -273,11 +287,12 @@ void CommandDocs(Call& call) {
 }
 
 // The names of the commands and subcommands that pass `wanted`.
-std::vector<std::string_view> CommandNames(const std::function<bool(const Command&)>& wanted) {
+std::vector<std::string_view> NamesOfCommands(const Call& call,
+                                              const std::function<bool(const Command&)>& wanted) {
   std::vector<std::string_view> names;
-  for (const Command& command : CommandTable()) {
-    if (wanted(command)) names.push_back(command.name);
-    for (const Command& subcommand : command.subcommands) {
+  for (const Command* command : OfferedCommands(call)) {
+    if (wanted(*command)) names.push_back(command->name);
+    for (const Command& subcommand : command->subcommands) {
       if (wanted(subcommand)) names.push_back(subcommand.name);
     }
   }
@@ -293,7 +308,7 @@ void ReplyNames(Call& call, const std::vector<std::string_view>& names) {
 // LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]
 void CommandList(Call& call) {
   if (call.arg_count() == 2) {
-    return ReplyNames(call, CommandNames([](const Command&) { return true; }));
+    return ReplyNames(call, NamesOfCommands(call, [](const Command&) { return true; }));
   }
   if (call.arg_count() != 5 || !EqualsIgnoreCase(call.arg(2), "FILTERBY")) {
     return call.Error("ERR syntax error");
@@ -303,14 +318,14 @@ void CommandList(Call& call) {
   if (EqualsIgnoreCase(by, "MODULE")) return call.Reply().Array(0);  // there are none
   if (EqualsIgnoreCase(by, "ACLCAT")) {
     const uint32_t category = FindCategory(value).value_or(0);
-    return ReplyNames(call, CommandNames([category](const Command& command) {
+    return ReplyNames(call, NamesOfCommands(call, [category](const Command& command) {
                         return (CategoriesOf(command) & category) != 0;
                       }));
   }
   if (EqualsIgnoreCase(by, "PATTERN")) {
     GlobBudget budget;
-    const auto names = CommandNames(
-        [&](const Command& command) { return budget.Matches(value, command.name, true); });
+    const auto names = NamesOfCommands(
+        call, [&](const Command& command) { return budget.Matches(value, command.name, true); });
     return budget.spent() ? call.Error(GlobBudget::kSpentError) : ReplyNames(call, names);
   }
   call.Error("ERR syntax error");

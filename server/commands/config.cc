@@ -34,7 +34,6 @@ ConfigValues Facts(const Options& options) {
   return {{"appendfsync", std::string(sync)},
           {"appendonly", durable ? "yes" : "no"},
           {"cluster-enabled", options.IsStandalone() ? "no" : "yes"},
-          {"daemonize", "no"},
           {"save", ""}};
 }
 

@@ -29,7 +29,8 @@ NodeId NodeAt(Call& call, size_t index) {
 
 void StartJoin(Call& call, Address peer, NodeId replaced) {
   if (call.server().options.KeepsBusClosed()) {
-    return call.Error("ERR " + RingNeedsSecret("this node keeps its bus closed").message);
+    return call.Error(
+        "ERR " + RingNeedsBus(call.server().options, "this node keeps its bus closed").message);
   }
   call.Start(JoinOperation{std::move(peer), replaced}, ReplyDone);
 }

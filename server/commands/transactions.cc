@@ -150,6 +150,8 @@ ProgramCall ProgramOf(Call& call) {
     if (queued.in_script) {
       ProgramCall::Command& command = program.commands.back();
       command.row = FindProgram("eval_ro");
+      const std::string_view name = queued.command->name;
+      command.words[0] = call.server().options.command_names.SpokenName(name).value_or(name);
       command.words.insert(command.words.begin(), {command.row->name, kRunsItsArguments, "0"});
     }
     if ((queued.command->flags & kRunsScript) != 0) {

@@ -1,9 +1,11 @@
 #include "server/connections/listener.h"
 
 #include <fmt/format.h>
+#include <grp.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -15,10 +17,8 @@
 namespace cartwheel {
 namespace {
 
-constexpr int kBacklog = 511;
-
 // Listens on the address. On failure, returns -1 and sets errno.
-int BindOne(const addrinfo& address) {
+int BindOne(const addrinfo& address, int backlog) {
   const int fd = socket(address.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return -1;
   const int on = 1;
@@ -26,7 +26,7 @@ int BindOne(const addrinfo& address) {
   if (address.ai_family == AF_INET6) {
     setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on));
   }
-  if (bind(fd, address.ai_addr, address.ai_addrlen) == 0 && listen(fd, kBacklog) == 0) return fd;
+  if (bind(fd, address.ai_addr, address.ai_addrlen) == 0 && listen(fd, backlog) == 0) return fd;
   const int error = errno;
   close(fd);
   errno = error;
@@ -35,6 +35,23 @@ int BindOne(const addrinfo& address) {
 
 void CloseAll(const std::vector<int>& descriptors) {
   for (const int fd : descriptors) close(fd);
+}
+
+Result<void> SetAccess(const std::string& path, uint32_t mode, const std::string& group_name) {
+  const auto bad = [](std::string_view option, std::string_view value, std::string_view why) {
+    return Error(ErrorCode::kIo,
+                 fmt::format("option '{}': bad value '{}': {}", option, value, why));
+  };
+  if (!group_name.empty()) {
+    const group* const found = getgrnam(group_name.c_str());
+    if (found == nullptr) return bad("unixsocketgroup", group_name, "there is no such group");
+    if (chown(path.c_str(), static_cast<uid_t>(-1), found->gr_gid) != 0) {
+      return bad("unixsocketgroup", group_name, std::strerror(errno));
+    }
+  }
+  if (mode == 0 || chmod(path.c_str(), mode) == 0) return {};
+  const char* const why = std::strerror(errno);
+  return bad("unixsocketperm", fmt::format("{:o}", mode), why);
 }
 
 std::string Format(const sockaddr_storage& address) {
@@ -52,7 +69,7 @@ std::string Format(const sockaddr_storage& address) {
 }  // namespace
 
 Result<std::vector<int>> BindAll(const std::vector<std::string>& hosts, uint16_t port,
-                                 std::string_view option) {
+                                 std::string_view option, int backlog) {
   std::vector<int> descriptors;
   for (const std::string& host : hosts) {
     addrinfo hints{};
@@ -65,7 +82,7 @@ Result<std::vector<int>> BindAll(const std::vector<std::string>& hosts, uint16_t
       return Error(ErrorCode::kIo,
                    fmt::format("option 'bind': bad value '{}': {}", host, gai_strerror(failed)));
     }
-    const int fd = BindOne(*found);
+    const int fd = BindOne(*found, backlog);
     const int error = errno;
     freeaddrinfo(found);
     if (fd < 0) {
@@ -78,7 +95,8 @@ Result<std::vector<int>> BindAll(const std::vector<std::string>& hosts, uint16_t
   return descriptors;
 }
 
-Result<int> BindPath(const std::string& path) {
+Result<int> BindPath(const std::string& path, uint32_t mode, const std::string& group,
+                     int backlog) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   CHECK(path.size() < sizeof(address.sun_path));  // the option's bound
@@ -89,8 +107,15 @@ Result<int> BindPath(const std::string& path) {
   const bool served = fd >= 0 && (connect(fd, name, sizeof(address)) == 0 || errno == EAGAIN);
   if (served) errno = EADDRINUSE;
   if (!served) unlink(path.c_str());
-  if (fd >= 0 && !served && bind(fd, name, sizeof(address)) == 0 && listen(fd, kBacklog) == 0) {
-    return fd;
+  if (fd >= 0 && !served && bind(fd, name, sizeof(address)) == 0) {
+    // Nobody can connect before the socket listens, so the mode holds for every client.
+    const Result<void> guarded = SetAccess(path, mode, group);
+    if (guarded && listen(fd, backlog) == 0) return fd;
+    if (!guarded) {
+      close(fd);
+      unlink(path.c_str());
+      return tl::unexpected(guarded.error());
+    }
   }
   const int error = errno;
   if (fd >= 0) close(fd);
@@ -106,28 +131,30 @@ int AcceptWithin(uv_stream_t* listener, uv_stream_t* connection, FileUse use) {
   return MayKeep(descriptor, use) ? 0 : UV_EMFILE;
 }
 
-void Listener::Listen() {
+void Listener::Listen(int backlog) {
   handle_.any.data = this;
-  const int error = uv_listen(stream(), kBacklog, [](uv_stream_t* listening, int status) {
+  const int error = uv_listen(stream(), backlog, [](uv_stream_t* listening, int status) {
     auto* self = static_cast<Listener*>(listening->data);
     if (status == 0) self->accept_(listening, self->context_);
   });
   CHECK(error == 0);  // it has been listening since it was bound
 }
 
-std::unique_ptr<Listener> Listener::OnTcp(uv_loop_t* loop, int fd, Accept accept, void* context) {
+std::unique_ptr<Listener> Listener::OnTcp(uv_loop_t* loop, int fd, int backlog, Accept accept,
+                                          void* context) {
   std::unique_ptr<Listener> listener(new Listener(accept, context));
   CHECK(uv_tcp_init(loop, &listener->handle_.tcp) == 0);
   CHECK(uv_tcp_open(&listener->handle_.tcp, fd) == 0);
-  listener->Listen();
+  listener->Listen(backlog);
   return listener;
 }
 
-std::unique_ptr<Listener> Listener::OnUnix(uv_loop_t* loop, int fd, Accept accept, void* context) {
+std::unique_ptr<Listener> Listener::OnUnix(uv_loop_t* loop, int fd, int backlog, Accept accept,
+                                           void* context) {
   std::unique_ptr<Listener> listener(new Listener(accept, context));
   CHECK(uv_pipe_init(loop, &listener->handle_.pipe, 0) == 0);
   CHECK(uv_pipe_open(&listener->handle_.pipe, fd) == 0);
-  listener->Listen();
+  listener->Listen(backlog);
   return listener;
 }
 

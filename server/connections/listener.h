@@ -17,10 +17,11 @@ namespace cartwheel {
 
 // Returns a listening descriptor for each of `hosts`. An error names the option, port and address.
 Result<std::vector<int>> BindAll(const std::vector<std::string>& hosts, uint16_t port,
-                                 std::string_view option);
+                                 std::string_view option, int backlog);
 
 // A bound and listening Unix socket. A file left at the path by a process that died is replaced.
-Result<int> BindPath(const std::string& path);
+// Mode 0 and an empty group leave the file as the system makes it.
+Result<int> BindPath(const std::string& path, uint32_t mode, const std::string& group, int backlog);
 
 // Calls uv_accept. Returns UV_EMFILE if the connection would use a reserved descriptor.
 int AcceptWithin(uv_stream_t* listener, uv_stream_t* connection, FileUse use);
@@ -31,8 +32,10 @@ class Listener {
  public:
   using Accept = void (*)(uv_stream_t* listener, void* context);
 
-  static std::unique_ptr<Listener> OnTcp(uv_loop_t* loop, int fd, Accept accept, void* context);
-  static std::unique_ptr<Listener> OnUnix(uv_loop_t* loop, int fd, Accept accept, void* context);
+  static std::unique_ptr<Listener> OnTcp(uv_loop_t* loop, int fd, int backlog, Accept accept,
+                                         void* context);
+  static std::unique_ptr<Listener> OnUnix(uv_loop_t* loop, int fd, int backlog, Accept accept,
+                                          void* context);
 
   // Stops listening. The loop must run once more before the listener is destroyed.
   void Close();
@@ -41,7 +44,7 @@ class Listener {
 
  private:
   Listener(Accept accept, void* context) : accept_(accept), context_(context) {}
-  void Listen();
+  void Listen(int backlog);
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&handle_); }
 
   union {

@@ -8,13 +8,18 @@
 #include "server/connections/clients.h"
 
 namespace cartwheel {
+namespace {
+
+constexpr int kBusBacklog = 511;
+
+}  // namespace
 
 Result<void> Ports::Bind(const Options& options) {
+  backlog_ = options.tcp_backlog;
   const auto bind = [&options](uint16_t port, std::string_view name, std::vector<int>* into) {
     if (port == 0) return Result<void>();
-    return BindAll(options.bind, port, name).map([into](std::vector<int> bound) {
-      *into = std::move(bound);
-    });
+    return BindAll(options.bind, port, name, options.tcp_backlog)
+        .map([into](std::vector<int> bound) { *into = std::move(bound); });
   };
   if (Result<void> bound = bind(options.port, "port", &client_descriptors_); !bound) return bound;
   if (auto bound = bind(options.tls_port, "tls-port", &tls_descriptors_); !bound) return bound;
@@ -22,7 +27,8 @@ Result<void> Ports::Bind(const Options& options) {
     if (Result<void> bound = BindBus(options); !bound) return bound;
   }
   if (!options.unixsocket.empty()) {
-    const Result<int> bound = BindPath(options.unixsocket);
+    const Result<int> bound =
+        BindPath(options.unixsocket, options.unixsocket_mode, options.unixsocket_group, backlog_);
     if (!bound) return tl::unexpected(bound.error());
     unix_descriptor_ = *bound;
     unix_path_ = options.unixsocket;
@@ -31,7 +37,7 @@ Result<void> Ports::Bind(const Options& options) {
 }
 
 Result<void> Ports::BindBus(const Options& options) {
-  Result<std::vector<int>> bus = BindAll(options.bind, options.bus_port, "bus-port");
+  Result<std::vector<int>> bus = BindAll(options.bind, options.bus_port, "bus-port", kBusBacklog);
   if (!bus) return tl::unexpected(std::move(bus.error()));
   bus_descriptors_ = std::move(*bus);
   return {};
@@ -42,7 +48,7 @@ void Ports::ListenToPeers(uv_loop_t* loop, Bus* bus) {
     static_cast<Bus*>(context)->Accept(listener);
   };
   for (const int fd : std::exchange(bus_descriptors_, {})) {
-    bus_listeners_.push_back(Listener::OnTcp(loop, fd, accept_peer, bus));
+    bus_listeners_.push_back(Listener::OnTcp(loop, fd, kBusBacklog, accept_peer, bus));
   }
 }
 
@@ -59,15 +65,15 @@ void Ports::Listen(uv_loop_t* loop, Clients* clients, Bus* bus) {
     static_cast<Clients*>(context)->Accept(listener, ClientPort::kTls);
   };
   for (const int fd : std::exchange(tls_descriptors_, {})) {
-    listeners_.push_back(Listener::OnTcp(loop, fd, accept_tls, clients));
+    listeners_.push_back(Listener::OnTcp(loop, fd, backlog_, accept_tls, clients));
   }
   for (const int fd : std::exchange(client_descriptors_, {})) {
-    listeners_.push_back(Listener::OnTcp(loop, fd, accept_client, clients));
+    listeners_.push_back(Listener::OnTcp(loop, fd, backlog_, accept_client, clients));
   }
   ListenToPeers(loop, bus);
   if (unix_path_.empty()) return;
   const int fd = std::exchange(unix_descriptor_, -1);
-  listeners_.push_back(Listener::OnUnix(loop, fd, accept_client, clients));
+  listeners_.push_back(Listener::OnUnix(loop, fd, backlog_, accept_client, clients));
 }
 
 void Ports::StopListening() {

@@ -36,6 +36,7 @@ class Ports {
   std::vector<int> client_descriptors_;
   std::vector<int> tls_descriptors_;
   std::vector<int> bus_descriptors_;
+  int backlog_ = 0;  // for clients
   int unix_descriptor_ = -1;
   std::string unix_path_;                             // empty: no file is ours to remove
   std::vector<std::unique_ptr<Listener>> listeners_;  // for clients

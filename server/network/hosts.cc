@@ -77,6 +77,19 @@ std::vector<std::string> OwnIps() {
   return ips;
 }
 
+bool IsOwnAddress(const std::string& host) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(host.c_str(), "0", &hints, &found) != 0) return false;
+  const AddressList list(found, freeaddrinfo);
+  const int probe = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (probe < 0) return false;
+  const bool binds = bind(probe, found->ai_addr, found->ai_addrlen) == 0;
+  close(probe);
+  return binds;
+}
+
 // Connecting a datagram socket sends nothing.
 std::optional<std::string> SourceFor(const std::string& ip) {
   const auto found = AddressesOfHost(ip, AI_NUMERICHOST);

@@ -19,6 +19,8 @@ inline bool IsIpv6(std::string_view host) { return host.find(':') != std::string
 Result<std::vector<std::string>> LookUpHost(const std::string& host);
 // This machine's IP addresses, without those of loopback and of single links.
 std::vector<std::string> OwnIps();
+// Whether this machine can listen on the host.
+bool IsOwnAddress(const std::string& host);
 // The address from which this machine would send to that IP address. Nothing without a route.
 std::optional<std::string> SourceFor(const std::string& ip);
 

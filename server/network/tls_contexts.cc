@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
@@ -54,12 +55,30 @@ std::string DateOf(const ASN1_TIME* time) {
                      date.tm_mday, date.tm_hour, date.tm_min);
 }
 
-Result<void> LoadCertificate(const TlsSettings& settings, SSL_CTX* context) {
+// A certificate with its key. The names of their options begin with `prefix`.
+struct TlsIdentity {
+  std::string prefix;
+  std::string cert_file;
+  std::string key_file;
+  std::string key_file_pass;
+};
+
+TlsIdentity IdentityOf(const TlsSettings& settings) {
+  return {"tls-", settings.cert_file, settings.key_file, settings.key_file_pass};
+}
+
+TlsIdentity ClientIdentityOf(const TlsSettings& settings) {
+  if (settings.client_cert_file.empty()) return IdentityOf(settings);
+  return {"tls-client-", settings.client_cert_file, settings.client_key_file,
+          settings.client_key_file_pass};
+}
+
+Result<void> LoadCertificate(const TlsIdentity& identity, SSL_CTX* context) {
   const auto bad = [&](std::string_view why) {
-    return BadTlsOption("tls-cert-file", settings.cert_file, why);
+    return BadTlsOption(identity.prefix + "cert-file", identity.cert_file, why);
   };
-  if (settings.cert_file.empty()) return bad("TLS needs a certificate");
-  if (SSL_CTX_use_certificate_chain_file(context, settings.cert_file.c_str()) != 1) {
+  if (identity.cert_file.empty()) return bad("TLS needs a certificate");
+  if (SSL_CTX_use_certificate_chain_file(context, identity.cert_file.c_str()) != 1) {
     return bad(WhyUnreadable("certificate in PEM"));
   }
   const X509* const certificate = SSL_CTX_get0_certificate(context);
@@ -72,19 +91,19 @@ Result<void> LoadCertificate(const TlsSettings& settings, SSL_CTX* context) {
   return {};
 }
 
-Result<void> LoadKey(const TlsSettings& settings, SSL_CTX* context) {
+Result<void> LoadKey(const TlsIdentity& identity, SSL_CTX* context) {
   const auto bad = [&](std::string_view why) {
-    return BadTlsOption("tls-key-file", settings.key_file, why);
+    return BadTlsOption(identity.prefix + "key-file", identity.key_file, why);
   };
-  if (settings.key_file.empty()) return bad("TLS needs the key of the certificate");
-  const std::unique_ptr<BIO, int (*)(BIO*)> file(BIO_new_file(settings.key_file.c_str(), "r"),
+  if (identity.key_file.empty()) return bad("TLS needs the key of the certificate");
+  const std::unique_ptr<BIO, int (*)(BIO*)> file(BIO_new_file(identity.key_file.c_str(), "r"),
                                                  BIO_free);
   if (file == nullptr) return bad(TakeTlsError());
   // Without this callback, OpenSSL would ask at the terminal.
   struct Password {
     std::string_view text;
     bool is_asked = false;
-  } password{settings.key_file_pass};
+  } password{identity.key_file_pass};
   const auto give = [](char* room, int size, int, void* data) {
     auto* const asked = static_cast<Password*>(data);
     asked->is_asked = true;
@@ -93,12 +112,13 @@ Result<void> LoadKey(const TlsSettings& settings, SSL_CTX* context) {
   const std::unique_ptr<EVP_PKEY, void (*)(EVP_PKEY*)> key(
       PEM_read_bio_PrivateKey(file.get(), nullptr, give, &password), EVP_PKEY_free);
   if (key == nullptr && password.is_asked) {
-    return bad(password.text.empty() ? "the key is encrypted, and there is no tls-key-file-pass"
-                                     : "tls-key-file-pass does not open the key");
+    const std::string option = identity.prefix + "key-file-pass";
+    return bad(password.text.empty() ? "the key is encrypted, and there is no " + option
+                                     : option + " does not open the key");
   }
   if (key == nullptr) return bad(WhyUnreadable("private key in PEM"));
   if (X509_check_private_key(SSL_CTX_get0_certificate(context), key.get()) != 1) {
-    return bad(fmt::format("it is not the key of the certificate in '{}'", settings.cert_file));
+    return bad(fmt::format("it is not the key of the certificate in '{}'", identity.cert_file));
   }
   if (SSL_CTX_use_PrivateKey(context, key.get()) != 1) return bad(TakeTlsError());
   return {};
@@ -123,10 +143,21 @@ Result<void> LoadAuthorities(const TlsSettings& settings, std::string_view need,
   return {};
 }
 
-Result<TlsContext> ContextWithFiles(const TlsSettings& settings, std::string_view need) {
+Result<void> LoadDhGroup(const std::string& path, SSL_CTX* context) {
+  SSL_CTX_set_dh_auto(context, path.empty() ? 1 : 0);
+  if (path.empty()) return {};
+  const std::unique_ptr<BIO, int (*)(BIO*)> file(BIO_new_file(path.c_str(), "r"), BIO_free);
+  EVP_PKEY* const group = file != nullptr ? PEM_read_bio_Parameters(file.get(), nullptr) : nullptr;
+  if (group != nullptr && SSL_CTX_set0_tmp_dh_pkey(context, group) == 1) return {};
+  EVP_PKEY_free(group);
+  return BadTlsOption("tls-dh-params-file", path, WhyUnreadable("DH parameters in PEM"));
+}
+
+Result<TlsContext> ContextWithFiles(const TlsSettings& settings, const TlsIdentity& identity,
+                                    std::string_view need) {
   TlsContext context = NewContext();
-  return LoadCertificate(settings, context.get())
-      .and_then([&] { return LoadKey(settings, context.get()); })
+  return LoadCertificate(identity, context.get())
+      .and_then([&] { return LoadKey(identity, context.get()); })
       .and_then([&] { return LoadAuthorities(settings, need, context.get()); })
       .map([&] { return context; });
 }
@@ -177,21 +208,23 @@ TlsContext ForTheBus(TlsContext context) {
 Result<TlsContext> ContextForClients(const TlsSettings& settings) {
   const ClientCertificates wanted = settings.auth_clients;
   const std::string_view need = wanted == ClientCertificates::kNo ? "" : "tls-auth-clients";
-  return ContextWithFiles(settings, need).and_then([&](const TlsContext& context) {
-    SSL_CTX* const raw = context.get();
-    if (wanted == ClientCertificates::kNo) SSL_CTX_set_verify(raw, SSL_VERIFY_NONE, nullptr);
-    if (wanted == ClientCertificates::kOptional) SSL_CTX_set_verify(raw, SSL_VERIFY_PEER, nullptr);
-    SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);  // tickets take no memory here
-    SSL_CTX_set_mode(raw, SSL_MODE_RELEASE_BUFFERS);
-    SSL_CTX_set_dh_auto(raw, 1);
-    return WithCiphers(settings, context);
-  });
+  return ContextWithFiles(settings, IdentityOf(settings), need)
+      .and_then([&](const TlsContext& context) {
+        SSL_CTX* const raw = context.get();
+        if (wanted == ClientCertificates::kNo) SSL_CTX_set_verify(raw, SSL_VERIFY_NONE, nullptr);
+        if (wanted == ClientCertificates::kOptional)
+          SSL_CTX_set_verify(raw, SSL_VERIFY_PEER, nullptr);
+        SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);  // tickets take no memory here
+        SSL_CTX_set_mode(raw, SSL_MODE_RELEASE_BUFFERS);
+        return LoadDhGroup(settings.dh_params_file, raw).and_then([&] {
+          return WithCiphers(settings, context);
+        });
+      });
 }
 
 Result<TlsContext> ContextForServers(const TlsSettings& settings) {
-  return ContextWithFiles(settings, "tls-cluster").and_then([&](const TlsContext& context) {
-    return WithCiphers(settings, context);
-  });
+  return ContextWithFiles(settings, ClientIdentityOf(settings), "tls-cluster")
+      .and_then([&](const TlsContext& context) { return WithCiphers(settings, context); });
 }
 
 Result<TlsContext> ContextForTool(const TlsSettings& settings, const std::string& host) {
@@ -203,13 +236,14 @@ Result<TlsContext> ContextForTool(const TlsSettings& settings, const std::string
           X509_VERIFY_PARAM_set1_host(check, host.c_str(), 0) == 1);
   }
   Result<void> loaded = LoadAuthorities(settings, "", context.get());
-  if (loaded && !settings.cert_file.empty()) loaded = LoadCertificate(settings, context.get());
-  if (loaded && !settings.cert_file.empty()) loaded = LoadKey(settings, context.get());
+  if (loaded && !settings.cert_file.empty())
+    loaded = LoadCertificate(IdentityOf(settings), context.get());
+  if (loaded && !settings.cert_file.empty()) loaded = LoadKey(IdentityOf(settings), context.get());
   return loaded.map([&] { return context; });
 }
 
 Result<TlsContext> ContextForPeers(const TlsSettings& settings) {
-  return ContextWithFiles(settings, "tls-cluster").map(ForTheBus);
+  return ContextWithFiles(settings, IdentityOf(settings), "tls-cluster").map(ForTheBus);
 }
 
 TlsContext ContextForSecrets() { return ForTheBus(NewContext()); }

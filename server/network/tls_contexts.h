@@ -24,6 +24,10 @@ struct TlsSettings {
   std::string cert_file;
   std::string key_file;
   std::string key_file_pass;
+  std::string client_cert_file;  // empty: cert_file, with its key
+  std::string client_key_file;
+  std::string client_key_file_pass;
+  std::string dh_params_file;
   std::string ca_cert_file;
   std::string ca_cert_dir;
   ClientCertificates auth_clients = ClientCertificates::kYes;

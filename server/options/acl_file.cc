@@ -8,11 +8,10 @@
 
 #include "base/text.h"
 #include "server/options/config_file.h"
+#include "server/options/config_text.h"
 
 namespace cartwheel {
-namespace {
 
-// `words` are a name and its rules. Returns the reason if they are wrong, else an empty string.
 std::string AddUser(std::span<const std::string_view> words, bool all_channels, UserRules* users) {
   const std::string_view name = words[0];
   if (HasBlank(name)) return std::string(kBadUserName);
@@ -28,22 +27,25 @@ std::string AddUser(std::span<const std::string_view> words, bool all_channels, 
   return {};
 }
 
-}  // namespace
-
 Result<UserRules> ParseAclFile(std::string_view text, std::string_view path, bool all_channels) {
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
   constexpr size_t kMostErrorBytes = 2000;
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  if (const Result<void> is_text = CheckIsText(text); !is_text) {
+    return Error(ErrorCode::kInvalid, fmt::format("{}: {}", path, is_text.error().message));
+  }
   UserRules users;
   std::string errors;
-  for (size_t number = 1; !text.empty() && errors.size() < kMostErrorBytes; ++number) {
-    const size_t length = std::min(text.find('\n'), text.size());
-    const std::vector<std::string_view> words = SplitAt(text.substr(0, length), " \t\r");
-    text.remove_prefix(std::min(length + 1, text.size()));
+  size_t number = 0;
+  for (const std::string_view line : LinesOf(text)) {
+    ++number;
+    const std::vector<std::string_view> words = SplitAt(line, " \t\r");
+    if (errors.size() >= kMostErrorBytes) break;
     if (words.empty() || words[0].starts_with('#')) continue;
-    const std::string error = words[0] == "user" && words.size() > 1
-                                  ? AddUser(std::span(words).subspan(1), all_channels, &users)
-                                  : "it should start with user keyword followed by the username";
+    std::string error = words[0] == "user" && words.size() > 1
+                            ? AddUser(std::span(words).subspan(1), all_channels, &users)
+                            : "it should start with user keyword followed by the username";
+    if (!error.empty() && line.find(kNoBreakSpace) != std::string_view::npos) {
+      error += "; the line has a no-break space (U+00A0)";
+    }
     if (error.empty()) continue;
     errors += fmt::format("{}{}:{}: {}", errors.empty() ? "" : ". ", path, number, error);
   }

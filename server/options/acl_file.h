@@ -3,6 +3,8 @@
 //   line := "user" name { rule } | "#" comment
 #pragma once
 
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "base/status.h"
@@ -10,6 +12,9 @@
 #include "server/options/options.h"
 
 namespace cartwheel {
+
+// `words` are a name and its rules. Returns the reason if they are wrong, else an empty string.
+std::string AddUser(std::span<const std::string_view> words, bool all_channels, UserRules* users);
 
 // An error names every wrong line, and no password.
 Result<UserRules> ReadUsers(const Options& options);

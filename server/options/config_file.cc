@@ -10,13 +10,13 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <set>
 #include <sstream>
 #include <utility>
 #include <vector>
 
 #include "base/text.h"
-#include "protocol/inline_command.h"
+#include "server/options/config_text.h"
+#include "server/options/redis_directives.h"
 
 namespace cartwheel {
 namespace {
@@ -30,18 +30,14 @@ std::string LineOf(const OptionRow& row, const Options& options) {
 }
 
 // Returns the option that the line sets, and puts its value into `trial`. Returns nullptr for a
-// comment or a blank line.
+// line that sets no option.
 const OptionRow* OptionOf(std::string_view line, Options* trial) {
-  const size_t begin = line.find_first_not_of(" \t\r");
-  if (begin == std::string_view::npos || line[begin] == '#') return nullptr;
-  std::string unescaped(line.substr(begin, line.find_last_not_of(" \t\r") - begin + 1));
-  std::vector<std::string_view> views;
-  if (!SplitInlineCommand(unescaped.data(), unescaped.size(), &views) || views.empty()) {
-    return nullptr;
+  const std::optional<std::vector<std::string>> words = WordsOfLine(line);
+  if (!words || words->empty()) return nullptr;
+  const OptionRow* const row = FindOptionOrAlias(LowerCase(words->front()));
+  if (row != nullptr && !row->parse(trial, std::span(*words).subspan(1)).empty()) {
+    return FindOption(words->front());  // Redis's name may stand for "not set"
   }
-  const std::vector<std::string> words(views.begin(), views.end());
-  const OptionRow* const row = FindOption(words[0]);
-  if (row != nullptr) row->parse(trial, std::span(words).subspan(1));
   return row;
 }
 
@@ -113,26 +109,22 @@ Result<void> ReplaceTextFile(const std::string& path, const std::string& text) {
 }
 
 std::string RewriteConfig(std::string_view text, const Options& options) {
-  Options defaults;
-  CompleteOptions(&defaults);
-  std::set<std::string_view> named;
   std::string rewritten;
-  while (!text.empty()) {
-    const size_t length = std::min(text.find('\n'), text.size());
-    const std::string_view line = text.substr(0, length);
-    text.remove_prefix(std::min(length + 1, text.size()));
+  for (const std::string_view line : LinesOf(text)) {
     Options trial;
     const OptionRow* const row = OptionOf(line, &trial);
     // If several lines set one option, the last one counts. So all of them get the current value.
     const bool kept = row == nullptr || row->print(trial) == row->print(options);
     rewritten += kept ? std::string(line) : LineOf(*row, options);
     rewritten += '\n';
-    if (row != nullptr) named.insert(row->name);
   }
+  // An included file may set an option already, or override a line above it.
+  Options read;
+  [[maybe_unused]] const Result<void> parsed = ParseConfig(rewritten, "", &read);
+  CompleteOptions(&read);
   bool headed = rewritten.find(kHeading) != std::string::npos;
   for (const OptionRow& row : OptionTable()) {
-    if (named.contains(row.name) || !options.Given(row.name)) continue;
-    if (row.print(options) == row.print(defaults)) continue;
+    if (!options.Given(row.name) || row.print(options) == row.print(read)) continue;
     if (!std::exchange(headed, true)) rewritten.append(kHeading).append("\n");
     rewritten += LineOf(row, options) + "\n";
   }

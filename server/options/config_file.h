@@ -1,6 +1,6 @@
 // ConfigFile: CONFIG REWRITE. The file keeps its comments, its order, and each line whose value is
-// still current. Other lines get the current value. An option that the file lacks is appended, if
-// it was set and differs from its default.
+// still current. Other lines get the current value. An option that was set is appended, if the file
+// and its includes would give it another value.
 #pragma once
 
 #include <string>

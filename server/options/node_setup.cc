@@ -63,7 +63,8 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
 Result<TlsContexts> MakeTlsContexts(const Options& options) {
   TlsSettings settings = options.tls;
   for (std::string* const path :
-       {&settings.cert_file, &settings.key_file, &settings.ca_cert_file, &settings.ca_cert_dir}) {
+       {&settings.cert_file, &settings.key_file, &settings.ca_cert_file, &settings.ca_cert_dir,
+        &settings.client_cert_file, &settings.client_key_file, &settings.dh_params_file}) {
     *path = ResolvePath(options, *path);
   }
   TlsContexts contexts;
@@ -85,6 +86,7 @@ void ReconfigureNode(const Options& options, Now now, Node* node) {
   node->SetReplicaTimeout(options.replica_timeout_ms);
   node->SetEvicts(options.maxmemory_policy.evicts, now);
   node->audience()->set_event_flags(options.notifications);
+  node->SetLogsKeys(!options.hides_keys_in_log);
   node->SetHedgeDelay(options.hedge_delay_ms);
   node->SetUpgradeDelay(options.upgrade_delay_s * 1000);
   node->SetProgramSettings(options.ForPrograms());

@@ -11,6 +11,7 @@
 #include "commands/notification.h"
 #include "server/memory/process_memory.h"
 #include "server/options/config_file.h"
+#include "server/options/config_text.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -59,10 +60,15 @@ constexpr Names<Partitioner, 2> kPartitioners = {
 constexpr Names<RedisMode, 3> kRedisModes = {{{"both", RedisMode::kBoth},
                                               {"standalone", RedisMode::kStandalone},
                                               {"cluster", RedisMode::kCluster}}};
-constexpr Names<LogLevel, 4> kLevels = {{{"debug", LogLevel::kDebug},
-                                         {"verbose", LogLevel::kVerbose},
-                                         {"notice", LogLevel::kNotice},
-                                         {"warning", LogLevel::kWarning}}};
+constexpr Names<std::optional<LogLevel>, 5> kLevels = {{{"debug", LogLevel::kDebug},
+                                                        {"verbose", LogLevel::kVerbose},
+                                                        {"notice", LogLevel::kNotice},
+                                                        {"warning", LogLevel::kWarning},
+                                                        {"nothing", std::nullopt}}};
+constexpr Names<Supervised, 4> kSupervisors = {{{"upstart", Supervised::kUpstart},
+                                                {"systemd", Supervised::kSystemd},
+                                                {"auto", Supervised::kAuto},
+                                                {"no", Supervised::kNo}}};
 
 constexpr Names<EvictionPolicy, 8> kEvictionPolicies = {
     {{"volatile-lru", {Evicts::kExpiring, EvictionOrder::kLeastRecent}},
@@ -124,19 +130,51 @@ std::string OutOfRange(int64_t least, int64_t most) {
 
 std::string ReadBind(Options* options, Words words) {
   std::vector<std::string> addresses;
+  std::vector<std::string> as_written;
   for (const std::string& word : words) {
-    for (const std::string_view address : SplitAt(word, " \t")) {
-      addresses.emplace_back(address == "*" ? "0.0.0.0" : address);
+    if (word.find(kNoBreakSpace) != std::string::npos || word.starts_with('#')) {
+      return "argument must be addresses";
+    }
+    for (std::string_view address : SplitAt(word, " \t")) {
+      const bool is_optional = address.size() > 1 && address.starts_with('-');
+      if (is_optional) address.remove_prefix(1);
+      if (address == "*") address = "0.0.0.0";
+      if (address == "::*") address = "::";
+      addresses.emplace_back(address);
+      as_written.push_back((is_optional ? "-" : "") + addresses.back());
     }
   }
   if (addresses.empty()) return "argument must not be empty";
   if (addresses.size() > 16) return "Too many bind addresses specified.";
   options->bind = std::move(addresses);
+  options->bind_as_written = std::move(as_written);
   return {};
 }
 
 std::string PrintBind(const Options& options) {
-  return fmt::format("{}", fmt::join(options.bind, " "));
+  return fmt::format("{}", fmt::join(options.bind_as_written, " "));
+}
+
+std::string ReadSocketMode(Options* options, Words words) {
+  if (words.size() != 1) return std::string(kWrongCount);
+  uint32_t mode = 0;
+  const char* const end = words[0].data() + words[0].size();
+  const auto [rest, error] = std::from_chars(words[0].data(), end, mode, 8);
+  if (error != std::errc{} || rest != end || mode > 0777) {
+    return "argument must be an octal number between 0 and 777";
+  }
+  options->unixsocket_mode = mode;
+  return {};
+}
+std::string PrintSocketMode(const Options& options) {
+  return fmt::format("{:o}", options.unixsocket_mode);
+}
+
+std::string ReadSupervised(Options* options, Words words) {
+  return ReadName(kSupervisors, words, &options->supervised);
+}
+std::string PrintSupervised(const Options& options) {
+  return PrintName(kSupervisors, options.supervised);
 }
 
 std::string ReadClusterSecret(Options* options, Words words) {

@@ -12,6 +12,7 @@
 #include <type_traits>
 
 #include "base/decimal.h"
+#include "base/text.h"
 #include "server/options/options.h"
 
 namespace cartwheel::option {
@@ -56,8 +57,9 @@ std::string ReadBytes(Options* options, Words words) {
 
 inline std::string ReadSwitch(Words words, bool* on) {
   if (words.size() != 1) return std::string(kWrongCount);
-  if (words[0] != "yes" && words[0] != "no") return std::string(kNoYesNo);
-  *on = words[0] == "yes";
+  const bool is_yes = EqualsIgnoreCase(words[0], "yes");
+  if (!is_yes && !EqualsIgnoreCase(words[0], "no")) return std::string(kNoYesNo);
+  *on = is_yes;
   return {};
 }
 
@@ -136,6 +138,10 @@ std::string ReadDefaultChannels(Options* options, Words words);
 std::string PrintDefaultChannels(const Options& options);
 std::string ReadBind(Options* options, Words words);
 std::string PrintBind(const Options& options);
+std::string ReadSocketMode(Options* options, Words words);
+std::string PrintSocketMode(const Options& options);
+std::string ReadSupervised(Options* options, Words words);
+std::string PrintSupervised(const Options& options);
 std::string ReadSeeds(Options* options, Words words);
 std::string PrintSeeds(const Options& options);
 std::string ReadReplace(Options* options, Words words);

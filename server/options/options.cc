@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "protocol/inline_command.h"
 #include "server/network/hosts.h"
-#include "server/options/config_file.h"
+#include "server/options/config_reader.h"
 #include "server/options/option_values.h"
 #include "server/options/secrets.h"
 
@@ -31,47 +31,57 @@ Result<void> CheckSeedsAreOwn(Options options) {
   for (const Address& seed : options.seeds) {
     if (IsOwnSeed(options, seed)) continue;
     return tl::unexpected(
-        RingNeedsSecret(fmt::format("the seed {} is another node", ToString(seed))));
+        RingNeedsBus(options, fmt::format("the seed {} is another node", ToString(seed))));
   }
   return {};
 }
 
-// The name at the beginning of `text`, without a value that follows it after '=' or ':'.
-std::string_view NameIn(std::string_view text) {
-  return text.substr(0, text.find_first_of("=: \t\"'"));
+class Findings {
+ public:
+  template <typename Value>
+  void AddIf(bool is_wrong, std::string_view name, const Value& value, std::string_view why) {
+    if (is_wrong) lines.push_back(fmt::format("option '{}': bad value '{}': {}", name, value, why));
+  }
+
+  std::vector<std::string> lines;
+};
+
+void CheckRingOptions(const Options& options, Findings* found) {
+  // If r or w was not given, CompleteOptions lowers it to n.
+  found->AddIf(options.Given("r") && options.r > options.n, "r", options.r, "more than n");
+  found->AddIf(options.Given("w") && options.w > options.n, "w", options.w, "more than n");
+  found->AddIf(options.replace != 0 && options.seeds.empty(), "replace",
+               option::PrintReplace(options), "it needs seeds");
+  found->AddIf(options.IsStandalone() && options.Given("together") && !options.together.Contains(0),
+               "together", options.together.ToString(),
+               "`redis-mode standalone` needs database 0 among them");
 }
 
-std::string ReadClusterEnabled(Options* options, option::Words words) {
-  bool enabled = false;
-  std::string obstacle = option::ReadSwitch(words, &enabled);
-  if (obstacle.empty()) options->mode = enabled ? RedisMode::kCluster : RedisMode::kStandalone;
-  return obstacle;
+void CheckEngineOptions(const Options& options, Findings* found) {
+  const bool evicts = options.maxmemory_policy.evicts != Evicts::kNothing;
+  const bool is_durable = options.engine == EngineKind::kLmdb;
+  found->AddIf(evicts && is_durable, "maxmemory-policy", option::PrintMaxMemoryPolicy(options),
+               "only the memory engine evicts, and this node's is lmdb: use `engine memory` for "
+               "a cache, or `noeviction`");
+  const uint64_t bytes = options.maxmemory.bytes;
+  found->AddIf(evicts && bytes != 0 && bytes < kEmptyNodeBytes, "maxmemory", bytes,
+               "an empty node needs 4mb");
+  found->AddIf(options.lazy_free != LazyFree() && is_durable, "lazyfree-lazy-*", "yes",
+               "it concerns the memory engine, and this node's is lmdb");
 }
 
-// Redis's `cluster-enabled` is another way to write `redis-mode`.
-constexpr OptionRow kClusterEnabled{"redis-mode", "", "", false, ReadClusterEnabled, nullptr};
-
-Result<void> SetWords(Options* options, std::string_view name, std::span<const std::string> words) {
-  const OptionRow* const row =
-      EqualsIgnoreCase(name, "cluster-enabled") ? &kClusterEnabled : FindOption(name);
-  if (row == nullptr && NameIn(name).size() < name.size()) {
-    return Error(ErrorCode::kInvalid,
-                 fmt::format("option '{}': a blank stands before its value", NameIn(name)));
-  }
-  if (row == nullptr) {
-    return Error(ErrorCode::kInvalid,
-                 fmt::format("unknown option '{}' (value '{}')", name, ShownValue(name, words)));
-  }
-  const std::string obstacle = row->parse(options, words);
-  if (!obstacle.empty() && IsSecretOption(row->name)) {
-    return Error(ErrorCode::kInvalid, fmt::format("option '{}': {}", row->name, obstacle));
-  }
-  if (!obstacle.empty()) {
-    return Error(ErrorCode::kInvalid, fmt::format("option '{}': bad value '{}': {}", name,
-                                                  ShownValue(name, words), obstacle));
-  }
-  if (!options->Given(row->name)) options->given.push_back(row->name);
-  return {};
+void CheckPortOptions(const Options& options, Findings* found) {
+  found->AddIf(options.MainPort() == 0 && options.unixsocket.empty(), "port", 0,
+               "without plain text, tls-port is needed, or unixsocket");
+  found->AddIf(options.bus_port == 0 && options.MainPort() > 65535 - 10000, "bus-port", "",
+               "port + 10000 is past 65535, so it must be given");
+  const int bus_port = options.bus_port != 0 ? options.bus_port : options.MainPort() + 10000;
+  found->AddIf(bus_port == options.port, "bus-port", bus_port, "that is port");
+  found->AddIf(bus_port == options.tls_port, "bus-port", bus_port, "that is tls-port");
+  found->AddIf(options.port != 0 && options.tls_port == options.port, "tls-port", options.tls_port,
+               "that is port: `port 0` turns plain text off");
+  found->AddIf(options.announce_tls_port != 0 && options.tls_port == 0, "announce-tls-port",
+               options.announce_tls_port, "there is no tls-port");
 }
 
 // A word with one dash is more likely a wrong flag, unless such a file exists.
@@ -81,26 +91,6 @@ bool NamesFile(std::string_view word) {
          (!word.starts_with('-') || std::filesystem::exists(word, error));
 }
 
-Result<void> ParseFlags(std::span<const char* const> arguments, Options* options) {
-  for (size_t i = 0; i < arguments.size();) {
-    const std::string_view flag = arguments[i++];
-    if (flag == "-p") {
-      return Error(ErrorCode::kInvalid, "unexpected argument '-p': the option is --port");
-    }
-    if (!flag.starts_with("--")) {
-      return Error(ErrorCode::kInvalid, fmt::format("unexpected argument '{}'", flag));
-    }
-    std::vector<std::string> words;
-    while (i < arguments.size() && !std::string_view(arguments[i]).starts_with("--")) {
-      if (!words.empty() && std::string_view(arguments[i]) == "-p") break;
-      words.emplace_back(arguments[i++]);
-    }
-    Result<void> set = SetWords(options, flag.substr(2), words);
-    if (!set) return set;
-  }
-  return {};
-}
-
 }  // namespace
 
 bool Options::Given(std::string_view name) const {
@@ -108,9 +98,9 @@ bool Options::Given(std::string_view name) const {
 }
 
 bool Options::KeepsBusClosed() const {
+  if (LacksBusPort()) return true;
   if (ProtectsBus()) return false;
-  return !requirepass.empty() ||
-         (HasUsers() && seeds.empty() && !std::ranges::all_of(bind, IsLoopback));
+  return !requirepass.empty() || (seeds.empty() && !std::ranges::all_of(bind, IsLoopback));
 }
 
 std::string ResolvePath(const Options& options, const std::string& path) {
@@ -128,8 +118,24 @@ const OptionRow* FindOption(std::string_view name) {
 }
 
 Result<void> SetOption(Options* options, std::string_view name, std::string_view value) {
+  const OptionRow* const row = FindOption(name);
+  CHECK(row != nullptr);
   const std::string word(value);
-  return SetWords(options, name, std::span(&word, 1));
+  return SetOption(options, *row, name, std::span(&word, 1));
+}
+
+Result<void> SetOption(Options* options, const OptionRow& row, std::string_view name,
+                       std::span<const std::string> words) {
+  const std::string obstacle = row.parse(options, words);
+  if (!obstacle.empty() && IsSecretOption(row.name)) {
+    return Error(ErrorCode::kInvalid, fmt::format("option '{}': {}", row.name, obstacle));
+  }
+  if (!obstacle.empty()) {
+    return Error(ErrorCode::kInvalid, fmt::format("option '{}': bad value '{}': {}", name,
+                                                  ShownValue(name, words), obstacle));
+  }
+  if (!options->Given(row.name)) options->given.push_back(row.name);
+  return {};
 }
 
 std::string TakeValue(Options* options, const OptionRow& row, std::string_view value) {
@@ -145,29 +151,9 @@ std::string TakeValue(Options* options, const OptionRow& row, std::string_view v
 }
 
 Result<void> ParseConfig(std::string_view text, std::string_view path, Options* options) {
-  for (size_t line_number = 1; !text.empty(); ++line_number) {
-    const size_t length = std::min(text.find('\n'), text.size());
-    std::string_view line = text.substr(0, length);
-    text.remove_prefix(std::min(length + 1, text.size()));
-    const size_t begin = line.find_first_not_of(" \t\r");
-    if (begin == std::string_view::npos || line[begin] == '#') continue;
-    const size_t end = line.find_last_not_of(" \t\r");
-    line = line.substr(begin, end - begin + 1);
-
-    std::string unescaped(line);
-    std::vector<std::string_view> views;
-    if (!SplitInlineCommand(unescaped.data(), unescaped.size(), &views)) {
-      return Error(ErrorCode::kInvalid, fmt::format("{}:{}: option '{}': unbalanced quotes", path,
-                                                    line_number, NameIn(line)));
-    }
-    const std::vector<std::string> words(views.begin(), views.end());
-    Result<void> set = SetWords(options, words[0], std::span(words).subspan(1));
-    if (!set) {
-      return Error(set.error().code,
-                   fmt::format("{}:{}: {}", path, line_number, set.error().message));
-    }
-  }
-  return {};
+  ConfigReader reader(options);
+  reader.ReadText(text, path);
+  return reader.Verdict();
 }
 
 Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
@@ -178,90 +164,64 @@ Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
     if (word == "--version" || word == "-v") result.version = true;
   }
   if (result.help || result.version) return result;
+  ConfigReader reader(&result.options);
+  bool is_whole = true;
   if (!arguments.empty() && NamesFile(arguments[0])) {
-    const Result<std::string> text = ReadTextFile(arguments[0]);
-    if (!text) {
-      return Error(ErrorCode::kIo, fmt::format("config file '{}': cannot be read: {}", arguments[0],
-                                               text.error().message));
-    }
+    is_whole = reader.ReadFile(arguments[0]);
     std::error_code error;
     result.config_file = std::filesystem::absolute(arguments[0], error).string();
     if (error) result.config_file = arguments[0];
-    const Result<void> parsed = ParseConfig(*text, arguments[0], &result.options);
-    if (!parsed) return tl::unexpected(parsed.error());
     arguments = arguments.subspan(1);
   }
-  const Result<void> parsed = ParseFlags(arguments, &result.options);
-  if (!parsed) return tl::unexpected(parsed.error());
-  const Result<void> checked = CheckOptions(result.options);
-  if (!checked) return tl::unexpected(checked.error());
+  reader.ReadFlags(arguments);
+  if (is_whole) reader.Finish();
+  if (const Result<void> verdict = reader.Verdict(); !verdict) {
+    return tl::unexpected(verdict.error());
+  }
+  result.notes = reader.notes();
   CompleteOptions(&result.options);
   return result;
 }
 
-Result<void> CheckOptions(const Options& options) {
-  const auto wrong = [](std::string_view name, auto value, std::string_view why) {
-    return Error(ErrorCode::kInvalid,
-                 fmt::format("option '{}': bad value '{}': {}", name, value, why));
-  };
-  // If r or w was not given, CompleteOptions lowers it to n.
-  if (options.Given("r") && options.r > options.n) return wrong("r", options.r, "more than n");
-  if (options.Given("w") && options.w > options.n) return wrong("w", options.w, "more than n");
-  if (options.replace != 0 && options.seeds.empty()) {
-    return wrong("replace", FormatNodeId(options.replace), "it needs seeds");
+std::vector<std::string> Contradictions(const Options& options) {
+  Findings found;
+  CheckRingOptions(options, &found);
+  CheckEngineOptions(options, &found);
+  CheckPortOptions(options, &found);
+  found.AddIf(!options.users.empty() && !options.aclfile.empty(), "aclfile", options.aclfile,
+              "there are `user` lines too: keep users in one place");
+  if (options.KeepsBusClosed()) {
+    const Result<void> alone = CheckSeedsAreOwn(options);
+    if (!alone) found.lines.push_back(alone.error().message);
+  } else if (const auto open = std::ranges::find_if_not(options.bind, IsLoopback);
+             open != options.bind.end()) {
+    found.AddIf(!options.ProtectsBus(), "bind", *open,
+                "beyond loopback the bus needs a cluster-secret");
   }
-  if (options.IsStandalone() && options.Given("together") && !options.together.Contains(0)) {
-    return wrong("together", options.together.ToString(),
-                 "`redis-mode standalone` needs database 0 among them");
-  }
-  const bool evicts = options.maxmemory_policy.evicts != Evicts::kNothing;
-  if (evicts && options.engine == EngineKind::kLmdb) {
-    return wrong("maxmemory-policy", option::PrintMaxMemoryPolicy(options),
-                 "only the memory engine evicts, and this node's is lmdb: use `engine memory` for "
-                 "a cache, or `noeviction`");
-  }
-  if (evicts && options.maxmemory.bytes != 0 && options.maxmemory.bytes < kEmptyNodeBytes) {
-    return wrong("maxmemory", options.maxmemory.bytes, "an empty node needs 4mb");
-  }
-  if (options.lazy_free != LazyFree() && options.engine == EngineKind::kLmdb) {
-    return wrong("lazyfree-lazy-*", "yes",
-                 "it concerns the memory engine, and this node's is lmdb");
-  }
-  if (options.MainPort() == 0) return wrong("port", 0, "without plain text, tls-port is needed");
-  if (options.bus_port == 0 && options.MainPort() > 65535 - 10000) {
-    return wrong("bus-port", "", "port + 10000 is past 65535, so it must be given");
-  }
-  const int bus_port = options.bus_port != 0 ? options.bus_port : options.MainPort() + 10000;
-  if (bus_port == options.port) return wrong("bus-port", bus_port, "that is port");
-  if (bus_port == options.tls_port) return wrong("bus-port", bus_port, "that is tls-port");
-  if (options.tls_port == options.port) {
-    return wrong("tls-port", options.tls_port, "that is port: `port 0` turns plain text off");
-  }
-  if (options.announce_tls_port != 0 && options.tls_port == 0) {
-    return wrong("announce-tls-port", options.announce_tls_port, "there is no tls-port");
-  }
-  if (!options.users.empty() && !options.aclfile.empty()) {
-    return wrong("aclfile", options.aclfile, "there are `user` lines too: keep users in one place");
-  }
-  if (options.KeepsBusClosed()) return CheckSeedsAreOwn(options);
-  for (const std::string& host : options.bind) {
-    if (!IsLoopback(host) && !options.ProtectsBus()) {
-      return wrong("bind", host, "beyond loopback the bus needs a cluster-secret");
-    }
-  }
-  return {};
+  return std::move(found.lines);
 }
 
-Status RingNeedsSecret(std::string_view cause) {
+Result<void> CheckOptions(const Options& options) {
+  const std::vector<std::string> contradictions = Contradictions(options);
+  if (contradictions.empty()) return {};
+  return Error(ErrorCode::kInvalid, contradictions.front());
+}
+
+Status RingNeedsBus(const Options& options, std::string_view cause) {
+  if (options.LacksBusPort()) {
+    return {ErrorCode::kInvalid,
+            fmt::format("option 'bus-port': {}, and with `port 0` the bus has no port: give it one",
+                        cause)};
+  }
   return {ErrorCode::kInvalid,
-          fmt::format("option 'requirepass': {}, and without a secret the bus of a ring gives "
+          fmt::format("option '{}': {}, and without a secret the bus of a ring gives "
                       "everything away: start all nodes with the same cluster-secret, of 16 bytes "
                       "or more",
-                      cause)};
+                      options.requirepass.empty() ? "bind" : "requirepass", cause)};
 }
 
-Status RingNeedsSecret(size_t members) {
-  return RingNeedsSecret(fmt::format("this node belongs to a ring of {}", members));
+Status RingNeedsBus(const Options& options, size_t members) {
+  return RingNeedsBus(options, fmt::format("this node belongs to a ring of {}", members));
 }
 
 void CompleteOptions(Options* options) {
@@ -270,8 +230,9 @@ void CompleteOptions(Options* options) {
   }
   options->r = std::min(options->r, options->n);
   options->w = std::min(options->w, options->n);
-  if (options->bus_port == 0)
+  if (options->bus_port == 0 && !options->LacksBusPort()) {
     options->bus_port = static_cast<uint16_t>(options->MainPort() + 10000);
+  }
   if (options->announce_tls_port == 0) options->announce_tls_port = options->tls_port;
   if (options->announce_port == 0) {
     options->announce_port = options->port != 0 ? options->port : options->announce_tls_port;
@@ -288,7 +249,9 @@ void CompleteOptions(Options* options) {
 std::string HelpText() {
   std::string text =
       "Usage: cartwheel [CONFIG_FILE] [--OPTION VALUE]...\n\n"
-      "CONFIG_FILE holds lines `option value`; flags override it.\n\n";
+      "CONFIG_FILE holds lines `option value`; flags override it. A redis.conf works, also with\n"
+      "`include FILE` and `rename-command NAME NEW`. The log names the directives without "
+      "effect.\n\n";
   for (const OptionRow& row : OptionTable()) {
     text += fmt::format("  --{:<27} {} (default: {})\n", row.name, row.help,
                         row.default_text.empty() ? "none" : row.default_text);

@@ -1,7 +1,7 @@
 // Options: the settings of a user, from the configuration file (redis.conf's syntax) or from
 // --flags. Each option has one row in option_table.cc, with its name, default, parser and printer.
 // --help, the file, the flags, CONFIG GET and CONFIG SET all read these rows. An option exists only
-// when it works.
+// when it works. redis_directives.h treats the other names of a redis.conf.
 #pragma once
 
 #include <algorithm>
@@ -19,6 +19,7 @@
 #include "cluster/ring/placement.h"
 #include "commands/execution.h"
 #include "server/network/tls_contexts.h"
+#include "server/options/command_names.h"
 #include "storage/lmdb/log/log_syncer.h"
 #include "storage/memory/eviction_policy.h"
 #include "storage/position.h"
@@ -29,6 +30,8 @@ enum class EngineKind : uint8_t { kLmdb, kMemory };
 
 // Which clients may use DEBUG.
 enum class DebugCommand : uint8_t { kNo, kYes, kLocal };
+
+enum class Supervised : uint8_t { kNo, kAuto, kSystemd, kUpstart };
 
 // A limit of client-output-buffer-limit: 0 is no limit.
 struct OutputLimit {
@@ -54,10 +57,12 @@ struct MemoryShare {
 inline constexpr uint64_t kEmptyNodeBytes = 4'000'000;
 
 struct Options {
-  uint16_t port = 6379;   // 0: no plain text
-  uint16_t tls_port = 0;  // 0: no TLS for clients
-  std::vector<std::string> bind = {"127.0.0.1"};
-  uint16_t bus_port = 0;      // 0: MainPort() + 10000
+  uint16_t port = 6379;                             // 0: no plain text
+  uint16_t tls_port = 0;                            // 0: no TLS for clients
+  std::vector<std::string> bind = {"127.0.0.1"};    // without the optional ones that are absent
+  std::vector<std::string> bind_as_written = bind;  // '-' marks an optional address
+  int tcp_backlog = 511;
+  uint16_t bus_port = 0;      // 0: MainPort() + 10000, or no bus if there is no such port
   std::string announce_host;  // empty: the first of bind
   uint16_t announce_port = 0;
   uint16_t announce_tls_port = 0;
@@ -67,7 +72,8 @@ struct Options {
   uint64_t tls_changes = 0;  // each CONFIG SET of a tls- option reads the files again
   std::string dir = "./data";
   EngineKind engine = EngineKind::kLmdb;
-  MemoryShare maxmemory;  // `bytes` is set even for a percentage
+  std::optional<bool> appendonly;  // nothing if no directive names it
+  MemoryShare maxmemory;           // `bytes` is set even for a percentage
   EvictionPolicy maxmemory_policy;
   uint32_t maxmemory_samples = 5;
   uint32_t lfu_log_factor = 10;
@@ -106,6 +112,10 @@ struct Options {
   int64_t timeout_s = 0;
   int64_t tcp_keepalive_s = 300;
   std::string unixsocket;
+  uint32_t unixsocket_mode = 0;  // 0: as the umask says
+  std::string unixsocket_group;
+  uint64_t query_buffer_bytes = 1ULL << 30;
+  CommandNames command_names;
   OutputLimits output_limits;
   bool moved = false;
   int64_t slowlog_slower_than_us = 10'000;  // negative: no slow log
@@ -137,8 +147,12 @@ struct Options {
   uint64_t zset_max_listpack_value = 64;
   uint64_t stream_node_max_entries = 100;
   int64_t busy_reply_threshold_ms = 5000;
-  LogLevel loglevel = LogLevel::kNotice;
-  std::string logfile;  // empty: stdout
+  std::optional<LogLevel> loglevel = LogLevel::kNotice;  // nothing: no log
+  std::string logfile;                                   // empty: stdout
+  bool hides_keys_in_log = false;
+  bool daemonize = false;
+  Supervised supervised = Supervised::kNo;
+  std::string pidfile;
 
   std::vector<std::string_view> given;  // names of the options that were set explicitly
 
@@ -151,7 +165,9 @@ struct Options {
   std::string_view UsersOption() const { return aclfile.empty() ? "user" : "aclfile"; }
   bool ProtectsBus() const { return !cluster_secrets.empty() || tls_cluster; }
   // The node keeps an unprotected bus closed, because a stranger could bypass the password there.
+  // A node with only a Unix socket has no bus either.
   bool KeepsBusClosed() const;
+  bool LacksBusPort() const { return bus_port == 0 && MainPort() == 0; }
   ProgramSettings ForPrograms() const {
     return {.max_value_bytes = proto_max_bulk_bytes,
             .max_key_bytes = object_max_bytes,
@@ -207,24 +223,30 @@ const OptionRow* FindOption(std::string_view name);  // case-insensitive; nullpt
 // The parsed command line.
 struct CommandLine {
   Options options;
-  std::string config_file;  // absolute, empty when there is none
+  std::string config_file;         // absolute, empty when there is none
+  std::vector<std::string> notes;  // for the log: directives that were ignored, and choices
   bool help = false;
   bool version = false;
 };
-// Reads the file and the flags. An error names the option and the value.
+// Reads the file and the flags. The error names every wrong option, with its value and line.
 Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments);
 
 // The lines of a configuration file, applied to `options`.
 Result<void> ParseConfig(std::string_view text, std::string_view path, Options* options);
 // One option from one string of blank-separated words.
 Result<void> SetOption(Options* options, std::string_view name, std::string_view value);
+// The error calls the option by `name`.
+Result<void> SetOption(Options* options, const OptionRow& row, std::string_view name,
+                       std::span<const std::string> words);
 // As SetOption, for a known row. On failure, returns the reason without the option's name.
 std::string TakeValue(Options* options, const OptionRow& row, std::string_view value);
-// Relations between options: r and w at most n, a bus port that exists, ...
+// The broken relations between options: r and w at most n, a bus port that exists, ...
+std::vector<std::string> Contradictions(const Options& options);
+// Fails with the first of them.
 Result<void> CheckOptions(const Options& options);
-// The refusal of a password without a secret. `cause` says why this node is not alone.
-Status RingNeedsSecret(std::string_view cause);
-Status RingNeedsSecret(size_t members);
+// The refusal of a ring to a node that keeps its bus closed. `cause` says why it is not alone.
+Status RingNeedsBus(const Options& options, std::string_view cause);
+Status RingNeedsBus(const Options& options, size_t members);
 // Fills in the defaults that depend on other options (bus-port, announce-...).
 void CompleteOptions(Options* options);
 

@@ -68,8 +68,8 @@ void Pipeline::Process() {
   processing_ = true;
   const Options& options = server_->options;
   parser_.set_max_bulk_bytes(options.proto_max_bulk_bytes);
-  parser_.set_max_command_bytes(
-      std::min(ParserLimits().max_command_bytes, options.MostWriteBytes()));
+  parser_.set_max_command_bytes(std::min(
+      {ParserLimits().max_command_bytes, options.query_buffer_bytes, options.MostWriteBytes()}));
   parser_.set_authenticated(!server_->NeedsAuth(session_));
   stamp_us_ = MonotonicUs();
   stalled_ = true;
@@ -111,7 +111,8 @@ bool Pipeline::NextCommand() {
       case RequestParser::Outcome::kCommand:
         words_ = parser_.arguments();
         if (parser_.HoldsLarge()) source_ = parser_.TakeLarge();
-        return true;
+        if (server_->options.command_names.empty() || UseRealName()) return true;
+        break;
       case RequestParser::Outcome::kNeedMore:
         stalled_ = false;
         waits_since_us_ = 0;
@@ -129,6 +130,24 @@ bool Pipeline::NextCommand() {
     }
   }
   return false;
+}
+
+// For `rename-command`. Refuses the command and returns false if its name was taken away.
+bool Pipeline::UseRealName() {
+  const std::optional<std::string_view> real = server_->options.command_names.RealName(words_[0]);
+  if (!real) {
+    session_.transaction.aborted = true;
+    ReplyError(UnknownCommandText(words_));
+    source_.clear();
+    return false;
+  }
+  if (real->data() == words_[0].data()) return true;
+  // CONFIG SET replaces the options, so the name must not point into them.
+  real_name_ = *real;
+  renamed_words_.assign(words_.begin(), words_.end());
+  renamed_words_[0] = real_name_;
+  words_ = renamed_words_;
+  return true;
 }
 
 // Refuses, queues or runs the command in words_, or leaves it there for later.

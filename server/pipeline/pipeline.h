@@ -151,6 +151,7 @@ class Pipeline {
     return GoesOn() && granted_ > 0 && calls_.barrier() == nullptr && !Full();
   }
   bool NextCommand();
+  bool UseRealName();
   void Dispatch();
   void Refuse(std::span<const std::string_view> words);
   void Reject(const Command& command, std::string_view line);
@@ -179,6 +180,8 @@ class Pipeline {
   std::span<const std::string_view> words_;
   std::deque<QueuedCommand> replay_;
   std::vector<std::string_view> replay_words_;
+  std::string real_name_;  // of a renamed command
+  std::vector<std::string_view> renamed_words_;
   // A copy of the command that CLIENT PAUSE holds up. The input's bytes move when more arrive.
   std::vector<std::string> held_;
   std::vector<std::string_view> held_words_;

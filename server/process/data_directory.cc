@@ -39,7 +39,7 @@ Result<DataDirectory> DataDirectory::Prepare(const Options& options) {
   if (!conversion) return tl::unexpected(std::move(conversion.error()));
   // After the conversion, the first release could no longer serve the directory.
   if (options.KeepsBusClosed() && conversion->members() > 1) {
-    return tl::unexpected(RingNeedsSecret(conversion->members()));
+    return tl::unexpected(RingNeedsBus(options, conversion->members()));
   }
   if (options.IsStandalone() && conversion->members() > 0) {
     return Error(ErrorCode::kInvalid, std::string(kStandaloneNeedsTogether));

@@ -21,6 +21,8 @@ constexpr int64_t kStopTimeoutUs = 5'000'000;
 
 int Driver::Run() {
   EndTurn();  // carries out the effects of the node's start
+  service_.NoteStarted();
+  service_.NoteReady();
   while (!stopped_) uv_run(&loop_, UV_RUN_ONCE);
   const Result<void> closed = CloseEngine(engine_.get());
   if (!closed) Fatal(closed.error());
@@ -201,6 +203,7 @@ void Driver::BeginStop(int exit_status, std::string_view why) {
   stopping_ = true;
   stop_deadline_us_ = server_.now.mono_us + kStopTimeoutUs;
   LogEvent(LogLevel::kNotice, "stopping: {}", why);
+  service_.NoteStopping();
   ports_.StopListening();
   clients_->Finish();
   batcher_.Submit();

@@ -8,6 +8,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,6 +32,7 @@
 #include "server/process/frame_sender.h"
 #include "server/process/seed_watch.h"
 #include "server/process/server.h"
+#include "server/process/service.h"
 #include "server/process/signals.h"
 #include "server/process/wake_policy.h"
 #include "storage/engine.h"
@@ -42,14 +44,14 @@ class Driver {
  public:
   // Binds the ports, opens the directory and the engine, and starts the node. It creates nothing on
   // disk until the ports are bound. An error is one line for the user.
-  static Result<std::unique_ptr<Driver>> Open(CommandLine command_line);
+  static Result<std::unique_ptr<Driver>> Open(CommandLine command_line, Service* service);
   ~Driver();
 
   // Serves until a signal, SHUTDOWN or the core ends it. Returns the process's exit status.
   int Run();
 
  private:
-  explicit Driver(CommandLine command_line);
+  Driver(CommandLine command_line, Service* service);
 
   struct WaitingSync {
     uint64_t id;  // of the operation that is answered
@@ -58,7 +60,7 @@ class Driver {
 
   // --- start (driver_start.cc) ---
   Result<void> ReadCertificates();
-  Result<void> Bind();
+  Result<void> Bind(std::span<const std::string> notes);
   Result<void> ChooseHost();
   Result<void> StartNode();
   Result<void> CheckMode() const;
@@ -67,8 +69,8 @@ class Driver {
   void ConnectServer();
   Hello MakeHello() const;
   std::optional<Address> OtherAddress() const;
-  Result<void> CheckAlone() const;
-  void CloseBus();
+  Result<void> CheckAlone(const Options& options) const;
+  void CloseBus(const Options& options);
   Result<void> OpenOrCloseBus(const Options& changed);
   Result<void> ChangeOptions(Options changed, std::string_view* name);
 
@@ -98,6 +100,7 @@ class Driver {
   void OnSignal(int number);
   [[noreturn]] void Fatal(const Status& status);
 
+  Service& service_;
   Server server_;
   Batcher batcher_{&server_};
   uv_loop_t loop_{};

@@ -26,7 +26,8 @@
 
 namespace cartwheel {
 
-Driver::Driver(CommandLine command_line) {
+Driver::Driver(CommandLine command_line, Service* service) : service_(*service) {
+  server_.supervisor = service->supervisor();
   server_.options = std::move(command_line.options);
   server_.config_file = std::move(command_line.config_file);
   server_.run_id = Hex(RandomBytes(20));
@@ -47,9 +48,10 @@ Driver::~Driver() {
   CloseLoop();
 }
 
-Result<std::unique_ptr<Driver>> Driver::Open(CommandLine command_line) {
-  std::unique_ptr<Driver> driver(new Driver(std::move(command_line)));
-  const Result<void> started = driver->Bind().and_then([&] { return driver->StartNode(); });
+Result<std::unique_ptr<Driver>> Driver::Open(CommandLine command_line, Service* service) {
+  const std::vector<std::string> notes = std::move(command_line.notes);
+  std::unique_ptr<Driver> driver(new Driver(std::move(command_line), service));
+  const Result<void> started = driver->Bind(notes).and_then([&] { return driver->StartNode(); });
   if (!started) return tl::unexpected(started.error());
   driver->Listen();
   driver->StartHandles();
@@ -62,7 +64,7 @@ Result<void> Driver::ReadCertificates() {
   });
 }
 
-Result<void> Driver::Bind() {
+Result<void> Driver::Bind(std::span<const std::string> notes) {
   Options& options = server_.options;
   if (Result<void> read = ReadCertificates(); !read) return read;
   Result<UserRules> users = ReadUsers(options);
@@ -74,6 +76,7 @@ Result<void> Driver::Bind() {
   if (Result<void> bound = ports_.Bind(options); !bound) return bound;
   Result<void> log = OpenLog(options.logfile, options.loglevel);
   if (!log) return log;
+  for (const std::string& note : notes) LogText(LogLevel::kNotice, note);
   const uint32_t served = RaiseFileLimit(options.maxclients);
   if (served < options.maxclients) {
     LogEvent(LogLevel::kWarning, "maxclients lowered from {} to {}: the limit of open files",
@@ -129,8 +132,9 @@ Result<void> Driver::StartNode() {
       engine_.get(), directory_->control(), server_.now, &effects_);
   if (!node) return tl::unexpected(std::move(node.error()));
   node_ = std::move(*node);
+  node_->SetLogsKeys(!server_.options.hides_keys_in_log);
   if (server_.options.KeepsBusClosed()) {
-    if (Result<void> alone = CheckAlone(); !alone) return alone;
+    if (Result<void> alone = CheckAlone(server_.options); !alone) return alone;
   }
   if (Result<void> fits = CheckMode(); !fits) return fits;
   if (server_.options.HasUsers() && node_->ready() && node_->state().level == 0) {
@@ -232,7 +236,7 @@ void Driver::Listen() {
   });
   bus_ = std::make_unique<Bus>(&loop_, &server_, &*resolver_, std::move(events));
   seed_watch_.emplace(&server_, &*resolver_).LookUpNames();
-  if (server_.options.KeepsBusClosed()) CloseBus();
+  if (server_.options.KeepsBusClosed()) CloseBus(server_.options);
   if (const auto before = OtherAddress()) bus_->AskFirst(*before);
   server_.list_links = [this] { return bus_->Links(); };
   server_.close_client = [this](uint64_t id) { return clients_->CloseNow(id); };
@@ -288,25 +292,31 @@ Result<void> Driver::CheckMode() const {
 }
 
 // Only a ring of one can do without its bus.
-Result<void> Driver::CheckAlone() const {
+Result<void> Driver::CheckAlone(const Options& options) const {
   const size_t members = node_->state().members.size();
   if (node_->ready() && members == 1) return {};
-  return tl::unexpected(members > 1 ? RingNeedsSecret(members)
-                                    : RingNeedsSecret("this node is joining or leaving a ring"));
+  return tl::unexpected(members > 1
+                            ? RingNeedsBus(options, members)
+                            : RingNeedsBus(options, "this node is joining or leaving a ring"));
 }
 
-void Driver::CloseBus() {
+void Driver::CloseBus(const Options& options) {
   ports_.CloseBus();
   bus_->CloseAll();
+  if (options.LacksBusPort()) {
+    return LogText(LogLevel::kNotice,
+                   "the bus is closed, because this node has no port: to let other nodes join, "
+                   "start it with a bus-port");
+  }
   LogEvent(LogLevel::kNotice,
            "the bus is closed, because this node has {} and no cluster-secret: to let "
            "other nodes join, start it with a cluster-secret",
-           server_.options.requirepass.empty() ? "users" : "requirepass");
+           options.requirepass.empty() ? "an address beyond loopback" : "requirepass");
 }
 
 Result<void> Driver::OpenOrCloseBus(const Options& changed) {
   if (changed.KeepsBusClosed() == server_.options.KeepsBusClosed()) return {};
-  if (changed.KeepsBusClosed()) return CheckAlone().map([this] { CloseBus(); });
+  if (changed.KeepsBusClosed()) return CheckAlone(changed).map([&] { CloseBus(changed); });
   if (stopping_) return {};
   if (Result<void> bound = ports_.BindBus(changed); !bound) return bound;
   bus_->Reopen();

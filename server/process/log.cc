@@ -59,7 +59,7 @@ spdlog::logger& TheLogger() {
 
 }  // namespace
 
-Result<void> OpenLog(const std::string& path, LogLevel level) {
+Result<void> OpenLog(const std::string& path, std::optional<LogLevel> level) {
   const int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC;
   const int output = path.empty() ? STDOUT_FILENO : open(path.c_str(), flags, 0666);
   if (output < 0) {
@@ -71,7 +71,9 @@ Result<void> OpenLog(const std::string& path, LogLevel level) {
   return {};
 }
 
-void SetLogLevel(LogLevel level) { TheLogger().set_level(ToSpdlog(level)); }
+void SetLogLevel(std::optional<LogLevel> level) {
+  TheLogger().set_level(level ? ToSpdlog(*level) : spdlog::level::off);
+}
 
 void LogText(LogLevel level, std::string_view text) {
   if (!TheLogger().should_log(ToSpdlog(level))) return;

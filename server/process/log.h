@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,8 +17,9 @@
 namespace cartwheel {
 
 // Opens the file (empty: standard output), or opens it again after it was moved away.
-Result<void> OpenLog(const std::string& path, LogLevel level);
-void SetLogLevel(LogLevel level);
+Result<void> OpenLog(const std::string& path, std::optional<LogLevel> level);
+// Without a level, nothing is logged.
+void SetLogLevel(std::optional<LogLevel> level);
 
 void LogText(LogLevel level, std::string_view text);
 uint64_t DroppedLogLines();

@@ -10,6 +10,7 @@
 #include "server/options/options.h"
 #include "server/process/driver.h"
 #include "server/process/log.h"
+#include "server/process/service.h"
 #include "server/process/signals.h"
 #include "server/process/sync_alarm.h"
 #include "server/process/version.h"
@@ -38,10 +39,12 @@ int RunCommandLine(int argc, char** argv) {
   // The call that meets these then fails, and its caller can say why.
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);
+  Service service(command_line->options);
+  if (const Result<void> detached = service.Detach(); !detached) return ExitWith(detached.error());
   Signals::EndAtOnce();
   SetUpLargeBlocks();
   const SyncAlarm alarm;
-  Result<std::unique_ptr<Driver>> driver = Driver::Open(std::move(*command_line));
+  Result<std::unique_ptr<Driver>> driver = Driver::Open(std::move(*command_line), &service);
   if (!driver) return ExitWith(driver.error());
   const int status = (*driver)->Run();
   DrainLog();

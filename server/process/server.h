@@ -101,6 +101,7 @@ class Batcher;
 struct Server {
   Options options;
   std::string config_file;
+  std::string_view supervisor = "no";
   Node* node = nullptr;             // set before the first client is served
   StorageEngine* engine = nullptr;  // likewise
   Batcher* batcher = nullptr;       // if null, programs are not batched

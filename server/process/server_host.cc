@@ -39,6 +39,14 @@ class ServerHost final : public ScriptHost {
     return server_->node->state().settings.keys.SlotOfAll(db).has_value();
   }
 
+  std::optional<std::string_view> RealName(std::string_view spoken) override {
+    const auto real = server_->options.command_names.RealName(spoken);
+    // The script may pause, and CONFIG SET replaces the options. The table's names stay.
+    const Command* const command =
+        real && real->data() != spoken.data() ? FindCommand(*real) : nullptr;
+    return command != nullptr ? command->name : real;
+  }
+
   std::optional<ScriptDenial> Deny(std::string_view rights,
                                    std::span<const std::string_view> words) override {
     const Command* const command = FindCommand(words);

@@ -69,7 +69,7 @@ void ServerSection(const Server& server, std::string* out) {
   Field(out, "monotonic_clock", "POSIX clock_gettime");
   Field(out, "multiplexing_api", "libuv");
   Field(out, "process_id", getpid());
-  Field(out, "process_supervised", "no");
+  Field(out, "process_supervised", server.supervisor);
   Field(out, "run_id", server.run_id);
   Field(out, "tcp_port", server.options.MainPort());
   Field(out, "server_time_usec", server.now.wall_ms * 1000);

@@ -158,9 +158,11 @@ TEST(OptionsTest, AFileHasCommentsQuotesAndAnyCase) {
 
 TEST(OptionsTest, AMistakeInAFileIsNamedWithItsLine) {
   Options options;
-  const Result<void> unknown = ParseConfig("port 7001\nappendonly yes\n", "a.conf", &options);
+  const Result<void> unknown = ParseConfig("port 7001\ncolour blue\n", "a.conf", &options);
   ASSERT_FALSE(unknown);
-  EXPECT_EQ(unknown.error().message, "a.conf:2: unknown option 'appendonly' (value 'yes')");
+  EXPECT_EQ(unknown.error().message,
+            "a.conf:2: unknown option 'colour' (value 'blue'): remove it, or look for its name in "
+            "`cartwheel --help`");
   const Result<void> quotes = ParseConfig("dir \"x", "a.conf", &options);
   ASSERT_FALSE(quotes);
   EXPECT_EQ(quotes.error().message, "a.conf:1: option 'dir': unbalanced quotes");
@@ -171,7 +173,8 @@ TEST(OptionsTest, NoErrorRepeatsAPassword) {
   for (const char* const line :
        {"requirepass hunter2 x", "requirepass \"hunter2", "requirepass=hunter2",
         "requirepass\"hunter2", "requirepass: hunter2", "reqirepass hunter2", "requirepas hunter2",
-        "cluster-secret hunter2 x", "cluster-secet hunter2", "masterauth hunter2",
+        "cluster-secret hunter2 x", "cluster-secet hunter2", "masteraut hunter2",
+        "primaryaut hunter2", "rename-comand CONFIG hunter2", "rename-command CONFI hunter2",
         "tls-key-file-pass hunter2 x", "usr app on >hunter2"}) {
     const Result<void> parsed = ParseConfig(line, "a.conf", &options);
     ASSERT_FALSE(parsed) << line;
@@ -202,7 +205,7 @@ TEST(OptionsTest, SeveralWordsOfAFlagAreOneValue) {
 }
 
 TEST(OptionsTest, TheCommandLineNamesWhatIsWrong) {
-  EXPECT_EQ(ErrorOf({"--nonsense", "7"}), "unknown option 'nonsense' (value '7')");
+  EXPECT_EQ(ErrorOf({"--prot", "7"}), "unknown option 'prot' (value '7'): did you mean port?");
   EXPECT_EQ(ErrorOf({"--port=7001"}), "option 'port': a blank stands before its value");
   EXPECT_EQ(ErrorOf({"-p", "7001"}), "unexpected argument '-p': the option is --port");
   EXPECT_EQ(ErrorOf({"--bind", "::1", "-p", "7001"}),
@@ -212,7 +215,7 @@ TEST(OptionsTest, TheCommandLineNamesWhatIsWrong) {
   EXPECT_EQ(ErrorOf({"--announce-host", "a b"}),
             "option 'announce-host': bad value 'a b': argument must not have blanks in it");
   EXPECT_EQ(ErrorOf({"--zone", "a\nb"}),
-            "option 'zone': bad value 'a\nb': argument must not have blanks in it");
+            "option 'zone': bad value 'a\\x0ab': argument must not have blanks in it");
   EXPECT_EQ(ErrorOf({""}), "config file '': cannot be read: No such file or directory");
   EXPECT_EQ(ErrorOf({"--port", "1", "2"}),
             "option 'port': bad value '1 2': wrong number of arguments");
@@ -220,7 +223,7 @@ TEST(OptionsTest, TheCommandLineNamesWhatIsWrong) {
             "config file '/nowhere/x.conf': cannot be read: No such file or directory");
   EXPECT_EQ(ErrorOf({"/tmp"}), "config file '/tmp': cannot be read: Is a directory");
   EXPECT_EQ(ErrorOf({"--users", "default", "on", ">hunter2"}),
-            "unknown option 'users' (value '(redacted)')");
+            "unknown option 'users' (value '(redacted)'): did you mean user?");
 }
 
 TEST(OptionsTest, OptionsThatContradictEachOtherAreRefused) {
@@ -239,9 +242,9 @@ TEST(OptionsTest, OptionsThatContradictEachOtherAreRefused) {
             "option 'bus-port': bad value '': port + 10000 is past 65535, so it must be given");
   EXPECT_EQ(ErrorOf({"--port", "7001", "--bus-port", "7001"}),
             "option 'bus-port': bad value '7001': that is port");
-  EXPECT_EQ(ErrorOf({"--bind", "0.0.0.0"}),
+  EXPECT_EQ(ErrorOf({"--bind", "0.0.0.0", "--seeds", "a:1"}),
             "option 'bind': bad value '0.0.0.0': beyond loopback the bus needs a cluster-secret");
-  EXPECT_EQ(ErrorOf({"--bind", "127.1.evil.example"}),
+  EXPECT_EQ(ErrorOf({"--bind", "127.1.evil.example", "--seeds", "a:1"}),
             "option 'bind': bad value '127.1.evil.example': beyond loopback the bus needs a "
             "cluster-secret");
   EXPECT_EQ(ErrorOf({"--bind", "127.9.9.9", "127.1", "::1", "localhost"}), "accepted");

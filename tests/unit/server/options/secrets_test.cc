@@ -42,7 +42,7 @@ TEST(SecretsTest, PasswordsAreHiddenWhereAWordIsMissing) {
 TEST(SecretsTest, OnlyRequirepassIsShownByConfigGet) {
   for (const OptionRow& row : OptionTable()) {
     const bool hidden =
-        row.name == "cluster-secret" || row.name == "tls-key-file-pass" || row.name == "user";
+        row.name == "cluster-secret" || row.name.ends_with("-key-file-pass") || row.name == "user";
     EXPECT_EQ(IsSecretOption(row.name), hidden || row.name == "requirepass") << row.name;
     EXPECT_EQ(IsHiddenOption(row.name), hidden) << row.name;
   }

@@ -1,0 +1,318 @@
+#include "server/options/config_reader.h"
+
+#include <fmt/format.h>
+#include <glob.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "base/text.h"
+#include "server/network/hosts.h"
+#include "server/options/acl_file.h"
+#include "server/options/config_file.h"
+#include "server/options/config_text.h"
+#include "server/options/node_setup.h"
+#include "server/options/option_values.h"
+#include "server/options/redis_directives.h"
+#include "server/options/secrets.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kMostShownErrors = 50;
+
+// The name at the beginning of `text`, without a value that follows it after '=' or ':'.
+std::string_view NameIn(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
+  return Shown(text.substr(0, text.find_first_of("=: \t\"'")));
+}
+
+std::string UnknownOption(std::string_view spelling, std::span<const std::string> words) {
+  if (NameIn(spelling).size() < Shown(spelling).size()) {
+    return fmt::format("option '{}': a blank stands before its value", NameIn(spelling));
+  }
+  const std::string_view nearest = NearestName(LowerCase(spelling));
+  const bool may_be_secret =
+      IsSecretOption(nearest) || nearest.ends_with("auth") || nearest == "rename-command";
+  const std::string value = may_be_secret ? std::string(kRedacted) : ShownValue(spelling, words);
+  return fmt::format("unknown option '{}' (value '{}'): {}", Shown(spelling), Shown(value),
+                     nearest.empty() ? "remove it, or look for its name in `cartwheel --help`"
+                                     : fmt::format("did you mean {}?", nearest));
+}
+
+// In the order of their names. A pattern may match nothing, but a plain name must exist.
+Result<std::vector<std::string>> FilesOfPattern(const Options& options,
+                                                const std::string& pattern) {
+  if (pattern.find_first_of("*?[") == std::string::npos) {
+    return std::vector{ResolvePath(options, pattern)};
+  }
+  // A folder that cannot be read may hold a guard.
+  const auto stops = [](const char*, int error) { return error != ENOENT ? 1 : 0; };
+  std::vector<std::string> paths;
+  for (const std::string& tried :
+       {pattern, (std::filesystem::path(options.dir) / pattern).string()}) {
+    glob_t found{};
+    const int outcome = glob(tried.c_str(), 0, stops, &found);
+    if (outcome == 0) paths.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
+    globfree(&found);
+    if (outcome == 0) break;
+    if (outcome != GLOB_NOMATCH) return Error(ErrorCode::kIo, "its folder cannot be read");
+  }
+  return paths;
+}
+
+}  // namespace
+
+bool ConfigReader::ReadFile(const std::string& path) {
+  const Result<void> opened = Open(path);
+  if (!opened) Fail(fmt::format("config file '{}': {}", path, opened.error().message));
+  return opened.has_value();
+}
+
+Result<void> ConfigReader::Open(const std::string& path) {
+  const Result<std::string> text = ReadTextFile(path);
+  if (!text) return Error(ErrorCode::kIo, "cannot be read: " + text.error().message);
+  if (Result<void> is_text = CheckIsText(*text); !is_text) return is_text;
+  const auto is_same = [&path](const std::string& open) {
+    std::error_code error;
+    return std::filesystem::equivalent(open, path, error);
+  };
+  if (std::ranges::any_of(open_files_, is_same)) {
+    return Error(ErrorCode::kInvalid, "it includes itself");
+  }
+  open_files_.push_back(path);
+  ReadText(*text, path);
+  open_files_.pop_back();
+  return {};
+}
+
+void ConfigReader::ReadText(std::string_view text, std::string_view path) {
+  const std::string outer = place_;
+  size_t number = 0;
+  for (const std::string_view line : LinesOf(text)) {
+    place_ = fmt::format("{}:{}: ", path, ++number);
+    Fail(ReadLine(line));
+  }
+  place_ = outer;
+}
+
+std::string ConfigReader::ReadLine(std::string_view line) {
+  if (HasStrayNoBreakSpace(line)) return std::string(kHasNoBreakSpace);
+  const std::optional<std::vector<std::string>> words = WordsOfLine(line);
+  if (words && words->empty()) return {};
+  std::string mistake = words ? Apply(words->front(), std::span(*words).subspan(1))
+                              : fmt::format("option '{}': unbalanced quotes", NameIn(line));
+  if (mistake.empty()) return mistake;
+  if (line.find(kNoBreakSpace) != std::string_view::npos) {
+    return fmt::format("{}; {}", mistake, kHasNoBreakSpace);
+  }
+  if (words && std::ranges::count(*words, "#") > 0)
+    mistake += "; a comment needs a line of its own";
+  return mistake;
+}
+
+void ConfigReader::ReadFlags(std::span<const char* const> arguments) {
+  for (size_t i = 0; i < arguments.size();) {
+    const std::string_view flag = arguments[i++];
+    std::vector<std::string> words;
+    while (i < arguments.size() && !std::string_view(arguments[i]).starts_with("--")) {
+      if (!words.empty() && std::string_view(arguments[i]) == "-p") break;
+      words.emplace_back(arguments[i++]);
+    }
+    if (flag == "-p") {
+      Fail("unexpected argument '-p': the option is --port");
+    } else if (!flag.starts_with("--")) {
+      Fail(fmt::format("unexpected argument '{}'", flag));
+    } else if (flag.find(kNoBreakSpace) != std::string_view::npos) {
+      Fail("a flag has a no-break space (U+00A0): write a plain blank");
+    } else if (words.empty() && flag.find(' ') != std::string_view::npos) {
+      Fail(ReadLine(flag.substr(2)));  // Redis also takes "--port 7001" as one argument
+    } else {
+      Fail(Apply(flag.substr(2), words));
+    }
+  }
+}
+
+std::string ConfigReader::Apply(std::string_view spelling, Words words) {
+  const std::string name = LowerCase(spelling);
+  if (name == "include") return Include(words);
+  if (name == "rename-command") return Rename(words);
+  if (name == "appendonly") return AppendOnly(words);
+  if (name == "save") {
+    names_save_ = true;
+    return {};
+  }
+  const std::optional<Treatment> treatment = TreatmentOf(name, words);
+  if (!treatment) {
+    const OptionRow* const row = FindOptionOrAlias(name);
+    return row != nullptr ? ApplyOption(*row, spelling, words) : UnknownOption(spelling, words);
+  }
+  switch (treatment->kind) {
+    case Treatment::Kind::kTuning: IgnoreTuning(name); break;
+    case Treatment::Kind::kIgnored: Ignore(name, treatment->why); break;
+    case Treatment::Kind::kRefused: return fmt::format("option '{}': {}", name, treatment->why);
+  }
+  return {};
+}
+
+std::string ConfigReader::ApplyOption(const OptionRow& row, std::string_view spelling,
+                                      Words words) {
+  const Result<void> set = SetOption(&options_, row, spelling, words);
+  if (!set) return set.error().message;
+  if (row.name == "engine") appendonly_is_last_ = false;
+  user_places_.resize(options_.users.size(), place_);
+  return {};
+}
+
+std::string ConfigReader::Include(Words words) {
+  if (words.size() != 1) return fmt::format("option 'include': {}", option::kWrongCount);
+  const auto mistake = [](std::string_view path, const Status& status) {
+    return fmt::format("option 'include': bad value '{}': {}", path, status.message);
+  };
+  const Result<std::vector<std::string>> paths = FilesOfPattern(options_, words[0]);
+  if (!paths) return mistake(words[0], paths.error());
+  if (paths->empty()) Ignore("include " + words[0], "no file matches");
+  for (const std::string& path : *paths) {
+    if (const Result<void> opened = Open(path); !opened) Fail(mistake(path, opened.error()));
+  }
+  return {};
+}
+
+std::string ConfigReader::Rename(Words words) {
+  const std::string obstacle = words.size() == 2
+                                   ? options_.command_names.Rename(words[0], words[1])
+                                   : "it takes a command and its new name, or \"\" to remove it";
+  return obstacle.empty() ? "" : "option 'rename-command': " + obstacle;
+}
+
+std::string ConfigReader::AppendOnly(Words words) {
+  const std::string obstacle = option::ReadSwitch(words, &appendonly_is_last_);
+  if (!obstacle.empty()) {
+    return fmt::format("option 'appendonly': bad value '{}': {}", ShownValue("", words), obstacle);
+  }
+  options_.appendonly = appendonly_is_last_;
+  return {};
+}
+
+void ConfigReader::Fail(std::string_view mistake) {
+  if (!mistake.empty()) errors_.push_back(WithoutControls(place_ + std::string(mistake)));
+}
+
+void ConfigReader::Ignore(std::string_view what, std::string_view why) {
+  std::string note = fmt::format("`{}` is ignored: {}", what, why);
+  if (std::ranges::count(notes_, note) == 0) notes_.push_back(std::move(note));
+}
+
+void ConfigReader::IgnoreTuning(std::string_view name) {
+  if (std::ranges::count(tuning_, name) == 0) tuning_.emplace_back(name);
+}
+
+void ConfigReader::Finish() {
+  ChooseEngine();
+  NoteStorage();
+  DropAbsentAddresses();
+  CheckUsers();
+  for (const std::string& contradiction : Contradictions(options_)) Fail(contradiction);
+  if (!errors_.empty()) CheckFiles();
+  if (tuning_.empty()) return;
+  notes_.push_back(fmt::format("ignored, because they tune parts of Redis that Cartwheel lacks: {}",
+                               fmt::join(tuning_, ", ")));
+}
+
+void ConfigReader::ChooseEngine() {
+  if (appendonly_is_last_) options_.engine = EngineKind::kLmdb;
+  const bool evicts = options_.maxmemory_policy.evicts != Evicts::kNothing;
+  if (!evicts || options_.engine == EngineKind::kMemory) return;
+  const std::string policy = "maxmemory-policy " + option::PrintMaxMemoryPolicy(options_);
+  if (options_.maxmemory.bytes == 0) {
+    Ignore(policy, "without `maxmemory` it evicts nothing");
+    options_.maxmemory_policy = {};
+    return;
+  }
+  std::error_code error;
+  std::string_view cause;
+  if (std::filesystem::exists(options_.dir + "/store", error)) cause = "`dir` has an lmdb store";
+  if (options_.Given("engine")) cause = "`engine` says lmdb";
+  if (appendonly_is_last_) cause = "`appendonly yes` asks for lmdb";
+  if (!cause.empty()) {
+    Fail(
+        fmt::format("option 'maxmemory-policy': bad value '{}': only the memory engine evicts, "
+                    "and {}: add `engine memory` for a cache, which keeps nothing on the disk, or "
+                    "use `noeviction`",
+                    option::PrintMaxMemoryPolicy(options_), cause));
+    options_.maxmemory_policy = {};
+    return;
+  }
+  options_.engine = EngineKind::kMemory;
+  options_.given.push_back("engine");  // so CONFIG REWRITE keeps the choice
+  notes_.push_back(fmt::format(
+      "`maxmemory` with `{}` chooses `engine memory`: this node is a cache, and starts empty after "
+      "a restart",
+      policy));
+}
+
+void ConfigReader::NoteStorage() {
+  const bool is_durable = options_.engine == EngineKind::kLmdb;
+  if (names_save_) {
+    Ignore("save", is_durable ? "every write is stored, and only BGSAVE writes an RDB file"
+                              : "the memory engine writes no snapshot by itself");
+  }
+  if (options_.appendonly == false && is_durable) {
+    Ignore("appendonly no", "every write is stored; `engine memory` makes a cache");
+  }
+  if (options_.appendonly == true && !is_durable) {
+    Ignore("appendonly yes", "`engine memory` follows it, and keeps nothing on the disk");
+  }
+  if (!is_durable) return;
+  for (const std::string_view name : options_.given) {
+    if (name.starts_with("lazyfree-")) IgnoreTuning(name);
+  }
+  options_.lazy_free = {};
+}
+
+void ConfigReader::DropAbsentAddresses() {
+  std::vector<std::string> present;
+  for (size_t i = 0; i < options_.bind.size(); ++i) {
+    const std::string& written = options_.bind_as_written[i];
+    if (written.starts_with('-') && !IsOwnAddress(options_.bind[i])) {
+      Ignore("bind " + written, "this machine has no such address");
+    } else {
+      present.push_back(options_.bind[i]);
+    }
+  }
+  if (present.empty()) {
+    return Fail(fmt::format("option 'bind': bad value '{}': this machine has none of them",
+                            option::PrintBind(options_)));
+  }
+  options_.bind = std::move(present);
+}
+
+void ConfigReader::CheckUsers() {
+  UserRules users;
+  for (size_t i = 0; i < options_.users.size(); ++i) {
+    const std::vector<std::string_view> words(options_.users[i].begin(), options_.users[i].end());
+    const std::string obstacle = AddUser(words, options_.all_channels_by_default, &users);
+    if (!obstacle.empty()) Fail(fmt::format("{}option 'user': {}", user_places_[i], obstacle));
+  }
+}
+
+// The start reads these files, but a start with other mistakes does not get that far.
+void ConfigReader::CheckFiles() {
+  if (const auto tls = MakeTlsContexts(options_); !tls) Fail(tls.error().message);
+  if (options_.aclfile.empty()) return;
+  if (const auto users = ReadUsers(options_); !users) {
+    Fail("option 'aclfile': " + users.error().message);
+  }
+}
+
+Result<void> ConfigReader::Verdict() const {
+  if (errors_.empty()) return {};
+  if (errors_.size() == 1) return Error(ErrorCode::kInvalid, errors_[0]);
+  const auto shown = std::span(errors_).first(std::min(errors_.size(), kMostShownErrors));
+  return Error(ErrorCode::kInvalid, fmt::format("the options have {} mistakes:\n  {}{}",
+                                                errors_.size(), fmt::join(shown, "\n  "),
+                                                shown.size() < errors_.size() ? "\n  ..." : ""));
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,72 @@
+#include "server/options/config_text.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "protocol/inline_command.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr std::string_view kLineBlanks = " \t\r\v\f";
+
+bool IsComment(std::string_view line) {
+  const size_t begin = line.find_first_not_of(kLineBlanks);
+  return begin != std::string_view::npos && line[begin] == '#';
+}
+
+}  // namespace
+
+Result<void> CheckIsText(std::string_view text) {
+  // Without a mark, UTF-16 shows in the zero halves of its first characters.
+  const auto is_zero = [text](size_t index) { return index < text.size() && text[index] == '\0'; };
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff") ||
+      (is_zero(0) && !is_zero(1) && is_zero(2)) || (!is_zero(0) && is_zero(1) && is_zero(3))) {
+    return Error(ErrorCode::kInvalid,
+                 "it is in UTF-16: save it as UTF-8, or convert it with `iconv -f UTF-16`");
+  }
+  const auto has_zero = [](std::string_view line) {
+    return !IsComment(line) && line.find('\0') != std::string_view::npos;
+  };
+  if (std::ranges::any_of(LinesOf(text), has_zero)) {
+    return Error(ErrorCode::kInvalid, "it is no text: it has a NUL byte");
+  }
+  return {};
+}
+
+std::vector<std::string_view> LinesOf(std::string_view text) {
+  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+  std::vector<std::string_view> lines;
+  while (!text.empty()) {
+    // Files that were joined have a mark in the middle.
+    while (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+    size_t length = std::min(text.find_first_of("\r\n"), text.size());
+    if (text.substr(length).starts_with("\r\n")) ++length;
+    lines.push_back(text.substr(0, length));
+    text.remove_prefix(std::min(length + 1, text.size()));
+  }
+  return lines;
+}
+
+std::optional<std::vector<std::string>> WordsOfLine(std::string_view line) {
+  std::string unescaped(IsComment(line) ? "" : line);
+  std::vector<std::string_view> views;
+  if (!SplitInlineCommand(unescaped.data(), unescaped.size(), &views)) return std::nullopt;
+  return std::vector<std::string>(views.begin(), views.end());
+}
+
+bool HasStrayNoBreakSpace(std::string_view line) {
+  if (IsComment(line)) return false;
+  bool is_first = true;
+  for (const std::string_view word : SplitAt(line, kLineBlanks)) {
+    const size_t quote = word.find_first_of("\"'");
+    const std::string_view bare = word.substr(0, quote);
+    if (bare.starts_with(kNoBreakSpace) || bare.ends_with(kNoBreakSpace)) return true;
+    if (is_first && bare.find(kNoBreakSpace) != std::string_view::npos) return true;
+    if (quote != std::string_view::npos) break;
+    is_first = false;
+  }
+  return false;
+}
+
+}  // namespace cartwheel

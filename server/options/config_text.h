@@ -1,0 +1,32 @@
+// ConfigText: the lines and words of a file of options or users, as editors save it. A byte order
+// mark is skipped, and LF, CR LF and CR all end a line. Any thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+
+namespace cartwheel {
+
+// Refuses UTF-16 and binary data. The error gives only the reason and the way out.
+Result<void> CheckIsText(std::string_view text);
+
+// A line that ended with CR LF keeps its CR.
+std::vector<std::string_view> LinesOf(std::string_view text);
+
+// The words of a line, with the quotes of redis.conf. A comment or a blank line has no words.
+// Returns nothing if the quotes do not balance.
+std::optional<std::vector<std::string>> WordsOfLine(std::string_view line);
+
+inline constexpr std::string_view kNoBreakSpace = "\xc2\xa0";
+inline constexpr std::string_view kHasNoBreakSpace =
+    "the line has a no-break space (U+00A0): write a plain blank, or put the value in quotes";
+
+// Whether a no-break space stands where the writer must have meant a blank: outside quotes, and in
+// the first word or at the edge of another. False for a comment.
+bool HasStrayNoBreakSpace(std::string_view line);
+
+}  // namespace cartwheel
