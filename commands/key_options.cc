@@ -51,9 +51,14 @@ Result<StringOptions> ParseSetOptions(std::span<const std::string_view> words) {
   StringOptions options;
   for (size_t index = 0; index < words.size(); ++index) {
     const std::string_view word = words[index];
-    if (TakeFlag(word, "NX", kIfAbsent, kIfPresent, &options.flags) ||
-        TakeFlag(word, "XX", kIfPresent, kIfAbsent, &options.flags) ||
+    if (TakeFlag(word, "NX", kIfAbsent, kIfPresent | kIfEqual, &options.flags) ||
+        TakeFlag(word, "XX", kIfPresent, kIfAbsent | kIfEqual, &options.flags) ||
         TakeFlag(word, "GET", kReturnOld, 0, &options.flags)) {
+      continue;
+    }
+    if (index + 1 < words.size() &&
+        TakeFlag(word, "IFEQ", kIfEqual, kIfAbsent | kIfPresent | kIfEqual, &options.flags)) {
+      options.expected = words[++index];
       continue;
     }
     if (!options.expiry.given && TakeFlag(word, "KEEPTTL", kKeepTtl, 0, &options.flags)) continue;

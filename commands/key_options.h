@@ -29,14 +29,16 @@ enum ValueOption : uint32_t {
   kExpireXx = 64,
   kExpireGt = 128,
   kExpireLt = 256,
+  kIfEqual = 512,  // IFEQ of SET
 };
 
 struct StringOptions {
   uint32_t flags = 0;  // ValueOption
   ExpiryWord expiry;
+  std::string_view expected = {};  // with kIfEqual
 };
 
-// [NX | XX] [GET] [KEEPTTL | EX s | PX ms | EXAT s | PXAT ms]
+// [NX | XX | IFEQ value] [GET] [KEEPTTL | EX s | PX ms | EXAT s | PXAT ms]
 Result<StringOptions> ParseSetOptions(std::span<const std::string_view> words);
 // [PERSIST | EX s | PX ms | EXAT s | PXAT ms]
 Result<StringOptions> ParseGetExOptions(std::span<const std::string_view> words);

@@ -5,7 +5,7 @@
 
 namespace cartwheel {
 
-inline constexpr std::string_view kRedisVersion = "7.0.15";
-inline constexpr int kRedisVersionNumber = 0x07000f;
+inline constexpr std::string_view kRedisVersion = "7.2.11";
+inline constexpr int kRedisVersionNumber = 0x07020b;
 
 }  // namespace cartwheel

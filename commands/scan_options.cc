@@ -18,12 +18,19 @@ std::optional<uint64_t> ParseCursor(std::string_view text) {
   return negative ? 0 - *number : *number;
 }
 
-Result<ScanOptions> ParseScanOptions(std::span<const std::string_view> words, bool of_keys) {
+Result<ScanOptions> ParseScanOptions(std::span<const std::string_view> words, Scanned scanned) {
   ScanOptions options;
-  for (size_t index = 0; index < words.size(); index += 2) {
-    if (index + 1 == words.size()) return SyntaxError();
+  for (size_t index = 0; index < words.size(); ++index) {
     const std::string_view word = words[index];
-    const std::string_view value = words[index + 1];
+    if (EqualsIgnoreCase(word, "NOVALUES")) {
+      if (scanned != Scanned::kFields) {
+        return ErrorLine("ERR NOVALUES option can only be used in HSCAN");
+      }
+      options.no_values = true;
+      continue;
+    }
+    if (++index == words.size()) return SyntaxError();
+    const std::string_view value = words[index];
     if (EqualsIgnoreCase(word, "COUNT")) {
       const auto count = ParseInteger(value);
       if (!count) return NotAnInteger();
@@ -31,7 +38,7 @@ Result<ScanOptions> ParseScanOptions(std::span<const std::string_view> words, bo
       options.count = static_cast<uint64_t>(*count);
     } else if (EqualsIgnoreCase(word, "MATCH")) {
       options.pattern = value;
-    } else if (of_keys && EqualsIgnoreCase(word, "TYPE")) {
+    } else if (scanned == Scanned::kKeys && EqualsIgnoreCase(word, "TYPE")) {
       options.type = value;
     } else {
       return SyntaxError();

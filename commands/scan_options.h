@@ -19,12 +19,15 @@ struct ScanOptions {
   std::string_view pattern = "*";
   uint64_t count = 10;
   std::optional<std::string_view> type;
+  bool no_values = false;
 
   bool matches_all() const { return pattern == "*"; }
 };
 
-// [MATCH pattern] [COUNT count], and [TYPE type] if keys are scanned. If an option comes twice, the
-// last one counts.
-Result<ScanOptions> ParseScanOptions(std::span<const std::string_view> words, bool of_keys);
+enum class Scanned : uint8_t { kKeys, kFields, kMembers };
+
+// [MATCH pattern] [COUNT count], and [TYPE type] for keys or [NOVALUES] for fields. If an option
+// comes twice, the last one counts.
+Result<ScanOptions> ParseScanOptions(std::span<const std::string_view> words, Scanned scanned);
 
 }  // namespace cartwheel

@@ -455,11 +455,11 @@ class WithThreeNodes(unittest.TestCase):
 class RedisServer:
     """A redis-server without persistence, for comparison."""
 
-    def __init__(self, *options):
+    def __init__(self, *options, program="redis-server"):
         self.directory = tempfile.mkdtemp(prefix="redis-test-")
         self.port = free_ports(1)[0]
         self.process = subprocess.Popen(
-            ["redis-server", "--port", str(self.port), "--save", "", "--appendonly", "no", "--dir",
+            [program, "--port", str(self.port), "--save", "", "--appendonly", "no", "--dir",
              self.directory, *options], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
             stdin=subprocess.DEVNULL)
         deadline = time.monotonic() + START_SECONDS

@@ -111,8 +111,10 @@ def table(redis, ours):
                        and not absent_container(ours, name))
         lines += ["### " + title, "", "| command | works | how it differs, or why not |",
                   "|---|---|---|", *(row(redis, ours, name) for name in names), ""]
-    lines += ["### Not in Redis 7.0", "", "| command | what it does |", "|---|---|"]
-    lines += ["| %s | %s |" % (shown(name), ours.text(name, "summary").replace("|", "\\|"))
+    lines += ["### Not in Redis 7.0", "", "| command | what it does | how it differs |",
+              "|---|---|---|"]
+    lines += ["| %s | %s | %s |" % (shown(name), *(ours.text(name, field).replace("|", "\\|")
+                                                   for field in ("summary", "cartwheel_difference")))
               for name in sorted(ours.names - set(redis.commands))]
     works = [name for name in redis.commands if name in ours.names]
     differ = [name for name in works if ours.text(name, "cartwheel_difference")]

@@ -34,6 +34,21 @@ UNORDERED = {"HGETALL", "HKEYS", "HVALS", "HRANDFIELD", "HSCAN", "SDIFF", "SINTE
 TTL_DISTANCE = 20
 
 
+def without_field(reply, name):
+    """Takes a field with a plain value out of each map in which it follows other plain fields."""
+    plain = rb"(?:\$\d+\r\n[^\r]*|[:,][^\r]*)\r\n"
+    field = rb"\$\d+\r\n%s\r\n%s" % (re.escape(name), plain)
+
+    def shorter(match):
+        return b"%s%d\r\n%s" % (match[1], int(match[2]) - (2 if match[1] == b"*" else 1), match[3])
+    return re.sub(rb"([*%%])(\d+)\r\n((?:%s%s)+?)%s" % (plain, plain, field), shorter, reply)
+
+
+def without_active_times(reply):
+    """XINFO's reply without the fields that Redis 7.2 has added."""
+    return without_field(without_field(reply, b"inactive"), b"active-time")
+
+
 def is_same(command, expected, got, seconds):
     """Whether two replies to a command say the same. Each server has counted a TTL down for at
     most `seconds`."""

@@ -144,6 +144,15 @@ struct AudienceOperation {};
 // Waits until the live peers have this node's users (cluster/context/ring_users.h).
 struct UsersOperation {};
 
+// For WAITAOF: asks the live nodes what they hold of these keys and slots, and has them sync it.
+// The answer comes when all have reported, or after `patience_us`.
+struct SyncOperation {
+  std::vector<NodeId> nodes;
+  std::vector<Key> keys;
+  std::vector<uint16_t> slots;
+  int64_t patience_us = 0;
+};
+
 // Compares this node's data with its live peers now. It has no deadline while it makes progress.
 struct RepairOperation {};
 
@@ -153,7 +162,7 @@ struct ClientOp {
                CountOperation, JoinOperation, LeaveOperation, RemoveOperation, SettingsOperation,
                FlushOperation, RepairOperation, PublishOperation, EndWaitOperation,
                ScriptsOperation, UpgradeOperation, EventOperation, AudienceOperation,
-               UsersOperation>
+               UsersOperation, SyncOperation>
       operation;
 };
 
@@ -203,6 +212,17 @@ struct ScriptsAnswer {
   bool killed = false;
   RunningScript oldest;  // the oldest script that still runs
 };
+// What one node holds, in the order of the SyncOperation's keys and slots.
+struct SyncReport {
+  NodeId node = 0;
+  bool has_disk = false;
+  std::vector<CausalContext> contexts = {};  // a fallback gives those of its hints
+  std::vector<uint64_t> sums = {};           // a fallback gives 1 if it has hints there, else 0
+};
+struct SyncAnswer {
+  std::vector<SyncReport> reports;  // a peer has synced all that it reports
+  uint64_t own_sequence = 0;        // this node's report is on its disk once this is synced
+};
 struct Done {};
 // Fewer replicas than needed answered in time. For a write the outcome is unknown, not undone.
 struct NoQuorum {
@@ -219,7 +239,8 @@ struct Answer {
   uint64_t id = 0;
   uint64_t after = 0;  // the storage sequence it must wait for
   std::variant<ReadAnswer, PutAnswer, DeleteAnswer, ProgramAnswer, ScanAnswer, CountAnswer, Done,
-               NoQuorum, Unknown, Scattered, Loading, Status, RepairAnswer, ScriptsAnswer>
+               NoQuorum, Unknown, Scattered, Loading, Status, RepairAnswer, ScriptsAnswer,
+               SyncAnswer>
       result;
   bool sloppy = false;  // the quorum needed fallbacks, so it may not overlap other quorums
 };

@@ -23,6 +23,7 @@
 #include "cluster/messages/part_messages.h"
 #include "cluster/messages/program_messages.h"
 #include "cluster/messages/script_messages.h"
+#include "cluster/messages/sync_messages.h"
 #include "cluster/messages/transit.h"
 #include "cluster/messages/tree_coding.h"
 #include "cluster/messages/user_messages.h"
@@ -392,7 +393,7 @@ using DataMessage = std::variant<
     MotionReport, Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
     FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer, PopsSettled,
     SilenceRequest, SilenceResponse, ReachRequest, ReachResponse, AudienceUpdate, AudienceHeard,
-    ExpiredNotice, PartsRequest, PartsResponse, UsersPush, UsersHeard>;
+    ExpiredNotice, PartsRequest, PartsResponse, UsersPush, UsersHeard, SyncRequest, SyncResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

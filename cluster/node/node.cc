@@ -196,8 +196,8 @@ std::optional<Address> Node::AddressOf(NodeId member) const {
 }
 
 int64_t Node::NextDeadline() const {
-  const int64_t always = std::min(
-      {parts_->membership.NextDeadline(), slicer()->NextDeadline(), parts_->survey.NextDeadline()});
+  const int64_t always = std::min({parts_->membership.NextDeadline(), slicer()->NextDeadline(),
+                                   parts_->survey.NextDeadline(), parts_->syncs.NextDeadline()});
   if (!serves()) return always;
   const int64_t serving =
       std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),

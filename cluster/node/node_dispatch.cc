@@ -82,6 +82,8 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
           ranges.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, ScriptsOperation>) {
           survey.Start(step, op.id, operation);
+        } else if constexpr (std::is_same_v<Type, SyncOperation>) {
+          syncs.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, RepairOperation>) {
           anti_entropy.StartRepair(step, op.id);
         } else if constexpr (std::is_same_v<Type, PublishOperation>) {
@@ -172,6 +174,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   AdoptState(step);  // the node may just have founded its ring, which the parts below read
   context.slicer.Tick(step.now.mono_us);
   survey.Tick(step);
+  syncs.Tick(step);
   if (!membership.ready() && !OnlyCoordinates()) return;
   coordinator.Tick(step);
   ranges.Tick(step);

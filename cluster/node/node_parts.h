@@ -31,6 +31,7 @@
 #include "cluster/requests/ranges/range_coordinator.h"
 #include "cluster/requests/replica_service.h"
 #include "cluster/requests/script_survey.h"
+#include "cluster/requests/sync_survey.h"
 
 namespace cartwheel {
 
@@ -44,6 +45,7 @@ struct Node::Parts {
         duty(&context, &coordinator, returns),
         ranges(&context),
         survey(&context),
+        syncs(&context),
         handoff(&context),
         reaper(&context, &handoff),
         anti_entropy(&context),
@@ -174,6 +176,12 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const ScriptsResponse& m) {
     survey.OnResponse(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const SyncRequest& m) {
+    syncs.OnRequest(step, from, m);
+  }
+  void On(const NodeStep& step, NodeId from, const SyncResponse& m) {
+    syncs.OnResponse(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const DutyNotice& m) { duty.OnNotice(step, from, m); }
   void On(const NodeStep&, NodeId from, const DutyHeard& m) { duty.OnHeard(from, m); }
   void On(const NodeStep& step, NodeId from, const ReadResponse& m) {
@@ -301,6 +309,7 @@ struct Node::Parts {
   HomeDuty duty;
   RangeCoordinator ranges;
   ScriptSurvey survey;
+  SyncSurvey syncs;
   Handoff handoff;
   Reaper reaper;
   AntiEntropy anti_entropy;

@@ -52,7 +52,7 @@ constexpr uint32_t kTakes = kKeyReadWrite | kKeyAccess | kKeyDelete;
 constexpr KeyRange kTakesKeys = {1, -2, 1, kTakes};
 constexpr KeyRanges kMovesKeys = {OneKey(kTakes), {2, 2, 1, kKeyReadWrite | kKeyInsert}};
 constexpr uint32_t kWaits = kWrite | kBlocking | kBarrier;
-constexpr uint32_t kMoves = kWaits | kDenyOom | kNoScript | kOneSlot;
+constexpr uint32_t kMoves = kWaits | kDenyOom | kOneSlot;
 
 constexpr CommandRow kListWaitPrograms[] = {
     {"blmove", 6, kMoves, kMovesKeys, BLMove, "6.2.0",
@@ -63,10 +63,10 @@ constexpr CommandRow kListWaitPrograms[] = {
      "Takes elements from an end of the first list that has any, and waits if there is none.",
      "timeout:double numkeys:integer key ... where:(LEFT | RIGHT) [COUNT count:integer]",
      kBothMayTake},
-    {"blpop", -3, kWaits | kNoScript, kTakesKeys, BLPop, "2.0.0",
+    {"blpop", -3, kWaits, kTakesKeys, BLPop, "2.0.0",
      "Takes the first element of the first list that has any, and waits if there is none.",
      "key ... timeout:double", kBothMayTake},
-    {"brpop", -3, kWaits | kNoScript, kTakesKeys, BRPop, "2.0.0",
+    {"brpop", -3, kWaits, kTakesKeys, BRPop, "2.0.0",
      "Takes the last element of the first list that has any, and waits if there is none.",
      "key ... timeout:double", kBothMayTake},
     {"brpoplpush", 4, kMoves, kMovesKeys, BRPopLPush, "2.2.0",

@@ -89,11 +89,19 @@ void ZMScore(Execution& x) {
   }
 }
 
+// key member [WITHSCORE]
 void ReplyRank(Execution& x, bool from_end) {
+  if (x.word_count() > 4) {
+    return x.Error("ERR wrong number of arguments for '" + std::string(x.name()) + "' command");
+  }
+  const bool with_score = x.word_count() == 4;
+  if (with_score && !EqualsIgnoreCase(x.word(3), "WITHSCORE")) return x.Error("ERR syntax error");
   Collection& set = SortedSetOf(x);
-  const auto at = set.Find(x.word(2), kByScore);
-  if (at.AtEnd()) return x.reply().Null();
+  auto at = set.Find(x.word(2), kByScore);
+  if (at.AtEnd()) return with_score ? x.reply().NullArray() : x.reply().Null();
+  if (with_score) x.reply().Array(2);
   x.reply().Integer(static_cast<int64_t>(from_end ? set.Count() - 1 - at.rank() : at.rank()));
+  if (with_score) x.reply().Double(at.score());
 }
 
 void ZRank(Execution& x) { ReplyRank(x, false); }
@@ -127,12 +135,12 @@ constexpr CommandRow kSortedSetPrograms[] = {
      "key member ..."},
     {"zrandmember", -2, kReadonly, OneKey(kReadsKey), ZRandMember, "6.2.0",
      "Random elements of a sorted set.", "key options:[count [WITHSCORES]]", kFewTimes},
-    {"zrank", 3, kFastRead, OneKey(kReadsKey), ZRank, "2.0.0",
-     "The rank of an element, counted from the lowest score.", "key member"},
+    {"zrank", -3, kFastRead, OneKey(kReadsKey), ZRank, "2.0.0",
+     "The rank of an element, counted from the lowest score.", "key member [WITHSCORE]"},
     {"zrem", -3, kFastWrite, OneKey(kKeyReadWrite | kKeyDelete), ZRem, "1.2.0",
      "Removes elements of a sorted set.", "key member ..."},
-    {"zrevrank", 3, kFastRead, OneKey(kReadsKey), ZRevRank, "2.0.0",
-     "The rank of an element, counted from the highest score.", "key member"},
+    {"zrevrank", -3, kFastRead, OneKey(kReadsKey), ZRevRank, "2.0.0",
+     "The rank of an element, counted from the highest score.", "key member [WITHSCORE]"},
     {"zscan", -3, kReadonly, OneKey(kReadsKey), ZScan, "2.8.0",
      "Lists the elements of a sorted set page by page.", "key cursor [MATCH pattern] [COUNT count]",
      kElementCursors},

@@ -57,7 +57,10 @@ std::string_view EncodingOf(Collection* elements, const ProgramSettings& setting
   const size_t count = elements->Count();
   if (elements->kind() == ElementKind::kSet) {
     const bool is_small = count <= settings.set_max_intset_entries;
-    return is_small && HasOnlyIntegers(elements) ? "intset" : "hashtable";
+    if (is_small && HasOnlyIntegers(elements)) return "intset";
+    const bool is_packed = count <= settings.set_max_listpack_entries &&
+                           HasOnlyShort(elements, settings.set_max_listpack_value);
+    return is_packed ? "listpack" : "hashtable";
   }
   const bool is_hash = elements->kind() == ElementKind::kHash;
   const uint64_t most =
@@ -114,7 +117,7 @@ constexpr CommandRow kObjectTable[] = {
     {"object|encoding", 3, kReadonly | kPeeks, kSecondArgument, Encoding, "2.2.3",
      "How Redis would keep the value.", "key",
      "depends only on the current value: a short string is embstr even after APPEND, and a "
-     "collection that shrinks gets its compact encoding back"},
+     "collection that shrinks gets its compact encoding back; a list is always a quicklist"},
     {"object|freq", 3, kReadonly | kPeeks, kSecondArgument, Frequency, "4.0.0",
      "How often a key is used, under an LFU policy.", "key"},
     {"object|idletime", 3, kReadonly | kPeeks, kSecondArgument, IdleTime, "2.2.3",

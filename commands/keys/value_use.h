@@ -10,9 +10,9 @@
 namespace cartwheel {
 
 inline bool IgnoresValues(const CommandRow& row) {
-  constexpr std::string_view kNames[] = {"del",    "exists",      "expiretime", "mset",
-                                         "msetnx", "pexpiretime", "pttl",       "touch",
-                                         "ttl",    "type",        "unlink"};
+  constexpr std::string_view kNames[] = {"del",    "exists", "expiretime",  "mset",
+                                         "msetex", "msetnx", "pexpiretime", "pttl",
+                                         "touch",  "ttl",    "type",        "unlink"};
   return std::ranges::count(kNames, row.name) > 0;
 }
 

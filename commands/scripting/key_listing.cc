@@ -103,7 +103,7 @@ void ListByPattern(Execution& x) {
 void ListFromCursor(Execution& x) {
   const auto cursor = ParseCursor(x.word(1));
   if (!cursor) return x.Error(kInvalidCursor);
-  const auto options = ParseScanOptions(x.words().subspan(2), true);
+  const auto options = ParseScanOptions(x.words().subspan(2), Scanned::kKeys);
   if (!options) return x.Error(options.error().message);
   std::vector<Key> keys;
   const std::optional<uint64_t> next = CollectKeys(x, *cursor, *options, &keys);

@@ -10,6 +10,7 @@
 #include "base/decimal.h"
 #include "base/sha1.h"
 #include "commands/key_options.h"
+#include "commands/programs.h"
 #include "commands/redis_version.h"
 #include "commands/scripting/key_listing.h"
 #include "commands/scripting/lua_replies.h"
@@ -80,6 +81,10 @@ bool RedisLibrary::RunWithoutKeys(ScriptEngine* engine, std::string_view name,
     reply.Array(2);
     reply.Bulk(std::to_string(engine->TimeUs() / 1'000'000));
     reply.Bulk(std::to_string(engine->TimeUs() % 1'000'000));
+  } else if (name == "wait") {
+    // The replicas get a script's writes only after its end.
+    ParseInteger(words[1]) && ParseInteger(words[2]) ? reply.Integer(0)
+                                                     : reply.Error(kNotAnInteger);
   } else if (name == "select") {
     const auto db = ParseDatabase(words[1], x.settings().databases);
     if (db) running.db = *db;

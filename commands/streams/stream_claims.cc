@@ -37,7 +37,7 @@ class Claims {
 
   void Take(const StreamPlace& place, PendingEntry entry) {
     const std::string_view consumer = x_.word(3);
-    if (count_++ == 0 && group_->Greet(consumer, x_.now_ms())) {
+    if (count_++ == 0 && group_->Greet(x_, consumer, true)) {
       x_.Note(kNotifyStream, "xgroup-createconsumer", x_.Key(1));
     }
     entry.consumer = consumer;

@@ -29,7 +29,7 @@ DumpedStream::Group DumpedGroup(const Stream& stream, std::string name) {
     return true;
   });
   for (std::string& consumer : consumers) {
-    const int64_t seen_ms = group.SeenAt(consumer);
+    const int64_t seen_ms = group.TimesOf(consumer).seen_ms;
     dumped.consumers.push_back({std::move(consumer), seen_ms});
   }
   return dumped;
@@ -40,7 +40,7 @@ void RestoreGroup(const DumpedStream& dumped, const DumpedStream::Group& from, S
   group.Set(from.last,
             dumped.knows_reads ? from.entries_read : StreamLag(stream).CountTo(from.last));
   for (const DumpedStream::Consumer& consumer : from.consumers) {
-    group.PutConsumer(consumer.name, consumer.seen_ms);
+    group.PutConsumer(consumer.name, {consumer.seen_ms, consumer.seen_ms});
   }
   for (const DumpedStream::Pending& pending : from.pending) {
     const PendingEntry entry{from.consumers[pending.consumer].name, pending.delivered_ms,

@@ -159,7 +159,7 @@ void StreamGroup::CopyFrom(StreamGroup* source) {
   progress_.Advance({source->last(), Actor(), {}}, source->entries_read());
   Save();
   for (const std::string& consumer : source->Consumers()) {
-    PutConsumer(consumer, source->SeenAt(consumer));
+    PutConsumer(consumer, source->TimesOf(consumer));
   }
   source->ForEachPending(std::nullopt, {}, [&](const StreamPlace& place, PendingEntry entry) {
     entry.dot = {};
@@ -185,20 +185,26 @@ bool StreamGroup::HasConsumer(std::string_view consumer) {
   return stream_.elements().Has(names_.Consumer(consumer));
 }
 
-int64_t StreamGroup::SeenAt(std::string_view consumer) {
+ConsumerTimes StreamGroup::TimesOf(std::string_view consumer) {
   const auto value = stream_.elements().Get(names_.Consumer(consumer));
-  return value ? StoredTime(Reader(*value).Varint()) : 0;
+  if (!value) return {};
+  Reader in(*value);
+  const int64_t seen_ms = StoredTime(in.Varint());
+  return {seen_ms, in.done() ? seen_ms : StoredTime(in.Varint()) - 1};
 }
 
-void StreamGroup::PutConsumer(std::string_view consumer, int64_t seen_ms) {
+void StreamGroup::PutConsumer(std::string_view consumer, const ConsumerTimes& times) {
   std::string value;
-  PutVarint(&value, static_cast<uint64_t>(seen_ms));
+  PutVarint(&value, static_cast<uint64_t>(times.seen_ms));
+  if (times.active_ms != times.seen_ms)
+    PutVarint(&value, static_cast<uint64_t>(times.active_ms) + 1);
   stream_.elements().Put(names_.Consumer(consumer), value);
 }
 
-bool StreamGroup::Greet(std::string_view consumer, int64_t now_ms) {
+bool StreamGroup::Greet(const Execution& x, std::string_view consumer, bool is_active) {
   const bool is_new = !HasConsumer(consumer);
-  PutConsumer(consumer, now_ms);
+  const bool keeps_active = !is_active && x.settings().level >= 1;
+  PutConsumer(consumer, {x.now_ms(), keeps_active ? TimesOf(consumer).active_ms : x.now_ms()});
   return is_new;
 }
 

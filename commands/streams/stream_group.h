@@ -26,6 +26,13 @@ struct PendingEntry {
   Dot dot = {};  // of the entry; 0 if it was deleted or copied
 };
 
+// Stored as seen_ms:varint [active_ms + 1:varint]. The second number exists from level 1 on, and
+// only if the times differ.
+struct ConsumerTimes {
+  int64_t seen_ms = 0;
+  int64_t active_ms = -1;  // when an entry last became pending for it; -1: never
+};
+
 class StreamGroup {
  public:
   StreamGroup(const Stream& stream, std::string_view name);
@@ -61,10 +68,11 @@ class StreamGroup {
   // --- consumers
   std::vector<std::string> Consumers();
   bool HasConsumer(std::string_view consumer);
-  int64_t SeenAt(std::string_view consumer);
-  void PutConsumer(std::string_view consumer, int64_t seen_ms);
-  // Records that the consumer is active now. Returns true if it is new.
-  bool Greet(std::string_view consumer, int64_t now_ms);
+  ConsumerTimes TimesOf(std::string_view consumer);
+  // Below level 1 the two times must be equal.
+  void PutConsumer(std::string_view consumer, const ConsumerTimes& times);
+  // Records that the consumer is seen now, and whether it is active. Returns true if it is new.
+  bool Greet(const Execution& x, std::string_view consumer, bool is_active);
   // Returns how many entries were pending.
   uint64_t RemoveConsumer(std::string_view consumer);
 

@@ -109,7 +109,7 @@ void CreateConsumer(Execution& x) {
   auto group = NamedGroup(x);
   if (!group) return;
   if (group->HasConsumer(x.word(4))) return x.reply().Integer(0);
-  group->PutConsumer(x.word(4), x.now_ms());
+  group->Greet(x, x.word(4), false);
   x.Note(kNotifyStream, "xgroup-createconsumer", x.Key(2));
   x.reply().Integer(1);
 }

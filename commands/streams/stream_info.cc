@@ -95,9 +95,11 @@ void ReplyPendingOf(Execution& x, StreamGroup* group, std::optional<std::string_
 
 void ReplyFullConsumer(Execution& x, StreamGroup* group, std::string_view consumer, uint64_t most) {
   Facts facts(x);
-  x.reply().Map(4);
+  const ConsumerTimes times = group->TimesOf(consumer);
+  x.reply().Map(5);
   facts.Add("name", consumer);
-  facts.Add("seen-time", static_cast<uint64_t>(group->SeenAt(consumer)));
+  facts.Of("seen-time").Integer(times.seen_ms);
+  facts.Of("active-time").Integer(times.active_ms);
   facts.Add("pel-count", group->stream().CountOf(group->names().PendingOf(consumer)));
   facts.Of("pending");
   ReplyPendingOf(x, group, consumer, most);
@@ -186,11 +188,13 @@ void InfoConsumers(Execution& x) {
   x.reply().Array(consumers.size());
   for (const std::string& consumer : consumers) {
     Facts facts(x);
-    x.reply().Map(3);
+    x.reply().Map(4);
     facts.Add("name", consumer);
     facts.Add("pending", stream->CountOf(group.names().PendingOf(consumer)));
-    const int64_t idle_ms = x.now_ms() - group.SeenAt(consumer);
-    facts.AddMaybe("idle", std::max<int64_t>(idle_ms, 0));
+    const ConsumerTimes times = group.TimesOf(consumer);
+    const auto since = [&x](int64_t ms) { return std::max<int64_t>(x.now_ms() - ms, 0); };
+    facts.Of("idle").Integer(since(times.seen_ms));
+    facts.Of("inactive").Integer(times.active_ms < 0 ? -1 : since(times.active_ms));
   }
 }
 
@@ -198,7 +202,8 @@ constexpr KeyRange kShownKey = {2, 2, 1, kReadsKey};
 
 constexpr CommandRow kInfoTable[] = {
     {"xinfo|consumers", 4, kReadonly, kShownKey, InfoConsumers, "5.0.0",
-     "The consumers of a group.", "key groupname"},
+     "The consumers of a group.", "key groupname",
+     "a read or claim that finds nothing creates no consumer, and does not reset idle"},
     {"xinfo|groups", 3, kReadonly, kShownKey, InfoGroups, "5.0.0", "The groups of a stream.",
      "key"},
     {"xinfo|stream", -3, kReadonly, kShownKey, InfoStream, "5.0.0",

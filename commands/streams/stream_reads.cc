@@ -130,8 +130,8 @@ class StreamReplies {
   size_t shown_bytes_ = 0;
 };
 
-// Nothing is there to read: waits, if the client asked to and may. `ids` replace each "$" with the
-// stream's current last id.
+// Nothing is there to read: waits, if the client asked to and may. `ids` replace each "$" and "+"
+// with the stream's current last id.
 void WaitForEntries(Execution& x, const ReadOptions& options, KeyType type,
                     std::vector<std::pair<size_t, std::string>> ids = {}) {
   if (!options.block_ms || !x.may_wait()) return x.reply().NullArray();
@@ -141,6 +141,12 @@ void WaitForEntries(Execution& x, const ReadOptions& options, KeyType type,
     waiting.keys.push_back(x.Key(options.first + i).Copy());
   }
   x.Wait(std::move(waiting));
+}
+
+// The id behind which "$" or "+" reads. "+" gives the last entry, or else waits as "$" does.
+StreamId ReadBehind(Stream* stream, std::string_view word) {
+  const auto before_last = word == "+" ? IdBefore(stream->LastId()) : std::nullopt;
+  return before_last ? *before_last : stream->ReadHead().last;
 }
 
 // [COUNT count] [BLOCK ms] STREAMS key ... id ...
@@ -160,10 +166,11 @@ void XRead(Execution& x) {
           "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
           "<consumer> option.");
     }
-    const auto last = word == "$" && stream ? stream->ReadHead().last : ReadStreamId(x, word);
+    const bool is_at_end = (word == "$" || word == "+") && stream;
+    const auto last = is_at_end ? ReadBehind(&*stream, word) : ReadStreamId(x, word);
     if (!last) return;
     wanted.emplace_back(stream, *last);
-    if (word == "$") ids.emplace_back(place, FormatStreamId(*last));
+    if (is_at_end) ids.emplace_back(place, FormatStreamId(*last));
   }
   StreamReplies replies(x);
   for (size_t i = 0; i < wanted.size(); ++i) {
@@ -184,7 +191,7 @@ class GroupRead {
 
   // Delivers the consumer's pending entries after `last` again.
   void Repeat(StreamId last, StreamReplies* replies) {
-    Greet();
+    Greet(false);
     std::string entries;
     ReplyWriter out(&entries, x_.reply().version());
     std::vector<std::pair<StreamPlace, PendingEntry>> repeated;
@@ -225,7 +232,7 @@ class GroupRead {
     const uint64_t most = options_.count == 0 ? UINT64_MAX : options_.count;
     std::vector<StreamPlace> places = group_.TakeLate(most);
     const bool has_next = places.size() < most && group_.stream().LastId() > group_.last();
-    Greet();
+    Greet(!options_.acknowledges && (has_next || !places.empty()));
     std::string entries;
     const ReplyWriter out(&entries, x_.reply().version());
     for (const StreamPlace& place : places) group_.stream().WriteOne(out, place);
@@ -245,8 +252,8 @@ class GroupRead {
   }
 
  private:
-  void Greet() {
-    if (group_.Greet(options_.consumer, x_.now_ms())) {
+  void Greet(bool is_active) {
+    if (group_.Greet(x_, options_.consumer, is_active)) {
       x_.Note(kNotifyStream, "xgroup-createconsumer", x_.Key(key_));
     }
   }
@@ -307,11 +314,12 @@ void XReadGroup(Execution& x) {
     StreamGroup group = ReadGroup(x, key, options->group);
     if (!group.exists()) return RefuseReader(x, key, options->group);
     const std::string_view word = x.word(i + options->streams);
-    if (word == "$") {
-      return x.Error(
-          "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
-          "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
-          "ID would just return an empty result set.");
+    if (word == "$" || word == "+") {
+      return x.Error(fmt::format(
+          "ERR The {0} ID is meaningless in the context of XREADGROUP: you want to read the "
+          "history of this consumer by specifying a proper ID, or use the > ID to get new "
+          "messages. The {0} ID would just return an empty result set.",
+          word));
     }
     const auto last = word == ">" ? kLastStreamId : ReadStreamId(x, word);
     if (!last) return;

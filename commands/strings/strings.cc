@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "commands/execution.h"
 #include "commands/key_options.h"
 #include "commands/programs.h"
@@ -29,19 +30,35 @@ void SetValue(Execution& x, const KeyName& key, size_t value, int64_t expires_at
 
 void Get(Execution& x) { ReplyValue(x, x.Get(x.Key(1))); }
 
+// Whether GET would show these bytes. A value of another size is not read.
+bool ShowsValue(Execution& x, const KeyName& key, std::string_view expected) {
+  const auto string = x.GetString(key);
+  if (!string || string->size != expected.size()) return false;
+  const auto value = x.Get(key);
+  return value && value->bytes == expected;
+}
+
+// The time of the options' expiry, or 0 without one.
+Result<int64_t> ExpiryIn(Execution& x, const StringOptions& options) {
+  return options.expiry.given ? ExpiryTime(options.expiry, x.name(), x.now_ms()) : 0;
+}
+
+void SetWithOptions(Execution& x, size_t key, const StringOptions& options, int64_t expires_at_ms) {
+  if ((options.flags & kKeepTtl) != 0) expires_at_ms = x.ExpiryOf(x.Key(key));
+  SetValue(x, x.Key(key), key + 1, expires_at_ms);
+  if (options.expiry.given) x.Note(kNotifyGeneric, "expire", x.Key(key));
+}
+
 void Set(Execution& x) {
   const auto options = ParseSetOptions(x.words().subspan(3));
   if (!options) return x.Error(options.error().message);
-  int64_t expires_at_ms = 0;
-  if (options->expiry.given) {
-    const auto time = ExpiryTime(options->expiry, x.name(), x.now_ms());
-    if (!time) return x.Error(time.error().message);
-    expires_at_ms = *time;
-  }
+  const auto expires_at_ms = ExpiryIn(x, *options);
+  if (!expires_at_ms) return x.Error(expires_at_ms.error().message);
   const auto has = [&](ValueOption option) { return (options->flags & option) != 0; };
   const KeyName key = x.Key(1);
   const bool exists = x.Exists(key);
-  const bool refused = (has(kIfAbsent) && exists) || (has(kIfPresent) && !exists);
+  const bool refused = (has(kIfAbsent) && exists) || (has(kIfPresent) && !exists) ||
+                       (has(kIfEqual) && !ShowsValue(x, key, options->expected));
   if (has(kReturnOld)) {
     ReplyValue(x, x.GetShown(key));
   } else if (refused) {
@@ -49,10 +66,7 @@ void Set(Execution& x) {
   } else {
     x.reply().Ok();
   }
-  if (refused) return;
-  if (has(kKeepTtl)) expires_at_ms = x.ExpiryOf(key);
-  SetValue(x, key, 2, expires_at_ms);
-  if (options->expiry.given) x.Note(kNotifyGeneric, "expire", key);
+  if (!refused) SetWithOptions(x, 1, *options, *expires_at_ms);
 }
 
 void SetNx(Execution& x) {
@@ -86,8 +100,7 @@ void GetDel(Execution& x) {
 }
 
 void DelIfEq(Execution& x) {
-  const auto old = x.Get(x.Key(1));
-  if (!old || old->bytes != x.word(2)) return x.reply().Integer(0);
+  if (!ShowsValue(x, x.Key(1), x.word(2))) return x.reply().Integer(0);
   x.Remove(x.Key(1));
   x.Note(kNotifyGeneric, "del", x.Key(1));
   x.reply().Integer(1);
@@ -100,16 +113,12 @@ void GetEx(Execution& x) {
   const KeyName key = x.Key(1);
   const auto old = x.GetShown(key);
   if (!old) return x.reply().Null();
-  int64_t expires_at_ms = 0;
-  if (options->expiry.given) {
-    const auto time = ExpiryTime(options->expiry, x.name(), x.now_ms());
-    if (!time) return x.Error(time.error().message);
-    expires_at_ms = *time;
-  }
+  const auto expires_at_ms = ExpiryIn(x, *options);
+  if (!expires_at_ms) return x.Error(expires_at_ms.error().message);
   ReplyString(x, old->bytes);
   const bool persists = (options->flags & kPersistTtl) != 0 && old->expires_at_ms != 0;
   if (!options->expiry.given && !persists) return;
-  x.SetExpiry(key, expires_at_ms);
+  x.SetExpiry(key, *expires_at_ms);
 }
 
 void MGet(Execution& x) {
@@ -144,6 +153,26 @@ void MSetNx(Execution& x) {
     absent = !x.Exists(x.Key(index)) && absent;
   if (!absent) return x.reply().Integer(0);
   for (size_t index = 1; index < x.word_count(); index += 2) SetValue(x, x.Key(index), index + 1);
+  x.reply().Integer(1);
+}
+
+// numkeys (key value) ... [NX | XX] [expiry | KEEPTTL]
+void MSetEx(Execution& x) {
+  const int64_t count = ParseInteger(x.word(1)).value_or(0);
+  if (count < 1 || count > INT32_MAX) return x.Error("ERR invalid numkeys value");
+  const size_t end = 2 + 2 * static_cast<size_t>(count);
+  if (end > x.word_count()) return x.Error("ERR wrong number of key-value pairs");
+  const auto options = ParseSetOptions(x.words().subspan(end));
+  if (!options || (options->flags & (kReturnOld | kIfEqual)) != 0) {
+    return x.Error("ERR syntax error");
+  }
+  const auto expires_at_ms = ExpiryIn(x, *options);
+  if (!expires_at_ms) return x.Error(expires_at_ms.error().message);
+  for (size_t key = 2; key < end; key += 2) {
+    const ValueOption forbids = x.Exists(x.Key(key)) ? kIfAbsent : kIfPresent;
+    if ((options->flags & forbids) != 0) return x.reply().Integer(0);
+  }
+  for (size_t key = 2; key < end; key += 2) SetWithOptions(x, key, *options, *expires_at_ms);
   x.reply().Integer(1);
 }
 
@@ -182,15 +211,22 @@ constexpr CommandRow kStringPrograms[] = {
      kEachForItself},
     {"mset", -3, kValueWrite, EverySecondKey(kKeyOverwrite | kKeyUpdate), MSet, "1.0.1",
      "Writes several keys.", "(key value) ...", kEachForItself},
+    {"msetex", -4, kValueWrite | kMovableKeys | kFromLevel1,
+     CountedKeys(1, kKeyOverwrite | kKeyUpdate, 2), MSetEx, "8.4.0",
+     "Writes several keys with one expiry.",
+     "numkeys:integer data:(key:key#0 value) ... condition:[NX | XX] expiration:[EX seconds | PX "
+     "milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+     kManySlots},
     {"msetnx", -3, kValueWrite, EverySecondKey(kKeyOverwrite | kKeyInsert), MSetNx, "1.0.1",
      "Writes several keys if none of them has a value.", "(key value) ...", kManySlots},
     {"psetex", 4, kValueWrite, OneKey(kKeyOverwrite | kKeyUpdate), PSetEx, "2.6.0",
      "Writes a value with a time to live in milliseconds.", "key milliseconds value"},
     {"set", -3, kValueWrite, OneKey(kChangesKey | kKeyVariable), Set, "1.0.0",
      "Writes a value over every version.",
-     "key value condition:[NX | XX] [GET] expiration:[EX seconds | PX milliseconds | EXAT "
-     "unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
-     "both sides of a network partition accept NX, XX, GET and KEEPTTL, so it is no lock there"},
+     "key value condition:[NX | XX | IFEQ ifeq-value] [GET] expiration:[EX seconds | PX "
+     "milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+     "both sides of a network partition accept NX, XX, IFEQ, GET and KEEPTTL, so it is no lock "
+     "there"},
     {"setex", 4, kValueWrite, OneKey(kKeyOverwrite | kKeyUpdate), SetEx, "2.0.0",
      "Writes a value with a time to live in seconds.", "key seconds value"},
     {"setnx", 3, kValueWrite | kFast, OneKey(kKeyOverwrite | kKeyInsert), SetNx, "1.0.0",

@@ -7,12 +7,22 @@ specifications and arguments."""
 import unittest
 
 from cluster import Cluster, RedisServer
+from same_bytes import without_field
 
 FIELDS = {1: "arity", 2: "flags", 3: "first key", 4: "last key", 5: "step", 6: "ACL categories",
           8: "key specifications"}
 
+AS_IN_7_2 = "as in Redis 7.2"
+
 # (command, field): Cartwheel's value, and the reason.
 DIFFERENCES = {
+    **{(name, "flags"): (flags.split(), AS_IN_7_2) for name, flags in {
+        "blmove": "write denyoom blocking", "brpoplpush": "write denyoom blocking",
+        "blpop": "write blocking", "brpop": "write blocking",
+        "bzpopmax": "write blocking fast", "bzpopmin": "write blocking fast",
+        "cluster|shards": "loading stale", "cluster|slots": "loading stale", "wait": ""}.items()},
+    **{(name, "arity"): (-3, AS_IN_7_2)
+       for name in ("command|getkeys", "command|getkeysandflags", "zrank", "zrevrank")},
 }
 
 ONE_VALUE = "Redis has a block around the one value"
@@ -25,12 +35,15 @@ DIFFERENT_ARGUMENTS = {
                     "'MASTER' master:pure-token 'REPLICA' replica:pure-token "
                     "'PUBSUB' pubsub:pure-token){optional} "
                     "'ID' client-id:integer{optional,multiple}", ONE_VALUE),
-    "command|getkeys": ("command:string arg:string{multiple}", NO_ARGUMENTS),
-    "command|getkeysandflags": ("command:string arg:string{multiple}", NO_ARGUMENTS),
+    "command|getkeys": ("command:string arg:string{optional,multiple}", NO_ARGUMENTS),
+    "command|getkeysandflags": ("command:string arg:string{optional,multiple}", NO_ARGUMENTS),
     "config|get": ("parameter:string{multiple}", ONE_VALUE),
     "debug": ("subcommand:string arg:string{optional}", NO_ARGUMENTS),
     "geohash": ("key:key#0 member:string{optional,multiple}", NO_MEMBERS),
     "geopos": ("key:key#0 member:string{optional,multiple}", NO_MEMBERS),
+    "hscan": ("key:key#0 cursor:integer 'MATCH' pattern:pattern{optional} "
+              "'COUNT' count:integer{optional} 'NOVALUES' novalues:pure-token{optional}",
+              "as in Redis 7.4"),
     "migrate": ("host:string port:integer "
                 "key_or_empty_string:oneof(key:key#0 '\"\"' empty_string:pure-token) "
                 "destination-db:integer timeout:integer 'COPY' copy:pure-token{optional} "
@@ -41,6 +54,13 @@ DIFFERENT_ARGUMENTS = {
     "pfmerge": ("destkey:key#0 sourcekey:key#1{optional,multiple}",
                 "Redis does not say that it works without sources"),
     "psubscribe": ("pattern:pattern{multiple}", ONE_VALUE),
+    "set": ("key:key#0 value:string condition:oneof('NX' nx:pure-token 'XX' xx:pure-token "
+            "'IFEQ' ifeq-value:string){optional} 'GET' get:pure-token{optional} "
+            "expiration:oneof('EX' seconds:integer 'PX' milliseconds:integer "
+            "'EXAT' unix-time-seconds:unix-time 'PXAT' unix-time-milliseconds:unix-time "
+            "'KEEPTTL' keepttl:pure-token){optional}", "IFEQ is of Redis 8 and Valkey"),
+    **dict.fromkeys(("zrank", "zrevrank"), (
+        "key:key#0 member:string 'WITHSCORE' withscore:pure-token{optional}", AS_IN_7_2)),
 }
 
 
@@ -87,6 +107,7 @@ def told(arguments):
         argument = dict(argument)
         for field in ("since", "deprecated_since"):
             argument.pop(field, None)
+        assert argument.pop("display_text", argument["name"]) == argument["name"]
         word = argument.pop("name") + ":" + argument.pop("type")
         if "token" in argument:
             word = repr(argument.pop("token")) + " " + word
@@ -162,13 +183,15 @@ class CommandTable(unittest.TestCase):
 
     def test_arguments_have_the_types_of_redis(self):
         for ours, theirs in self.bytes.values():
-            self.assertEqual(ours, theirs)
+            self.assertIn(b"display_text", ours)  # of Redis 7.2
+            self.assertEqual(without_field(ours, b"display_text"), theirs)
 
     def test_commands_that_redis_lacks_are_listed(self):
         """A misspelt name, or a subcommand that only later versions have, would stand out."""
         extra = {name for name in self.ours.keys() - self.theirs.keys()
                  if not name.startswith("dyn.")}
-        self.assertEqual(extra, {"client|no-touch", "client|setinfo", "delifeq"})
+        self.assertEqual(extra, {"client|no-touch", "client|setinfo", "cluster|myshardid",
+                                 "delifeq", "msetex", "waitaof"})
 
 
 if __name__ == "__main__":

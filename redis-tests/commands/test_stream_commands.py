@@ -9,7 +9,7 @@ import shutil
 import unittest
 
 from cluster import Cluster, RedisServer
-from same_bytes import commands_of, differences
+from same_bytes import commands_of, differences, without_active_times
 
 TABLE = r"""
 XADD s * a
@@ -198,6 +198,7 @@ TIMES = [
 
 
 def without_times(reply):
+    reply = without_active_times(reply)
     for pattern, shown in TIMES:
         reply = re.sub(pattern, shown, reply)
     return reply

@@ -2,6 +2,8 @@
 
 import re
 
+from same_bytes import without_active_times
+
 from cluster import encoded
 
 LAST = b"the end of the pipeline"
@@ -59,12 +61,17 @@ def same_without(pattern):
     return lambda expected, got: masked.sub(b"?", expected) == masked.sub(b"?", got)
 
 
+def same_stream_facts(expected, got):
+    is_same = same_without(rb"(idle|radix-tree-keys|radix-tree-nodes)\r\n:\d+|:\d{13}\r")
+    return is_same(expected, without_active_times(got))
+
+
 # The commands whose replies may differ in their bytes.
 LOOSE = {
     **dict.fromkeys(b"KEYS SDIFF SINTER SMEMBERS SPOP SRANDMEMBER SUNION".split(), same_members),
     b"SSCAN": same_page,
     b"XPENDING": same_without(rb":\d+(?=\r\n:)"),  # idle times
-    b"XINFO": same_without(rb"(idle|radix-tree-keys|radix-tree-nodes)\r\n:\d+|:\d{13}\r"),
+    b"XINFO": same_stream_facts,
 }
 
 

@@ -11,6 +11,12 @@ from cluster import Cluster, ReplyError, pairs, wait_until
 NEEDS_LEVEL = r"^ERR [A-Z]+ (\S+ )?needs level 1, .* send DYN.UPGRADE"
 NEW_COMMANDS = [
     ("DELIFEQ", "k", "v"),
+    ("MSETEX", 1, "k", "w"),
+    ("SET", "k", "w", "IFEQ", "v"),
+    ("HSCAN", "k", 0, "NOVALUES"),
+    ("ZRANK", "k", "m", "WITHSCORE"),
+    ("ZREVRANK", "k", "m", "WITHSCORE"),
+    ("XREAD", "STREAMS", "k", "+"),
 ]
 
 
@@ -77,6 +83,10 @@ class Levels(unittest.TestCase):
                     self.assertRegex(str(client.ask(*command)), NEEDS_LEVEL)
                     self.assertRegex(str(client.ask("EXEC")), "^EXECABORT")
                     self.assertEqual(client.call("GET", "k"), b"v")
+            self.assertRegex(str(ask(node, "WAITAOF", 0, 0, 0)), NEEDS_LEVEL)
+            self.assertEqual(ask(node, "SET", "k", "IFEQ", "GET"), b"v")
+            self.assertEqual(ask(node, "HSCAN", "none", 0, "MATCH", "NOVALUES"), [b"0", []])
+            self.assertIsNone(ask(node, "XREAD", "STREAMS", "+", 0))
         self.assertEqual(ask(ring.nodes[0], "DYN.UPGRADE"), "OK")
         wait_until(lambda: all(node.status("level") > 0 for node in ring.nodes), "the rise")
         for node, command in itertools.product(ring.nodes, NEW_COMMANDS):

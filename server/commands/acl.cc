@@ -147,9 +147,12 @@ void WriteLogEntry(const AclLog::Entry& entry, int64_t now_us, ReplyWriter* repl
     reply->Bulk(name);
     reply->Bulk(value);
   };
-  reply->Map(7);
-  reply->Bulk("count");
-  reply->Integer(entry.count);
+  const auto write_number = [reply](std::string_view name, int64_t number) {
+    reply->Bulk(name);
+    reply->Integer(number);
+  };
+  reply->Map(10);
+  write_number("count", entry.count);
   write("reason", entry.refusal.reason);
   write("context", entry.refusal.context);
   write("object", entry.refusal.object);
@@ -158,6 +161,9 @@ void WriteLogEntry(const AclLog::Entry& entry, int64_t now_us, ReplyWriter* repl
   const int64_t age_ms = (now_us - entry.at_us) / 1000;
   reply->Double(static_cast<double>(age_ms) / 1000);
   write("client-info", entry.client);
+  write_number("entry-id", entry.id);
+  write_number("timestamp-created", entry.created_wall_ms);
+  write_number("timestamp-last-updated", entry.updated_wall_ms);
 }
 
 void AclShowLog(Call& call) {

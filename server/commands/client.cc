@@ -27,15 +27,15 @@ void ClientSetName(Call& call) {
   call.Reply().Ok();
 }
 
-// From Redis 7.2. Current client libraries send it automatically.
+// Current client libraries send it automatically.
 void ClientSetInfo(Call& call) {
   const bool name = EqualsIgnoreCase(call.arg(2), "LIB-NAME");
   if (!name && !EqualsIgnoreCase(call.arg(2), "LIB-VER")) {
     return call.Error(fmt::format("ERR Unrecognized option '{}'", Shown(call.arg(2))));
   }
   if (!IsClientName(call.arg(3))) {
-    return call.Error(fmt::format("ERR {} cannot contain spaces, newlines or special characters.",
-                                  name ? "lib-name" : "lib-ver"));
+    return call.Error(
+        fmt::format("ERR {} cannot contain spaces, newlines or special characters.", call.arg(2)));
   }
   (name ? call.session().library_name : call.session().library_version) = call.arg(3);
   call.Reply().Ok();

@@ -203,10 +203,12 @@ void WriteArguments(ReplyWriter* reply, std::span<const Argument> arguments) {
     if (argument.optional) flags.push_back("optional");
     if (argument.multiple) flags.push_back("multiple");
     if (argument.multiple_token) flags.push_back("multiple_token");
-    reply->Map(2 + (argument.key_specification ? 1 : 0) + (argument.token.empty() ? 0 : 1) +
-               (flags.empty() ? 0 : 1) + (argument.parts.empty() ? 0 : 1));
+    // The third field is a value's display_text, or a group's arguments.
+    reply->Map(3 + (argument.key_specification ? 1 : 0) + (argument.token.empty() ? 0 : 1) +
+               (flags.empty() ? 0 : 1));
     WriteWord(reply, "name", argument.name);
     WriteWord(reply, "type", argument.type);
+    if (argument.parts.empty()) WriteWord(reply, "display_text", argument.name);
     if (argument.key_specification) {
       WriteNumber(reply, "key_spec_index", *argument.key_specification);
     }
@@ -375,10 +377,10 @@ constexpr CommandRow kCommandTable[] = {
     {"command|docs", -2, kAnytime, kNoKeys, CommandDocs, "7.0.0",
      "Describes commands and their arguments.", "[command-name ...]",
      "no complexity, no history, and no replacements for old commands"},
-    {"command|getkeys", -4, kAnytime, kNoKeys, CommandGetKeys, "2.8.13",
-     "The keys of a whole command.", "command arg ..."},
-    {"command|getkeysandflags", -4, kAnytime, kNoKeys, CommandGetKeysAndFlags, "7.0.0",
-     "The keys of a whole command, with their access flags.", "command arg ..."},
+    {"command|getkeys", -3, kAnytime, kNoKeys, CommandGetKeys, "2.8.13",
+     "The keys of a whole command.", "command [arg ...]"},
+    {"command|getkeysandflags", -3, kAnytime, kNoKeys, CommandGetKeysAndFlags, "7.0.0",
+     "The keys of a whole command, with their access flags.", "command [arg ...]"},
     {"command|info", -2, kAnytime, kNoKeys, CommandInfo, "2.8.13",
      "Arity, flags and key positions of commands.", "[command-name ...]", "no tips"},
     {"command|list", -2, kAnytime, kNoKeys, CommandList, "7.0.0", "The names of commands.",

@@ -93,7 +93,7 @@ void ReplyScanPage(Call& call) {
 void ScanCommand(Call& call) {
   const auto cursor = ParseCursor(call.arg(1));
   if (!cursor) return call.Error(kInvalidCursor);
-  const auto options = ParseScanOptions(call.args().subspan(2), true);
+  const auto options = ParseScanOptions(call.args().subspan(2), Scanned::kKeys);
   if (!options) return call.Error(options.error().message);
   auto state = std::make_unique<ScanState>();
   state->pattern = options->pattern;

@@ -1,51 +1,75 @@
-// WAIT: how many replicas hold this connection's last write.
+// WAIT: how many replicas hold this connection's last write. WAITAOF: how many have all its writes
+// on their disks.
 #include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
 
 #include "base/text.h"
+#include "commands/programs.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
+#include "server/execution/sync_tally.h"
 
 namespace cartwheel {
 namespace {
 
 constexpr int64_t kCountAgainUs = 20'000;
 
+// When the wait ends, in mono_us. For a bad word, replies with an error and returns nothing.
+std::optional<int64_t> ReadDeadline(Call& call, size_t index) {
+  const auto timeout_ms = ParseInteger(call.arg(index));
+  if (!timeout_ms || *timeout_ms > INT64_MAX / 2000) {
+    call.Error("ERR timeout is not an integer or out of range");
+    return std::nullopt;
+  }
+  if (*timeout_ms < 0) {
+    call.Error("ERR timeout is negative");
+    return std::nullopt;
+  }
+  return *timeout_ms == 0 ? INT64_MAX : call.now().mono_us + *timeout_ms * 1000;
+}
+
+// Returns true if the caller is to reply with its count. Otherwise the client waits for another
+// `look`, or has its error.
+bool EndsWait(Call& call, bool enough, int64_t until_us, Joined look) {
+  Session& session = call.session();
+  const bool over = call.now().mono_us >= until_us || call.in_transaction() ||
+                    session.unblocked != Session::Unblocked::kNo;
+  session.blocked = !enough && !over;
+  if (session.blocked) {
+    call.Later(kCountAgainUs, look);
+    return false;
+  }
+  if (enough || session.unblocked != Session::Unblocked::kError) return true;
+  call.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+  return false;
+}
+
+// --- WAIT
+
 struct WaitState : CallState {
   Key key;
   int64_t wanted = 0;
-  int64_t until_us = INT64_MAX;  // mono
-  int64_t holders = 0;           // besides the first, as of the last look
+  int64_t until_us = 0;
+  int64_t holders = 0;  // besides the first, as of the last look
 };
 
 void LookForHolders(Call& call);
 
-void Conclude(Call& call) {
-  WaitState& state = call.StateAs<WaitState>();
-  Session& session = call.session();
-  const bool enough = state.holders >= state.wanted;
-  const bool over = call.now().mono_us >= state.until_us || call.in_transaction() ||
-                    session.unblocked != Session::Unblocked::kNo;
-  if (!enough && !over) {
-    session.blocked = true;
-    return call.Later(kCountAgainUs, LookForHolders);
-  }
-  session.blocked = false;
-  if (session.unblocked == Session::Unblocked::kError && !enough) {
-    return call.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
-  }
-  call.Reply().Integer(state.holders);
-}
-
 // A replica that equals the merge of all answers also holds this connection's last write.
 void CountHolders(Call& call, Answer& answer) {
+  WaitState& state = call.StateAs<WaitState>();
   const auto* read = std::get_if<ReadAnswer>(&answer.result);
   if (read != nullptr) {
     const auto holds = [](const ReplicaAnswer& replica) { return replica.same; };
     const int64_t holders = std::count_if(read->replicas.begin(), read->replicas.end(), holds);
-    call.StateAs<WaitState>().holders = std::max<int64_t>(0, holders - 1);
+    state.holders = std::max<int64_t>(0, holders - 1);
   }
-  Conclude(call);
+  if (EndsWait(call, state.holders >= state.wanted, state.until_us, LookForHolders)) {
+    call.Reply().Integer(state.holders);
+  }
 }
 
 void LookForHolders(Call& call) {
@@ -55,15 +79,12 @@ void LookForHolders(Call& call) {
 // WAIT numreplicas timeout
 void WaitCommand(Call& call) {
   const auto wanted = ParseInteger(call.arg(1));
-  const auto timeout_ms = ParseInteger(call.arg(2));
-  if (!wanted) return call.Error("ERR value is not an integer or out of range");
-  if (!timeout_ms || *timeout_ms > INT64_MAX / 2000) {
-    return call.Error("ERR timeout is not an integer or out of range");
-  }
-  if (*timeout_ms < 0) return call.Error("ERR timeout is negative");
+  if (!wanted) return call.Error(kNotAnInteger);
+  const auto until_us = ReadDeadline(call, 2);
+  if (!until_us) return;
   auto state = std::make_unique<WaitState>();
   state->wanted = *wanted;
-  if (*timeout_ms > 0) state->until_us = call.now().mono_us + *timeout_ms * 1000;
+  state->until_us = *until_us;
   // A client that has not written asks about a key that nobody holds, so all replicas agree.
   if (call.session().last_written) state->key = *call.session().last_written;
   call.session().unblocked = Session::Unblocked::kNo;
@@ -71,10 +92,111 @@ void WaitCommand(Call& call) {
   LookForHolders(call);
 }
 
+// --- WAITAOF
+
+// A silent peer must not hold up a reply that the others can give. But a slow disk needs its time.
+// So the patience doubles after each survey that has used it up.
+constexpr int64_t kFirstPatienceUs = 100'000;
+constexpr int64_t kMostPatienceUs = 5'000'000;
+constexpr int64_t kOwnSyncPollUs = 1000;
+
+struct SyncWaitState : CallState {
+  explicit SyncWaitState(SyncTally first) : tally(std::move(first)) {}
+
+  SyncTally tally;
+  SyncedCopies wanted;
+  int64_t until_us = 0;
+  int64_t patience_us = kFirstPatienceUs;
+  int64_t survey_until_us = 0;
+  SyncAnswer answer;
+};
+
+// False if the node has left its ring meanwhile. The wait then ends with an error.
+bool IsStillMember(Call& call) {
+  if (call.server().node->ready()) return true;
+  call.session().blocked = false;
+  call.ReplyFailure({.result = Loading{}});
+  return false;
+}
+
+void AskForSyncs(Call& call);
+
+void CountSyncs(Call& call) {
+  SyncWaitState& state = call.StateAs<SyncWaitState>();
+  const Node& node = *call.server().node;
+  if (!IsStillMember(call)) return;
+  const bool is_late = call.now().mono_us >= state.survey_until_us;
+  if (call.server().engine->sequences().synced < state.answer.own_sequence) {
+    if (!is_late) return call.Later(kOwnSyncPollUs, CountSyncs);
+    std::erase_if(state.answer.reports,
+                  [&node](const SyncReport& report) { return report.node == node.id(); });
+  }
+  if (is_late) state.patience_us = std::min(2 * state.patience_us, kMostPatienceUs);
+  state.tally.Add(node.state(), node.ring(), state.answer.reports);
+  const SyncedCopies count = state.tally.Count(node.ring());
+  if (!EndsWait(call, count.Reach(state.wanted), state.until_us, AskForSyncs)) return;
+  const int64_t copies = count.local + count.replicas;
+  if (copies >= node.ring().n()) {
+    call.session().unsynced = {};
+  } else if (count.Reach(state.wanted) && copies > 0) {
+    call.session().unsynced.NoteSynced(node.state().settings.keys, static_cast<uint8_t>(copies));
+  }
+  call.Reply().Array(2);
+  call.Reply().Integer(count.local);
+  call.Reply().Integer(count.replicas);
+}
+
+void AskForSyncs(Call& call) {
+  SyncWaitState& state = call.StateAs<SyncWaitState>();
+  const Node& node = *call.server().node;
+  if (!IsStillMember(call)) return;
+  SyncOperation question = state.tally.Question(node.state(), node.ring());
+  question.patience_us =
+      std::clamp<int64_t>(state.until_us - call.now().mono_us, 0, state.patience_us);
+  state.survey_until_us = call.now().mono_us + question.patience_us;
+  call.Start(std::move(question), [](Call& asked, Answer& answer) {
+    auto* const syncs = asked.Expect<SyncAnswer>(answer);
+    if (syncs == nullptr) return;
+    asked.StateAs<SyncWaitState>().answer = std::move(*syncs);
+    CountSyncs(asked);
+  });
+}
+
+// WAITAOF numlocal numreplicas timeout
+void WaitAofCommand(Call& call) {
+  const auto local = ParseInteger(call.arg(1));
+  if (!local) return call.Error(kNotAnInteger);
+  if (*local != 0 && *local != 1) {
+    return call.Error("ERR value is out of range, value must between 0 and 1");
+  }
+  const SyncedCopies wanted{*local, ParseInteger(call.arg(2)).value_or(-1)};
+  if (wanted.replicas < 0) return call.Error("ERR value is out of range, must be positive");
+  const auto until_us = ReadDeadline(call, 3);
+  if (!until_us) return;
+  const bool has_disk = call.server().options.engine != EngineKind::kMemory;
+  if (wanted.local != 0 && !has_disk) {
+    return call.Error(
+        "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
+  }
+  if (!RingKnown(call)) return;
+  const Node& node = *call.server().node;
+  auto state = std::make_unique<SyncWaitState>(
+      SyncTally(call.session().unsynced, node.state().settings.keys, node.id(), has_disk, wanted));
+  state->wanted = wanted;
+  state->until_us = *until_us;
+  call.session().unblocked = Session::Unblocked::kNo;
+  call.state = std::move(state);
+  AskForSyncs(call);
+}
+
 constexpr CommandRow kWaitCommands[] = {
-    {"wait", 3, kNoScript | kBarrier, kNoKeys, WaitCommand, "3.0.0",
+    {"wait", 3, kBarrier, kNoKeys, WaitCommand, "3.0.0",
      "Waits until enough replicas hold this connection's last write.", "numreplicas timeout",
      "counts the replicas of the last written key, minus one; so the reply is at most N - 1"},
+    {"waitaof", 4, kNoScript | kBarrier | kFromLevel1, kNoKeys, WaitAofCommand, "7.2.0",
+     "Waits until enough replicas have synced this connection's writes.",
+     "numlocal:integer numreplicas timeout",
+     "makes the nodes sync at once, under every fsync policy; the two counts add up to at most N"},
 };
 
 }  // namespace

@@ -46,10 +46,16 @@ std::string_view ContextOf(const Session& session) {
 void LogRefusal(Server* server, const Session& session, std::string_view reason,
                 std::string_view context, std::string_view object, std::string_view user) {
   constexpr size_t kMostBytes = 1024;
+  ServerCounters& counters = server->counters;
+  if (reason == "auth") ++counters.denied_logins;
+  if (reason == "command") ++counters.denied_commands;
+  if (reason == "key") ++counters.denied_keys;
+  if (reason == "channel") ++counters.denied_channels;
   server->acl_log.Add({{reason, context, std::string(object.substr(0, kMostBytes)),
                         std::string(user.substr(0, kMostBytes))},
                        DescribeClient(session, *server),
-                       server->now.mono_us},
+                       server->now.mono_us,
+                       server->now.wall_ms},
                       server->options.acllog_max_entries);
 }
 

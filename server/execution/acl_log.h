@@ -26,6 +26,10 @@ class AclLog {
     Refusal refusal;
     std::string client;  // as CLIENT INFO shows it
     int64_t at_us = 0;
+    int64_t updated_wall_ms = 0;
+    // Add sets these.
+    int64_t created_wall_ms = 0;
+    int64_t id = 0;
     int64_t count = 1;
   };
 
@@ -38,7 +42,12 @@ class AclLog {
     });
     if (same != recent) {
       entry.count += same->count;
+      entry.created_wall_ms = same->created_wall_ms;
+      entry.id = same->id;
       entries_.erase(same);
+    } else {
+      entry.created_wall_ms = entry.updated_wall_ms;
+      entry.id = next_id_++;
     }
     entries_.push_front(std::move(entry));
     while (entries_.size() > most_entries) entries_.pop_back();
@@ -52,6 +61,7 @@ class AclLog {
   static constexpr int64_t kRecentUs = 60'000'000;
 
   std::deque<Entry> entries_;
+  int64_t next_id_ = 0;
 };
 
 }  // namespace cartwheel

@@ -150,6 +150,7 @@ void Call::Deliver(Answer&& answer) {
     if (outstanding_ == 0) server_->calls.Return(this);
     return;
   }
+  if (answer.sloppy && (command_->flags & kReadonly) == 0) session_->unsynced.NoteSloppy();
   if (tracked_ != nullptr) Tracking::NoteAnswer(*this, answer, tracked_.get());
   if (joined_ != nullptr) {
     KeepJoined(std::move(answer));

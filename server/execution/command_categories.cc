@@ -76,6 +76,7 @@ constexpr std::pair<std::string_view, uint32_t> kExceptions[] = {
     {"sort_ro", kSet | kSortedSet | kList},
     {"swapdb", kKeyspace},
     {"wait", kConnection},
+    {"waitaof", kConnection},
 };
 
 template <size_t kCount>

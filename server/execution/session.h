@@ -12,6 +12,7 @@
 #include "cluster/api/types.h"
 #include "protocol/reply_writer.h"
 #include "server/execution/transaction.h"
+#include "server/execution/unsynced_writes.h"
 #include "server/tracking/tracking_state.h"
 
 namespace cartwheel {
@@ -59,6 +60,7 @@ struct Session {
   }
   // The key of its last write, for WAIT.
   std::optional<Key> last_written;
+  UnsyncedWrites unsynced;  // for WAITAOF
 
   std::string name;
   std::string library_name;  // CLIENT SETINFO

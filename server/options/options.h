@@ -143,6 +143,8 @@ struct Options {
   uint64_t hash_max_listpack_entries = 512;
   uint64_t hash_max_listpack_value = 64;
   uint64_t set_max_intset_entries = 512;
+  uint64_t set_max_listpack_entries = 0;
+  uint64_t set_max_listpack_value = 64;
   uint64_t zset_max_listpack_entries = 128;
   uint64_t zset_max_listpack_value = 64;
   uint64_t stream_node_max_entries = 100;
@@ -178,6 +180,8 @@ struct Options {
             .hash_max_listpack_entries = hash_max_listpack_entries,
             .hash_max_listpack_value = hash_max_listpack_value,
             .set_max_intset_entries = set_max_intset_entries,
+            .set_max_listpack_entries = set_max_listpack_entries,
+            .set_max_listpack_value = set_max_listpack_value,
             .zset_max_listpack_entries = zset_max_listpack_entries,
             .zset_max_listpack_value = zset_max_listpack_value,
             .stream_node_max_entries = stream_node_max_entries,

@@ -298,7 +298,7 @@ void Pipeline::Execute(const Command& command, bool at_home) {
   LookAhead(command, at_home);
   session_.last_command = command.name;
   session_.last_command_at_us = server_->now.mono_us;
-  if ((command.flags & kWrite) != 0) NoteWritten(command);
+  if (MayWrite(command) && (command.flags & kReadonly) == 0) NoteWritten(command);
   Call* const call = Begin(&command);
   call->place().at_home = at_home;
   call->Run(words_, Replaying() ? ReplyInExec() : nullptr);
@@ -352,7 +352,11 @@ void Pipeline::ShowExec() {
 }
 
 void Pipeline::NoteWritten(const Command& command) {
-  if (command.keys[0].first == 0) return;
+  if (const Node& node = *server_->node; node.serves()) {
+    const uint8_t w = session_.w != 0 ? session_.w : node.ring().w();
+    session_.unsynced.Note(node.state().settings.keys, command, session_.db, words_, w);
+  }
+  if (command.keys[0].first == 0 || (command.flags & kWrite) == 0) return;
   if (!session_.last_written) session_.last_written.emplace();
   auto written = static_cast<size_t>(command.keys[0].first);
   // For RENAME and COPY, note the destination rather than the source.

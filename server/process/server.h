@@ -59,6 +59,11 @@ struct ServerCounters {
   uint64_t changes = 0;             // writes of this node's clients that changed something
   uint64_t keyspace_hits = 0;       // counted by the handlers of reads
   uint64_t keyspace_misses = 0;
+  // The refusals of ACL LOG, by reason.
+  uint64_t denied_logins = 0;
+  uint64_t denied_commands = 0;
+  uint64_t denied_keys = 0;
+  uint64_t denied_channels = 0;
 };
 
 // A connection on the bus, for CLUSTER LINKS.

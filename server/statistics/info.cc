@@ -195,6 +195,10 @@ void StatsSection(const Server& server, std::string* out) {
   Field(out, "tracking_total_prefixes", server.tracking.prefixes());
   Field(out, "total_error_replies", counters.errors_replied);
   Field(out, "client_output_buffer_limit_disconnections", counters.output_limit_closes);
+  Field(out, "acl_access_denied_auth", counters.denied_logins);
+  Field(out, "acl_access_denied_cmd", counters.denied_commands);
+  Field(out, "acl_access_denied_key", counters.denied_keys);
+  Field(out, "acl_access_denied_channel", counters.denied_channels);
   for (const auto& [name, value] : CountersOf(server)) {
     std::string field = "cartwheel_" + std::string(name);
     std::replace(field.begin(), field.end(), '-', '_');

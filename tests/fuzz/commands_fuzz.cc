@@ -185,7 +185,7 @@ Answers AnswersTo(std::span<const std::string_view> words, bool in_transaction) 
     return Answers::kUncounted;
   }
   // A command that waits for keys may never be answered.
-  const bool odd = (command->flags & kBlocking) != 0 || command->name == "wait" ||
+  const bool odd = (command->flags & kBlocking) != 0 || command->name.starts_with("wait") ||
                    command->name == "client|reply" || command->name == "client|pause" ||
                    command->name == "monitor";
   return odd ? Answers::kUncounted : Answers::kOne;

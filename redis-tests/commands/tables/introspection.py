@@ -2,7 +2,6 @@
 
 # Lines of commands, asked of both servers in this order.
 COMMAND = """
-    command getkeys get
     command getkeys nosuch a
     command getkeys ping a
     command getkeys get a b
@@ -24,7 +23,6 @@ COMMAND = """
     command getkeysandflags sort a store b
     command getkeysandflags sort_ro a by b
     command getkeysandflags ping b
-    command getkeysandflags get
     command getkeysandflags client id
     command getkeys client nosuch
     command info nosuch get|key config|get|key

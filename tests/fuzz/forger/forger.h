@@ -79,6 +79,8 @@ class Forger {
   void Fill(TicketsResponse* m);
   void Fill(ScriptsRequest* m);
   void Fill(ScriptsResponse* m);
+  void Fill(SyncRequest* m);
+  void Fill(SyncResponse* m);
   void Fill(ScanRequest* m);
   void Fill(ScanResponse* m);
   void Fill(CountRequest* m);

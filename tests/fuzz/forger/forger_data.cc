@@ -273,6 +273,17 @@ void Forger::Fill(ChangeReport* m) {
 }
 void Forger::Fill(MotionReport* m) { *m = {Epoch(), Placement()}; }
 
+void Forger::Fill(SyncRequest* m) {
+  std::string keys;
+  std::string slots;
+  for (int left = Small(3); left > 0; --left) {
+    PutVarint(&keys, Db());
+    PutBytes(&keys, Key());
+    PutVarint(&slots, Mostly(random_.Below(kSlotCount)));
+  }
+  *m = {Request(), Epoch(), KeepEncoded(std::move(keys)), KeepEncoded(std::move(slots))};
+}
+void Forger::Fill(SyncResponse* m) { *m = {Request(), Flag(), Bytes(), Bytes()}; }
 void Forger::Fill(HoldsRequest* m) { *m = {Request(), Epoch(), Db(), Key(), EncodedContext()}; }
 void Forger::Fill(HoldsResponse* m) { *m = {Request(), Flag(), Placement()}; }
 void Forger::Fill(LeavesRequest* m) {

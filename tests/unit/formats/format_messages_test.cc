@@ -300,6 +300,10 @@ void CheckLevel1(Frames* frames) {
                            {"gone", {.life = 1, .time = 400, .follows = 1, .rules = ""}}};
   frames->Check("UsersPush", UsersPush{.epoch = kEpoch, .knows = true, .table = users});
   frames->Check("UsersHeard", UsersHeard{.knows = true, .hash = kHash, .table = users});
+  frames->Check("SyncRequest", SyncRequest{.request = kRequest, .epoch = kEpoch, .keys = "keys",
+      .slots = "slots"});
+  frames->Check("SyncResponse", SyncResponse{.request = kRequest, .has_disk = true,
+      .contexts = "contexts", .sums = "sums"});
 }
 // clang-format on
 

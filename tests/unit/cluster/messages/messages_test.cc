@@ -106,6 +106,8 @@ std::vector<DataMessage> Samples() {
       PartsResponse{79, {80, 81}, "answer"},
       UsersPush{82, true, {{"name", {2, 84, 83, "on"}}}, 3},
       UsersHeard{true, 85, {{"gone", {1, 87, 86, ""}}}, 4},
+      SyncRequest{88, 89, "keys", "slots"},
+      SyncResponse{90, true, "contexts", "sums"},
       InquiryRequest{54, "names"},
       InquiryResponse{55, 56, "denied", "receipts"},
       DutyNotice{42, true, {43, 44}},

@@ -1,0 +1,132 @@
+#include "cluster/requests/sync_survey.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/coding.h"
+
+namespace cartwheel {
+
+std::optional<SyncReport> SyncSurvey::ReportHere(std::span<const KeyRef> keys,
+                                                 std::span<const uint16_t> slots) {
+  Replica& replica = context_->replica;
+  SyncReport report{.node = context_->self(), .has_disk = !context_->options.programs.in_memory};
+  for (const KeyRef& key : keys) {
+    const uint16_t slot = key.position.slot;
+    StoredVersion version;
+    const auto loaded = context_->Holds(slot, report.node)
+                            ? replica.Load(key, &version, {.all = true})
+                            : replica.LoadKept(key, context_->ring->Replicas(slot), &version);
+    if (!loaded) return std::nullopt;
+    report.contexts.push_back(std::move(version.object.context));
+  }
+  for (const uint16_t slot : slots) {
+    const uint64_t has_hints = replica.hints().AnyIn(slot) ? 1 : 0;
+    report.sums.push_back(context_->Holds(slot, report.node) ? context_->SumOfSlot(slot)
+                                                             : has_hints);
+  }
+  return report;
+}
+
+void SyncSurvey::Start(const NodeStep& step, uint64_t client, const SyncOperation& operation) {
+  std::vector<KeyRef> keys;
+  std::string encoded_keys;
+  for (const Key& key : operation.keys) {
+    keys.push_back(context_->Locate(key.db, key.bytes));
+    PutVarint(&encoded_keys, key.db);
+    PutBytes(&encoded_keys, key.bytes);
+  }
+  std::string encoded_slots;
+  for (const uint16_t slot : operation.slots) PutVarint(&encoded_slots, slot);
+
+  const uint64_t request = context_->NewOperation();
+  Survey& survey = surveys_[request];
+  survey = {client, step.now.mono_us + operation.patience_us, keys.size(), operation.slots.size()};
+  for (const NodeId node : operation.nodes) {
+    if (node == context_->self() || !context_->liveness.IsAlive(node)) continue;
+    survey.awaited.push_back(node);
+    step.Request(node, SyncRequest{request, context_->epoch(), encoded_keys, encoded_slots});
+  }
+  if (auto own = ReportHere(keys, operation.slots))
+    survey.answer.reports.push_back(*std::move(own));
+  survey.answer.own_sequence = context_->replica.disk().sequences().applied;
+  context_->replica.disk().SyncSoon(survey.answer.own_sequence);
+  if (survey.awaited.empty()) Finish(step, surveys_.find(request));
+}
+
+void SyncSurvey::OnRequest(const NodeStep& step, NodeId from, const SyncRequest& request) {
+  bool is_sound = true;
+  std::vector<KeyRef> keys;
+  std::vector<Position> places;
+  for (Reader in(request.keys); is_sound && !in.done();) {
+    const uint64_t db = in.Varint();
+    const std::string_view name = in.Bytes();
+    is_sound = in.ok() && MayName(db, name) && keys.size() < kSlotCount;
+    keys.push_back(context_->Locate(static_cast<uint32_t>(db), name));
+    places.push_back(keys.back().position);
+  }
+  std::vector<uint16_t> slots;
+  for (Reader in(request.slots); is_sound && !in.done();) {
+    const uint64_t slot = in.Varint();
+    is_sound = in.ok() && slot < kSlotCount && slots.size() < kSlotCount;
+    slots.push_back(static_cast<uint16_t>(slot));
+  }
+  if (!is_sound) {
+    ++context_->counters.messages_bad;
+    return;
+  }
+  if (!context_->waits.Ready(step, from, request, {.places = places})) return;
+  const std::optional<SyncReport> report = ReportHere(keys, slots);
+  if (!report) return;
+  std::string contexts;
+  for (const CausalContext& context : report->contexts) {
+    std::string encoded;
+    EncodeContext(context, &encoded);
+    PutBytes(&contexts, encoded);
+  }
+  std::string sums;
+  for (const uint64_t sum : report->sums) PutFixed64(&sums, sum);
+  step.RespondSynced(from, SyncResponse{request.request, report->has_disk, contexts, sums},
+                     context_->replica.disk().sequences().applied);
+}
+
+void SyncSurvey::OnResponse(const NodeStep& step, NodeId from, const SyncResponse& response) {
+  const auto found = surveys_.find(response.request);
+  if (found == surveys_.end() || std::erase(found->second.awaited, from) == 0) return;
+  Survey& survey = found->second;
+  SyncReport report{.node = from, .has_disk = response.has_disk};
+  Reader contexts(response.contexts);
+  while (report.contexts.size() < survey.keys) {
+    auto context = DecodeContext(contexts.Bytes());
+    if (!context) break;
+    report.contexts.push_back(*std::move(context));
+  }
+  Reader sums(response.sums);
+  while (report.sums.size() < survey.slots) report.sums.push_back(sums.Fixed64());
+  if (report.contexts.size() == survey.keys && contexts.ok() && sums.ok()) {
+    survey.answer.reports.push_back(std::move(report));
+  } else {
+    ++context_->counters.messages_bad;
+  }
+  if (survey.awaited.empty()) Finish(step, found);
+}
+
+SyncSurvey::Surveys::iterator SyncSurvey::Finish(const NodeStep& step, Surveys::iterator survey) {
+  step.effects->answers.push_back({survey->second.client, 0, std::move(survey->second.answer)});
+  return surveys_.erase(survey);
+}
+
+void SyncSurvey::Tick(const NodeStep& step) {
+  for (auto at = surveys_.begin(); at != surveys_.end();) {
+    at = step.now.mono_us >= at->second.until_us ? Finish(step, at) : std::next(at);
+  }
+}
+
+int64_t SyncSurvey::NextDeadline() const {
+  const auto first = std::ranges::min_element(
+      surveys_, {}, [](const auto& entry) { return entry.second.until_us; });
+  return first == surveys_.end() ? INT64_MAX : first->second.until_us;
+}
+
+}  // namespace cartwheel

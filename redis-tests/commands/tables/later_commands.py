@@ -1,0 +1,163 @@
+"""Commands and options that Redis 7.0 lacks, each with the reply of the servers that have them.
+
+A blank stands for each line end of a reply. TABLES names the servers that give these replies, each
+with its earliest version."""
+
+WRONGTYPE = "-WRONGTYPE Operation against a key holding the wrong kind of value"
+
+REDIS_7_2 = f"""
+ZADD z 1.5 a 2 b -inf c => :3
+ZRANK z a WITHSCORE => *2 :1 $3 1.5
+ZREVRANK z c withscore => *2 :2 $4 -inf
+ZRANK z none WITHSCORE => *-1
+ZRANK none a WITHSCORE => *-1
+ZRANK z none => $-1
+ZRANK z a WITHSCORES => -ERR syntax error
+ZREVRANK z a WITHSCORE x => -ERR wrong number of arguments for 'zrevrank' command
+SET k v => +OK
+ZRANK k a WITHSCORE => {WRONGTYPE}
+ZRANK k a x => -ERR syntax error
+RPUSH {{z}}l a b c => :3
+EVAL "return redis.call('blpop', KEYS[1], 0)" 1 {{z}}l => *2 $4 {{z}}l $1 a
+EVAL "return redis.call('brpoplpush', KEYS[1], KEYS[2], 0)" 2 {{z}}l {{z}}m => $1 c
+EVAL "return redis.call('blmove', KEYS[1], KEYS[1], 'left', 'left', 0)" 1 none => $-1
+EVAL "return redis.call('brpop', KEYS[1], 0)" 1 none => $-1
+EVAL "return redis.call('bzpopmax', KEYS[1], 0)" 1 z => *3 $1 z $1 b $1 2
+EVAL "return redis.call('bzpopmin', KEYS[1], 0)" 1 none => $-1
+EVAL "return redis.call('wait', 1, 0)" 0 => :0
+EVAL "return redis.REDIS_VERSION_NUM >= 0x070200" 0 => :1
+COMMAND GETKEYS get => -ERR Invalid number of arguments specified for command
+COMMAND GETKEYSANDFLAGS ping => -ERR The command has no key arguments
+CLIENT SETINFO LIB-VER "a b" => -ERR LIB-VER cannot contain spaces, newlines or special characters.
+CONFIG SET set-max-listpack-entries 2 set-max-listpack-value 3 => +OK
+SADD s 1 => :1
+OBJECT ENCODING s => $6 intset
+SADD s abc => :1
+OBJECT ENCODING s => $8 listpack
+SADD s d => :1
+OBJECT ENCODING s => $9 hashtable
+SADD long abcd => :1
+OBJECT ENCODING long => $9 hashtable
+WAITAOF 2 0 0 => -ERR value is out of range, value must between 0 and 1
+WAITAOF x 0 0 => -ERR value is not an integer or out of range
+WAITAOF 0 -1 0 => -ERR value is out of range, must be positive
+WAITAOF 0 x 0 => -ERR value is out of range, must be positive
+WAITAOF 0 0 x => -ERR timeout is not an integer or out of range
+WAITAOF 0 0 -1 => -ERR timeout is negative
+WAITAOF 1 0 0 => -ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.
+WAITAOF 0 1 10 => *2 :0 :0
+HELLO 3
+ZRANK z a WITHSCORE => *2 :1 ,1.5
+ZRANK z none WITHSCORE => _
+"""
+
+ONLY_HSCAN = "-ERR NOVALUES option can only be used in HSCAN"
+ENTRY = "*1 *2 $1 x *1 *2 $3 %s *2 $1 f $1 v"
+
+REDIS_7_4 = f"""
+HSET h a 1 b 2 => :2
+HSCAN h 0 NOVALUES => *2 $1 0 *2 $1 a $1 b
+HSCAN h 0 novalues MATCH a NOVALUES COUNT 5 => *2 $1 0 *1 $1 a
+HSCAN h 0 MATCH NOVALUES => *2 $1 0 *0
+HSCAN h 0 NOVALUES COUNT => -ERR syntax error
+HSCAN none 0 NOVALUES => *2 $1 0 *0
+SADD s a => :1
+SSCAN s 0 NOVALUES => {ONLY_HSCAN}
+SCAN 0 NOVALUES => {ONLY_HSCAN}
+XREAD STREAMS x + => *-1
+XADD x 1-1 f v => $3 1-1
+XADD x 2-0 f v => $3 2-0
+XREAD COUNT 5 STREAMS x + => {ENTRY % "2-0"}
+XREAD BLOCK 0 STREAMS none x + + => {ENTRY % "2-0"}
+XREAD STREAMS h + => {WRONGTYPE}
+XDEL x 1-1 2-0 => :2
+XREAD BLOCK 1 STREAMS x + => *-1
+"""
+
+# Valkey gives nothing once the newest entry is deleted.
+LAST_ENTRY = f"""
+XADD x 1-1 f v => $3 1-1
+XADD x 2-0 f v => $3 2-0
+XDEL x 2-0 => :1
+XREAD STREAMS x + => {ENTRY % "1-1"}
+"""
+
+CONDITIONS = f"""
+SET k v IFEQ a => $-1
+SET k v IFEQ "" GET => $-1
+EXISTS k => :0
+SET k a EX 1000 => +OK
+SET k b IFEQ b => $-1
+SET k b IFEQ aa GET => $1 a
+SET k b ifeq a KEEPTTL => +OK
+PERSIST k => :1
+SET k c GET IFEQ b EXAT 4000000000 => $1 b
+EXPIRETIME k => :4000000000
+SET k "" IFEQ c => +OK
+SET k d IFEQ "" => +OK
+EXPIRETIME k => :-1
+SET k v IFEQ => -ERR syntax error
+SET k v NX IFEQ d => -ERR syntax error
+SET k v XX IFEQ d => -ERR syntax error
+SET k v IFEQ d EX 0 => -ERR invalid expire time in 'set' command
+GET k => $1 d
+RPUSH l a => :1
+SET l v IFEQ a => {WRONGTYPE}
+SET l v IFEQ a GET => {WRONGTYPE}
+LLEN l => :1
+MSETEX 2 a 1 b 2 XX => :0
+MSETEX 2 a 1 b 2 EXAT 4000000000 NX => :1
+MSETEX 2 c 3 b 4 NX => :0
+MSETEX 2 a 5 c 6 XX => :0
+MGET a b c => *3 $1 1 $1 2 $-1
+MSETEX 3 a 5 c 6 c 7 KEEPTTL => :1
+MGET a c => *2 $1 5 $1 7
+EXPIRETIME a => :4000000000
+EXPIRETIME c => :-1
+MSETEX 2 b 8 l 9 XX => :1
+EXPIRETIME b => :-1
+GET l => $1 9
+MSETEX 2 {{t}}a NX {{t}}b EX PXAT 4000000000001 => :1
+MGET {{t}}a {{t}}b => *2 $2 NX $2 EX
+PEXPIRETIME {{t}}b => :4000000000001
+MSETEX 1 a v PXAT 1 => :1
+EXISTS a => :0
+MSETEX 1 a b c d => -ERR syntax error
+MSETEX 1 a b NX XX => -ERR syntax error
+MSETEX 1 a b GET => -ERR syntax error
+MSETEX 1 a b IFEQ b => -ERR syntax error
+MSETEX 1 a b EX 10 KEEPTTL => -ERR syntax error
+MSETEX 1 a b EX 0 => -ERR invalid expire time in 'msetex' command
+MSETEX 1 a b EX x => -ERR value is not an integer or out of range
+COMMAND GETKEYS MSETEX 2 a 1 b 2 EX 5 => *2 $1 a $1 b
+"""
+
+REDIS_8 = """
+MSETEX 0 a b => -ERR invalid numkeys value
+MSETEX x a b => -ERR invalid numkeys value
+MSETEX 3000000000 a b => -ERR invalid numkeys value
+MSETEX 2 a b c => -ERR wrong number of key-value pairs
+EXISTS a c => :0
+"""
+
+VALKEY_9 = f"""
+SET k a => +OK
+SET k v IFEQ a NX => -ERR syntax error
+SET k v IFEQ a XX => -ERR syntax error
+SET k v IFEQ b IFEQ a => -ERR syntax error
+DELIFEQ k b => :0
+DELIFEQ k a => :1
+DELIFEQ k a => :0
+DELIFEQ k "" => :0
+RPUSH l a => :1
+DELIFEQ l a => {WRONGTYPE}
+"""
+
+TABLES = [
+    (REDIS_7_2, {"Redis": (7, 2), "Valkey": (9, 0)}),
+    (REDIS_7_4, {"Redis": (7, 4), "Valkey": (9, 0)}),
+    (LAST_ENTRY, {"Redis": (7, 4)}),
+    (CONDITIONS, {"Redis": (8, 4), "Valkey": (9, 1)}),
+    (REDIS_8, {"Redis": (8, 4)}),
+    (VALKEY_9, {"Valkey": (9, 0)}),
+]

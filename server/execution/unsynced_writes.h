@@ -1,0 +1,51 @@
+// UnsyncedWrites: what a connection has written since WAITAOF last found all of it on all disks. It
+// has the names of the latest keys, and only the slots of other writes, so its size is bounded.
+// The loop's thread only.
+#pragma once
+
+#include <bitset>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/api/types.h"
+#include "commands/command_row.h"
+#include "storage/position.h"
+
+namespace cartwheel {
+
+class UnsyncedWrites {
+ public:
+  // Notes a command that may write, and whose reply waits for `w` nodes.
+  void Note(const KeyPlacement& placement, const CommandRow& command, uint32_t db,
+            std::span<const std::string_view> words, uint8_t w);
+  // A fallback has stood in for a replica.
+  void NoteSloppy() { sloppy_ = true; }
+  // All writes so far are on this many disks.
+  void NoteSynced(const KeyPlacement& placement, uint8_t copies);
+
+  std::vector<Key> Keys() const;
+  std::vector<uint16_t> Slots() const;
+  // Each acknowledged write has reached at least this many nodes.
+  uint8_t least_w() const { return least_w_; }
+  bool sloppy() const { return sloppy_; }
+  // The writes that Slots() stands for are on at least this many disks.
+  uint8_t synced_copies() const { return synced_copies_; }
+
+ private:
+  static constexpr size_t kMostKeyBytes = 1024;
+
+  std::bitset<kSlotCount>& ChangeSlots();
+  void KeepOnlySlots(const KeyPlacement& placement);
+
+  std::string keys_;  // { db:varint key:bytes }
+  std::unique_ptr<std::bitset<kSlotCount>> slots_;
+  uint8_t least_w_ = UINT8_MAX;
+  uint8_t synced_copies_ = 0;
+  bool sloppy_ = false;
+};
+
+}  // namespace cartwheel
