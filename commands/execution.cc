@@ -52,12 +52,19 @@ void Execution::Finish() {
     outcome_->changed = true;
     written_bytes_ +=
         std::max(ByteSize(entry.events->delta), opened.sent_bytes) - opened.sent_bytes;
+    const bool removed_expired = entry.collection && entry.collection->TakeRemovedExpired();
     if (!setting_.wants_events) continue;
     const bool exists = entry.type() != KeyType::kNone;
     if (opened.existed && !exists) Note(kNotifyGeneric, "del", entry.key);
-    if (opened.existed || !exists) continue;
-    const auto place = outcome_->events.begin() + static_cast<ptrdiff_t>(opened.event);
-    outcome_->events.insert(place, {entry.key, "new", kNotifyNew});
+    // Each of these goes in front of the one before.
+    const auto note_first = [&](uint32_t event_class, const char* name) {
+      const auto place = outcome_->events.begin() + static_cast<ptrdiff_t>(opened.event);
+      outcome_->events.insert(place, {entry.key, name, event_class});
+    };
+    if (!opened.existed && exists) note_first(kNotifyNew, "new");
+    if (!removed_expired) continue;
+    if (!opened.existed && (exists || !HoldsValue(entry.object))) note_first(kNotifyGeneric, "del");
+    note_first(kNotifyHash, "hexpired");
   }
 }
 
@@ -276,6 +283,13 @@ Collection& Execution::Renew(const KeyName& key, ElementKind kind, size_t bytes)
   Change(entry, kind);  // notes the key's earlier state
   workspace_->Write(entry, {});
   return workspace_->Change(entry, kind);
+}
+
+void Execution::RemoveExpiredFields(const KeyName& key) {
+  Workspace::Entry* const entry = Find(key);
+  if (entry == nullptr || entry->changed || !entry->object.elements) return;
+  if (entry->object.elements->FindDeadlines() == nullptr) return;
+  Change(entry, ElementKind::kHash).RemoveExpired(Collection::kSweptTogether);
 }
 
 void Execution::CopyKey(const KeyName& from, const KeyName& to) {

@@ -265,6 +265,8 @@ class Execution {
   Collection& Renew(const KeyName& key, ElementKind kind, size_t bytes = 0);
   // Replaces the contents of `to` with those of `from`, of any type. Calls Affords by itself.
   void CopyKey(const KeyName& from, const KeyName& to);
+  // Removes some expired fields, even if a newer version of another type hides the hash.
+  void RemoveExpiredFields(const KeyName& key);
 
   // --- strings ---
   // The value that GET shows.

@@ -27,14 +27,13 @@ constexpr ExpiryName kExpiryNames[] = {
 // expiry of the same name replaces the first. One of another name is not allowed.
 bool TakeExpiry(std::span<const std::string_view> words, size_t* index, ExpiryWord* expiry) {
   if (*index + 1 >= words.size()) return false;
-  for (const ExpiryName& known : kExpiryNames) {
-    if (!EqualsIgnoreCase(words[*index], known.name)) continue;
-    const bool same = expiry->seconds == known.seconds && expiry->absolute == known.absolute;
-    if (expiry->given && !same) return false;
-    *expiry = {true, known.seconds, known.absolute, words[++*index]};
-    return true;
-  }
-  return false;
+  const auto named = ExpiryNamed(words[*index]);
+  if (!named) return false;
+  const bool same = expiry->seconds == named->seconds && expiry->absolute == named->absolute;
+  if (expiry->given && !same) return false;
+  *expiry = *named;
+  expiry->number = words[++*index];
+  return true;
 }
 
 // Takes a word that is a flag, unless one of `excluded` is set already.
@@ -46,6 +45,13 @@ bool TakeFlag(std::string_view word, std::string_view name, uint32_t flag, uint3
 }
 
 }  // namespace
+
+std::optional<ExpiryWord> ExpiryNamed(std::string_view word) {
+  for (const ExpiryName& known : kExpiryNames) {
+    if (EqualsIgnoreCase(word, known.name)) return {{true, known.seconds, known.absolute, {}}};
+  }
+  return std::nullopt;
+}
 
 Result<StringOptions> ParseSetOptions(std::span<const std::string_view> words) {
   StringOptions options;
@@ -104,6 +110,15 @@ Result<int64_t> ExpireCommandTime(const ExpiryWord& expiry, std::string_view com
   if (!expiry.absolute && __builtin_add_overflow(ms, wall_ms, &ms)) return InvalidExpiry(command);
   // 0 would mean "never". All past times have the same effect, so 1 will do.
   return ms > 0 ? ms : 1;
+}
+
+// Redis counts "no expiry" as later than every expiry: LT always shortens it, GT never does.
+bool MayExpire(uint32_t flags, int64_t current_ms, int64_t wanted_ms) {
+  const auto has = [flags](ValueOption option) { return (flags & option) != 0; };
+  if (has(kExpireNx) && current_ms != 0) return false;
+  if (has(kExpireXx) && current_ms == 0) return false;
+  if (has(kExpireGt) && (current_ms == 0 || wanted_ms <= current_ms)) return false;
+  return !(has(kExpireLt) && current_ms != 0 && wanted_ms >= current_ms);
 }
 
 Result<uint32_t> ParseExpireConditions(std::span<const std::string_view> words) {

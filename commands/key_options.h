@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -17,6 +18,9 @@ struct ExpiryWord {
   bool absolute = false;  // EXAT, PXAT; else from now on
   std::string_view number;
 };
+
+// EX, PX, EXAT or PXAT, still without its number.
+std::optional<ExpiryWord> ExpiryNamed(std::string_view word);
 
 // Conditions and other options, or-ed together.
 enum ValueOption : uint32_t {
@@ -52,6 +56,8 @@ Result<int64_t> ExpireCommandTime(const ExpiryWord& expiry, std::string_view com
 
 // [NX | XX | GT | LT] of EXPIRE: ValueOption bits.
 Result<uint32_t> ParseExpireConditions(std::span<const std::string_view> words);
+// Whether those conditions allow the change. `current_ms` is 0 if there is no expiry.
+bool MayExpire(uint32_t flags, int64_t current_ms, int64_t wanted_ms);
 
 struct RestoreOptions {
   bool replace = false;

@@ -10,6 +10,11 @@
 #include "storage/sibling_copy.h"
 
 namespace cartwheel {
+namespace {
+
+constexpr char kPutWithDeadline = 2;
+
+}  // namespace
 
 void OverwriteKey(Execution& x) {
   auto versions = DecodeCopies(x.KeepWord(2));
@@ -34,8 +39,11 @@ std::string EncodeChanges(const Object& delta, ElementKind kind) {
     std::string room;
     std::string* const out = is_new_hash ? &fields[element.Inserted()] : &elements;
     PutBytes(out, NameOf(of, key, &room));
-    out->push_back(element.entries.empty() ? 0 : 1);
-    if (!element.entries.empty()) PutBytes(out, element.entries.front().value);
+    if (element.entries.empty()) return out->push_back(0);
+    const Entry& entry = element.entries.front();
+    out->push_back(entry.deadline_ms == 0 ? 1 : kPutWithDeadline);
+    PutBytes(out, entry.value);
+    if (entry.deadline_ms != 0) PutVarint(out, static_cast<uint64_t>(entry.deadline_ms));
   });
   for (const auto& [inserted, field] : fields) elements += field;
   std::string changes;
@@ -50,6 +58,7 @@ void ChangeElements(Execution& x) {
   struct Change {
     std::string_view name;
     std::optional<std::string_view> value;
+    int64_t deadline_ms = 0;
   };
   Reader in(x.word(2));
   const bool replaces = in.Byte() != 0;
@@ -61,16 +70,19 @@ void ChangeElements(Execution& x) {
   while (sound && !in.done()) {
     Change& change = changes.emplace_back();
     change.name = in.Bytes();
-    if (in.Byte() != 0) change.value = in.Bytes();
-    sound =
-        in.ok() && IsNameOf(kind, change.name) && (!change.value || IsValueOf(kind, *change.value));
+    const uint8_t put = in.Byte();
+    if (put != 0) change.value = in.Bytes();
+    if (put == kPutWithDeadline) change.deadline_ms = static_cast<int64_t>(in.Varint());
+    sound = in.ok() && IsNameOf(kind, change.name) &&
+            (!change.value || IsValueOf(kind, *change.value)) &&
+            (put != kPutWithDeadline || (kind == ElementKind::kHash && change.deadline_ms > 0));
   }
   if (!sound) return x.Error("ERR malformed changes");
   x.reply().Ok();
   Collection& elements = replaces ? x.Renew(x.Key(1), kind) : x.Open(x.Key(1), kind);
   for (const Change& change : changes) {
     if (change.value) {
-      elements.Put(change.name, *change.value);
+      elements.Put(change.name, *change.value, change.deadline_ms);
     } else {
       elements.Remove(change.name);
     }
@@ -81,6 +93,11 @@ void ChangeElements(Execution& x) {
 void ExpireKey(Execution& x) {
   const KeyName key = x.Key(1);
   if (!x.Exists(key)) x.Open(key, ElementKind::kHash).DeleteIfOver();
+  x.reply().Ok();
+}
+
+void ExpireFields(Execution& x) {
+  x.RemoveExpiredFields(x.Key(1));
   x.reply().Ok();
 }
 

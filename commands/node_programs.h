@@ -19,7 +19,9 @@ inline constexpr CommandRow kOverwrite = {"|overwrite", 3,  kWrite, OneKey(kKeyO
 // no dots: the home mints its own.
 //
 //   changes := replaces:byte kind:byte expires:byte [expires_at_ms:varint] { name:bytes put:byte
-//              [value:bytes] }*
+//              [value:bytes when put is not 0] [deadline_ms:varint when put is 2] }*
+//
+// A field of a hash has a deadline only from level 1 on.
 std::string EncodeChanges(const Object& delta, ElementKind kind);
 void ChangeElements(Execution& x);
 inline constexpr CommandRow kChangeElements = {"|change",      3,  kWrite, OneKey(kChangesKey),
@@ -29,5 +31,10 @@ inline constexpr CommandRow kChangeElements = {"|change",      3,  kWrite, OneKe
 void ExpireKey(Execution& x);
 inline constexpr CommandRow kExpireKey = {"|expire", 2,  kWrite, OneKey(kKeyRemove),
                                           ExpireKey, "", ""};
+
+// Removes some expired fields of a hash. It exists from level 1 on.
+void ExpireFields(Execution& x);
+inline constexpr CommandRow kExpireFields = {"|expire-fields", 2,  kWrite, OneKey(kKeyRemove),
+                                             ExpireFields,     "", ""};
 
 }  // namespace cartwheel

@@ -6,6 +6,7 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "commands/programs.h"
+#include "storage/collection/deadlines.h"
 #include "storage/shown.h"
 
 namespace cartwheel {
@@ -266,8 +267,9 @@ uint64_t LiveVersion(const Object& object, const View& view) {
     if (sibling.counter) hash = Hash64(sibling.bytes, hash);
   }
   if (HasCollection(object) && TypeOf(object, view) > KeyType::kNone) {
-    // Only the context shows an element that came and went.
-    const uint64_t elements = object.elements->Hash() + ContextHash(object.context, 0);
+    // Only the context shows an element that came and went. A field expires without an event.
+    const uint64_t elements = object.elements->Hash() + ContextHash(object.context, 0) +
+                              CountExpiredIfReadable(*object.elements, view.wall_ms);
     hash = Hash64({reinterpret_cast<const char*>(&elements), sizeof(elements)}, hash + 1);
   }
   return hash == 0 ? 0 : hash | kLiveBit;

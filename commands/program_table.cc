@@ -25,7 +25,8 @@ std::vector<const CommandRow*> AllPrograms() {
   Rows rows;
   for (const CommandFamily& family : ProgramFamilies()) AddPrograms(family.rows, &rows);
   rows.push_back(&kMemoryUsage);
-  for (const CommandRow* row : {&kOverwrite, &kChangeElements, &kExpireKey}) rows.push_back(row);
+  for (const CommandRow* row : {&kOverwrite, &kChangeElements, &kExpireKey, &kExpireFields})
+    rows.push_back(row);
   return rows;
 }
 
@@ -43,6 +44,7 @@ std::span<const CommandFamily> ProgramFamilies() {
       SortPrograms(),
       ObjectPrograms(),
       HashPrograms(),
+      FieldExpiryPrograms(),
       SetPrograms(),
       SetAlgebraPrograms(),
       SortedSetPrograms(),

@@ -54,6 +54,7 @@ CommandFamily DumpPrograms();            // dumps.cc
 CommandFamily SortPrograms();            // sort.cc
 CommandFamily ObjectPrograms();          // object.cc
 CommandFamily HashPrograms();            // hashes.cc
+CommandFamily FieldExpiryPrograms();     // field_expiry.cc
 CommandFamily SetPrograms();             // sets.cc
 CommandFamily SetAlgebraPrograms();      // set_algebra.cc
 CommandFamily SortedSetPrograms();       // sorted_sets.cc

@@ -23,6 +23,10 @@ void NoteEnd(int64_t expires_at_ms, DueTimes* times) {
   if (expires_at_ms != 0) first_ms = std::min(first_ms, RoundedUp(expires_at_ms));
 }
 
+void NoteFirstDeadline(int64_t deadline_ms, DueTimes* times) {
+  if (deadline_ms != 0) (*times)[DueKind::kFields] = RoundedUp(deadline_ms);
+}
+
 int64_t LastEventOf(uint64_t hybrid_time, int64_t expires_at_ms) {
   return RoundedUp(std::max(static_cast<int64_t>(hybrid_time >> 16), expires_at_ms));
 }
@@ -36,7 +40,6 @@ int64_t LastEventOf(uint64_t hybrid_time, int64_t expires_at_ms) {
 // Returns nothing if only the whole collection can tell.
 [[gnu::noinline]] std::optional<int64_t> ExpiryOfEncoded(std::string_view image,
                                                          std::string_view elements) {
-  if (!Elements::MayExpire(elements)) return 0;
   Elements head;
   Reader reader(elements);
   if (!ReadOutline(image) || !head.DecodeExpiry(&reader)) return 0;
@@ -52,7 +55,10 @@ void DueTimes::Lower(const DueTimes& other) {
 DueTimes DueOf(const Object& object) {
   DueTimes times;
   if (LacksTombstone(object)) NoteEnd(kAtOnceMs, &times);
-  if (object.elements) NoteEnd(KeyExpiryOf(*object.elements), &times);
+  if (object.elements) {
+    NoteEnd(KeyExpiryOf(*object.elements), &times);
+    NoteFirstDeadline(object.elements->FirstDeadline(), &times);
+  }
   bool may_go = object.context.size() > kLongContext;
   int64_t last_ms = 0;
   for (const Sibling& sibling : object.siblings) {
@@ -69,7 +75,10 @@ DueTimes DueOf(const Object& object) {
   if (image.empty()) return {};
   if (IsPaged(image)) [[unlikely]] {
     DueTimes times;
-    if (const auto head = PagedHeadOf(image)) times[DueKind::kExpiry] = head->due_ms;
+    if (const auto head = PagedHeadOf(image)) {
+      times[DueKind::kExpiry] = head->due_ms;
+      NoteFirstDeadline(head->first_deadline_ms, &times);
+    }
     return times;
   }
   const auto record = ParseRecord(image);
@@ -80,6 +89,9 @@ DueTimes DueOf(const Object& object) {
   DueTimes times;
   if (glance.kind == Kind::kValue) NoteEnd(glance.expires_at_ms, &times);
   if (!glance.elements.empty()) {
+    const Elements::Ends ends = Elements::EndsOf(glance.elements);
+    NoteFirstDeadline(ends.first_deadline_ms, &times);
+    if (!ends.may_expire) return times;
     const std::optional<int64_t> expires_at_ms = ExpiryOfEncoded(image, glance.elements);
     if (!expires_at_ms) return DueOfDecoded(image);
     NoteEnd(*expires_at_ms, &times);

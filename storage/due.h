@@ -16,8 +16,9 @@ namespace cartwheel {
 enum class DueKind : uint8_t {
   kExpiry,   // a value or a collection ends, or the key lacks a tombstone
   kReaping,  // the last write or expiry of a record with a tombstone or a long context
+  kFields,   // the first field of a hash expires
 };
-inline constexpr std::array<DueKind, 2> kDueKinds{DueKind::kExpiry, DueKind::kReaping};
+inline constexpr std::array kDueKinds{DueKind::kExpiry, DueKind::kReaping, DueKind::kFields};
 
 inline constexpr int64_t kNotDue = INT64_MAX;
 // Times are rounded up to this step. A checkpoint then changes few pages of the index.
@@ -38,7 +39,7 @@ class DueTimes {
   bool operator==(const DueTimes&) const = default;
 
  private:
-  std::array<int64_t, kDueKinds.size()> at_ms_{kNotDue, kNotDue};
+  std::array<int64_t, kDueKinds.size()> at_ms_{kNotDue, kNotDue, kNotDue};
 };
 
 // An entry of the index. Due() comes before all entries.

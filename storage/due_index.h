@@ -39,14 +39,19 @@ class DueIndex {
     while (due && visit(*due, true)) due = Next(kind, *due);
   }
 
-  bool empty() const { return entries_[0].empty() && entries_[1].empty(); }
-  uint64_t held() const { return (entries_[0].size() + entries_[1].size()) * kBytesPerEntry; }
+  bool empty() const { return size() == 0; }
+  uint64_t held() const { return size() * kBytesPerEntry; }
 
  private:
   using Packed = std::array<uint64_t, 3>;
   static constexpr int kSlotBits = 16;
   static constexpr uint64_t kBytesPerEntry = 36;  // a node of the B-tree is two thirds full
 
+  size_t size() const {
+    size_t size = 0;
+    for (const auto& entries : entries_) size += entries.size();
+    return size;
+  }
   static Packed Pack(const Due& due) {
     const auto ms = static_cast<uint64_t>(std::clamp<int64_t>(due.at_ms, 0, kLatestDueMs));
     return {ms << kSlotBits | due.position.slot, due.position.high, due.position.low};

@@ -39,6 +39,18 @@ void ExpiredEvents::OnNotice(const NodeStep& step, const ExpiredNotice& notice) 
   if (Announce(step, key, notice.at_ms) && notice.met) TellListeners(step, key, notice.at_ms);
 }
 
+void ExpiredEvents::OnFieldsRemoved(const NodeStep& step, const KeyName& key,
+                                    std::string_view event, uint32_t event_class) const {
+  const uint32_t flags = audience_->event_flags();
+  if ((flags & event_class) == 0) return;
+  ForEachEventMessage(flags, key, event, [&](std::string channel, std::string_view text) {
+    for (const NodeId peer : audience_->ListenersOf(channel)) {
+      step.Request(peer, Publish{context_->epoch(), false, channel, text});
+    }
+    step.effects->published.push_back({false, std::move(channel), std::string(text)});
+  });
+}
+
 bool ExpiredEvents::Announce(const NodeStep& step, const KeyName& key, int64_t at_ms) {
   if (newer_.size() == kMostRemembered || step.now.mono_us - newer_since_us_ > 2000 * kRecentMs) {
     older_ = std::exchange(newer_, {});

@@ -14,6 +14,7 @@
 #include <absl/container/flat_hash_set.h>
 
 #include <cstdint>
+#include <string_view>
 
 #include "cluster/context/audience.h"
 #include "cluster/replica/ends.h"
@@ -40,6 +41,9 @@ class ExpiredEvents {
   // This node has read the key for a client.
   void OnRead(const NodeStep& step, const KeyName& key, const Object& object);
   void OnNotice(const NodeStep& step, const ExpiredNotice& notice);
+  // This home has removed expired fields. No client's coordinator publishes the events of that.
+  void OnFieldsRemoved(const NodeStep& step, const KeyName& key, std::string_view event,
+                       uint32_t event_class) const;
 
  private:
   // Commands announce no older expiry. A node remembers one for longer, unless there are too many.

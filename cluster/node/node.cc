@@ -207,9 +207,10 @@ int64_t Node::NextDeadline() const {
   return std::min({serving, parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
                    parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),
                    parts_->motion.NextDeadline(), parts_->duty.NextDeadline(),
-                   parts_->expiry.NextDeadline(), parts_->flushes.NextDeadline(),
-                   parts_->scrub.NextDeadline(), parts_->follower.NextDeadline(),
-                   parts_->cache.NextDeadline(), parts_->prober.NextDeadline()});
+                   parts_->expiry.NextDeadline(), parts_->fields.NextDeadline(),
+                   parts_->flushes.NextDeadline(), parts_->scrub.NextDeadline(),
+                   parts_->follower.NextDeadline(), parts_->cache.NextDeadline(),
+                   parts_->prober.NextDeadline()});
 }
 
 bool Node::HasSlices() const {
@@ -257,7 +258,10 @@ void Node::SetFollowing(bool following) {
 }
 bool Node::FollowsAll() const { return !ready() || parts_->follower.FollowsAll(); }
 void Node::SetReplicaTimeout(int64_t ms) { parts_->context.options.replica_timeout_ms = ms; }
-void Node::SetActiveExpire(bool active) { parts_->expiry.set_active(active); }
+void Node::SetActiveExpire(bool active) {
+  parts_->expiry.set_active(active);
+  parts_->fields.set_active(active);
+}
 void Node::SetEvicts(Evicts evicts, const Now& now) { parts_->cache.SetEvicts(evicts, now); }
 void Node::SetLogsKeys(bool logs) { parts_->replica_log.set_names_keys(logs); }
 

@@ -197,6 +197,8 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   step.effects->swept_keys += gone.size();
   for (const EndedKey& key : gone) context.expired_events.OnSwept(step, key);
   for (const EndedKey& key : ended) coordinator.DeleteEnded(step, key);
+  const auto is_home = [this](uint16_t slot) { return context.homes.Of(slot) == context.self(); };
+  for (const Key& key : fields.Tick(step.now, is_home)) coordinator.RemoveExpiredFields(step, key);
   flushes.Tick(step.now);
   scrub.Tick(step.now, step.effects);
   if (step.now.mono_us >= prober.NextDeadline()) Probe(step);

@@ -23,6 +23,7 @@
 #include "cluster/repair/handoff.h"
 #include "cluster/repair/reaper.h"
 #include "cluster/replica/expiry_sweep.h"
+#include "cluster/replica/field_sweep.h"
 #include "cluster/replica/flush_sweep.h"
 #include "cluster/replica/scrub.h"
 #include "cluster/requests/coordinator.h"
@@ -57,6 +58,7 @@ struct Node::Parts {
         prober(&context, &membership),
         replica_log(&context.replica),
         expiry(&context.replica, context.options.stopwatch),
+        fields(&context.replica, context.options.stopwatch),
         flushes(&context.replica, context.options.stopwatch),
         scrub(&context.replica, &context.counters, context.options.stopwatch) {}
 
@@ -321,6 +323,7 @@ struct Node::Parts {
   Prober prober;
   ReplicaLog replica_log;
   ExpirySweep expiry;
+  FieldSweep fields;
   FlushSweep flushes;
   Scrub scrub;
 

@@ -280,6 +280,7 @@ class Replica {
  private:
   // The sweeps of this folder work on the engine itself.
   friend class ExpirySweep;
+  friend class FieldSweep;
   friend class FlushSweep;
   friend class Scrub;
 

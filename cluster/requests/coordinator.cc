@@ -21,6 +21,10 @@ void Coordinator::DeleteEnded(const NodeStep& step, const EndedKey& ended) {
   if (deletion) forwarder_.Start(step, kNobody, *std::move(deletion));
 }
 
+void Coordinator::RemoveExpiredFields(const NodeStep& step, const Key& key) {
+  forwarder_.Start(step, kNobody, RemovalOfExpiredFields(*context_, key));
+}
+
 void Coordinator::AfterRead(const NodeStep& step, Operation* op, ReadProgress progress) {
   if (progress == ReadProgress::kWaits) return;
   switch (op->type) {

@@ -59,6 +59,7 @@ class Coordinator {
   }
   // If this node is the home of the ended collection, deletes it. No client waits for the answer.
   void DeleteEnded(const NodeStep& step, const EndedKey& ended);
+  void RemoveExpiredFields(const NodeStep& step, const Key& key);
 
   // Prefetches the operation, because an answer to this request comes next.
   void LookAhead(uint64_t request) const { operations_.LookAhead(request); }

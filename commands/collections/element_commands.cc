@@ -61,6 +61,11 @@ void ReplyElement(ReplyWriter reply, Collection::Cursor& at, ReplyValue reply_va
 
 // Draws random elements. An element may be drawn several times.
 std::vector<Collection::Cursor> Draw(Collection& elements, size_t count, Random* random) {
+  if (!elements.HasQuickRanks() && count < elements.Count()) {
+    std::vector<Collection::Cursor> drawn;
+    while (drawn.size() < count) drawn.push_back(elements.AtRandom(random));
+    return drawn;
+  }
   std::vector<std::pair<size_t, size_t>> draws(count);  // the rank, and which draw it was
   for (size_t i = 0; i < count; ++i) draws[i] = {random->Below(elements.Count()), i};
   std::sort(draws.begin(), draws.end());
@@ -84,6 +89,15 @@ void ReplyRepeated(Execution& x, Collection& elements, size_t count, ReplyValue 
       if (!x.AffordsToShow(x.reply().out()->size() - before)) return;
     }
     count -= drawn.size();
+  }
+}
+
+// Draws until it has enough distinct elements. So it does not walk over the hidden ones.
+void ReplyDistinct(Execution& x, Collection& elements, size_t count, ReplyValue reply_value) {
+  std::set<std::string> names;
+  while (names.size() < count) {
+    auto at = elements.AtRandom(x.chance());
+    if (names.emplace(at.name()).second) ReplyElement(x.reply(), at, reply_value);
   }
 }
 
@@ -148,7 +162,7 @@ void ReplyByChance(Execution& x, ElementKind kind, std::string_view with_values,
   if (x.word_count() == 2) {
     Collection& elements = x.Open(x.Key(1), kind);
     if (elements.Count() == 0) return x.reply().Null();
-    return x.reply().Bulk(elements.AtRank(x.chance()->Below(elements.Count())).name());
+    return x.reply().Bulk(elements.AtRandom(x.chance()).name());
   }
   const auto count = ParseInteger(x.word(2));
   if (!count) return x.Error(kNotAnInteger);
@@ -177,6 +191,9 @@ void ReplyByChance(Execution& x, ElementKind kind, std::string_view with_values,
     auto at = elements.AtRank(shown, Collection::Order::kScore);
     while (at.Back()) ReplyElement(x.reply(), at, reply_value);
     return;
+  }
+  if (!elements.HasQuickRanks() && shown <= elements.Count() / 2) {
+    return ReplyDistinct(x, elements, shown, reply_value);
   }
   VisitByChance(x, elements, shown,
                 [&](Collection::Cursor& at) { ReplyElement(x.reply(), at, reply_value); });

@@ -27,7 +27,8 @@ void CopyContents(Execution& x, const KeyName& from, const KeyName& to) {
   if (type == KeyType::kStream) {
     CopyStream(&source, &copy);
   } else {
-    VisitListed(x, source, [&](Collection::Cursor& at) { copy.Put(at.name(), at.value()); });
+    VisitListed(x, source,
+                [&](Collection::Cursor& at) { copy.Put(at.name(), at.value(), at.deadline_ms()); });
   }
   if (source.expires_at_ms() != 0) copy.SetExpiry(source.expires_at_ms());
 }

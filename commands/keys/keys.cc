@@ -29,15 +29,6 @@ void Exists(Execution& x) {
 
 void Type(Execution& x) { x.reply().Simple(NameOf(x.TypeOf(x.Key(1)))); }
 
-// Redis counts "no expiry" as later than every expiry: LT always shortens it, GT never does.
-bool MayExpire(uint32_t flags, int64_t current_ms, int64_t wanted_ms) {
-  const auto has = [flags](ValueOption option) { return (flags & option) != 0; };
-  if (has(kExpireNx) && current_ms != 0) return false;
-  if (has(kExpireXx) && current_ms == 0) return false;
-  if (has(kExpireGt) && (current_ms == 0 || wanted_ms <= current_ms)) return false;
-  return !(has(kExpireLt) && current_ms != 0 && wanted_ms >= current_ms);
-}
-
 void SetTime(Execution& x, bool seconds, bool absolute) {
   const auto flags = ParseExpireConditions(x.words().subspan(3));
   if (!flags) return x.Error(flags.error().message);

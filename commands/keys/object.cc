@@ -67,7 +67,9 @@ std::string_view EncodingOf(Collection* elements, const ProgramSettings& setting
       is_hash ? settings.hash_max_listpack_entries : settings.zset_max_listpack_entries;
   const uint64_t most_bytes =
       is_hash ? settings.hash_max_listpack_value : settings.zset_max_listpack_value;
-  if (count <= most && HasOnlyShort(elements, most_bytes)) return "listpack";
+  if (count <= most && HasOnlyShort(elements, most_bytes)) {
+    return elements->HasDeadlines() ? "listpackex" : "listpack";
+  }
   return is_hash ? "hashtable" : "skiplist";
 }
 

@@ -17,6 +17,9 @@ NEW_COMMANDS = [
     ("ZRANK", "k", "m", "WITHSCORE"),
     ("ZREVRANK", "k", "m", "WITHSCORE"),
     ("XREAD", "STREAMS", "k", "+"),
+    ("HEXPIRE", "k", 100, "FIELDS", 1, "f"),
+    ("HSETEX", "k", "EX", 100, "FIELDS", 1, "f", "v"),
+    ("HTTL", "k", "FIELDS", 1, "f"),
 ]
 
 

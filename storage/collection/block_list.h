@@ -50,6 +50,8 @@ class BlockList {
   size_t CountBlocks() const;
   size_t elements() const { return root_.elements; }
   size_t bytes() const { return root_.bytes; }
+  // The order of the first element. Reads no page.
+  uint64_t first_order() const { return root_.first_order; }
   // The bytes that the allocator holds for a list without pages, including those that copies share.
   size_t allocated() const { return root_.allocated; }
 

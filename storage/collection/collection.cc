@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "storage/collection/deadlines.h"
 #include "storage/collection/element_number.h"
 #include "storage/collection/list_place.h"
 #include "storage/collection/liveness.h"
@@ -28,6 +29,23 @@ Collection::Collection(ElementKind kind, const View& view, Object* object, Event
     }
     ended_ms_ = DropEnded(view, object_, events_);
   }
+  if (has_ended_ || !object_->elements || object_->elements->FindDeadlines() == nullptr) return;
+  has_ended_ = ended_by_fields_ = HoldsOnlyExpiredFields();
+  CountExpiredAgain();
+}
+
+// Then one event may delete all. But it would also end an extension that only a cover names.
+bool Collection::HoldsOnlyExpiredFields() const {
+  const Elements& elements = *object_->elements;
+  return HaveAllFieldsExpired(elements, view_.wall_ms) &&
+         elements.size() ==
+             elements.Count(ElementKind::kHash) + elements.Count(ElementKind::kExpiry) &&
+         object_->Newest(view_) == nullptr && LacksNothing(*object_, *object_);
+}
+
+void Collection::CountExpiredAgain() {
+  const bool has_fields = kind_ == ElementKind::kHash && object_->elements && !has_ended_;
+  expired_ = has_fields ? object_->elements->CountExpired(view_.wall_ms) : 0;
 }
 
 void Collection::Work(uint64_t work) const {
@@ -39,13 +57,27 @@ void Collection::Work(uint64_t work) const {
 // --- one element
 
 size_t Collection::Count() const {
-  return object_->elements && !has_ended_ ? object_->elements->Count(kind_) : 0;
+  return object_->elements && !has_ended_ ? object_->elements->Count(kind_) - expired_ : 0;
 }
 
 Element Collection::ElementOf(std::string_view name) const {
   if (!object_->elements || has_ended_) return {};
   Work(kReadElementWork);
-  return object_->elements->Get(kind_, KeyOf(kind_, name));
+  Element element = object_->elements->Get(kind_, KeyOf(kind_, name));
+  KeepShown(&element);
+  return element;
+}
+
+Element Collection::ElementAt(ElementTable::Place place) const {
+  Element element = object_->elements->At(kind_, place);
+  KeepShown(&element);
+  return element;
+}
+
+void Collection::KeepShown(Element* element) const {
+  if (kind_ == ElementKind::kHash && (expired_ > 0 || element->entries.size() > 1)) {
+    KeepShownEntries(view_.wall_ms, element);
+  }
 }
 
 std::string_view Collection::Shown(const Element& element) {
@@ -73,6 +105,7 @@ void Collection::Begin() {
   begun_ = true;
   CHECK(events_ != nullptr);
   if (std::exchange(has_ended_, false)) DeleteAll(ended_ms_, object_, events_);
+  removed_expired_ = removed_expired_ || ended_by_fields_;
   EndValues(object_, events_);
   EndOtherKinds(kind_, object_, events_);
   // An EXPIRE that was concurrent with a DEL must not end the key's next life.
@@ -82,27 +115,38 @@ void Collection::Begin() {
 }
 
 void Collection::Write(std::string_view name, std::optional<Entry> entry) {
-  CHECK(!entry || IsValueOf(kind_, entry->value));
+  CHECK(!entry || IsEntryOf(kind_, *entry));
   Work(kWriteElementWork + name.size());
   if (entry) entry->expires_at_ms = expires_at_ms();
-  ChangeElement(kind_, KeyOf(kind_, name), std::move(entry), object_, events_);
+  const ElementKey key = KeyOf(kind_, name);
+  const bool counts = expired_ > 0 || (entry && entry->deadline_ms != 0);
+  // The new field must not take the expired one's place in the order.
+  if (expired_ > 0 && HasExpired(object_->elements->Get(kind_, key), view_.wall_ms)) {
+    ChangeElement(kind_, key, std::nullopt, object_, events_);
+    removed_expired_ = true;
+  }
+  ChangeElement(kind_, key, std::move(entry), object_, events_);
+  if (counts) CountExpiredAgain();
   if (kind_ == ElementKind::kSortedSet && object_->elements) object_->elements->OrderEarly();
 }
 
 // Within one round, one event for the same member, or field and value, is enough.
-bool Collection::WasJustPut(std::string_view name, std::string_view value) const {
+bool Collection::WasJustPut(std::string_view name, std::string_view value,
+                            int64_t deadline_ms) const {
   if ((kind_ != ElementKind::kSet && kind_ != ElementKind::kHash) || events_->empty()) return false;
   const Element old = ElementOf(name);
   if (old.entries.size() != 1) return false;
   const Entry& entry = old.entries.front();
-  return entry.value == value && !entry.counter && events_->delta.context.Contains(entry.dot);
+  return entry.value == value && !entry.counter && entry.deadline_ms == deadline_ms &&
+         entry.written == 0 && events_->delta.context.Contains(entry.dot);
 }
 
-void Collection::Put(std::string_view name, std::string_view value) {
+void Collection::Put(std::string_view name, std::string_view value, int64_t deadline_ms) {
   const std::string own_name(name);
   Begin();
-  if (WasJustPut(own_name, value)) return;
+  if (WasJustPut(own_name, value, deadline_ms)) return;
   Entry entry;
+  entry.deadline_ms = deadline_ms;
   entry.value = value;
   Write(own_name, std::move(entry));
 }
@@ -115,8 +159,9 @@ void Collection::PutNumber(std::string_view name, std::string_view value, std::s
   Begin();
   Entry entry;
   entry.value = value;
+  const Element old = ElementOf(own_name);
+  entry.deadline_ms = DeadlineOf(old);
   if (amount && InRange(*amount) && ParseAmount(sum)) {
-    const Element old = ElementOf(own_name);
     if (!old.entries.empty()) {
       entry.counter = CounterOf(NumberOf(kind_, old));
     } else {
@@ -143,10 +188,63 @@ bool Collection::Remove(std::string_view name) {
   Begin();
   if (Count() == 1) {
     RemoveLast(kind_, KeyOf(kind_, own_name), object_, events_);
+    const size_t expired = expired_;
+    CountExpiredAgain();
+    removed_expired_ = removed_expired_ || expired_ < expired;
   } else {
     Write(own_name, std::nullopt);
   }
   return true;
+}
+
+// --- deadlines
+
+std::optional<int64_t> Collection::GetDeadline(std::string_view name) const {
+  const Element field = ElementOf(name);
+  if (field.entries.empty()) return std::nullopt;
+  return DeadlineOf(field);
+}
+
+// The entry keeps the number's base and parts, so that concurrent increments still add up.
+void Collection::SetDeadline(std::string_view name, int64_t deadline_ms) {
+  const std::string own_name(name);
+  Begin();
+  const Element old = ElementOf(own_name);
+  CHECK(!old.entries.empty());
+  const Entry& newest = old.entries.front();
+  // Within one round, one event is enough.
+  if (newest.deadline_ms == deadline_ms && events_->delta.context.Contains(newest.dot)) return;
+  const Sibling shown = NumberOf(kind_, old);
+  Entry entry;
+  entry.value = shown.bytes;
+  entry.counter = CounterOf(shown);
+  entry.deadline_ms = deadline_ms;
+  entry.written = std::min(newest.Written(), events_->time);
+  Work(entry.value.size());
+  Write(own_name, std::move(entry));
+}
+
+bool Collection::HasDeadlines() const {
+  if (kind_ != ElementKind::kHash || Count() == 0) return false;
+  const ElementTable* const deadlines = object_->elements->FindDeadlines();
+  return deadlines != nullptr && deadlines->size() > expired_;
+}
+
+void Collection::RemoveExpired(size_t most) {
+  if (has_ended_) {
+    // If the key's own expiry has passed, its home asks all replicas before it deletes the key.
+    const bool is_over = ended_by_fields_ || ended_ms_ == 0;
+    if (is_over && object_->Newest(view_) == nullptr) Begin();
+    return;
+  }
+  if (expired_ == 0) return;
+  for (; most > 0 && expired_ > 0; --most, --expired_) {
+    const std::string name(object_->elements->FindDeadlines()->At({}).key.rest);
+    Work(kWriteElementWork + name.size());
+    ChangeElement(kind_, KeyOf(kind_, name), std::nullopt, object_, events_);
+  }
+  removed_expired_ = true;
+  if (!HoldsValue(*object_)) DeleteEmpty(object_, events_);
 }
 
 // --- lists
@@ -180,8 +278,9 @@ const ElementTable& Collection::Table(Order order) {
 }
 
 bool Collection::IsBare(const Cursor& cursor) const {
-  return !RanksAreThoseOf(*cursor.table_) && !cursor.AtEnd() &&
-         object_->elements->At(kind_, cursor.place_).entries.empty();
+  if (RanksAreThoseOf(*cursor.table_) || cursor.AtEnd()) return false;
+  Work(kReadElementWork);
+  return ElementAt(cursor.place_).entries.empty();
 }
 
 Collection::Cursor Collection::AtPlace(Order order, const ElementTable& table,
@@ -191,7 +290,7 @@ Collection::Cursor Collection::AtPlace(Order order, const ElementTable& table,
   return cursor;
 }
 
-// Bare elements (without entries) have no rank. Few collections have any, and not for long.
+// Bare elements (without entries) and expired fields have no rank.
 bool Collection::RanksAreThoseOf(const ElementTable& table) const {
   return table.size() == Count();
 }
@@ -200,6 +299,15 @@ Collection::Cursor Collection::AtRank(size_t rank, Order order) {
   Cursor cursor = AtPlace(order, Table(order), {});
   cursor.Skip(rank);
   return cursor;
+}
+
+Collection::Cursor Collection::AtRandom(Random* random) {
+  CHECK(Count() > 0);
+  const ElementTable& table = Table(Order::kName);
+  while (true) {
+    Cursor cursor(this, Order::kName, &table, table.AtRank(random->Below(table.size())));
+    if (!IsBare(cursor)) return cursor;
+  }
 }
 
 size_t Collection::RankOf(const Cursor& cursor) {
@@ -267,7 +375,7 @@ std::string_view Collection::Cursor::name() {
 
 std::string_view Collection::Cursor::value() {
   if (order_ == Order::kScore) return *collection_->Get(name());
-  return collection_->Shown(collection_->object_->elements->At(collection_->kind_, place_));
+  return collection_->Shown(collection_->ElementAt(place_));
 }
 
 double Collection::Cursor::score() { return ScoreOf(value()); }
@@ -278,6 +386,10 @@ Dot Collection::Cursor::dot() const {
 
 Insertion Collection::Cursor::inserted() const {
   return collection_->object_->elements->At(collection_->kind_, place_).Inserted();
+}
+
+int64_t Collection::Cursor::deadline_ms() const {
+  return DeadlineOf(collection_->object_->elements->At(collection_->kind_, place_));
 }
 
 // --- the key

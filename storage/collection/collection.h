@@ -7,6 +7,7 @@
 //   for (auto at = cart.First(); !at.AtEnd(); at.Next()) Use(at.name(), at.value());
 //
 // If an element has several entries, programs see the newest, or the number that they add up to.
+// They see no field of a hash that has expired (storage/collection/deadlines.h).
 #pragma once
 
 #include <cstddef>
@@ -14,7 +15,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "base/random.h"
 #include "base/work_meter.h"
 #include "storage/collection/events.h"
 #include "storage/counter/amount.h"
@@ -39,14 +42,32 @@ class Collection {
   bool Has(std::string_view name) const { return !ElementOf(name).entries.empty(); }
   std::optional<std::string_view> Get(std::string_view name);
   std::optional<double> GetScore(std::string_view name);
-  void Put(std::string_view name, std::string_view value = {});
+  // Only a field of a hash may have a deadline, and only from level 1 on.
+  void Put(std::string_view name, std::string_view value = {}, int64_t deadline_ms = 0);
   void PutScore(std::string_view name, double score);
   // Puts `sum`, which is `amount` more than the shown number. Additions on two sides of a network
   // partition add up. If `amount` is nothing, or the sum is no plain decimal, puts a plain value.
+  // A field keeps its deadline.
   void PutSum(std::string_view name, std::string_view sum, std::optional<Amount> amount);
   void PutScoreSum(std::string_view name, double sum, std::optional<Amount> amount);
   // Removes an element, and the key with its last element. Returns false if it is not there.
   bool Remove(std::string_view name);
+
+  // --- the deadlines of a hash's fields
+  // 0 if the field has no deadline, and nothing if it is not there.
+  std::optional<int64_t> GetDeadline(std::string_view name) const;
+  // The field must be there. 0: never.
+  void SetDeadline(std::string_view name, int64_t deadline_ms);
+  bool HasDeadlines() const;
+  // How many fields have expired, and are still stored.
+  size_t CountExpired() const { return expired_; }
+  // A sweep removes this many with one program.
+  static constexpr size_t kSweptTogether = 1000;
+  // Removes the earliest of those, and the key with the last field. Unlike other writes, it ends
+  // no version of another type.
+  void RemoveExpired(size_t most);
+  // Whether a write has removed expired fields since the last call.
+  bool TakeRemovedExpired() { return std::exchange(removed_expired_, false); }
 
   // --- what nodes knew when they wrote. Streams need it: a group must not skip an entry that comes
   // from the other side of a network partition.
@@ -85,6 +106,7 @@ class Collection {
     Dot dot() const;
     // Only in the order by name.
     Insertion inserted() const;
+    int64_t deadline_ms() const;
     // The hash of the name, from which HSCAN continues. Several names may share it.
     uint64_t hash() const { return table_->At(place_).key.order; }
     // How many elements come before it in the order.
@@ -106,6 +128,10 @@ class Collection {
   Cursor First(Order order = Order::kName) { return AtRank(0, order); }
   // Returns the end if the rank is too high.
   Cursor AtRank(size_t rank, Order order = Order::kName);
+  // False while some stored elements are hidden. AtRank and Skip then walk element by element.
+  bool HasQuickRanks() { return RanksAreThoseOf(Table(Order::kName)); }
+  // All elements are equally likely. There must be one. It needs no quick ranks.
+  Cursor AtRandom(Random* random);
   // The first element whose hash is at least `hash`.
   Cursor AtHash(uint64_t hash);
   // The first element at or behind an identifier.
@@ -126,6 +152,10 @@ class Collection {
  private:
   void Work(uint64_t work) const;
   Element ElementOf(std::string_view name) const;
+  Element ElementAt(ElementTable::Place place) const;
+  void KeepShown(Element* element) const;
+  bool HoldsOnlyExpiredFields() const;
+  void CountExpiredAgain();
   std::string_view Shown(const Element& element);
   const ElementTable& Table(Order order);
   // The place, or the next one whose element has entries.
@@ -133,7 +163,7 @@ class Collection {
   bool IsBare(const Cursor& cursor) const;
   bool RanksAreThoseOf(const ElementTable& table) const;
   size_t RankOf(const Cursor& cursor);
-  bool WasJustPut(std::string_view name, std::string_view value) const;
+  bool WasJustPut(std::string_view name, std::string_view value, int64_t deadline_ms) const;
   void Begin();
   void Write(std::string_view name, std::optional<Entry> entry);
   void PutNumber(std::string_view name, std::string_view value, std::string_view sum,
@@ -148,7 +178,10 @@ class Collection {
   bool has_ended_ = false;  // the whole key has ended; the first write deletes it
   int64_t ended_ms_ = 0;    // when the key or some of its elements ended
   bool begun_ = false;      // something was written
-  std::string room_;        // for a value that several entries add up to
+  size_t expired_ = 0;      // hidden fields
+  bool ended_by_fields_ = false;  // the key has ended, because its last field has expired
+  bool removed_expired_ = false;
+  std::string room_;  // for a value that several entries add up to
   const ElementTable nothing_ = {};
 };
 

@@ -19,6 +19,9 @@ constexpr uint64_t kDotSeed = 0xe2;
 constexpr uint8_t kExpires = 1;
 constexpr uint8_t kHasCounter = 2;
 constexpr uint8_t kHasInsertion = 4;
+constexpr uint8_t kHasDeadline = 8;
+constexpr uint8_t kKeepsValue = 16;
+constexpr uint8_t kAllEntryFlags = 31;
 constexpr size_t kActorBytes = 16;
 constexpr size_t kLeastEntryBytes = 12;
 constexpr size_t kLeastCoverRunBytes = 3;
@@ -47,7 +50,7 @@ bool ReadEntry(Reader* reader, const ActorIndex& actors, Entry* entry) {
   const uint64_t actor = reader->Varint();
   const uint64_t counter = reader->Varint();
   entry->time = reader->Fixed64();
-  if (flags > (kExpires | kHasCounter | kHasInsertion) || actor >= actors.size() || counter == 0 ||
+  if (flags > kAllEntryFlags || actor >= actors.size() || counter == 0 ||
       counter > CausalContext::kMaxCounter || entry->time > kLatestTime) {
     return false;
   }
@@ -61,6 +64,15 @@ bool ReadEntry(Reader* reader, const ActorIndex& actors, Entry* entry) {
     entry->inserted.time = entry->time - reader->Varint();
     entry->inserted.counter = reader->Varint();
     if (entry->inserted.counter == 0) return false;
+  }
+  if ((flags & kHasDeadline) != 0) {
+    entry->deadline_ms = static_cast<int64_t>(reader->Varint());
+    if (entry->deadline_ms <= 0) return false;
+  }
+  if ((flags & kKeepsValue) != 0) {
+    const uint64_t age = reader->Varint();
+    if (age >= entry->time) return false;
+    entry->written = entry->time - age;
   }
   entry->value = reader->Bytes();
   return reader->ok();
@@ -79,8 +91,7 @@ const Entry* Element::Find(const Dot& dot) const {
 Insertion Element::Inserted() const {
   Insertion first;
   for (const Entry& entry : entries) {
-    const Insertion own =
-        entry.inserted.counter != 0 ? entry.inserted : Insertion{entry.time, entry.dot.counter};
+    const Insertion own = entry.Inserted();
     if (first.counter == 0 || own < first) first = own;
   }
   return first;
@@ -142,6 +153,11 @@ bool IsValueOf(ElementKind kind, std::string_view value) {
       return value.size() == sizeof(double) && !std::isnan(ScoreOf(value));
     default: return true;
   }
+}
+
+bool IsEntryOf(ElementKind kind, const Entry& entry) {
+  return IsValueOf(kind, entry.value) &&
+         (kind == ElementKind::kHash || (entry.deadline_ms == 0 && entry.written == 0));
 }
 
 bool IsChunk(const ElementKey& key, const Element& element) {
@@ -220,7 +236,9 @@ void EncodeElement(const Element& element, ActorIndex* actors, std::string* out)
   writer.Varint(element.entries.size() * 2 + (element.cover.empty() ? 0 : 1));
   for (const Entry& entry : element.entries) {
     writer.Byte((entry.expires_at_ms != 0 ? kExpires : 0) | (entry.counter ? kHasCounter : 0) |
-                (entry.inserted.counter != 0 ? kHasInsertion : 0));
+                (entry.inserted.counter != 0 ? kHasInsertion : 0) |
+                (entry.deadline_ms != 0 ? kHasDeadline : 0) |
+                (entry.written != 0 ? kKeepsValue : 0));
     writer.Varint(actors->Note(entry.dot.actor));
     writer.Varint(entry.dot.counter);
     writer.Fixed64(entry.time);
@@ -230,6 +248,8 @@ void EncodeElement(const Element& element, ActorIndex* actors, std::string* out)
       writer.Varint(entry.time - entry.inserted.time);
       writer.Varint(entry.inserted.counter);
     }
+    if (entry.deadline_ms != 0) writer.Varint(static_cast<uint64_t>(entry.deadline_ms));
+    if (entry.written != 0) writer.Varint(entry.time - entry.written);
     writer.Bytes(entry.value);
   }
   writer.Flush();

@@ -52,7 +52,15 @@ struct Entry {
   Boxed<Counter> counter = {};
   // Set if the entry has overwritten a field of a hash, which keeps its place in the order.
   Insertion inserted = {};
+  // When this version of a hash's field ends, 0: never (storage/collection/deadlines.h).
+  int64_t deadline_ms = 0;
+  // Set if the entry has only changed a field's deadline: the hybrid time of its value.
+  uint64_t written = 0;
 
+  Insertion Inserted() const {
+    return inserted.counter != 0 ? inserted : Insertion{time, dot.counter};
+  }
+  uint64_t Written() const { return written != 0 ? written : time; }
   // The base from which a number grew (storage/counter/counter.h). Only programs write elements,
   // and no program runs twice. So a dot can name the base, as an operation does for a string.
   uint64_t base() const;
@@ -97,6 +105,8 @@ bool IsKeyOf(ElementKind kind, const ElementKey& key);
 double ScoreOf(std::string_view value);
 // Scores are doubles of 8 bytes, and no NaN. Members of sets have no value.
 bool IsValueOf(ElementKind kind, std::string_view value);
+// The same for a whole entry. Only fields of hashes have deadlines.
+bool IsEntryOf(ElementKind kind, const Entry& entry);
 // A chunk's order is its number. It has one entry, with nothing but the bytes.
 bool IsChunk(const ElementKey& key, const Element& element);
 // Returns a view of the key, or of `room`.
@@ -111,10 +121,12 @@ uint64_t ContextHash(const CausalContext& context, uint64_t seed);
 //   element := count:varint { entry } [runs when count & 1]       count: twice that of the entries
 //   entry := flags:byte actor:varint counter:varint time:fixed64
 //            [expires_at_ms:varint when flags & 1] [counter when flags & 2]
-//            [age:varint counter:varint when flags & 4] value
+//            [age:varint counter:varint when flags & 4] [deadline_ms:varint when flags & 8]
+//            [age:varint when flags & 16] value
 //   runs := count:varint { actor:varint first:varint more:varint }
 // An entry's counter is that of storage/object.h, with all actors in full.
-// flags & 4 exists from level 1 on. It gives Entry::inserted, whose time is `time` - `age`.
+// The flags from 4 on exist from level 1 on. An `age` counts back from `time`. The first gives
+// Entry::inserted, and the second Entry::written.
 void EncodeElement(const Element& element, ActorIndex* actors, std::string* out);
 // Accepts only EncodeElement's form. The values are views of the bytes.
 bool DecodeElement(std::string_view bytes, const ActorIndex& actors, Element* element);

@@ -5,6 +5,7 @@
 
 #include "base/allocated.h"
 #include "base/check.h"
+#include "storage/collection/deadlines.h"
 #include "storage/collection/element_number.h"
 #include "storage/counter/counter_coding.h"
 #include "storage/object.h"
@@ -16,6 +17,7 @@ constexpr uint64_t kCoverSeed = 0xe3;
 constexpr uint64_t kSiblingCoverSeed = 0xe4;
 constexpr uint8_t kMayHaveStrays = 1;
 constexpr uint8_t kMayExpire = 2;
+constexpr uint8_t kHasDeadlines = 4;
 constexpr size_t kUsualElementBytes = 127;
 
 }  // namespace
@@ -180,6 +182,7 @@ void Elements::Set(const Located& old, const Element& element) {
   const bool exists = !before.empty();
   if (exists) Forget(group, key, before);
   if (kind == ElementKind::kSortedSet) MoveScore(key.rest, before, element);
+  if (kind == ElementKind::kHash) MoveDeadline(key.rest, before, element);
   if (element.empty()) {
     if (exists) group->table.EraseAt(place);
     if (group->table.empty()) groups_.erase(groups_.begin() + (group - groups_.data()));
@@ -216,6 +219,7 @@ size_t Elements::Allocated() const {
   for (const Group& group : groups_) bytes += group.table.allocated();
   if (scores_) bytes += AllocatedForShared(sizeof(Scores));
   if (const ElementTable* const scores = FindScores()) bytes += scores->allocated();
+  if (deadlines_) bytes += AllocatedFor(sizeof(ElementTable)) + deadlines_->allocated();
   return bytes;
 }
 
@@ -229,7 +233,9 @@ void Elements::EncodeHead(std::string* out) const {
   PutFixed64(out, sum_);
   PutFixed64(out, latest_);
   PutVarint(out, latest_ - std::min(earliest_, latest_));
-  out->push_back(static_cast<char>((strays_ ? kMayHaveStrays : 0) | (expires_ ? kMayExpire : 0)));
+  out->push_back(static_cast<char>((strays_ ? kMayHaveStrays : 0) | (expires_ ? kMayExpire : 0) |
+                                   (deadlines_ ? kHasDeadlines : 0)));
+  if (deadlines_) PutVarint(out, static_cast<uint64_t>(FirstDeadline()));
   PutVarint(out, covered_);
   out->append(covers);
 }
@@ -270,6 +276,7 @@ bool Elements::DecodeChanges(Reader* reader, const Elements& old) {
     if (const ElementTable* const before = old.Find(kind)) table = *before;
     const bool has_scores = kind == ElementKind::kSortedSet && old.FindScores() != nullptr;
     if (has_scores) scores_ = old.scores_;
+    if (kind == ElementKind::kHash) deadlines_ = old.deadlines_;
     const auto observe = [&](const ElementKey& key, std::string_view was, std::string_view is) {
       Element before;
       Element after;
@@ -277,6 +284,7 @@ bool Elements::DecodeChanges(Reader* reader, const Elements& old) {
       if (!is.empty()) Read(is, &after);
       if (covered_ > 0) covers_.Join(after.cover);
       if (has_scores) MoveScore(key.rest, before, after);
+      if (kind == ElementKind::kHash) MoveDeadline(key.rest, before, after);
     };
     if (!table.ApplyChanges(reader, observe) || table.empty()) return false;
   }
@@ -290,14 +298,14 @@ void Elements::EncodeWholeHead(std::string* out) const {
   PutBytes(out, covers);
 }
 
-bool Elements::DecodeWholeHead(Reader* reader) {
-  if (!DecodeHead(reader)) return false;
+bool Elements::DecodeWholeHead(Reader* reader, int64_t* first_deadline_ms) {
+  if (!DecodeHead(reader, first_deadline_ms)) return false;
   auto covers = DecodeContext(reader->Bytes());
   if (covers) covers_ = *std::move(covers);
   return covers.has_value();
 }
 
-bool Elements::DecodeHead(Reader* reader) {
+bool Elements::DecodeHead(Reader* reader, int64_t* first_deadline_ms) {
   if (!actors_.Decode(reader)) return false;
   sum_ = reader->Fixed64();
   latest_ = reader->Fixed64();
@@ -306,17 +314,26 @@ bool Elements::DecodeHead(Reader* reader) {
   const uint8_t flags = reader->Byte();
   strays_ = (flags & kMayHaveStrays) != 0;
   expires_ = (flags & kMayExpire) != 0;
+  if ((flags & kHasDeadlines) != 0) {
+    const auto first_ms = static_cast<int64_t>(reader->Varint());
+    if (first_ms <= 0) return false;
+    if (first_deadline_ms != nullptr) *first_deadline_ms = first_ms;
+  }
   covered_ = reader->Varint();
-  return latest_ <= kLatestTime && age <= latest_ && flags <= (kMayHaveStrays | kMayExpire) &&
+  return latest_ <= kLatestTime && age <= latest_ &&
+         flags <= (kMayHaveStrays | kMayExpire | kHasDeadlines) &&
          DecodeRuns(reader, actors_, &cover) && DecodeRuns(reader, actors_, &sibling_cover);
 }
 
-bool Elements::MayExpire(std::string_view encoded) {
+Elements::Ends Elements::EndsOf(std::string_view encoded) {
   Reader reader(encoded);
   const auto actors = ReadCount(&reader, sizeof(Actor));
   reader.Raw(actors.value_or(0) * sizeof(Actor) + 2 * sizeof(uint64_t));
   reader.Varint();
-  return (reader.Byte() & kMayExpire) != 0;
+  const uint8_t flags = reader.Byte();
+  return {.may_expire = (flags & kMayExpire) != 0,
+          .first_deadline_ms =
+              (flags & kHasDeadlines) != 0 ? static_cast<int64_t>(reader.Varint()) : 0};
 }
 
 bool Elements::DecodeExpiry(Reader* reader) {
@@ -330,13 +347,15 @@ bool Elements::DecodeExpiry(Reader* reader) {
 }
 
 bool Elements::DecodeIntact(Reader* reader) {
-  if (!DecodeHead(reader)) return false;
+  int64_t first_deadline_ms = 0;
+  if (!DecodeHead(reader, &first_deadline_ms)) return false;
   while (!reader->done()) {
     Group group{.kind = static_cast<ElementKind>(reader->Byte())};
     group.bare = reader->Varint();
     if (!group.table.DecodeIntact(reader)) return false;
     AddGroup(std::move(group));
   }
+  if (first_deadline_ms != 0) OrderByDeadline();
   if (covered_ == 0) return true;
   ForEach([this](ElementKind, const ElementKey&, const Element& element) {
     covers_.Join(element.cover);
@@ -345,7 +364,8 @@ bool Elements::DecodeIntact(Reader* reader) {
 }
 
 bool Elements::Decode(Reader* reader, const CausalContext& context) {
-  if (!DecodeHead(reader)) return false;
+  int64_t first_deadline_ms = 0;
+  if (!DecodeHead(reader, &first_deadline_ms)) return false;
   while (!reader->done()) {
     const uint8_t kind = reader->Byte();
     if (kind > static_cast<uint8_t>(kLastElementKind)) return false;
@@ -355,10 +375,13 @@ bool Elements::Decode(Reader* reader, const CausalContext& context) {
     if (!group.table.Decode(reader) || group.table.empty()) return false;
     AddGroup(std::move(group));
   }
-  return !empty() && IsSound(context, &covers_);
+  if (empty() || !IsSound(context, first_deadline_ms != 0, &covers_)) return false;
+  if (first_deadline_ms != 0) OrderByDeadline();
+  return FirstDeadline() == first_deadline_ms;
 }
 
-bool Elements::IsSound(const CausalContext& context, CausalContext* covers) const {
+bool Elements::IsSound(const CausalContext& context, bool has_deadlines,
+                       CausalContext* covers) const {
   Elements counted;
   Element element;
   for (const Group& group : groups_) {
@@ -372,9 +395,10 @@ bool Elements::IsSound(const CausalContext& context, CausalContext* covers) cons
         if (IsChunk(at.key, element)) continue;
         return false;
       }
-      if (!IsKeyOf(group.kind, at.key)) return false;
+      if (!IsKeyOf(group.kind, at.key) || (!has_deadlines && DeadlineOf(element) != 0))
+        return false;
       for (const Entry& entry : element.entries) {
-        if (!IsValueOf(group.kind, entry.value)) return false;
+        if (!IsEntryOf(group.kind, entry)) return false;
         if (!strays_ && !context.Contains(entry.dot)) return false;
       }
     }

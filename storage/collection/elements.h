@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/boxed.h"
 #include "base/work_meter.h"
 #include "storage/causal_context.h"
 #include "storage/collection/element.h"
@@ -71,6 +72,14 @@ class Elements {
   // Builds it while that is still cheap, if a sorted set has just grown to some hundred members.
   void OrderEarly() const;
 
+  // The fields of a hash that have a deadline, by deadline and name; nullptr for none. This order
+  // is derived, too. Decoding builds it, so it is always there (elements_deadlines.cc).
+  const ElementTable* FindDeadlines() const { return deadlines_ ? &*deadlines_ : nullptr; }
+  // The earliest of those deadlines, 0: none. Reads no page.
+  int64_t FirstDeadline() const;
+  // How many fields have expired (storage/collection/deadlines.h).
+  size_t CountExpired(int64_t wall_ms) const;
+
   // Calls visit(kind, key, element) for all elements.
   using Visitor = absl::FunctionRef<void(ElementKind, const ElementKey&, const Element&)>;
   void ForEach(Visitor visit) const;
@@ -110,26 +119,33 @@ class Elements {
   void NoteTime(uint64_t time) { latest_ = std::max(latest_, time); }
   // Whether an entry may have noted an expiry.
   bool MayExpire() const { return expires_; }
-  static bool MayExpire(std::string_view encoded);
+  // MayExpire and FirstDeadline, from the head alone of encoded or saved elements.
+  struct Ends {
+    bool may_expire = false;
+    int64_t first_deadline_ms = 0;
+  };
+  static Ends EndsOf(std::string_view encoded);
 
   // For VersionHash: does not depend on how the elements are stored.
   uint64_t Hash() const;
   size_t ByteSize() const;
-  // The bytes that the allocator holds for these elements and their order by score.
+  // The bytes that the allocator holds for these elements and their derived orders.
   size_t Allocated() const;
   size_t size() const;
 
   // Grammar:
-  //   elements := actors sum:fixed64 latest:fixed64 age:varint flags:byte covered:varint
+  //   elements := actors sum:fixed64 latest:fixed64 age:varint flags:byte
+  //               [first_deadline_ms:varint when flags & 4] covered:varint
   //               cover:runs sibling_cover:runs { kind:byte bare:varint table }*
   // `sum` is that of the elements' hashes, `age` is latest - earliest. flags & 1: MayHaveStrays,
   // flags & 2: MayExpire. `covered` elements have covers, `bare` ones have nothing else.
+  // flags & 4 exists from level 1 on.
   // An interruption ends the bytes early. Decode then refuses them.
   void Encode(std::string* out) const;
   // Decodes into empty elements. Accepts only Encode's form. `context` is the object's.
   bool Decode(Reader* reader, const CausalContext& context);
   // For bytes that this node has written and that are intact. It looks at single elements only
-  // if some have covers.
+  // if some have covers or deadlines.
   bool DecodeIntact(Reader* reader);
   // Like DecodeIntact, but takes only the head and the key's own expiry.
   bool DecodeExpiry(Reader* reader);
@@ -152,7 +168,8 @@ class Elements {
   void BeginPages(std::shared_ptr<PageFile> file);
   // These elements have taken the place of `old`, as the newest version in their file.
   void Succeed(const Elements& old) const;
-  //   paged := head covers:bytes { kind:byte bare:varint root [root of the order by score] }*
+  //   paged := head covers:bytes { kind:byte bare:varint root [root of the derived order] }*
+  // A sorted set has its order by score there, and a hash with deadlines its order by those.
   // `head` is all before the tables in Encode's form.
   void Save(std::string* out) const;
   bool Load(Reader* reader, std::shared_ptr<PageFile> file);
@@ -173,11 +190,11 @@ class Elements {
 
   // The head with `covers_`, which Encode leaves to be found again.
   void EncodeWholeHead(std::string* out) const;
-  bool DecodeWholeHead(Reader* reader);
+  bool DecodeWholeHead(Reader* reader, int64_t* first_deadline_ms = nullptr);
   void EncodeHead(std::string* out) const;
-  bool DecodeHead(Reader* reader);
+  bool DecodeHead(Reader* reader, int64_t* first_deadline_ms = nullptr);
   // Whether the head matches the elements, and every element has EncodeElement's form.
-  bool IsSound(const CausalContext& context, CausalContext* covers) const;
+  bool IsSound(const CausalContext& context, bool has_deadlines, CausalContext* covers) const;
 
   struct Group {
     ElementKind kind;
@@ -193,19 +210,22 @@ class Elements {
   void Forget(Group* group, const ElementKey& key, const Element& element);
   void AddGroup(Group&& group);
   void MoveScore(std::string_view name, const Element& old, const Element& next);
+  void MoveDeadline(std::string_view name, const Element& old, const Element& next);
+  void OrderByDeadline();
 
   using Scores = std::optional<ElementTable>;
 
   ActorIndex actors_;
   std::vector<Group> groups_;       // by kind; none is empty
   std::shared_ptr<Scores> scores_;  // set if there is a sorted set
+  Boxed<ElementTable> deadlines_;   // never empty
   uint64_t sum_ = 0;                // of the elements' hashes
   BlockShape shape_;
+  bool strays_ = false;
+  bool expires_ = false;
   size_t covered_ = 0;
   CausalContext covers_;
   std::shared_ptr<PageFile> file_;
-  bool strays_ = false;
-  bool expires_ = false;
   uint64_t earliest_ = UINT64_MAX;
   uint64_t latest_ = 0;
 };

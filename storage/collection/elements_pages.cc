@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/collection/deadlines.h"
 #include "storage/collection/element_number.h"
 #include "storage/collection/elements.h"
 #include "storage/collection/page_cache.h"
@@ -12,7 +13,8 @@ namespace cartwheel {
 bool Elements::AllBlocks(absl::FunctionRef<bool(const BlockList&)> visit) const {
   const ElementTable* const scores = FindScores();
   return std::ranges::all_of(groups_, [&](const Group& g) { return visit(g.table.blocks()); }) &&
-         (scores == nullptr || visit(scores->blocks()));
+         (scores == nullptr || visit(scores->blocks())) &&
+         (!deadlines_ || visit(deadlines_->blocks()));
 }
 
 bool Elements::HasShelves() const {
@@ -36,6 +38,7 @@ void Elements::Succeed(const Elements& old) const {
     succeed(Find(static_cast<ElementKind>(kind)), old.Find(static_cast<ElementKind>(kind)));
   }
   succeed(FindScores(), old.FindScores());
+  succeed(FindDeadlines(), old.FindDeadlines());
 }
 
 void Elements::Save(std::string* out) const {
@@ -45,18 +48,26 @@ void Elements::Save(std::string* out) const {
     PutVarint(out, group.bare);
     group.table.blocks().SaveRoot(file_.get(), out);
     if (group.kind == ElementKind::kSortedSet) FindScores()->blocks().SaveRoot(file_.get(), out);
+    if (group.kind == ElementKind::kHash && deadlines_) {
+      deadlines_->blocks().SaveRoot(file_.get(), out);
+    }
   }
 }
 
 bool Elements::Load(Reader* reader, std::shared_ptr<PageFile> file) {
   file_ = std::move(file);
   shape_ = file_->cache().shape();
-  if (!DecodeWholeHead(reader)) return false;
+  int64_t first_deadline_ms = 0;
+  if (!DecodeWholeHead(reader, &first_deadline_ms)) return false;
   const ElementTable empty({}, shape_);
   while (!reader->done()) {
     AddGroup({static_cast<ElementKind>(reader->Byte()), empty, reader->Varint()});
     Group& group = groups_.back();
     if (!group.table.blocks().LoadRoot(file_.get(), reader)) return false;
+    if (group.kind == ElementKind::kHash && first_deadline_ms != 0) {
+      deadlines_ = empty;
+      if (!deadlines_->blocks().LoadRoot(file_.get(), reader)) return false;
+    }
     if (group.kind != ElementKind::kSortedSet) continue;
     if (!scores_->emplace(empty).blocks().LoadRoot(file_.get(), reader)) return false;
   }
@@ -66,12 +77,14 @@ bool Elements::Load(Reader* reader, std::shared_ptr<PageFile> file) {
 void Elements::Reshape(BlockShape shape) {
   if (std::exchange(shape_, shape) == shape) return;
   for (Group& group : groups_) group.table = group.table.Reshaped(shape);
+  if (deadlines_) *deadlines_ = deadlines_->Reshaped(shape);
   if (FindScores() != nullptr) scores_ = std::make_shared<Scores>(FindScores()->Reshaped(shape));
   if (FindScores() == nullptr && scores_) scores_ = std::make_shared<Scores>();
 }
 
 void Elements::Unpage(bool all) {
   for (Group& group : groups_) group.table.blocks().Unpage(all);
+  if (deadlines_) deadlines_->blocks().Unpage(all);
   if (FindScores() != nullptr) {
     scores_ = std::make_shared<Scores>(*scores_);
     (*scores_)->blocks().Unpage(all);
@@ -87,20 +100,19 @@ bool Elements::DropPages() const {
 std::vector<Stretch> Elements::ColdPagesFor(const Elements& delta) const {
   PageReader reader(&file_->cache(), PageReader::IfCold::kInterrupt);
   const PageReader::Scope scope(&reader);
-  const auto visit_score = [this](std::string_view name, const Element& element) {
-    const ElementTable* const scores = FindScores();
+  const auto visit_orders = [this](ElementKind kind, std::string_view name,
+                                   const Element& element) {
+    const auto deadline_ms = static_cast<uint64_t>(DeadlineOf(element));
+    if (deadlines_ && deadline_ms != 0) deadlines_->LowerBound({deadline_ms, name});
+    const ElementTable* const scores = kind == ElementKind::kSortedSet ? FindScores() : nullptr;
     if (scores == nullptr || element.entries.empty()) return;
     scores->LowerBound({OrderOfScore(ShownScore(element)), name});
   };
   constexpr uint64_t kMostPages = 1024;
   delta.ForEachWhileReadable([&](ElementKind kind, const ElementKey& key, const Element& element) {
     if (reader.misses() >= kMostPages) return;
-    const bool has_score = kind == ElementKind::kSortedSet;
-    (void)RunInterruptible([&] {
-      const Element old = Get(kind, key);
-      if (has_score) visit_score(key.rest, old);
-    });
-    if (has_score) (void)RunInterruptible([&] { visit_score(key.rest, element); });
+    (void)RunInterruptible([&] { visit_orders(kind, key.rest, Get(kind, key)); });
+    (void)RunInterruptible([&] { visit_orders(kind, key.rest, element); });
   });
   return reader.TakeWanted();
 }

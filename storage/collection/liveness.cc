@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "storage/collection/deadlines.h"
+
 namespace cartwheel {
 namespace {
 
@@ -100,6 +102,7 @@ KeyType TypeOf(const Object& object, const View& view) {
   for (const KeyType kind :
        {KeyType::kHash, KeyType::kSet, KeyType::kSortedSet, KeyType::kList, KeyType::kStream}) {
     if (elements.Count(static_cast<ElementKind>(kind)) == 0) continue;
+    if (kind == KeyType::kHash && HaveAllFieldsExpired(elements, view.wall_ms)) continue;
     ++types;
     last = kind;
   }
@@ -107,6 +110,7 @@ KeyType TypeOf(const Object& object, const View& view) {
   uint64_t newest = string != nullptr ? string->time : 0;
   elements.ForEachWhileReadable([&](ElementKind kind, const ElementKey&, const Element& element) {
     if (kind == ElementKind::kExpiry || element.entries.empty()) return;
+    if (HasExpired(element, view.wall_ms)) return;
     const Entry& entry = element.entries.front();
     if (endings.HasEnded(entry) || (type != KeyType::kNone && entry.time <= newest)) return;
     newest = entry.time;
@@ -141,7 +145,10 @@ int64_t DropEnded(const View& view, Object* object, Events* events) {
     if (events == nullptr) {
       object->elements->Set(name.kind, name.key(), element);
     } else {
+      const int64_t deadline_ms = DeadlineOf(element);
+      KeepShownEntries(view.wall_ms, &element);
       auto newest = entries.empty() ? std::nullopt : std::optional(std::move(entries.front()));
+      if (newest) newest->deadline_ms = deadline_ms;
       ChangeElement(name.kind, name.key(), std::move(newest), object, events);
     }
   }

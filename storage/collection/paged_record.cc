@@ -19,7 +19,10 @@ std::optional<PagedHead> PagedHeadOf(std::string_view image) {
   const auto record = IsPaged(image) ? ReadOutline(image) : std::nullopt;
   if (!record) return std::nullopt;
   Reader in(record->object);
-  return ReadPagedHead(&in);
+  PagedHead head = ReadPagedHead(&in);
+  in.Bytes();
+  head.first_deadline_ms = Elements::EndsOf(in.rest()).first_deadline_ms;
+  return head;
 }
 
 bool PageIfLarge(const std::shared_ptr<PageCache>& cache, const Position& position,

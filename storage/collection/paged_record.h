@@ -24,6 +24,7 @@ struct PagedHead {
   uint64_t first = 0;
   uint64_t end = 0;
   int64_t due_ms = 0;
+  int64_t first_deadline_ms = 0;  // of its fields
 };
 // Nothing unless the image is an intact paged record. Any thread.
 std::optional<PagedHead> PagedHeadOf(std::string_view image);

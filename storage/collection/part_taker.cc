@@ -154,7 +154,7 @@ bool PartTaker::IsOffered(ElementKind kind, const ElementKey& key, const Element
     return IsChunk(key, element) && key.order < offer_.tables.front().count;
   }
   return IsKeyOf(kind, key) && std::ranges::all_of(element.entries, [&](const Entry& entry) {
-           return IsValueOf(kind, entry.value) && entry.time >= head.earliest_ &&
+           return IsEntryOf(kind, entry) && entry.time >= head.earliest_ &&
                   entry.time <= head.latest_ && (head.expires_ || entry.expires_at_ms == 0) &&
                   (head.strays_ || offer_.outline.context.Contains(entry.dot));
          });
@@ -208,6 +208,7 @@ bool PartTaker::Finish() {
   head.actors_ = std::move(built_.actors_);
   head.groups_ = std::move(built_.groups_);
   head.scores_ = std::move(built_.scores_);
+  head.deadlines_ = std::move(built_.deadlines_);
   head.shape_ = built_.shape_;
   head.file_ = std::move(built_.file_);
   return true;

@@ -68,6 +68,8 @@ foreach(mutant eviction-unnoted tombstone-forgotten misses-untold)
   add_test(NAME simulation_finds_${mutant} COMMAND cartwheel-sim --cache --mutant ${mutant} --seeds 300)
   list(APPEND simulation_tests simulation_finds_${mutant})
 endforeach()
+add_test(NAME simulation_fields COMMAND cartwheel-sim --fields --seeds ${simulation_seeds} --seconds 20)
+list(APPEND simulation_tests simulation_fields)
 # This mutant shows only when two sides have written the same keys.
 add_test(NAME simulation_finds_times-apart
          COMMAND cartwheel-sim --mutant times-apart --faults two-way-cut --seeds 150)

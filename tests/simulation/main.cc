@@ -11,6 +11,7 @@
 
 #include "base/decimal.h"
 #include "tests/simulation/cache/cache_simulation.h"
+#include "tests/simulation/fields/field_simulation.h"
 #include "tests/simulation/simulation.h"
 
 namespace cartwheel::sim {
@@ -24,13 +25,14 @@ struct Arguments {
   std::string mutant;
   uint64_t matrix_seeds = 0;  // of each cell
   bool cache = false;
+  bool fields = false;
 };
 
 constexpr std::string_view kUsage =
     "cartwheel-sim [--seed S] [--seeds COUNT] [--failures 10] [--nodes BY-SEED] [--seconds 120]\n"
     "              [--ops-per-second 50] [--faults all|none|KIND,KIND] [--mutant NAME]\n"
     "              [--cell CHANGE,FAULT,ROLE] [--matrix SEEDS-A-CELL] [--cache] [--upgrade]\n"
-    "              [--cold]\n"
+    "              [--cold] [--fields]\n"
     "              [--trace]\n";
 
 struct MutantName {
@@ -115,8 +117,8 @@ Arguments Parse(int argc, char** argv) {
       arguments.one.trace = [](const std::string& line) { std::puts(line.c_str()); };
       continue;
     }
-    if (flag == "--cache") {
-      arguments.cache = true;
+    if (flag == "--cache" || flag == "--fields") {
+      (flag == "--cache" ? arguments.cache : arguments.fields) = true;
       continue;
     }
     if (flag == "--upgrade" || flag == "--cold") {
@@ -156,10 +158,11 @@ Arguments Parse(int argc, char** argv) {
       Refuse("unknown flag, or a value out of range", flag);
     }
   }
-  if (arguments.cache &&
+  if (arguments.cache && arguments.fields) Refuse("--cache does not go with", "--fields");
+  if ((arguments.cache || arguments.fields) &&
       (arguments.faults != "all" || arguments.one.cell || arguments.matrix_seeds > 0 ||
        arguments.one.upgrade || arguments.one.cold)) {
-    Refuse("the seed alone chooses the faults with", "--cache");
+    Refuse("the seed alone chooses the faults with", arguments.cache ? "--cache" : "--fields");
   }
   return arguments;
 }
@@ -182,6 +185,7 @@ std::string Replay(const Arguments& arguments, uint64_t seed) {
                      std::to_string(one.ops_per_second) + " --faults " + arguments.faults;
   if (!arguments.mutant.empty()) line += " --mutant " + arguments.mutant;
   if (arguments.cache) line += " --cache";
+  if (arguments.fields) line += " --fields";
   if (one.cold) line += " --cold";
   if (one.upgrade) line += " --upgrade";
   if (one.cell) line += " --cell " + NameOf(*one.cell);
@@ -276,7 +280,7 @@ void PrintTotals(const Totals& totals, double seconds) {
 
 // If a requested kind of fault never struck in this many seeds, the run has not tested it.
 bool AllStruck(const Arguments& arguments, const Totals& totals) {
-  if (arguments.cache) return true;
+  if (arguments.cache || arguments.fields) return true;
   if (totals.seeds < 100 || arguments.matrix_seeds > 0 || arguments.one.cell) return true;
   for (size_t i = 0; i < kFaultKinds; ++i) {
     const auto kind = static_cast<FaultKind>(i);
@@ -292,7 +296,9 @@ bool AllStruck(const Arguments& arguments, const Totals& totals) {
 bool Play(const Arguments& arguments, uint64_t seed, Totals* totals) {
   SimulationOptions options = arguments.one;
   options.seed = seed;
-  const SimulationResult result = arguments.cache ? SimulateCache(options) : Simulate(options);
+  const SimulationResult result = arguments.cache    ? SimulateCache(options)
+                                  : arguments.fields ? SimulateFields(options)
+                                                     : Simulate(options);
   Add(result, totals);
   if (!result.failure) return true;
   ++totals->failed;

@@ -31,4 +31,14 @@ std::optional<ProgramOperation> DeletionOf(const NodeContext& context, const End
   return ProgramOperation{.key = key, .call = std::move(bytes), .r = r};
 }
 
+// R replicas are enough here. An extension is a write of the field, which survives the removal.
+ProgramOperation RemovalOfExpiredFields(const NodeContext& context, const Key& key) {
+  ProgramCall call;
+  call.wants_events = (context.audience.event_flags() & (kNotifyKeyspace | kNotifyKeyevent)) != 0;
+  call.commands.push_back({key.db, &kExpireFields, {kExpireFields.name, key.bytes}});
+  std::string bytes;
+  EncodeCall(call, &bytes);
+  return {.key = key, .call = std::move(bytes)};
+}
+
 }  // namespace cartwheel

@@ -13,4 +13,7 @@ namespace cartwheel {
 std::optional<ProgramOperation> DeletionOf(const NodeContext& context, const EndedKey& ended,
                                            const Now& now);
 
+// Returns the program that removes some expired fields of a hash.
+ProgramOperation RemovalOfExpiredFields(const NodeContext& context, const Key& key);
+
 }  // namespace cartwheel

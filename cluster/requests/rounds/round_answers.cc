@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/requests/programs/forwarder.h"
+#include "commands/node_programs.h"
 
 namespace cartwheel {
 namespace {
@@ -88,6 +89,12 @@ void RoundAnswers::AnswerRound(const NodeStep& step, Operation* op) {
       if (doomed) break;
       context_->Spread(step, sharded, channel, text);
       step.effects->published.push_back({sharded, std::move(channel), std::move(text)});
+    }
+    // Even without W copies the removal stays here, and nobody repeats it.
+    if (!entry.outcome.events.empty() && entry.call.commands[0].row == &kExpireFields) {
+      for (const auto& [key, name, event_class] : std::exchange(entry.outcome.events, {})) {
+        context_->expired_events.OnFieldsRemoved(step, key, name, event_class);
+      }
     }
     ProgramResponse response{.request = entry.request,
                              .status = doomed ? ProgramStatus::kNoQuorum : ProgramStatus::kDone,

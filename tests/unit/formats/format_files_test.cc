@@ -217,6 +217,26 @@ TEST(FormatOfPages, StaysAsFrozen) {
   });
 }
 
+// The order by deadline stands behind the fields.
+TEST(FormatOfPages, OfAHashWithDeadlinesStaysAsFrozen) {
+  OpenRecord record{.mark = 1, .key = "fields", .object = {}};
+  Events events{.next = {kActorA, 1}, .time = kTime, .level = 1};
+  Collection hash(ElementKind::kHash, {}, &record.object, &events);
+  for (int i = 0; i < 12; ++i) hash.Put(std::to_string(i), "v", i % 2 * (kFarMs + i));
+  const Position position = PlaceOf(0, record.key);
+  const auto cache = std::make_shared<PageCache>(nullptr, kTinyBlocks);
+  ASSERT_TRUE(PageIfLarge(cache, position, 0, &record));
+  uint64_t next_page = 300;
+  PageChanges changes;
+  const std::string written = SavePaged(&record, &next_page, &changes);
+  Samples(1, "paged_deadlines").Check("record", written, [&](const std::string& image) {
+    const auto opened = OpenPaged(cache, position, image);
+    return opened && opened->object.elements->FirstDeadline() == kFarMs + 1 &&
+           opened->object.elements->FindDeadlines()->size() == 6 &&
+           DueOf(image)[DueKind::kFields] == kFarMs + kDueStepMs;
+  });
+}
+
 TEST(FormatOfParts, StaysAsFrozen) {
   const OpenRecord record = LargeCollection();
   Random random(2);

@@ -138,6 +138,15 @@ TEST(FormatOfCalls, WordsOfNodeProgramsStayAsFrozen) {
         {"restore", "k", "0", DumpOf(After({{"hset", "k", "c", "3"}})), "replace"});
 }
 
+TEST(FormatOfCalls, ChangesMayCarryDeadlinesFromLevel1On) {
+  const Copy after = After({{"hsetex", "k", "pxat", "32503680000000", "fields", "1", "a", "1"}});
+  const std::string written = EncodeChanges(after.delta, ElementKind::kHash);
+  Samples(1, "node_programs").Check("change_with_deadline", written, [](const auto& changes) {
+    return After({{"|change", "k", changes}}).Run({"hpexpiretime", "k", "fields", "1", "a"}) ==
+           "*1\r\n:32503680000000\r\n";
+  });
+}
+
 // A coordinator sends a program's name to the home. So a program must never go, and a new one may
 // run only from a new level on. Each level lists the names that it adds.
 TEST(FormatOfCalls, EveryProgramBelongsToALevel) {

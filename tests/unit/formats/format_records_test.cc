@@ -138,6 +138,11 @@ TEST(FormatOfCollections, AnOverwrittenFieldNotesItsInsertionFromLevel1On) {
   hash = After({{"hset", "k", "b", "3"}, {"hincrby", "k", "b", "1"}}, hash);
   CheckRecord(&samples, "hash_with_insertion", hash.object);
   EXPECT_EQ(hash.Run({"hkeys", "k"}), "*2\r\n$1\r\nb\r\n$1\r\na\r\n");
+
+  hash = After({{"hpexpireat", "k", "32503680000000", "fields", "1", "a"},
+                {"hsetex", "k", "pxat", "32503680000001", "fields", "1", "c", "text"}},
+               hash);
+  CheckRecord(&samples, "hash_with_deadlines", hash.object);
 }
 
 // Every replica must merge the same objects into the same bytes.

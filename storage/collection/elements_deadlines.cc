@@ -1,0 +1,39 @@
+// Elements: the order of a hash's fields by their deadlines.
+#include <algorithm>
+#include <vector>
+
+#include "storage/collection/deadlines.h"
+#include "storage/collection/elements.h"
+
+namespace cartwheel {
+
+int64_t Elements::FirstDeadline() const {
+  return deadlines_ ? static_cast<int64_t>(deadlines_->blocks().first_order()) : 0;
+}
+
+size_t Elements::CountExpired(int64_t wall_ms) const {
+  if (!deadlines_ || FirstDeadline() > wall_ms) return 0;
+  return deadlines_->RankOf(deadlines_->LowerBound({static_cast<uint64_t>(wall_ms) + 1, {}}));
+}
+
+void Elements::MoveDeadline(std::string_view name, const Element& old, const Element& next) {
+  const auto from = static_cast<uint64_t>(DeadlineOf(old));
+  const auto to = static_cast<uint64_t>(DeadlineOf(next));
+  if (from == to) return;
+  if (!deadlines_) deadlines_ = ElementTable({}, shape_);
+  if (from != 0) deadlines_->Erase({from, name});
+  if (to != 0) deadlines_->Put({to, name}, {});
+  if (deadlines_->empty()) deadlines_ = {};
+}
+
+void Elements::OrderByDeadline() {
+  std::vector<ElementTable::Element> places;
+  ForEach([&](ElementKind, const ElementKey& key, const Element& element) {
+    const auto deadline_ms = static_cast<uint64_t>(DeadlineOf(element));
+    if (deadline_ms != 0) places.push_back({{deadline_ms, key.rest}, {}});
+  });
+  std::ranges::sort(places, {}, &ElementTable::Element::key);
+  if (!places.empty()) deadlines_ = ElementTable(places, shape_);
+}
+
+}  // namespace cartwheel
