@@ -159,6 +159,7 @@ cartwheel_library(storage base absl::btree absl::flat_hash_set absl::inlined_vec
 # For storage/lmdb/tree/paced_writes.cc. It works only with the static LMDB.
 target_link_options(storage INTERFACE LINKER:--wrap=pwrite,--wrap=writev,-u,__wrap_pwrite)
 cartwheel_library(values base absl::flat_hash_set)
+cartwheel_library(moving values protocol)
 cartwheel_library(legacy storage values)
 cartwheel_library(commands legacy storage values protocol absl::flat_hash_map PkgConfig::LUA
                   ${LUA_CJSON} ${LUA_BITOP})
@@ -179,7 +180,7 @@ target_link_libraries(network PUBLIC base PkgConfig::UV OpenSSL::SSL Threads::Th
 use_headers(network headers)
 list(REMOVE_ITEM server_sources ${CMAKE_SOURCE_DIR}/server/process/main.cc ${network_sources})
 add_library(server STATIC ${server_sources})
-target_link_libraries(server PUBLIC legacy_conversion cluster PkgConfig::UV spdlog::spdlog
+target_link_libraries(server PUBLIC legacy_conversion cluster moving PkgConfig::UV spdlog::spdlog
                       OpenSSL::SSL Threads::Threads network)
 use_headers(server headers)
 # spdlog's headers have try blocks.

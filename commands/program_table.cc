@@ -41,6 +41,7 @@ std::span<const CommandFamily> ProgramFamilies() {
       KeyPrograms(),
       KeyCopyPrograms(),
       DumpPrograms(),
+      MigrationPrograms(),
       SortPrograms(),
       ObjectPrograms(),
       HashPrograms(),

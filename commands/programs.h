@@ -51,6 +51,7 @@ CommandFamily HyperLogLogPrograms();     // hyperloglog.cc
 CommandFamily KeyPrograms();             // keys.cc
 CommandFamily KeyCopyPrograms();         // key_copies.cc
 CommandFamily DumpPrograms();            // dumps.cc
+CommandFamily MigrationPrograms();       // dumps.cc
 CommandFamily SortPrograms();            // sort.cc
 CommandFamily ObjectPrograms();          // object.cc
 CommandFamily HashPrograms();            // hashes.cc

@@ -40,7 +40,6 @@ MODULES = "no modules"
 
 # The reason for each missing command, by its name, its container's name, or its group.
 REASONS = {
-    "restore-asking": "slots do not migrate, and nobody is asked to import one",
     "module|load": MODULES, "module|loadex": MODULES, "module|unload": MODULES,
     "bgrewriteaof": "the log is trimmed by checkpoints all the time",
     "failover": EQUAL, "replicaof": EQUAL, "slaveof": EQUAL, "psync": EQUAL, "sync": EQUAL,

@@ -6,9 +6,9 @@
 
 1. A folder includes only the folders below it. Only one library sees each foreign header, such as
    uv.h or lmdb.h.
-2. The core is base, protocol, storage, values, legacy, commands and cluster, without storage/lmdb
-   and legacy/conversion. It has no I/O, clock, randomness of its own, threads, logging or
-   environment. It keeps nothing static that changes.
+2. The core is base, protocol, storage, values, moving, legacy, commands and cluster, without
+   storage/lmdb and legacy/conversion. It has no I/O, clock, randomness of its own, threads, logging
+   or environment. It keeps nothing static that changes.
 3. The core does not walk hash maps. Their order would change how nodes act, and a simulation would
    not repeat. If the order provably stays inside, say so with `// order stays inside: why`. Put
    that comment on the line or the one above.
@@ -39,6 +39,7 @@ MAY_INCLUDE = {
     "protocol": {"base", "protocol"},
     "storage": {"base", "storage"},
     "values": {"base", "values"},
+    "moving": {"base", "protocol", "values", "moving"},
     "legacy": {"base", "storage", "values", "legacy"},
     "commands": {"base", "protocol", "storage", "values", "legacy", "commands"},
 }
@@ -63,7 +64,8 @@ for room, below in BELOW.items():
     MAY_INCLUDE[f"cluster/{room}"] = {"base", "protocol", "storage", "values", "legacy", "commands",
                                       f"cluster/{room}",
                                       *(f"cluster/{other}" for other in below)}
-CORE = {"base", "protocol", "storage", "storage/memory", "values", "legacy", "commands", *ROOMS}
+CORE = {"base", "protocol", "storage", "storage/memory", "values", "moving", "legacy", "commands",
+        *ROOMS}
 WITH_IO = {"storage/lmdb", "legacy/conversion", "server"}
 MAY_INCLUDE["legacy/conversion"] = CORE | {"storage/lmdb", "legacy/conversion"}
 MAY_INCLUDE["server"] = CORE | WITH_IO

@@ -73,11 +73,12 @@ std::string DumpOfStream(Collection* elements) {
   return out.Finish();
 }
 
-void RestoreStream(const DumpedStream& dumped, int64_t expires_at_ms, Collection* elements) {
-  if (expires_at_ms != 0) elements->SetExpiry(expires_at_ms);
+void RestoreStream(const DumpedStream& dumped, Collection* elements) {
   Stream stream(elements);
   const Actor& minter = elements->minter();
-  stream.PutHead({dumped.last, dumped.max_deleted, {{minter, {}, dumped.added}}});
+  // Redis 6 did not count the entries that were ever added, so these are all that we know of.
+  const uint64_t added = dumped.added + (dumped.knows_reads ? 0 : stream.Length());
+  stream.PutHead({dumped.last, dumped.max_deleted, {{minter, {}, added}}});
   uint32_t who = FoldedActor(minter);
   StreamId last;
   for (const DumpedStream::Entry& entry : dumped.entries) {

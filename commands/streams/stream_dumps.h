@@ -10,7 +10,7 @@
 namespace cartwheel {
 
 std::string DumpOfStream(Collection* elements);
-// Into an empty collection.
-void RestoreStream(const DumpedStream& dumped, int64_t expires_at_ms, Collection* elements);
+// Into an empty collection, or into one that has the earlier parts (values/rdb/value_cutter.h).
+void RestoreStream(const DumpedStream& dumped, Collection* elements);
 
 }  // namespace cartwheel

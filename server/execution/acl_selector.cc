@@ -34,7 +34,6 @@ constexpr std::string_view kAbsentCommands[] = {"bgrewriteaof",
                                                 "psync",
                                                 "replconf",
                                                 "replicaof",
-                                                "restore-asking",
                                                 "slaveof",
                                                 "sync"};
 

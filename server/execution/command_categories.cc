@@ -71,6 +71,7 @@ constexpr std::pair<std::string_view, uint32_t> kExceptions[] = {
     {"lastsave", kAdministration},
     {"readonly", kConnection},
     {"readwrite", kConnection},
+    {"restore-asking", kKeyspace},
     {"role", kAdministration},
     {"sort", kSet | kSortedSet | kList},
     {"sort_ro", kSet | kSortedSet | kList},

@@ -41,7 +41,9 @@ uint64_t SumOf(const uint64_t (&words)[2], std::index_sequence<kAt...>) {
   return (kByteSums[kSummedBytes - 1 - kAt][ByteOf(words, kAt)] ^ ...);
 }
 
-uint64_t ExtendSum(uint64_t sum, std::string_view bytes) {
+}  // namespace
+
+uint64_t ExtendCrc64(uint64_t sum, std::string_view bytes) {
   for (; bytes.size() >= kSummedBytes; bytes.remove_prefix(kSummedBytes)) {
     const uint64_t words[] = {sum ^ GetFixed64(bytes.data()), GetFixed64(bytes.data() + 8)};
     sum = SumOf(words, std::make_index_sequence<kSummedBytes>());
@@ -52,12 +54,10 @@ uint64_t ExtendSum(uint64_t sum, std::string_view bytes) {
   return sum;
 }
 
-}  // namespace
-
 uint64_t Crc64(std::string_view bytes, WorkMeter* meter) {
   uint64_t sum = 0;
   ForEachPiece(meter, bytes.size(), [&](size_t begin, size_t count) {
-    sum = ExtendSum(sum, bytes.substr(begin, count));
+    sum = ExtendCrc64(sum, bytes.substr(begin, count));
   });
   return sum;
 }

@@ -10,5 +10,7 @@
 namespace cartwheel {
 
 uint64_t Crc64(std::string_view bytes, WorkMeter* meter = nullptr);
+// The sum of some bytes, whose sum is `sum`, followed by `bytes`.
+uint64_t ExtendCrc64(uint64_t sum, std::string_view bytes);
 
 }  // namespace cartwheel

@@ -11,15 +11,29 @@
 #include "values/rdb/dump_writer.h"
 #include "values/rdb/lzf.h"
 #include "values/rdb/packed_readers.h"
+#include "values/rdb/rdb_format.h"
 
 namespace cartwheel {
 
 bool IsWholeDump(std::string_view dump, WorkMeter* meter) {
   if (dump.size() < kDumpTailBytes) return false;
   const std::string_view checked = dump.substr(0, dump.size() - sizeof(uint64_t));
-  const std::string_view version = checked.substr(checked.size() - kDumpVersionBytes);
-  return static_cast<uint16_t>(PackedInteger(version)) <= kDumpVersion &&
+  return FamilyOfVersion(VersionOfDump(dump)).has_value() &&
          GetFixed64(checked.data() + checked.size()) == Crc64(checked, meter);
+}
+
+uint16_t VersionOfDump(std::string_view dump) {
+  const std::string_view version = dump.substr(dump.size() - kDumpTailBytes, kDumpVersionBytes);
+  return static_cast<uint16_t>(PackedInteger(version));
+}
+
+bool DumpReader::FallShort(uint64_t bytes) {
+  if (ok()) {
+    wanted_ = bytes;
+    missing_ = bytes - left();
+  }
+  Fail();
+  return false;
 }
 
 // Makes this read and all later ones fail.
@@ -37,8 +51,8 @@ uint64_t DumpReader::CountOf(uint8_t head) {
     return high << 8 | Byte();
   }
   switch (head) {
-    case 0x80: return __builtin_bswap32(in_.Fixed32());
-    case 0x81: return __builtin_bswap64(in_.Fixed64());
+    case 0x80: return __builtin_bswap32(Fixed32());
+    case 0x81: return __builtin_bswap64(Fixed64());
     default: return Fail();
   }
 }
@@ -49,25 +63,25 @@ std::string_view DumpReader::String(std::string* room) {
     case 0xc0:
     case 0xc1:
     case 0xc2: {
-      const fmt::format_int text(PackedInteger(in_.Raw(size_t{1} << (head & 3))));
+      const fmt::format_int text(PackedInteger(Raw(size_t{1} << (head & 3))));
       return room->assign(text.data(), text.size());
     }
     case 0xc3: return PackedString(room);
-    default: return in_.Raw(CountOf(head));
+    default: return Raw(CountOf(head));
   }
 }
 
 std::string_view DumpReader::PackedString(std::string* room) {
   const uint64_t packed_bytes = Count();
   const uint64_t bytes = Count();
-  const std::string_view packed = in_.Raw(packed_bytes);
+  const std::string_view packed = Raw(packed_bytes);
   met_too_long_ = met_too_long_ || (ok() && bytes > most_bytes_);
   if (ok() && bytes <= most_bytes_ && Unpack(packed, bytes, room)) return *room;
   Fail();
   return {};
 }
 
-double DumpReader::Score() { return std::bit_cast<double>(in_.Fixed64()); }
+double DumpReader::Score() { return std::bit_cast<double>(Fixed64()); }
 
 double DumpReader::TextScore() {
   constexpr double kInfinity = std::numeric_limits<double>::infinity();
@@ -75,7 +89,7 @@ double DumpReader::TextScore() {
   if (length == 0xff) return -kInfinity;
   if (length == 0xfe) return kInfinity;
   // 0xfd is no number.
-  const auto score = length == 0xfd ? std::nullopt : ParseScore(in_.Raw(length));
+  const auto score = length == 0xfd ? std::nullopt : ParseScore(Raw(length));
   return score ? *score : static_cast<double>(Fail());
 }
 

@@ -22,26 +22,36 @@ namespace cartwheel {
 
 // Whether the bytes end with a version that we know and with their checksum, as every dump does.
 bool IsWholeDump(std::string_view dump, WorkMeter* meter = nullptr);
+// Of a whole dump.
+uint16_t VersionOfDump(std::string_view dump);
 
 class DumpReader {
  public:
   // The reader refuses a compressed string that would unpack to more than `most_bytes`.
   DumpReader(std::string_view bytes, uint64_t most_bytes) : in_(bytes), most_bytes_(most_bytes) {}
 
-  uint8_t Byte() { return in_.Byte(); }
+  uint8_t Byte() { return Reaches(1) ? in_.Byte() : 0; }
   uint64_t Count();
   // Returns a view of the bytes, or of `room`.
   std::string_view String(std::string* room);
   double Score();
   double TextScore();
-  uint64_t Fixed64() { return in_.Fixed64(); }
+  uint32_t Fixed32() { return Reaches(sizeof(uint32_t)) ? in_.Fixed32() : 0; }
+  uint64_t Fixed64() { return Reaches(sizeof(uint64_t)) ? in_.Fixed64() : 0; }
+  std::string_view Raw(uint64_t bytes) { return Reaches(bytes) ? in_.Raw(bytes) : ""; }
 
   bool ok() const { return in_.ok(); }
   // All was read.
   bool done() const { return in_.done(); }
   bool met_too_long() const { return met_too_long_; }
+  size_t left() const { return in_.rest().size(); }
+  // If the first failure was a read past the end: its length, and how much of that was missing.
+  uint64_t wanted() const { return wanted_; }
+  uint64_t missing() const { return missing_; }
 
  private:
+  bool Reaches(uint64_t bytes) { return bytes <= left() || FallShort(bytes); }
+  bool FallShort(uint64_t bytes);
   uint64_t CountOf(uint8_t head);
   std::string_view PackedString(std::string* room);
   uint64_t Fail();
@@ -49,6 +59,8 @@ class DumpReader {
   Reader in_;
   uint64_t most_bytes_;
   bool met_too_long_ = false;
+  uint64_t wanted_ = 0;
+  uint64_t missing_ = 0;
 };
 
 // Parses a score as Redis writes it: "2.5", "1e+20", "-inf". Nothing if the text is no number.

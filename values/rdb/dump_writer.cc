@@ -75,8 +75,8 @@ void DumpWriter::Score(double score) { PutFixed64(&out_, std::bit_cast<uint64_t>
 
 void DumpWriter::Fixed64(uint64_t value) { PutFixed64(&out_, value); }
 
-std::string DumpWriter::Finish() {
-  PutLowBytes(kDumpVersion, kDumpVersionBytes, &out_);
+std::string DumpWriter::Finish(uint16_t version) {
+  PutLowBytes(version, kDumpVersionBytes, &out_);
   PutFixed64(&out_, Crc64(out_, meter_));
   return std::move(out_);
 }

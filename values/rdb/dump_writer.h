@@ -1,5 +1,5 @@
-// DumpWriter: makes the bytes of a DUMP. Redis 7.0 and all later ones restore them. Collections
-// have their plain forms: Redis chooses its encodings anew when it restores a value.
+// DumpWriter: makes the bytes of a DUMP. With the default version, Redis 7.0 and all later ones
+// restore them. Collections have their plain forms: Redis chooses its encodings anew.
 //
 //   DumpWriter out(kDumpedSet);
 //   out.Count(1);
@@ -25,9 +25,16 @@ inline constexpr uint8_t kDumpedSet = 2;
 inline constexpr uint8_t kDumpedHash = 4;
 inline constexpr uint8_t kDumpedSortedSet = 5;
 inline constexpr uint8_t kDumpedStream = 19;
+inline constexpr uint8_t kDumpedActiveStream = 21;  // with the times when consumers were active
+// With deadlines of fields (values/rdb/expiring_hash.h).
+inline constexpr uint8_t kDumpedValkeyHash = 22;
+inline constexpr uint8_t kDumpedExpiringHash = 24;
 
 // The version of Redis 7.0's dumps.
 inline constexpr uint16_t kDumpVersion = 10;
+// The first versions that have kDumpedActiveStream and kDumpedExpiringHash.
+inline constexpr uint16_t kActiveStreamVersion = 11;
+inline constexpr uint16_t kExpiringHashVersion = 12;
 inline constexpr size_t kDumpVersionBytes = 2;
 inline constexpr size_t kDumpTailBytes = kDumpVersionBytes + 8;  // with the checksum
 
@@ -46,7 +53,9 @@ class DumpWriter {
   void String(std::string_view text);
   void Score(double score);
   void Fixed64(uint64_t value);
-  std::string Finish();
+  // Appends bytes that have their form already.
+  void Raw(std::string_view bytes) { out_.append(bytes); }
+  std::string Finish(uint16_t version = kDumpVersion);
 
  private:
   static constexpr size_t kMostCountBytes = 9;

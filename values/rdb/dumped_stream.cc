@@ -20,6 +20,9 @@ constexpr size_t kNodeBytes = 4096;
 constexpr uint64_t kUnknownRead = UINT64_MAX;
 // The least bytes that a stored entry takes.
 constexpr uint64_t kStoredEntryBytes = 32;
+// The first types that have these parts.
+constexpr uint8_t kWithProducers = 26;
+constexpr uint8_t kWithReleased = 27;
 
 using Texts = std::vector<std::string_view>;
 
@@ -102,10 +105,10 @@ void WriteNodes(const std::vector<DumpedStream::Entry>& entries, DumpWriter* out
   }
 }
 
-void WriteGroup(const DumpedStream::Group& group, DumpWriter* out) {
+void WriteGroup(const DumpedStream::Group& group, uint8_t stored, DumpWriter* out) {
   out->String(group.name);
   PutId(group.last, out);
-  out->Count(group.entries_read.value_or(kUnknownRead));
+  if (stored >= kDumpedStream) out->Count(group.entries_read.value_or(kUnknownRead));
   out->Count(group.pending.size());
   for (const DumpedStream::Pending& pending : group.pending) {
     PutKey(pending.id, out);
@@ -120,6 +123,9 @@ void WriteGroup(const DumpedStream::Group& group, DumpWriter* out) {
   for (size_t i = 0; i < owned.size(); ++i) {
     out->String(group.consumers[i].name);
     out->Fixed64(static_cast<uint64_t>(group.consumers[i].seen_ms));
+    if (stored >= kDumpedActiveStream) {
+      out->Fixed64(static_cast<uint64_t>(group.consumers[i].active_ms));
+    }
     out->Count(owned[i].size());
     for (const StreamId id : owned[i]) PutKey(id, out);
   }
@@ -197,28 +203,6 @@ class NodeReader {
   bool ok_ = true;
 };
 
-bool ReadNodes(uint64_t most_bytes, DumpReader* in, DumpedStream* stream) {
-  std::string key_room;
-  std::string room;
-  uint64_t bytes = 0;
-  for (uint64_t left = in->Count(); left > 0; --left) {
-    const std::string_view key = in->String(&key_room);
-    if (!in->ok() || key.size() != 2 * sizeof(uint64_t)) return false;
-    const StreamId from{__builtin_bswap64(GetFixed64(key.data())),
-                        __builtin_bswap64(GetFixed64(key.data() + sizeof(uint64_t)))};
-    const std::string_view packed = in->String(&room);
-    const size_t known = stream->entries.size();
-    if (!in->ok() || !NodeReader(from, packed, most_bytes - bytes, &stream->entries).Read()) {
-      return false;
-    }
-    for (size_t i = known; i < stream->entries.size(); ++i) {
-      bytes += stream->entries[i].texts.size() + kStoredEntryBytes;
-    }
-    if (bytes > most_bytes) return false;
-  }
-  return in->ok();
-}
-
 bool ReadPending(DumpReader* in, DumpedStream::Group* group) {
   for (uint64_t left = in->Count(); left > 0; --left) {
     DumpedStream::Pending pending;
@@ -233,13 +217,9 @@ bool ReadPending(DumpReader* in, DumpedStream::Group* group) {
   return in->ok();
 }
 
-// The consumer says which of the group's pending entries it has.
-bool ReadConsumer(DumpReader* in, DumpedStream::Group* group) {
-  std::string room;
-  DumpedStream::Consumer& consumer = group->consumers.emplace_back();
-  consumer.name = in->String(&room);
-  consumer.seen_ms = ReadTime(in);
-  for (uint64_t left = in->Count(); left > 0 && in->ok(); --left) {
+// Reads `count` ids of the group's pending entries, and gives those to a consumer.
+bool ReadOwned(uint64_t count, size_t consumer, DumpReader* in, DumpedStream::Group* group) {
+  for (; count > 0 && in->ok(); --count) {
     const StreamId id = ReadKey(in);
     const auto pending = std::lower_bound(
         group->pending.begin(), group->pending.end(), id,
@@ -247,9 +227,45 @@ bool ReadConsumer(DumpReader* in, DumpedStream::Group* group) {
     const bool is_free =
         pending != group->pending.end() && pending->id == id && pending->consumer == SIZE_MAX;
     if (!is_free) return false;
-    pending->consumer = group->consumers.size() - 1;
+    pending->consumer = consumer;
   }
   return in->ok();
+}
+
+bool ReadConsumer(uint8_t stored, DumpReader* in, DumpedStream::Group* group) {
+  std::string room;
+  DumpedStream::Consumer& consumer = group->consumers.emplace_back();
+  consumer.name = in->String(&room);
+  consumer.seen_ms = ReadTime(in);
+  consumer.active_ms = stored >= kDumpedActiveStream
+                           ? std::max<int64_t>(static_cast<int64_t>(in->Fixed64()), -1)
+                           : consumer.seen_ms;
+  return ReadOwned(in->Count(), group->consumers.size() - 1, in, group);
+}
+
+bool ReadReleased(DumpReader* in, DumpedStream::Group* group) {
+  const uint64_t count = in->Count();
+  if (count == 0) return in->ok();
+  std::vector<DumpedStream::Consumer>& consumers = group->consumers;
+  auto nameless = std::find_if(consumers.begin(), consumers.end(),
+                               [](const DumpedStream::Consumer& one) { return one.name.empty(); });
+  if (nameless == consumers.end()) nameless = consumers.emplace(nameless);
+  return ReadOwned(count, static_cast<size_t>(nameless - consumers.begin()), in, group);
+}
+
+void SkipProducers(DumpReader* in) {
+  std::string room;
+  in->Count();
+  in->Count();
+  for (uint64_t producers = in->Count(); producers > 0 && in->ok(); --producers) {
+    in->String(&room);
+    for (uint64_t tokens = in->Count(); tokens > 0 && in->ok(); --tokens) {
+      in->String(&room);
+      ReadId(in);
+    }
+  }
+  in->Count();
+  in->Count();
 }
 
 template <typename Named>
@@ -261,7 +277,7 @@ bool HasTwice(const std::vector<Named>& all) {
   return std::adjacent_find(names.begin(), names.end()) != names.end();
 }
 
-bool ReadGroup(DumpReader* in, DumpedStream* stream) {
+bool ReadGroup(uint8_t stored, DumpReader* in, DumpedStream* stream) {
   std::string room;
   DumpedStream::Group& group = stream->groups.emplace_back();
   group.name = in->String(&room);
@@ -270,8 +286,9 @@ bool ReadGroup(DumpReader* in, DumpedStream* stream) {
   if (read != kUnknownRead) group.entries_read = read;
   if (!ReadPending(in, &group)) return false;
   for (uint64_t left = in->Count(); left > 0; --left) {
-    if (!ReadConsumer(in, &group)) return false;
+    if (!ReadConsumer(stored, in, &group)) return false;
   }
+  if (stored >= kWithReleased && !ReadReleased(in, &group)) return false;
   const bool all_owned =
       std::all_of(group.pending.begin(), group.pending.end(),
                   [](const DumpedStream::Pending& entry) { return entry.consumer != SIZE_MAX; });
@@ -300,33 +317,66 @@ uint64_t RestoredBytes(const DumpedStream& stream) {
   return bytes;
 }
 
-void WriteStream(const DumpedStream& stream, DumpWriter* out) {
+void WriteStream(const DumpedStream& stream, DumpWriter* out, uint8_t stored) {
   WriteNodes(stream.entries, out);
   out->Count(stream.entries.size());
   PutId(stream.last, out);
-  PutId(stream.entries.empty() ? StreamId() : stream.entries.front().id, out);
-  PutId(stream.max_deleted, out);
-  out->Count(stream.added);
+  if (stored >= kDumpedStream) {
+    PutId(stream.entries.empty() ? StreamId() : stream.entries.front().id, out);
+    PutId(stream.max_deleted, out);
+    out->Count(stream.added);
+  }
   out->Count(stream.groups.size());
-  for (const DumpedStream::Group& group : stream.groups) WriteGroup(group, out);
+  for (const DumpedStream::Group& group : stream.groups) WriteGroup(group, stored, out);
 }
 
-std::optional<DumpedStream> ReadStream(bool of_redis_7, uint64_t most_bytes, DumpReader* in) {
+std::optional<uint64_t> ReadStreamNode(uint64_t most_bytes, DumpReader* in,
+                                       std::vector<DumpedStream::Entry>* entries) {
+  std::string key_room;
+  std::string room;
+  const std::string_view key = in->String(&key_room);
+  if (!in->ok() || key.size() != 2 * sizeof(uint64_t)) return std::nullopt;
+  const StreamId from{__builtin_bswap64(GetFixed64(key.data())),
+                      __builtin_bswap64(GetFixed64(key.data() + sizeof(uint64_t)))};
+  const std::string_view packed = in->String(&room);
+  const size_t known = entries->size();
+  if (!in->ok() || !NodeReader(from, packed, most_bytes, entries).Read()) return std::nullopt;
+  uint64_t bytes = 0;
+  for (size_t i = known; i < entries->size(); ++i) {
+    bytes += (*entries)[i].texts.size() + kStoredEntryBytes;
+  }
+  if (bytes > most_bytes) return std::nullopt;
+  return bytes;
+}
+
+std::optional<DumpedStream> ReadStreamTail(uint8_t stored, uint64_t entries, DumpReader* in) {
   DumpedStream stream;
-  if (!ReadNodes(most_bytes, in, &stream)) return std::nullopt;
   in->Count();  // of the entries
   stream.last = ReadId(in);
-  stream.added = stream.entries.size();
-  stream.knows_reads = of_redis_7;
-  if (of_redis_7) {
+  stream.added = entries;
+  stream.knows_reads = stored >= kDumpedStream;
+  if (stream.knows_reads) {
     ReadId(in);  // the first one
     stream.max_deleted = ReadId(in);
     stream.added = in->Count();
   }
   for (uint64_t left = in->Count(); left > 0; --left) {
-    if (!ReadGroup(in, &stream)) return std::nullopt;
+    if (!ReadGroup(stored, in, &stream)) return std::nullopt;
   }
+  if (stored >= kWithProducers) SkipProducers(in);
   if (!in->ok() || HasTwice(stream.groups)) return std::nullopt;
+  return stream;
+}
+
+std::optional<DumpedStream> ReadStream(uint8_t stored, uint64_t most_bytes, DumpReader* in) {
+  std::vector<DumpedStream::Entry> entries;
+  for (uint64_t left = in->Count(); left > 0; --left) {
+    const auto bytes = ReadStreamNode(most_bytes, in, &entries);
+    if (!bytes) return std::nullopt;
+    most_bytes -= *bytes;
+  }
+  auto stream = ReadStreamTail(stored, entries.size(), in);
+  if (stream) stream->entries = std::move(entries);
   return stream;
 }
 

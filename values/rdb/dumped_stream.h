@@ -2,13 +2,17 @@
 //
 // Grammar (count, string as in values/rdb/dump_reader.h):
 //   stream   := nodes:count { key:string listpack:string } length:count last:id [first:id
-//               max_deleted:id added:count] groups:count { group }
+//               max_deleted:id added:count] groups:count { group } <producers>
 //   id       := ms:count sequence:count
 //   key      := ms sequence                       8 bytes each, high bytes first; so is a packed id
 //   group    := name:string last:id [read:count]
 //               pending:count { key delivered:fixed64 times:count }
-//               consumers:count { name:string seen:fixed64 pending:count { key } }
-// Dumps of Redis 6 lack the parts in brackets.
+//               consumers:count { name:string seen:fixed64 <active:fixed64> pending:count { key } }
+//               <released:count { key }>          pending entries that no consumer owns
+//   producers := duration:count most:count count { name:string count { token:string id } }
+//               added:count repeated:count        for XADD IDMP; we pass over them
+// Type 15 lacks the parts in square brackets. `active` comes with type 21, `producers` with 26, and
+// `released` with 27. We give released entries to the consumer whose name is empty.
 //
 // A node's listpack has these entries; the ids count from the node's key:
 //   node     := alive deleted fields:number { field } 0 { entry }
@@ -35,6 +39,7 @@ struct DumpedStream {
   struct Consumer {
     std::string name;
     int64_t seen_ms = 0;
+    int64_t active_ms = -1;  // when it last got an entry; -1: never. Before type 21: seen_ms.
   };
   struct Pending {
     StreamId id;
@@ -64,9 +69,17 @@ inline uint64_t PendingBytes(size_t name_bytes) { return 2 * (64 + name_bytes); 
 // Roughly the bytes that a node stores for the stream. That can be far more than its dump.
 uint64_t RestoredBytes(const DumpedStream& stream);
 
-void WriteStream(const DumpedStream& stream, DumpWriter* out);
-// `of_redis_7` is false for dumps of Redis 6. Nothing if the bytes are broken, or if the stream
-// would be longer than `most_bytes`.
-std::optional<DumpedStream> ReadStream(bool of_redis_7, uint64_t most_bytes, DumpReader* in);
+// `stored` is the type that the caller has written, at most kDumpedActiveStream.
+void WriteStream(const DumpedStream& stream, DumpWriter* out, uint8_t stored = kDumpedStream);
+// `stored` is the dump's type. Nothing if the bytes are broken, or if the stream would be longer
+// than `most_bytes`.
+std::optional<DumpedStream> ReadStream(uint8_t stored, uint64_t most_bytes, DumpReader* in);
+
+// The steps of ReadStream. The first appends the entries of one node, and returns about how many
+// bytes they take. If the bytes end too early, it has appended nothing.
+std::optional<uint64_t> ReadStreamNode(uint64_t most_bytes, DumpReader* in,
+                                       std::vector<DumpedStream::Entry>* entries);
+// Reads all that follows the nodes, which had this many entries.
+std::optional<DumpedStream> ReadStreamTail(uint8_t stored, uint64_t entries, DumpReader* in);
 
 }  // namespace cartwheel

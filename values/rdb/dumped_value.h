@@ -1,5 +1,5 @@
 // DumpedValue: a value in Redis's own format, for DUMP and RESTORE. We read all forms of Redis up
-// to 7.0, and write the plainest form of each type.
+// to 8.8 and of Valkey 9, and write the plainest form of each type.
 //
 // Grammar (count, string, score as in values/rdb/dump_reader.h):
 //   dump  := type:byte value version:fixed16 checksum:fixed64    CRC64 of the bytes before it
@@ -9,11 +9,17 @@
 //          | count { field:string value:string }                                4: a hash
 //          | count { member:string score }                                      5: a sorted set
 //          | count { member:string text-score }                                 3: older
-//          | packed:string            9 a zipmap, 11 an intset, 10, 12 and 13 ziplists, 16 and 17
-//                                     listpacks: see values/rdb/packed_readers.h
+//          | packed:string            9 a zipmap, 11 an intset, 10, 12 and 13 ziplists, 16, 17 and
+//                                     20 listpacks: see values/rdb/packed_readers.h
 //          | count { packed:string }                                14: a list in ziplists
 //          | count { kind:count string }     18: a list in single elements and listpacks
-//          | stream                                19: see values/rdb/dumped_stream.h; 15: older
+//          | stream                        15, 19, 21, 26 and 27: see values/rdb/dumped_stream.h
+// Hashes with deadlines, in ms. In Redis's forms 0 means none, and in Valkey's a negative number:
+//          | earliest:fixed64 count { ttl:count field value }    24: it ends at earliest + ttl - 1
+//          | earliest:fixed64 packed:string          25: a listpack of { field value deadline }
+//          | count { deadline:count field value }    22 of Redis 7.4's release candidates
+//          | packed:string                           23 of those: as 25
+//          | count { field value deadline:fixed64 }  22 of Valkey, whose version is 80
 #pragma once
 
 #include <cstdint>
@@ -24,18 +30,14 @@
 #include "base/status.h"
 #include "base/work_meter.h"
 #include "values/rdb/dumped_stream.h"
+#include "values/rdb/stored_form.h"
 
 namespace cartwheel {
 
 class DumpedValue {
  public:
-  enum class Type : uint8_t { kString, kList, kSet, kHash, kSortedSet, kStream };
-  // The views last until the next element.
-  struct Element {
-    std::string_view name;        // of a list: the element itself
-    std::string_view value = {};  // of a hash
-    double score = 0;             // of a sorted set
-  };
+  using Type = DumpedType;
+  using Element = DumpedElement;
 
   // Checks every byte, so later calls cannot fail. The dump must stay where it is. Errors:
   //   kCorrupt: the dump is damaged, or from a later Redis.
@@ -44,9 +46,11 @@ class DumpedValue {
   static Result<DumpedValue> Read(std::string_view dump, uint64_t most_bytes,
                                   WorkMeter* meter = nullptr);
 
-  Type type() const { return type_; }
+  Type type() const { return form_.type; }
   // The size of a list, set, hash or sorted set.
   uint64_t elements() const { return elements_; }
+  // The earliest deadline of a hash's fields, or 0 if none has one.
+  int64_t earliest_ms() const { return earliest_ms_; }
   // Only for a string.
   std::string& text() { return text_; }
   const DumpedStream& stream() const { return stream_; }
@@ -54,13 +58,13 @@ class DumpedValue {
   void ForEach(const std::function<void(const Element&)>& visit) const;
 
  private:
-  uint8_t stored_type_ = 0;
-  Type type_ = Type::kString;
+  StoredForm form_ = {};
   std::string text_;
   DumpedStream stream_;
   std::string_view bytes_;  // all before the version
   uint64_t most_bytes_ = 0;
   uint64_t elements_ = 0;
+  int64_t earliest_ms_ = 0;
 };
 
 }  // namespace cartwheel

@@ -5,6 +5,7 @@
 
 #include "tests/unit/commands/key_runner.h"
 #include "values/rdb/dump_writer.h"
+#include "values/rdb/expiring_hash.h"
 
 namespace cartwheel {
 namespace {
@@ -112,6 +113,52 @@ TEST(DumpsTest, AKeyThatIsReplacedIsANewOne) {
     EXPECT_EQ(EventsOf({"restore", "k", "5", value, "REPLACE", "ABSTTL"}, Holding("v")), "del ");
     EXPECT_EQ(EventsOf({"restore", "k", "5", value, "ABSTTL"}, {}), "");
   }
+}
+
+TEST(DumpsTest, RestoreLeavesOutFieldsThatHaveExpired) {
+  const auto hash_until = [](int64_t second_ms) {
+    ExpiringHashWriter out(RdbFamily::kValkey, 2, kWall);
+    out.Field("a", "1", kWall);
+    out.Field("b", "2", second_ms);
+    return out.Finish();
+  };
+  KeyRunner keys({{"k", {}}});
+  EXPECT_EQ(keys.Run({"restore", "k", "0", hash_until(kWall + 1)}),
+            ErrorLine("ERR this hash has fields with an expiry, which Cartwheel cannot store"));
+  EXPECT_EQ(keys.Run({"restore-asking", "k", "0", hash_until(0)}), kOk);
+  EXPECT_EQ(BulksIn(keys.Run({"hkeys", "k"})), std::vector<std::string>{"b"});
+  EXPECT_EQ(keys.Run({"restore", "k", "9", hash_until(kWall), "REPLACE"}), kOk);
+  EXPECT_EQ(keys.Run({"exists", "k"}), Number(0));
+}
+
+TEST(DumpsTest, SiblingsAreRestoredWithTheirOwnExpiries) {
+  const std::string later = std::to_string(kWall + 5);
+  const Words words = {"dyn.restore-siblings", "k", "NX", "7", "old", later, "a", "0", "b"};
+  Expect(Apply(words, {}), kOk, Versions{{kWall + 5, "a"}, {0, "b"}});
+  Expect(Apply(words, Holding("v")), ErrorLine("BUSYKEY Target key name already exists."), kLeft);
+  Expect(Apply({"dyn.restore-siblings", "k", "REPLACE", "0", "a"}, Holding("v")), kOk, One("a"));
+  Expect(Apply({"dyn.restore-siblings", "k", "NX", "0", "a", "0"}, {}),
+         ErrorLine("ERR syntax error"), kLeft);
+}
+
+TEST(DumpsTest, APartMayComeTwiceButNeedsTheEarlierOnes) {
+  const auto part_of = [](uint8_t type, std::string_view element) {
+    DumpWriter out(type);
+    out.Count(1);
+    out.String(element);
+    return out.Finish();
+  };
+  const std::string changed =
+      ErrorLine("ERR the key was changed, deleted or evicted between two of its parts");
+  KeyRunner keys({{"l", {}}, {"s", {}}});
+  EXPECT_EQ(keys.Run({"dyn.restore-part", "s", "1", part_of(kDumpedSet, "b")}), changed);
+  EXPECT_EQ(keys.Run({"restore", "l", "0", part_of(kDumpedList, "a")}), kOk);
+  EXPECT_EQ(keys.Run({"dyn.restore-part", "l", "2", part_of(kDumpedList, "c")}), changed);
+  EXPECT_EQ(keys.Run({"dyn.restore-part", "l", "1", part_of(kDumpedList, "b")}), kOk);
+  EXPECT_EQ(keys.Run({"dyn.restore-part", "l", "1", part_of(kDumpedList, "b")}), kOk);
+  EXPECT_EQ(keys.Run({"dyn.restore-part", "l", "0", part_of(kDumpedSet, "b")}),
+            ErrorLine(kWrongType));
+  EXPECT_EQ(BulksIn(keys.Run({"lrange", "l", "0", "-1"})), (std::vector<std::string>{"a", "b"}));
 }
 
 }  // namespace

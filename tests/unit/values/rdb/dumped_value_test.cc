@@ -225,13 +225,16 @@ TEST(DumpedValueTest, LaterVersionsAreRefused) {
   };
   EXPECT_EQ(of_version(9), "string: a");
   EXPECT_EQ(of_version(10), "string: a");
-  EXPECT_EQ(of_version(11), "corrupt");
+  EXPECT_EQ(of_version(14), "string: a");
+  EXPECT_EQ(of_version(15), "corrupt");
+  EXPECT_EQ(of_version(80), "string: a");
+  EXPECT_EQ(of_version(81), "corrupt");
 }
 
 TEST(DumpedValueTest, MalformedPayloadsAreRefused) {
   const std::string payloads[] = {
       ""s,
-      "\x14\x01"s,                // a type of Redis 7.2
+      "\x1c\x01"s,                // an array of Redis 8
       "\x12\x01\x02\x01"s + "a",  // a list
       "\x00\x05"s + "a",          // shorter than it says
       "\x00\x01"s + "ab",         // longer

@@ -1,0 +1,130 @@
+#include "moving/load_commands.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/glob.h"
+#include "values/rdb/dump_writer.h"
+#include "values/rdb/dumped_value.h"
+
+namespace cartwheel {
+namespace {
+
+using Role = LoadCommand::Role;
+
+bool IsLiveAt(int64_t expires_at_ms, int64_t now_ms) {
+  return expires_at_ms == 0 || expires_at_ms > now_ms;
+}
+
+bool HasLiveSibling(const RdbEntry& entry, const LoadOptions& options, int64_t now_ms) {
+  return options.siblings && !options.on_deadline &&
+         std::any_of(entry.siblings.begin(), entry.siblings.end(), [now_ms](const RdbSibling& one) {
+           return IsLiveAt(one.expires_at_ms, now_ms);
+         });
+}
+
+// The reader has checked the value.
+DumpedValue ValueOf(const ValuePart& part) {
+  auto value = DumpedValue::Read(part.dump, UINT64_MAX);
+  CHECK(value.has_value());
+  return *std::move(value);
+}
+
+// Tells the caller the deadlines, and takes them out of the entry.
+void TellDeadlines(RdbEntry* entry, const LoadOptions& options) {
+  const int64_t expires_at_ms = std::exchange(entry->expires_at_ms, 0);
+  if (expires_at_ms != 0 && entry->part.is_first) {
+    options.on_deadline({entry->db, entry->name, std::nullopt, expires_at_ms});
+  }
+  if (!entry->part.has_deadlines) return;
+  const DumpedValue hash = ValueOf(entry->part);
+  DumpWriter out(kDumpedHash);
+  out.Count(hash.elements());
+  hash.ForEach([&](const DumpedElement& field) {
+    out.String(field.name);
+    out.String(field.value);
+    if (field.expires_at_ms == 0) return;
+    options.on_deadline({entry->db, entry->name, field.name, field.expires_at_ms});
+  });
+  entry->part.dump = out.Finish();
+}
+
+// Moves its words, which a list in braces would copy.
+template <typename... Words>
+LoadCommand CommandOf(Role role, const RdbEntry& entry, std::string_view name, Words... words) {
+  LoadCommand command{role, entry.db, {}};
+  command.words.reserve(3 + sizeof...(words));
+  command.words.emplace_back(name);
+  command.words.push_back(entry.name);
+  (command.words.emplace_back(std::move(words)), ...);
+  return command;
+}
+
+LoadCommand RestoreCommand(Role role, RdbEntry* entry, int64_t expires_at_ms, bool replace) {
+  LoadCommand command = CommandOf(role, *entry, "RESTORE", std::to_string(expires_at_ms),
+                                  std::move(entry->part.dump), "ABSTTL");
+  if (replace) command.words.emplace_back("REPLACE");
+  return command;
+}
+
+LoadCommand SiblingsCommand(RdbEntry* entry, bool replace) {
+  LoadCommand command =
+      CommandOf(Role::kWholeKey, *entry, "DYN.RESTORE-SIBLINGS", replace ? "REPLACE" : "NX",
+                std::to_string(entry->expires_at_ms), std::move(ValueOf(entry->part).text()));
+  for (auto sibling = entry->siblings.rbegin(); sibling != entry->siblings.rend(); ++sibling) {
+    command.words.push_back(std::to_string(sibling->expires_at_ms));
+    command.words.push_back(std::move(sibling->bytes));
+  }
+  return command;
+}
+
+}  // namespace
+
+bool IsChosen(const RdbEntry& entry, const LoadOptions& options) {
+  if (options.only_db && *options.only_db != entry.db) return false;
+  if (!options.match) return true;
+  int64_t steps = INT64_MAX;
+  return GlobMatch(*options.match, entry.name).Go(&steps) == GlobMatch::Outcome::kMatches;
+}
+
+bool HasExpired(const RdbEntry& entry, const LoadOptions& options, int64_t now_ms) {
+  if (options.on_deadline || HasLiveSibling(entry, options, now_ms)) return false;
+  return !IsLiveAt(entry.expires_at_ms, now_ms) ||
+         (entry.part.is_last && !IsLiveAt(entry.part.over_at_ms, now_ms));
+}
+
+LoadCommand LibraryCommand(RdbEntry* entry, const LoadOptions& options) {
+  LoadCommand command{Role::kLibrary, 0, {"FUNCTION", "LOAD"}};
+  if (options.replace) command.words.emplace_back("REPLACE");
+  command.words.push_back(std::move(entry->text));
+  return command;
+}
+
+std::vector<LoadCommand> KeyCommands(RdbEntry* entry, const LoadOptions& options, int64_t now_ms) {
+  if (options.on_deadline) TellDeadlines(entry, options);
+  ValuePart& part = entry->part;
+  std::vector<LoadCommand> commands;
+  if (part.is_first && part.is_last) {
+    commands.push_back(
+        HasLiveSibling(*entry, options, now_ms)
+            ? SiblingsCommand(entry, options.replace)
+            : RestoreCommand(Role::kWholeKey, entry, entry->expires_at_ms, options.replace));
+    return commands;
+  }
+  // The expiry comes last. If the key expired half-way, the later parts would find no key.
+  if (part.is_first) {
+    if (!options.replace) commands.push_back(CommandOf(Role::kProbe, *entry, "EXISTS"));
+    commands.push_back(RestoreCommand(Role::kFirstPart, entry, 0, options.replace));
+  } else if (!part.dump.empty()) {
+    commands.push_back(CommandOf(Role::kPart, *entry, "DYN.RESTORE-PART",
+                                 std::to_string(part.position), std::move(part.dump)));
+  }
+  if (!part.is_last) return commands;
+  commands.push_back(entry->expires_at_ms == 0 ? CommandOf(Role::kClosing, *entry, "PERSIST")
+                                               : CommandOf(Role::kClosing, *entry, "PEXPIREAT",
+                                                           std::to_string(entry->expires_at_ms)));
+  return commands;
+}
+
+}  // namespace cartwheel

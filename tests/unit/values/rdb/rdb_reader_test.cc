@@ -1,0 +1,269 @@
+#include "values/rdb/rdb_reader.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+
+#include "tests/unit/values/rdb/rdb_files.h"
+#include "values/rdb/dumped_value.h"
+#include "values/rdb/expiring_hash.h"
+
+namespace cartwheel {
+namespace {
+
+using namespace std::string_literals;
+
+constexpr const char* kSampleServers[] = {"redis-7.0", "redis-7.2", "redis-7.4", "redis-8",
+                                          "valkey-9"};
+constexpr RdbLimits kTinyParts = {.part_bytes = 1};
+
+// By "db:key": a text for each fact of the key. Only those of a list have an order.
+using RdbFacts = std::map<std::string, std::set<std::string>>;
+
+void AddStreamFacts(const DumpedStream& stream, bool is_last, std::set<std::string>* facts) {
+  for (const auto& entry : stream.entries) {
+    // The sample's entry with a producer has the time of its making as its id.
+    facts->insert(entry.id.ms > 9 ? "later" : FormatStreamId(entry.id));
+  }
+  if (is_last) facts->insert(fmt::format("added {}", stream.added));
+  for (const auto& group : stream.groups) {
+    facts->insert(fmt::format("{} at {}", group.name, FormatStreamId(group.last)));
+    for (const auto& consumer : group.consumers) {
+      facts->insert(fmt::format("'{}' {}", consumer.name, consumer.active_ms < 0 ? "new" : "used"));
+    }
+    for (const auto& pending : group.pending) {
+      facts->insert(fmt::format("'{}' has {}", group.consumers[pending.consumer].name,
+                                FormatStreamId(pending.id)));
+    }
+  }
+}
+
+void AddKeyFacts(const RdbEntry& entry, std::set<std::string>* facts) {
+  if (entry.expires_at_ms != 0) facts->insert(fmt::format("until {}", entry.expires_at_ms));
+  auto value = DumpedValue::Read(entry.part.dump, UINT64_MAX);
+  ASSERT_TRUE(value.has_value());
+  if (value->type() == DumpedType::kStream) {
+    return AddStreamFacts(value->stream(), entry.part.is_last, facts);
+  }
+  if (value->type() == DumpedType::kString) {
+    facts->insert(value->text());
+    return;
+  }
+  uint64_t position = entry.part.position;
+  value->ForEach([&](const DumpedElement& element) {
+    std::string fact(element.name);
+    if (value->type() == DumpedType::kList) fact = fmt::format("{}:{}", position++, fact);
+    if (value->type() == DumpedType::kHash) fact += fmt::format("={}", element.value);
+    if (value->type() == DumpedType::kSortedSet) fact += fmt::format("={}", element.score);
+    if (element.expires_at_ms != 0) fact += fmt::format("@{}", element.expires_at_ms);
+    facts->insert(fact);
+  });
+}
+
+RdbFacts FactsOf(RdbSource source, RdbLimits limits = {}, RdbPlace from = {}) {
+  RdbFacts facts;
+  RdbReader reader(std::move(source), from, limits);
+  RdbEntry entry;
+  do {
+    const auto read = reader.Next(&entry);
+    if (!read) return {{"error", {read.error().message}}};
+    if (entry.kind == RdbEntry::Kind::kLibrary) facts["library"] = {entry.text.substr(0, 17)};
+    if (entry.kind == RdbEntry::Kind::kKey) {
+      AddKeyFacts(entry, &facts[fmt::format("{}:{}", entry.db, entry.name)]);
+    }
+  } while (entry.kind != RdbEntry::Kind::kEnd);
+  return facts;
+}
+
+std::string RefusalOf(const std::string& file) {
+  const auto summary = CheckRdb(SourceOfBytes(file));
+  return summary ? "accepted" : summary.error().message;
+}
+
+// It gives one byte at a time, and does not know its size.
+RdbSource TrickleOf(std::string_view bytes) {
+  return {[whole = SourceOfBytes(bytes)](uint64_t offset, std::span<char> room) {
+    return whole.read(offset, room.first(1));
+  }};
+}
+
+RdbFacts FactsOfSample(const std::string& server) {
+  const std::string long_word(70, 'x');
+  RdbFacts facts = {
+      {"library", {"#!lua name=sample"}},
+      {"0:text", {"hello"}},
+      {"0:number", {"-70000", "until 4102444800000"}},
+      {"0:packed", {long_word}},
+      {"0:list", {"0:a", "1:7", "2:b", "3:c", "4:a"}},
+      {"0:integers", {"1", "2", "300"}},
+      {"0:words", {"a", "b"}},
+      {"0:long-words", {"a", long_word}},
+      {"0:small-hash", {"a=1@4102444800000"}},
+      {"0:hash", {"a=1", "b=2@4102444800000", "c=3@4102444800005", "d=4"}},
+      {"0:small-zset", {"a=1.5", "b=-inf"}},
+      {"0:zset", {"a=1", "b=2", "c=3", "d=4"}},
+      {"0:stream", {"2-1", "3-1", "group at 2-1", "'reader' used", "'reader' has 1-1"}},
+      {"3:elsewhere", {"3"}}};
+  if (server == "redis-7.0" || server == "redis-7.2") {
+    facts["0:small-hash"] = {"a=1"};
+    facts["0:hash"] = {"a=1", "b=2", "c=3", "d=4"};
+  }
+  std::set<std::string>& stream = facts["0:stream"];
+  stream.insert(server == "redis-7.0" ? "'idler' used" : "'idler' new");
+  if (server == "redis-8") {
+    stream.insert({"later", "added 4", "'' new", "'' has 2-1"});
+  } else {
+    stream.insert({"added 3", "'reader' has 2-1"});
+  }
+  return facts;
+}
+
+TEST(RdbReaderTest, ReadsWhatRealServersWrote) {
+  for (const std::string server : kSampleServers) {
+    SCOPED_TRACE(server);
+    const std::string file = SampleRdb(server);
+    EXPECT_EQ(FactsOf(SourceOfBytes(file)), FactsOfSample(server));
+    EXPECT_EQ(FactsOf(SourceOfBytes(file), kTinyParts), FactsOfSample(server));
+    EXPECT_EQ(FactsOf(TrickleOf(file)), FactsOfSample(server));
+  }
+}
+
+TEST(RdbReaderTest, TheSummarySaysWhereAnAofContinues) {
+  const std::string file = SampleRdb("valkey-9");
+  const std::string aof = file + "*1\r\n$4\r\nPING\r\n";
+  const auto summary = CheckRdb(SourceOfBytes(aof), {}, kTinyParts);
+  ASSERT_TRUE(summary.has_value());
+  EXPECT_EQ(summary->bytes, file.size());
+  EXPECT_EQ(summary->version, 80);
+  EXPECT_EQ(summary->keys, 13U);
+  EXPECT_EQ(summary->libraries, 1U);
+  EXPECT_EQ(summary->highest_db, 3U);
+  EXPECT_EQ(summary->aux.at("redis-bits"), "64");
+}
+
+TEST(RdbReaderTest, AnotherReaderContinuesAtEachPlace) {
+  const std::string file = SampleRdb("redis-8");
+  RdbFacts left = FactsOfSample("redis-8");
+  const auto on_entry = [&](const RdbEntry& entry, uint64_t) -> Result<void> {
+    EXPECT_EQ(FactsOf(SourceOfBytes(file), {}, entry.place), left);
+    if (entry.kind == RdbEntry::Kind::kLibrary) left.erase("library");
+    if (entry.kind == RdbEntry::Kind::kKey && entry.part.is_last) {
+      left.erase(fmt::format("{}:{}", entry.db, entry.name));
+    }
+    return {};
+  };
+  EXPECT_TRUE(CheckRdb(SourceOfBytes(file), on_entry, kTinyParts).has_value());
+  EXPECT_TRUE(left.empty());
+}
+
+TEST(RdbReaderTest, EveryCutAndEveryChangedByteIsFound) {
+  const std::string file = SampleRdb("redis-8");
+  for (size_t at = 0; at < file.size(); ++at) {
+    const std::string cause = at < 9 ? "no RDB file" : "cut short";
+    EXPECT_NE(RefusalOf(file.substr(0, at)).find(cause), std::string::npos) << at;
+    std::string changed = file;
+    changed[at] ^= 0x10;
+    EXPECT_NE(RefusalOf(changed).find("(at offset "), std::string::npos) << at;
+  }
+}
+
+TEST(RdbReaderTest, AChecksumOfZeroOrAnOldVersionHasNone) {
+  std::string file = RdbFile().String("k", "v").Finish();
+  file[13] = 'w';
+  EXPECT_TRUE(RefusalOf(file).starts_with("the checksum is wrong"));
+  file.replace(file.size() - 8, 8, 8, '\0');
+  EXPECT_EQ(RefusalOf(file), "accepted");
+  EXPECT_EQ(RefusalOf("REDIS0004\xff"), "accepted");
+}
+
+TEST(RdbReaderTest, AHugeLengthFailsAtOnce) {
+  const std::string huge = "\x81\x10\0\0\0\0\0\0\0"s;
+  const std::string text = RdbFile().Raw("\x00\x02k\n"s).Raw(huge).Finish();
+  EXPECT_EQ(RefusalOf(text),
+            "the file is cut short, or a length is damaged: it ends after 31 bytes, and has no room "
+            "for 1152921504606846976 more bytes (at offset 13, in key \"k\\n\" of database 0)");
+  EXPECT_EQ(CheckRdb(TrickleOf(text)).error().code, ErrorCode::kTooMany);
+  EXPECT_NE(RefusalOf(RdbFile().Raw("\x01\x01k").Raw(huge).Finish()).find("846976 elements"),
+            std::string::npos);
+  const std::string packed = RdbFile().Raw("\x00\x01k\xc3\x01"s).Raw(huge).Raw("x").Finish();
+  EXPECT_EQ(CheckRdb(SourceOfBytes(packed)).error().code, ErrorCode::kTooMany);
+}
+
+TEST(RdbReaderTest, WhatWeLackIsRefusedByName) {
+  const std::string id = "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x00"s;
+  EXPECT_EQ(RefusalOf(RdbFile().Select(2).Raw("\x07\x01k").Raw(id).Finish()),
+            "Cartwheel cannot load a value of the module ReJSON-RL (at offset 23, in key \"k\" of "
+            "database 2)");
+  const auto names = [](const std::string& file, std::string_view name) {
+    return RefusalOf(file).find(name) != std::string::npos;
+  };
+  EXPECT_TRUE(names(RdbFile().Raw("\xf7").Raw(id).Finish(), "data of the module ReJSON-RL"));
+  EXPECT_TRUE(names(RdbFile().Raw("\x1c\x01k").Finish(), "an array"));
+  EXPECT_TRUE(names(RdbFile().Raw("\xf3").Finish(), "metadata"));
+  EXPECT_TRUE(names(RdbFile("VALKEY080").Raw("\x18\x01k").Finish(), "type 24 of Valkey"));
+  EXPECT_TRUE(names(RdbFile("REDIS0015").Finish(), "RDB version 15 of Redis"));
+  EXPECT_TRUE(names(RdbFile("REDIS0080").Finish(), "RDB version 80 of Redis"));
+}
+
+TEST(RdbReaderTest, HintsAndEmptyCollectionsArePassedOver) {
+  const std::string file = RdbFile("VALKEY080")
+                               .Raw("\xf4\x01\x02\x03\xf3\x01j\x01\x04\x05\xf8\x07")
+                               .Expiry(5)
+                               .List("empty", {})
+                               .String("a", "1")
+                               .Raw("\xfd\x02\0\0\0"s)
+                               .String("b", "2")
+                               .Expiry(0)
+                               .String("c", "3")
+                               .Finish();
+  const RdbFacts expected = {
+      {"0:a", {"1"}}, {"0:b", {"2", "until 2000"}}, {"0:c", {"3", "until 1"}}};
+  EXPECT_EQ(FactsOf(SourceOfBytes(file)), expected);
+}
+
+TEST(RdbReaderTest, SiblingsNeedAString) {
+  EXPECT_EQ(RefusalOf(RdbFile().Sibling("a").String("k", "b").Finish()), "accepted");
+  EXPECT_TRUE(RefusalOf(RdbFile().Sibling("a").List("k", {"b"}).Finish()).starts_with("siblings"));
+  EXPECT_TRUE(RefusalOf(RdbFile().Sibling("a").Finish()).starts_with("no key follows"));
+}
+
+TEST(RdbReaderTest, ALargeCollectionNeedsLittleRoom) {
+  const std::string file = RdbFile().List("k", {300'000, "0123456789abcdef"}).Finish();
+  RdbSource source = SourceOfBytes(file);
+  size_t largest = 0;
+  source.read = [&, read = source.read](uint64_t offset, std::span<char> room) {
+    largest = std::max(largest, room.size());
+    return read(offset, room);
+  };
+  const auto on_entry = [&](const RdbEntry& entry, uint64_t) -> Result<void> {
+    largest = std::max(largest, entry.part.dump.size());
+    return {};
+  };
+  EXPECT_TRUE(CheckRdb(source, on_entry).has_value());
+  EXPECT_LT(largest, file.size() / 10);
+}
+
+TEST(ExpiringHashTest, EachFamilyHasItsForm) {
+  const auto dump_of = [](RdbFamily family) {
+    ExpiringHashWriter out(family, 2, 256);
+    out.Field("a", "x", 258);
+    out.Field("b", "y", 0);
+    return out.Finish();
+  };
+  const std::string of_redis = dump_of(RdbFamily::kRedis);
+  const std::string of_valkey = dump_of(RdbFamily::kValkey);
+  EXPECT_TRUE(of_redis.starts_with("\30\0\1\0\0\0\0\0\0\2\3\1a\1x\0\1b\1y\14\0"s));
+  EXPECT_TRUE(of_valkey.starts_with("\26\2\1a\1x\2\1\0\0\0\0\0\0\1b\1y"s + std::string(8, '\xff') +
+                                    "\120\0"s));
+  EXPECT_EQ(InValkeyForm(of_redis).value_or(""), of_valkey);
+  EXPECT_EQ(InValkeyForm(of_valkey).value_or(""), of_valkey);
+  EXPECT_EQ(InValkeyForm("\4 another type").value_or(""), "\4 another type");
+  EXPECT_FALSE(InValkeyForm(of_redis + "x").has_value());
+}
+
+}  // namespace
+}  // namespace cartwheel

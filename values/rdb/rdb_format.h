@@ -1,0 +1,54 @@
+// The format of RDB files: their families, versions and opcodes. Redis and Valkey give different
+// meanings to types from 22 on, so a type means something only together with its family.
+//
+// Grammar (count, string as in values/rdb/dump_reader.h; value as in values/rdb/dumped_value.h):
+//   file    := ( "REDIS" digits:4 | "VALKEY" digits:3 ) { entry } 0xff [ checksum:fixed64 ]
+//   entry   := { sibling } [ expiry ] [ use ] type:byte key:string value
+//            | 0xfe db:count                           the keys that follow are in this database
+//            | 0xfb keys:count expiring:count          a hint for the database's size
+//            | 0xfa name:string text:string            AUX: a note, such as the server's version
+//            | 0xf5 library:string                     the code of functions
+//            | 0xf4 slot:count keys:count expiring:count
+//            | 0xf3 job:string count { first:count last:count }    Valkey: slots that it imports
+//   expiry  := 0xfc ms:fixed64 | 0xfd seconds:fixed32
+//   use     := 0xf8 idle:count | 0xf9 frequency:byte
+//   sibling := 0xfa "cartwheel-sibling" string         expires_at_ms:fixed64 and the bytes
+// The checksum is the CRC64 of all bytes before it. It exists from version 5 on, and 0 means none.
+// Siblings stand oldest first. The key's own value is the one that clients see.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace cartwheel {
+
+enum class RdbFamily : uint8_t { kRedis, kValkey };
+
+inline constexpr uint16_t kNewestRedisRdb = 14;
+inline constexpr uint16_t kValkeyRdb = 80;
+
+// The family of a file or a DUMP payload. Nothing for a version that we do not read.
+constexpr std::optional<RdbFamily> FamilyOfVersion(uint16_t version) {
+  if (version <= kNewestRedisRdb) return RdbFamily::kRedis;
+  if (version == kValkeyRdb) return RdbFamily::kValkey;
+  return std::nullopt;
+}
+
+inline constexpr uint8_t kRdbSlotImport = 0xf3;  // in Redis: a module's notes on a key
+inline constexpr uint8_t kRdbSlotInfo = 0xf4;
+inline constexpr uint8_t kRdbLibrary = 0xf5;
+inline constexpr uint8_t kRdbEarlyLibrary = 0xf6;  // of Redis 7.0's release candidates
+inline constexpr uint8_t kRdbModuleAux = 0xf7;
+inline constexpr uint8_t kRdbIdle = 0xf8;
+inline constexpr uint8_t kRdbFrequency = 0xf9;
+inline constexpr uint8_t kRdbAux = 0xfa;
+inline constexpr uint8_t kRdbResize = 0xfb;
+inline constexpr uint8_t kRdbExpiryMs = 0xfc;
+inline constexpr uint8_t kRdbExpirySeconds = 0xfd;
+inline constexpr uint8_t kRdbSelect = 0xfe;
+inline constexpr uint8_t kRdbEnd = 0xff;
+
+inline constexpr std::string_view kRdbSiblingAux = "cartwheel-sibling";
+
+}  // namespace cartwheel

@@ -1,0 +1,64 @@
+// ValueCutter: reads one value of an RDB file, checks it, and gives it as DUMP payloads of bounded
+// size. RESTORE takes the first part, and DYN.RESTORE-PART adds each later one.
+//
+// It never cuts a string, and so no element, listpack or node either. A stream's entries come
+// first, and then its groups. It holds a stream's groups in memory, because the file names the
+// owner of a pending entry only after all of them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/status.h"
+#include "values/rdb/dumped_stream.h"
+#include "values/rdb/rdb_input.h"
+#include "values/rdb/stored_form.h"
+
+namespace cartwheel {
+
+struct RdbLimits {
+  uint64_t part_bytes = 1 << 20;  // a part ends when its unpacked elements have about this size
+  uint64_t most_bytes = 1 << 30;  // of a string, of a key's siblings, and of a stream's groups
+};
+
+struct ValuePart {
+  DumpedType type = DumpedType::kString;
+  std::string dump;  // empty if the part has no elements; only a last part can be so
+  bool is_first = true;
+  bool is_last = true;
+  uint64_t position = 0;       // the earlier parts' entries, or elements without a deadline
+  bool has_deadlines = false;  // some fields of a hash
+  int64_t over_at_ms = 0;      // if all its fields have deadlines: the last one
+};
+
+class ValueCutter {
+ public:
+  ValueCutter(const StoredForm& form, const RdbLimits& limits) : form_(form), limits_(limits) {}
+
+  // Call it until a part is the last. The errors are those of RdbInput.
+  Result<void> Next(RdbInput* input, ValuePart* part);
+
+ private:
+  Result<void> CutString(RdbInput* input, ValuePart* part) const;
+  Result<void> CutElements(RdbInput* input, ValuePart* part);
+  Result<void> CutStream(RdbInput* input, ValuePart* part);
+  Result<void> ReadEntries(RdbInput* input, DumpedStream* piece);
+  void TakeGroups(const DumpedStream& tail, DumpedStream* piece);
+
+  StoredForm form_;
+  RdbLimits limits_;
+  bool begun_ = false;
+  ItemsHead head_;  // its count is that of the items still to come
+  uint64_t position_ = 0;
+
+  // Of a stream.
+  std::optional<StreamId> last_entry_;
+  std::optional<DumpedStream> tail_;  // all but the entries
+  size_t group_ = 0;                  // the next ones to give
+  size_t consumer_ = 0;
+  size_t pending_ = 0;
+};
+
+}  // namespace cartwheel
