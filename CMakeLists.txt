@@ -178,10 +178,13 @@ list(TRANSFORM network_sources PREPEND ${CMAKE_SOURCE_DIR}/server/network/)
 add_library(network STATIC ${network_sources})
 target_link_libraries(network PUBLIC base PkgConfig::UV OpenSSL::SSL Threads::Threads)
 use_headers(network headers)
-list(REMOVE_ITEM server_sources ${CMAKE_SOURCE_DIR}/server/process/main.cc ${network_sources})
+add_library(replacing_file STATIC server/backup/replacing_file.cc)
+target_link_libraries(replacing_file PUBLIC base)
+list(REMOVE_ITEM server_sources ${CMAKE_SOURCE_DIR}/server/process/main.cc ${network_sources}
+     ${CMAKE_SOURCE_DIR}/server/backup/replacing_file.cc)
 add_library(server STATIC ${server_sources})
 target_link_libraries(server PUBLIC legacy_conversion cluster moving PkgConfig::UV spdlog::spdlog
-                      OpenSSL::SSL Threads::Threads network)
+                      OpenSSL::SSL Threads::Threads network replacing_file)
 use_headers(server headers)
 # spdlog's headers have try blocks.
 set_source_files_properties(server/process/log.cc PROPERTIES COMPILE_OPTIONS -fexceptions
@@ -195,7 +198,7 @@ endif()
 
 file(GLOB ctl_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/ctl/*/*.cc)
 add_library(ctl STATIC ${ctl_sources})
-target_link_libraries(ctl PUBLIC network protocol values)
+target_link_libraries(ctl PUBLIC network replacing_file protocol values)
 use_headers(ctl headers)
 add_executable(cartwheelctl ctl/main.cc)
 target_link_libraries(cartwheelctl ctl)

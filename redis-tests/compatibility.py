@@ -42,8 +42,8 @@ MODULES = "no modules"
 REASONS = {
     "module|load": MODULES, "module|loadex": MODULES, "module|unload": MODULES,
     "bgrewriteaof": "the log is trimmed by checkpoints all the time",
-    "failover": EQUAL, "replicaof": EQUAL, "slaveof": EQUAL, "psync": EQUAL, "sync": EQUAL,
-    "replconf": EQUAL, "cluster|replicate": EQUAL, "cluster|failover": EQUAL,
+    "failover": EQUAL, "replicaof": EQUAL, "slaveof": EQUAL, "psync": EQUAL,
+    "cluster|replicate": EQUAL, "cluster|failover": EQUAL,
     "cluster|addslots": SLOTS, "cluster|addslotsrange": SLOTS, "cluster|delslots": SLOTS,
     "cluster|delslotsrange": SLOTS, "cluster|flushslots": SLOTS, "cluster|setslot": SLOTS,
     "cluster|bumpepoch": "epochs are agreed on by the members",

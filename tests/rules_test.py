@@ -54,10 +54,11 @@ BELOW = {
     "cache": ("api", "ring", "messages", "replica", "context"),
     "requests": ("api", "ring", "messages", "replica", "context", "cache"),
     "repair": ("api", "ring", "messages", "replica", "context"),
+    "backup": ("api", "ring", "messages", "replica", "context", "repair"),
     "rebalance": ("api", "ring", "messages", "replica", "context", "membership", "requests",
                   "repair"),
     "node": ("api", "ring", "messages", "replica", "context", "membership", "requests", "repair",
-             "rebalance", "cache"),
+             "rebalance", "cache", "backup"),
 }
 ROOMS = {f"cluster/{room}" for room in BELOW}
 for room, below in BELOW.items():

@@ -156,13 +156,24 @@ struct SyncOperation {
 // Compares this node's data with its live peers now. It has no deadline while it makes progress.
 struct RepairOperation {};
 
+// Reads the next bytes of a backup: an RDB file with all keys of the ring. An answer comes within
+// a moment, perhaps without bytes. A failure ends the backup.
+struct BackupOperation {
+  uint64_t backup = 0;  // from an earlier answer; 0 begins a backup
+  bool ends = false;    // gives the backup up
+  // For a new backup: the form for deadlines of hash fields, and whether the client can replace
+  // the first bytes at the end.
+  bool for_valkey = false;
+  bool can_seek = false;
+};
+
 struct ClientOp {
   uint64_t id = 0;  // the caller's, returned with the answer
   std::variant<ReadOperation, PutOperation, DeleteOperation, ProgramOperation, ScanOperation,
                CountOperation, JoinOperation, LeaveOperation, RemoveOperation, SettingsOperation,
                FlushOperation, RepairOperation, PublishOperation, EndWaitOperation,
                ScriptsOperation, UpgradeOperation, EventOperation, AudienceOperation,
-               UsersOperation, SyncOperation>
+               UsersOperation, SyncOperation, BackupOperation>
       operation;
 };
 
@@ -223,6 +234,14 @@ struct SyncAnswer {
   std::vector<SyncReport> reports;  // a peer has synced all that it reports
   uint64_t own_sequence = 0;        // this node's report is on its disk once this is synced
 };
+struct BackupAnswer {
+  uint64_t backup = 0;
+  std::string bytes;
+  uint32_t keys = 0;  // that begin in these bytes
+  uint32_t partitions_done = 0;
+  uint32_t partitions = 0;
+  std::string_view signature;  // only in the last answer: it replaces the file's first bytes
+};
 struct Done {};
 // Fewer replicas than needed answered in time. For a write the outcome is unknown, not undone.
 struct NoQuorum {
@@ -240,7 +259,7 @@ struct Answer {
   uint64_t after = 0;  // the storage sequence it must wait for
   std::variant<ReadAnswer, PutAnswer, DeleteAnswer, ProgramAnswer, ScanAnswer, CountAnswer, Done,
                NoQuorum, Unknown, Scattered, Loading, Status, RepairAnswer, ScriptsAnswer,
-               SyncAnswer>
+               SyncAnswer, BackupAnswer>
       result;
   bool sloppy = false;  // the quorum needed fallbacks, so it may not overlap other quorums
 };

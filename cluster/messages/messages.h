@@ -17,6 +17,7 @@
 #include "cluster/api/release.h"
 #include "cluster/api/types.h"
 #include "cluster/messages/audience_messages.h"
+#include "cluster/messages/backup_messages.h"
 #include "cluster/messages/cache_messages.h"
 #include "cluster/messages/change_messages.h"
 #include "cluster/messages/frame.h"
@@ -393,7 +394,8 @@ using DataMessage = std::variant<
     MotionReport, Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
     FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer, PopsSettled,
     SilenceRequest, SilenceResponse, ReachRequest, ReachResponse, AudienceUpdate, AudienceHeard,
-    ExpiredNotice, PartsRequest, PartsResponse, UsersPush, UsersHeard, SyncRequest, SyncResponse>;
+    ExpiredNotice, PartsRequest, PartsResponse, UsersPush, UsersHeard, SyncRequest, SyncResponse,
+    BackupRequest, BackupResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

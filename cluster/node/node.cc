@@ -202,6 +202,7 @@ int64_t Node::NextDeadline() const {
   const int64_t serving =
       std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
                 audience()->NextDeadline(), users()->NextDeadline(),
+ parts_->backups.NextDeadline(), parts_->backup_source.NextDeadline(),
                 parts_->context.offers.NextDeadline(), parts_->context.pulls.NextDeadline()});
   if (!ready()) return serving;
   return std::min({serving, parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),

@@ -61,7 +61,7 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
       std::visit([](const auto& operation) { return kIsOfKeys<std::decay_t<decltype(operation)>>; },
                  op.operation);
   if (!membership.ready() && !(is_of_keys && OnlyCoordinates())) {
-    step.effects->answers.push_back({op.id, 0, Loading{}});
+    if (op.id != kNobody) step.effects->answers.push_back({op.id, 0, Loading{}});
     return;
   }
   std::visit(
@@ -86,6 +86,8 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
           syncs.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, RepairOperation>) {
           anti_entropy.StartRepair(step, op.id);
+        } else if constexpr (std::is_same_v<Type, BackupOperation>) {
+          backups.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, PublishOperation>) {
           SpreadPublish(step, context, op.id, operation);
         } else if constexpr (std::is_same_v<Type, AudienceOperation>) {
@@ -180,6 +182,8 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   ranges.Tick(step);
   context.audience.Tick(step);
   context.users.Tick(step);
+  backups.Tick(step);
+  backup_source.Tick(step);
   context.offers.Tick(step);
   context.pulls.Tick(step, std::bind_front(&Parts::DispatchAgain, this));
   if (!membership.ready()) return;
@@ -225,6 +229,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkUp& link) {
 }
 
 void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
+  if (context.liveness.IsAlive(link.peer)) backup_source.OnHomesInDoubt();
   context.liveness.Suspect(link.peer);
   context.audience.LookSoon();
   context.users.LookSoon();
@@ -254,6 +259,7 @@ void Node::Parts::NoticePause(const NodeStep& step) {
   ranges.Forgive(paused_us);
   if (gap <= context.options.node_timeout_ms * 1000 / 3) return;
   ++context.counters.pauses;
+  backup_source.OnHomesInDoubt();
   step.effects->log.push_back(
       {LogLevel::kWarning, fmt::format("this node stood still for {} ms", gap / 1000)});
 }
@@ -262,6 +268,7 @@ void Node::Parts::Probe(const NodeStep& step) {
   prober.Probe(step);
   for (const auto& [node, alive] : context.liveness.TakeTransitions()) {
     membership.SetAlive(node, alive);
+    backup_source.OnHomesInDoubt();
     coordinator.waiting_clients().RenewSoon();
     context.counters.nodes_lost += alive ? 0 : 1;
     if (alive) {

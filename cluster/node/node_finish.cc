@@ -53,6 +53,7 @@ void Node::Parts::MovePlacement(const NodeStep& step, uint64_t before) {
   coordinator.ForgetCompared();
   handoff.OnPlacementChanged(step.now);
   anti_entropy.OnPlacementChanged(step);
+  backup_source.OnHomesInDoubt();
   transfer.OnPlacementChanged(step, before);
   motion.OnPlacementChanged(step);
   coordinator.OnPlacementChanged(step);

@@ -8,6 +8,8 @@
 #include <string>
 #include <utility>
 
+#include "cluster/backup/backup_reader.h"
+#include "cluster/backup/backup_source.h"
 #include "cluster/cache/cache_watch.h"
 #include "cluster/context/node_context.h"
 #include "cluster/membership/membership.h"
@@ -50,6 +52,8 @@ struct Node::Parts {
         handoff(&context),
         reaper(&context, &handoff),
         anti_entropy(&context),
+        backup_source(&context, &anti_entropy),
+        backups(&context, &backup_source),
         transfer(&context),
         motion(&context, &membership, &transfer, &coordinator.hand_over()),
         reporter(&context),
@@ -268,6 +272,14 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const FetchRequest& m) {
     anti_entropy.OnFetchRequest(step, from, m);
   }
+  void On(const NodeStep& step, NodeId from, const BackupRequest& m) {
+    if (const auto response = backup_source.Answer(step, from, m)) {
+      step.Respond(from, *response, context.replica.disk().sequences().applied);
+    }
+  }
+  void On(const NodeStep& step, NodeId from, const BackupResponse& m) {
+    backups.OnResponse(step, from, m);
+  }
   void On(const NodeStep& step, NodeId from, const TransferRequest& m) {
     transfer.OnRequest(step, from, m);
   }
@@ -315,6 +327,8 @@ struct Node::Parts {
   Handoff handoff;
   Reaper reaper;
   AntiEntropy anti_entropy;
+  BackupSource backup_source;
+  BackupReader backups;
   Transfer transfer;
   Motion motion;
   ChangeReporter reporter;

@@ -256,9 +256,11 @@ void AntiEntropy::CompareAll(const NodeStep& step) {
   GoOn(step);
 }
 
-void AntiEntropy::StartRepair(const NodeStep& step, uint64_t client) {
+uint64_t AntiEntropy::StartRepair(const NodeStep& step, uint64_t client) {
+  const uint64_t number = repairs_ended_ + (repair_ ? 2 : 1);
   repair_clients_.push_back(client);
   GoOn(step);
+  return number;
 }
 
 void AntiEntropy::Tick(const NodeStep& step) {
@@ -327,7 +329,10 @@ void AntiEntropy::Conclude(const NodeStep& step) {
   const NodeId peer = comparison_->peer();
   const uint64_t keys = comparison_->keys_repaired();
   const ComparisonState state = comparison_->state();
-  if (state == ComparisonState::kDone && comparison_->complete()) NoteEqual(step, peer);
+  if (state == ComparisonState::kDone && comparison_->complete()) {
+    had_all_us_[peer] = began_us_;
+    NoteEqual(step, peer);
+  }
   comparison_.reset();
   if (context_->replica.is_cache() && state == ComparisonState::kDone) {
     const int64_t took_us = step.now.mono_us - began_us_;
@@ -374,8 +379,10 @@ bool AntiEntropy::ContinueRepair(const NodeStep& step) {
   if (repair_->peers.empty()) {
     const uint64_t applied = context_->replica.disk().sequences().applied;
     for (const uint64_t client : repair_->clients) {
+      if (client == kNobody) continue;
       step.effects->answers.push_back({client, applied, RepairAnswer{repair_->keys}});
     }
+    ++repairs_ended_;
     repair_.reset();
     return ContinueRepair(step);
   }

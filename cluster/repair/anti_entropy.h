@@ -28,8 +28,15 @@ class AntiEntropy {
 
   void SetRate(uint64_t bytes_per_second) { sender_.SetRate(bytes_per_second); }
 
-  // DYN.REPAIR: answers the client once this node has compared with all live peers.
-  void StartRepair(const NodeStep& step, uint64_t client);
+  // DYN.REPAIR: answers the client once this node has compared with all live peers. Returns the
+  // repair's number.
+  uint64_t StartRepair(const NodeStep& step, uint64_t client);
+  bool HasRepaired(uint64_t repair) const { return repairs_ended_ >= repair; }
+  // Whether a comparison has brought this node all that the peer had at that time.
+  bool HasAllOf(NodeId peer, int64_t at_us) const {
+    const auto found = had_all_us_.find(peer);
+    return found != had_all_us_.end() && found->second >= at_us;
+  }
 
   void OnTreeRequest(const NodeStep& step, NodeId from, const TreeRequest& request);
   void OnTreeResponse(const NodeStep& step, NodeId from, const TreeResponse& response);
@@ -124,6 +131,8 @@ class AntiEntropy {
   bool for_repair_ = false;               // the comparison is part of a DYN.REPAIR
   std::vector<uint64_t> repair_clients_;  // clients that wait for the next RepairRun
   std::optional<RepairRun> repair_;
+  uint64_t repairs_ended_ = 0;
+  std::map<NodeId, int64_t> had_all_us_;  // when the last complete comparison began
   std::vector<Soon> soon_;
   int64_t regular_us_ = kNever;        // the next regular comparison; kNever: no ring is known
   int64_t hinted_us_ = INT64_MIN / 2;  // when this node last received a hint

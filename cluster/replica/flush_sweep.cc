@@ -53,6 +53,7 @@ void FlushSweep::Tick(const Now& now) {
 }
 
 void FlushSweep::Slice() {
+  if (!replica_->snapshots_.empty()) return;  // they may be older than the flush
   Sweep& sweep = sweeps_.back();
   if (SweepFlushed(replica_->engine_, sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from,
                    sweep.last, SliceTimer(stopwatch_))) {

@@ -35,6 +35,8 @@
 
 namespace cartwheel {
 
+class Snapshot;
+
 struct ReplicaLimits {
   uint32_t siblings_warn = 25;
   uint32_t siblings_max = 100;
@@ -146,7 +148,7 @@ class Replica {
   // Drops the copy if it still has that hash. Returns false if the copy has changed.
   bool Drop(const KeyRef& key, uint64_t hash);
   // Drops one of the node's own records, whatever it holds.
-  void DropLeftOver(const Position& position) { engine_->Drop(position); }
+  void DropLeftOver(const Position& position);
 
   // How many keys of the slots and db hold a value that was not flushed. Expired values count until
   // they are swept.
@@ -283,6 +285,7 @@ class Replica {
   friend class FieldSweep;
   friend class FlushSweep;
   friend class Scrub;
+  friend class Snapshot;
 
   bool MayOpen(const KeyRef& key) const { return key.hint_for == 0 || opens_hints_; }
   // Returns the key's open record, if any, and fills its head.
@@ -364,6 +367,7 @@ class Replica {
   ValuesSinceFlush since_flush_;
   bool notes_changes_ = false;
   std::vector<KeyChange> changes_;
+  std::vector<Snapshot*> snapshots_;  // each enters and removes itself
   std::vector<Position> set_aside_;
   std::set<Position> missing_;  // set aside in this run, and not stored again since
   std::string image_;           // of the record that is being stored

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cluster/replica/replica.h"
+#include "cluster/replica/snapshot.h"
 #include "storage/collection/liveness.h"
 #include "storage/object_outline.h"
 
@@ -225,6 +226,7 @@ Result<void> Replica::LoadExcerpt(const KeyRef& key, std::span<const StringRange
 void Replica::SetAside(const Position& place) {
   ++counters_->records_set_aside;
   set_aside_.push_back(place);
+  for (Snapshot* const snapshot : snapshots_) snapshot->OnLost(place);
   // The engine must see the damage too: it tells the next start that something is missing.
   const auto found =
       engine_->FindOpen(place) != nullptr ? engine_->Peek(place) : engine_->Get(place);
@@ -279,8 +281,14 @@ bool Replica::Drop(const KeyRef& key, uint64_t hash) {
   if (!head || head->hash != hash) return false;
   if (key.hint_for != 0) CountHint(key.place(), head->record_bytes, 0);
   CountSinceFlush(key, nullptr);
+  for (Snapshot* const snapshot : snapshots_) snapshot->BeforeWrite(key);
   engine_->Drop(key.place());
   return true;
+}
+
+void Replica::DropLeftOver(const Position& position) {
+  for (Snapshot* const snapshot : snapshots_) snapshot->OnLost(position);
+  engine_->Drop(position);
 }
 
 KeyCount Replica::CountKeys(uint32_t db, uint16_t first, uint16_t last) const {
@@ -314,6 +322,7 @@ uint64_t Replica::Store(const KeyRef& key, const Object& object, uint64_t hash, 
   }
   const Position place = key.place();
   CountSinceFlush(key, &object);
+  for (Snapshot* const snapshot : snapshots_) snapshot->BeforeWrite(key);
   if (!missing_.empty()) missing_.erase(place);
   if (notes_changes_ && key.hint_for == 0 && key.db < kSelectableDatabases) {
     changes_.push_back({{key.db, std::string(key.bytes)}, hash});

@@ -101,6 +101,11 @@ struct ClusterState {
   bool operator==(const ClusterState&) const = default;
 };
 
+// Whether every member knows the messages of a backup.
+inline bool MayBackUp(const ClusterState& state) {
+  return state.level >= 1 || state.members.size() == 1;
+}
+
 inline constexpr uint32_t kAllDbs = UINT32_MAX;
 
 void EncodeMember(const Member& member, std::string* out);

@@ -37,19 +37,19 @@ Cursors ListByRank(WorkMeter* meter, Collection& elements, const RankOf& rank_of
 
 }  // namespace
 
-Cursors ListCompact(const Execution& x, Collection& elements) {
+Cursors ListCompact(const ProgramSettings& settings, WorkMeter* meter, Collection& elements) {
   const auto is_small = [&](ElementKind kind, uint64_t most) {
     return elements.kind() == kind && elements.Count() <= most;
   };
-  if (is_small(ElementKind::kHash, x.settings().hash_max_listpack_entries)) {
-    return ListByRank<Insertion>(x.meter(), elements, [](auto& at) { return at.inserted(); });
+  if (is_small(ElementKind::kHash, settings.hash_max_listpack_entries)) {
+    return ListByRank<Insertion>(meter, elements, [](auto& at) { return at.inserted(); });
   }
-  if (is_small(ElementKind::kSet, x.settings().set_max_intset_entries)) {
-    return ListByRank<int64_t>(x.meter(), elements,
+  if (is_small(ElementKind::kSet, settings.set_max_intset_entries)) {
+    return ListByRank<int64_t>(meter, elements,
                                [](auto& at) { return ParseInteger(at.name()); });
   }
   Cursors listed;
-  if (is_small(ElementKind::kSortedSet, x.settings().zset_max_listpack_entries)) {
+  if (is_small(ElementKind::kSortedSet, settings.zset_max_listpack_entries)) {
     for (auto at = elements.First(Collection::Order::kScore); !at.AtEnd(); at.Next()) {
       listed.push_back(at);
     }

@@ -11,7 +11,11 @@
 namespace cartwheel {
 
 // All elements in that order. Empty if the collection goes as it is stored.
-std::vector<Collection::Cursor> ListCompact(const Execution& x, Collection& elements);
+std::vector<Collection::Cursor> ListCompact(const ProgramSettings& settings, WorkMeter* meter,
+                                            Collection& elements);
+inline std::vector<Collection::Cursor> ListCompact(const Execution& x, Collection& elements) {
+  return ListCompact(x.settings(), x.meter(), elements);
+}
 
 // Calls visit(cursor) for all elements. It must not change the collection.
 template <typename Visit>

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/text.h"
-#include "commands/collections/listed_order.h"
 #include "commands/execution.h"
 #include "commands/key_options.h"
+#include "commands/keys/dumped_elements.h"
 #include "commands/programs.h"
 #include "commands/streams/stream.h"
 #include "commands/streams/stream_dumps.h"
@@ -25,30 +25,11 @@ namespace {
 constexpr uint64_t kDumpedByteWork = 8;
 constexpr std::string_view kBusyKey = "BUSYKEY Target key name already exists.";
 
-uint8_t DumpedTypeOf(ElementKind kind) {
-  switch (kind) {
-    case ElementKind::kHash: return kDumpedHash;
-    case ElementKind::kSet: return kDumpedSet;
-    case ElementKind::kList: return kDumpedList;
-    default: return kDumpedSortedSet;
-  }
-}
-
 std::string DumpElements(const Execution& x, Collection* elements) {
-  if (elements->kind() == ElementKind::kStream) return DumpOfStream(elements);
-  DumpWriter out(DumpedTypeOf(elements->kind()), x.meter());
-  out.Count(elements->Count());
-  if (elements->kind() == ElementKind::kHash) {
-    VisitListed(x, *elements, [&](Collection::Cursor& at) {
-      out.String(at.name());
-      out.String(at.value());
-    });
-    return out.Finish();
-  }
-  for (auto at = elements->First(); !at.AtEnd(); at.Next()) {
-    out.String(elements->kind() == ElementKind::kList ? at.value() : at.name());
-    if (elements->kind() == ElementKind::kSortedSet) out.Score(at.score());
-  }
+  const auto is_metered = [](uint64_t) {};  // by the collection and the writer
+  const DumpedElements dumped(x.settings(), elements, RdbFamily::kRedis, is_metered);
+  DumpWriter out(dumped.type(), x.meter());
+  dumped.Write(&out);
   return out.Finish();
 }
 

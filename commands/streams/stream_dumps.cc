@@ -12,7 +12,7 @@
 namespace cartwheel {
 namespace {
 
-DumpedStream::Group DumpedGroup(const Stream& stream, std::string name) {
+DumpedStream::Group DumpedGroup(const Stream& stream, std::string name, SpendWork spend) {
   StreamGroup group(stream, name);
   DumpedStream::Group dumped;
   dumped.name = std::move(name);
@@ -26,6 +26,7 @@ DumpedStream::Group DumpedGroup(const Stream& stream, std::string name) {
     if (owner == consumers.end()) owner = consumers.insert(owner, entry.consumer);
     dumped.pending.push_back({place.id, entry.delivered_ms, entry.deliveries,
                               static_cast<size_t>(owner - consumers.begin())});
+    spend(2 * kReadElementWork);
     return true;
   });
   for (std::string& consumer : consumers) {
@@ -53,24 +54,41 @@ void RestoreGroup(const DumpedStream& dumped, const DumpedStream::Group& from, S
 
 }  // namespace
 
-std::string DumpOfStream(Collection* elements) {
+void WriteStreamOf(Collection* elements, SpendWork spend, DumpWriter* out) {
   Stream stream(elements);
-  const StreamHead head = stream.ReadHead();
-  DumpedStream dumped;
-  dumped.last = head.last;
-  dumped.max_deleted = head.max_deleted;
-  dumped.added = head.Added();
+  StreamNodes counted;
+  uint64_t entries = 0;
+  StreamId first;
   ForEachIn(&stream, kStreamEntries, [&](Stream::Cursor& at) {
     const StreamId id = PlaceIn(at.name()).id;
-    dumped.entries.push_back({id, std::string(at.value())});
+    if (entries++ == 0) first = id;
+    counted.Begins(id, at.value().size());
+    spend(kReadElementWork);
     return true;
   });
+  out->Count(counted.count());
+  StreamNodes nodes;
+  std::vector<DumpedStream::Entry> node;
+  ForEachIn(&stream, kStreamEntries, [&](Stream::Cursor& at) {
+    DumpedStream::Entry entry{PlaceIn(at.name()).id, std::string(at.value())};
+    if (nodes.Begins(entry.id, entry.texts.size()) && !node.empty()) {
+      WriteStreamNode(std::exchange(node, {}), out);
+    }
+    spend(2 * WorkToDump(entry.texts.size()));
+    node.push_back(std::move(entry));
+    return true;
+  });
+  if (!node.empty()) WriteStreamNode(node, out);
+
+  const StreamHead head = stream.ReadHead();
+  DumpedStream tail;
+  tail.last = head.last;
+  tail.max_deleted = head.max_deleted;
+  tail.added = head.Added();
   for (std::string& group : GroupsOf(&stream)) {
-    dumped.groups.push_back(DumpedGroup(stream, std::move(group)));
+    tail.groups.push_back(DumpedGroup(stream, std::move(group), spend));
   }
-  DumpWriter out(kDumpedStream);
-  WriteStream(dumped, &out);
-  return out.Finish();
+  WriteStreamTail(tail, entries, first, out);
 }
 
 void RestoreStream(const DumpedStream& dumped, Collection* elements) {

@@ -2,15 +2,16 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
+#include "commands/dump_work.h"
 #include "storage/collection/collection.h"
 #include "values/rdb/dumped_stream.h"
 
 namespace cartwheel {
 
-std::string DumpOfStream(Collection* elements);
 // Into an empty collection, or into one that has the earlier parts (values/rdb/value_cutter.h).
 void RestoreStream(const DumpedStream& dumped, Collection* elements);
+// Writes the value, without its type. It holds one node of entries at a time, and all groups.
+void WriteStreamOf(Collection* elements, SpendWork spend, DumpWriter* out);
 
 }  // namespace cartwheel

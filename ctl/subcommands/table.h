@@ -6,11 +6,13 @@
 
 namespace cartwheel::ctl {
 
+extern const Subcommand kBackup;
 extern const Subcommand kImport;
 
 // In the order of --help.
 inline constexpr const Subcommand* kSubcommands[] = {
     &kImport,
+    &kBackup,
 };
 
 }  // namespace cartwheel::ctl

@@ -301,14 +301,6 @@ class Saving(unittest.TestCase):
             wait_until(lambda: connection.call("LASTSAVE") != saved, "BGSAVE ends")
             self.assertEqual(connection.call("BGSAVE", "SCHEDULE"), "Background saving started")
 
-    def test_the_memory_engine_has_nothing_to_save(self):
-        with Cluster(1, engine="memory") as one, one.nodes[0].connect() as connection:
-            for command in ("SAVE", "BGSAVE"):
-                reply = connection.ask(command)
-                self.assertIsInstance(reply, ReplyError)
-                self.assertIn("memory engine", str(reply))
-            self.assertLess(abs(connection.call("LASTSAVE") - time.time()), 60)
-
     @unittest.skipUnless(os.path.exists(SHIM), "the shim that loses power is not built")
     def test_saved_data_survives_power_loss_without_fsync(self):
         luck = random.Random(11)

@@ -31,6 +31,7 @@ CommandFamily MemberCommands();         // server/commands/members.cc
 CommandFamily MigrateCommands();        // server/commands/migrate.cc
 CommandFamily ScanCommands();           // server/commands/scan.cc
 CommandFamily SaveCommands();           // server/commands/save.cc
+CommandFamily BackupCommands();         // server/commands/backup.cc
 CommandFamily VersionCommands();        // server/commands/dyn.cc
 CommandFamily RingCommands();           // server/commands/ring.cc
 CommandFamily ClusterCommands();        // server/commands/cluster.cc

@@ -1,75 +1,97 @@
-// SAVE, BGSAVE, LASTSAVE. There is no snapshot: every write goes to the log, which is synced as
-// `fsync` says. So SAVE only syncs. When it replies, every write that this node had applied is on
-// its disk, whatever the policy.
+// SAVE, BGSAVE, LASTSAVE. A save writes a backup of the whole ring into this node's directory. It
+// also syncs this node's log, whatever `fsync` says.
 #include <string>
+#include <utility>
 
 #include "base/text.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
+#include "server/process/log.h"
 
 namespace cartwheel {
 namespace {
 
 constexpr int64_t kMsPerSecond = 1000;
 
-// The memory engine has nothing that could be saved.
-bool KeepsData(Call& call) {
-  if (call.server().options.engine == EngineKind::kLmdb) return true;
-  call.Error("ERR the memory engine keeps nothing on a disk");
-  return false;
+void BeginSave(Server* server);
+
+void EndSave(Server* server, const Result<uint64_t>& keys) {
+  SaveProgress& save = server->save;
+  save.running = false;
+  save.took_ms = server->now.wall_ms - save.began_ms;
+  save.failure = keys ? "" : keys.error().message;
+  if (keys) {
+    save.last_ms = save.began_ms;
+    save.saved_changes = save.began_changes;
+    LogEvent(LogLevel::kNotice, "saved {} keys of the ring as {} in {} ms", *keys,
+             server->options.dbfilename, save.took_ms);
+  } else {
+    LogEvent(LogLevel::kWarning, "nothing is saved: {}", save.failure);
+  }
+  for (const uint64_t id : std::exchange(save.waiting, {})) server->await_sync(id);
+  if (!save.waiting_for_next.empty()) BeginSave(server);
 }
 
-void NoteSaved(Server* server) {
+void BeginSave(Server* server) {
   SaveProgress& save = server->save;
-  if (!save.running || server->engine->sequences().synced < save.sequence) return;
-  save.running = false;
-  save.last_ms = save.began_ms;
+  save.running = true;
+  save.began_ms = server->now.wall_ms;
+  save.began_changes = server->counters.changes;
+  save.waiting = std::exchange(save.waiting_for_next, {});
+  server->write_backup(server->options.dir + "/" + server->options.dbfilename,
+                       [server](const Result<uint64_t>& keys) { EndSave(server, keys); });
+}
+
+// Peers of level 0 give no backup. Scripts that save before a restart must still work then, so a
+// save only syncs the log, as theirs does.
+bool OnlySyncs(Server* server) {
+  if (MayBackUp(server->node->state()) || server->options.engine != EngineKind::kLmdb) return false;
+  LogText(LogLevel::kWarning,
+          "SAVE and BGSAVE only sync the log, and write no file, until the ring has feature level "
+          "1: upgrade all nodes, then send DYN.UPGRADE");
+  server->save.failure.clear();
+  server->save.last_ms = server->now.wall_ms;
+  return true;
 }
 
 void ReplySaved(Call& call, Answer&) {
-  SaveProgress& save = call.server().save;
-  save.last_ms = std::max(save.last_ms, call.counter);
-  call.Reply().Ok();
+  const std::string& failure = call.server().save.failure;
+  failure.empty() ? call.Reply().Ok() : call.Error("ERR " + failure);
 }
 
 void SaveCommand(Call& call) {
-  if (!KeepsData(call)) return;
-  call.counter = call.now().wall_ms;
-  call.AwaitSync(ReplySaved);
+  Server& server = call.server();
+  if (OnlySyncs(&server)) return call.AwaitSync(ReplySaved);
+  // A save that runs already may lack this client's writes.
+  server.save.waiting_for_next.push_back(call.Await(ReplySaved));
+  if (!server.save.running) BeginSave(&server);
 }
 
 // BGSAVE [SCHEDULE]
 void BgSaveCommand(Call& call) {
   const bool schedules = call.arg_count() == 2 && EqualsIgnoreCase(call.arg(1), "SCHEDULE");
   if (call.arg_count() > 1 && !schedules) return call.Error("ERR syntax error");
-  if (!KeepsData(call)) return;
   Server& server = call.server();
-  NoteSaved(&server);
   if (server.save.running) return call.Error("ERR Background save already in progress");
-  const uint64_t applied = server.engine->sequences().applied;
-  server.engine->SyncSoon(applied);
-  server.save = {true, applied, server.now.wall_ms, server.save.last_ms};
+  server.engine->SyncSoon(server.engine->sequences().applied);
+  if (!OnlySyncs(&server)) BeginSave(&server);
   call.Reply().Simple("Background saving started");
 }
 
 void LastSaveCommand(Call& call) {
-  Server& server = call.server();
-  NoteSaved(&server);
-  const int64_t last_ms = std::max(server.save.last_ms, server.started.wall_ms);
-  call.Reply().Integer(last_ms / kMsPerSecond);
+  call.Reply().Integer(call.server().LastSaveMs() / kMsPerSecond);
 }
 
-constexpr std::string_view kOfThisNode =
-    "syncs this node's log, and writes no snapshot; an error with the memory engine";
+constexpr std::string_view kOfTheRing = "writes the keys of the whole ring, into this node's `dir`";
 
 constexpr CommandRow kSaveCommands[] = {
     {"bgsave", -1, kAdmin | kNoScript | kNoAsyncLoading, kNoKeys, BgSaveCommand, "1.0.0",
-     "Syncs this node's data to its disk in the background.", "[SCHEDULE]", kOfThisNode},
+     "Writes a backup of the ring as an RDB file, in the background.", "[SCHEDULE]", kOfTheRing},
     {"lastsave", 1, kFast | kAnytime | kDangerous, kNoKeys, LastSaveCommand, "1.0.0",
      "The time of the last SAVE or BGSAVE, or else of this node's start.", "",
-     "gives the time of this node's last SAVE or BGSAVE, or else of its start"},
+     "gives the time at which this node's last SAVE or BGSAVE began, or else of its start"},
     {"save", 1, kAdmin | kNoScript | kNoAsyncLoading | kNoMulti | kBarrier, kNoKeys, SaveCommand,
-     "1.0.0", "Waits until this node's data is on its disk.", "", kOfThisNode},
+     "1.0.0", "Writes a backup of the ring as an RDB file. Other clients go on.", "", kOfTheRing},
 };
 
 }  // namespace

@@ -32,10 +32,8 @@ constexpr std::string_view kAbsentCommands[] = {"bgrewriteaof",
                                                 "module|loadex",
                                                 "module|unload",
                                                 "psync",
-                                                "replconf",
                                                 "replicaof",
-                                                "slaveof",
-                                                "sync"};
+                                                "slaveof"};
 
 bool MatchesWhole(std::string_view pattern, std::string_view text) {
   int64_t steps = INT64_MAX;

@@ -39,12 +39,21 @@ void CallPool::NoteBlocked(uint64_t id) {
 }
 
 void CallPool::LookAhead(const Answer& answer) const {
-  PrefetchWhole(calls_[answer.id >> 32].get());
+  if (answer.id >> 32 < calls_.size()) PrefetchWhole(calls_[answer.id >> 32].get());
+}
+
+uint64_t CallPool::Expect(std::function<void(Answer&)> then) {
+  expected_.emplace(++last_expected_, std::move(then));
+  return last_expected_;
 }
 
 void CallPool::Deliver(Answer&& answer) {
   const uint64_t index = answer.id >> 32;
-  CHECK(index < calls_.size());
+  if (index >= calls_.size()) [[unlikely]] {
+    const auto expected = expected_.extract(answer.id);
+    CHECK(!expected.empty());
+    return expected.mapped()(answer);
+  }
   Call& call = *calls_[index];
   if (!call.blocked()) --operations_;
   call.Deliver(std::move(answer));

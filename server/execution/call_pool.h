@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -25,6 +27,8 @@ class CallPool {
   Call* Take();
   void Return(Call* call);
 
+  // For an operation that belongs to no call. Returns the id under which `then` gets its answer.
+  uint64_t Expect(std::function<void(Answer&)> then);
   // Runs the continuation of the operation that `answer` is for.
   void Deliver(Answer&& answer);
   // Prefetches the call of an answer that will be delivered soon.
@@ -48,6 +52,8 @@ class CallPool {
   std::vector<std::unique_ptr<Call>> calls_;  // by index
   std::vector<Call*> free_;
   size_t operations_ = 0;
+  std::map<uint64_t, std::function<void(Answer&)>> expected_;
+  uint64_t last_expected_ = uint64_t{1} << 62;  // above the ids of calls
 };
 
 }  // namespace cartwheel

@@ -61,7 +61,7 @@ class Table {
           AclCommands(),         DebugCommands(),   FunctionCommands(),      ScriptCommands(),
           TransactionCommands(), PubSubCommands(),  WaitCommands(),          ScanCommands(),
           SaveCommands(),        VersionCommands(), RingCommands(),          MemberCommands(),
-          ClusterCommands(),     MigrateCommands()}) {
+          ClusterCommands(),     MigrateCommands(), BackupCommands()}) {
       AddRows(family);
     }
     const auto by_name = [](const Command& a, const Command& b) { return a.name < b.name; };

@@ -36,6 +36,7 @@ struct Session {
   bool reply_off = false;
   bool skip_next_reply = false;
   bool monitor = false;
+  bool wants_only_rdb = false;  // REPLCONF rdb-only
   bool unix_socket = false;
   bool tls = false;
   // The client's command waits, in WAIT or for keys. `waits_for` is the waiting operation.

@@ -71,6 +71,8 @@ constexpr OptionRow kTable[] = {
      false, ReadYesNo<&Options::tls_cluster>, PrintYesNo<&Options::tls_cluster>},
     {"dir", "./data", "this node's data; one process per directory", false,
      ReadText<&Options::dir, 4096, false>, PrintText<&Options::dir>},
+    {"dbfilename", "dump.rdb", "the RDB file in `dir` that SAVE and BGSAVE write", false,
+     ReadFileName, PrintText<&Options::dbfilename>},
     {"engine", "lmdb", "lmdb (durable) or memory (a cache)", false, ReadEngine, PrintEngine},
     {"maxmemory", "0",
      "limit on memory (with lmdb: on the caches), such as 1gb or 50% (of the machine); 0: none",

@@ -273,6 +273,20 @@ std::string PrintReplace(const Options& options) {
   return options.replace == 0 ? "" : FormatNodeId(options.replace);
 }
 
+// A save replaces the file, so it must be none of the node's own.
+std::string ReadFileName(Options* options, Words words) {
+  constexpr std::string_view kOwn[] = {"lock", "node.0", "node.1", "store"};
+  for (const std::string_view name : words) {
+    if (name.find('/') != std::string_view::npos || name == "." || name == "..") {
+      return "dbfilename can't be a path, just a filename";
+    }
+    if (std::ranges::find(kOwn, name) != std::end(kOwn)) {
+      return "the node needs that name for its own files";
+    }
+  }
+  return ReadText<&Options::dbfilename, 200, false>(options, words);
+}
+
 std::string ReadEngine(Options* options, Words words) {
   return ReadName(kEngines, words, &options->engine);
 }

@@ -146,6 +146,7 @@ std::string ReadSeeds(Options* options, Words words);
 std::string PrintSeeds(const Options& options);
 std::string ReadReplace(Options* options, Words words);
 std::string PrintReplace(const Options& options);
+std::string ReadFileName(Options* options, Words words);
 std::string ReadEngine(Options* options, Words words);
 std::string PrintEngine(const Options& options);
 std::string ReadFsync(Options* options, Words words);

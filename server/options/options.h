@@ -71,6 +71,7 @@ struct Options {
   bool tls_cluster = false;
   uint64_t tls_changes = 0;  // each CONFIG SET of a tls- option reads the files again
   std::string dir = "./data";
+  std::string dbfilename = "dump.rdb";  // in `dir`
   EngineKind engine = EngineKind::kLmdb;
   std::optional<bool> appendonly;  // nothing if no directive names it
   MemoryShare maxmemory;           // `bytes` is set even for a percentage

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "cluster/node/node.h"
+#include "server/backup/saver.h"
 #include "server/connections/bus.h"
 #include "server/connections/clients.h"
 #include "server/connections/conversations.h"
@@ -67,6 +68,7 @@ class Driver {
   void Listen();
   void StartHandles();
   void ConnectServer();
+  void ConnectSaver();
   Hello MakeHello() const;
   std::optional<Address> OtherAddress() const;
   Result<void> CheckAlone(const Options& options) const;
@@ -124,6 +126,7 @@ class Driver {
   std::unique_ptr<Bus> bus_;
   std::unique_ptr<Clients> clients_;
   Conversations conversations_{&loop_};
+  std::optional<Saver> saver_;
 
   int64_t turn_us_ = 0;  // when the last turn began
   Effects effects_;

@@ -173,7 +173,23 @@ std::optional<Address> Driver::OtherAddress() const {
   return known != MakeHello().address ? std::optional(known) : std::nullopt;
 }
 
+void Driver::ConnectSaver() {
+  saver_.emplace(&loop_, [this](const BackupOperation& operation, auto then) {
+    if (stopped_) return;
+    RefreshTime();
+    server_.submit({then ? server_.calls.Expect(std::move(then)) : kNobody, operation});
+  });
+  server_.write_backup = [this](std::string path, Saver::Saved saved) {
+    saver_->Save(std::move(path), [this, saved = std::move(saved)](const Result<uint64_t>& keys) {
+      if (stopped_) return;
+      RefreshTime();
+      saved(keys);
+    });
+  };
+}
+
 void Driver::ConnectServer() {
+  ConnectSaver();
   server_.node = node_.get();
   server_.pubsub.set_audience(node_->audience());
   node_->audience()->set_event_flags(server_.options.notifications);

@@ -93,12 +93,19 @@ struct Pause {
   std::set<Pipeline*> waiting;
 };
 
-// The state of BGSAVE, and the time of the last save.
+// The state of SAVE and BGSAVE.
 struct SaveProgress {
   bool running = false;
-  uint64_t sequence = 0;  // the save waits for this storage sequence
   int64_t began_ms = 0;
-  int64_t last_ms = 0;  // all data of that time is on disk; 0: no save was requested
+  uint64_t began_changes = 0;  // ServerCounters::changes
+  // The operations of the SAVEs that wait for this save, and for the next.
+  std::vector<uint64_t> waiting;
+  std::vector<uint64_t> waiting_for_next;
+
+  int64_t took_ms = -1;  // the last save; -1: there was none
+  std::string failure;   // of the last save
+  int64_t last_ms = 0;   // when the last good save began
+  uint64_t saved_changes = 0;
 };
 
 class Batcher;
@@ -152,6 +159,8 @@ struct Server {
     return session.tls ? TlsPortOf(member.id) : member.port;
   }
 
+  int64_t LastSaveMs() const { return save.last_ms != 0 ? save.last_ms : started.wall_ms; }
+
   static uint64_t EverAllocatedBytes() { return EverAllocatedByLoop(); }
   // The buffers of all clients, and of all links on the bus.
   uint64_t ClientBytes() const {
@@ -176,6 +185,9 @@ struct Server {
   // Answers operation `id` with Done once every write applied so far is on this node's disk. This
   // holds for every fsync policy.
   std::function<void(uint64_t id)> await_sync;
+  // Writes a backup into the file. In a later turn, `done` gets the number of its keys.
+  std::function<void(std::string path, std::function<void(const Result<uint64_t>&)> done)>
+      write_backup;
   // Talks to another server. Answers operation `id` with Done once the outcome is known.
   std::function<void(uint64_t id, std::shared_ptr<Conversation>)> converse;
   // Begins a clean stop: the node accepts no new work, and finishes the work in flight.

@@ -145,13 +145,14 @@ void PersistenceSection(const Server& server, std::string* out) {
   const bool durable = server.options.engine == EngineKind::kLmdb;
   Field(out, "loading", server.node->ready() ? 0 : 1);
   Field(out, "async_loading", 0);
-  // Counts all changes of this run, because no save is ever due.
-  Field(out, "rdb_changes_since_last_save", server.counters.changes);
-  Field(out, "rdb_bgsave_in_progress", 0);
-  Field(out, "rdb_last_save_time", server.started.wall_ms / 1000);
-  Field(out, "rdb_last_bgsave_status", "ok");
-  Field(out, "rdb_last_bgsave_time_sec", -1);
-  Field(out, "rdb_current_bgsave_time_sec", -1);
+  const SaveProgress& save = server.save;
+  Field(out, "rdb_changes_since_last_save", server.counters.changes - save.saved_changes);
+  Field(out, "rdb_bgsave_in_progress", save.running ? 1 : 0);
+  Field(out, "rdb_last_save_time", server.LastSaveMs() / 1000);
+  Field(out, "rdb_last_bgsave_status", save.failure.empty() ? "ok" : "err");
+  Field(out, "rdb_last_bgsave_time_sec", save.took_ms < 0 ? -1 : save.took_ms / 1000);
+  Field(out, "rdb_current_bgsave_time_sec",
+        save.running ? (server.now.wall_ms - save.began_ms) / 1000 : -1);
   Field(out, "aof_enabled", durable ? 1 : 0);
   Resting(out, {"aof_rewrite_in_progress", "aof_rewrite_scheduled"});
   Field(out, "aof_last_rewrite_time_sec", -1);

@@ -54,6 +54,10 @@ OneNode::OneNode(uint64_t engine_max_bytes) : engine_(MemoryOptions{engine_max_b
   server_.shut_down = [] {};
   server_.close_client = [](uint64_t) { return false; };  // there is no other
   server_.await_sync = [this](uint64_t id) { effects_.answers.push_back({id, 0, Done{}}); };
+  // A save writes no file from here.
+  server_.write_backup = [this](const std::string&, const auto& done) {
+    server_.timers.Add(server_.now.mono_us, [done] { done(0); });
+  };
   // MIGRATE opens no connection from here: a made-up target takes everything.
   server_.converse = [this](uint64_t id, const std::shared_ptr<Conversation>& conversation) {
     for (const Conversation::Batch& batch : conversation->batches) {

@@ -41,7 +41,27 @@ uint64_t SumOf(const uint64_t (&words)[2], std::index_sequence<kAt...>) {
   return (kByteSums[kSummedBytes - 1 - kAt][ByteOf(words, kAt)] ^ ...);
 }
 
+// A sum is a polynomial, whose highest bit is the coefficient of x^0. This is the product of two,
+// modulo kPolynomial.
+uint64_t ProductOfSums(uint64_t a, uint64_t b) {
+  uint64_t product = 0;
+  for (; a != 0; a <<= 1) {
+    if ((a >> 63) != 0) product ^= b;
+    b = (b >> 1) ^ ((b & 1) != 0 ? kPolynomial : 0);
+  }
+  return product;
+}
+
 }  // namespace
+
+// Each byte of zeros multiplies the sum by x^8.
+uint64_t ExtendCrc64ByZeros(uint64_t sum, uint64_t count) {
+  for (uint64_t power = uint64_t{1} << (63 - 8); count != 0; count >>= 1) {
+    if ((count & 1) != 0) sum = ProductOfSums(sum, power);
+    power = ProductOfSums(power, power);
+  }
+  return sum;
+}
 
 uint64_t ExtendCrc64(uint64_t sum, std::string_view bytes) {
   for (; bytes.size() >= kSummedBytes; bytes.remove_prefix(kSummedBytes)) {

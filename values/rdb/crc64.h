@@ -12,5 +12,7 @@ namespace cartwheel {
 uint64_t Crc64(std::string_view bytes, WorkMeter* meter = nullptr);
 // The sum of some bytes, whose sum is `sum`, followed by `bytes`.
 uint64_t ExtendCrc64(uint64_t sum, std::string_view bytes);
+// The same for `count` bytes of zeros, in a time that hardly depends on the count.
+uint64_t ExtendCrc64ByZeros(uint64_t sum, uint64_t count);
 
 }  // namespace cartwheel

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/work_meter.h"
 
@@ -55,6 +56,8 @@ class DumpWriter {
   void Fixed64(uint64_t value);
   // Appends bytes that have their form already.
   void Raw(std::string_view bytes) { out_.append(bytes); }
+  // Returns the bytes so far, and goes on without them. They are then no DUMP.
+  std::string Take() { return std::exchange(out_, {}); }
   std::string Finish(uint16_t version = kDumpVersion);
 
  private:

@@ -70,41 +70,6 @@ void PackEntry(StreamId from, const Texts& node_fields, const DumpedStream::Entr
   node->Number(3 + values.size() + (same ? 0 : 1 + fields.size()));
 }
 
-// Packs some entries from the first on, and returns how many.
-size_t PackNode(const DumpedStream::Entry* first, size_t left, std::string* packed) {
-  const Texts fields = Split(first->texts).first;
-  ListpackWriter entries;
-  size_t count = 0;
-  // Two entries may have one id. They stay in one node, because nodes need distinct keys.
-  while (count < left && ((count < kMostOfNode && entries.byte_size() < kNodeBytes) ||
-                          first[count].id == first[count - 1].id)) {
-    PackEntry(first->id, fields, first[count++], &entries);
-  }
-  ListpackWriter node;
-  node.Number(count);
-  node.Number(0);
-  node.Number(fields.size());
-  for (const std::string_view field : fields) node.Text(field);
-  node.Number(0);
-  node.Append(entries);
-  *packed = node.Finish();
-  return count;
-}
-
-void WriteNodes(const std::vector<DumpedStream::Entry>& entries, DumpWriter* out) {
-  std::vector<std::pair<StreamId, std::string>> nodes;
-  for (size_t i = 0; i < entries.size();) {
-    auto& [id, packed] = nodes.emplace_back();
-    id = entries[i].id;
-    i += PackNode(&entries[i], entries.size() - i, &packed);
-  }
-  out->Count(nodes.size());
-  for (const auto& [id, packed] : nodes) {
-    out->String(KeyOfNode(id));
-    out->String(packed);
-  }
-}
-
 void WriteGroup(const DumpedStream::Group& group, uint8_t stored, DumpWriter* out) {
   out->String(group.name);
   PutId(group.last, out);
@@ -317,12 +282,56 @@ uint64_t RestoredBytes(const DumpedStream& stream) {
   return bytes;
 }
 
+bool StreamNodes::Begins(StreamId id, size_t bytes) {
+  // Two entries may have one id. They stay in one node, because nodes need distinct keys.
+  const bool is_full = entries_ >= kMostOfNode || bytes_ >= kNodeBytes;
+  const bool begins = count_ == 0 || (is_full && id != last_);
+  if (begins) {
+    ++count_;
+    entries_ = bytes_ = 0;
+  }
+  ++entries_;
+  bytes_ += bytes;
+  last_ = id;
+  return begins;
+}
+
+void WriteStreamNode(std::span<const DumpedStream::Entry> entries, DumpWriter* out) {
+  const StreamId key = entries.front().id;
+  const Texts fields = Split(entries.front().texts).first;
+  ListpackWriter node;
+  node.Number(entries.size());
+  node.Number(0);
+  node.Number(fields.size());
+  for (const std::string_view field : fields) node.Text(field);
+  node.Number(0);
+  for (const DumpedStream::Entry& entry : entries) PackEntry(key, fields, entry, &node);
+  out->String(KeyOfNode(key));
+  out->String(node.Finish());
+}
+
 void WriteStream(const DumpedStream& stream, DumpWriter* out, uint8_t stored) {
-  WriteNodes(stream.entries, out);
-  out->Count(stream.entries.size());
+  const std::span entries(stream.entries);
+  StreamNodes nodes;
+  std::vector<size_t> begins;
+  for (size_t i = 0; i < entries.size(); ++i) {
+    if (nodes.Begins(entries[i].id, entries[i].texts.size())) begins.push_back(i);
+  }
+  begins.push_back(entries.size());
+  out->Count(nodes.count());
+  for (size_t i = 0; i < nodes.count(); ++i) {
+    WriteStreamNode(entries.subspan(begins[i], begins[i + 1] - begins[i]), out);
+  }
+  const StreamId first = entries.empty() ? StreamId() : entries.front().id;
+  WriteStreamTail(stream, entries.size(), first, out, stored);
+}
+
+void WriteStreamTail(const DumpedStream& stream, uint64_t entries, StreamId first, DumpWriter* out,
+                     uint8_t stored) {
+  out->Count(entries);
   PutId(stream.last, out);
   if (stored >= kDumpedStream) {
-    PutId(stream.entries.empty() ? StreamId() : stream.entries.front().id, out);
+    PutId(first, out);
     PutId(stream.max_deleted, out);
     out->Count(stream.added);
   }

@@ -22,6 +22,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -71,6 +72,25 @@ uint64_t RestoredBytes(const DumpedStream& stream);
 
 // `stored` is the type that the caller has written, at most kDumpedActiveStream.
 void WriteStream(const DumpedStream& stream, DumpWriter* out, uint8_t stored = kDumpedStream);
+
+// The steps of WriteStream: the count of nodes, each node, and the tail. StreamNodes says which
+// entries begin a node. The tail takes the groups and the ids from `stream`, but not its entries.
+class StreamNodes {
+ public:
+  // Call it for each entry, in order. `bytes` is the size of its texts.
+  bool Begins(StreamId id, size_t bytes);
+  uint64_t count() const { return count_; }
+
+ private:
+  uint64_t count_ = 0;
+  size_t entries_ = 0;  // of the last node
+  size_t bytes_ = 0;
+  StreamId last_;
+};
+void WriteStreamNode(std::span<const DumpedStream::Entry> entries, DumpWriter* out);
+void WriteStreamTail(const DumpedStream& stream, uint64_t entries, StreamId first, DumpWriter* out,
+                     uint8_t stored = kDumpedStream);
+
 // `stored` is the dump's type. Nothing if the bytes are broken, or if the stream would be longer
 // than `most_bytes`.
 std::optional<DumpedStream> ReadStream(uint8_t stored, uint64_t most_bytes, DumpReader* in);

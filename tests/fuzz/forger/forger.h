@@ -105,6 +105,8 @@ class Forger {
   void Fill(AudienceHeard* m);
   void Fill(UsersPush* m);
   void Fill(UsersHeard* m);
+  void Fill(BackupRequest* m);
+  void Fill(BackupResponse* m);
   void Fill(ExpiredNotice* m);
   void Fill(PartsRequest* m);
   void Fill(PartsResponse* m);

@@ -304,6 +304,11 @@ void CheckLevel1(Frames* frames) {
       .slots = "slots"});
   frames->Check("SyncResponse", SyncResponse{.request = kRequest, .has_disk = true,
       .contexts = "contexts", .sums = "sums"});
+  frames->Check("BackupRequest", BackupRequest{.backup = kHash, .epoch = kEpoch, .number = 300,
+                .partition = 200, .offset = 70000, .for_valkey = true});
+  frames->Check("BackupResponse", BackupResponse{.backup = kHash, .number = 300,
+                .status = BackupStatus::kDone, .has_deadlines = true, .keys = 2, .work = 4000,
+                .bytes = "entries"});
 }
 // clang-format on
 

@@ -108,6 +108,8 @@ std::vector<DataMessage> Samples() {
       UsersHeard{true, 85, {{"gone", {1, 87, 86, ""}}}, 4},
       SyncRequest{88, 89, "keys", "slots"},
       SyncResponse{90, true, "contexts", "sums"},
+      BackupRequest{88, 89, 90, 91, 92, true, true},
+      BackupResponse{93, 94, BackupStatus::kFailed, true, 95, 96, "bytes"},
       InquiryRequest{54, "names"},
       InquiryResponse{55, 56, "denied", "receipts"},
       DutyNotice{42, true, {43, 44}},

@@ -1,0 +1,199 @@
+#include "cluster/backup/backup_reader.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace cartwheel {
+namespace {
+
+constexpr int64_t kBackupPauseUs = 200;  // between two slices
+constexpr int64_t kBackupRefusedUs = 200'000;
+// The client gets an answer with this many bytes, or after this time.
+constexpr size_t kBackupAnswerBytes = 256 << 10;
+constexpr int64_t kBackupAnswerUs = 200'000;
+
+}  // namespace
+
+void BackupReader::Start(const NodeStep& step, uint64_t client, const BackupOperation& operation) {
+  const auto refuse = [&](Status status) {
+    if (client != kNobody) step.effects->answers.push_back({client, 0, std::move(status)});
+  };
+  auto at = backups_.find(operation.backup);
+  if (operation.backup == 0) {
+    auto begun = Begin(step, operation);
+    if (!begun) return refuse(std::move(begun.error()));
+    at = *begun;
+  } else if (at == backups_.end()) {
+    return refuse({ErrorCode::kInvalid, "no such backup: it has ended, or nobody has read it for "
+                                        "a minute"});
+  } else if (at->second.client) {
+    return refuse({ErrorCode::kInvalid, "another client reads this backup"});
+  }
+  if (operation.ends) {
+    if (client != kNobody) step.effects->answers.push_back({client, 0, Done{}});
+    return Forget(step, at);
+  }
+  at->second.client = client;
+  at->second.client_us = step.now.mono_us;
+  GoOn(step, at);
+}
+
+Result<BackupReader::Backups::iterator> BackupReader::Begin(const NodeStep& step,
+                                                            const BackupOperation& operation) {
+  if (!MayBackUp(*context_->state)) {
+    return Error(ErrorCode::kInvalid,
+                 "a backup needs feature level 1: upgrade all nodes, then send DYN.UPGRADE");
+  }
+  if (backups_.size() == kMostBackups) {
+    const auto idlest = std::ranges::min_element(backups_, {}, [](const auto& each) {
+      return std::pair(each.second.client.has_value(), each.second.client_us);
+    });
+    if (idlest->second.client) return Error(ErrorCode::kBusy, "too many backups run on this node");
+    Forget(step, idlest);
+  }
+  const uint64_t id = 1 + context_->random.Below(uint64_t{1} << 53);
+  const auto at = backups_.try_emplace(id).first;
+  Backup& backup = at->second;
+  backup.form = operation;
+  backup.request = {.backup = id, .number = 1, .for_valkey = operation.for_valkey};
+  backup.answer.bytes =
+      backup.framing.Begin(VersionText(context_->options.release), step.now.wall_ms);
+  return at;
+}
+
+bool BackupReader::IsComplete(const Backup& backup) const {
+  return backup.request.partition >= context_->ring->partition_count();
+}
+
+void BackupReader::GoOn(const NodeStep& step, Backups::iterator at) {
+  Backup& backup = at->second;
+  if (!backup.client) return;
+  const int64_t now_us = step.now.mono_us;
+  const auto has_answer = [&] {
+    return backup.failure || IsComplete(backup) || backup.answer.bytes.size() >= kBackupAnswerBytes;
+  };
+  while (!has_answer() && backup.due_us <= now_us) Ask(step, &backup);
+  if (!has_answer() && now_us < backup.client_us + kBackupAnswerUs) return;
+  const uint64_t client = *std::exchange(backup.client, std::nullopt);
+  backup.client_us = now_us;
+  if (backup.failure) {
+    step.effects->answers.push_back({client, 0, *std::move(backup.failure)});
+    return Forget(step, at);
+  }
+  BackupAnswer answer = std::exchange(backup.answer, {});
+  answer.backup = at->first;
+  answer.partitions_done = backup.request.partition;
+  answer.partitions = context_->ring->partition_count();
+  const bool is_last = IsComplete(backup);
+  if (is_last) {
+    const RdbFamily family = backup.form.for_valkey ? RdbFamily::kValkey : RdbFamily::kRedis;
+    const bool replaces = backup.has_deadlines && backup.form.can_seek;
+    answer.signature = replaces ? SignatureForDeadlines(family) : kFirstSignature;
+    answer.bytes += backup.framing.End(answer.signature);
+  }
+  step.effects->answers.push_back({client, backup.after, std::move(answer)});
+  if (is_last) Forget(step, at);
+}
+
+void BackupReader::Ask(const NodeStep& step, Backup* backup) {
+  BackupRequest& request = backup->request;
+  const int64_t patience_us = context_->timeouts.ReplicaUs();
+  if (backup->is_asking) NoteTrouble(patience_us, "it does not answer", backup);
+  if (backup->failure) return;
+  if (request.offset == 0) {
+    backup->home = context_->homes.Of(context_->ring->FirstSlot(request.partition));
+  }
+  request.epoch = context_->epoch();
+  backup->is_asking = true;
+  backup->due_us = step.now.mono_us + patience_us;
+  if (backup->home != context_->self()) return step.Request(backup->home, request);
+  if (const auto response = source_->Answer(step, backup->home, request)) {
+    backup->after = context_->replica.disk().sequences().applied;
+    Take(step, *response, backup);
+  }
+}
+
+void BackupReader::OnResponse(const NodeStep& step, NodeId from, const BackupResponse& response) {
+  const auto at = backups_.find(response.backup);
+  if (at == backups_.end()) return;
+  Backup& backup = at->second;
+  if (!backup.is_asking || from != backup.home || response.number != backup.request.number) return;
+  Take(step, response, &backup);
+  GoOn(step, at);
+}
+
+void BackupReader::Take(const NodeStep& step, const BackupResponse& response, Backup* backup) {
+  BackupRequest& request = backup->request;
+  ++request.number;
+  backup->is_asking = false;
+  backup->due_us = step.now.mono_us;
+  if (response.status == BackupStatus::kFailed) return Fail(response.bytes, backup);
+  if (response.status == BackupStatus::kRefused) {
+    backup->due_us += kBackupRefusedUs;
+    return NoteTrouble(kBackupRefusedUs, response.bytes, backup);
+  }
+  backup->framing.Add(response.bytes);
+  backup->answer.bytes.append(response.bytes);
+  backup->answer.keys += response.keys;
+  backup->has_deadlines = backup->has_deadlines || response.has_deadlines;
+  request.offset += response.bytes.size();
+  if (response.status == BackupStatus::kDone || !response.bytes.empty()) backup->trouble_us = 0;
+  if (response.status == BackupStatus::kDone) {
+    ++request.partition;
+    request.offset = 0;
+  }
+  backup->work += response.work;
+  if (backup->work < kBackupSliceWork) return;
+  backup->work = 0;
+  backup->due_us += kBackupPauseUs;
+}
+
+// The bound outlasts the time in which the ring finds a new home.
+void BackupReader::NoteTrouble(int64_t us, std::string_view reason, Backup* backup) const {
+  backup->trouble_us += us;
+  if (backup->trouble_us >= 3000 * context_->options.node_timeout_ms) Fail(reason, backup);
+}
+
+void BackupReader::Fail(std::string_view reason, Backup* backup) const {
+  const Member* const home = context_->state->Find(backup->home);
+  const std::string node =
+      home != nullptr ? fmt::format("{}:{}", home->host, home->port) : FormatNodeId(backup->home);
+  backup->failure = Status{ErrorCode::kIo, fmt::format("the backup failed in partition {} at {}: {}",
+                                                       backup->request.partition, node, reason)};
+}
+
+void BackupReader::Forget(const NodeStep& step, Backups::iterator at) {
+  const BackupRequest end{.backup = at->first, .epoch = context_->epoch(), .ends = true};
+  backups_.erase(at);
+  source_->Answer(step, context_->self(), end);
+  for (const Member& member : context_->state->members) {
+    if (member.id == context_->self() || !context_->liveness.IsAlive(member.id)) continue;
+    step.Request(member.id, end);
+  }
+}
+
+void BackupReader::Tick(const NodeStep& step) {
+  for (auto at = backups_.begin(); at != backups_.end();) {
+    const auto each = at++;
+    if (each->second.client) {
+      GoOn(step, each);
+    } else if (each->second.client_us + kBackupIdleUs <= step.now.mono_us) {
+      Forget(step, each);
+    }
+  }
+}
+
+int64_t BackupReader::NextDeadline() const {
+  int64_t next_us = INT64_MAX;
+  for (const auto& [id, backup] : backups_) {
+    next_us = std::min(next_us, backup.client
+                                    ? std::min(backup.due_us, backup.client_us + kBackupAnswerUs)
+                                    : backup.client_us + kBackupIdleUs);
+  }
+  return next_us;
+}
+
+}  // namespace cartwheel

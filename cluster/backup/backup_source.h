@@ -1,0 +1,71 @@
+// BackupSource: gives a backup the partitions of which this node is the home. It does one slice of
+// work for each request, and nothing between them. See docs/internals/backup.md.
+//
+// The home has every transaction of its slots whole, because it ran them. It may lack other writes,
+// and the transactions of an earlier home. So it first compares with its peers.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cluster/backup/partition_dump.h"
+#include "cluster/context/node_context.h"
+#include "cluster/messages/backup_messages.h"
+#include "cluster/repair/anti_entropy.h"
+
+namespace cartwheel {
+
+// A backup that nobody has asked for this long is forgotten.
+inline constexpr int64_t kBackupIdleUs = 60'000'000;
+
+class BackupSource {
+ public:
+  BackupSource(NodeContext* context, AntiEntropy* anti_entropy)
+      : context_(context), anti_entropy_(anti_entropy) {}
+
+  // Returns nothing for a request without an answer. The bytes last until the next call.
+  std::optional<BackupResponse> Answer(const NodeStep& step, NodeId from,
+                                       const BackupRequest& request);
+  // Another node may have been the home of this node's slots. Earlier comparisons no longer count.
+  void OnHomesInDoubt() { ++doubts_; }
+
+  void Tick(const NodeStep& step);
+  int64_t NextDeadline() const;
+
+ private:
+  // The comparisons with all live peers for one backup.
+  struct CatchingUp {
+    uint64_t repair = 0;
+    int64_t since_us = 0;
+    uint64_t doubts = 0;
+    std::vector<bool> is_home;  // by partition, when they began
+  };
+  struct Asker {
+    int64_t asked_us = 0;
+    std::optional<CatchingUp> catching_up;
+    uint32_t partition = 0;
+    uint64_t offset = 0;
+    std::unique_ptr<PartitionDump> dump;
+    BackupResponse response;  // the last one
+    std::string bytes;        // of that response
+  };
+
+  static constexpr size_t kMostAskers = 64;
+
+  void Serve(const NodeStep& step, const BackupRequest& request, Asker* asker);
+  bool IsHomeOf(uint32_t partition) const;
+  // Returns false while the comparisons run. The error says why the partition cannot begin.
+  Result<bool> HasCaughtUp(const NodeStep& step, uint32_t partition, Asker* asker);
+
+  NodeContext* const context_;
+  AntiEntropy* const anti_entropy_;
+  uint64_t doubts_ = 0;
+  std::map<std::pair<NodeId, uint64_t>, Asker> askers_;  // by node and backup
+};
+
+}  // namespace cartwheel

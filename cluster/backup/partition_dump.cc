@@ -1,0 +1,94 @@
+#include "cluster/backup/partition_dump.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cartwheel {
+namespace {
+
+constexpr uint64_t kDumpedRecordWork = 700;
+constexpr uint64_t kSnapshotTakeWork = 1000;
+constexpr size_t kMostSliceBytes = 512 << 10;
+
+// Whether the object can be written in one go, without a page from the disk.
+bool IsWrittenAtOnce(const Object& object) {
+  constexpr size_t kMostBytes = 16 << 10;
+  return ByteSize(object) <= kMostBytes && !(object.elements && object.elements->file() != nullptr);
+}
+
+}  // namespace
+
+PartitionDump::PartitionDump(NodeContext* context, uint32_t partition, RdbFamily family,
+                             const Now& now)
+    : context_(context),
+      wall_ms_(now.wall_ms),
+      snapshot_(&context->replica, context->ring->FirstSlot(partition),
+                context->ring->LastSlot(partition)),
+      writer_(&context->options.programs, family) {
+  flushes_.flushed_before = context->state->flushed_before;
+}
+
+Result<PartitionDump::Slice> PartitionDump::Next() {
+  spent_ = kBackupSliceWork;
+  if (sent_bytes_ == unsent_.size()) {
+    if (auto worked = Work(); !worked) return tl::unexpected(worked.error());
+    unsent_ = writer_.TakeBytes();
+    sent_bytes_ = 0;
+  }
+  // One element may be far larger than a slice.
+  Slice slice{unsent_.substr(sent_bytes_, kMostSliceBytes)};
+  sent_bytes_ += slice.bytes.size();
+  slice.keys = static_cast<uint32_t>(writer_.keys() - std::exchange(told_keys_, writer_.keys()));
+  slice.work = static_cast<uint32_t>(std::min<uint64_t>(spent_, kBackupSliceWork));
+  slice.is_last = is_done_ && sent_bytes_ == unsent_.size();
+  return slice;
+}
+
+Result<void> PartitionDump::Work() {
+  for (spent_ = 0; spent_ < kBackupSliceWork && !is_done_;) {
+    if (large_) {
+      large_->Resume();
+      if (!large_->done()) {
+        spent_ = kBackupSliceWork;
+        break;
+      }
+      if (!large_->is_whole()) return Error(ErrorCode::kDamaged, "a page of a key was damaged");
+      large_.reset();
+      records_.pop_front();
+    } else if (records_.empty()) {
+      const auto progress = snapshot_.Take(&records_);
+      if (!progress) return tl::unexpected(progress.error());
+      is_done_ = *progress == Snapshot::Progress::kDone;
+      const bool waits = *progress == Snapshot::Progress::kWaitsForDisk;
+      spent_ += waits ? kBackupSliceWork : kSnapshotTakeWork + records_.size() * kDumpedRecordWork;
+      // A run of tombstones takes time, too.
+      if (records_.empty() && !is_done_) spent_ += 16 * kSnapshotTakeWork;
+    } else if (IsWrittenAtOnce(records_.front().object)) {
+      WriteFirst([this](uint64_t work) { spent_ += work; });
+      records_.pop_front();
+    } else {
+      WriteFirstInSlices();
+    }
+  }
+  return {};
+}
+
+void PartitionDump::WriteFirst(SpendWork spend) {
+  auto& [key, object] = records_.front();
+  const View view{wall_ms_, flushes_.FlushedBefore(key.db)};
+  if (key.db < kSelectableDatabases) writer_.WriteKey(key, &object, view, spend);
+  if (key.db == kLibrariesDb) writer_.WriteLibraries(&object, view, spend);
+}
+
+void PartitionDump::WriteFirstInSlices() {
+  large_.emplace(context_->slicing(), [this] {
+    WriteFirst([this, slices = &*large_](uint64_t work) {
+      spent_ += work;
+      if (spent_ < kBackupSliceWork) return;
+      slices->Unpin();
+      slices->Pause();
+    });
+  });
+}
+
+}  // namespace cartwheel

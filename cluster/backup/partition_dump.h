@@ -1,0 +1,55 @@
+// PartitionDump: one partition of this node as entries of an RDB file, as it was when the dump
+// began. It works a slice at a time, also within a large value. The loop's thread.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "cluster/context/node_context.h"
+#include "cluster/replica/snapshot.h"
+#include "commands/keys/entry_writer.h"
+#include "storage/collection/pausing_work.h"
+
+namespace cartwheel {
+
+// The work of one slice: a client waits about this many nanoseconds for a backup.
+inline constexpr uint32_t kBackupSliceWork = 400'000;
+
+class PartitionDump {
+ public:
+  struct Slice {
+    std::string bytes;
+    uint32_t keys = 0;
+    uint32_t work = 0;  // a whole slice's, if the dump waits for the disk
+    bool is_last = false;
+  };
+
+  PartitionDump(NodeContext* context, uint32_t partition, RdbFamily family, const Now& now);
+
+  // After an error, the dump is of no use.
+  Result<Slice> Next();
+  bool has_deadlines() const { return writer_.has_deadlines(); }
+
+ private:
+  Result<void> Work();
+  void WriteFirst(SpendWork spend);
+  void WriteFirstInSlices();
+
+  NodeContext* const context_;
+  const int64_t wall_ms_;
+  ClusterState flushes_;  // has only flushed_before
+  Snapshot snapshot_;
+  std::deque<Snapshot::Record> records_;
+  EntryWriter writer_;
+  uint64_t told_keys_ = 0;
+  uint64_t spent_ = 0;  // in this slice
+  bool is_done_ = false;
+  std::string unsent_;
+  size_t sent_bytes_ = 0;             // of unsent_
+  std::optional<PausingWork> large_;  // writes the first of records_
+};
+
+}  // namespace cartwheel

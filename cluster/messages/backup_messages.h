@@ -1,0 +1,40 @@
+// The messages of a backup (cluster/backup/). They need level 1.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "cluster/messages/frame.h"
+
+namespace cartwheel {
+
+// Asks the home of a partition for the next bytes of its keys, as entries of an RDB file.
+struct BackupRequest {
+  static constexpr uint8_t kType = 140;
+  uint64_t backup = 0;
+  uint64_t epoch = 0;
+  uint64_t number = 0;  // rises with each answer. A repeated request gets the same answer.
+  uint32_t partition = 0;
+  uint64_t offset = 0;  // the bytes of the partition that the asker has
+  bool for_valkey = false;
+  bool ends = false;  // the backup is given up; no answer follows
+};
+
+enum class BackupStatus : uint8_t {
+  kGoesOn = 0,
+  kDone = 1,     // these are the partition's last bytes
+  kRefused = 2,  // the partition cannot begin here just now
+  kFailed = 3,
+};
+struct BackupResponse {
+  static constexpr uint8_t kType = 141;
+  uint64_t backup = 0;
+  uint64_t number = 0;
+  BackupStatus status = BackupStatus::kGoesOn;
+  bool has_deadlines = false;  // of hash fields, anywhere in the partition so far
+  uint32_t keys = 0;           // that begin in these bytes
+  uint32_t work = 0;           // that the answer took (base/work_meter.h)
+  std::string_view bytes = {};  // or the reason of a refusal or a failure
+};
+
+}  // namespace cartwheel

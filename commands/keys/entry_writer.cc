@@ -1,0 +1,89 @@
+#include "commands/keys/entry_writer.h"
+
+#include <algorithm>
+
+#include "storage/collection/chunks.h"
+#include "storage/shown.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kEntryPieceBytes = 64 << 10;
+
+}  // namespace
+
+void EntryWriter::WriteKey(const KeyName& key, Object* object, const View& view, SpendWork spend) {
+  UniteCounters(object, view);
+  const KeyType type = TypeOf(*object, view);
+  if (type == KeyType::kNone) return;
+  if (db_ != key.db) {
+    db_ = key.db;
+    out_.Type(kRdbSelect);
+    out_.Count(key.db);
+  }
+  if (type == KeyType::kString) return WriteString(key.bytes, object, view, spend);
+  Collection elements(static_cast<ElementKind>(type), view, object);
+  const DumpedElements dumped(*settings_, &elements, family_, spend);
+  has_deadlines_ = has_deadlines_ || dumped.has_deadlines();
+  WriteHead(dumped.type(), key.bytes, elements.expires_at_ms());
+  dumped.Write(&out_);
+}
+
+void EntryWriter::WriteLibraries(Object* object, const View& view, SpendWork spend) {
+  if (TypeOf(*object, view) != KeyType::kHash) return;
+  Collection libraries(ElementKind::kHash, view, object);
+  for (auto at = libraries.First(); !at.AtEnd(); at.Next()) {
+    const std::string_view text = at.value();
+    out_.Type(kRdbLibrary);
+    out_.String(text);
+    spend(WorkToDump(text.size()));
+  }
+}
+
+void EntryWriter::WriteHead(uint8_t type, std::string_view key, int64_t expires_at_ms) {
+  ++keys_;
+  if (expires_at_ms != 0) {
+    out_.Type(kRdbExpiryMs);
+    out_.Fixed64(static_cast<uint64_t>(expires_at_ms));
+  }
+  out_.Type(type);
+  out_.String(key);
+}
+
+void EntryWriter::WriteString(std::string_view key, Object* object, const View& view,
+                              SpendWork spend) {
+  const Sibling& newest = *object->Newest(view);
+  for (size_t i = object->siblings.size(); i-- > 0;) {
+    const Sibling& sibling = object->siblings[i];
+    if (&sibling == &newest || !IsShown(*object, sibling, view)) continue;
+    out_.Type(kRdbAux);
+    out_.String(kRdbSiblingAux);
+    out_.Count(sizeof(sibling.expires_at_ms) + sibling.bytes.size());
+    out_.Fixed64(static_cast<uint64_t>(sibling.expires_at_ms));
+    WriteInPieces(sibling.bytes, spend);
+  }
+  WriteHead(kDumpedString, key, newest.expires_at_ms);
+  if (newest.chunked_bytes == 0 && newest.size() <= kEntryPieceBytes) {
+    out_.String(newest.bytes);
+    return spend(WorkToDump(newest.size()));
+  }
+  out_.Count(newest.size());
+  WriteInPieces(newest.bytes, spend);
+  std::string piece;
+  for (size_t done = 0; done < newest.chunked_bytes; done += piece.size()) {
+    piece.clear();
+    const size_t count = std::min(kEntryPieceBytes, newest.chunked_bytes - done);
+    ReadChunks(*object, done, count, nullptr, &piece);
+    WriteInPieces(piece, spend);
+  }
+}
+
+void EntryWriter::WriteInPieces(std::string_view bytes, SpendWork spend) {
+  for (size_t done = 0; done < bytes.size(); done += kEntryPieceBytes) {
+    const std::string_view piece = bytes.substr(done, kEntryPieceBytes);
+    out_.Raw(piece);
+    spend(2 * piece.size());
+  }
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,75 @@
+// cartwheelctl backup: writes the ring's keys as an RDB file. The node makes the bytes (DYN.BACKUP).
+#include <fmt/format.h>
+
+#include <string>
+
+#include "ctl/frame/connection.h"
+#include "ctl/frame/info.h"
+#include "ctl/frame/progress.h"
+#include "ctl/frame/stop.h"
+#include "ctl/subcommands/table.h"
+#include "server/backup/replacing_file.h"
+
+namespace cartwheel::ctl {
+namespace {
+
+constexpr Argument kBackupArguments[] = {
+    {"FILE", "", "the file to write; an older one stays until the new one is whole"},
+    {"--format", "FORMAT", "redis (default) or valkey: the form for expiries of hash fields"},
+};
+
+// The elements of DYN.BACKUP's reply.
+enum BackupField : uint8_t { kId, kBytes, kKeys, kPartitionsDone, kPartitions, kSignature };
+
+// Returns the number of keys.
+Result<uint64_t> FetchBackup(Connection* ring, std::string_view format, ReplacingFile* file,
+                             Progress* progress) {
+  uint64_t keys = 0;
+  for (Result<Reply> part = ring->Call({"DYN.BACKUP", "BEGIN", format});;) {
+    if (!part) return tl::unexpected(part.error());
+    const std::vector<Reply>& fields = part->elements;
+    if (fields.size() <= kSignature) return Error(ErrorCode::kInvalid, "the node's reply is bad");
+    const std::string id = std::to_string(fields[kId].integer);
+    const std::string& signature = fields[kSignature].text;
+    Result<void> written = StopRequested() ? Interrupted() : file->Append(fields[kBytes].text);
+    keys += static_cast<uint64_t>(fields[kKeys].integer);
+    if (written && !signature.empty()) return file->Commit(signature).map([keys] { return keys; });
+    if (!written) {
+      (void)ring->Call({"DYN.BACKUP", "END", id});  // or else the node ends it after a minute
+      return tl::unexpected(written.error());
+    }
+    progress->Update(keys, file->size());
+    part = ring->Call({"DYN.BACKUP", "NEXT", id});
+  }
+}
+
+Result<void> Backup(const Invocation& invocation, Console* console) {
+  const std::string format = invocation.Text("--format", "redis");
+  if (format != "redis" && format != "valkey") {
+    return Error(ErrorCode::kInvalid, "--format is redis or valkey, not " + Quoted(format));
+  }
+  const auto ring = Connection::Open(invocation.ring);
+  if (!ring) return tl::unexpected(ring.error());
+  const std::string path = invocation.Text("FILE");
+  const auto file = ReplacingFile::Create(path);
+  if (!file) return tl::unexpected(file.error());
+  // A user that may only back up gets no time left.
+  Progress::Total total;
+  const Reply info = (*ring)->Call({"INFO", "keyspace"}).value_or(Reply());
+  for (const auto& [db, keys] : KeysByDatabase(info.text)) total.keys += keys;
+  Progress progress(console, "backing up", total);
+  const auto keys = FetchBackup(ring->get(), format, file->get(), &progress);
+  if (!keys) return tl::unexpected(keys.error());
+  const uint64_t bytes = (*file)->size();
+  console->result().Add("file", path).Add("keys", *keys).Add("bytes", bytes);
+  console->Say(fmt::format("Wrote {} keys ({}) to {} in {}.", *keys, FormatBytes(bytes), path,
+                           FormatDuration(progress.elapsed_ms())));
+  return {};
+}
+
+}  // namespace
+
+const Subcommand kBackup = {"backup", "Write the ring's data as an RDB file", kBackupArguments,
+                            Backup};
+
+}  // namespace cartwheel::ctl

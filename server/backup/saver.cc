@@ -1,0 +1,66 @@
+#include "server/backup/saver.h"
+
+#include <variant>
+
+#include "base/check.h"
+
+namespace cartwheel {
+namespace {
+
+// A backup must not take the room that the node's own writes need.
+constexpr uint64_t kSpareDiskBytes = 128 << 20;
+
+}  // namespace
+
+void Saver::Save(std::string path, Saved saved) {
+  CHECK(!saved_);
+  saved_ = std::move(saved);
+  path_ = std::move(path);
+  keys_ = 0;
+  part_ = {};
+  outcome_ = {};
+  Write();
+}
+
+void Saver::Write() {
+  request_.data = this;
+  const auto write = [](uv_work_t* work) { static_cast<Saver*>(work->data)->WriteInThread(); };
+  const auto go_on = [](uv_work_t* work, int) { static_cast<Saver*>(work->data)->OnWritten(); };
+  CHECK(uv_queue_work(loop_, &request_, write, go_on) == 0);
+}
+
+void Saver::WriteInThread() {
+  if (outcome_ && !file_) {
+    outcome_ = ReplacingFile::Create(path_, kSpareDiskBytes).map([this](auto&& file) {
+      file_ = std::forward<decltype(file)>(file);
+    });
+  }
+  if (outcome_) outcome_ = file_->Append(part_.bytes);
+  const bool is_last = !part_.signature.empty();
+  if (outcome_ && is_last) outcome_ = file_->Commit(part_.signature);
+  if (!outcome_ || is_last) file_.reset();
+}
+
+void Saver::OnWritten() {
+  if (file_) {
+    return ask_({.backup = part_.backup, .can_seek = true},
+                [this](Answer& answer) { OnAnswer(answer); });
+  }
+  if (!outcome_ && part_.backup != 0) ask_({.backup = part_.backup, .ends = true}, nullptr);
+  part_ = {};
+  std::exchange(saved_, nullptr)(outcome_.map([this] { return keys_; }));
+}
+
+void Saver::OnAnswer(Answer& answer) {
+  if (auto* const part = std::get_if<BackupAnswer>(&answer.result)) {
+    keys_ += part->keys;
+    part_ = std::move(*part);
+  } else if (auto* const failure = std::get_if<Status>(&answer.result)) {
+    outcome_ = tl::unexpected(std::move(*failure));
+  } else {
+    outcome_ = Error(ErrorCode::kBusy, "this node is in no ring");
+  }
+  Write();
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,50 @@
+// Saver: writes a backup of the ring into a file of this node, for SAVE and BGSAVE. The core gives
+// the bytes, and a thread writes them. It must outlive the loop's last run. The loop's thread only.
+#pragma once
+
+#include <uv.h>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/status.h"
+#include "cluster/api/client_op.h"
+#include "server/backup/replacing_file.h"
+
+namespace cartwheel {
+
+class Saver {
+ public:
+  // Hands an operation to the core. `then` is empty if no answer is needed.
+  using Ask = std::function<void(const BackupOperation&, std::function<void(Answer&)> then)>;
+  // Gets the number of keys in the file.
+  using Saved = std::function<void(const Result<uint64_t>&)>;
+
+  Saver(uv_loop_t* loop, Ask ask) : loop_(loop), ask_(std::move(ask)) {}
+
+  // One save at a time. `saved` runs in a later turn, and may begin the next.
+  void Save(std::string path, Saved saved);
+
+ private:
+  void Write();
+  void WriteInThread();
+  void OnWritten();
+  void OnAnswer(Answer& answer);
+
+  uv_loop_t* const loop_;
+  const Ask ask_;
+  Saved saved_;
+  uint64_t keys_ = 0;
+
+  // The thread has these while it writes.
+  uv_work_t request_{};
+  std::string path_;
+  std::unique_ptr<ReplacingFile> file_;
+  BackupAnswer part_;
+  Result<void> outcome_;
+};
+
+}  // namespace cartwheel

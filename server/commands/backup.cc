@@ -1,0 +1,134 @@
+// A backup that goes to the client. DYN.BACKUP gives it in parts, for cartwheelctl. SYNC gives it
+// as one stream, for `redis-cli --rdb`. A ring feeds no replica, so no writes follow that stream.
+#include <string>
+#include <variant>
+
+#include "base/decimal.h"
+#include "base/text.h"
+#include "server/commands/families.h"
+#include "server/execution/command.h"
+#include "server/pipeline/pipeline.h"
+#include "server/process/log.h"
+
+namespace cartwheel {
+namespace {
+
+void ReplyBackupPart(Call& call, Answer& answer) {
+  const BackupAnswer* const part = call.Expect<BackupAnswer>(answer);
+  if (part == nullptr) return;
+  ReplyWriter reply = call.Reply();
+  reply.Array(6);
+  reply.Integer(static_cast<int64_t>(part->backup));
+  reply.Bulk(part->bytes);
+  reply.Integer(part->keys);
+  reply.Integer(part->partitions_done);
+  reply.Integer(part->partitions);
+  part->signature.empty() ? reply.Null() : reply.Bulk(part->signature);
+}
+
+// DYN.BACKUP BEGIN [REDIS | VALKEY] | NEXT id | END id
+void DynBackupCommand(Call& call) {
+  const std::string_view word = call.arg_count() == 3 ? call.arg(2) : "";
+  if (EqualsIgnoreCase(call.arg(1), "BEGIN")) {
+    const bool for_valkey = EqualsIgnoreCase(word, "VALKEY");
+    if (call.arg_count() == 2 || for_valkey || EqualsIgnoreCase(word, "REDIS")) {
+      return call.Start(BackupOperation{.for_valkey = for_valkey, .can_seek = true},
+                        ReplyBackupPart);
+    }
+  }
+  const bool ends = EqualsIgnoreCase(call.arg(1), "END");
+  const int64_t id = ParseInteger(word).value_or(0);
+  if (id <= 0 || !(ends || EqualsIgnoreCase(call.arg(1), "NEXT"))) {
+    return call.Error("ERR syntax error: DYN.BACKUP BEGIN [REDIS | VALKEY] | NEXT id | END id");
+  }
+  const BackupOperation operation{.backup = static_cast<uint64_t>(id), .ends = ends};
+  if (!ends) return call.Start(operation, ReplyBackupPart);
+  call.Start(operation, [](Call& ended, Answer& answer) {
+    if (ended.Expect<Done>(answer) != nullptr) ended.Reply().Ok();
+  });
+}
+
+constexpr std::string_view kFeedsNoReplica =
+    "ERR a ring feeds no replica; `redis-cli --rdb` (6.2 or later) and `cartwheelctl backup` fetch "
+    "its data";
+
+struct SyncState : CallState {
+  uint64_t backup = 0;
+  std::string held;  // the first bytes: an early failure can still be an error reply
+  bool has_begun = false;
+};
+
+void StreamBackupPart(Call& call, Answer& answer);
+
+void AskForBackupPart(Call& call) {
+  constexpr size_t kMostUnreadBytes = 2 << 20;
+  constexpr int64_t kLookAgainUs = 2000;
+  if (call.pipeline().output_bytes() + call.session().kept_bytes > kMostUnreadBytes) {
+    return call.Later(kLookAgainUs, AskForBackupPart);
+  }
+  call.Start(BackupOperation{.backup = call.StateAs<SyncState>().backup}, StreamBackupPart);
+}
+
+void StreamBackupPart(Call& call, Answer& answer) {
+  SyncState& state = call.StateAs<SyncState>();
+  if (const auto* failure = std::get_if<Status>(&answer.result); failure && state.has_begun) {
+    LogEvent(LogLevel::kWarning, "SYNC of {} breaks off: {}", call.session().address,
+             failure->message);
+    return;
+  }
+  const BackupAnswer* const part = call.Expect<BackupAnswer>(answer);
+  if (part == nullptr) return;
+  state.backup = part->backup;
+  state.held += part->bytes;
+  // The mark that ends the stream: 40 bytes that no key's writer knew in advance.
+  const std::string mark = fmt::format("{:040}", part->backup);
+  std::string* const out = call.reply_buffer().text();
+  const bool is_last = !part->signature.empty();
+  if (!state.has_begun && (part->keys > 0 || is_last)) {
+    state.has_begun = true;
+    out->append("$EOF:").append(mark).append("\r\n");
+  }
+  if (state.has_begun) out->append(std::exchange(state.held, {}));
+  if (!is_last) return AskForBackupPart(call);
+  out->append(mark);
+}
+
+void SyncCommand(Call& call) {
+  Session& session = call.session();
+  if (!session.wants_only_rdb) return call.Error(kFeedsNoReplica);
+  session.close_after_reply = true;
+  session.blocked = true;  // so the backup ends when its client goes
+  call.state = std::make_unique<SyncState>();
+  AskForBackupPart(call);
+}
+
+// REPLCONF name value [name value ...]
+void ReplConfCommand(Call& call) {
+  if (call.arg_count() % 2 == 0) return call.Error("ERR syntax error");
+  for (size_t i = 1; i < call.arg_count(); i += 2) {
+    if (EqualsIgnoreCase(call.arg(i), "rdb-only")) {
+      call.session().wants_only_rdb = call.arg(i + 1) == "1";
+    } else if (!EqualsIgnoreCase(call.arg(i), "capa")) {
+      return call.Error(kFeedsNoReplica);
+    }
+  }
+  call.Reply().Ok();
+}
+
+constexpr uint32_t kBackupFlags = kAdmin | kNoScript | kNoMulti | kBarrier;
+
+constexpr CommandRow kBackupCommands[] = {
+    {"dyn.backup", -2, kBackupFlags, kNoKeys, DynBackupCommand, "7.0.0",
+     "Reads a backup of the ring in parts.", "BEGIN [REDIS | VALKEY] | NEXT id | END id"},
+    {"replconf", -1, kAdmin | kNoScript | kAnytime, kNoKeys, ReplConfCommand, "3.0.0",
+     "Prepares SYNC, as `redis-cli --rdb` does.", "", "knows only `capa` and `rdb-only`"},
+    {"sync", 1, kBackupFlags | kNoAsyncLoading, kNoKeys, SyncCommand, "1.0.0",
+     "Sends a backup of the ring as an RDB file.", "",
+     "only after `REPLCONF rdb-only 1`: a ring feeds no replica"},
+};
+
+}  // namespace
+
+CommandFamily BackupCommands() { return {"server", kBackupCommands}; }
+
+}  // namespace cartwheel
