@@ -4,19 +4,10 @@
 #include <charconv>
 
 #include "base/hash.h"
+#include "base/hash_tag.h"
 
 namespace cartwheel {
 namespace {
-
-// The hashed part of a key: the text between the first '{' and the next '}'. If there is no such
-// text, the whole key.
-std::string_view HashTag(std::string_view key) {
-  const size_t open = key.find('{');
-  if (open == std::string_view::npos) return key;
-  const size_t close = key.find('}', open + 1);
-  if (close == std::string_view::npos || close == open + 1) return key;
-  return key.substr(open + 1, close - open - 1);
-}
 
 void PutBigEndian(uint64_t value, char* out) {
   value = __builtin_bswap64(value);

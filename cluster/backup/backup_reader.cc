@@ -27,8 +27,9 @@ void BackupReader::Start(const NodeStep& step, uint64_t client, const BackupOper
     if (!begun) return refuse(std::move(begun.error()));
     at = *begun;
   } else if (at == backups_.end()) {
-    return refuse({ErrorCode::kInvalid, "no such backup: it has ended, or nobody has read it for "
-                                        "a minute"});
+    return refuse({ErrorCode::kInvalid,
+                   "no such backup: it has ended, or nobody has read it for "
+                   "a minute"});
   } else if (at->second.client) {
     return refuse({ErrorCode::kInvalid, "another client reads this backup"});
   }
@@ -161,8 +162,9 @@ void BackupReader::Fail(std::string_view reason, Backup* backup) const {
   const Member* const home = context_->state->Find(backup->home);
   const std::string node =
       home != nullptr ? fmt::format("{}:{}", home->host, home->port) : FormatNodeId(backup->home);
-  backup->failure = Status{ErrorCode::kIo, fmt::format("the backup failed in partition {} at {}: {}",
-                                                       backup->request.partition, node, reason)};
+  backup->failure =
+      Status{ErrorCode::kIo, fmt::format("the backup failed in partition {} at {}: {}",
+                                         backup->request.partition, node, reason)};
 }
 
 void BackupReader::Forget(const NodeStep& step, Backups::iterator at) {

@@ -31,12 +31,12 @@ class BackupReader {
     std::optional<uint64_t> client;  // that waits for bytes
     int64_t client_us = 0;           // when a client last asked
 
-    BackupRequest request;    // the next one, or the one that is under way
-    NodeId home = 0;          // of the request
-    bool is_asking = false;   // the request is under way
-    int64_t due_us = 0;       // when to send the request, or to send it again
-    uint64_t work = 0;        // of the homes, since the last pause
-    int64_t trouble_us = 0;   // spent on refusals and silence, since the last bytes
+    BackupRequest request;   // the next one, or the one that is under way
+    NodeId home = 0;         // of the request
+    bool is_asking = false;  // the request is under way
+    int64_t due_us = 0;      // when to send the request, or to send it again
+    uint64_t work = 0;       // of the homes, since the last pause
+    int64_t trouble_us = 0;  // spent on refusals and silence, since the last bytes
 
     RdbFraming framing;
     bool has_deadlines = false;

@@ -31,9 +31,9 @@ struct BackupResponse {
   uint64_t backup = 0;
   uint64_t number = 0;
   BackupStatus status = BackupStatus::kGoesOn;
-  bool has_deadlines = false;  // of hash fields, anywhere in the partition so far
-  uint32_t keys = 0;           // that begin in these bytes
-  uint32_t work = 0;           // that the answer took (base/work_meter.h)
+  bool has_deadlines = false;   // of hash fields, anywhere in the partition so far
+  uint32_t keys = 0;            // that begin in these bytes
+  uint32_t work = 0;            // that the answer took (base/work_meter.h)
   std::string_view bytes = {};  // or the reason of a refusal or a failure
 };
 

@@ -384,18 +384,19 @@ uint64_t RequestOfResponse(Fields fields);
 inline constexpr bool IsControlType(uint8_t type) { return type >= 30 && type < 50; }
 
 // Every data message. A message that is not in this list reaches no node.
-using DataMessage = std::variant<
-    ReadRequest, ReadResponse, MintRequest, MintResponse, MergeRequest, MergeResponse,
-    CompareRequest, SameRequest, SameResponse, ProgramRequest, ProgramResponse, ConfirmRequest,
-    ConfirmResponse, WritesRequest, DutyNotice, DutyHeard, TicketWake, TicketReturn, TicketsRequest,
-    TicketsResponse, ScanRequest, ScanResponse, CountRequest, CountResponse, Ping, Pong,
-    HoldsRequest, HoldsResponse, LeavesRequest, LeavesResponse, ReapRequest, ReapResponse,
-    ReapCommit, TreeRequest, TreeResponse, FetchRequest, TransferRequest, TransferResponse,
-    MotionReport, Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
-    FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer, PopsSettled,
-    SilenceRequest, SilenceResponse, ReachRequest, ReachResponse, AudienceUpdate, AudienceHeard,
-    ExpiredNotice, PartsRequest, PartsResponse, UsersPush, UsersHeard, SyncRequest, SyncResponse,
-    BackupRequest, BackupResponse>;
+using DataMessage =
+    std::variant<ReadRequest, ReadResponse, MintRequest, MintResponse, MergeRequest, MergeResponse,
+                 CompareRequest, SameRequest, SameResponse, ProgramRequest, ProgramResponse,
+                 ConfirmRequest, ConfirmResponse, WritesRequest, DutyNotice, DutyHeard, TicketWake,
+                 TicketReturn, TicketsRequest, TicketsResponse, ScanRequest, ScanResponse,
+                 CountRequest, CountResponse, Ping, Pong, HoldsRequest, HoldsResponse,
+                 LeavesRequest, LeavesResponse, ReapRequest, ReapResponse, ReapCommit, TreeRequest,
+                 TreeResponse, FetchRequest, TransferRequest, TransferResponse, MotionReport,
+                 Publish, InquiryRequest, InquiryResponse, ScriptsRequest, ScriptsResponse,
+                 FollowRequest, ChangeReport, MissesRequest, MissesResponse, LargeAnswer,
+                 PopsSettled, SilenceRequest, SilenceResponse, ReachRequest, ReachResponse,
+                 AudienceUpdate, AudienceHeard, ExpiredNotice, PartsRequest, PartsResponse,
+                 UsersPush, UsersHeard, SyncRequest, SyncResponse, BackupRequest, BackupResponse>;
 
 enum class Decoding { kDone, kMalformed, kUnknownType };
 

@@ -201,9 +201,9 @@ int64_t Node::NextDeadline() const {
   if (!serves()) return always;
   const int64_t serving =
       std::min({always, parts_->coordinator.NextDeadline(), parts_->ranges.NextDeadline(),
-                audience()->NextDeadline(), users()->NextDeadline(),
- parts_->backups.NextDeadline(), parts_->backup_source.NextDeadline(),
-                parts_->context.offers.NextDeadline(), parts_->context.pulls.NextDeadline()});
+                audience()->NextDeadline(), users()->NextDeadline(), parts_->backups.NextDeadline(),
+                parts_->backup_source.NextDeadline(), parts_->context.offers.NextDeadline(),
+                parts_->context.pulls.NextDeadline()});
   if (!ready()) return serving;
   return std::min({serving, parts_->handoff.NextDeadline(), parts_->reaper.NextDeadline(),
                    parts_->anti_entropy.NextDeadline(), parts_->transfer.NextDeadline(),

@@ -45,8 +45,7 @@ Cursors ListCompact(const ProgramSettings& settings, WorkMeter* meter, Collectio
     return ListByRank<Insertion>(meter, elements, [](auto& at) { return at.inserted(); });
   }
   if (is_small(ElementKind::kSet, settings.set_max_intset_entries)) {
-    return ListByRank<int64_t>(meter, elements,
-                               [](auto& at) { return ParseInteger(at.name()); });
+    return ListByRank<int64_t>(meter, elements, [](auto& at) { return ParseInteger(at.name()); });
   }
   Cursors listed;
   if (is_small(ElementKind::kSortedSet, settings.zset_max_listpack_entries)) {

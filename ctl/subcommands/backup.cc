@@ -1,4 +1,5 @@
-// cartwheelctl backup: writes the ring's keys as an RDB file. The node makes the bytes (DYN.BACKUP).
+// cartwheelctl backup: writes the ring's keys as an RDB file. The node makes the bytes
+// (DYN.BACKUP).
 #include <fmt/format.h>
 
 #include <string>

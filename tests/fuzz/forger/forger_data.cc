@@ -230,7 +230,13 @@ void Forger::Fill(UsersHeard* m) {
   *m = {push.knows, Number(), push.table};
 }
 void Forger::Fill(BackupRequest* m) {
-  *m = {Request(), Epoch(), Number(), static_cast<uint32_t>(Number() % kSlotCount), Flag() ? 0 : Number(), Flag(), Flag()};
+  *m = {Request(),
+        Epoch(),
+        Number(),
+        static_cast<uint32_t>(Number() % kSlotCount),
+        Flag() ? 0 : Number(),
+        Flag(),
+        Flag()};
 }
 void Forger::Fill(BackupResponse* m) {
   *m = {Request(), Number(), static_cast<BackupStatus>(Number() % 4), Flag(), Db(), Db(), Bytes()};

@@ -18,7 +18,8 @@ namespace {
 class Load {
  public:
   explicit Load(std::string file, LoadOptions options = {}, RdbPlace from = {})
-      : file_(std::move(file)), loader_(SourceOfBytes(file_), InTinyParts(std::move(options)), from) {}
+      : file_(std::move(file)),
+        loader_(SourceOfBytes(file_), InTinyParts(std::move(options)), from) {}
 
   // All commands that may leave now. A dump shows as its contents: "RESTORE k 0 <a b> ABSTTL; ".
   std::string Sent() {

@@ -132,7 +132,8 @@ TEST_F(FieldExpiry, BadWordsGetRedisErrorsAndWriteNothing) {
       {"hgetdel k fields 2 a", "The `numfields` parameter must match the number of arguments"},
       {"hgetex k fields 1 a ex", "missing expire time"},
       {"hgetex k ex 1 fields", "wrong number of arguments for 'hgetex' command"},
-      {"hgetex k ex 1 persist", "Only one of EX, PX, EXAT, PXAT or PERSIST arguments can be specified"},
+      {"hgetex k ex 1 persist",
+       "Only one of EX, PX, EXAT, PXAT or PERSIST arguments can be specified"},
       {"hsetex k fnx fxx fields 1 a 1", "Only one of FXX or FNX arguments can be specified"},
       {"hsetex k fields 4611686018427387905 a 1", "invalid number of fields"},
       {"hsetex k ex 1 fields 1 a", "wrong number of arguments"},
@@ -145,9 +146,9 @@ TEST_F(FieldExpiry, BadWordsGetRedisErrorsAndWriteNothing) {
 
 TEST_F(FieldExpiry, ANewValueClearsTheDeadlineAndAnIncrementKeepsIt) {
   const std::string_view cases[][2] = {
-      {"hset k b 2", "-1"},       {"hsetex k fields 1 b 2", "-1"},
-      {"hincrby k b 1", "10"},    {"hincrbyfloat k b 0.5", "10"},
-      {"hsetnx k b 5", "10"},     {"hsetex k keepttl fields 1 b 5", "10"},
+      {"hset k b 2", "-1"},    {"hsetex k fields 1 b 2", "-1"},
+      {"hincrby k b 1", "10"}, {"hincrbyfloat k b 0.5", "10"},
+      {"hsetnx k b 5", "10"},  {"hsetex k keepttl fields 1 b 5", "10"},
       {"expire k 100", "10"}};
   for (const auto& [line, ttl] : cases) {
     FieldHome home = home_;
@@ -163,13 +164,17 @@ TEST_F(FieldExpiry, AnExpiredFieldIsHiddenAtOnce) {
   const uint64_t watched = WatchedVersion(home_.object, {home_.now_ms, 0});
   home_.now_ms += 1;
   EXPECT_TRUE(HasChangedSince(watched, home_.object, {home_.now_ms, 0}));
-  const std::string_view cases[][2] = {
-      {"hget k b", "nil"},          {"hlen k", "2"},
-      {"hgetall k", "a 1 c 3"},     {"hscan k 0", "0 a 1 c 3"},
-      {"hrandfield k 5", "a c"},    {"hexists k b", "0"},
-      {"hdel k b", "0"},            {"hpersist k fields 1 b", "-2"},
-      {"httl k fields 1 b", "-2"},  {"hexpire k 100 fields 1 b", "-2"},
-      {"object|encoding encoding k", "listpack"}};
+  const std::string_view cases[][2] = {{"hget k b", "nil"},
+                                       {"hlen k", "2"},
+                                       {"hgetall k", "a 1 c 3"},
+                                       {"hscan k 0", "0 a 1 c 3"},
+                                       {"hrandfield k 5", "a c"},
+                                       {"hexists k b", "0"},
+                                       {"hdel k b", "0"},
+                                       {"hpersist k fields 1 b", "-2"},
+                                       {"httl k fields 1 b", "-2"},
+                                       {"hexpire k 100 fields 1 b", "-2"},
+                                       {"object|encoding encoding k", "listpack"}};
   for (const auto& [line, reply] : cases) EXPECT_EQ(home_.Run(std::string(line)), reply) << line;
   EXPECT_EQ(home_.Run("hrandfield k -50").find('b'), std::string::npos);
   EXPECT_EQ(home_.Run("hincrby k b 7"), "7");

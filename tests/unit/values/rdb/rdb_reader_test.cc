@@ -183,9 +183,10 @@ TEST(RdbReaderTest, AChecksumOfZeroOrAnOldVersionHasNone) {
 TEST(RdbReaderTest, AHugeLengthFailsAtOnce) {
   const std::string huge = "\x81\x10\0\0\0\0\0\0\0"s;
   const std::string text = RdbFile().Raw("\x00\x02k\n"s).Raw(huge).Finish();
-  EXPECT_EQ(RefusalOf(text),
-            "the file is cut short, or a length is damaged: it ends after 31 bytes, and has no room "
-            "for 1152921504606846976 more bytes (at offset 13, in key \"k\\n\" of database 0)");
+  EXPECT_EQ(
+      RefusalOf(text),
+      "the file is cut short, or a length is damaged: it ends after 31 bytes, and has no room "
+      "for 1152921504606846976 more bytes (at offset 13, in key \"k\\n\" of database 0)");
   EXPECT_EQ(CheckRdb(TrickleOf(text)).error().code, ErrorCode::kTooMany);
   EXPECT_NE(RefusalOf(RdbFile().Raw("\x01\x01k").Raw(huge).Finish()).find("846976 elements"),
             std::string::npos);

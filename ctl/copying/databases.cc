@@ -1,0 +1,75 @@
+#include "ctl/copying/databases.h"
+
+#include <fmt/format.h>
+
+namespace cartwheel::ctl {
+
+Result<Connection*> Databases::In(uint32_t db) {
+  if (const auto found = connections_.find(db); found != connections_.end()) {
+    return found->second.get();
+  }
+  return OpenAnother(db).map([&](std::unique_ptr<Connection> opened) {
+    return (connections_[db] = std::move(opened)).get();
+  });
+}
+
+Result<std::unique_ptr<Connection>> Databases::OpenAnother(uint32_t db) const {
+  auto connection = Connection::Open(endpoint_);
+  if (!connection) return connection;
+  if (prepare_) {
+    if (auto ready = prepare_(connection->get()); !ready) return tl::unexpected(ready.error());
+  }
+  if (db == 0) return connection;
+  if (auto selected = (*connection)->Call({"SELECT", std::to_string(db)}); !selected) {
+    return Error(selected.error().code,
+                 fmt::format("cannot use database {}: {}", db, selected.error().message));
+  }
+  return connection;
+}
+
+const Reply* FieldOf(const Reply& map, std::string_view name) {
+  for (size_t index = 0; index + 1 < map.elements.size(); index += 2) {
+    if (map.elements[index].text == name) return &map.elements[index + 1];
+  }
+  return nullptr;
+}
+
+void SendCommand(const Command& command, Connection* connection) {
+  connection->Send(std::vector<std::string_view>(command.begin(), command.end()));
+}
+
+Result<std::vector<Reply>> Pipeline(const std::vector<Command>& commands, Connection* connection) {
+  for (const Command& command : commands) SendCommand(command, connection);
+  std::vector<Reply> replies;
+  while (replies.size() < commands.size()) {
+    auto reply = connection->Receive();
+    if (!reply) return tl::unexpected(reply.error());
+    replies.push_back(*std::move(reply));
+  }
+  return replies;
+}
+
+Result<void> ScanKeys(const std::function<Result<Reply>(const Command&)>& call,
+                      const std::function<Result<void>(const KeyPage&)>& visit) {
+  std::string cursor = "0";
+  do {
+    auto reply = call({"SCAN", cursor, "COUNT", "1000"});
+    if (!reply) return tl::unexpected(reply.error());
+    if (reply->elements.size() != 2) return Error(ErrorCode::kInvalid, "SCAN gave a bad reply");
+    KeyPage page;
+    for (Reply& key : reply->elements[1].elements) page.push_back(std::move(key.text));
+    if (auto visited = visit(page); !visited) return visited;
+    cursor = reply->elements[0].text;
+  } while (cursor != "0");
+  return {};
+}
+
+Result<void> ScanKeys(Connection* connection,
+                      const std::function<Result<void>(const KeyPage&)>& visit) {
+  const auto call = [connection](const Command& command) {
+    return connection->Call(std::vector<std::string_view>(command.begin(), command.end()));
+  };
+  return ScanKeys(call, visit);
+}
+
+}  // namespace cartwheel::ctl

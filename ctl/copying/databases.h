@@ -1,0 +1,64 @@
+// Databases: a connection for each database of one server. A SELECT inside a pipeline could fail,
+// and the commands behind it would then change the wrong database. One thread.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/status.h"
+#include "ctl/frame/connection.h"
+
+namespace cartwheel::ctl {
+
+using Command = std::vector<std::string>;
+
+struct DbKey {
+  uint32_t db = 0;
+  std::string name;
+
+  auto operator<=>(const DbKey&) const = default;
+};
+
+class Databases {
+ public:
+  // Runs on each new connection, before its SELECT.
+  using Prepare = std::function<Result<void>(Connection*)>;
+
+  explicit Databases(Endpoint endpoint, Prepare prepare = {})
+      : endpoint_(std::move(endpoint)), prepare_(std::move(prepare)) {}
+
+  const Endpoint& endpoint() const { return endpoint_; }
+  // Opens the connection if there is none. It lasts until Close.
+  Result<Connection*> In(uint32_t db);
+  // A further connection, which belongs to the caller.
+  Result<std::unique_ptr<Connection>> OpenAnother(uint32_t db) const;
+  void Close() { connections_.clear(); }
+
+ private:
+  Endpoint endpoint_;
+  Prepare prepare_;
+  std::map<uint32_t, std::unique_ptr<Connection>> connections_;
+};
+
+// The value of a name in a map, which RESP2 sends as a flat array. Null if the name is missing.
+const Reply* FieldOf(const Reply& map, std::string_view name);
+
+void SendCommand(const Command& command, Connection* connection);
+// Sends all commands at once, and returns their replies. Some of those may be errors.
+Result<std::vector<Reply>> Pipeline(const std::vector<Command>& commands, Connection* connection);
+
+// Calls `visit` with each page of a SCAN. `call` sends one command, and fails on an error reply.
+using KeyPage = std::vector<std::string>;
+Result<void> ScanKeys(const std::function<Result<Reply>(const Command&)>& call,
+                      const std::function<Result<void>(const KeyPage&)>& visit);
+Result<void> ScanKeys(Connection* connection,
+                      const std::function<Result<void>(const KeyPage&)>& visit);
+
+}  // namespace cartwheel::ctl

@@ -1,0 +1,188 @@
+#include "ctl/copying/ring.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "ctl/frame/info.h"
+#include "ctl/frame/progress.h"
+#include "ctl/frame/stop.h"
+
+namespace cartwheel::ctl {
+namespace {
+
+constexpr int64_t kRingPauseMs = 200;
+// After a stop signal, the user waits no longer than this for a ring that fails.
+constexpr int64_t kStoppingPatienceMs = 20'000;
+// A command waits at most a second for an overloaded node, and its deadline has 100 ms to spare.
+constexpr int64_t kOverloadWaitMs = 1100;
+
+// A line of CLIENT LIST is "id=7 addr=... name=... ...".
+void KillNamesakes(const Endpoint& member, const std::string& name) {
+  const auto node = Connection::Open(member);
+  if (!node) return;
+  const auto clients = (*node)->Call({"CLIENT", "LIST"});
+  if (!clients) return;
+  for (const std::string_view line : SplitAt(clients->text, "\n")) {
+    if (line.find(" name=" + name + " ") == std::string_view::npos) continue;
+    (*node)->Send({"CLIENT", "KILL", "ID", SplitAt(line, "= ")[1]});
+    if (!(*node)->Receive()) return;
+  }
+}
+
+}  // namespace
+
+bool IsRingFailure(const Reply& reply) {
+  const std::string_view code = std::string_view(reply.text).substr(0, reply.text.find(' '));
+  return reply.is_error() && (code == "NOQUORUM" || code == "BUSY" || code == "LOADING");
+}
+
+Ring::Ring(const Endpoint& endpoint, std::string client_name, int64_t patience_ms, Console* console)
+    : first_(endpoint),
+      client_name_(std::move(client_name)),
+      patience_ms_(patience_ms),
+      console_(console),
+      node_(NodeAt(endpoint)) {}
+
+Databases Ring::NodeAt(const Endpoint& endpoint) const {
+  return Databases(endpoint, [name = client_name_](Connection* connection) {
+    connection->Send({"CLIENT", "SETNAME", name});
+    return connection->Receive().map([connection](const Reply&) { connection->set_timeout_ms(0); });
+  });
+}
+
+Result<void> Ring::Open() {
+  const auto info = node_.In(0).and_then([](Connection* node) { return node->Call({"INFO"}); });
+  if (!info) return tl::unexpected(info.error());
+  if (InfoField(info->text, "cartwheel_version").empty()) {
+    return Error(ErrorCode::kInvalid,
+                 first_.Name() + " is no node of Cartwheel; -h and -p name the ring");
+  }
+  if (auto known = ReadMembers(); !known) return known;
+  together_ = InfoField(info->text, "cartwheel_together");
+  last_db_ = static_cast<uint32_t>(ReadOption("databases", 16) - 1);
+  replica_timeout_ms_ = ReadOption("replica-timeout", 500);
+  return {};
+}
+
+int64_t Ring::ReadOption(std::string_view name, int64_t otherwise) {
+  const auto reply = node_.In(0).and_then([name](Connection* node) {
+    return node->Call({"CONFIG", "GET", name});
+  });
+  const Reply* const value = reply ? FieldOf(*reply, name) : nullptr;
+  return value != nullptr ? ParseInteger(value->text).value_or(otherwise) : otherwise;
+}
+
+bool Ring::IsSpread(uint32_t db) const {
+  return std::ranges::none_of(SplitAt(together_, ","), [db](std::string_view range) {
+    const auto ends = SplitAt(range, "-");
+    return ParseUnsigned(ends.front()).value_or(UINT64_MAX) <= db &&
+           db <= ParseUnsigned(ends.back()).value_or(0);
+  });
+}
+
+Result<void> Ring::ReadMembers() {
+  const auto members =
+      node_.In(0).and_then([](Connection* node) { return node->Call({"DYN.NODES"}); });
+  was_whole_ = members.has_value();
+  if (!members) return tl::unexpected(members.error());
+  live_members_.clear();
+  for (const Reply& member : members->elements) {
+    const Reply* const host = FieldOf(member, "host");
+    const Reply* const port = FieldOf(member, "port");
+    const Reply* const alive = FieldOf(member, "alive");
+    if (host == nullptr || port == nullptr || alive == nullptr || alive->integer == 0) {
+      was_whole_ = false;
+      continue;
+    }
+    live_members_.push_back(first_.At(host->text, static_cast<uint16_t>(port->integer)));
+  }
+  // A member with a plain port names that one. Its port for TLS is usually that of the first node.
+  const auto has_first_port = [this](const Endpoint& member) { return member.port == first_.port; };
+  if (first_.tls != nullptr && std::ranges::none_of(live_members_, has_first_port)) {
+    for (Endpoint& member : live_members_) member.port = first_.port;
+  }
+  return {};
+}
+
+bool Ring::IsWhole() {
+  if (!ReadMembers()) node_.Close();
+  return was_whole_;
+}
+
+Result<void> Ring::Recover(std::string_view why) {
+  if (!failing_since_ms_) {
+    failing_since_ms_ = SteadyMs();
+    console_->Warn(fmt::format("the ring does not serve: {}; trying again", why));
+  }
+  loader_node_.reset();
+  std::vector<Endpoint> candidates = {node_.endpoint(), first_};
+  candidates.insert(candidates.end(), live_members_.begin(), live_members_.end());
+  for (;;) {
+    const int64_t failing_ms = SteadyMs() - failing_since_ms_.value_or(0);
+    if (failing_ms > patience_ms_ || (StopRequested() && failing_ms > kStoppingPatienceMs)) {
+      return Error(ErrorCode::kBusy, fmt::format("the ring has not served for {}: {}",
+                                                 FormatDuration(failing_ms), why));
+    }
+    SleepMs(kRingPauseMs);
+    for (const Endpoint& candidate : candidates) {
+      node_ = NodeAt(candidate);
+      if (ReadMembers()) return {};
+    }
+  }
+}
+
+void Ring::Fence() {
+  node_.Close();
+  loader_node_.reset();
+  for (const Endpoint& member : live_members_) KillNamesakes(member, client_name_);
+  SleepMs(2 * replica_timeout_ms_ + kOverloadWaitMs);
+}
+
+Result<std::vector<Reply>> Ring::Run(uint32_t db, const std::vector<Command>& commands) {
+  for (;;) {
+    auto replies = In(db).and_then([&](Connection* node) { return Pipeline(commands, node); });
+    if (!replies && replies.error().code != ErrorCode::kIo) return replies;
+    std::string why = replies ? "" : replies.error().message;
+    if (replies) {
+      const auto failure = std::ranges::find_if(*replies, IsRingFailure);
+      if (failure == replies->end()) {
+        failing_since_ms_.reset();
+        return replies;
+      }
+      why = failure->text;
+    }
+    if (auto recovered = Recover(why); !recovered) return tl::unexpected(recovered.error());
+  }
+}
+
+Result<Reply> Ring::Call(uint32_t db, const Command& command) {
+  auto replies = Run(db, {command});
+  if (!replies) return tl::unexpected(replies.error());
+  if (!replies->front().is_error()) return std::move(replies->front());
+  return Error(ErrorCode::kInvalid,
+               fmt::format("the ring refuses {}: {}", command[0], replies->front().text));
+}
+
+bool Ring::Purge(uint32_t db, const std::vector<std::string>& keys) {
+  if (!IsWhole()) return false;
+  const auto node = node_.OpenAnother(db);
+  if (!node) return false;
+  const auto settings = (*node)->Call({"DYN.SETTINGS"});
+  const Reply* const replicas = settings ? FieldOf(*settings, "n-in-force") : nullptr;
+  if (replicas == nullptr ||
+      !(*node)->Call({"DYN.QUORUM", "R", std::to_string(replicas->integer)})) {
+    return false;
+  }
+  std::vector<Command> commands;
+  commands.reserve(keys.size());
+  for (const std::string& key : keys) commands.push_back({"DEL", key});
+  const auto replies = Pipeline(commands, node->get());
+  if (replies && std::ranges::none_of(*replies, &Reply::is_error)) return IsWhole();
+  Fence();  // a late DEL must not meet the caller's next write
+  return false;
+}
+
+}  // namespace cartwheel::ctl

@@ -1,0 +1,26 @@
+// The two ways in which a follower gets to its links: it continues where its record says, or it
+// copies the source anew. The main thread.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "base/status.h"
+#include "ctl/copying/job.h"
+#include "ctl/following/link.h"
+#include "ctl/following/record.h"
+
+namespace cartwheel::ctl {
+
+// One for each shard.
+using Links = std::vector<std::unique_ptr<Link>>;
+
+// Returns no links, and warns, if a shard cannot continue.
+Result<Links> ContinueLinks(const ImportJob& job, const Source& source, const Record& record);
+
+// Receives and checks all snapshots before it changes the ring. It then empties the databases that
+// hold nothing but an earlier copy, and loads. Sets `*has_record` once the ring has the record.
+Result<Links> CopyAnew(const ImportJob& job, const Source& source, Record* record,
+                       bool* has_record);
+
+}  // namespace cartwheel::ctl

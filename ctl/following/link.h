@@ -1,0 +1,92 @@
+// Link: takes one master's stream of commands as fast as it comes, and spools it to the disk. A
+// master drops a replica that reads slowly. The link has a thread of its own, which also sends the
+// acknowledgements. It does not reconnect. One other thread reads the commands; any asks for the
+// lag.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "base/status.h"
+#include "ctl/copying/databases.h"
+#include "ctl/copying/psync.h"
+#include "ctl/copying/scratch_file.h"
+#include "protocol/request_parser.h"
+
+namespace cartwheel::ctl {
+
+struct StreamCommand {
+  Command words;  // the first one is in lower case
+  uint32_t db = 0;
+  uint64_t offset = 0;  // of its end
+};
+
+class Link {
+ public:
+  // The connection's next byte is the one at `start`.
+  Link(std::unique_ptr<Connection> source, StreamPlace start, std::unique_ptr<ScratchFile> spool);
+  Link(const Link&) = delete;
+  Link& operator=(const Link&) = delete;
+  ~Link();
+
+  // Call it before Read, if the stream has selected a database before the start.
+  void set_db(uint32_t db) { place_.db = db_ = db; }
+  // Returns the next commands, or none if none has arrived. It never splits a transaction. It
+  // leaves out those that only steer the stream: MULTI, EXEC, SELECT, PING and REPLCONF.
+  Result<std::vector<StreamCommand>> Read();
+  // The place behind all that Read has returned.
+  const StreamPlace& place() const { return place_; }
+  // The ring has stored all before place(). The source may hear that.
+  void Acknowledge();
+  // Why the connection has ended, once Read has returned all that it can.
+  std::optional<Status> End() const;
+
+  struct Lag {
+    uint64_t offset = 0;  // acknowledged
+    uint64_t bytes = 0;   // received, and not acknowledged
+    int64_t ms = 0;       // since the oldest of those came
+  };
+  Lag lag() const;
+
+ private:
+  void Receive();
+  Result<void> ReceiveSome();
+  Result<bool> Feed();
+  void Take(std::vector<StreamCommand>* commands);
+
+  std::unique_ptr<Connection> source_;
+  std::unique_ptr<ScratchFile> spool_;
+  const uint64_t start_;
+
+  // Of the link's thread.
+  int64_t heard_ms_;
+  int64_t told_ms_ = 0;
+  uint64_t told_ = 0;
+
+  // Of the reader.
+  RequestParser parser_;
+  uint64_t fed_;
+  uint64_t discarded_ = 0;
+  StreamPlace place_;
+  uint32_t db_;
+  bool in_transaction_ = false;
+  std::vector<StreamCommand> transaction_;
+  bool is_dry_ = true;  // the parser has no whole command
+
+  std::atomic<bool> is_closing_ = false;
+  std::atomic<uint64_t> acknowledged_ = 0;
+  mutable std::mutex mutex_;
+  uint64_t received_;
+  std::deque<std::pair<uint64_t, int64_t>> arrivals_;  // the bytes up to an offset, and their time
+  std::optional<Status> failure_;
+  std::thread thread_;
+};
+
+}  // namespace cartwheel::ctl

@@ -1,0 +1,120 @@
+#include "ctl/following/replayer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "ctl/frame/stop.h"
+
+namespace cartwheel::ctl {
+
+Result<void> Replayer::Replay(std::vector<PlannedStep> steps, uint64_t doubt_until) {
+  for (PlannedStep& step : steps) {
+    if (Awaits(step)) Collect();
+    if (MayRun(step, doubt_until)) Send(std::move(step));
+  }
+  while (!sent_.empty()) Collect();
+  nodes_.clear();
+  if (!trouble_.empty()) {
+    if (auto back = job_.ring->Recover(std::exchange(trouble_, {})); !back) return back;
+    job_.ring->Fence();
+  }
+  return mender_->Mend();
+}
+
+// Pushes leave in the order of their pops, so a move need not wait for an earlier one's push.
+bool Replayer::Awaits(const PlannedStep& step) const {
+  const auto is_awaiting = [this](const DbKey& key) { return awaiting_.contains(key); };
+  return step.kind == PlannedStep::Kind::kMove ? is_awaiting(step.keys[0])
+                                               : std::ranges::any_of(step.keys, is_awaiting);
+}
+
+// A step runs only if all its keys stand exactly before it. Otherwise all of them become stale, so
+// that one fetch brings them to the same offset.
+bool Replayer::MayRun(const PlannedStep& step, uint64_t doubt_until) {
+  const auto is_ahead = [&](const DbKey& key) { return mender_->IsAhead(key, step.offset); };
+  if (std::ranges::all_of(step.keys, is_ahead)) return false;
+  const auto is_elsewhere = [&](const DbKey& key) {
+    return is_ahead(key) || mender_->IsStale(key);
+  };
+  if (step.offset > doubt_until && step.kind != PlannedStep::Kind::kFetch &&
+      std::ranges::none_of(step.keys, is_elsewhere)) {
+    return true;
+  }
+  for (const DbKey& key : step.keys) {
+    step.offset <= doubt_until ? mender_->MarkDoubted(key) : mender_->MarkStale(key);
+  }
+  return false;
+}
+
+void Replayer::Send(PlannedStep step) {
+  const uint32_t db = step.keys[0].db;
+  if (trouble_.empty() && !nodes_.contains(db)) {
+    const auto node = job_.ring->In(job_.choice.Target(db));
+    if (node) nodes_[db] = *node;
+    if (!node) trouble_ = node.error().message;
+  }
+  if (!trouble_.empty()) {
+    for (const DbKey& key : step.keys) mender_->MarkStale(key);
+    return;
+  }
+  SendCommand(step.words, nodes_[db]);
+  if (step.kind == PlannedStep::Kind::kMove) awaiting_.insert(step.keys[1]);
+  sent_.push_back(std::move(step));
+}
+
+// Takes all outstanding replies, and then sends the pushes.
+void Replayer::Collect() {
+  const int64_t start_ms = SteadyMs();
+  std::vector<PlannedStep> pushes;
+  for (const PlannedStep& step : sent_) {
+    const auto reply = nodes_[step.keys[0].db]->Receive();
+    reply ? Judge(step, *reply, &pushes) : Doubt(step, reply.error().message);
+  }
+  // While a home returns, a program that has waited for long may be overtaken by later ones.
+  if (!job_.ring->was_whole() && 3 * (SteadyMs() - start_ms) > job_.ring->replica_timeout_ms()) {
+    for (const PlannedStep& step : sent_) {
+      for (const DbKey& key : step.keys) mender_->MarkStale(key);
+    }
+  }
+  sent_.clear();
+  awaiting_.clear();
+  for (PlannedStep& push : pushes) {
+    if (!mender_->IsStale(push.keys[0])) Send(std::move(push));
+  }
+}
+
+void Replayer::Judge(const PlannedStep& step, const Reply& reply,
+                     std::vector<PlannedStep>* pushes) {
+  if (IsRingFailure(reply)) return Doubt(step, reply.text);
+  const std::string& name = step.words[0];
+  if (reply.is_error() && refused_.insert(name).second) {
+    job_.console->Warn(
+        fmt::format("the ring refuses {} at offset {} ({}), so such keys are "
+                    "fetched whole",
+                    UpperCase(name), step.offset, Shown(reply.text)));
+  }
+  const bool is_move = step.kind == PlannedStep::Kind::kMove;
+  // The source has found an element or a key, so the ring's key is not the source's.
+  const bool finds_nothing = is_move
+                                 ? reply.type == Reply::Type::kNull
+                                 : (name == "pexpireat" || name == "persist") && reply.integer == 0;
+  // An earlier step of this pipeline may have failed, and this one has built on its key.
+  const auto is_stale = [this](const DbKey& key) { return mender_->IsStale(key); };
+  if (reply.is_error() || finds_nothing || std::ranges::any_of(step.keys, is_stale)) {
+    for (const DbKey& key : step.keys) mender_->MarkStale(key);
+  } else if (is_move) {
+    const DbKey& key = step.keys[1];
+    pushes->push_back(
+        {PlannedStep::Kind::kRun, step.offset, {key}, {step.push, key.name, reply.text}});
+  }
+}
+
+void Replayer::Doubt(const PlannedStep& step, std::string_view why) {
+  if (trouble_.empty()) trouble_ = why;
+  for (const DbKey& key : step.keys) mender_->MarkDoubted(key);
+}
+
+}  // namespace cartwheel::ctl

@@ -1,0 +1,282 @@
+#include "ctl/following/streaming.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include "base/text.h"
+#include "ctl/following/key_finder.h"
+#include "ctl/following/mender.h"
+#include "ctl/following/replayer.h"
+#include "ctl/frame/progress.h"
+#include "ctl/frame/stop.h"
+
+namespace cartwheel::ctl {
+namespace {
+
+constexpr int64_t kIdleMs = 2;
+constexpr int64_t kChorePeriodMs = 500;
+constexpr int64_t kLayoutPeriodMs = 2000;
+
+void ShowLagUntil(const std::stop_token& stop, const Links& links, Console* console) {
+  for (int64_t due_ms = 0; !stop.stop_requested(); SleepMs(20)) {
+    if (SteadyMs() < due_ms) continue;
+    due_ms = SteadyMs() + (console->is_terminal() ? 200 : 5000);
+    Link::Lag all;
+    for (const auto& link : links) {
+      const Link::Lag one = link->lag();
+      all = {all.offset + one.offset, all.bytes + one.bytes, std::max(all.ms, one.ms)};
+    }
+    JsonObject facts;
+    facts.Add("doing", "following").Add("offset", all.offset);
+    console->ShowStatus(fmt::format("following: offset {}, lag {}, {}", all.offset,
+                                    FormatBytes(all.bytes), FormatDuration(all.ms)),
+                        facts.Add("lag_bytes", all.bytes).Add("lag_ms", all.ms));
+  }
+  console->ClearStatus();
+}
+
+class Streaming {
+ public:
+  Streaming(const ImportJob& job, const Source& source, Record* record, Links links,
+            StreamCounts* counts)
+      : job_(job),
+        source_(source),
+        record_(record),
+        links_(std::move(links)),
+        counts_(counts),
+        mender_(job, source, record),
+        replayer_(job, &mender_),
+        doubt_until_(links_.size()) {}
+  Streaming(const Streaming&) = delete;
+  Streaming& operator=(const Streaming&) = delete;
+  ~Streaming() { counts_->fetched_keys += mender_.fetched(); }
+
+  Result<StreamEnd> Run(bool continues) {
+    const auto table = mender_.Ask(0, {"COMMAND"});
+    if (!table) return tl::unexpected(table.error());
+    finder_ = KeyFinder(*table);
+    if (continues) {
+      if (auto read = ReadOffsets(&doubt_until_); !read) return tl::unexpected(read.error());
+    }
+    const std::jthread lag(ShowLagUntil, std::cref(links_), job_.console);
+    const auto ended = Loop();
+    if (needs_copy_) record_->places.clear();
+    // After other errors the ring may not serve, or the record belongs to another follower.
+    if (ended || ended.error().code == ErrorCode::kIo ||
+        ended.error().code == ErrorCode::kInvalid) {
+      if (auto saved = record_->Save(); !saved) return tl::unexpected(saved.error());
+    }
+    return ended.map([this] { return needs_copy_ ? StreamEnd::kNeedsCopy : StreamEnd::kStopped; });
+  }
+
+ private:
+  Result<void> ReadOffsets(std::vector<uint64_t>* offsets) {
+    offsets->resize(links_.size());
+    for (size_t shard = 0; shard < links_.size(); ++shard) {
+      const auto offset = mender_.OffsetOf(shard);
+      if (!offset) return tl::unexpected(offset.error());
+      (*offsets)[shard] = *offset;
+    }
+    return {};
+  }
+
+  Result<void> Loop() {
+    std::vector<uint64_t> goals;  // after a stop signal
+    while (!needs_copy_) {
+      const auto has_moved = Turn();
+      if (!has_moved) return tl::unexpected(has_moved.error());
+      if (StopRequested() && goals.empty()) {
+        if (auto read = ReadOffsets(&goals); !read) return DrainAfter(read.error());
+      }
+      bool is_done = !goals.empty();
+      for (size_t shard = 0; shard < links_.size(); ++shard) {
+        is_done = is_done && links_[shard]->place().offset >= goals[shard];
+        if (const auto end = links_[shard]->End()) return DrainAfter(*end);
+      }
+      if (needs_copy_) break;
+      if (auto done = DoChores(is_done); !done || is_done) return done;
+      if (!*has_moved) SleepMs(kIdleMs);
+    }
+    return {};
+  }
+
+  // The source may have dropped these bytes from its backlog already.
+  Result<void> DrainAfter(const Status& failure) {
+    std::vector<uint64_t> goals;
+    for (const auto& link : links_) goals.push_back(link->lag().offset + link->lag().bytes);
+    for (size_t shard = 0; shard < links_.size(); ++shard) {
+      for (bool goes_on = true; goes_on && links_[shard]->place().offset < goals[shard];) {
+        const auto has_moved = TurnOf(shard);
+        if (!has_moved) return tl::unexpected(has_moved.error());
+        goes_on = *has_moved;
+      }
+    }
+    return tl::unexpected(failure);
+  }
+
+  Result<bool> Turn() {
+    bool any = false;
+    for (size_t shard = 0; shard < links_.size(); ++shard) {
+      const auto has_moved = TurnOf(shard);
+      if (!has_moved) return has_moved;
+      any = any || *has_moved;
+    }
+    return any;
+  }
+
+  // Returns whether the shard's place has moved.
+  Result<bool> TurnOf(size_t shard) {
+    if (needs_copy_) return false;
+    Link& link = *links_[shard];
+    auto commands = link.Read();
+    if (!commands) return tl::unexpected(commands.error());
+    for (StreamCommand& command : *commands) {
+      if (auto taken = Take(shard, std::move(command)); !taken)
+        return tl::unexpected(taken.error());
+      if (needs_copy_) return false;
+    }
+    if (auto replayed = Replay(shard); !replayed) return tl::unexpected(replayed.error());
+    SendMessages();
+    counts_->commands += commands->size();
+    link.Acknowledge();
+    return std::exchange(record_->places[shard], link.place()).offset != link.place().offset;
+  }
+
+  Result<void> Replay(size_t shard) {
+    if (steps_.empty()) return {};
+    for (PlannedStep& step : steps_) {
+      std::erase_if(step.keys, [this](const DbKey& key) { return !job_.choice.Takes(key.db); });
+      for (const DbKey& key : step.keys) {
+        const uint32_t db = job_.choice.Target(key.db);
+        if (auto noted = record_->NoteUse(db, step.holds_key, step.holds_field); !noted)
+          return noted;
+      }
+    }
+    std::erase_if(steps_, [](const PlannedStep& step) { return step.keys.empty(); });
+    return record_->CheckOwner().and_then(
+        [&] { return replayer_.Replay(std::exchange(steps_, {}), doubt_until_[shard]); });
+  }
+
+  Result<void> Take(size_t shard, StreamCommand command) {
+    const std::string& name = command.words[0];
+    if (name == "flushall" || name == "flushdb" || name == "swapdb") return OnFlush(shard, command);
+    if (name == "function" || name == "script" || name == "publish" || name == "spublish") {
+      return RunWithoutKeys(shard, std::move(command));
+    }
+    if (name == "eval" || name == "evalsha") {
+      return Refusal(command, "a script may write any key; turn lua-replicate-commands on there");
+    }
+    if (name == "restore-asking" && source_.is_cluster()) {
+      job_.console->Warn("the source moves keys between its masters; copying it anew");
+      needs_copy_ = true;
+      return {};
+    }
+    const auto keys = KeysOf(shard, command);
+    if (!keys) return tl::unexpected(keys.error());
+    const bool is_spread = job_.ring->IsSpread(job_.choice.Target(command.db));
+    PlanCommand(std::move(command), *keys, is_spread, &steps_);
+    return {};
+  }
+
+  Result<std::vector<std::string>> KeysOf(size_t shard, const StreamCommand& command) {
+    std::vector<std::string> keys = finder_.KeysOf(command.words).value_or(Command());
+    if (!keys.empty()) return keys;
+    Command question = {"COMMAND", "GETKEYS"};
+    question.insert(question.end(), command.words.begin(), command.words.end());
+    const auto answer = mender_.Ask(shard, question);
+    if (!answer && answer.error().code == ErrorCode::kIo) return tl::unexpected(answer.error());
+    if (!answer || answer->elements.empty()) return Refusal(command, "it has no keys to fetch");
+    for (const Reply& key : answer->elements) keys.push_back(key.text);
+    return keys;
+  }
+
+  Result<void> OnFlush(size_t shard, const StreamCommand& command) {
+    const Command& words = command.words;
+    const auto is_taken = [this](const std::string& db) {
+      return job_.choice.Takes(static_cast<uint32_t>(ParseUnsigned(db).value_or(0)));
+    };
+    if (words[0] == "flushdb" && !job_.choice.Takes(command.db)) return {};
+    if (words[0] == "swapdb" && std::none_of(words.begin() + 1, words.end(), is_taken)) return {};
+    if (job_.mirrors) {
+      job_.console->Warn(fmt::format("the source has run {} at offset {}; copying it anew",
+                                     UpperCase(words[0]), command.offset));
+      needs_copy_ = true;
+      return {};
+    }
+    // The earlier writes still count, but a fetch would now find their keys missing.
+    if (command.offset > doubt_until_[shard]) {
+      if (auto replayed = Replay(shard); !replayed) return replayed;
+    }
+    return Refusal(command, "the ring keeps its keys; --mirror lets it follow a flush");
+  }
+
+  // Messages are best effort, as in Redis. They follow their writes, and never come twice.
+  void SendMessages() {
+    if (messages_.empty()) return;
+    const auto sent =
+        job_.ring->In(0).and_then([this](Connection* node) { return Pipeline(messages_, node); });
+    messages_.clear();
+    if (!sent) job_.console->Warn("some Pub/Sub messages may be lost: " + sent.error().message);
+  }
+
+  Result<void> RunWithoutKeys(size_t shard, StreamCommand command) {
+    if (command.words[0].ends_with("publish")) {
+      if (command.offset > doubt_until_[shard]) messages_.push_back(std::move(command.words));
+      return {};
+    }
+    const auto replies = job_.ring->Run(0, {RepeatableForm(command.words)});
+    if (!replies) return tl::unexpected(replies.error());
+    const Reply& reply = replies->front();
+    if (!reply.is_error() || reply.text == "ERR Library not found") return {};
+    return Refusal(command, "the ring answers " + reply.text);
+  }
+
+  static tl::unexpected<Status> Refusal(const StreamCommand& command, std::string_view why) {
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("the source has run {} at offset {}: {}", UpperCase(command.words[0]),
+                             command.offset, why));
+  }
+
+  Result<void> DoChores(bool is_last) {
+    if (!is_last && SteadyMs() < chores_due_ms_) return {};
+    if (auto mended = mender_.MendSuspects(); !mended) return mended;
+    mender_.Tidy();
+    if (auto saved = record_->Save(); !saved) return saved;
+    chores_due_ms_ = SteadyMs() + kChorePeriodMs;
+    if (!source_.is_cluster() || (!is_last && SteadyMs() < layout_due_ms_)) return {};
+    layout_due_ms_ = SteadyMs() + kLayoutPeriodMs;
+    return Source::Discover(job_.source, &source_)
+        .and_then([this](const Source& now) -> Result<void> {
+          if (now.layout == source_.layout) return {};
+          return Error(ErrorCode::kIo, "slots of the source have another master now");
+        });
+  }
+
+  const ImportJob& job_;
+  const Source& source_;
+  Record* record_;
+  Links links_;
+  StreamCounts* counts_;
+  Mender mender_;
+  Replayer replayer_;
+  KeyFinder finder_{Reply()};
+  std::vector<uint64_t> doubt_until_;
+  std::vector<PlannedStep> steps_;
+  std::vector<Command> messages_;
+  bool needs_copy_ = false;
+  int64_t chores_due_ms_ = 0;
+  int64_t layout_due_ms_ = 0;
+};
+
+}  // namespace
+
+Result<StreamEnd> RunStream(const ImportJob& job, const Source& source, Record* record, Links links,
+                            bool continues, StreamCounts* counts) {
+  return Streaming(job, source, record, std::move(links), counts).Run(continues);
+}
+
+}  // namespace cartwheel::ctl
