@@ -173,18 +173,16 @@ cartwheel_library(cluster commands)
 cartwheel_library(legacy/conversion cluster legacy)
 file(GLOB server_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/*/*.cc)
 # The server and cartwheelctl share these.
-set(network_sources hosts.cc stream.cc tls_contexts.cc tls_session.cc)
-list(TRANSFORM network_sources PREPEND ${CMAKE_SOURCE_DIR}/server/network/)
-add_library(network STATIC ${network_sources})
-target_link_libraries(network PUBLIC base PkgConfig::UV OpenSSL::SSL Threads::Threads)
-use_headers(network headers)
-add_library(replacing_file STATIC server/backup/replacing_file.cc)
-target_link_libraries(replacing_file PUBLIC base)
-list(REMOVE_ITEM server_sources ${CMAKE_SOURCE_DIR}/server/process/main.cc ${network_sources}
-     ${CMAKE_SOURCE_DIR}/server/backup/replacing_file.cc)
+set(shared_sources network/hosts.cc network/stream.cc network/tls_contexts.cc network/tls_session.cc
+    backup/replacing_file.cc loading/input_file.cc)
+list(TRANSFORM shared_sources PREPEND ${CMAKE_SOURCE_DIR}/server/)
+add_library(shared_io STATIC ${shared_sources})
+target_link_libraries(shared_io PUBLIC base PkgConfig::UV OpenSSL::SSL Threads::Threads)
+use_headers(shared_io headers)
+list(REMOVE_ITEM server_sources ${CMAKE_SOURCE_DIR}/server/process/main.cc ${shared_sources})
 add_library(server STATIC ${server_sources})
 target_link_libraries(server PUBLIC legacy_conversion cluster moving PkgConfig::UV spdlog::spdlog
-                      OpenSSL::SSL Threads::Threads network replacing_file)
+                      OpenSSL::SSL Threads::Threads shared_io)
 use_headers(server headers)
 # spdlog's headers have try blocks.
 set_source_files_properties(server/process/log.cc PROPERTIES COMPILE_OPTIONS -fexceptions
@@ -198,7 +196,7 @@ endif()
 
 file(GLOB ctl_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/ctl/*/*.cc)
 add_library(ctl STATIC ${ctl_sources})
-target_link_libraries(ctl PUBLIC network replacing_file protocol values)
+target_link_libraries(ctl PUBLIC shared_io moving)
 use_headers(ctl headers)
 add_executable(cartwheelctl ctl/main.cc)
 target_link_libraries(cartwheelctl ctl)

@@ -30,15 +30,18 @@ std::string_view OptionOfLevel1(std::string_view name, std::span<const std::stri
 
 }  // namespace
 
+std::string NeedsLevel1(std::string_view what) {
+  return fmt::format(
+      "ERR {} needs level 1, and this ring is at level 0: upgrade all nodes, and send DYN.UPGRADE",
+      what);
+}
+
 std::string WhyAboveLevel(const CommandRow& row, std::span<const std::string_view> words,
                           uint32_t level) {
   if (level >= 1) return {};
   const std::string_view option = OptionOfLevel1(row.name, words);
   if (option.empty() && (row.flags & kFromLevel1) == 0) return {};
-  return fmt::format(
-      "ERR {}{}{} needs level 1, and this ring is at level 0: upgrade all nodes, and send "
-      "DYN.UPGRADE",
-      UpperCase(row.name), option.empty() ? "" : " ", option);
+  return NeedsLevel1(fmt::format("{}{}{}", UpperCase(row.name), option.empty() ? "" : " ", option));
 }
 
 }  // namespace cartwheel

@@ -12,6 +12,8 @@
 
 namespace cartwheel {
 
+// The error line of a ring at level 0.
+std::string NeedsLevel1(std::string_view what);
 // The error line for a command that needs a higher level than the ring's. Empty if it may run.
 // The words must fit the row's arity.
 std::string WhyAboveLevel(const CommandRow& row, std::span<const std::string_view> words,

@@ -5,8 +5,9 @@
 
 #include "base/check.h"
 #include "base/glob.h"
-#include "values/rdb/dump_writer.h"
+#include "moving/held_deadline.h"
 #include "values/rdb/dumped_value.h"
+#include "values/rdb/expiring_hash.h"
 
 namespace cartwheel {
 namespace {
@@ -18,7 +19,7 @@ bool IsLiveAt(int64_t expires_at_ms, int64_t now_ms) {
 }
 
 bool HasLiveSibling(const RdbEntry& entry, const LoadOptions& options, int64_t now_ms) {
-  return options.siblings && !options.on_deadline &&
+  return options.siblings && !options.holds_deadlines &&
          std::any_of(entry.siblings.begin(), entry.siblings.end(), [now_ms](const RdbSibling& one) {
            return IsLiveAt(one.expires_at_ms, now_ms);
          });
@@ -31,23 +32,18 @@ DumpedValue ValueOf(const ValuePart& part) {
   return *std::move(value);
 }
 
-// Tells the caller the deadlines, and takes them out of the entry.
-void TellDeadlines(RdbEntry* entry, const LoadOptions& options) {
-  const int64_t expires_at_ms = std::exchange(entry->expires_at_ms, 0);
-  if (expires_at_ms != 0 && entry->part.is_first) {
-    options.on_deadline({entry->db, entry->name, std::nullopt, expires_at_ms});
-  }
+void HoldDeadlines(RdbEntry* entry) {
+  entry->expires_at_ms = HeldDeadline(entry->expires_at_ms);
   if (!entry->part.has_deadlines) return;
   const DumpedValue hash = ValueOf(entry->part);
-  DumpWriter out(kDumpedHash);
-  out.Count(hash.elements());
-  hash.ForEach([&](const DumpedElement& field) {
-    out.String(field.name);
-    out.String(field.value);
-    if (field.expires_at_ms == 0) return;
-    options.on_deadline({entry->db, entry->name, field.name, field.expires_at_ms});
+  const ExpiringHashForm form(RdbFamily::kValkey, hash.earliest_ms());  // it takes any deadline
+  DumpWriter out(form.type());
+  form.Head(hash.elements(), &out);
+  hash.ForEach([&](DumpedElement field) {
+    field.expires_at_ms = HeldDeadline(field.expires_at_ms);
+    form.Field(field, &out);
   });
-  entry->part.dump = out.Finish();
+  entry->part.dump = out.Finish(form.version());
 }
 
 // Moves its words, which a list in braces would copy.
@@ -89,7 +85,7 @@ bool IsChosen(const RdbEntry& entry, const LoadOptions& options) {
 }
 
 bool HasExpired(const RdbEntry& entry, const LoadOptions& options, int64_t now_ms) {
-  if (options.on_deadline || HasLiveSibling(entry, options, now_ms)) return false;
+  if (options.holds_deadlines || HasLiveSibling(entry, options, now_ms)) return false;
   return !IsLiveAt(entry.expires_at_ms, now_ms) ||
          (entry.part.is_last && !IsLiveAt(entry.part.over_at_ms, now_ms));
 }
@@ -102,7 +98,7 @@ LoadCommand LibraryCommand(RdbEntry* entry, const LoadOptions& options) {
 }
 
 std::vector<LoadCommand> KeyCommands(RdbEntry* entry, const LoadOptions& options, int64_t now_ms) {
-  if (options.on_deadline) TellDeadlines(entry, options);
+  if (options.holds_deadlines) HoldDeadlines(entry);
   ValuePart& part = entry->part;
   std::vector<LoadCommand> commands;
   if (part.is_first && part.is_last) {

@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,24 +14,14 @@
 
 namespace cartwheel {
 
-// When a key, or a field of a hash, expires. The views last for the call.
-struct LoadDeadline {
-  uint32_t db = 0;
-  std::string_view key;
-  std::optional<std::string_view> field;  // nothing: the whole key
-  int64_t expires_at_ms = 0;              // it may have passed
-};
-
 struct LoadOptions {
   bool replace = false;   // otherwise keys and libraries that exist stay as they are
   bool siblings = false;  // otherwise a string gets only the value that clients saw
   // With one of these two, the load leaves out the other keys, and all libraries.
   std::optional<std::string> match;  // a pattern as for KEYS
   std::optional<uint32_t> only_db;
-  // For a caller that follows a source, which alone decides when a key ends. If this is set, all
-  // keys and fields are written without their expiries, even expired ones. It gets each deadline
-  // before the command that writes the key or field.
-  std::function<void(const LoadDeadline&)> on_deadline;
+  // Writes held deadlines (moving/held_deadline.h), and so also expired keys and fields.
+  bool holds_deadlines = false;
 
   int64_t patience_ms = 60'000;  // the load fails when one command has failed for this long
   // Bounds on the commands that wait for replies.

@@ -133,7 +133,7 @@ void Loader::OnSuccess(const LoadCommand& command, const Reply& reply) {
     case LoadCommand::Role::kProbe:
       if (reply.integer != 0) LeaveKey();
       break;
-    case LoadCommand::Role::kFirstPart: half_written_ = {command.db, command.words[1], true}; break;
+    case LoadCommand::Role::kFirstPart: half_written_ = {command.db, command.words[1]}; break;
     case LoadCommand::Role::kPart: break;
     case LoadCommand::Role::kClosing:
       ++counts_.written;
@@ -151,9 +151,6 @@ Result<void> Loader::OnRefusal(const LoadCommand& command, const Reply& error) {
              error.text.ends_with("already exists")) {
     ++counts_.libraries_stayed;
   } else {
-    const bool met_writer =
-        CodeOf(error) == "WRONGTYPE" || error.text.starts_with("ERR the key was changed");
-    if (met_writer && half_written_) half_written_->is_ours = false;
     return LoadFailure(command, error.text);
   }
   return {};
@@ -173,7 +170,7 @@ Result<void> Loader::Retry(Pending pending, std::string_view why, int64_t now_ms
   LoadCommand& command = failed_.emplace_back(std::move(pending)).command;
   failed_at_ms_ = now_ms;
   if (command.role == LoadCommand::Role::kFirstPart) {
-    half_written_ = {command.db, command.words[1], false};
+    half_written_ = {command.db, command.words[1]};
     // The probe found no key. So a key that exists now is the work of the failed attempt.
     if (command.words.back() != "REPLACE") command.words.emplace_back("REPLACE");
   }

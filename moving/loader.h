@@ -18,7 +18,7 @@
 // DYN.RESTORE-PART, and PEXPIREAT or PERSIST. Each command may run twice. So the loader sends one
 // again after -NOQUORUM, -BUSY and the like, or after a lost connection.
 //
-// The loader finds damage only when it gets there. Call CheckRdb (values/rdb/rdb_reader.h) first.
+// The loader finds damage only when it gets there. Check first (moving/rdb_contents.h).
 #pragma once
 
 #include <cstddef>
@@ -31,6 +31,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "moving/command_stream.h"
 #include "moving/load_commands.h"
 #include "protocol/reply_parser.h"
 #include "values/rdb/rdb_reader.h"
@@ -80,12 +81,7 @@ class Loader {
   // All entries before this place are written. Its cost grows with awaited().
   RdbPlace resume_place() const;
   // The key of which only some parts may be written, if the load ends with no reply awaited.
-  struct HalfWritten {
-    uint32_t db;
-    std::string key;
-    bool is_ours;  // it surely has nothing but those parts, so the caller may delete it
-  };
-  const std::optional<HalfWritten>& half_written() const { return half_written_; }
+  const std::optional<DbKey>& half_written() const { return half_written_; }
 
  private:
   struct Pending {
@@ -107,7 +103,7 @@ class Loader {
   RdbEntry entry_;
   bool ended_ = false;
   bool skips_key_ = false;  // the remaining parts of the entry's key
-  std::optional<HalfWritten> half_written_;
+  std::optional<DbKey> half_written_;
   LoadCounts counts_;
 
   std::deque<Pending> queued_;

@@ -70,8 +70,8 @@ CORE = {"base", "protocol", "storage", "storage/memory", "values", "moving", "le
 WITH_IO = {"storage/lmdb", "legacy/conversion", "server"}
 MAY_INCLUDE["legacy/conversion"] = CORE | {"storage/lmdb", "legacy/conversion"}
 MAY_INCLUDE["server"] = CORE | WITH_IO
-# cartwheelctl is a client. Of the server, it links only the library `network`.
-MAY_INCLUDE["ctl"] = {"base", "protocol", "values", "server", "ctl"}
+# cartwheelctl is a client. Of the server, it links only the library `shared_io`.
+MAY_INCLUDE["ctl"] = {"base", "protocol", "values", "moving", "server", "ctl"}
 NO_LAYER = ("tests", "bench", "examples", "redis-tests")
 OURS = {*MAY_INCLUDE, *NO_LAYER}
 

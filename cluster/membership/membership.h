@@ -105,6 +105,7 @@ class Membership {
 
   // Whether this node holds records. Only an empty ring of one may join another ring.
   void SetHasData(bool has_data) { ring_.SetHasData(has_data); }
+  void SetLoads(bool loads) { ring_.SetLoads(loads); }
   // Members count as alive until this call says otherwise.
   void SetAlive(NodeId member, bool alive) { ring_.SetAlive(member, alive); }
   // The peer has just said which release it runs.

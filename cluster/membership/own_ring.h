@@ -49,9 +49,12 @@ class OwnRing {
 
   // --- data ---
   void SetHasData(bool has_data) { has_data_ = has_data; }
-  bool has_data() const { return has_data_; }
+  void SetLoads(bool loads) { loads_ = loads; }
+  // The node fills its new ring from a file. Until that ends, the ring admits no member.
+  bool loads() const { return loads_ && ready() && IsAlone(); }
+  bool has_data() const { return has_data_ || loads(); }
   // Such a ring may be given up without loss. A forced ring does not count: an operator wants it.
-  bool IsEmptyRingOfOne() const { return IsAlone() && !has_data_ && state_.parent_ring_id == 0; }
+  bool IsEmptyRingOfOne() const { return IsAlone() && !has_data() && state_.parent_ring_id == 0; }
 
   // --- other rings ---
   bool IsOurs(uint64_t ring) const { return ready() && ring == state_.ring_id; }
@@ -70,6 +73,7 @@ class OwnRing {
   bool dirty_ = false;
   bool removed_ = false;
   bool has_data_ = false;
+  bool loads_ = false;
   std::vector<NodeId> down_;
   std::map<NodeId, int64_t> gone_until_us_;  // former members, still heard until then
 };

@@ -259,6 +259,7 @@ void Node::SetFollowing(bool following) {
 }
 bool Node::FollowsAll() const { return !ready() || parts_->follower.FollowsAll(); }
 void Node::SetReplicaTimeout(int64_t ms) { parts_->context.options.replica_timeout_ms = ms; }
+void Node::SetLoads(bool loads) { parts_->membership.SetLoads(loads); }
 void Node::SetActiveExpire(bool active) {
   parts_->expiry.set_active(active);
   parts_->fields.set_active(active);

@@ -143,6 +143,8 @@ class Node {
   // Whether all live peers report their changes, and know the flushes that this node knows.
   bool FollowsAll() const;
 
+  // While this is set, a ring of one admits no member, and never joins another ring.
+  void SetLoads(bool loads);
   // DEBUG SET-ACTIVE-EXPIRE: whether expired values are emptied in the background.
   void SetActiveExpire(bool active);
   // Settings that CONFIG SET changes.

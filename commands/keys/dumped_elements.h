@@ -3,12 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "commands/dump_work.h"
 #include "commands/execution.h"
 #include "storage/collection/collection.h"
 #include "values/rdb/dump_writer.h"
-#include "values/rdb/rdb_format.h"
+#include "values/rdb/expiring_hash.h"
 
 namespace cartwheel {
 
@@ -16,11 +17,12 @@ class DumpedElements {
  public:
   // All that the arguments refer to must outlive this object.
   DumpedElements(const ProgramSettings& settings, Collection* elements, RdbFamily family,
-                 SpendWork spend)
-      : settings_(settings), elements_(elements), family_(family), spend_(spend) {}
+                 SpendWork spend);
 
   uint8_t type() const;
-  bool has_deadlines() const { return false; }
+  // The first version of dumps that has this type.
+  uint16_t version() const { return expiring_ ? expiring_->version() : kDumpVersion; }
+  bool has_deadlines() const { return expiring_.has_value(); }
   void Write(DumpWriter* out) const;
 
  private:
@@ -28,8 +30,8 @@ class DumpedElements {
 
   const ProgramSettings& settings_;
   Collection* const elements_;
-  const RdbFamily family_;
   const SpendWork spend_;
+  std::optional<ExpiringHashForm> expiring_;
 };
 
 }  // namespace cartwheel

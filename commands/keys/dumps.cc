@@ -10,6 +10,7 @@
 #include "commands/execution.h"
 #include "commands/key_options.h"
 #include "commands/keys/dumped_elements.h"
+#include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "commands/streams/stream.h"
 #include "commands/streams/stream_dumps.h"
@@ -30,7 +31,7 @@ std::string DumpElements(const Execution& x, Collection* elements) {
   const DumpedElements dumped(x.settings(), elements, RdbFamily::kRedis, is_metered);
   DumpWriter out(dumped.type(), x.meter());
   dumped.Write(&out);
-  return out.Finish();
+  return out.Finish(dumped.version());
 }
 
 void Dump(Execution& x) {
@@ -97,8 +98,8 @@ std::optional<DumpedValue> ReadDumped(Execution& x) {
     }
   } else if (value->text().size() > x.settings().max_value_bytes) {
     x.Error(kValueTooLong);
-  } else if (LiveFieldsOf(*value, x).with_deadline) {
-    x.Error("ERR this hash has fields with an expiry, which Cartwheel cannot store");
+  } else if (x.settings().level == 0 && LiveFieldsOf(*value, x).with_deadline) {
+    x.Error(NeedsLevel1("a hash with expiries of fields"));
   } else if (x.Affords(value->elements() * kWriteElementWork)) {
     return *std::move(value);
   }
@@ -113,7 +114,7 @@ void PutElements(const Execution& x, const DumpedValue& value, Collection* eleme
     } else if (elements->kind() == ElementKind::kList) {
       elements->PushBack(element.name);
     } else if (!HasPassed(element.expires_at_ms, x)) {
-      elements->Put(element.name, element.value);
+      elements->Put(element.name, element.value, element.expires_at_ms);
     }
   });
 }

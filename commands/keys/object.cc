@@ -68,7 +68,7 @@ std::string_view EncodingOf(Collection* elements, const ProgramSettings& setting
   const uint64_t most_bytes =
       is_hash ? settings.hash_max_listpack_value : settings.zset_max_listpack_value;
   if (count <= most && HasOnlyShort(elements, most_bytes)) {
-    return elements->HasDeadlines() ? "listpackex" : "listpack";
+    return elements->FirstDeadline() != 0 ? "listpackex" : "listpack";
   }
   return is_hash ? "hashtable" : "skiplist";
 }

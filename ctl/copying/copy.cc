@@ -14,6 +14,15 @@
 namespace cartwheel::ctl {
 namespace {
 
+void AddCounts(const LoadCounts& more, LoadCounts* sum) {
+  sum->written += more.written;
+  sum->stayed += more.stayed;
+  sum->expired += more.expired;
+  sum->left_out += more.left_out;
+  // Every master of a cluster has the same libraries.
+  sum->libraries_written = std::max(sum->libraries_written, more.libraries_written);
+}
+
 class Copying {
  public:
   Copying(const ImportJob& job, const Source& source) : job_(job), source_(source) {}
@@ -30,7 +39,8 @@ class Copying {
         return Error(ErrorCode::kIo, "slots of the source have moved, so the copy may lack keys");
       }
     }
-    Report(SteadyMs() - start_ms);
+    job_.console->result().Add("method", has_scanned_ ? "scan" : "psync");
+    ReportCopy(copied_, SteadyMs() - start_ms, job_.console);
     return {};
   }
 
@@ -57,10 +67,9 @@ class Copying {
     if (!snapshot) return tl::unexpected(snapshot.error());
     const auto contents = CheckSnapshot(*snapshot, job_.choice, job_.console);
     if (!contents) return tl::unexpected(contents.error());
+    if (auto fits = CheckFit(job_, *contents); !fits) return fits;
     Progress progress(job_.console, "copying", {.bytes = snapshot->bytes});
-    const auto written = Write(snapshot->Bytes(), [&](const Loader& loader) {
-      progress.Update(loader.counts().keys(), loader.offset());
-    });
+    const auto written = WriteRdb(job_, snapshot->Bytes(), {}, &progress, &copied_);
     // A load of one database leaves the libraries out.
     return written && job_.choice.only ? AddLibraries(shard.endpoint) : written;
   }
@@ -71,14 +80,14 @@ class Copying {
     if (!server) return tl::unexpected(server.error());
     Progress progress(job_.console, fmt::format("copying database {}", db), {.keys = keys});
     uint64_t seen = 0;
-    return ScanKeys(server->get(), [&](const KeyPage& page) -> Result<void> {
+    return ScanKeys(RunnerOf(server->get()), [&](const KeyPage& page) -> Result<void> {
       for (std::span<const std::string> rest = page; !rest.empty();) {
         const auto names = rest.first(std::min(rest.size(), kKeysPerDump));
         const auto dumped = DumpKeys(server->get(), names);
         if (!dumped) return tl::unexpected(dumped.error());
         const std::string rdb = RdbOfKeys(db, *dumped);
-        if (auto written = Write(SourceOfBytes(rdb), [](const Loader&) {}); !written)
-          return written;
+        const auto written = WriteRdb(job_, SourceOfBytes(rdb), {}, nullptr, &copied_);
+        if (!written) return written;
         progress.Update(seen += names.size());
         rest = rest.subspan(names.size());
       }
@@ -86,23 +95,9 @@ class Copying {
     });
   }
 
-  Result<void> Write(RdbSource rdb, const std::function<void(const Loader&)>& show) {
-    LoadOptions options;
-    options.replace = job_.replaces;
-    options.only_db = job_.choice.only;
-    const auto on_progress = [&](const Loader& loader) -> Result<void> {
-      show(loader);
-      // Half a key would count as one that exists, and stay so at the next try.
-      if (StopRequested() && !loader.half_written()) return Interrupted();
-      return {};
-    };
-    return job_.ring->Load(std::move(rdb), options, {job_.choice.into, on_progress, &doubted_})
-        .map([this](const LoadCounts& counts) { Count(counts); });
-  }
-
   Result<void> AddLibraries(const Endpoint& server) {
     const auto counts = CopyLibraries(job_, server, job_.replaces);
-    if (counts) Count(*counts);
+    if (counts) AddCounts(*counts, &copied_.counts);
     // A service that forbids PSYNC often forbids functions too, and then has none.
     if (counts || counts.error().message.find("NOPERM") == std::string::npos) {
       return counts.map([](const LoadCounts&) {});
@@ -111,33 +106,9 @@ class Copying {
     return {};
   }
 
-  void Count(const LoadCounts& more) {
-    counts_.written += more.written;
-    counts_.stayed += more.stayed;
-    // Every master of a cluster has the same libraries.
-    counts_.libraries_written = std::max(counts_.libraries_written, more.libraries_written);
-  }
-
-  void Report(int64_t elapsed_ms) {
-    WarnOfDoubts(doubted_, job_.console);
-    job_.console->result()
-        .Add("method", has_scanned_ ? "scan" : "psync")
-        .Add("keys", counts_.written)
-        .Add("kept", counts_.stayed)
-        .Add("libraries", counts_.libraries_written)
-        .Add("elapsed_ms", elapsed_ms);
-    job_.console->Say(fmt::format("Copied {} and {} in {}.", Counted(counts_.written, "key"),
-                                  Counted(counts_.libraries_written, "library", "libraries"),
-                                  FormatDuration(elapsed_ms)));
-    if (counts_.stayed == 0) return;
-    job_.console->Say(fmt::format("Kept {} that the ring already had. --replace overwrites them.",
-                                  Counted(counts_.stayed, "key")));
-  }
-
   const ImportJob& job_;
   const Source& source_;
-  LoadCounts counts_;
-  std::set<DbKey> doubted_;
+  Copied copied_;
   bool has_scanned_ = false;
 };
 
@@ -145,6 +116,67 @@ class Copying {
 
 Result<void> CopyOnce(const ImportJob& job, const Source& source) {
   return Copying(job, source).Run();
+}
+
+Result<void> CheckFit(const ImportJob& job, const RdbContents& contents) {
+  for (const auto& [db, keys] : contents.keys) {
+    if (job.choice.Target(db) <= job.ring->last_db()) continue;
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("there are keys for database {}, and the ring's last one is {}: raise "
+                             "`databases`, or use --db and --into-db",
+                             job.choice.Target(db), job.ring->last_db()));
+  }
+  if (!contents.deadlines.fields || job.ring->level() > 0) return {};
+  return Error(ErrorCode::kInvalid,
+               "fields with an expiry need level 1: upgrade all nodes, and send DYN.UPGRADE");
+}
+
+Result<void> WarnIfSpread(const ImportJob& job, const std::map<uint32_t, uint64_t>& keys) {
+  const uint32_t db = job.choice.only.value_or(0);
+  // A source without keys may get some while a follower runs.
+  const bool is_used = keys.empty() || keys.contains(db);
+  if (!is_used || !job.ring->IsSpread(job.choice.Target(db))) return {};
+  return job.console->WarnAndAsk(fmt::format(
+      "the source is a single Redis, and database {} of the ring is spread: scripts and moves over "
+      "several keys will get -CROSSSLOT, and a MULTI is not isolated. Make the ring with "
+      "`redis-mode standalone`, or import with --db {} --into-db 1",
+      job.choice.Target(db), db));
+}
+
+Result<void> WriteRdb(const ImportJob& job, RdbSource rdb, LoadOptions options, Progress* progress,
+                      Copied* copied) {
+  options.replace = job.replaces;
+  options.only_db = job.choice.only;
+  const auto on_progress = [&](const Loader& loader) -> Result<void> {
+    if (progress != nullptr) progress->Update(loader.counts().keys(), loader.offset());
+    // Half a key would count as one that exists, and stay so at the next try.
+    if (StopRequested() && !loader.half_written()) return Interrupted();
+    return {};
+  };
+  return job.ring->Load(std::move(rdb), options, {job.choice.into, on_progress, &copied->doubted})
+      .map([copied](const LoadCounts& counts) { AddCounts(counts, &copied->counts); });
+}
+
+void ReportCopy(const Copied& copied, int64_t elapsed_ms, Console* console) {
+  const LoadCounts& counts = copied.counts;
+  WarnOfDoubts(copied.doubted, console);
+  console->result()
+      .Add("keys", counts.written)
+      .Add("kept", counts.stayed)
+      .Add("expired", counts.expired)
+      .Add("left_out", counts.left_out)
+      .Add("libraries", counts.libraries_written)
+      .Add("elapsed_ms", elapsed_ms);
+  console->Say(fmt::format("Copied {} and {} in {}.", Counted(counts.written, "key"),
+                           Counted(counts.libraries_written, "library", "libraries"),
+                           FormatDuration(elapsed_ms)));
+  if (counts.expired > 0) {
+    console->Say(fmt::format("Left out {} that had expired.", Counted(counts.expired, "key")));
+  }
+  if (counts.stayed > 0) {
+    console->Say(fmt::format("Kept {} that the ring already had. --replace overwrites them.",
+                             Counted(counts.stayed, "key")));
+  }
 }
 
 Result<LoadCounts> CopyLibraries(const ImportJob& job, const Endpoint& server, bool replaces) {

@@ -49,27 +49,9 @@ Result<std::vector<Reply>> Pipeline(const std::vector<Command>& commands, Connec
   return replies;
 }
 
-Result<void> ScanKeys(const std::function<Result<Reply>(const Command&)>& call,
-                      const std::function<Result<void>(const KeyPage&)>& visit) {
-  std::string cursor = "0";
-  do {
-    auto reply = call({"SCAN", cursor, "COUNT", "1000"});
-    if (!reply) return tl::unexpected(reply.error());
-    if (reply->elements.size() != 2) return Error(ErrorCode::kInvalid, "SCAN gave a bad reply");
-    KeyPage page;
-    for (Reply& key : reply->elements[1].elements) page.push_back(std::move(key.text));
-    if (auto visited = visit(page); !visited) return visited;
-    cursor = reply->elements[0].text;
-  } while (cursor != "0");
-  return {};
-}
-
-Result<void> ScanKeys(Connection* connection,
-                      const std::function<Result<void>(const KeyPage&)>& visit) {
-  const auto call = [connection](const Command& command) {
-    return connection->Call(std::vector<std::string_view>(command.begin(), command.end()));
-  };
-  return ScanKeys(call, visit);
+RunCommands RunnerOf(Connection* connection) {
+  return
+      [connection](const std::vector<Command>& commands) { return Pipeline(commands, connection); };
 }
 
 }  // namespace cartwheel::ctl

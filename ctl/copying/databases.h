@@ -2,7 +2,6 @@
 // and the commands behind it would then change the wrong database. One thread.
 #pragma once
 
-#include <compare>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -14,17 +13,11 @@
 
 #include "base/status.h"
 #include "ctl/frame/connection.h"
+#include "moving/key_walks.h"
 
 namespace cartwheel::ctl {
 
-using Command = std::vector<std::string>;
-
-struct DbKey {
-  uint32_t db = 0;
-  std::string name;
-
-  auto operator<=>(const DbKey&) const = default;
-};
+using Command = OwnedCommand;
 
 class Databases {
  public:
@@ -53,12 +46,6 @@ const Reply* FieldOf(const Reply& map, std::string_view name);
 void SendCommand(const Command& command, Connection* connection);
 // Sends all commands at once, and returns their replies. Some of those may be errors.
 Result<std::vector<Reply>> Pipeline(const std::vector<Command>& commands, Connection* connection);
-
-// Calls `visit` with each page of a SCAN. `call` sends one command, and fails on an error reply.
-using KeyPage = std::vector<std::string>;
-Result<void> ScanKeys(const std::function<Result<Reply>(const Command&)>& call,
-                      const std::function<Result<void>(const KeyPage&)>& visit);
-Result<void> ScanKeys(Connection* connection,
-                      const std::function<Result<void>(const KeyPage&)>& visit);
+RunCommands RunnerOf(Connection* connection);
 
 }  // namespace cartwheel::ctl

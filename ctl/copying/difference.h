@@ -10,7 +10,8 @@ namespace cartwheel::ctl {
 
 // Says how the two differ, or is empty if no client could tell them apart at `now_ms`. It ignores
 // encodings, and the times and idle consumers of a stream's groups, which no replica gets either.
-// A held deadline counts as its true one.
-std::string_view DifferenceOf(const DumpedKey& source, const DumpedKey& ring, int64_t now_ms);
+// While a follower runs, a held deadline counts as its true one.
+std::string_view DifferenceOf(const DumpedKey& source, const DumpedKey& ring, int64_t now_ms,
+                              bool is_followed);
 
 }  // namespace cartwheel::ctl

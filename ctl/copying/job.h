@@ -1,13 +1,15 @@
-// ImportJob: what the user wants of an import from a running server.
+// ImportJob: what the user wants of an import or a restore. The main thread.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
 #include "ctl/copying/ring.h"
 #include "ctl/copying/source.h"
 #include "ctl/frame/console.h"
+#include "ctl/frame/subcommand.h"
 
 namespace cartwheel::ctl {
 
@@ -18,12 +20,19 @@ struct ImportJob {
   Endpoint source;
   DatabaseChoice choice;
   std::string spool_directory;
-  int64_t patience_ms = 0;
   bool replaces = false;
   bool mirrors = false;
   bool scans = false;
   Ring* ring = nullptr;
   Console* console = nullptr;
 };
+
+// Reads the arguments that these commands share, connects to the ring, and runs `work`. A file
+// has no `source`.
+Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Console* console,
+                    const std::function<Result<void>(const ImportJob&)>& work);
+
+// Tells the followers of different sources and databases apart.
+std::string FollowerName(const ImportJob& job);
 
 }  // namespace cartwheel::ctl

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "ctl/copying/databases.h"
 #include "ctl/frame/info.h"
+#include "ctl/frame/progress.h"
 #include "ctl/frame/stop.h"
 
 namespace cartwheel::ctl {
@@ -119,29 +120,15 @@ Result<Snapshot> ReceiveSnapshot(Connection* source, const std::string& director
   return Snapshot{*std::move(file), bytes};
 }
 
-Result<RdbContents> CheckContents(RdbSource source, const DatabaseChoice& choice,
-                                  Progress* progress) {
-  RdbContents contents;
-  const auto note = [&](const RdbEntry& entry, uint64_t offset) -> Result<void> {
-    if (progress != nullptr) progress->Update(0, offset);
-    if (entry.kind == RdbEntry::Kind::kAux && entry.name == "repl-stream-db") {
-      contents.stream_db = static_cast<uint32_t>(ParseUnsigned(entry.text).value_or(0));
-    }
-    if (entry.kind != RdbEntry::Kind::kKey || !choice.Takes(entry.db)) return {};
-    if (entry.part.is_first) ++contents.keys[entry.db];
-    contents.has_key_deadlines = contents.has_key_deadlines || entry.expires_at_ms != 0;
-    contents.has_field_deadlines = contents.has_field_deadlines || entry.part.has_deadlines;
-    return {};
-  };
-  const auto checked = CheckRdb(std::move(source), note);
-  if (checked) return contents;
-  return Error(ErrorCode::kInvalid, "cannot take the source's data: " + checked.error().message);
-}
-
 Result<RdbContents> CheckSnapshot(const Snapshot& snapshot, const DatabaseChoice& choice,
                                   Console* console) {
   Progress progress(console, "checking", {.bytes = snapshot.bytes});
-  return CheckContents(snapshot.Bytes(), choice, &progress);
+  auto contents = CheckContents(snapshot.Bytes(), choice.only, [&](uint64_t offset) {
+    progress.Update(0, offset);
+    return Result<void>();
+  });
+  if (contents) return contents;
+  return Error(ErrorCode::kInvalid, "cannot take the source's data: " + contents.error().message);
 }
 
 }  // namespace cartwheel::ctl

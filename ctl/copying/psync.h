@@ -10,7 +10,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,8 +19,7 @@
 #include "ctl/copying/source.h"
 #include "ctl/frame/connection.h"
 #include "ctl/frame/console.h"
-#include "ctl/frame/progress.h"
-#include "values/rdb/rdb_reader.h"
+#include "moving/rdb_contents.h"
 
 namespace cartwheel::ctl {
 
@@ -54,17 +52,7 @@ struct Snapshot {
 Result<Snapshot> ReceiveSnapshot(Connection* source, const std::string& directory,
                                  Console* console);
 
-// What the chosen databases of an RDB file hold.
-struct RdbContents {
-  std::map<uint32_t, uint64_t> keys;  // their number in each database
-  bool has_key_deadlines = false;
-  bool has_field_deadlines = false;
-  uint32_t stream_db = 0;  // the one that the stream has selected at the snapshot's place
-};
-
-// Checks the whole file. `progress` may be null.
-Result<RdbContents> CheckContents(RdbSource source, const DatabaseChoice& choice,
-                                  Progress* progress);
+// Checks the whole file.
 Result<RdbContents> CheckSnapshot(const Snapshot& snapshot, const DatabaseChoice& choice,
                                   Console* console);
 

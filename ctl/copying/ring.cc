@@ -47,9 +47,17 @@ Ring::Ring(const Endpoint& endpoint, std::string client_name, int64_t patience_m
       node_(NodeAt(endpoint)) {}
 
 Databases Ring::NodeAt(const Endpoint& endpoint) const {
-  return Databases(endpoint, [name = client_name_](Connection* connection) {
-    connection->Send({"CLIENT", "SETNAME", name});
-    return connection->Receive().map([connection](const Reply&) { connection->set_timeout_ms(0); });
+  return Databases(endpoint, [name = client_name_](Connection* connection) -> Result<void> {
+    const auto replies = Pipeline({{"CLIENT", "SETNAME", name}, {"DYN.SCOPE", "RING"}}, connection);
+    if (!replies) return tl::unexpected(replies.error());
+    // A node without that command has no `cluster` mode either.
+    const Reply& scope = replies->back();
+    if (scope.is_error() && !scope.text.starts_with("ERR unknown command")) {
+      return Error(IsRingFailure(scope) ? ErrorCode::kIo : ErrorCode::kInvalid,
+                   connection->endpoint().Name() + " refuses DYN.SCOPE: " + scope.text);
+    }
+    connection->set_timeout_ms(0);
+    return {};
   });
 }
 
@@ -60,8 +68,14 @@ Result<void> Ring::Open() {
     return Error(ErrorCode::kInvalid,
                  first_.Name() + " is no node of Cartwheel; -h and -p name the ring");
   }
+  if (InfoField(info->text, "loading") == "1") {
+    return Error(ErrorCode::kInvalid, first_.Name() + " is still loading, or has no ring yet");
+  }
   if (auto known = ReadMembers(); !known) return known;
   together_ = InfoField(info->text, "cartwheel_together");
+  const auto status = Call(0, {"DYN.STATUS"});
+  if (!status) return tl::unexpected(status.error());
+  if (const Reply* const level = FieldOf(*status, "level")) level_ = level->integer;
   last_db_ = static_cast<uint32_t>(ReadOption("databases", 16) - 1);
   replica_timeout_ms_ = ReadOption("replica-timeout", 500);
   return {};

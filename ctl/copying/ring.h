@@ -31,6 +31,7 @@ class Ring {
   // Fails at once if the node is away, or is no Cartwheel.
   Result<void> Open();
 
+  int64_t level() const { return level_; }
   uint32_t last_db() const { return last_db_; }
   int64_t replica_timeout_ms() const { return replica_timeout_ms_; }
   bool IsSpread(uint32_t db) const;
@@ -44,6 +45,7 @@ class Ring {
 
   // For commands that may run twice. No reply is a failure of the ring, but some may be errors.
   Result<std::vector<Reply>> Run(uint32_t db, const std::vector<Command>& commands);
+  RunCommands RunnerIn(uint32_t db) { return std::bind_front(&Ring::Run, this, db); }
   // The same for one command. An error reply is an error.
   Result<Reply> Call(uint32_t db, const Command& command);
   // Whether every member is up. Until the next call, was_whole() repeats the answer.
@@ -75,6 +77,7 @@ class Ring {
   std::unique_ptr<Connection> loader_node_;  // a Loader selects its databases itself
   std::vector<Endpoint> live_members_;
   bool was_whole_ = true;
+  int64_t level_ = 0;
   uint32_t last_db_ = 0;
   int64_t replica_timeout_ms_ = 0;
   std::string together_;

@@ -90,7 +90,12 @@ Result<LoadCounts> Ring::Load(RdbSource source, LoadOptions options, const LoadH
     if (stepped && hooks.on_progress) stepped = hooks.on_progress(loader);
     if (stepped) continue;
     loader_node_.reset();
-    return tl::unexpected(stepped.error());
+    Status failure = stepped.error();
+    if (const auto& half = loader.half_written()) {
+      failure.message += "; the ring may have only a part of " + DescribeKey(half->db, half->name) +
+                         ", so use --replace the next time";
+    }
+    return tl::unexpected(failure);
   }
   return loader.counts();
 }

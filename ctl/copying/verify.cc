@@ -29,6 +29,10 @@ class Verifying {
   }
 
   Result<void> Run() {
+    const auto records =
+        job_.ring->Call(job_.ring->last_db(), {"EXISTS", std::string(kRecordPrefix)});
+    if (!records) return tl::unexpected(records.error());
+    is_followed_ = records->integer != 0;
     std::set<uint32_t> dbs = {job_.choice.only.value_or(0)};
     for (const Source::Shard& shard : source_.shards) {
       for (const auto& [db, keys] : shard.keys) dbs.insert(job_.choice.only.value_or(db));
@@ -43,17 +47,15 @@ class Verifying {
   Result<void> CompareDatabase(uint32_t db) {
     for (Databases& shard : shards_) {
       const auto scanned = shard.In(db).and_then([&](Connection* server) {
-        return ScanKeys(server, [&](const KeyPage& page) {
+        return ScanKeys(RunnerOf(server), [&](const KeyPage& page) {
           progress_.Update(compared_ += page.size());
           return Compare(server, db, page);
         });
       });
       if (!scanned) return scanned;
     }
-    const auto call = [&](const Command& scan) {
-      return job_.ring->Call(job_.choice.Target(db), scan);
-    };
-    return ScanKeys(call, [&](const KeyPage& page) { return FindExtraKeys(db, page); });
+    return ScanKeys(job_.ring->RunnerIn(job_.choice.Target(db)),
+                    [&](const KeyPage& page) { return FindExtraKeys(db, page); });
   }
 
   Result<void> FindExtraKeys(uint32_t db, const KeyPage& page) {
@@ -101,7 +103,8 @@ class Verifying {
     if (!copies) return tl::unexpected(copies.error());
     const int64_t now_ms = WallMs();
     for (size_t index = 0; index < names.size(); ++index) {
-      const std::string_view how = DifferenceOf((*originals)[index], (*copies)[index], now_ms);
+      const std::string_view how =
+          DifferenceOf((*originals)[index], (*copies)[index], now_ms, is_followed_);
       if (how.empty()) continue;
       differing->push_back(names[index]);
       if (is_last) Note(fmt::format("{} {}", DescribeKey(db, names[index]), how));
@@ -150,6 +153,7 @@ class Verifying {
   const Source& source_;
   Progress progress_;
   std::vector<Databases> shards_;
+  bool is_followed_ = false;
   uint64_t compared_ = 0;
   uint64_t differences_ = 0;
   std::vector<std::string> named_;

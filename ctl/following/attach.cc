@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "base/decimal.h"
 #include "ctl/copying/copy.h"
 #include "ctl/following/mender.h"
 #include "ctl/frame/info.h"
@@ -73,23 +74,34 @@ class NewCopy {
     if (!link) return tl::unexpected(link.error());
     const auto contents = CheckSnapshot(*snapshot, job_.choice, job_.console);
     if (!contents) return tl::unexpected(contents.error());
+    if (auto fits = CheckFit(job_, *contents); !fits) return fits;
     (*link)->set_db(contents->stream_db);
     links_.push_back(*std::move(link));
     snapshots_.emplace_back(*std::move(snapshot), *contents);
-    for (const auto& [db, keys] : contents->keys) keys_ += keys;
+    keys_ += contents->CountKeys();
     return {};
   }
 
   // The databases of the ring that may hold keys which the source has deleted, and nothing else.
-  std::set<uint32_t> OwnDatabases() const {
-    std::set<uint32_t> own;
-    for (const uint32_t db : record_->used) {
-      if (job_.mirrors || !record_->shared.contains(db)) own.insert(db);
+  Result<std::set<uint32_t>> OwnDatabases() const {
+    std::set<uint32_t> wanted = record_->used;
+    if (job_.mirrors) {
+      wanted.insert(job_.choice.Target(job_.choice.only.value_or(0)));
+      for (const auto& [snapshot, contents] : snapshots_) {
+        for (const auto& [db, keys] : contents.keys) wanted.insert(job_.choice.Target(db));
+      }
     }
-    if (!job_.mirrors) return own;
-    own.insert(job_.choice.Target(job_.choice.only.value_or(0)));
-    for (const auto& [snapshot, contents] : snapshots_) {
-      for (const auto& [db, keys] : contents.keys) own.insert(job_.choice.Target(db));
+    std::set<uint32_t> own;
+    for (const uint32_t db : wanted) {
+      const auto is_alone = record_->Claim(db);
+      if (!is_alone) return tl::unexpected(is_alone.error());
+      if (*is_alone && (job_.mirrors || !record_->shared.contains(db))) {
+        own.insert(db);
+        continue;
+      }
+      job_.console->Warn(fmt::format(
+          "database {} of the ring {}, so keys that the source has deleted may stay there", db,
+          *is_alone ? "had keys before this import" : "has had another follower"));
     }
     return own;
   }
@@ -97,14 +109,17 @@ class NewCopy {
   Result<void> Clear(bool* has_record) {
     const auto info = job_.ring->Call(0, {"INFO", "keyspace"});
     if (!info) return tl::unexpected(info.error());
-    const std::set<uint32_t> own = OwnDatabases();
+    const auto found = OwnDatabases();
+    if (!found) return tl::unexpected(found.error());
+    const std::set<uint32_t>& own = *found;
     uint64_t own_keys = 0;
     for (const auto& [db, keys] : KeysByDatabase(info->text)) {
       if (!*has_record) record_->shared.insert(db);
-      if (own.contains(db)) own_keys += keys - (*has_record && db == job_.ring->last_db() ? 1 : 0);
+      const uint64_t of_records = db == job_.ring->last_db() ? std::min<uint64_t>(keys, 2) : 0;
+      if (own.contains(db)) own_keys += keys - of_records;
     }
     if (!job_.mirrors && keys_ * kFlushedBelowOneIn < own_keys) {
-      return Error(ErrorCode::kInvalid,
+      return Error(kSourceLostKeys,
                    fmt::format("the source has only {} at offset {}, and the ring has {}: it was "
                                "flushed, or has lost its data. The ring keeps its keys; --mirror "
                                "deletes them",
@@ -118,6 +133,12 @@ class NewCopy {
       const auto flushed = job_.ring->Call(db, {"FLUSHDB"});
       if (!flushed) return tl::unexpected(flushed.error());
       record_->shared.erase(db);
+    }
+    // The records lie in the last database, which the loop may have emptied.
+    std::set<uint32_t> claimed = record_->used;
+    claimed.insert(job_.ring->last_db());
+    for (const uint32_t db : claimed) {
+      if (auto noted = record_->Claim(db); !noted) return tl::unexpected(noted.error());
     }
     return record_->Write();
   }

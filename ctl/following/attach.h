@@ -12,8 +12,11 @@
 
 namespace cartwheel::ctl {
 
-// One for each shard.
-using Links = std::vector<std::unique_ptr<Link>>;
+// The code of the errors after which no follower can go on, unless it may delete the ring's keys.
+inline constexpr ErrorCode kSourceLostKeys = ErrorCode::kDamaged;
+
+// One for each shard. A Result of a vector needs elements that it can copy.
+using Links = std::vector<std::shared_ptr<Link>>;
 
 // Returns no links, and warns, if a shard cannot continue.
 Result<Links> ContinueLinks(const ImportJob& job, const Source& source, const Record& record);

@@ -1,11 +1,7 @@
 #include "ctl/following/link.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <iterator>
 
-#include "base/text.h"
 #include "ctl/frame/stop.h"
 
 namespace cartwheel::ctl {
@@ -19,9 +15,6 @@ constexpr int64_t kArrivalGrainMs = 100;
 constexpr size_t kBatchCommands = 2000;
 constexpr uint64_t kBatchBytes = 4 << 20;
 constexpr uint64_t kDiscardBytes = 16 << 20;
-// The source has accepted each command, so the parser needs no bounds of its own.
-constexpr ParserLimits kStreamLimits = {
-    .max_bulk_bytes = 1ULL << 40, .max_arguments = INT32_MAX, .max_command_bytes = 1ULL << 40};
 
 }  // namespace
 
@@ -31,10 +24,9 @@ Link::Link(std::unique_ptr<Connection> source, StreamPlace start,
       spool_(std::move(spool)),
       start_(start.offset),
       heard_ms_(SteadyMs()),
-      parser_(kStreamLimits),
-      fed_(start_),
+      stream_(start_, start.db),
       place_(std::move(start)),
-      db_(place_.db),
+      stored_(place_),
       received_(start_),
       thread_([this] { Receive(); }) {}
 
@@ -83,64 +75,58 @@ Result<void> Link::ReceiveSome() {
 }
 
 // Returns false if the spool has nothing new.
-Result<bool> Link::Feed() {
+Result<bool> Link::Feed(CommandStream* stream) const {
   uint64_t waiting = 0;
   {
     const std::lock_guard lock(mutex_);
-    waiting = received_ - fed_;
+    waiting = received_ - stream->fed();
   }
   if (waiting == 0) return false;
-  const std::span<char> room = parser_.Prepare();
-  const auto count = spool_->Read(fed_ - start_, room.first(std::min(room.size(), waiting)));
-  if (!count) return tl::unexpected(count.error());
-  parser_.Commit(*count);
-  fed_ += *count;
-  if (fed_ - start_ >= discarded_ + kDiscardBytes) spool_->Discard(discarded_ = fed_ - start_);
-  return true;
+  const std::span<char> room = stream->Prepare();
+  return spool_->Read(stream->fed() - start_, room.first(std::min(room.size(), waiting)))
+      .map([stream](size_t count) {
+        stream->Commit(count);
+        return true;
+      });
+}
+
+Result<void> Link::LookAhead(uint64_t until,
+                             const std::function<Result<void>(const StreamCommand&)>& look) {
+  if (!ahead_ || ahead_->offset() < stored_.offset) ahead_.emplace(stored_.offset, stored_.db);
+  CommandStream& stream = *ahead_;
+  for (std::vector<StreamCommand> commands; stream.offset() < until; commands.clear()) {
+    auto goes_on = stream.Next(&commands);
+    if (goes_on == false) goes_on = Feed(&stream);
+    if (!goes_on) return tl::unexpected(goes_on.error());
+    for (const StreamCommand& command : commands) {
+      if (auto seen = look(command); !seen) return seen;
+    }
+    if (*goes_on) continue;
+    SleepMs(1);
+    const std::lock_guard lock(mutex_);
+    if (failure_ && stream.fed() == received_) return tl::unexpected(*failure_);
+  }
+  return {};
 }
 
 Result<std::vector<StreamCommand>> Link::Read() {
   std::vector<StreamCommand> commands;
-  const uint64_t begin = place_.offset;
-  while (commands.size() < kBatchCommands && place_.offset - begin < kBatchBytes) {
-    const RequestParser::Outcome outcome = parser_.Next();
-    is_dry_ = outcome == RequestParser::Outcome::kNeedMore;
-    if (outcome == RequestParser::Outcome::kCommand) {
-      Take(&commands);
-      continue;
-    }
-    if (!is_dry_) {
-      return Error(ErrorCode::kCorrupt,
-                   fmt::format("the source's stream is broken at offset {}: {}", place_.offset,
-                               parser_.error()));
-    }
-    const auto is_fed = Feed();
-    if (!is_fed) return tl::unexpected(is_fed.error());
-    if (!*is_fed) break;
+  while (commands.size() < kBatchCommands && stream_.offset() - place_.offset < kBatchBytes) {
+    auto goes_on = stream_.Next(&commands);
+    is_dry_ = goes_on == false;
+    if (is_dry_) goes_on = Feed(&stream_);
+    if (!goes_on) return tl::unexpected(goes_on.error());
+    if (!*goes_on) break;
   }
+  place_.offset = stream_.offset();
+  place_.db = stream_.db();
   return commands;
 }
 
-void Link::Take(std::vector<StreamCommand>* commands) {
-  const auto words = parser_.arguments();
-  const uint64_t offset = fed_ - parser_.rest().size();
-  std::string name = LowerCase(words[0]);
-  if (name == "multi" || name == "exec") {
-    in_transaction_ = name == "multi";
-  } else if (name == "select" && words.size() == 2) {
-    db_ = static_cast<uint32_t>(ParseUnsigned(words[1]).value_or(0));
-  } else if (name != "ping" && name != "replconf") {
-    transaction_.push_back({Command(words.begin(), words.end()), db_, offset});
-    transaction_.back().words[0] = std::move(name);
-  }
-  if (in_transaction_) return;
-  std::ranges::move(transaction_, std::back_inserter(*commands));
-  transaction_.clear();
-  place_.offset = offset;
-  place_.db = db_;
-}
-
 void Link::Acknowledge() {
+  stored_ = place_;
+  const uint64_t done = stored_.offset - start_;
+  if (done >= discarded_ + kDiscardBytes) spool_->Discard(discarded_ = done);
   const std::lock_guard lock(mutex_);
   acknowledged_ = place_.offset;
   while (!arrivals_.empty() && arrivals_.front().first <= place_.offset) arrivals_.pop_front();
@@ -148,7 +134,7 @@ void Link::Acknowledge() {
 
 std::optional<Status> Link::End() const {
   const std::lock_guard lock(mutex_);
-  return is_dry_ && fed_ == received_ ? failure_ : std::nullopt;
+  return is_dry_ && stream_.fed() == received_ ? failure_ : std::nullopt;
 }
 
 Link::Lag Link::lag() const {

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -18,15 +19,9 @@
 #include "ctl/copying/databases.h"
 #include "ctl/copying/psync.h"
 #include "ctl/copying/scratch_file.h"
-#include "protocol/request_parser.h"
+#include "moving/command_stream.h"
 
 namespace cartwheel::ctl {
-
-struct StreamCommand {
-  Command words;  // the first one is in lower case
-  uint32_t db = 0;
-  uint64_t offset = 0;  // of its end
-};
 
 class Link {
  public:
@@ -37,14 +32,21 @@ class Link {
   ~Link();
 
   // Call it before Read, if the stream has selected a database before the start.
-  void set_db(uint32_t db) { place_.db = db_ = db; }
-  // Returns the next commands, or none if none has arrived. It never splits a transaction. It
-  // leaves out those that only steer the stream: MULTI, EXEC, SELECT, PING and REPLCONF.
+  void set_db(uint32_t db) {
+    place_.db = db;
+    stream_ = CommandStream(start_, db);
+    stored_ = place_;
+  }
+  // Returns the next commands, or none if none has arrived. It never splits a transaction.
   Result<std::vector<StreamCommand>> Read();
   // The place behind all that Read has returned.
   const StreamPlace& place() const { return place_; }
   // The ring has stored all before place(). The source may hear that.
   void Acknowledge();
+  // Shows the commands that end at `until` or before, as far as they are neither acknowledged nor
+  // shown yet. It waits for those that are still on their way. An error of `look` ends it.
+  Result<void> LookAhead(uint64_t until,
+                         const std::function<Result<void>(const StreamCommand&)>& look);
   // Why the connection has ended, once Read has returned all that it can.
   std::optional<Status> End() const;
 
@@ -58,8 +60,7 @@ class Link {
  private:
   void Receive();
   Result<void> ReceiveSome();
-  Result<bool> Feed();
-  void Take(std::vector<StreamCommand>* commands);
+  Result<bool> Feed(CommandStream* stream) const;
 
   std::unique_ptr<Connection> source_;
   std::unique_ptr<ScratchFile> spool_;
@@ -71,14 +72,12 @@ class Link {
   uint64_t told_ = 0;
 
   // Of the reader.
-  RequestParser parser_;
-  uint64_t fed_;
+  CommandStream stream_;
   uint64_t discarded_ = 0;
   StreamPlace place_;
-  uint32_t db_;
-  bool in_transaction_ = false;
-  std::vector<StreamCommand> transaction_;
-  bool is_dry_ = true;  // the parser has no whole command
+  StreamPlace stored_;  // acknowledged
+  std::optional<CommandStream> ahead_;
+  bool is_dry_ = true;  // the stream has no whole command
 
   std::atomic<bool> is_closing_ = false;
   std::atomic<uint64_t> acknowledged_ = 0;

@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "ctl/copying/held_deadline.h"
-
 namespace cartwheel::ctl {
 
 Result<LoadCounts> LoadHeld(const ImportJob& job, Record* record, RdbSource rdb,
@@ -14,14 +12,13 @@ Result<LoadCounts> LoadHeld(const ImportJob& job, Record* record, RdbSource rdb,
                             const std::function<void(const Loader&)>& show,
                             std::set<DbKey>* doubted) {
   for (const auto& [db, keys] : contents.keys) {
-    const auto noted = record->NoteUse(job.choice.Target(db), contents.has_key_deadlines,
-                                       contents.has_field_deadlines);
+    const auto noted = record->NoteUse(job.choice.Target(db), contents.deadlines);
     if (!noted) return tl::unexpected(noted.error());
   }
   LoadOptions options;
   options.replace = true;
   options.only_db = job.choice.only;
-  options.move_deadline = HeldDeadline;
+  options.holds_deadlines = true;
   size_t recorded = 0;
   const auto on_progress = [&](const Loader& loader) -> Result<void> {
     show(loader);
@@ -31,8 +28,8 @@ Result<LoadCounts> LoadHeld(const ImportJob& job, Record* record, RdbSource rdb,
   return job.ring->Load(std::move(rdb), options, {job.choice.into, on_progress, doubted});
 }
 
-Mender::Mender(const ImportJob& job, const Source& source, Record* record)
-    : job_(job), source_(source), record_(record) {
+Mender::Mender(const ImportJob& job, const Source& source, Record* record, MayTake may_take)
+    : job_(job), source_(source), record_(record), may_take_(std::move(may_take)) {
   for (const Source::Shard& shard : source.shards) shards_.emplace_back(shard.endpoint);
 }
 
@@ -102,6 +99,7 @@ Result<void> Mender::Fetch(size_t shard, uint32_t db, std::span<const std::strin
   if (!keys) return tl::unexpected(keys.error());
   for (const DumpedKey& key : *keys) {
     if (auto same = CheckId(shard, key.place); !same) return same;
+    if (auto may = may_take_(shard, key.place.offset); !may) return may;
     ahead_[{db, key.name}] = key.place.offset;
   }
   fetched_ += keys->size();
@@ -110,7 +108,7 @@ Result<void> Mender::Fetch(size_t shard, uint32_t db, std::span<const std::strin
 
 Result<void> Mender::Write(uint32_t db, const std::vector<DumpedKey>& keys) {
   const std::string rdb = RdbOfKeys(db, keys);
-  const auto contents = CheckContents(SourceOfBytes(rdb), job_.choice, nullptr);
+  const auto contents = CheckContents(SourceOfBytes(rdb), job_.choice.only);
   if (!contents) return tl::unexpected(contents.error());
   std::vector<std::string> suspects;
   std::vector<Command> deletions;

@@ -25,8 +25,11 @@ Result<LoadCounts> LoadHeld(const ImportJob& job, Record* record, RdbSource rdb,
 
 class Mender {
  public:
+  // Fails if the ring must not get keys as the shard had them at this offset.
+  using MayTake = std::function<Result<void>(size_t shard, uint64_t offset)>;
+
   // The record's places must be those of `source`.
-  Mender(const ImportJob& job, const Source& source, Record* record);
+  Mender(const ImportJob& job, const Source& source, Record* record, MayTake may_take);
 
   // Asks a shard of the source. It reconnects once, as the source may close idle connections.
   Result<Reply> Ask(size_t shard, const Command& command);
@@ -59,6 +62,7 @@ class Mender {
   const ImportJob& job_;
   const Source& source_;
   Record* record_;
+  MayTake may_take_;
   std::vector<Databases> shards_;
   std::set<DbKey> stale_;
   std::set<DbKey> doubted_;  // stale keys that the record does not name yet

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
+
 #include "base/text.h"
 #include "ctl/frame/stop.h"
 
@@ -22,13 +24,6 @@ std::string TextOfDbs(const std::set<uint32_t>& dbs) {
 std::string FieldOfSuspect(const DbKey& key) { return fmt::format("?{}:{}", key.db, key.name); }
 
 }  // namespace
-
-std::string FollowerName(const ImportJob& job) {
-  std::string name = std::string(kRecordPrefix) + job.source.Name();
-  if (job.choice.only) name += fmt::format("/{}", *job.choice.only);
-  if (job.choice.into) name += fmt::format(">{}", *job.choice.into);
-  return name;
-}
 
 Record::Record(const ImportJob& job)
     : ring_(job.ring), key_(FollowerName(job)), owner_(fmt::format("{}@{}", getpid(), WallMs())) {}
@@ -60,8 +55,7 @@ void Record::TakeField(std::string_view name, std::string_view value) {
   } else if (name == "shared" || name == "used") {
     for (const std::string_view db : words) (name == "used" ? used : shared).insert(DbOfText(db));
   } else if (name == "held") {
-    holds_keys = value.starts_with("keys");
-    holds_fields = value.ends_with("fields");
+    held = {.keys = value.starts_with("keys"), .fields = value.ends_with("fields")};
   } else if (const size_t colon = name.find(':'); name.starts_with('?') && colon != name.npos) {
     suspects_.insert({DbOfText(name.substr(1, colon - 1)), std::string(name.substr(colon + 1))});
   }
@@ -79,9 +73,9 @@ Result<void> Record::Write() {
   for (const StreamPlace& place : places) {
     text += fmt::format("{} {} {} ", place.id, place.offset, place.db);
   }
-  const std::string held = std::string(holds_keys ? "keys" : "") + (holds_fields ? " fields" : "");
+  const std::string kinds = std::string(held.keys ? "keys" : "") + (held.fields ? " fields" : "");
   return Run({"HSET", key_, "owner", owner_, "layout", layout, "places", text, "shared",
-              TextOfDbs(shared), "used", TextOfDbs(used), "held", held});
+              TextOfDbs(shared), "used", TextOfDbs(used), "held", kinds});
 }
 
 Result<void> Record::CheckOwner() {
@@ -101,18 +95,41 @@ Result<void> Record::Save() {
   return CheckOwner().and_then([this] { return Write(); });
 }
 
-Result<void> Record::Remove() { return Run({"DEL", key_}); }
+Result<void> Record::Remove() {
+  const std::string all(kRecordPrefix);
+  const auto fields = Run({"HDEL", all, key_}).and_then([&] {
+    return ring_->Call(ring_->last_db(), {"HKEYS", all});
+  });
+  if (!fields) return tl::unexpected(fields.error());
+  const auto is_record = [&all](const Reply& field) { return field.text.starts_with(all); };
+  return std::ranges::any_of(fields->elements, is_record) ? Run({"DEL", key_})
+                                                          : Run({"DEL", key_, all});
+}
 
-Result<void> Record::NoteUse(uint32_t db, bool holds_key, bool holds_field) {
-  if (used.contains(db) && (holds_keys || !holds_key) && (holds_fields || !holds_field)) return {};
+Result<bool> Record::Claim(uint32_t db) {
+  const std::string all(kRecordPrefix);
+  const std::string field = std::to_string(db);
+  const auto first = Run({"HSET", all, key_, ""})
+                         .and_then([&] {
+                           return Run({"HSETNX", all, field, key_});
+                         })
+                         .and_then([&] {
+                           return ring_->Call(ring_->last_db(), {"HGET", all, field});
+                         });
+  if (!first || first->text == key_) return first.map([](const Reply&) { return true; });
+  return Run({"HSET", all, field, "several"}).map([] { return false; });
+}
+
+Result<void> Record::NoteUse(uint32_t db, HeldKinds holds) {
+  if (used.contains(db) && held.With(holds) == held) return {};
   if (db > ring_->last_db()) {
     return Error(ErrorCode::kInvalid,
                  fmt::format("the source writes to database {}, and the ring's last one is {}", db,
                              ring_->last_db()));
   }
+  if (auto claimed = Claim(db); !claimed) return tl::unexpected(claimed.error());
   used.insert(db);
-  holds_keys = holds_keys || holds_key;
-  holds_fields = holds_fields || holds_field;
+  held = held.With(holds);
   return Save();
 }
 

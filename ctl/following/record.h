@@ -9,6 +9,11 @@
 //   used       { db } of the ring into which the follower has written
 //   held       "keys" and "fields", if it has written such deadlines
 //   ?db:key    a suspect
+//
+// All followers share a second hash, whose key is kRecordPrefix. The last one removes it.
+//
+//   a record's key    while that record exists
+//   a database        the key of the only record that has used it, or "several"
 #pragma once
 
 #include <cstdint>
@@ -21,9 +26,6 @@
 #include "ctl/copying/psync.h"
 
 namespace cartwheel::ctl {
-
-// Tells the followers of different sources and databases apart.
-std::string FollowerName(const ImportJob& job);
 
 class Record {
  public:
@@ -41,7 +43,10 @@ class Record {
   Result<void> Remove();
 
   // Call it before a write to this database of the ring. It saves the record if that has changed.
-  Result<void> NoteUse(uint32_t db, bool holds_key, bool holds_field);
+  Result<void> NoteUse(uint32_t db, HeldKinds holds);
+
+  // Notes in the shared hash that this follower uses the database. Returns whether no other has.
+  Result<bool> Claim(uint32_t db);
 
   // A suspect is a key of the source whose write had an unknown outcome. A node that is down may
   // hold that write, and bring it back later.
@@ -53,8 +58,7 @@ class Record {
   std::vector<StreamPlace> places;
   std::set<uint32_t> shared;
   std::set<uint32_t> used;
-  bool holds_keys = false;
-  bool holds_fields = false;
+  HeldKinds held;
 
  private:
   void TakeField(std::string_view name, std::string_view value);

@@ -13,7 +13,7 @@
 #include "base/status.h"
 #include "ctl/copying/job.h"
 #include "ctl/following/mender.h"
-#include "ctl/following/plan.h"
+#include "moving/replay_plan.h"
 
 namespace cartwheel::ctl {
 

@@ -48,7 +48,7 @@ class Streaming {
         record_(record),
         links_(std::move(links)),
         counts_(counts),
-        mender_(job, source, record),
+        mender_(job, source, record, std::bind_front(&Streaming::CheckNoFlush, this)),
         replayer_(job, &mender_),
         doubt_until_(links_.size()) {}
   Streaming(const Streaming&) = delete;
@@ -152,8 +152,7 @@ class Streaming {
       std::erase_if(step.keys, [this](const DbKey& key) { return !job_.choice.Takes(key.db); });
       for (const DbKey& key : step.keys) {
         const uint32_t db = job_.choice.Target(key.db);
-        if (auto noted = record_->NoteUse(db, step.holds_key, step.holds_field); !noted)
-          return noted;
+        if (auto noted = record_->NoteUse(db, step.holds); !noted) return noted;
       }
     }
     std::erase_if(steps_, [](const PlannedStep& step) { return step.keys.empty(); });
@@ -163,7 +162,7 @@ class Streaming {
 
   Result<void> Take(size_t shard, StreamCommand command) {
     const std::string& name = command.words[0];
-    if (name == "flushall" || name == "flushdb" || name == "swapdb") return OnFlush(shard, command);
+    if (IsFlush(command)) return IsTaken(command) ? OnFlush(shard, command) : Result<void>();
     if (name == "function" || name == "script" || name == "publish" || name == "spublish") {
       return RunWithoutKeys(shard, std::move(command));
     }
@@ -194,24 +193,42 @@ class Streaming {
     return keys;
   }
 
-  Result<void> OnFlush(size_t shard, const StreamCommand& command) {
-    const Command& words = command.words;
+  static bool IsFlush(const StreamCommand& command) {
+    const std::string& name = command.words[0];
+    return name == "flushall" || name == "flushdb" || name == "swapdb";
+  }
+
+  bool IsTaken(const StreamCommand& flush) const {
+    const Command& words = flush.words;
     const auto is_taken = [this](const std::string& db) {
       return job_.choice.Takes(static_cast<uint32_t>(ParseUnsigned(db).value_or(0)));
     };
-    if (words[0] == "flushdb" && !job_.choice.Takes(command.db)) return {};
-    if (words[0] == "swapdb" && std::none_of(words.begin() + 1, words.end(), is_taken)) return {};
-    if (job_.mirrors) {
-      job_.console->Warn(fmt::format("the source has run {} at offset {}; copying it anew",
-                                     UpperCase(words[0]), command.offset));
-      needs_copy_ = true;
+    if (words[0] == "swapdb") return std::any_of(words.begin() + 1, words.end(), is_taken);
+    return words[0] == "flushall" || job_.choice.Takes(flush.db);
+  }
+
+  static tl::unexpected<Status> Flushed(const StreamCommand& flush) {
+    const auto refusal = Refusal(flush, "the ring keeps its keys; --mirror lets it follow a flush");
+    return Error(kSourceLostKeys, refusal.value().message);
+  }
+
+  Result<void> OnFlush(size_t shard, const StreamCommand& command) {
+    if (!job_.mirrors) {
+      return Replay(shard).and_then([&]() -> Result<void> { return Flushed(command); });
+    }
+    job_.console->Warn(fmt::format("the source has run {} at offset {}; copying it anew",
+                                   UpperCase(command.words[0]), command.offset));
+    needs_copy_ = true;
+    return {};
+  }
+
+  // A fetch from behind a flush would delete the ring's keys.
+  Result<void> CheckNoFlush(size_t shard, uint64_t offset) {
+    if (job_.mirrors) return {};
+    return links_[shard]->LookAhead(offset, [this](const StreamCommand& command) -> Result<void> {
+      if (IsFlush(command) && IsTaken(command)) return Flushed(command);
       return {};
-    }
-    // The earlier writes still count, but a fetch would now find their keys missing.
-    if (command.offset > doubt_until_[shard]) {
-      if (auto replayed = Replay(shard); !replayed) return replayed;
-    }
-    return Refusal(command, "the ring keeps its keys; --mirror lets it follow a flush");
+    });
   }
 
   // Messages are best effort, as in Redis. They follow their writes, and never come twice.

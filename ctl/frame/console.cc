@@ -45,6 +45,11 @@ std::string Quoted(std::string_view key) {
   return key.size() > kShownBytes ? text + "..." : text;
 }
 
+std::string Counted(uint64_t count, std::string_view noun, std::string_view plural) {
+  const std::string many = plural.empty() ? std::string(noun) + "s" : std::string(plural);
+  return std::to_string(count) + " " + (count == 1 ? std::string(noun) : many);
+}
+
 Console::Console(bool json, bool yes)
     : json_(json), yes_(yes), is_terminal_(isatty(STDERR_FILENO) == 1) {}
 

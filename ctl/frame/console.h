@@ -16,6 +16,8 @@ namespace cartwheel::ctl {
 
 // A key's name for a message: in quotes, with escapes, and cut if it is long.
 std::string Quoted(std::string_view key);
+// "1 key", "2 keys". Without `plural`, the noun gets an s.
+std::string Counted(uint64_t count, std::string_view noun, std::string_view plural = {});
 
 class Console {
  public:

@@ -34,6 +34,8 @@ void CatchStopSignals() {
 
 bool StopRequested() { return stop_requested; }
 
+void ForgetStopSignal() { stop_requested = false; }
+
 tl::unexpected<Status> Interrupted() {
   return Error(ErrorCode::kIo, "stopped by a signal before the work was done");
 }

@@ -11,6 +11,8 @@ namespace cartwheel::ctl {
 // Call it once, before any thread begins.
 void CatchStopSignals();
 bool StopRequested();
+// For work that follows a job which only a signal ends.
+void ForgetStopSignal();
 // The error of a subcommand that a signal has stopped before its work was done.
 tl::unexpected<Status> Interrupted();
 

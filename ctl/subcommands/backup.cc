@@ -4,6 +4,8 @@
 
 #include <string>
 
+#include "base/decimal.h"
+#include "ctl/copying/job.h"
 #include "ctl/frame/connection.h"
 #include "ctl/frame/info.h"
 #include "ctl/frame/progress.h"
@@ -44,6 +46,15 @@ Result<uint64_t> FetchBackup(Connection* ring, std::string_view format, Replacin
   }
 }
 
+// Also false if the user may not look.
+bool HasFollower(Connection* ring) {
+  const Reply options = ring->Call({"CONFIG", "GET", "databases"}).value_or(Reply());
+  const Reply* const count = FieldOf(options, "databases");
+  const int64_t last_db = (count != nullptr ? ParseInteger(count->text).value_or(1) : 16) - 1;
+  return ring->Call({"SELECT", std::to_string(last_db)}) &&
+         ring->Call({"EXISTS", kRecordPrefix}).value_or(Reply()).integer != 0;
+}
+
 Result<void> Backup(const Invocation& invocation, Console* console) {
   const std::string format = invocation.Text("--format", "redis");
   if (format != "redis" && format != "valkey") {
@@ -58,13 +69,18 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
   Progress::Total total;
   const Reply info = (*ring)->Call({"INFO", "keyspace"}).value_or(Reply());
   for (const auto& [db, keys] : KeysByDatabase(info.text)) total.keys += keys;
+  if (HasFollower(ring->get())) {
+    console->Warn(
+        "an import follows a Redis, so the file has expiries that lie far ahead: after a restore, "
+        "run that import with --detach");
+  }
   Progress progress(console, "backing up", total);
   const auto keys = FetchBackup(ring->get(), format, file->get(), &progress);
   if (!keys) return tl::unexpected(keys.error());
   const uint64_t bytes = (*file)->size();
   console->result().Add("file", path).Add("keys", *keys).Add("bytes", bytes);
-  console->Say(fmt::format("Wrote {} keys ({}) to {} in {}.", *keys, FormatBytes(bytes), path,
-                           FormatDuration(progress.elapsed_ms())));
+  console->Say(fmt::format("Wrote {} ({}) to {} in {}.", Counted(*keys, "key"), FormatBytes(bytes),
+                           path, FormatDuration(progress.elapsed_ms())));
   return {};
 }
 

@@ -8,11 +8,13 @@ namespace cartwheel::ctl {
 
 extern const Subcommand kBackup;
 extern const Subcommand kImport;
+extern const Subcommand kRestore;
 
 // In the order of --help.
 inline constexpr const Subcommand* kSubcommands[] = {
     &kImport,
     &kBackup,
+    &kRestore,
 };
 
 }  // namespace cartwheel::ctl

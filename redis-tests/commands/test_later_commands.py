@@ -121,7 +121,8 @@ class LaterCommands(unittest.TestCase):
             user.pipeline([["SET", "k", 1], *[["GET", "x"]] * 3, *[["PUBLISH", "c", 1]] * 4,
                            ["SET", "k", 1]])
         counts = re.findall(rb"acl_access_denied_(\w+):(\d+)", self.client.call("INFO", "stats"))
-        self.assertEqual(dict(counts), {b"auth": b"1", b"cmd": b"2", b"key": b"3", b"channel": b"4"})
+        self.assertEqual(dict(counts),
+                         {b"auth": b"1", b"cmd": b"2", b"key": b"3", b"channel": b"4"})
         entries = [pairs(entry) for entry in self.client.call("ACL", "LOG")]
         self.assertEqual([(entry["reason"], entry["entry-id"]) for entry in entries],
                          [(b"command", 1), (b"channel", 3), (b"key", 2), (b"auth", 0)])

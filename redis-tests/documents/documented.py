@@ -20,6 +20,7 @@ import time
 import unittest
 
 from cluster import BINARY, BUS, ROOT, Connection, ReplyError, pairs, port_with_bus, wait_until
+from ctl import CTL
 
 Command = collections.namedtuple("Command", "machine text answer")
 DONE = "-- done:"  # printed after each command, with its status
@@ -79,6 +80,8 @@ class Checkout:
         write_script(os.path.join(directory, "build/cartwheel"),
                      'case "$*" in *--port*) ;; *) set -- "$@" --port %d ;; esac\nexec %s "$@" %s'
                      % (port, shlex.quote(BINARY), SLOW_MACHINE))
+        write_script(os.path.join(directory, "build/cartwheelctl"),
+                     'exec %s -p %d "$@"' % (shlex.quote(CTL), port))
         write_script(os.path.join(directory, "bin/redis-cli"),
                      'exec %s -p %d "$@"' % (shutil.which("redis-cli"), port))
 
@@ -197,13 +200,13 @@ class PageTest(unittest.TestCase):
         self.assertGreaterEqual(len(commands), least)
         for machine, text, answer in commands:
             count = len(self.nodes())
-            if text.startswith("build/cartwheel"):
+            if text.startswith("build/cartwheel "):
                 self.start(machine, text)
                 count += 1
             else:
                 wait_until(self.is_settled, "the ring settles before: " + text, PATIENCE)
                 self.say(text, answer)
-                count -= bool(re.search(r"^kill |SHUTDOWN|DYN\.LEAVE", text))
+                count -= bool(re.search(r"^kill (?!\$FOLLOWER)|SHUTDOWN|DYN\.LEAVE", text))
             wait_until(lambda: len(self.nodes()) == count, "%d nodes after: %s" % (count, text),
                        PATIENCE)
 

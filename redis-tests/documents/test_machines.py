@@ -1,4 +1,4 @@
-"""Follows an operator's pages on one ring: deploying, monitoring, moving and operating.
+"""Follows an operator's pages on one ring: deploying, monitoring and operating.
 
 Each machine of the pages is a loopback address and a directory. The commands that need real
 machines are left to redis-tests/machines/test_deploying.py."""
@@ -7,7 +7,7 @@ import os
 import re
 import unittest
 
-from cluster import RedisServer, wait_until
+from cluster import wait_until
 from documented import PATIENCE, PageTest
 
 LIBRARY = "#!lua name=moved\nredis.register_function('answer', function() return 42 end)"
@@ -43,29 +43,22 @@ class Machines(PageTest):
             self.assertEqual(contents(ring), expected)
             self.assertEqual(ring.call("FCALL", "answer", 0), 42)
 
-    def move(self):
+    def fill(self):
         """Returns what the ring's database 1 holds afterwards."""
-        with RedisServer() as server, server.connect() as old:
-            self.checkout.ports[6380] = server.port
+        with self.connect(min(self.nodes())) as ring:
+            ring.call("SELECT", 1)
             for write, _ in DATA:
-                old.call(*write)
-            old.call("FUNCTION", "LOAD", LIBRARY)
-            expected = contents(old)
-            way_in, _, way_out = self.checkout.read("docs/moving.md").partition("the keys out")
-            self.follow(way_in, least=4)
-            self.assert_ring_has(expected)
-            old.call("FLUSHALL")
-            self.follow(way_out, least=1)
-            self.assertEqual(contents(old), expected)
-        return expected
+                ring.call(*write)
+            ring.call("FUNCTION", "LOAD", LIBRARY)
+            return contents(ring)
 
     def test_the_life_of_a_ring(self):
         first_ring = self.checkout.read("docs/deploying.md").partition("\n## Firewall")[0]
         self.follow(first_ring, least=10)
         self.follow(self.checkout.read("docs/monitoring.md"), least=3)
-        moved = self.move()
+        filled = self.fill()
         self.follow(self.checkout.read("docs/operating.md"), least=15)
-        self.assert_ring_has(moved)
+        self.assert_ring_has(filled)
 
 
 if __name__ == "__main__":

@@ -122,21 +122,33 @@ class Guards(Configured):
 
 class Tls(Configured):
 
-    def test_the_group_of_dhe_and_the_certificate_of_migrate_come_from_their_files(self):
-        ours, theirs = Authority(self.folder / "ours", "rsa:2048"), Authority(self.folder / "theirs")
-        ours.openssl("genpkey -genparam -algorithm DH -pkeyopt group:ffdhe3072 -out dh.pem")
-        tls_port = free_ports(1)[0]
-        client = self.start(
-            f"tls-port {tls_port}\ntls-cert-file ours/server.crt\ntls-key-file ours/server.key\n"
-            "tls-ca-cert-file theirs/ca.crt\ntls-auth-clients no\ntls-dh-params-file ours/dh.pem\n"
-            "tls-client-cert-file theirs/client.crt\ntls-client-key-file theirs/client.key\n"
-            "tls-cluster yes\ntls-replication yes\ntls-session-caching no\nengine memory")
-        shown = subprocess.run(["openssl", "s_client", "-connect", f"127.0.0.1:{tls_port}",
+    def start_with_tls(self, more):
+        self.ours = Authority(self.folder / "ours", "rsa:2048")
+        self.theirs = Authority(self.folder / "theirs")
+        self.ours.openssl("genpkey -genparam -algorithm DH -pkeyopt group:ffdhe3072 -out dh.pem")
+        self.tls_port = free_ports(1)[0]
+        return self.start(
+            f"tls-port {self.tls_port}\ntls-cert-file ours/server.crt\n"
+            "tls-key-file ours/server.key\ntls-ca-cert-file theirs/ca.crt\ntls-auth-clients no\n"
+            "tls-session-caching no\nengine memory\n" + more)
+
+    def test_the_group_of_dhe_comes_from_its_file(self):
+        client = self.start_with_tls("tls-dh-params-file ours/dh.pem")
+        self.assertIn("DH parameters",
+                      str(client.ask("CONFIG", "SET", "tls-dh-params-file", "ours/ca.crt")))
+        if subprocess.run(["openssl", "ciphers", "DHE"], capture_output=True).returncode != 0:
+            self.skipTest("this OpenSSL has no cipher with DHE")
+        shown = subprocess.run(["openssl", "s_client", "-connect", f"127.0.0.1:{self.tls_port}",
                                 "-tls1_2", "-cipher", "DHE"], stdin=subprocess.DEVNULL,
-                               capture_output=True, text=True, check=False).stdout
-        self.assertIn("DH, 3072 bits", shown)
-        context = theirs.client()
-        with Cluster(1, tls=context, engine="memory", **theirs.options()) as target:
+                               capture_output=True, text=True, check=False)
+        self.assertIn("DH, 3072 bits", shown.stdout, shown.stderr)
+
+    def test_migrate_shows_the_certificate_for_clients(self):
+        client = self.start_with_tls(
+            "tls-client-cert-file theirs/client.crt\ntls-client-key-file theirs/client.key\n"
+            "tls-cluster yes\ntls-replication yes")
+        with Cluster(1, tls=self.theirs.client(), engine="memory",
+                     **self.theirs.options()) as target:
             client.call("SET", "k", "v")
             self.assertEqual(client.call("MIGRATE", "127.0.0.1", target.nodes[0].port, "k", 0,
                                          60_000), "OK")

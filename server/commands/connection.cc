@@ -150,6 +150,7 @@ void ResetCommand(Call& call) {
   call.server().users.LogOut(&session);
   session.readonly = false;
   session.asked_for_map = false;
+  session.lists_ring = false;
   session.no_evict = false;
   session.no_touch = false;
   session.r = 0;

@@ -272,6 +272,14 @@ void DynQuorumCommand(Call& call) {
   call.Reply().Ok();
 }
 
+// DYN.SCOPE RING | MODE
+void DynScopeCommand(Call& call) {
+  const bool is_ring = EqualsIgnoreCase(call.arg(1), "RING");
+  if (!is_ring && !EqualsIgnoreCase(call.arg(1), "MODE")) return call.Error("ERR syntax error");
+  call.session().lists_ring = is_ring;
+  call.Reply().Ok();
+}
+
 constexpr CommandRow kVersionCommands[] = {
     {"dyn.del", -3, kFastWrite, OneKey(kKeyReadWrite | kKeyDelete), DynDelCommand, "7.0.0",
      "Deletes the versions that a context covers.", "key context [W w]"},
@@ -285,6 +293,9 @@ constexpr CommandRow kVersionCommands[] = {
      "unix-time-milliseconds] [W w]"},
     {"dyn.quorum", -1, kFast | kAnytime, kNoKeys, DynQuorumCommand, "7.0.0",
      "Sets R and W of this connection.", "[R r] [W w]"},
+    {"dyn.scope", 2, kFast | kAnytime | kNoScript, kNoKeys, DynScopeCommand, "7.0.0",
+     "Lets this connection list and count the keys of the whole ring, in every mode.",
+     "scope:(RING | MODE)"},
     {"dyn.siblings", -2, kFastRead, OneKey(kReadsKey), DynSiblingsCommand, "7.0.0",
      "Describes every version of a key, or of an element of its collection.", "key [ELEMENT name]"},
 };

@@ -101,13 +101,15 @@ void ScanCommand(Call& call) {
   state->type = options->type;
   call.state = std::move(state);
   const auto count = static_cast<uint32_t>(std::min(options->count, kMaxScanCount));
-  call.Start(ScanOperation{call.db(), *cursor, count, call.r()}, TakePage<ReplyScanPage>);
+  call.Start(ScanOperation{call.db(), *cursor, count, call.r(), call.session().lists_ring},
+             TakePage<ReplyScanPage>);
 }
 
 void GoOnWithKeys(Call& call) {
   ScanState& state = call.StateAs<ScanState>();
   if (state.page.cursor != 0) {
-    return call.Start(ScanOperation{call.db(), state.page.cursor, kKeysPageCount, call.r()},
+    return call.Start(ScanOperation{call.db(), state.page.cursor, kKeysPageCount, call.r(),
+                                    call.session().lists_ring},
                       TakePage<GoOnWithKeys>);
   }
   SortAndUnite(&state.found);
@@ -121,7 +123,8 @@ void KeysCommand(Call& call) {
   state->pattern = call.arg(1);
   state->matches_all = state->pattern == "*";
   call.state = std::move(state);
-  call.Start(ScanOperation{call.db(), 0, kKeysPageCount, call.r()}, TakePage<GoOnWithKeys>);
+  call.Start(ScanOperation{call.db(), 0, kKeysPageCount, call.r(), call.session().lists_ring},
+             TakePage<GoOnWithKeys>);
 }
 
 struct RandomKeyState : CallState {
@@ -136,7 +139,8 @@ void TakeRandomPage(Call& call, Answer& answer);
 void AskForRandomPage(Call& call) {
   const RandomKeyState& state = call.StateAs<RandomKeyState>();
   const auto missing = static_cast<uint32_t>(kRandomKeys - state.found.size());
-  call.Start(ScanOperation{call.db(), state.cursor, missing, call.r()}, TakeRandomPage);
+  call.Start(ScanOperation{call.db(), state.cursor, missing, call.r(), call.session().lists_ring},
+             TakeRandomPage);
 }
 
 void TakeRandomPage(Call& call, Answer& answer) {

@@ -56,7 +56,8 @@ void CountDatabasesInUse(Call& call, Answer& answer) {
   for (uint32_t db = 0; listed != nullptr && db < listed->in_use.size(); ++db) {
     if (!listed->in_use[db]) continue;
     state->databases.push_back(db);
-    call.Join(CountOperation{.db = db, .for_info = true}, ReplyInfoWithCounts);
+    call.Join(CountOperation{.db = db, .whole = call.session().lists_ring, .for_info = true},
+              ReplyInfoWithCounts);
   }
   if (state->databases.empty()) return ReplyInfo(call);
   call.state = std::move(state);
@@ -67,7 +68,9 @@ void InfoCommand(Call& call) {
   const auto sections = call.args().subspan(1);
   if (!server.node->serves()) return call.Reply().Verbatim("txt", InfoText(server, sections));
   if (!BeginInfoText(server, sections, &call.scratch)) return ReplyInfo(call);
-  call.Start(CountOperation{.for_info = true, .lists_databases = true}, CountDatabasesInUse);
+  call.Start(
+      CountOperation{.whole = call.session().lists_ring, .for_info = true, .lists_databases = true},
+      CountDatabasesInUse);
 }
 
 void TimeCommand(Call& call) {
@@ -135,7 +138,9 @@ constexpr CommandRow kModuleTable[] = {
      "Lists the modules. The list is always empty.", "", "always empty"},
 };
 
-void DbSizeCommand(Call& call) { call.Start(CountOperation{call.db()}, ReplyCount); }
+void DbSizeCommand(Call& call) {
+  call.Start(CountOperation{call.db(), call.session().lists_ring}, ReplyCount);
+}
 
 void FlushAllCommand(Call& call) { Flush(call, std::nullopt); }
 void FlushDbCommand(Call& call) { Flush(call, call.db()); }

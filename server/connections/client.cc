@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "server/connections/listener.h"
 #include "server/connections/socket_buffers.h"
 
@@ -29,6 +30,10 @@ int Client::Accept(uv_stream_t* listener) {
   session().tls = port_ == ClientPort::kTls;
   if (error == 0 && session().tls) stream_.Secure(TlsSession::Accept(server_->tls.clients));
   return error;
+}
+
+void Client::Adopt(int socket) {
+  CHECK(uv_pipe_open(reinterpret_cast<uv_pipe_t*>(stream_.handle()), socket) == 0);
 }
 
 void Client::Start(uint64_t id) {

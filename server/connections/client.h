@@ -34,6 +34,8 @@ class Client final : Stream::Owner {
 
   // Accepts the waiting connection. Returns 0 or a libuv error.
   int Accept(uv_stream_t* listener);
+  // Takes an open Unix socket instead.
+  void Adopt(int socket);
   // Begins to serve it.
   void Start(uint64_t id);
   // Answers with one line and closes. The line must outlive the client.

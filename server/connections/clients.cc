@@ -60,6 +60,14 @@ void Clients::Accept(uv_stream_t* listener, ClientPort port) {
   server_->sessions.emplace(raw->session().id, &raw->session());
 }
 
+void Clients::ServeLoader(int socket) {
+  Client& client = *clients_.emplace_back(
+      std::make_unique<Client>(loop_, server_, &events_, ClientPort::kUnixSocket));
+  client.Adopt(socket);
+  server_->users.LogInLoader(&client.session());
+  client.Start(next_id_++);
+}
+
 bool Clients::Admit(Client* client, ClientPort port) {
   if (finishing_) {
     client->Close();
@@ -255,7 +263,7 @@ void Clients::Sweep() {
   const std::string wrong_passwords = server_->passwords.TakeReport();
   if (!wrong_passwords.empty()) LogText(LogLevel::kWarning, wrong_passwords);
   for (const auto& client : clients_) {
-    if (client->closing()) continue;
+    if (client->closing() || client->session().is_loader) continue;
     client->NoteStranger();
     const int64_t idle = now - client->session().last_command_at_us;
     const bool timed_out = timeout > 0 && idle > timeout && client->Quiet();

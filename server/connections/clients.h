@@ -23,6 +23,8 @@ class Clients {
   ~Clients();
 
   void Accept(uv_stream_t* listener, ClientPort port);
+  // For server/process/first_load.h. No list of clients shows this one.
+  void ServeLoader(int socket);
 
   // Gives every client its share of commands. Clients that spent their last share go first.
   void BeginTurn();

@@ -81,6 +81,10 @@ std::string_view Selector::Apply(std::string_view rule, const RuleSettings& sett
     channels_.clear();
   } else if (is("allcommands") || is("+@all") || is("nocommands") || is("-@all")) {
     SetAllCommands(is("allcommands") || is("+@all"));
+  } else if (is("alldbs")) {
+    return {};  // Valkey writes it for every user
+  } else if (is("resetdbs") || EqualsIgnoreCase(rule.substr(0, 3), "db=")) {
+    return "A user cannot be bound to databases here: use patterns of keys";
   } else if (rule[0] == '~' || rule[0] == '%') {
     return AddKeyPattern(rule);
   } else if (rule[0] == '&') {

@@ -65,6 +65,7 @@ constexpr std::pair<std::string_view, uint32_t> kExceptions[] = {
     {"dyn.get", kString},
     {"dyn.put", kString},
     {"dyn.quorum", kConnection},
+    {"dyn.scope", kConnection},
     {"dyn.siblings", kKeyspace},
     {"flushall", kKeyspace},
     {"flushdb", kKeyspace},

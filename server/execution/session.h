@@ -27,8 +27,11 @@ struct Session {
   bool authenticated = true;   // false until AUTH when a password is set
   bool readonly = false;       // after READONLY; matters only with the option `moved`
   bool asked_for_map = false;  // CLUSTER SLOTS, SHARDS or NODES: it can follow MOVED
+  bool lists_ring = false;     // DYN.SCOPE RING
   bool no_evict = false;
   bool no_touch = false;
+  // The node's own client, which loads Redis's files. No guard and no limit of clients applies.
+  bool is_loader = false;
   bool local = false;  // of a loopback address or a Unix socket
   // The connection closes once all replies so far are written (QUIT).
   bool close_after_reply = false;

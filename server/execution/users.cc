@@ -174,6 +174,12 @@ void Users::LogOut(Session* session) const {
   session->unconfirmed_password = are_settled_ ? std::nullopt : std::optional<std::string>("");
 }
 
+void Users::LogInLoader(Session* session) const {
+  session->user = std::make_shared<User>(User::FromStored(default_->name(), kAllRights));
+  session->authenticated = session->is_loader = true;
+  session->unconfirmed_password.reset();
+}
+
 bool Users::AskForPassword() const {
   if (!has_default_) return !server_->options.requirepass.empty();
   return !default_->is_on() || !default_->needs_no_password();

@@ -44,6 +44,7 @@ class Users {
   std::vector<const User*> All();
   // Makes the session that of a new connection.
   void LogOut(Session* session) const;
+  void LogInLoader(Session* session) const;
   bool AskForPassword() const;
   // Whether the ring has a user `default`, so that `requirepass` does not count.
   bool HaveDefault() const { return has_default_; }

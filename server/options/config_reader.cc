@@ -221,7 +221,10 @@ void ConfigReader::Finish() {
 }
 
 void ConfigReader::ChooseEngine() {
-  if (appendonly_is_last_) options_.engine = EngineKind::kLmdb;
+  if (appendonly_is_last_ &&
+      std::exchange(options_.engine, EngineKind::kLmdb) != EngineKind::kLmdb) {
+    Ignore("engine memory", "`appendonly yes` follows it, and asks for lmdb");
+  }
   const bool evicts = options_.maxmemory_policy.evicts != Evicts::kNothing;
   if (!evicts || options_.engine == EngineKind::kMemory) return;
   const std::string policy = "maxmemory-policy " + option::PrintMaxMemoryPolicy(options_);
@@ -238,7 +241,8 @@ void ConfigReader::ChooseEngine() {
   if (!cause.empty()) {
     Fail(
         fmt::format("option 'maxmemory-policy': bad value '{}': only the memory engine evicts, "
-                    "and {}: add `engine memory` for a cache, which keeps nothing on the disk, or "
+                    "and {}: add `engine memory` as the last line for a cache, which keeps nothing "
+                    "on the disk, or "
                     "use `noeviction`",
                     option::PrintMaxMemoryPolicy(options_), cause));
     options_.maxmemory_policy = {};
@@ -300,6 +304,11 @@ void ConfigReader::CheckUsers() {
 // The start reads these files, but a start with other mistakes does not get that far.
 void ConfigReader::CheckFiles() {
   if (const auto tls = MakeTlsContexts(options_); !tls) Fail(tls.error().message);
+  const std::filesystem::path log = ResolveNewPath(options_, options_.logfile);
+  std::error_code error;
+  if (log.has_parent_path() && !std::filesystem::is_directory(log.parent_path(), error)) {
+    Fail(fmt::format("option 'logfile': bad value '{}': its folder is missing", options_.logfile));
+  }
   if (options_.aclfile.empty()) return;
   if (const auto users = ReadUsers(options_); !users) {
     Fail("option 'aclfile': " + users.error().message);

@@ -57,12 +57,15 @@ std::optional<std::vector<std::string>> WordsOfLine(std::string_view line) {
 
 bool HasStrayNoBreakSpace(std::string_view line) {
   if (IsComment(line)) return false;
+  const auto words = SplitAt(line, kLineBlanks);
+  // A rule that is glued to a pattern or a password would be lost.
+  const bool has_rules = !words.empty() && EqualsIgnoreCase(words[0], "user");
   bool is_first = true;
-  for (const std::string_view word : SplitAt(line, kLineBlanks)) {
+  for (const std::string_view word : words) {
     const size_t quote = word.find_first_of("\"'");
     const std::string_view bare = word.substr(0, quote);
     if (bare.starts_with(kNoBreakSpace) || bare.ends_with(kNoBreakSpace)) return true;
-    if (is_first && bare.find(kNoBreakSpace) != std::string_view::npos) return true;
+    if ((is_first || has_rules) && bare.find(kNoBreakSpace) != std::string_view::npos) return true;
     if (quote != std::string_view::npos) break;
     is_first = false;
   }

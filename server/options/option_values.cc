@@ -274,17 +274,12 @@ std::string PrintReplace(const Options& options) {
 }
 
 // A save replaces the file, so it must be none of the node's own.
-std::string ReadFileName(Options* options, Words words) {
-  constexpr std::string_view kOwn[] = {"lock", "node.0", "node.1", "store"};
-  for (const std::string_view name : words) {
-    if (name.find('/') != std::string_view::npos || name == "." || name == "..") {
-      return "dbfilename can't be a path, just a filename";
-    }
-    if (std::ranges::find(kOwn, name) != std::end(kOwn)) {
-      return "the node needs that name for its own files";
-    }
+std::string WhyNoFileName(std::string_view name) {
+  constexpr std::string_view kOwn[] = {"loading", "lock", "node.0", "node.1", "store"};
+  if (name.find('/') != std::string_view::npos || name == "." || name == "..") {
+    return "it can't be a path, just a filename";
   }
-  return ReadText<&Options::dbfilename, 200, false>(options, words);
+  return std::ranges::count(kOwn, name) > 0 ? "the node needs that name for its own files" : "";
 }
 
 std::string ReadEngine(Options* options, Words words) {

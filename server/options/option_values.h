@@ -83,6 +83,14 @@ std::string ReadText(Options* options, Words words) {
   return {};
 }
 
+// The name of a file in `dir`.
+std::string WhyNoFileName(std::string_view name);
+template <auto kMember>
+std::string ReadFileName(Options* options, Words words) {
+  std::string obstacle = words.size() == 1 ? WhyNoFileName(words[0]) : "";
+  return obstacle.empty() ? ReadText<kMember, 200, false>(options, words) : obstacle;
+}
+
 // Text that is printed as one field of a line: printable, without blanks.
 template <auto kMember, size_t kMostBytes>
 std::string ReadName(Options* options, Words words) {
@@ -146,7 +154,6 @@ std::string ReadSeeds(Options* options, Words words);
 std::string PrintSeeds(const Options& options);
 std::string ReadReplace(Options* options, Words words);
 std::string PrintReplace(const Options& options);
-std::string ReadFileName(Options* options, Words words);
 std::string ReadEngine(Options* options, Words words);
 std::string PrintEngine(const Options& options);
 std::string ReadFsync(Options* options, Words words);

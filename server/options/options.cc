@@ -110,6 +110,11 @@ std::string ResolvePath(const Options& options, const std::string& path) {
   return std::filesystem::exists(in_dir, error) ? in_dir.string() : path;
 }
 
+std::string ResolveNewPath(const Options& options, const std::string& path) {
+  const std::filesystem::path folder = std::filesystem::path(path).parent_path();
+  return ResolvePath(options, folder) == folder ? path : options.dir + "/" + path;
+}
+
 const OptionRow* FindOption(std::string_view name) {
   for (const OptionRow& row : OptionTable()) {
     if (EqualsIgnoreCase(row.name, name)) return &row;
@@ -227,6 +232,9 @@ Status RingNeedsBus(const Options& options, size_t members) {
 void CompleteOptions(Options* options) {
   if (options->IsStandalone() && !options->Given("together")) {
     options->together = {0, std::clamp<uint32_t>(options->databases, 16, kSelectableDatabases) - 1};
+  }
+  for (std::string* const path : {&options->logfile, &options->pidfile, &options->unixsocket}) {
+    *path = ResolveNewPath(*options, *path);
   }
   options->r = std::min(options->r, options->n);
   options->w = std::min(options->w, options->n);

@@ -72,6 +72,8 @@ struct Options {
   uint64_t tls_changes = 0;  // each CONFIG SET of a tls- option reads the files again
   std::string dir = "./data";
   std::string dbfilename = "dump.rdb";  // in `dir`
+  std::string appenddirname = "appendonlydir";
+  std::string appendfilename = "appendonly.aof";
   EngineKind engine = EngineKind::kLmdb;
   std::optional<bool> appendonly;  // nothing if no directive names it
   MemoryShare maxmemory;           // `bytes` is set even for a percentage
@@ -258,6 +260,8 @@ void CompleteOptions(Options* options);
 // A relative path counts from the working directory. If no such file is there, it counts from
 // `dir`, as in Redis.
 std::string ResolvePath(const Options& options, const std::string& path);
+// The same for a file that the node makes: it goes where its folder is.
+std::string ResolveNewPath(const Options& options, const std::string& path);
 
 std::string HelpText();
 

@@ -87,7 +87,6 @@ constexpr std::string_view kTuningPrefixes =
     "shutdown- slave- slot-migration- slowlog-entry- stream-idmp- syslog- tls-session- vm- vset-";
 constexpr std::string_view kTuningNames =
     "active-expire-effort activedefrag activerehashing always-show-logo aof_rewrite_cpulist "
-    "appenddirname appendfilename "
     "bgsave-cpulist bgsave_cpulist bio-cpulist bio_cpulist cluster-allow-pubsubshard-when-down "
     "cluster-allow-reads-when-down cluster-allow-replica-migration cluster-announce-human-nodename "
     "cluster-blacklist-ttl cluster-compatibility-sample-ratio cluster-config-file "
@@ -102,7 +101,7 @@ constexpr std::string_view kTuningNames =
     "max-new-tls-connections-per-cycle maxmemory-eviction-tenacity min-replicas-max-lag "
     "min-slaves-max-lag mptcp no-appendfsync-on-rewrite prefetch-batch-max-size "
     "proc-title-template propagation-error-behavior sanitize-dump-payload server-cpulist "
-    "server_cpulist set-max-listpack-entries set-max-listpack-value set-proc-title "
+    "server_cpulist set-proc-title "
     "stop-writes-on-bgsave-error stream-node-max-bytes";
 
 // The reader treats these itself.

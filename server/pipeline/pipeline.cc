@@ -68,8 +68,9 @@ void Pipeline::Process() {
   processing_ = true;
   const Options& options = server_->options;
   parser_.set_max_bulk_bytes(options.proto_max_bulk_bytes);
-  parser_.set_max_command_bytes(std::min(
-      {ParserLimits().max_command_bytes, options.query_buffer_bytes, options.MostWriteBytes()}));
+  const uint64_t query_bytes = session_.is_loader ? UINT64_MAX : options.query_buffer_bytes;
+  parser_.set_max_command_bytes(
+      std::min({ParserLimits().max_command_bytes, query_bytes, options.MostWriteBytes()}));
   parser_.set_authenticated(!server_->NeedsAuth(session_));
   stamp_us_ = MonotonicUs();
   stalled_ = true;
@@ -111,7 +112,8 @@ bool Pipeline::NextCommand() {
       case RequestParser::Outcome::kCommand:
         words_ = parser_.arguments();
         if (parser_.HoldsLarge()) source_ = parser_.TakeLarge();
-        if (server_->options.command_names.empty() || UseRealName()) return true;
+        if (server_->options.command_names.empty() || session_.is_loader || UseRealName())
+          return true;
         break;
       case RequestParser::Outcome::kNeedMore:
         stalled_ = false;
@@ -158,7 +160,8 @@ void Pipeline::Dispatch() {
   }
   // EXEC has checked its commands.
   if (!Replaying()) {
-    const bool is_free = server_->users.are_settled() && session_.user->has_all_rights();
+    const bool is_free =
+        (server_->users.are_settled() || session_.is_loader) && session_.user->has_all_rights();
     if (!is_free && !PassesUser(*command)) return;
     const std::string line = WhyRefused(*server_, session_, *command, words_);
     if (!line.empty()) return Reject(*command, line);

@@ -57,6 +57,9 @@ std::string WhyRefused(const Server& server, const Session& session, const Comma
   if (server.NeedsAuth(session) && (command.flags & kNoAuth) == 0) {
     return "NOAUTH Authentication required.";
   }
+  if (server.loads && (command.flags & kLoading) == 0 && !session.is_loader) [[unlikely]] {
+    return "LOADING Cartwheel is loading Redis's data";
+  }
   if (HasLongKey(command, words)) return std::string(kKeyTooLong);
   const bool subscribed = session.resp == Resp::k2 && session.Subscriptions() > 0;
   if (subscribed && (command.flags & kWhileSubscribed) == 0) {

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <ctime>
 #include <utility>
 
@@ -21,9 +22,12 @@ constexpr int64_t kStopTimeoutUs = 5'000'000;
 
 int Driver::Run() {
   EndTurn();  // carries out the effects of the node's start
-  service_.NoteStarted();
-  service_.NoteReady();
-  while (!stopped_) uv_run(&loop_, UV_RUN_ONCE);
+  if (!stopping_) service_.NoteStarted();
+  if (!stopping_ && !server_.loads) service_.NoteReady();
+  // If that turn has stopped the loop, only a run takes the request back.
+  do {
+    uv_run(&loop_, UV_RUN_ONCE);
+  } while (!stopped_);
   const Result<void> closed = CloseEngine(engine_.get());
   if (!closed) Fatal(closed.error());
   CloseConnections();
@@ -70,6 +74,27 @@ bool Driver::HasWork() const {
          effects_.departed || cold_reads_->HasWork();
 }
 
+void Driver::WakeFromThread() {
+  // If libuv 1.44 merges this send with an earlier one, the loop may miss our preceding writes.
+  std::atomic_thread_fence(std::memory_order_seq_cst);
+  uv_async_send(&engine_woke_);
+}
+
+void Driver::GoOnLoading() {
+  const Result<bool> has_ended = first_load_->GoOn(
+      node_->state(), [this](int socket) { clients_->ServeLoader(socket); },
+      [this] { WakeFromThread(); });
+  if (has_ended == false) return;
+  first_load_.reset();
+  if (!has_ended) {
+    effects_.stop = has_ended.error().message;
+    return;
+  }
+  server_.loads = false;
+  node_->SetLoads(false);
+  service_.NoteReady();
+}
+
 void Driver::EndTurn() {
   RefreshTime();
   wake_policy_.NoteTurn(server_.now.mono_us);
@@ -83,6 +108,7 @@ void Driver::EndTurn() {
     server_.options.notifications = *flags;
   }
   if (Result<void> fits = server_.users.Follow(); !fits) effects_.stop = fits.error().message;
+  if (first_load_ != nullptr && node_->ready() && !stopping_) GoOnLoading();
   clients_->BeginTurn();
   std::optional<bool> has_room;
   bool is_first = true;

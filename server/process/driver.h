@@ -30,6 +30,7 @@
 #include "server/process/chores.h"
 #include "server/process/data_directory.h"
 #include "server/process/deadline_timer.h"
+#include "server/process/first_load.h"
 #include "server/process/frame_sender.h"
 #include "server/process/seed_watch.h"
 #include "server/process/server.h"
@@ -85,6 +86,8 @@ class Driver {
   void Deliver();
   void TellSubscribers();
   bool HasWork() const;
+  void WakeFromThread();
+  void GoOnLoading();
   void EndTurn();
   void CarryOut();
   // Returns false if the next turn must free more memory.
@@ -127,6 +130,7 @@ class Driver {
   std::unique_ptr<Clients> clients_;
   Conversations conversations_{&loop_};
   std::optional<Saver> saver_;
+  std::unique_ptr<FirstLoad> first_load_;
 
   int64_t turn_us_ = 0;  // when the last turn began
   Effects effects_;

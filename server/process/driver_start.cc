@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <utility>
 
 #include "base/check.h"
@@ -39,6 +38,7 @@ Driver::Driver(CommandLine command_line, Service* service) : service_(*service) 
 }
 
 Driver::~Driver() {
+  first_load_.reset();
   value_preparer_.reset();
   server_.node = nullptr;  // the clients end later
   server_.pubsub.set_audience(nullptr);
@@ -117,14 +117,16 @@ Result<void> Driver::StartNode() {
   directory_.emplace(std::move(*directory));
   if (Result<void> chosen = ChooseHost(); !chosen) return chosen;
 
-  Result<OpenedEngine> opened = OpenEngine(server_.options, !directory_->control().empty(), [this] {
-    // If libuv 1.44 merges this send with an earlier one, the loop may miss our preceding writes.
-    std::atomic_thread_fence(std::memory_order_seq_cst);
-    uv_async_send(&engine_woke_);
-  });
+  Result<OpenedEngine> opened =
+      OpenEngine(server_.options, !directory_->control().empty(), [this] { WakeFromThread(); });
   if (!opened) return tl::unexpected(std::move(opened.error()));
   engine_ = std::move(opened->engine);
   memory_engine_ = opened->memory;
+  const bool had_ring = !Node::StoredHost(directory_->control(), directory_->id()).empty();
+  Result<std::unique_ptr<FirstLoad>> load = FirstLoad::Plan(server_.options, had_ring);
+  if (!load) return tl::unexpected(std::move(load.error()));
+  first_load_ = std::move(*load);
+  server_.loads = first_load_ != nullptr;
 
   RefreshTime();
   Result<std::unique_ptr<Node>> node = Node::Start(
@@ -132,6 +134,7 @@ Result<void> Driver::StartNode() {
       engine_.get(), directory_->control(), server_.now, &effects_);
   if (!node) return tl::unexpected(std::move(node.error()));
   node_ = std::move(*node);
+  node_->SetLoads(server_.loads);
   node_->SetLogsKeys(!server_.options.hides_keys_in_log);
   if (server_.options.KeepsBusClosed()) {
     if (Result<void> alone = CheckAlone(server_.options); !alone) return alone;
@@ -280,6 +283,7 @@ void Driver::StartHandles() {
     auto* self = static_cast<Driver*>(timer->data);
     self->RefreshTime();
     self->chores_->Run();
+    if (self->server_.loads) self->service_.NoteProgress("Loading Redis's data");
     self->seed_watch_->LookUpNames();
   };
   uv_timer_start(&chores_timer_, run_chores, Chores::kIntervalMs, Chores::kIntervalMs);

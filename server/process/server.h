@@ -119,6 +119,7 @@ struct Server {
   Batcher* batcher = nullptr;       // if null, programs are not batched
   Now now;                          // of this loop turn
   Now started;
+  bool loads = false;             // server/process/first_load.h
   uint64_t startup_bytes = 0;     // allocated before the first client came
   uint64_t lazyfree_pending = 0;  // server/memory/lazy_purge.h
   std::string run_id;             // 40 hex digits, new at every start

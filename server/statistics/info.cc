@@ -143,7 +143,7 @@ void MemorySection(const Server& server, std::string* out) {
 void PersistenceSection(const Server& server, std::string* out) {
   const EngineStats stats = server.engine->stats();
   const bool durable = server.options.engine == EngineKind::kLmdb;
-  Field(out, "loading", server.node->ready() ? 0 : 1);
+  Field(out, "loading", server.node->ready() && !server.loads ? 0 : 1);
   Field(out, "async_loading", 0);
   const SaveProgress& save = server.save;
   Field(out, "rdb_changes_since_last_save", server.counters.changes - save.saved_changes);

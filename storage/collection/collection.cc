@@ -224,10 +224,12 @@ void Collection::SetDeadline(std::string_view name, int64_t deadline_ms) {
   Write(own_name, std::move(entry));
 }
 
-bool Collection::HasDeadlines() const {
-  if (kind_ != ElementKind::kHash || Count() == 0) return false;
+int64_t Collection::FirstDeadline() const {
+  if (kind_ != ElementKind::kHash || Count() == 0) return 0;
   const ElementTable* const deadlines = object_->elements->FindDeadlines();
-  return deadlines != nullptr && deadlines->size() > expired_;
+  if (deadlines == nullptr || deadlines->size() == expired_) return 0;
+  if (expired_ == 0) return object_->elements->FirstDeadline();
+  return static_cast<int64_t>(deadlines->At(deadlines->AtRank(expired_)).key.order);
 }
 
 void Collection::RemoveExpired(size_t most) {

@@ -58,7 +58,8 @@ class Collection {
   std::optional<int64_t> GetDeadline(std::string_view name) const;
   // The field must be there. 0: never.
   void SetDeadline(std::string_view name, int64_t deadline_ms);
-  bool HasDeadlines() const;
+  // The earliest of the fields that are there. 0 if none has one.
+  int64_t FirstDeadline() const;
   // How many fields have expired, and are still stored.
   size_t CountExpired() const { return expired_; }
   // A sweep removes this many with one program.

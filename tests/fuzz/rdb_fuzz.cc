@@ -32,7 +32,7 @@ uint64_t CountLoaded(std::string_view file) {
   LoadOptions options;
   options.limits = kLimits;
   options.siblings = file.size() % 2 == 0;
-  if (file.size() % 3 == 0) options.on_deadline = [](const LoadDeadline&) {};
+  options.holds_deadlines = file.size() % 3 == 0;
   RdbSource source = SourceOfBytes(file);
   source.read = [read = source.read](uint64_t offset, std::span<char> room) {
     return read(offset, room.first(std::min<size_t>(room.size(), 61)));
@@ -51,7 +51,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string file(reinterpret_cast<const char*>(data), size);
   // A changed file would hardly ever have the right checksum. Zeros say that it has none.
   if (size >= sizeof(uint64_t)) std::fill(file.end() - sizeof(uint64_t), file.end(), '\0');
-  const auto summary = CheckRdb(SourceOfBytes(file), CheckPart, kLimits);
-  if (summary) CHECK(summary->bytes <= size && CountLoaded(file) == summary->keys);
+  uint64_t keys = 0;
+  const auto check = [&keys](const RdbEntry& entry, uint64_t offset) {
+    keys += entry.kind == RdbEntry::Kind::kKey && entry.part.is_first ? 1 : 0;
+    return CheckPart(entry, offset);
+  };
+  const auto bytes = CheckRdb(SourceOfBytes(file), check, kLimits);
+  if (bytes) CHECK(*bytes <= size && CountLoaded(file) == keys);
   return 0;
 }

@@ -11,7 +11,7 @@
 
 #include "base/decimal.h"
 #include "tests/simulation/cache/cache_simulation.h"
-#include "tests/simulation/fields/field_simulation.h"
+#include "tests/simulation/field_simulation.h"
 #include "tests/simulation/simulation.h"
 
 namespace cartwheel::sim {

@@ -1,47 +1,36 @@
 #include "values/rdb/expiring_hash.h"
 
+#include <algorithm>
+
 #include "base/check.h"
-#include "values/rdb/dumped_value.h"
 
 namespace cartwheel {
+namespace {
 
-ExpiringHashWriter::ExpiringHashWriter(RdbFamily family, uint64_t fields, int64_t earliest_ms,
-                                       WorkMeter* meter)
-    : family_(family),
-      earliest_ms_(earliest_ms),
-      out_(family == RdbFamily::kRedis ? kDumpedExpiringHash : kDumpedValkeyHash, meter) {
-  if (family == RdbFamily::kRedis) out_.Fixed64(static_cast<uint64_t>(earliest_ms));
-  out_.Count(fields);
+// Redis refuses a file with a later deadline. Valkey has no such bound.
+constexpr int64_t kLatestOfRedisMs = (int64_t{1} << 48) - 1;
+
+}  // namespace
+
+ExpiringHashForm::ExpiringHashForm(RdbFamily family, int64_t earliest_ms)
+    : is_redis_(family == RdbFamily::kRedis),
+      earliest_ms_(std::min(earliest_ms, kLatestOfRedisMs)) {}
+
+void ExpiringHashForm::Head(uint64_t fields, DumpWriter* out) const {
+  if (is_redis_) out->Fixed64(static_cast<uint64_t>(earliest_ms_));
+  out->Count(fields);
 }
 
-void ExpiringHashWriter::Field(std::string_view name, std::string_view value,
-                               int64_t expires_at_ms) {
-  const bool expires = expires_at_ms != 0;
-  CHECK(!expires || expires_at_ms >= earliest_ms_);
-  if (family_ == RdbFamily::kRedis) {
-    out_.Count(expires ? static_cast<uint64_t>(expires_at_ms - earliest_ms_) + 1 : 0);
+void ExpiringHashForm::Field(const DumpedElement& field, DumpWriter* out) const {
+  const bool expires = field.expires_at_ms != 0;
+  CHECK(!expires || field.expires_at_ms >= earliest_ms_);
+  if (is_redis_) {
+    const int64_t later_ms = std::min(field.expires_at_ms, kLatestOfRedisMs) - earliest_ms_;
+    out->Count(expires ? static_cast<uint64_t>(later_ms) + 1 : 0);
   }
-  out_.String(name);
-  out_.String(value);
-  if (family_ == RdbFamily::kValkey) {
-    out_.Fixed64(expires ? static_cast<uint64_t>(expires_at_ms) : UINT64_MAX);
-  }
-}
-
-std::string ExpiringHashWriter::Finish() {
-  return out_.Finish(family_ == RdbFamily::kRedis ? kExpiringHashVersion : kValkeyRdb);
-}
-
-Result<std::string> InValkeyForm(std::string dump) {
-  const auto form = FormOf(RdbFamily::kRedis, dump.empty() ? 0 : static_cast<uint8_t>(dump[0]));
-  if (!form || form->deadline == StoredForm::Deadline::kNone) return dump;
-  const auto hash = DumpedValue::Read(dump, UINT64_MAX);
-  if (!hash) return tl::unexpected(hash.error());
-  ExpiringHashWriter out(RdbFamily::kValkey, hash->elements(), hash->earliest_ms());
-  hash->ForEach([&out](const DumpedElement& field) {
-    out.Field(field.name, field.value, field.expires_at_ms);
-  });
-  return out.Finish();
+  out->String(field.name);
+  out->String(field.value);
+  if (!is_redis_) out->Fixed64(expires ? static_cast<uint64_t>(field.expires_at_ms) : UINT64_MAX);
 }
 
 }  // namespace cartwheel

@@ -1,43 +1,37 @@
-// ExpiringHashWriter: makes the DUMP of a hash whose fields have deadlines. Redis has type 24 for
-// it, from version 12 on. Valkey has type 22, with version 80. Neither reads the other's form.
+// ExpiringHashForm: writes a hash whose fields have deadlines. Redis has type 24 for it, from
+// version 12 on. Valkey has type 22, with version 80. Neither reads the other's form.
 //
-//   ExpiringHashWriter out(RdbFamily::kRedis, 2, 1900000000000);
-//   out.Field("a", "1", 1900000000000);
-//   out.Field("b", "2", 0);
-//   return out.Finish();
+//   const ExpiringHashForm form(RdbFamily::kRedis, 1900000000000);
+//   DumpWriter out(form.type());
+//   form.Head(2, &out);
+//   form.Field({.name = "a", .value = "1", .expires_at_ms = 1900000000000}, &out);
+//   form.Field({.name = "b", .value = "2"}, &out);
+//   return out.Finish(form.version());
 //
 // The grammar is in values/rdb/dumped_value.h.
 #pragma once
 
 #include <cstdint>
-#include <string>
-#include <string_view>
 
-#include "base/status.h"
-#include "base/work_meter.h"
 #include "values/rdb/dump_writer.h"
 #include "values/rdb/rdb_format.h"
+#include "values/rdb/stored_form.h"
 
 namespace cartwheel {
 
-class ExpiringHashWriter {
+class ExpiringHashForm {
  public:
-  // `earliest_ms` is the earliest deadline of the `fields` that will follow.
-  ExpiringHashWriter(RdbFamily family, uint64_t fields, int64_t earliest_ms,
-                     WorkMeter* meter = nullptr);
+  // No field may have a deadline before `earliest_ms`.
+  ExpiringHashForm(RdbFamily family, int64_t earliest_ms);
 
-  // The deadline is absolute. 0 is none.
-  void Field(std::string_view name, std::string_view value, int64_t expires_at_ms);
-  std::string Finish();
+  uint8_t type() const { return is_redis_ ? kDumpedExpiringHash : kDumpedValkeyHash; }
+  uint16_t version() const { return is_redis_ ? kExpiringHashVersion : kValkeyRdb; }
+  void Head(uint64_t fields, DumpWriter* out) const;
+  void Field(const DumpedElement& field, DumpWriter* out) const;
 
  private:
-  RdbFamily family_;
+  bool is_redis_;
   int64_t earliest_ms_;
-  DumpWriter out_;
 };
-
-// Rewrites the DUMP of a hash with deadlines in Valkey's form. Returns any other DUMP as it is.
-// The errors are those of DumpedValue::Read.
-Result<std::string> InValkeyForm(std::string dump);
 
 }  // namespace cartwheel

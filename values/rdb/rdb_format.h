@@ -49,6 +49,7 @@ inline constexpr uint8_t kRdbExpirySeconds = 0xfd;
 inline constexpr uint8_t kRdbSelect = 0xfe;
 inline constexpr uint8_t kRdbEnd = 0xff;
 
+inline constexpr std::string_view kRdbWriterAux = "cartwheel-ver";
 inline constexpr std::string_view kRdbSiblingAux = "cartwheel-sibling";
 
 }  // namespace cartwheel

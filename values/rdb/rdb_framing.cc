@@ -15,7 +15,7 @@ std::string RdbFraming::Begin(std::string_view version, int64_t wall_ms) {
     out.String(name);
     out.String(text);
   };
-  note("cartwheel-ver", version);
+  note(kRdbWriterAux, version);
   note("ctime", std::to_string(wall_ms / 1000));
   std::string bytes = out.Take();
   Add(bytes);

@@ -19,9 +19,6 @@ constexpr uint8_t kModuleType = 7;
 constexpr uint8_t kArrayType = 28;  // of Redis
 // What a sibling takes in memory, besides its bytes.
 constexpr uint64_t kHeldSiblingBytes = 64;
-// Bounds on the AUX fields that a summary keeps.
-constexpr size_t kMostSummedAux = 64;
-constexpr size_t kMostAuxBytes = 256;
 
 // A module's id is nine letters of six bits each, and ten bits for its version.
 std::string NameOfModule(uint64_t id) {
@@ -279,31 +276,15 @@ std::string DescribeKey(uint32_t db, std::string_view key) {
   return fmt::format("{}{} of database {}", text, key.size() > kShownBytes ? "..." : "", db);
 }
 
-void RdbSummary::Add(const RdbEntry& entry) {
-  if (entry.kind == RdbEntry::Kind::kKey && entry.part.is_first) {
-    ++keys;
-    highest_db = std::max(highest_db, entry.db);
-  }
-  if (entry.kind == RdbEntry::Kind::kLibrary) ++libraries;
-  if (entry.kind == RdbEntry::Kind::kAux && aux.size() < kMostSummedAux &&
-      entry.name.size() + entry.text.size() <= kMostAuxBytes) {
-    aux.emplace(entry.name, entry.text);
-  }
-}
-
-Result<RdbSummary> CheckRdb(RdbSource source, const OnRdbEntry& on_entry, RdbLimits limits) {
+Result<uint64_t> CheckRdb(RdbSource source, const OnRdbEntry& on_entry, RdbLimits limits) {
   RdbReader reader(std::move(source), {}, limits);
-  RdbSummary summary;
   RdbEntry entry;
   do {
     auto read = reader.Next(&entry);
     if (read && on_entry) read = on_entry(entry, reader.offset());
     if (!read) return tl::unexpected(std::move(read).error());
-    summary.Add(entry);
   } while (entry.kind != RdbEntry::Kind::kEnd);
-  summary.version = reader.version();
-  summary.bytes = reader.offset();
-  return summary;
+  return reader.offset();
 }
 
 }  // namespace cartwheel

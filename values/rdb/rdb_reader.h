@@ -14,7 +14,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -70,8 +69,6 @@ class RdbReader {
 
   // How far the file is read. After kEnd this is the length of the RDB, where an AOF continues.
   uint64_t offset() const { return input_.offset(); }
-  // Known after the first entry.
-  uint16_t version() const { return version_; }
 
  private:
   Result<void> ReadHeader();
@@ -109,22 +106,10 @@ class RdbReader {
 // For messages: `key "a\n" of database 0`. A long key is cut short.
 std::string DescribeKey(uint32_t db, std::string_view key);
 
-// What a file holds.
-struct RdbSummary {
-  uint16_t version = 0;
-  uint64_t bytes = 0;  // of the RDB, without what follows it
-  uint64_t keys = 0;   // expired ones too
-  uint64_t libraries = 0;
-  uint32_t highest_db = 0;                 // that has a key
-  std::map<std::string, std::string> aux;  // the first short fields, such as "repl-stream-db"
-
-  void Add(const RdbEntry& entry);
-};
-
-// Reads a whole file, and keeps nothing but its summary. The errors are those of RdbReader::Next.
-// Calls `on_entry`, if given, with each entry and the reader's offset. Its error ends the check.
+// Reads a whole file, and keeps nothing. Returns the length of the RDB, where an AOF continues. The
+// errors are those of RdbReader::Next. Calls `on_entry`, if given, with each entry and the reader's
+// offset. Its error ends the check.
 using OnRdbEntry = std::function<Result<void>(const RdbEntry& entry, uint64_t offset)>;
-Result<RdbSummary> CheckRdb(RdbSource source, const OnRdbEntry& on_entry = {},
-                            RdbLimits limits = {});
+Result<uint64_t> CheckRdb(RdbSource source, const OnRdbEntry& on_entry = {}, RdbLimits limits = {});
 
 }  // namespace cartwheel

@@ -97,7 +97,7 @@ bool WalkPacked(const StoredForm& form, Entries entries, VisitElement visit) {
       element.value = *value;
     }
     if (form.type == DumpedType::kSortedSet) {
-      const auto score = ParseScore(element.value);
+      const auto score = ParseScore(std::exchange(element.value, {}));
       if (!score) return false;
       element.score = *score;
     }

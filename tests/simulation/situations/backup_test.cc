@@ -104,7 +104,7 @@ class RingBackup : public testing::Test {
       }
       return {};
     };
-    return CheckRdb(SourceOfBytes(file), add).map([&keys](const RdbSummary&) { return keys; });
+    return CheckRdb(SourceOfBytes(file), add).map([&keys](uint64_t) { return keys; });
   }
 
   const Key bank_ = {1, "0"};  // its database stays together
@@ -140,19 +140,20 @@ TEST_F(RingBackup, TearsNoTransferAndSurvivesLostAnswers) {
 
 TEST_F(RingBackup, KeepsWhatIsDeletedOrFlushedWithinItsSlot) {
   OpenAccounts();
-  bool has_flushed = false;
+  int within = 0;
   const auto keys = Backup([&] {
-    if (!IsWithinBank() || std::exchange(has_flushed, true)) return;
+    if (!IsWithinBank()) return;
+    if (++within == 8) ring_.Begin(home_, {0, FlushOperation{}});
+    if (within != 1) return;
     std::vector<std::vector<std::string>> changes;
     for (int i = 0; i < 50; ++i) {
       changes.push_back({"del", std::to_string(i)});
       changes.push_back({"set", "new" + std::to_string(i), "5"});
     }
     ring_.Begin(home_, {0, MakeTransaction(bank_, changes)});
-    ring_.Begin(home_, {0, FlushOperation{}});
   });
   ASSERT_TRUE(keys) << keys.error().message;
-  EXPECT_TRUE(has_flushed);
+  EXPECT_GT(within, 10);
   EXPECT_EQ(keys->size(), kBankAccounts);
   EXPECT_EQ(SumOfAccounts(*keys), 100 * kBankAccounts);
   EXPECT_EQ(Backup(), Keys());

@@ -139,11 +139,12 @@ TEST(FormatOfCalls, WordsOfNodeProgramsStayAsFrozen) {
 }
 
 TEST(FormatOfCalls, ChangesMayCarryDeadlinesFromLevel1On) {
-  const Copy after = After({{"hsetex", "k", "pxat", "32503680000000", "fields", "1", "a", "1"}});
+  const Copy after =
+      After({{"hsetex", "k", "pxat", "32503680000000", "fields", "1", "a", "1"}}, {.level = 1});
   const std::string written = EncodeChanges(after.delta, ElementKind::kHash);
   Samples(1, "node_programs").Check("change_with_deadline", written, [](const auto& changes) {
-    return After({{"|change", "k", changes}}).Run({"hpexpiretime", "k", "fields", "1", "a"}) ==
-           "*1\r\n:32503680000000\r\n";
+    return After({{"|change", "k", changes}}, {.level = 1})
+               .Run({"hpexpiretime", "k", "fields", "1", "a"}) == "*1\r\n:32503680000000\r\n";
   });
 }
 

@@ -131,7 +131,7 @@ TEST(FormatOfRecords, CollectionsStayAsFrozen) {
   CheckRecord(&samples, "hyperloglog", After({{"pfadd", "k", "a", "b", "c"}}).object);
 }
 
-TEST(FormatOfCollections, AnOverwrittenFieldNotesItsInsertionFromLevel1On) {
+TEST(FormatOfCollections, FieldsAndConsumersNoteMoreFromLevel1On) {
   Samples samples(1, "collection_records");
   Copy hash = After({{"hset", "k", "b", "1", "a", "2"}});
   hash.level = 1;
@@ -143,6 +143,11 @@ TEST(FormatOfCollections, AnOverwrittenFieldNotesItsInsertionFromLevel1On) {
                 {"hsetex", "k", "pxat", "32503680000001", "fields", "1", "c", "text"}},
                hash);
   CheckRecord(&samples, "hash_with_deadlines", hash.object);
+
+  const Copy stream = After({{"xgroup|create", "create", "k", "group", "0", "mkstream"},
+                             {"xgroup|createconsumer", "createconsumer", "k", "group", "idle"}},
+                            {.level = 1});
+  CheckRecord(&samples, "stream_with_idle_consumer", stream.object);
 }
 
 // Every replica must merge the same objects into the same bytes.

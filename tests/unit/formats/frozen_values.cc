@@ -64,7 +64,8 @@ std::string Copy::Run(const CommandWords& words) {
   ProgramCall call;
   call.commands.push_back(CommandIn(0, words));
   ProgramOutcome outcome;
-  EXPECT_TRUE(RunCall(call, ProgramSettings{}, kWallMs, &workspace, &outcome)) << words[0];
+  EXPECT_TRUE(RunCall(call, ProgramSettings{.level = level}, kWallMs, &workspace, &outcome))
+      << words[0];
   const Workspace::Entry* const entry = workspace.Find({0, "k"});
   object = entry->object;
   if (entry->events) delta = entry->events->delta;

@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "moving/held_deadline.h"
 #include "tests/unit/values/rdb/rdb_files.h"
 #include "values/rdb/dumped_value.h"
-#include "values/rdb/expiring_hash.h"
 
 namespace cartwheel {
 namespace {
@@ -70,7 +70,8 @@ class Load {
     if (value->type() == DumpedType::kString) return "<" + value->text() + ">";
     std::string shown = "<";
     value->ForEach([&](const DumpedElement& element) {
-      shown += fmt::format("{}{} ", element.name, element.expires_at_ms != 0 ? "@" : "");
+      shown += element.name;
+      shown += element.expires_at_ms != 0 ? fmt::format("@{} ", element.expires_at_ms) : " ";
     });
     shown.back() = '>';
     return shown;
@@ -94,9 +95,7 @@ std::string LongList() {
 }
 
 std::string HashUntil(int64_t expires_at_ms) {
-  ExpiringHashWriter out(RdbFamily::kRedis, 1, expires_at_ms);
-  out.Field("f", "v", expires_at_ms);
-  return out.Finish();
+  return ExpiringHash(RdbFamily::kRedis, expires_at_ms, {{"f", "v", 0, expires_at_ms}});
 }
 
 TEST(LoaderTest, KeysAreWrittenStayOrHaveExpired) {
@@ -224,16 +223,12 @@ TEST(LoaderTest, SiblingsComeBackNewestFirstIfAskedFor) {
             "DYN.RESTORE-SIBLINGS old NX 5 x 0 lives;");
 }
 
-TEST(LoaderTest, AFollowerIsToldTheDeadlinesInstead) {
-  std::string told;
+TEST(LoaderTest, HeldDeadlinesKeepEvenExpiredKeysAndFields) {
   LoadOptions options;
-  options.on_deadline = [&told](const LoadDeadline& deadline) {
-    told += fmt::format("{}.{}@{} ", deadline.key, deadline.field.value_or("*"),
-                        deadline.expires_at_ms);
-  };
+  options.holds_deadlines = true;
   Load load(RdbFile().Expiry(5).String("k", "v").Key("h", HashUntil(9)).Finish(), options);
-  EXPECT_EQ(load.Begin(), "RESTORE k 0 <v> ABSTTL;RESTORE h 0 <f> ABSTTL;");
-  EXPECT_EQ(told, "k.*@5 h.f@9 ");
+  EXPECT_EQ(load.Begin(), fmt::format("RESTORE k {} <v> ABSTTL;RESTORE h 0 <f@{}> ABSTTL;",
+                                      kHoldMs + 5, kHoldMs + 9));
 }
 
 }  // namespace

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "tests/unit/commands/key_runner.h"
+#include "tests/unit/values/rdb/rdb_files.h"
 #include "values/rdb/dump_writer.h"
-#include "values/rdb/expiring_hash.h"
 
 namespace cartwheel {
 namespace {
@@ -117,18 +117,26 @@ TEST(DumpsTest, AKeyThatIsReplacedIsANewOne) {
 
 TEST(DumpsTest, RestoreLeavesOutFieldsThatHaveExpired) {
   const auto hash_until = [](int64_t second_ms) {
-    ExpiringHashWriter out(RdbFamily::kValkey, 2, kWall);
-    out.Field("a", "1", kWall);
-    out.Field("b", "2", second_ms);
-    return out.Finish();
+    return ExpiringHash(RdbFamily::kValkey, kWall,
+                        {{"a", "1", 0, kWall}, {"b", "2", 0, second_ms}});
   };
   KeyRunner keys({{"k", {}}});
-  EXPECT_EQ(keys.Run({"restore", "k", "0", hash_until(kWall + 1)}),
-            ErrorLine("ERR this hash has fields with an expiry, which Cartwheel cannot store"));
   EXPECT_EQ(keys.Run({"restore-asking", "k", "0", hash_until(0)}), kOk);
   EXPECT_EQ(BulksIn(keys.Run({"hkeys", "k"})), std::vector<std::string>{"b"});
   EXPECT_EQ(keys.Run({"restore", "k", "9", hash_until(kWall), "REPLACE"}), kOk);
   EXPECT_EQ(keys.Run({"exists", "k"}), Number(0));
+}
+
+TEST(DumpsTest, TheDeadlinesOfFieldsTravelFromLevel1On) {
+  const std::vector<DumpedElement> fields = {{"a", "1", 0, kWall + 7}, {"b", "2"}};
+  const std::string of_valkey = ExpiringHash(RdbFamily::kValkey, kWall, fields);
+  KeyRunner keys({{"k", {}}});
+  keys.settings.level = 0;
+  EXPECT_TRUE(keys.Run({"restore", "k", "0", of_valkey}).ends_with("send DYN.UPGRADE\r\n"));
+  keys.settings.level = 1;
+  EXPECT_EQ(keys.Run({"restore", "k", "0", of_valkey}), kOk);
+  EXPECT_EQ(keys.Run({"hpttl", "k", "FIELDS", "2", "a", "b"}), "*2\r\n:7\r\n:-1\r\n");
+  EXPECT_EQ(keys.Run({"dump", "k"}), Bulk(ExpiringHash(RdbFamily::kRedis, kWall + 7, fields)));
 }
 
 TEST(DumpsTest, SiblingsAreRestoredWithTheirOwnExpiries) {

@@ -147,7 +147,8 @@ TEST_F(ConfigReaderTest, AFileIsReadAsEditorsSaveItOrRefusedWithTheCause) {
   }
   for (const char* const line :
        {"timeout\xc2\xa0 5", "requirepass\xc2\xa0x", "requirepass x\xc2\xa0",
-        "bind 127.0.0.1\xc2\xa0::1", "maxmemory 1\xc2\xa0gb"}) {
+        "bind 127.0.0.1\xc2\xa0::1", "maxmemory 1\xc2\xa0gb",
+        "user app on +@all ~app:*\xc2\xa0-flushall"}) {
     EXPECT_TRUE(Has(Read(line), "no-break space"));
   }
   EXPECT_TRUE(Has(Read("REDIS0010\xfa\t\0\0"s), "no text"));
@@ -182,6 +183,19 @@ TEST(CommandNamesTest, LinesApplyInTheirOrder) {
   EXPECT_EQ(names.RealName("SET"), "SET");
   EXPECT_EQ(names.SpokenName("get"), "fetch");
   EXPECT_EQ(names.SpokenName("keys"), std::nullopt);
+}
+
+TEST_F(ConfigReaderTest, ANewFileGoesWhereItsFolderIs) {
+  std::filesystem::create_directory(folder_ + "/only-in-dir");
+  ASSERT_EQ(Read("logfile only-in-dir/log\npidfile pid"), "accepted");
+  EXPECT_EQ(options_.logfile, folder_ + "/only-in-dir/log");
+  EXPECT_EQ(options_.pidfile, "pid");
+  EXPECT_TRUE(Has(Read("logfile nowhere/log\ntimeout x"), "its folder is missing"));
+}
+
+TEST_F(ConfigReaderTest, ValkeysUsersMayHaveAllDatabases) {
+  EXPECT_EQ(Read("user default on nopass sanitize-payload ~* &* alldbs +@all"), "accepted");
+  EXPECT_TRUE(Has(Read("user app on db=1"), "cannot be bound to databases"));
 }
 
 }  // namespace

@@ -10,9 +10,20 @@
 #include "base/coding.h"
 #include "values/rdb/crc64.h"
 #include "values/rdb/dump_writer.h"
+#include "values/rdb/expiring_hash.h"
 #include "values/rdb/rdb_format.h"
 
 namespace cartwheel {
+
+// The DUMP of a hash with deadlines.
+inline std::string ExpiringHash(RdbFamily family, int64_t earliest_ms,
+                                const std::vector<DumpedElement>& fields) {
+  const ExpiringHashForm form(family, earliest_ms);
+  DumpWriter out(form.type());
+  form.Head(fields.size(), &out);
+  for (const DumpedElement& field : fields) form.Field(field, &out);
+  return out.Finish(form.version());
+}
 
 // redis-tests/moving/make_rdb_samples.py has their commands.
 inline std::string SampleRdb(const std::string& server) {

@@ -80,8 +80,8 @@ RdbFacts FactsOf(RdbSource source, RdbLimits limits = {}, RdbPlace from = {}) {
 }
 
 std::string RefusalOf(const std::string& file) {
-  const auto summary = CheckRdb(SourceOfBytes(file));
-  return summary ? "accepted" : summary.error().message;
+  const auto checked = CheckRdb(SourceOfBytes(file));
+  return checked ? "accepted" : checked.error().message;
 }
 
 // It gives one byte at a time, and does not know its size.
@@ -132,17 +132,10 @@ TEST(RdbReaderTest, ReadsWhatRealServersWrote) {
   }
 }
 
-TEST(RdbReaderTest, TheSummarySaysWhereAnAofContinues) {
+TEST(RdbReaderTest, TheCheckSaysWhereAnAofContinues) {
   const std::string file = SampleRdb("valkey-9");
   const std::string aof = file + "*1\r\n$4\r\nPING\r\n";
-  const auto summary = CheckRdb(SourceOfBytes(aof), {}, kTinyParts);
-  ASSERT_TRUE(summary.has_value());
-  EXPECT_EQ(summary->bytes, file.size());
-  EXPECT_EQ(summary->version, 80);
-  EXPECT_EQ(summary->keys, 13U);
-  EXPECT_EQ(summary->libraries, 1U);
-  EXPECT_EQ(summary->highest_db, 3U);
-  EXPECT_EQ(summary->aux.at("redis-bits"), "64");
+  EXPECT_EQ(CheckRdb(SourceOfBytes(aof), {}, kTinyParts).value_or(0), file.size());
 }
 
 TEST(RdbReaderTest, AnotherReaderContinuesAtEachPlace) {
@@ -250,20 +243,13 @@ TEST(RdbReaderTest, ALargeCollectionNeedsLittleRoom) {
 
 TEST(ExpiringHashTest, EachFamilyHasItsForm) {
   const auto dump_of = [](RdbFamily family) {
-    ExpiringHashWriter out(family, 2, 256);
-    out.Field("a", "x", 258);
-    out.Field("b", "y", 0);
-    return out.Finish();
+    return ExpiringHash(family, 256, {{"a", "x", 0, 258}, {"b", "y"}});
   };
   const std::string of_redis = dump_of(RdbFamily::kRedis);
   const std::string of_valkey = dump_of(RdbFamily::kValkey);
   EXPECT_TRUE(of_redis.starts_with("\30\0\1\0\0\0\0\0\0\2\3\1a\1x\0\1b\1y\14\0"s));
   EXPECT_TRUE(of_valkey.starts_with("\26\2\1a\1x\2\1\0\0\0\0\0\0\1b\1y"s + std::string(8, '\xff') +
                                     "\120\0"s));
-  EXPECT_EQ(InValkeyForm(of_redis).value_or(""), of_valkey);
-  EXPECT_EQ(InValkeyForm(of_valkey).value_or(""), of_valkey);
-  EXPECT_EQ(InValkeyForm("\4 another type").value_or(""), "\4 another type");
-  EXPECT_FALSE(InValkeyForm(of_redis + "x").has_value());
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "tests/simulation/fields/field_history.h"
+#include "tests/simulation/clients/field_history.h"
 
 #include <algorithm>
 

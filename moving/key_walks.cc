@@ -1,24 +1,23 @@
-#include "ctl/following/release.h"
+#include "moving/key_walks.h"
 
 #include <fmt/format.h>
 
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "ctl/copying/held_deadline.h"
-#include "ctl/frame/info.h"
-#include "ctl/frame/progress.h"
+#include "values/rdb/rdb_reader.h"
 
-namespace cartwheel::ctl {
+namespace cartwheel {
 namespace {
 
 // A script reads and sets a deadline in one step, so it cannot undo a client's EXPIRE. It takes the
 // key, a cursor into its fields or "" for the key's own deadline, and the bounds of held deadlines.
 // It returns the next cursor.
 constexpr std::string_view kReleaseScript = R"(
-local key, hold, far = KEYS[1], tonumber(ARGV[2]), tonumber(ARGV[3])
+local key, hold, last = KEYS[1], tonumber(ARGV[2]), tonumber(ARGV[3])
 local function release(deadline, command, ...)
-  if deadline > hold and deadline < hold + far then
+  if deadline > hold and deadline < last then
     redis.call(command, key, string.format('%.0f', deadline - hold), ...)
   end
 end
@@ -36,7 +35,7 @@ return page[1]
 
 class Releasing {
  public:
-  Releasing(Ring* ring, uint32_t db) : ring_(ring), db_(db) {}
+  Releasing(const RunCommands& run, uint32_t db) : run_(run), db_(db) {}
 
   // Reading is far cheaper than the script, and most keys may have no deadline.
   Result<void> ReleaseKeys(const KeyPage& page) {
@@ -50,8 +49,8 @@ class Releasing {
   }
 
  private:
-  Result<std::vector<Reply>> RunAll(const std::vector<Command>& commands, size_t key_at) {
-    auto replies = ring_->Run(db_, commands);
+  Result<std::vector<Reply>> RunAll(const std::vector<OwnedCommand>& commands, size_t key_at) {
+    auto replies = run_(commands);
     for (size_t index = 0; replies && index < commands.size(); ++index) {
       if (!(*replies)[index].is_error()) continue;
       return Error(ErrorCode::kInvalid,
@@ -62,7 +61,7 @@ class Releasing {
   }
 
   Result<KeyPage> Select(const KeyPage& page, const char* question, bool (*takes)(const Reply&)) {
-    std::vector<Command> commands;
+    std::vector<OwnedCommand> commands;
     commands.reserve(page.size());
     for (const std::string& key : page) commands.push_back({question, key});
     return RunAll(commands, 1).map([&](const std::vector<Reply>& replies) {
@@ -76,18 +75,21 @@ class Releasing {
 
   Result<void> RunScript(const KeyPage& keys, const char* first_cursor) {
     if (keys.empty()) return {};
-    const auto script = ring_->Call(db_, {"SCRIPT", "LOAD", std::string(kReleaseScript)});
+    const auto script = run_({{"SCRIPT", "LOAD", std::string(kReleaseScript)}});
     if (!script) return tl::unexpected(script.error());
-    std::vector<Command> calls;
+    if (script->front().is_error()) {
+      return Error(ErrorCode::kInvalid, "cannot start the expiries: " + script->front().text);
+    }
+    std::vector<OwnedCommand> calls;
     calls.reserve(keys.size());
     for (const std::string& key : keys) {
-      calls.push_back({"EVALSHA", script->text, "1", key, first_cursor, std::to_string(kHoldMs),
-                       std::to_string(kFarDeadlineMs)});
+      calls.push_back({"EVALSHA", script->front().text, "1", key, first_cursor,
+                       std::to_string(kHoldMs), std::to_string(kEndOfHeldMs)});
     }
     while (!calls.empty()) {
       const auto replies = RunAll(calls, 3);
       if (!replies) return tl::unexpected(replies.error());
-      std::vector<Command> next;
+      std::vector<OwnedCommand> next;
       for (size_t index = 0; index < calls.size(); ++index) {
         const std::string& cursor = (*replies)[index].text;
         if (cursor != "0") next.emplace_back(std::move(calls[index]))[4] = cursor;
@@ -97,33 +99,37 @@ class Releasing {
     return {};
   }
 
-  Ring* ring_;
+  const RunCommands& run_;
   uint32_t db_;
 };
 
 }  // namespace
 
-Result<void> ReleaseDeadlines(const ImportJob& job, const Record& record) {
-  if (!record.holds_keys && !record.holds_fields) return {};
-  const auto info = job.ring->Call(0, {"INFO", "keyspace"});
-  if (!info) return tl::unexpected(info.error());
-  Progress::Total total;
-  for (const auto& [db, keys] : KeysByDatabase(info->text)) {
-    total.keys += record.used.contains(db) ? keys : 0;
-  }
-  Progress progress(job.console, "starting the expiries", total);
-  uint64_t seen = 0;
-  for (const uint32_t db : record.used) {
-    Releasing releasing(job.ring, db);
-    const auto call = [&](const Command& scan) { return job.ring->Call(db, scan); };
-    const auto done = ScanKeys(call, [&](const KeyPage& page) {
-      progress.Update(seen += page.size());
-      auto keys = record.holds_keys ? releasing.ReleaseKeys(page) : Result<void>();
-      return keys && record.holds_fields ? releasing.ReleaseFields(page) : keys;
-    });
-    if (!done) return done;
-  }
+Result<void> ScanKeys(const RunCommands& run,
+                      const std::function<Result<void>(const KeyPage&)>& visit) {
+  std::string cursor = "0";
+  do {
+    auto replies = run({{"SCAN", cursor, "COUNT", "1000"}});
+    if (!replies) return tl::unexpected(replies.error());
+    Reply& reply = replies->front();
+    if (reply.elements.size() != 2) return Error(ErrorCode::kInvalid, "SCAN fails: " + reply.text);
+    KeyPage page;
+    for (Reply& key : reply.elements[1].elements) page.push_back(std::move(key.text));
+    if (auto visited = visit(page); !visited) return visited;
+    cursor = reply.elements[0].text;
+  } while (cursor != "0");
   return {};
 }
 
-}  // namespace cartwheel::ctl
+Result<void> ReleaseDeadlines(const RunCommands& run, uint32_t db, HeldKinds held,
+                              const std::function<void(size_t keys)>& on_page) {
+  if (!held.any()) return {};
+  Releasing releasing(run, db);
+  return ScanKeys(run, [&](const KeyPage& page) {
+    on_page(page.size());
+    auto keys = held.keys ? releasing.ReleaseKeys(page) : Result<void>();
+    return keys && held.fields ? releasing.ReleaseFields(page) : keys;
+  });
+}
+
+}  // namespace cartwheel

@@ -1,16 +1,16 @@
-// Turns a command of the source's stream into steps for the ring. Most commands run as they are.
-// Where that is not surely right, the step fetches its keys from the source instead. No I/O.
+// Turns a command of a Redis's stream into steps for the ring, with held deadlines. Most commands
+// run as they are. Where that is not surely right, a follower fetches the keys from its source
+// instead. A load from a file has no source, and runs the words of such a step. Pure functions.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "ctl/copying/databases.h"
-#include "ctl/following/link.h"
+#include "moving/command_stream.h"
+#include "moving/held_deadline.h"
 
-namespace cartwheel::ctl {
+namespace cartwheel {
 
 struct PlannedStep {
   enum class Kind : uint8_t {
@@ -22,10 +22,9 @@ struct PlannedStep {
   Kind kind = Kind::kRun;
   uint64_t offset = 0;
   std::vector<DbKey> keys;  // all that it reads or writes; only kFetch has several databases
-  Command words;
+  OwnedCommand words;
   std::string push = {};
-  bool holds_key = false;  // it writes a held deadline
-  bool holds_field = false;
+  HeldKinds holds = {};
 };
 
 // `keys` are the command's, at least one. `is_spread` describes its database in the ring.
@@ -33,6 +32,6 @@ void PlanCommand(StreamCommand command, const std::vector<std::string>& keys, bo
                  std::vector<PlannedStep>* steps);
 
 // Makes a command on libraries or scripts one that may run twice.
-Command RepeatableForm(Command words);
+OwnedCommand RepeatableForm(OwnedCommand words);
 
-}  // namespace cartwheel::ctl
+}  // namespace cartwheel

@@ -1,4 +1,4 @@
-#include "tests/simulation/fields/field_clients.h"
+#include "tests/simulation/clients/field_clients.h"
 
 #include <algorithm>
 #include <utility>

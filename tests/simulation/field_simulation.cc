@@ -1,4 +1,4 @@
-#include "tests/simulation/fields/field_simulation.h"
+#include "tests/simulation/field_simulation.h"
 
 #include <iterator>
 #include <optional>
@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "tests/simulation/checks/stored_copies.h"
+#include "tests/simulation/clients/field_clients.h"
 #include "tests/simulation/faults/faults.h"
-#include "tests/simulation/fields/field_clients.h"
 #include "tests/times.h"
 
 namespace cartwheel::sim {

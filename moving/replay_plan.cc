@@ -1,4 +1,4 @@
-#include "ctl/following/plan.h"
+#include "moving/replay_plan.h"
 
 #include <algorithm>
 #include <initializer_list>
@@ -7,20 +7,19 @@
 
 #include "base/hash_tag.h"
 #include "base/text.h"
-#include "ctl/copying/held_deadline.h"
 
-namespace cartwheel::ctl {
+namespace cartwheel {
 namespace {
 
 using Kind = PlannedStep::Kind;
 
-bool IsOneOf(std::string_view word, Words names) {
+bool IsOneOf(std::string_view word, std::initializer_list<std::string_view> names) {
   return std::ranges::any_of(
       names, [word](std::string_view name) { return EqualsIgnoreCase(word, name); });
 }
 
 // The index of the first word that may be EX, PX, EXAT or PXAT, or 0 if the command has none.
-size_t FirstOptionOf(const Command& words, size_t keys) {
+size_t FirstOptionOf(const OwnedCommand& words, size_t keys) {
   const std::string& name = words[0];
   if (name == "set") return 3;
   if (name == "msetex") return 2 + 2 * keys;
@@ -30,29 +29,53 @@ size_t FirstOptionOf(const Command& words, size_t keys) {
 // Redis 7 sends each deadline as a Unix time in milliseconds. Earlier versions send durations,
 // which would end late in the ring.
 void HoldDeadline(PlannedStep* step) {
-  Command& words = step->words;
+  OwnedCommand& words = step->words;
   const std::string& name = words[0];
-  size_t at = name == "pexpireat" || name == "hpexpireat" ? 2 : 0;
+  const auto is_absolute = [](const std::string& word) { return EqualsIgnoreCase(word, "ABSTTL"); };
+  const bool restores = name.starts_with("restore") && words.size() > 4 &&
+                        std::any_of(words.begin() + 4, words.end(), is_absolute);
+  size_t at = name == "pexpireat" || name == "hpexpireat" || restores ? 2 : 0;
   for (size_t index = FirstOptionOf(words, step->keys.size());
-       index > 0 && index + 1 < words.size() && !EqualsIgnoreCase(words[index], "FIELDS");
-       ++index) {
+       index > 0 && index + 1 < words.size(); ++index) {
     if (IsOneOf(words[index], {"EX", "PX", "EXAT"})) step->kind = Kind::kFetch;
     if (EqualsIgnoreCase(words[index], "PXAT")) at = index + 1;
-    if (IsOneOf(words[index], {"IFEQ", "IFNE", "IFDEQ", "IFDNE"})) ++index;  // a value follows
+    if (EqualsIgnoreCase(words[index], "FIELDS")) {
+      const uint64_t fields = std::min(ParseUnsigned(words[index + 1]).value_or(0), words.size());
+      index += 1 + fields * (name == "hsetex" ? 2 : 1);
+    } else if (IsOneOf(words[index], {"IFEQ", "IFNE", "IFDEQ", "IFDNE"})) {
+      ++index;  // a value follows
+    }
   }
-  if (at == 0 || at >= words.size()) return;
-  const int64_t deadline_ms = ParseInteger(words[at]).value_or(0);
-  if (HeldDeadline(deadline_ms) == deadline_ms) {
-    step->kind = Kind::kFetch;  // GT and LT would compare it with a held one
-    return;
+  const auto deadline_ms = at != 0 && at < words.size() ? ParseInteger(words[at]) : std::nullopt;
+  if (deadline_ms.value_or(0) <= 0) return;
+  words[at] = std::to_string(HeldDeadline(deadline_ms.value_or(0)));
+  (name.starts_with('h') ? step->holds.fields : step->holds.keys) = true;
+}
+
+// Redis sends the exact result of a trim with ~, and leaves LIMIT in, which it takes from no
+// client then. KEEPREF says what a trim does anyway.
+void DropIdleStreamOptions(OwnedCommand* command) {
+  OwnedCommand& words = *command;
+  if (words[0] != "xadd" && words[0] != "xtrim") return;
+  for (size_t at = 2; at < words.size();) {
+    const auto here = words.begin() + static_cast<ptrdiff_t>(at);
+    if (EqualsIgnoreCase(*here, "KEEPREF")) {
+      words.erase(here);
+    } else if (EqualsIgnoreCase(*here, "LIMIT") && at + 1 < words.size()) {
+      words.erase(here, here + 2);
+    } else if (IsOneOf(*here, {"MAXLEN", "MINID"}) && at + 1 < words.size()) {
+      at += IsOneOf(here[1], {"=", "~"}) ? 3 : 2;
+    } else if (EqualsIgnoreCase(*here, "NOMKSTREAM")) {
+      ++at;
+    } else {
+      return;  // the entry's id
+    }
   }
-  words[at] = std::to_string(HeldDeadline(deadline_ms));
-  (name.starts_with('h') ? step->holds_field : step->holds_key) = true;
 }
 
 // Its result depends on the time, on a dump's deadlines, or on keys in another database.
 void FetchIfUnsure(PlannedStep* step) {
-  const Command& words = step->words;
+  const OwnedCommand& words = step->words;
   const std::string& name = words[0];
   if (IsOneOf(name, {"setex", "psetex", "expire", "pexpire", "expireat", "hexpire", "hpexpire",
                      "hexpireat", "restore", "restore-asking", "sort"})) {
@@ -72,7 +95,7 @@ void FetchIfUnsure(PlannedStep* step) {
 
 // The ring refuses to move an element between two slots.
 void SplitMove(PlannedStep* step) {
-  const Command& words = step->words;
+  const OwnedCommand& words = step->words;
   const bool has_sides = words[0] == "lmove" && words.size() == 5;
   if (!has_sides && (words[0] != "rpoplpush" || words.size() != 3)) return;
   if (HashTag(words[1]) == HashTag(words[2])) return;
@@ -82,10 +105,10 @@ void SplitMove(PlannedStep* step) {
 }
 
 // A step with one key cannot draw others into a fetch. The source sends only commands that worked.
-std::vector<Command> SingleKeyCommands(Command* whole) {
-  Command& words = *whole;
+std::vector<OwnedCommand> SingleKeyCommands(OwnedCommand* whole) {
+  OwnedCommand& words = *whole;
   const std::string& name = words[0];
-  std::vector<Command> parts;
+  std::vector<OwnedCommand> parts;
   if (name == "smove" && words.size() == 4) {
     parts = {{"srem", words[1], words[3]}, {"sadd", words[2], words[3]}};
   } else if (name == "del" || name == "unlink") {
@@ -102,20 +125,21 @@ std::vector<Command> SingleKeyCommands(Command* whole) {
 
 void PlanCommand(StreamCommand command, const std::vector<std::string>& keys, bool is_spread,
                  std::vector<PlannedStep>* steps) {
-  std::vector<Command> parts = SingleKeyCommands(&command.words);
-  for (Command& part : parts) {
+  std::vector<OwnedCommand> parts = SingleKeyCommands(&command.words);
+  for (OwnedCommand& part : parts) {
     steps->push_back({Kind::kRun, command.offset, {{command.db, part[1]}}, std::move(part)});
   }
   if (!parts.empty()) return;
   PlannedStep step{Kind::kRun, command.offset, {}, std::move(command.words)};
   for (const std::string& key : keys) step.keys.push_back({command.db, key});
+  DropIdleStreamOptions(&step.words);
   HoldDeadline(&step);
   FetchIfUnsure(&step);
   if (is_spread) SplitMove(&step);
   steps->push_back(std::move(step));
 }
 
-Command RepeatableForm(Command words) {
+OwnedCommand RepeatableForm(OwnedCommand words) {
   if (words[0] != "function" || words.size() < 3) return words;
   if (EqualsIgnoreCase(words[1], "LOAD")) return {"function", "load", "REPLACE", words.back()};
   if (EqualsIgnoreCase(words[1], "RESTORE") && !EqualsIgnoreCase(words.back(), "FLUSH")) {
@@ -124,4 +148,4 @@ Command RepeatableForm(Command words) {
   return words;
 }
 
-}  // namespace cartwheel::ctl
+}  // namespace cartwheel

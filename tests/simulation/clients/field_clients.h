@@ -11,7 +11,7 @@
 
 #include "base/random.h"
 #include "tests/simulation/checks/checker.h"
-#include "tests/simulation/fields/field_history.h"
+#include "tests/simulation/clients/field_history.h"
 #include "tests/simulation/world/world.h"
 
 namespace cartwheel::sim {

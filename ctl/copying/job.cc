@@ -1,0 +1,57 @@
+#include "ctl/copying/job.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cstdlib>
+
+#include "ctl/frame/stop.h"
+
+namespace cartwheel::ctl {
+namespace {
+
+constexpr uint32_t kPatienceSeconds = 60;
+// A follower runs for days, and nobody may be watching it.
+constexpr uint32_t kFollowerPatienceSeconds = 3600;
+
+}  // namespace
+
+Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Console* console,
+                    const std::function<Result<void>(const ImportJob&)>& work) {
+  const auto only = invocation.Number("--db");
+  const auto into = invocation.Number("--into-db");
+  const auto patience = invocation.Number("--patience");
+  for (const auto* number : {&only, &into, &patience}) {
+    if (!*number) return tl::unexpected(number->error());
+  }
+  if (*into && !*only) return Error(ErrorCode::kInvalid, "--into-db needs --db");
+  // /tmp is often in memory.
+  const char* const temporary = std::getenv("TMPDIR");
+  ImportJob job{.source = source,
+                .choice = {*only, *into},
+                .spool_directory =
+                    invocation.Text("--spool-dir", temporary != nullptr ? temporary : "/var/tmp"),
+                .replaces = invocation.Has("--replace"),
+                .mirrors = invocation.Has("--mirror"),
+                .scans = invocation.Has("--scan"),
+                .console = console};
+  const bool follows = invocation.Has("--follow");
+  const uint32_t seconds =
+      patience->value_or(follows ? kFollowerPatienceSeconds : kPatienceSeconds);
+  // Ring::Fence ends the other connections with this name.
+  const std::string name = follows || invocation.Has("--detach")
+                               ? FollowerName(job)
+                               : fmt::format("cartwheelctl:{}@{}", getpid(), WallMs());
+  Ring ring(invocation.ring, name, int64_t{1000} * seconds, console);
+  job.ring = &ring;
+  return ring.Open().and_then([&] { return work(job); });
+}
+
+std::string FollowerName(const ImportJob& job) {
+  std::string name = std::string(kRecordPrefix) + job.source.Name();
+  if (job.choice.only) name += fmt::format("/{}", *job.choice.only);
+  if (job.choice.into) name += fmt::format(">{}", *job.choice.into);
+  return name;
+}
+
+}  // namespace cartwheel::ctl

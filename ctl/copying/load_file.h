@@ -1,0 +1,15 @@
+// Writes the keys of an RDB file into the ring, for `import FILE` and `restore`. The main thread.
+#pragma once
+
+#include <string>
+
+#include "base/status.h"
+#include "ctl/copying/job.h"
+#include "moving/load_commands.h"
+
+namespace cartwheel::ctl {
+
+// It checks the whole file first, so a refused one has written nothing.
+Result<void> LoadFile(const ImportJob& job, const std::string& path, LoadOptions options);
+
+}  // namespace cartwheel::ctl

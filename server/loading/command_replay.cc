@@ -1,0 +1,72 @@
+#include "server/loading/command_replay.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+#include <vector>
+
+#include "base/text.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr size_t kMostReplayedAtOnce = 2048;
+constexpr size_t kMostReplayedBytes = 4 << 20;
+
+}  // namespace
+
+Status ReplayFailure(std::string_view name, uint64_t offset, std::string_view why) {
+  // A fresh base has only keys.
+  const std::string text = fmt::format(
+      "cannot run {}, which ends at offset {}: {}. Let Redis run BGREWRITEAOF, and take its new "
+      "files",
+      UpperCase(Shown(name)), offset, why);
+  return {ErrorCode::kInvalid, WithoutControls(text)};
+}
+
+Result<void> CommandReplay::Run(StreamCommand command, const std::vector<std::string>& keys) {
+  const uint64_t offset = command.offset;
+  if (std::exchange(db_, command.db) != command.db) {
+    if (auto sent = Send({"select", std::to_string(command.db)}, offset); !sent) return sent;
+  }
+  if (keys.empty()) return Send(command.words, offset);
+  std::vector<PlannedStep> steps;
+  const bool is_spread = !together_.Contains(command.db);
+  PlanCommand(std::move(command), keys, is_spread, &steps);
+  for (const PlannedStep& step : steps) {
+    held_ = held_.With(step.holds);
+    if (auto sent = Send(step.words, offset); !sent) return sent;
+    if (step.kind != PlannedStep::Kind::kMove) continue;
+    const auto popped = Collect(0);
+    if (!popped) return tl::unexpected(popped.error());
+    if (popped->type == Reply::Type::kNull) continue;
+    if (auto sent = Send({step.push, step.keys[1].name, popped->text}, offset); !sent) return sent;
+  }
+  return {};
+}
+
+Result<void> CommandReplay::Send(const OwnedCommand& words, uint64_t offset) {
+  if (sent_.size() >= kMostReplayedAtOnce || sent_bytes_ >= kMostReplayedBytes) {
+    sent_bytes_ = 0;
+    // The other half keeps the node busy while the next commands are read.
+    if (auto taken = Collect(sent_.size() / 2); !taken) return tl::unexpected(taken.error());
+  }
+  client_->Send(words);
+  sent_.push_back({words[0], offset});
+  for (const std::string& word : words) sent_bytes_ += word.size();
+  return {};
+}
+
+Result<Reply> CommandReplay::Collect(size_t left) {
+  Result<Reply> reply = Reply();
+  for (; sent_.size() > left; sent_.pop_front()) {
+    reply = client_->Receive();
+    if (!reply) break;
+    if (reply->is_error()) {
+      return tl::unexpected(ReplayFailure(sent_.front().name, sent_.front().offset, reply->text));
+    }
+  }
+  return reply;
+}
+
+}  // namespace cartwheel

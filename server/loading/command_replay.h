@@ -1,0 +1,54 @@
+// CommandReplay: runs the commands of an append-only file on this node, with held deadlines
+// (moving/replay_plan.h). No command may run twice, so any error ends the load. One thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "moving/replay_plan.h"
+#include "server/loading/own_client.h"
+#include "storage/together_set.h"
+
+namespace cartwheel {
+
+// Names the command and its offset.
+Status ReplayFailure(std::string_view name, uint64_t offset, std::string_view why);
+
+class CommandReplay {
+ public:
+  // The client's selected database is unknown before and afterwards.
+  CommandReplay(OwnClient* client, TogetherSet together) : client_(client), together_(together) {}
+
+  Result<void> Run(StreamCommand command, const std::vector<std::string>& keys);
+  // Waits for all replies.
+  Result<void> Finish() {
+    return Collect(0).map([](const Reply&) {});
+  }
+
+  HeldKinds held() const { return held_; }
+
+ private:
+  struct Sent {
+    std::string name;
+    uint64_t offset;
+  };
+
+  Result<void> Send(const OwnedCommand& words, uint64_t offset);
+  // Takes replies until only `left` are outstanding, and returns the last.
+  Result<Reply> Collect(size_t left);
+
+  OwnClient* client_;
+  TogetherSet together_;
+  std::optional<uint32_t> db_;
+  std::deque<Sent> sent_;
+  size_t sent_bytes_ = 0;
+  HeldKinds held_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,47 @@
+// FirstLoad: a node that makes a new ring beside Redis's files loads them (docs/internals/rdb.md).
+// This class decides that, and runs the load on a thread. While it exists, the node answers
+// -LOADING, and its ring admits no member. The loop's thread only.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <thread>
+#include <utility>
+
+#include "base/status.h"
+#include "cluster/ring/cluster_state.h"
+#include "server/loading/file_load.h"
+#include "server/options/options.h"
+#include "server/options/redis_files.h"
+
+namespace cartwheel {
+
+class FirstLoad {
+ public:
+  // Call it before the node stores a ring. Returns null if there is nothing to load. `had_ring`
+  // says whether the directory is that of a member.
+  static Result<std::unique_ptr<FirstLoad>> Plan(const Options& options, bool had_ring);
+
+  FirstLoad(RedisFiles files, FileLoadJob job) : files_(std::move(files)), job_(std::move(job)) {}
+  // Stops the thread, and waits for it.
+  ~FirstLoad();
+  FirstLoad(const FirstLoad&) = delete;
+  FirstLoad& operator=(const FirstLoad&) = delete;
+
+  // Call it in each turn once the node has a ring. `serve` takes a socket as the loader's client.
+  // The thread calls `wake` at its end. Returns whether the node may serve. An error must stop it.
+  Result<bool> GoOn(const ClusterState& ring, const std::function<void(int socket)>& serve,
+                    const std::function<void()>& wake);
+
+ private:
+  RedisFiles files_;
+  FileLoadJob job_;
+  int socket_ = -1;
+  std::atomic<bool> stops_ = false;
+  std::atomic<bool> has_ended_ = false;
+  Result<void> outcome_;  // the thread's, until it has ended
+  std::thread thread_;
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,85 @@
+#include "moving/replay_plan.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+
+namespace cartwheel {
+namespace {
+
+// The steps for a command whose keys are `keys`, in a spread database. "5" held shows as "+5".
+std::string PlanOf(std::string_view line, const std::vector<std::string>& keys = {"k"}) {
+  const auto words = SplitAt(line, " ");
+  std::vector<PlannedStep> steps;
+  PlanCommand({{words.begin(), words.end()}, 0, 0}, keys, true, &steps);
+  std::string text;
+  for (const PlannedStep& step : steps) {
+    if (step.kind == PlannedStep::Kind::kFetch) text += "fetch: ";
+    for (const std::string& word : step.words) {
+      const int64_t number = ParseInteger(word).value_or(0);
+      text += IsHeld(number) ? fmt::format("+{} ", TrueDeadline(number)) : word + " ";
+    }
+    if (!step.push.empty()) text += "then " + step.push + " ";
+    text.back() = ';';
+  }
+  return text;
+}
+
+TEST(ReplayPlanTest, DeadlinesAreHeldWhereverTheyStand) {
+  EXPECT_EQ(PlanOf("set k PXAT IFEQ PXAT PXAT 5"), "set k PXAT IFEQ PXAT PXAT +5;");
+  EXPECT_EQ(PlanOf("pexpireat k 5 GT"), "pexpireat k +5 GT;");
+  EXPECT_EQ(PlanOf("hsetex k FIELDS 1 PXAT 7 PXAT 5"), "hsetex k FIELDS 1 PXAT 7 PXAT +5;");
+  EXPECT_EQ(PlanOf("hsetex k PXAT 5 FIELDS 1 EX 7"), "hsetex k PXAT +5 FIELDS 1 EX 7;");
+  EXPECT_EQ(PlanOf("msetex 1 k PXAT PXAT 5"), "msetex 1 k PXAT PXAT +5;");
+  EXPECT_EQ(PlanOf("restore k 5 dump ABSTTL"), "fetch: restore k +5 dump ABSTTL;");
+  EXPECT_EQ(PlanOf("restore k 0 dump ABSTTL"), "fetch: restore k 0 dump ABSTTL;");
+  EXPECT_EQ(PlanOf("set k v EX 5"), "fetch: set k v EX 5;");
+}
+
+TEST(ReplayPlanTest, HeldDeadlinesKeepTheirOrderAndNeverComeEarlier) {
+  int64_t last_ms = 0;
+  for (const int64_t ms : {int64_t{1}, kHoldMs - 2, kHoldMs - 1, kHoldMs + 1, kEndOfHeldMs - 1,
+                           kEndOfHeldMs, INT64_MAX}) {
+    EXPECT_GE(HeldDeadline(ms), last_ms) << ms;
+    last_ms = HeldDeadline(ms);
+    EXPECT_GE(TrueDeadline(HeldDeadline(ms)), ms);
+  }
+  EXPECT_EQ(TrueDeadline(HeldDeadline(kHoldMs - 2)), kHoldMs - 2);
+}
+
+TEST(ReplayPlanTest, MovesOverTwoSlotsAreTakenApart) {
+  EXPECT_EQ(PlanOf("lmove a b LEFT RIGHT", {"a", "b"}), "lpop a then rpush;");
+  EXPECT_EQ(PlanOf("rpoplpush {a}1 {a}2", {"{a}1", "{a}2"}), "rpoplpush {a}1 {a}2;");
+  EXPECT_EQ(PlanOf("smove a b m", {"a", "b"}), "srem a m;sadd b m;");
+}
+
+TEST(ReplayPlanTest, AnExactTrimLosesItsLimit) {
+  EXPECT_EQ(PlanOf("xadd k KEEPREF MAXLEN = 9 LIMIT 5 1-1 LIMIT 7"),
+            "xadd k MAXLEN = 9 1-1 LIMIT 7;");
+  EXPECT_EQ(PlanOf("xtrim k MINID 9 LIMIT 5"), "xtrim k MINID 9;");
+}
+
+TEST(CommandStreamTest, ATransactionComesWholeOrNotAtAll) {
+  CommandStream stream(100, 2);
+  std::vector<StreamCommand> commands;
+  const auto feed = [&](std::string_view bytes) {
+    stream.Commit(bytes.copy(stream.Prepare().data(), bytes.size()));
+    while (stream.Next(&commands).value_or(false)) continue;
+  };
+  feed("#TS:1\r\nINCR a\r\nMULTI\r\nSELECT 3\r\nINCR b\r\n");
+  ASSERT_EQ(commands.size(), 1U);
+  EXPECT_EQ(stream.offset(), 115U);
+  EXPECT_EQ(stream.db(), 2U);
+  feed("EXEC\r\n");
+  ASSERT_EQ(commands.size(), 2U);
+  EXPECT_EQ(commands[1].words, OwnedCommand({"incr", "b"}));
+  EXPECT_EQ(commands[1].db, 3U);
+  EXPECT_EQ(stream.offset(), stream.fed());
+}
+
+}  // namespace
+}  // namespace cartwheel
