@@ -22,10 +22,7 @@ Result<ScanOptions> ParseScanOptions(std::span<const std::string_view> words, Sc
   ScanOptions options;
   for (size_t index = 0; index < words.size(); ++index) {
     const std::string_view word = words[index];
-    if (EqualsIgnoreCase(word, "NOVALUES")) {
-      if (scanned != Scanned::kFields) {
-        return ErrorLine("ERR NOVALUES option can only be used in HSCAN");
-      }
+    if (scanned == Scanned::kFields && EqualsIgnoreCase(word, "NOVALUES")) {
       options.no_values = true;
       continue;
     }

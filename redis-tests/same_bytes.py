@@ -1,6 +1,7 @@
 """Runs commands against redis-server and Cartwheel. The replies must be the same bytes."""
 
 import collections
+import itertools
 import re
 import shlex
 import time
@@ -61,6 +62,14 @@ def is_same(command, expected, got, seconds):
     return got[:2] == expected[:2] and sorted(got.splitlines()) == sorted(expected.splitlines())
 
 
+def is_of_later_redis(command):
+    """Whether later versions give a meaning to words that Redis 7.0 refuses. The replies then stand
+    in commands/tables/later_commands.py."""
+    name, *words = map(text_of, command)
+    return ((name.upper() in ("ZRANK", "ZREVRANK") and len(words) == 3) or
+            (name.upper() == "XREAD" and "+" in words))
+
+
 def differences(theirs, ours, commands, others=(), compared=lambda reply: reply):
     """Returns a text for each command whose replies differ. Empties both servers first. `others`
     are connections to further Cartwheel nodes, which are configured alike. `compared` extracts the
@@ -69,7 +78,7 @@ def differences(theirs, ours, commands, others=(), compared=lambda reply: reply)
     ours.call("FLUSHALL")
     found = []
     began = collections.deque(maxlen=TTL_DISTANCE)
-    for command in commands:
+    for command in itertools.filterfalse(is_of_later_redis, commands):
         began.append(time.monotonic())
         expected = compared(theirs.raw(*command))
         if command[:2] == [b"CONFIG", b"SET"]:

@@ -314,12 +314,11 @@ void XReadGroup(Execution& x) {
     StreamGroup group = ReadGroup(x, key, options->group);
     if (!group.exists()) return RefuseReader(x, key, options->group);
     const std::string_view word = x.word(i + options->streams);
-    if (word == "$" || word == "+") {
-      return x.Error(fmt::format(
-          "ERR The {0} ID is meaningless in the context of XREADGROUP: you want to read the "
-          "history of this consumer by specifying a proper ID, or use the > ID to get new "
-          "messages. The {0} ID would just return an empty result set.",
-          word));
+    if (word == "$") {
+      return x.Error(
+          "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
+          "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
+          "ID would just return an empty result set.");
     }
     const auto last = word == ">" ? kLastStreamId : ReadStreamId(x, word);
     if (!last) return;

@@ -54,6 +54,8 @@ DIFFERENT_ARGUMENTS = {
     "pfmerge": ("destkey:key#0 sourcekey:key#1{optional,multiple}",
                 "Redis does not say that it works without sources"),
     "psubscribe": ("pattern:pattern{multiple}", ONE_VALUE),
+    "replconf": ("option_value:block(option:string value:string){optional,multiple}",
+                 "Redis documents none"),
     "set": ("key:key#0 value:string condition:oneof('NX' nx:pure-token 'XX' xx:pure-token "
             "'IFEQ' ifeq-value:string){optional} 'GET' get:pure-token{optional} "
             "expiration:oneof('EX' seconds:integer 'PX' milliseconds:integer "
@@ -191,7 +193,9 @@ class CommandTable(unittest.TestCase):
         extra = {name for name in self.ours.keys() - self.theirs.keys()
                  if not name.startswith("dyn.")}
         self.assertEqual(extra, {"client|no-touch", "client|setinfo", "cluster|myshardid",
-                                 "delifeq", "msetex", "waitaof"})
+                                 "delifeq", "msetex", "waitaof", "hexpire", "hexpireat",
+                                 "hexpiretime", "hgetdel", "hgetex", "hpersist", "hpexpire",
+                                 "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl"})
 
 
 if __name__ == "__main__":

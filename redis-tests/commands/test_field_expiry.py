@@ -22,8 +22,8 @@ class InARing(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(3, redis_mode="standalone", together="1-15",
-                              engine=["lmdb", "lmdb", "memory"]).start()
+        cls.cluster = Cluster(3, redis_mode="standalone", together="0-1",
+                              enable_debug_command="yes", engine=["lmdb", "lmdb", "memory"]).start()
         cls.addClassCleanup(cls.cluster.stop)
 
     def setUp(self):
@@ -84,6 +84,7 @@ class InARing(unittest.TestCase):
         self.assertEqual(self.first.call("EXISTS", "gone"), 0)
 
     def test_copies_keep_deadlines_in_one_slot_and_across_slots(self):
+        self.first.call("SELECT", 2)
         self.first.call("HSET", "{a}1", "stays", 1, "ends", 2)
         self.first.call("HPEXPIREAT", "{a}1", FAR_MS, "FIELDS", 1, "ends")
         self.first.call("COPY", "{a}1", "{a}2")
@@ -119,7 +120,7 @@ def fill(connection):
 class AfterARestart(unittest.TestCase):
 
     def test_deadlines_come_back_from_pages_and_from_the_log_and_the_sweep_goes_on(self):
-        with Cluster(1) as cluster:
+        with Cluster(1, enable_debug_command="yes") as cluster:
             node = cluster.nodes[0]
             with node.connect() as connection:
                 fill(connection)

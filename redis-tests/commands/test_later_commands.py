@@ -25,7 +25,7 @@ def wrong_replies(server, table, others=()):
             command, _, expected = line.partition(" => ")
             for other in others if command.startswith("CONFIG SET") else ():
                 with other.connect() as there:
-                    there.call(*words_of(command))
+                    there.ask(*words_of(command))
             got = connection.raw(*words_of(command)).decode().replace("\r\n", " ").strip()
             if expected and got != expected:
                 wrong.append(f"{line}, not {got}")

@@ -119,10 +119,11 @@ class RightsTest(unittest.TestCase):
         allowed = {name for name, arity, *_ in self.rows if name.startswith("dyn.") and
                    self.admin.call("ACL", "DRYRUN", "u", *words_of(name, arity, "k")) == "OK"}
         self.assertEqual(allowed, {"dyn." + name for name in (
-            "del explain get history nodes preflist put quorum ring siblings status".split())})
+            "del explain get history nodes preflist put quorum ring scope siblings status".split())})
         for name, _, _, categories, _ in self.rows:
             if name.startswith("dyn.") and name not in allowed:
-                self.assertIn("@admin", categories, name)
+                # Those of a restore write keys, and have the categories of RESTORE.
+                self.assertIn("@write" if "restore" in name else "@admin", categories, name)
         self.assertRegex(str(user.ask("CLUSTER", "FORGET", "0" * 40)), "^NOPERM")
 
     def test_no_command_on_data_escapes_the_categories_of_data(self):
@@ -149,9 +150,9 @@ class RightsTest(unittest.TestCase):
 
     def test_the_verdicts_are_those_of_redis_server(self):
         with RedisServer() as server, server.connect() as redis:
-            known = {row[0] for row in rows_of(redis)}
-            calls = [with_one_key(words_of(name, arity, "k"), specifications)
-                     for name, arity, _, _, specifications in self.rows if name in known]
+            arities = {row[0]: row[1] for row in rows_of(redis)}
+            calls = [with_one_key(words_of(name, arities[name], "k"), specifications)
+                     for name, _, _, _, specifications in self.rows if name in arities]
             rules = [["%s~k" % access, "+@all"] for access in ("%R", "%W")]
             rules += [["~*", "&*", base, sign + "@" + category.decode()]
                       for category in redis.call("ACL", "CAT")

@@ -120,7 +120,7 @@ constexpr uint32_t kBackupFlags = kAdmin | kNoScript | kNoMulti | kBarrier;
 constexpr CommandRow kBackupCommands[] = {
     {"dyn.backup", -2, kBackupFlags, kNoKeys, DynBackupCommand, "7.0.0",
      "Reads a backup of the ring in parts.", "BEGIN [REDIS | VALKEY] | NEXT id | END id"},
-    {"replconf", -1, kAdmin | kNoScript | kAnytime, kNoKeys, ReplConfCommand, "3.0.0",
+    {"replconf", -1, kAdmin | kNoScript | kAnytime | kAllowBusy, kNoKeys, ReplConfCommand, "3.0.0",
      "Prepares SYNC, as `redis-cli --rdb` does.", "[(option value) ...]",
      "knows only `capa` and `rdb-only`"},
     {"sync", 1, kBackupFlags | kNoAsyncLoading, kNoKeys, SyncCommand, "1.0.0",

@@ -98,9 +98,9 @@ std::optional<std::string> FieldRun::Unsettled(const Key& key, Object* object) {
 }
 
 std::optional<std::string> FieldRun::Settle() {
-  constexpr int64_t kPatienceUs = 120 * kSecond;
+  constexpr int64_t kRestPatienceUs = 120 * kSecond;
   nemesis_.Stop();
-  const int64_t until_us = world_.now_us() + kPatienceUs;
+  const int64_t until_us = world_.now_us() + kRestPatienceUs;
   world_.RunUntil(world_.now_us() + 5 * kSecond);
   for (size_t hash = 0; hash < clients_.key_count() && IsWell();) {
     Object object;

@@ -49,7 +49,6 @@ CONFIG = """
     config set timeout -1
     config set TIMEOUT abc
     config get TIMEOUT
-    config set loglevel abc
     config set protected-mode abc
     config set proto-max-bulk-len 1
     config set proto-max-bulk-len abc

@@ -26,6 +26,8 @@ EVAL "return redis.call('bzpopmax', KEYS[1], 0)" 1 z => *3 $1 z $1 b $1 2
 EVAL "return redis.call('bzpopmin', KEYS[1], 0)" 1 none => $-1
 EVAL "return redis.call('wait', 1, 0)" 0 => :0
 EVAL "return redis.REDIS_VERSION_NUM >= 0x070200" 0 => :1
+CONFIG SET loglevel abc => -ERR CONFIG SET failed (possibly related to argument 'loglevel') - \
+argument(s) must be one of the following: debug, verbose, notice, warning, nothing
 COMMAND GETKEYS get => -ERR Invalid number of arguments specified for command
 COMMAND GETKEYSANDFLAGS ping => -ERR The command has no key arguments
 CLIENT SETINFO LIB-VER "a b" => -ERR LIB-VER cannot contain spaces, newlines or special characters.
@@ -51,7 +53,6 @@ ZRANK z a WITHSCORE => *2 :1 ,1.5
 ZRANK z none WITHSCORE => _
 """
 
-ONLY_HSCAN = "-ERR NOVALUES option can only be used in HSCAN"
 ENTRY = "*1 *2 $1 x *1 *2 $3 %s *2 $1 f $1 v"
 
 REDIS_7_4 = f"""
@@ -62,8 +63,6 @@ HSCAN h 0 MATCH NOVALUES => *2 $1 0 *0
 HSCAN h 0 NOVALUES COUNT => -ERR syntax error
 HSCAN none 0 NOVALUES => *2 $1 0 *0
 SADD s a => :1
-SSCAN s 0 NOVALUES => {ONLY_HSCAN}
-SCAN 0 NOVALUES => {ONLY_HSCAN}
 XREAD STREAMS x + => *-1
 XADD x 1-1 f v => $3 1-1
 XADD x 2-0 f v => $3 2-0

@@ -36,7 +36,7 @@ return redis.sha1hex('')
 return redis.sha1hex('abc')
 return redis.sha1hex()
 return {redis.sha1hex(nil), redis.sha1hex({}), redis.sha1hex(true), redis.sha1hex(12)}
-return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}
+return {type(redis.REDIS_VERSION), type(redis.REDIS_VERSION_NUM)}
 return {redis.LOG_DEBUG, redis.LOG_VERBOSE, redis.LOG_NOTICE, redis.LOG_WARNING}
 return {redis.REPL_NONE, redis.REPL_AOF, redis.REPL_SLAVE, redis.REPL_REPLICA, redis.REPL_ALL}
 return tostring(redis.replicate_commands())
