@@ -12,7 +12,7 @@ namespace {
 constexpr int64_t kBackupPauseUs = 200;  // between two slices
 constexpr int64_t kBackupRefusedUs = 200'000;
 // The client gets an answer with this many bytes, or after this time.
-constexpr size_t kBackupAnswerBytes = 256 << 10;
+constexpr size_t kBackupAnswerBytes = 64 << 10;
 constexpr int64_t kBackupAnswerUs = 200'000;
 
 }  // namespace

@@ -62,7 +62,7 @@ Result<void> PartitionDump::Work() {
       const bool waits = *progress == Snapshot::Progress::kWaitsForDisk;
       spent_ += waits ? kBackupSliceWork : kSnapshotTakeWork + records_.size() * kDumpedRecordWork;
       // A run of tombstones takes time, too.
-      if (records_.empty() && !is_done_) spent_ += 16 * kSnapshotTakeWork;
+      if (records_.empty() && !is_done_) spent_ += 4 * kSnapshotTakeWork;
     } else if (IsWrittenAtOnce(records_.front().object)) {
       WriteFirst([this](uint64_t work) { spent_ += work; });
       records_.pop_front();

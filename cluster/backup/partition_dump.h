@@ -16,7 +16,7 @@
 namespace cartwheel {
 
 // The work of one slice: a client waits about this many nanoseconds for a backup.
-inline constexpr uint32_t kBackupSliceWork = 400'000;
+inline constexpr uint32_t kBackupSliceWork = 80'000;
 
 class PartitionDump {
  public:

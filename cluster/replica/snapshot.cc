@@ -6,7 +6,7 @@
 namespace cartwheel {
 namespace {
 
-constexpr size_t kTakenRecords = 64;
+constexpr size_t kTakenRecords = 16;
 constexpr size_t kTakenBytes = 64 << 10;
 constexpr uint32_t kReadAheadRecords = 16384;
 constexpr size_t kReadAheadBytes = 2 << 20;

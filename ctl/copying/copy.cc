@@ -86,7 +86,7 @@ class Copying {
         const auto dumped = DumpKeys(server->get(), names);
         if (!dumped) return tl::unexpected(dumped.error());
         const std::string rdb = RdbOfKeys(db, *dumped);
-        const auto written = WriteRdb(job_, SourceOfBytes(rdb), {}, nullptr, &copied_);
+        auto written = WriteRdb(job_, SourceOfBytes(rdb), {}, nullptr, &copied_);
         if (!written) return written;
         progress.Update(seen += names.size());
         rest = rest.subspan(names.size());

@@ -43,7 +43,7 @@ Result<void> LoadFile(const ImportJob& job, const std::string& path, LoadOptions
   }
   Copied copied;
   Progress progress(job.console, "loading", {.bytes = (*file)->size()});
-  const auto written = WriteRdb(job, (*file)->Bytes(), std::move(options), &progress, &copied);
+  auto written = WriteRdb(job, (*file)->Bytes(), std::move(options), &progress, &copied);
   if (!written) return written;
   job.console->result().Add("file", path);
   ReportCopy(copied, SteadyMs() - start_ms, job.console);

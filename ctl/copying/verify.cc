@@ -46,7 +46,7 @@ class Verifying {
  private:
   Result<void> CompareDatabase(uint32_t db) {
     for (Databases& shard : shards_) {
-      const auto scanned = shard.In(db).and_then([&](Connection* server) {
+      auto scanned = shard.In(db).and_then([&](Connection* server) {
         return ScanKeys(RunnerOf(server), [&](const KeyPage& page) {
           progress_.Update(compared_ += page.size());
           return Compare(server, db, page);

@@ -19,11 +19,11 @@ namespace {
 // A source with less than this share of the ring's keys has probably lost its data.
 constexpr uint64_t kFlushedBelowOneIn = 10;
 
-Result<std::unique_ptr<Link>> StartLink(const ImportJob& job, std::unique_ptr<Connection> server,
+Result<std::shared_ptr<Link>> StartLink(const ImportJob& job, std::unique_ptr<Connection> server,
                                         const StreamPlace& place) {
-  return ScratchFile::Create(job.spool_directory).map([&](std::unique_ptr<ScratchFile> spool) {
-    return std::make_unique<Link>(std::move(server), place, std::move(spool));
-  });
+  auto spool = ScratchFile::Create(job.spool_directory);
+  if (!spool) return tl::unexpected(spool.error());
+  return std::make_shared<Link>(std::move(server), place, *std::move(spool));
 }
 
 // A PSYNC that the source cannot grant would make it begin a snapshot, so this asks INFO first.

@@ -27,7 +27,7 @@ class Following {
     const auto is_known = record_.Read();
     if (!is_known) return tl::unexpected(is_known.error());
     has_record_ = *is_known;
-    const auto followed = (has_record_ ? record_.TakeOver() : Result<void>()).and_then([this] {
+    auto followed = (has_record_ ? record_.TakeOver() : Result<void>()).and_then([this] {
       return FollowUntilStop();
     });
     if (!has_record_) return followed;
@@ -143,8 +143,8 @@ class Following {
     Progress progress(job_.console, "starting the expiries", total);
     uint64_t seen = 0;
     for (const uint32_t db : record_.used) {
-      const auto released = ReleaseDeadlines(job_.ring->RunnerIn(db), db, record_.held,
-                                             [&](size_t keys) { progress.Update(seen += keys); });
+      auto released = ReleaseDeadlines(job_.ring->RunnerIn(db), db, record_.held,
+                                       [&](size_t keys) { progress.Update(seen += keys); });
       if (!released) return released;
     }
     return record_.Remove();

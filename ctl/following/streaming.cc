@@ -121,7 +121,7 @@ class Streaming {
   Result<bool> Turn() {
     bool any = false;
     for (size_t shard = 0; shard < links_.size(); ++shard) {
-      const auto has_moved = TurnOf(shard);
+      auto has_moved = TurnOf(shard);
       if (!has_moved) return has_moved;
       any = any || *has_moved;
     }

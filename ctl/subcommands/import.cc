@@ -80,7 +80,7 @@ Result<void> Import(const Invocation& invocation, Console* console) {
   return RunJob(invocation, *source, console, [&](const ImportJob& job) {
     if (invocation.Has("--detach")) return Detach(job);
     if (invocation.Has("--verify-only")) return Verify(job);
-    const auto copied = invocation.Has("--follow") ? Follow(job) : CopyServer(job);
+    auto copied = invocation.Has("--follow") ? Follow(job) : CopyServer(job);
     if (!copied || !invocation.Has("--verify")) return copied;
     ForgetStopSignal();
     return Verify(job);

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
@@ -23,7 +24,8 @@ Status ReplayFailure(std::string_view name, uint64_t offset, std::string_view wh
 class CommandReplay {
  public:
   // The client's selected database is unknown before and afterwards.
-  CommandReplay(OwnClient* client, TogetherSet together) : client_(client), together_(together) {}
+  CommandReplay(OwnClient* client, TogetherSet together)
+      : client_(client), together_(std::move(together)) {}
 
   Result<void> Run(StreamCommand command, const std::vector<std::string>& keys);
   // Waits for all replies.

@@ -196,7 +196,7 @@ class FileLoad {
       std::this_thread::sleep_for(std::chrono::milliseconds(Loader::kPauseMs));
     }
     for (const size_t left = takes_all ? 0 : loader->awaited() / 2; loader->awaited() > left;) {
-      const auto judged = client_.Receive().and_then(
+      auto judged = client_.Receive().and_then(
           [&](const Reply& reply) { return loader->OnReply(reply, now_ms); });
       if (!judged) return judged;
     }
@@ -219,7 +219,7 @@ class FileLoad {
   Result<void> Release() {
     if (commands_ == 0 || !held_.any()) return {};
     for (uint32_t db = 0; db < job_.databases; ++db) {
-      const auto released = client_.Call({"SELECT", std::to_string(db)}).and_then([&] {
+      auto released = client_.Call({"SELECT", std::to_string(db)}).and_then([&] {
         return ReleaseDeadlines(std::bind_front(&OwnClient::Run, &client_), db, held_,
                                 [](size_t) {});
       });

@@ -1,5 +1,6 @@
 #include "server/options/config_reader.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <filesystem>
