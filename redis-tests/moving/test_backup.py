@@ -49,11 +49,11 @@ def every_type():
 
 def redis_with(path):
     """A redis-server that has loaded the file."""
-    server = RedisServer("--enable-debug-command", "yes")
+    server = RedisServer("--enable-debug-command", "yes", "--dir", os.path.dirname(path),
+                         "--dbfilename", os.path.basename(path))
     try:
-        shutil.copy(path, os.path.join(server.directory, "dump.rdb"))
         with server.connect() as client:
-            client.call("DEBUG", "RELOAD", "NOSAVE")
+            wait_until(lambda: client.ask("PING") == "PONG", "Redis has loaded the file")
     except BaseException:
         server.stop()
         raise
