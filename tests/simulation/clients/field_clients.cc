@@ -108,6 +108,10 @@ void FieldClients::OnNodeDown(int node) {
 
 void FieldClients::OnAnswer(int node, const Answer& answer) {
   NoteClock(node);
+  // A home may have run the program after a read from its disk, in a step that nobody observes.
+  for (int other = 0; other < world_->size(); ++other) {
+    if (world_->IsUp(other)) latest_ms_ = std::max(latest_ms_, world_->NowOf(other).wall_ms);
+  }
   const auto found = asked_.extract(answer.id);
   if (found.empty()) return;
   const Asked& asked = found.mapped();

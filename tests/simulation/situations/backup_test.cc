@@ -69,7 +69,7 @@ class RingBackup : public testing::Test {
     ring_.world.set_tamper([this](Delivery* delivery) {
       const size_t at = delivery->frame.find('\n', delivery->frame.find('$')) + 1;
       if (static_cast<uint8_t>(delivery->frame[at]) != BackupResponse::kType) return;
-      is_within_bank_ = delivery->frame.size() > 2000;
+      is_within_bank_ = delivery->frame.size() > 300;
       if (loses_every_ != 0 && ++responses_ % loses_every_ == 0) delivery->frame[at] = '\xff';
     });
     std::string file;
