@@ -178,12 +178,21 @@ struct ClientOp {
 };
 
 struct ReplicaAnswer {
+  // A live version of a string. One that is stored in chunks has no beginning here.
+  struct Value {
+    static constexpr size_t kMostBytes = 256;
+
+    size_t length = 0;
+    std::string beginning;
+  };
+
   NodeId node = 0;
   bool primary = true;  // one of the N; else a fallback
   int64_t answered_in_us = 0;
   Object object;                  // without bytes
   size_t different_elements = 0;  // compared with the merge
   bool same = false;              // this copy equals the merge
+  std::vector<Value> values = {};
 };
 
 struct ReadAnswer {

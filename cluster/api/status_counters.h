@@ -80,6 +80,7 @@ struct StatusCounters {
   uint64_t transfer_bytes_sent = 0;
   // Gauges.
   uint64_t transfers = 0;      // partitions that this node has still to fetch
+  uint64_t to_fetch = 0;       // those that no source has given yet: nearly all of the work
   uint64_t may_have_lost = 0;  // 1: this node's answers count only if too few others answer
   uint64_t foreign_rings = 0;  // of this name, which this node has met lately
   uint64_t operations_in_flight = 0;

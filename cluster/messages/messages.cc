@@ -149,12 +149,18 @@ bool Layout(auto& frame, Is<Ping> auto& m) {
 }
 
 bool Layout(auto& frame, Is<Pong> auto& m) {
-  return frame.Number(m.request)
-      .Number(m.wall_ms)
-      .Sent(m.stamp)
-      .Flags(m.off_duty)
-      .Runs(m.release)
-      .End();
+  frame.Number(m.request).Number(m.wall_ms).Sent(m.stamp).Flags(m.off_duty).Runs(m.release);
+  auto& vitals = m.vitals;
+  if (!frame.GoesOn(vitals.is_known)) return frame.End();
+  auto& usage = vitals.usage;
+  frame.Flags(vitals.is_known, vitals.catches_up, vitals.hands_over, vitals.is_full);
+  frame.Number(vitals.misses).Number(vitals.to_fetch);
+  for (auto* const number :
+       {&vitals.hints, &usage.commands_per_s, &usage.median_us, &usage.p99_us, &usage.clients,
+        &usage.keys, &usage.memory_bytes, &usage.disk_bytes, &usage.disk_free_bytes}) {
+    frame.Number(*number, Vitals::kMost);
+  }
+  return frame.End();
 }
 
 bool Layout(auto& frame, Is<Publish> auto& m) {

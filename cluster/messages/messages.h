@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cluster/api/health.h"
 #include "cluster/api/release.h"
 #include "cluster/api/types.h"
 #include "cluster/messages/audience_messages.h"
@@ -233,6 +234,7 @@ struct Pong {
   Stamp stamp;
   bool off_duty = false;
   Release release = {};
+  Vitals vitals = {};
 };
 
 // Asks whether a replica's disk has all writes that the context covers. The asker wants to drop its

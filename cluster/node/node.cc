@@ -253,6 +253,16 @@ bool Node::IsFirstLiveReplica(const KeyName& key) const {
 }
 Slicer* Node::slicer() const { return &parts_->context.slicer; }
 const StatusCounters& Node::counters() const { return parts_->context.counters; }
+Health Node::JudgeHealth() const {
+  if (ready()) return parts_->health.Judge();
+  Health health;
+  health.why_not_serving = health.why_not_ready =
+      serves() ? "this node has left its ring" : "this node has no ring yet: its log says why";
+  return health;
+}
+Vitals Node::VitalsOf(NodeId member) const { return parts_->health.Of(member); }
+void Node::SetUsage(const Usage& usage) { parts_->health.SetUsage(usage); }
+NodeId Node::HomeInReach(uint16_t slot) const { return parts_->health.HomeInReach(slot); }
 void Node::SetFollowing(bool following) {
   parts_->follower.SetActive(following);
   if (following) parts_->context.replica.set_notes_changes(true);

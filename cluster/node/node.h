@@ -15,6 +15,7 @@
 #include "base/random.h"
 #include "cluster/api/client_op.h"
 #include "cluster/api/effects.h"
+#include "cluster/api/health.h"
 #include "cluster/api/status_counters.h"
 #include "cluster/api/types.h"
 #include "cluster/ring/cluster_state.h"
@@ -132,6 +133,12 @@ class Node {
   // The number of slots in which this node still has left-overs.
   size_t LeftOverSlots() const;
   const StatusCounters& counters() const;
+  Health JudgeHealth() const;
+  // What the member has last said of itself.
+  Vitals VitalsOf(NodeId member) const;
+  void SetUsage(const Usage& usage);
+  // A live node that runs the slot's programs, as far as this node knows. Only while it serves.
+  NodeId HomeInReach(uint16_t slot) const;
 
   // The subscribers of the ring.
   Audience* audience() const;

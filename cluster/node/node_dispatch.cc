@@ -234,6 +234,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const LinkLost& link) {
   context.audience.LookSoon();
   context.users.LookSoon();
   context.pulls.OnPeerLost(link.peer);
+  health.OnPeerLost(link.peer);
   coordinator.OnPeerLost(step, link.peer);
   ranges.OnPeerLost(step, link.peer);
   anti_entropy.OnPeerLost(step, link.peer);
@@ -277,6 +278,7 @@ void Node::Parts::Probe(const NodeStep& step) {
       anti_entropy.OnAlive(step, node);
     } else {
       anti_entropy.OnDown(step, node);
+      health.OnPeerLost(node);
     }
     step.effects->log.push_back({alive ? LogLevel::kNotice : LogLevel::kWarning,
                                  "node " + FormatNodeId(node) +

@@ -16,6 +16,7 @@
 #include "cluster/messages/messages.h"
 #include "cluster/node/change_follower.h"
 #include "cluster/node/change_reporter.h"
+#include "cluster/node/health_watch.h"
 #include "cluster/node/node.h"
 #include "cluster/node/prober.h"
 #include "cluster/node/replica_log.h"
@@ -60,6 +61,7 @@ struct Node::Parts {
         follower(&context),
         cache(&context),
         prober(&context, &membership),
+        health(&context),
         replica_log(&context.replica),
         expiry(&context.replica, context.options.stopwatch),
         fields(&context.replica, context.options.stopwatch),
@@ -224,12 +226,14 @@ struct Node::Parts {
                             .wall_ms = wall_ms,
                             .stamp = context.StampOf(step.now),
                             .off_duty = context.homes.IsOffDuty(context.self()),
-                            .release = context.options.release});
+                            .release = context.options.release,
+                            .vitals = health.Own()});
   }
   void On(const NodeStep& step, NodeId from, const Pong& m) {
     duty.OnPong(step, from, m);
     membership.SetRelease(step.now, from, m.release);
     prober.OnPong(step, from, m);
+    health.OnPong(from, m.vitals);
     context.audience.OnPong(from);
     context.users.LookSoon();
     coordinator.hearsay().OnPong(step, from, m);
@@ -335,6 +339,7 @@ struct Node::Parts {
   ChangeFollower follower;
   CacheWatch cache;
   Prober prober;
+  HealthWatch health;
   ReplicaLog replica_log;
   ExpirySweep expiry;
   FieldSweep fields;

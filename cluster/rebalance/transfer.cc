@@ -371,6 +371,10 @@ bool Transfer::Store(const NodeStep& step, std::string_view objects) {
 
 void Transfer::NoteFetched() {
   context_->counters.transfers = partitions_left();
+  context_->counters.to_fetch =
+      static_cast<uint64_t>(std::ranges::count_if(gains_, [this](const auto& gain) {
+        return gain.second.compared.empty() && !IsFetched(gain.first, gain.second);
+      }));
   if (gains_.empty() || synced_after_ || partitions_left() > 0) return;
   DiskState& disk = context_->replica.disk();
   synced_after_ = disk.sequences().applied;

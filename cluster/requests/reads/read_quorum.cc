@@ -208,6 +208,11 @@ void ReadQuorum::AddReply(const NodeStep& step, Operation* op, NodeId node, bool
                             .different_elements = 0,
                             .same = false});
     if (HasCollection(object)) op->replicas.back().object.elements = object.elements;
+    for (const Sibling& sibling : object.siblings) {
+      if (!sibling.LiveAt(context_->ViewOf(op->key.db, step.now))) continue;
+      const auto beginning = sibling.bytes.view().substr(0, ReplicaAnswer::Value::kMostBytes);
+      op->replicas.back().values.push_back({sibling.size(), std::string(beginning)});
+    }
   }
   op->read.Add({node, hash, fallback, behind}, std::move(object));
 }

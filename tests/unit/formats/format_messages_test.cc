@@ -264,6 +264,9 @@ void CheckLevel1(Frames* frames) {
       .off_duty = true, .release = release});
   frames->Check("Pong", Pong{.request = kRequest, .wall_ms = kWallMs, .stamp = kStamp,
       .off_duty = true, .release = release});
+  frames->Check("Pong.vitals", Pong{.request = kRequest, .wall_ms = kWallMs, .stamp = kStamp,
+      .release = release,
+      .vitals = {true, true, false, true, 10, 1, 2, {3, 4, 5, 6, 7, 8, 9, Vitals::kMost}}});
   frames->Check("SeedProbe", SeedProbe{.asked = "asked", .node = kNodeA, .bus_port = 17001,
       .host = "host", .ring = kRing, .replaces = kNodeB, .release = release});
   frames->Check("JoinRequest", JoinRequest{.ring = kRing, .member = SettledRing().members[1],

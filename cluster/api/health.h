@@ -1,0 +1,50 @@
+// What a node says of its own state: to its peers in each pong, and to operators
+// (docs/internals/health.md). Plain data.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace cartwheel {
+
+// The driver measures these. The core only carries them to the peers.
+struct Usage {
+  uint64_t commands_per_s = 0;
+  uint64_t median_us = 0;  // of those commands
+  uint64_t p99_us = 0;
+  uint64_t clients = 0;
+  uint64_t keys = 0;  // this node's copies
+  uint64_t memory_bytes = 0;
+  uint64_t disk_bytes = 0;
+  uint64_t disk_free_bytes = 0;
+
+  bool operator==(const Usage&) const = default;
+};
+
+struct Vitals {
+  // With greater numbers, a pong's head could outgrow its room.
+  static constexpr uint64_t kMost = (uint64_t{1} << 49) - 1;
+
+  bool is_known = false;    // a node of level 0 tells nothing
+  bool catches_up = false;  // it is off duty, may lack writes, or has yet to compare with a peer
+  bool hands_over = false;  // it holds hints for a live node
+  bool is_full = false;     // its disk or its memory takes no values
+  uint16_t misses = 0;      // members that it takes for down
+  uint16_t to_fetch = 0;    // partitions of which it has yet to get a first copy
+  uint64_t hints = 0;
+  Usage usage;
+
+  bool operator==(const Vitals&) const = default;
+};
+
+// Each text is a reason for people. It is empty if nothing is in the way.
+struct Health {
+  std::string why_not_serving;           // clients had better use another node
+  std::string why_not_ready;             // the same, or full nodes refuse the writes
+  std::string why_not_safe;              // to stop this node
+  bool is_never_safe = false;            // waiting does not help: the quorums need every replica
+  uint32_t partitions_short = 0;         // with fewer than N live replicas
+  uint32_t partitions_below_quorum = 0;  // with fewer than R or W
+};
+
+}  // namespace cartwheel

@@ -1,0 +1,178 @@
+#include "cluster/node/health_watch.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace cartwheel {
+
+void HealthWatch::SetUsage(const Usage& usage) {
+  usage_ = usage;
+  for (uint64_t* const number :
+       {&usage_.commands_per_s, &usage_.median_us, &usage_.p99_us, &usage_.clients, &usage_.keys,
+        &usage_.memory_bytes, &usage_.disk_bytes, &usage_.disk_free_bytes}) {
+    *number = std::min(*number, Vitals::kMost);
+  }
+}
+
+Vitals HealthWatch::Own() const {
+  if (context_.options.release.highest_level == 0 || context_.state == nullptr) return {};
+  const auto is_live_peer = [this](NodeId node) {
+    return node != context_.self() && context_.liveness.IsAlive(node);
+  };
+  const auto is_uncompared = [&](const Member& member) {
+    return is_live_peer(member.id) && !context_.catch_up.HasCompared(member.id);
+  };
+  const auto waits_for_hints = [&](const auto& target) { return is_live_peer(target.first); };
+  return {.is_known = true,
+          .catches_up = context_.homes.IsOffDuty(context_.self()) ||
+                        context_.catch_up.may_have_lost() ||
+                        std::ranges::any_of(context_.state->members, is_uncompared),
+          .hands_over = std::ranges::any_of(context_.replica.hints().targets(), waits_for_hints),
+          .is_full = context_.replica.disk().Full(),
+          .misses = static_cast<uint16_t>(std::ssize(context_.state->members) - CountAlive()),
+          .to_fetch = static_cast<uint16_t>(context_.counters.to_fetch),
+          .hints = std::min(context_.counters.hints_pending, Vitals::kMost),
+          .usage = usage_};
+}
+
+ptrdiff_t HealthWatch::CountAlive() const {
+  return std::ranges::count_if(context_.state->members, [this](const Member& member) {
+    return context_.liveness.IsAlive(member.id);
+  });
+}
+
+void HealthWatch::OnPong(NodeId from, const Vitals& vitals) {
+  if (said_.size() >= context_.state->members.size()) {
+    std::erase_if(said_, [this](const auto& entry) { return !context_.state->Find(entry.first); });
+  }
+  said_[from] = {vitals};
+}
+
+void HealthWatch::OnPeerLost(NodeId peer) {
+  if (const auto found = said_.find(peer); found != said_.end()) found->second.is_current = false;
+}
+
+Vitals HealthWatch::Of(NodeId member) const {
+  if (member == context_.self()) return Own();
+  const auto found = said_.find(member);
+  return found != said_.end() ? found->second.vitals : Vitals();
+}
+
+NodeId HealthWatch::HomeInReach(uint16_t slot) const {
+  for (const NodeId node : context_.ring->PreferenceList(slot)) {
+    if (context_.liveness.IsAlive(node) && !context_.homes.IsOffDuty(node)) return node;
+  }
+  return context_.self();
+}
+
+std::string HealthWatch::NameOf(NodeId member) const {
+  if (member == context_.self()) return "this node";
+  const Member* const found = context_.state->Find(member);
+  return found != nullptr ? ToString({found->host, found->port}) : FormatNodeId(member);
+}
+
+Health HealthWatch::Judge() const {
+  const Ring& ring = *context_.ring;
+  Health health;
+  JudgeServing(&health);
+  health.is_never_safe = !ring.in_motion() && ring.n() <= std::max(ring.r(), ring.w());
+  if (health.is_never_safe) {
+    health.why_not_safe =
+        context_.state->members.size() == 1
+            ? "this node is the only one: add nodes, or accept an outage"
+            : fmt::format(
+                  "with N={}, R={} and W={}, the quorums need every replica: add nodes, or "
+                  "see DYN.SETTINGS",
+                  ring.n(), ring.r(), ring.w());
+  } else if (ring.in_motion()) {
+    health.why_not_safe = "the ring moves data: wait until the change has ended";
+  } else {
+    health.why_not_safe = WhyTooFewWithoutSelf();
+    if (health.why_not_safe.empty()) health.why_not_safe = WhoCatchesUp();
+  }
+  return health;
+}
+
+// Fallbacks count here, because requests succeed with their help.
+void HealthWatch::JudgeServing(Health* health) const {
+  const Ring& ring = *context_.ring;
+  const auto is_alive = [this](NodeId node) { return context_.liveness.IsAlive(node); };
+  const auto& members = context_.state->members;
+  const ptrdiff_t alive = CountAlive();
+  const bool any_full =
+      std::ranges::any_of(members, [this](const Member& member) { return Of(member.id).is_full; });
+  const int quorum = std::max(ring.r(), ring.w());
+  const bool is_whole = alive == std::ssize(members) && !any_full && !ring.in_motion();
+  bool lacks_nodes = false;
+  bool lacks_room = false;
+  for (uint32_t partition = 0; !is_whole && partition < ring.partition_count(); ++partition) {
+    const uint16_t slot = ring.FirstSlot(partition);
+    const auto replicas = std::ranges::count_if(ring.Replicas(slot), is_alive);
+    health->partitions_short += replicas < ring.n() ? 1 : 0;
+    health->partitions_below_quorum += replicas < quorum ? 1 : 0;
+    const auto list = ring.PreferenceList(slot);
+    lacks_nodes = lacks_nodes || std::ranges::count_if(list, is_alive) < quorum;
+    const auto has_room = [&](NodeId node) { return is_alive(node) && !Of(node).is_full; };
+    lacks_room = lacks_room || (any_full && std::ranges::count_if(list, has_room) < ring.w());
+  }
+  if (lacks_nodes) {
+    health->why_not_serving = fmt::format(
+        "this node reaches {} of {} members, which is too few for R={} and W={}: start the others",
+        alive, members.size(), ring.r(), ring.w());
+    health->why_not_ready = health->why_not_serving;
+  } else if (lacks_room) {
+    health->why_not_ready =
+        "too few nodes have room for writes: free their disks, or raise maxmemory";
+  } else if (context_.homes.IsOffDuty(context_.self())) {
+    health->why_not_ready = "this node waits until its peers reach it, and hand its slots back";
+  }
+}
+
+// Only replicas count here: a quorum with fallbacks may miss a write.
+std::string HealthWatch::WhyTooFewWithoutSelf() const {
+  const Ring& ring = *context_.ring;
+  std::map<NodeId, std::string_view> unfit;
+  for (const Member& member : context_.state->members) {
+    if (!context_.liveness.IsAlive(member.id)) {
+      unfit[member.id] = "is down: start or replace it";
+    } else if (member.id != context_.self() && Of(member.id).is_full) {
+      unfit[member.id] = "is full: make room there";
+    }
+  }
+  const auto is_unfit = [&unfit](NodeId node) { return unfit.contains(node); };
+  for (uint32_t partition = 0; !unfit.empty() && partition < ring.partition_count(); ++partition) {
+    const auto replicas = ring.Replicas(ring.FirstSlot(partition));
+    const auto first = std::ranges::find_if(replicas, is_unfit);
+    const auto left = std::ssize(replicas) - std::ranges::count_if(replicas, is_unfit) -
+                      (Contains(replicas, context_.self()) ? 1 : 0);
+    if (first != replicas.end() && left < std::max(ring.r(), ring.w())) {
+      return fmt::format("{} {}", NameOf(*first), unfit[*first]);
+    }
+  }
+  return {};
+}
+
+std::string HealthWatch::WhoCatchesUp() const {
+  const uint16_t own_misses = Own().misses;
+  for (const Member& member : context_.state->members) {
+    if (!context_.liveness.IsAlive(member.id)) continue;
+    const auto said = said_.find(member.id);
+    const bool is_current =
+        member.id == context_.self() || (said != said_.end() && said->second.is_current);
+    const Vitals vitals = Of(member.id);
+    // This node may be the only way between two others.
+    if (is_current && vitals.misses > own_misses) {
+      return NameOf(member.id) + " does not reach all live members: wait, or check its links";
+    }
+    const std::string_view doing = !is_current                           ? "has yet to answer"
+                                   : context_.homes.IsOffDuty(member.id) ? "is starting or stopping"
+                                   : vitals.catches_up                   ? "is catching up"
+                                   : vitals.hands_over                   ? "is handing hints over"
+                                                                         : "";
+    if (!doing.empty()) return fmt::format("{} {}: wait for it", NameOf(member.id), doing);
+  }
+  return {};
+}
+
+}  // namespace cartwheel

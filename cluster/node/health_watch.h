@@ -1,0 +1,48 @@
+// HealthWatch keeps the vitals that the peers' pongs have brought. From them it judges whether this
+// node can serve, and whether it may stop. No request depends on that judgement, and it sends
+// nothing.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "cluster/api/health.h"
+#include "cluster/context/node_context.h"
+
+namespace cartwheel {
+
+class HealthWatch {
+ public:
+  explicit HealthWatch(const NodeContext* context) : context_(*context) {}
+
+  void SetUsage(const Usage& usage);
+  Vitals Own() const;
+  void OnPong(NodeId from, const Vitals& vitals);
+  // The peer may return as a new process, so what it has said no longer counts.
+  void OnPeerLost(NodeId peer);
+  // What the member has said last.
+  Vitals Of(NodeId member) const;
+
+  // These need a known ring.
+  Health Judge() const;
+  // The first node for the slot that this node reaches and that is on duty, or else this node.
+  NodeId HomeInReach(uint16_t slot) const;
+
+ private:
+  struct Said {
+    Vitals vitals;
+    bool is_current = true;
+  };
+
+  ptrdiff_t CountAlive() const;
+  std::string NameOf(NodeId member) const;
+  void JudgeServing(Health* health) const;
+  std::string WhyTooFewWithoutSelf() const;
+  std::string WhoCatchesUp() const;
+
+  const NodeContext& context_;
+  Usage usage_;
+  std::map<NodeId, Said> said_;
+};
+
+}  // namespace cartwheel
