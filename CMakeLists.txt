@@ -102,6 +102,7 @@ pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.1-c++)
 # We bypass the packages of these two, because they name Lua's C build as well.
 find_library(LUA_CJSON lua5.1-cjson REQUIRED)
 find_library(LUA_BITOP lua5.1-bitop REQUIRED)
+find_library(HTTP_PARSER http_parser REQUIRED)
 find_library(LMDB liblmdb.a REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
@@ -174,15 +175,16 @@ cartwheel_library(legacy/conversion cluster legacy)
 file(GLOB server_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/server/*/*.cc)
 # The server and cartwheelctl share these.
 set(shared_sources network/hosts.cc network/stream.cc network/tls_contexts.cc network/tls_session.cc
-    backup/replacing_file.cc loading/input_file.cc)
+    backup/replacing_file.cc loading/input_file.cc process/version.cc)
 list(TRANSFORM shared_sources PREPEND ${CMAKE_SOURCE_DIR}/server/)
 add_library(shared_io STATIC ${shared_sources})
 target_link_libraries(shared_io PUBLIC base PkgConfig::UV OpenSSL::SSL Threads::Threads)
 use_headers(shared_io headers)
 list(REMOVE_ITEM server_sources ${CMAKE_SOURCE_DIR}/server/process/main.cc ${shared_sources})
+include(console/embed.cmake)
 add_library(server STATIC ${server_sources})
 target_link_libraries(server PUBLIC legacy_conversion cluster moving PkgConfig::UV spdlog::spdlog
-                      OpenSSL::SSL Threads::Threads shared_io)
+                      OpenSSL::SSL Threads::Threads shared_io console_files ${HTTP_PARSER})
 use_headers(server headers)
 # spdlog's headers have try blocks.
 set_source_files_properties(server/process/log.cc PROPERTIES COMPILE_OPTIONS -fexceptions

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Writes the tables of docs/reference/commands.md and docs/reference/options.md.
+"""Writes the tables of commands.md, options.md and metrics.md in docs/reference/.
 
 A redis-server says which commands exist. A Cartwheel node says which of them it has, and how they
 differ. The program asks with COMMAND INFO and COMMAND DOCS, which read the command table's rows.
@@ -17,11 +17,14 @@ import subprocess
 import sys
 
 import document
+import metric_table
 import option_table
-from cluster import BINARY, ROOT, Cluster, RedisServer
+import web
+from cluster import BINARY, ROOT, RedisServer
 
 DOCUMENT = os.path.join(ROOT, "docs", "reference", "commands.md")
 OPTIONS = os.path.join(ROOT, "docs", "reference", "options.md")
+METRICS = os.path.join(ROOT, "docs", "reference", "metrics.md")
 BEGIN = "<!-- The table of `make compatibility` -->"
 END = "<!-- end of that table -->"
 
@@ -153,16 +156,18 @@ def main():
         return 77
     with RedisServer() as server, server.connect() as connection:
         redis = Server(connection)
-    with Cluster(1) as ring, ring.nodes[0].connect() as connection:
+    with web.ring_with_http(1) as ring, ring.nodes[0].connect() as connection:
         ours = Server(connection)
         option_rows = options(connection)
+        metric_rows = metric_table.table(web.get(ring.nodes[0], "/metrics").text)
     found = mistakes(redis, ours)
     if found:
         print("\n".join(found))
         return 2
     status = 0
     for path, *place in ((DOCUMENT, BEGIN, END, table(redis, ours)),
-                         (OPTIONS, option_table.BEGIN, option_table.END, option_rows)):
+                         (OPTIONS, option_table.BEGIN, option_table.END, option_rows),
+                         (METRICS, metric_table.BEGIN, metric_table.END, metric_rows)):
         if not arguments.check:
             document.write(path, *place)
         elif document.put_between(document.read(path), *place) != document.read(path):

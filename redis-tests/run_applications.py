@@ -143,6 +143,16 @@ class StandalonePython(Python):
 class StandaloneRuby(Ruby):
     MODE, DB = "standalone", 0
 
+    def test_sidekiq_with_sentinels(self):
+        """Its master is the home, which stays dead."""
+        settings = {"REDIS_URL": self.urls[0],
+                    "SENTINELS": " ".join(map(str, [self.home.port, *self.ports]))}
+        self.start("sidekiq", "-r", "./sidekiq_jobs.rb", "-c", "5", **settings)
+        client = self.start("ruby", "sidekiq_jobs.rb", JOBS, **settings)
+        self.line_of(client, "half")
+        self.home.kill()
+        self.assertEqual(self.finish(client)["done"], JOBS)
+
 
 class StandaloneNode(Node):
     MODE, DB = "standalone", 0

@@ -80,7 +80,7 @@ FOREIGN = [
     (r"uv\.h|uv/.*", {"server", "ctl"}),
     (r"CLI/.*", {"ctl"}),
     (r"lmdb\.h", {"storage/lmdb", "legacy/conversion"}),
-    (r"spdlog/.*", {"server"}),
+    (r"spdlog/.*|http_parser\.h", {"server"}),
     (r"lua.*|lauxlib\.h", {"commands"}),
     (r"xxhash\.h", {"base"}),
     (r"openssl/.*", {"base", "server"}),

@@ -4,6 +4,12 @@
 require 'sidekiq'
 require 'json'
 
+# With SENTINELS, a list of ports, it asks those for its master.
+if ENV['SENTINELS']
+  sentinels = ENV['SENTINELS'].split.map { |port| { host: '127.0.0.1', port: port.to_i } }
+  Sidekiq.redis = { url: ENV['REDIS_URL'].sub(%r{//[^/]*}, '//mymaster'), sentinels: sentinels }
+end
+
 class Double
   include Sidekiq::Worker
 

@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 import document
-from cluster import BINARY, ROOT, Cluster, pairs
+from cluster import BINARY, ROOT, Cluster, pairs, wait_until
 
 
 def page(name):
@@ -56,8 +56,14 @@ class Reference(unittest.TestCase):
         call("SET", "text", "value")
         call("HSET", "hash", "field", "value")
         explained = pairs(call("DYN.EXPLAIN", "hash"))
+        health = pairs(call("DYN.HEALTH"))
+        vitals = pairs(health["members"][1])
+        wait_until(lambda: call("DYN.USAGE", health["id"]), "the first sample")
+        usage = pairs(call("DYN.USAGE", health["id"])[0])
         replies = {
             "DYN.EXPLAIN": {**explained, **pairs(explained["replicas"][0])},
+            "DYN.HEALTH": {**health, **{name: 0 for name in vitals if name not in usage}},
+            "DYN.USAGE": usage,
             "DYN.NODES": pairs(call("DYN.NODES")[0]),
             "DYN.PLAN": pairs(call("DYN.PLAN", "JOIN", 1, "default")),
             "DYN.QUORUM": pairs(call("DYN.QUORUM")),
@@ -69,11 +75,13 @@ class Reference(unittest.TestCase):
             self.assertEqual([name for name in fields if "`%s`" % name not in row], [], command)
 
     def test_every_metric_is_described(self):
-        status, _, info = page("reference/metrics.md").partition("\n## INFO")
-        self.assertEqual(first_column(status), self.status_fields())
+        text = page("reference/metrics.md")
+        self.assertEqual(set(re.findall(r"DYN.STATUS(?: also has\s| )`(\S+)`", text)),
+                         self.status_fields(), "run `make compatibility`")
         shown = set(re.findall(r"^cartwheel_\w+", self.node.call("INFO", "ALL").decode(), re.M))
         repeated = {"cartwheel_" + name.replace("-", "_") for name in self.status_fields()}
-        self.assertEqual(first_column(info), shown - repeated)
+        self.assertEqual(first_column(text.partition("\n## More of INFO")[2]) |
+                         set(re.findall(r"INFO `(cartwheel_\w+)`", text)), shown - repeated)
 
     def test_the_log_lines_and_counters_of_faults_exist(self):
         table = page("monitoring.md").partition("\n## The log")[2]

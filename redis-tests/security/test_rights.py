@@ -118,7 +118,8 @@ class RightsTest(unittest.TestCase):
         user = self.user("~*", "+@all", "-@dangerous")
         allowed = {name for name, arity, *_ in self.rows if name.startswith("dyn.") and
                    self.admin.call("ACL", "DRYRUN", "u", *words_of(name, arity, "k")) == "OK"}
-        harmless = "del explain get history nodes preflist put quorum ring scope siblings status"
+        harmless = ("del explain get health history nodes preflist put quorum ring scope siblings "
+                    "status usage")
         self.assertEqual(allowed, {"dyn." + name for name in harmless.split()})
         for name, _, _, categories, _ in self.rows:
             if name.startswith("dyn.") and name not in allowed:

@@ -70,7 +70,7 @@ void EchoCommand(Call& call) { call.Reply().Bulk(call.arg(1)); }
 // Runs if the password was right or none was given. Applies all of HELLO's options or none.
 void FinishHello(Call& call) {
   const HelloState& hello = call.StateAs<HelloState>();
-  if (call.server().NeedsAuth(call.session())) {
+  if (call.server().NeedsAuth(call.session()) && call.server().options.sentinel_auth) {
     return call.Error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
         "AUTH <user> <pass> option can be used to authenticate the client and select the RESP "

@@ -149,7 +149,7 @@ void ReplySiblings(Call& call, Answer& answer) {
 void WriteReplica(ReplyWriter* reply, const ReplicaAnswer& replica, const std::string& token) {
   const auto& siblings = replica.object.siblings;
   const bool is_collection = bool(replica.object.elements);
-  reply->Map(is_collection ? 8 : 7);
+  reply->Map(is_collection ? 9 : 8);
   reply->Bulk("node");
   reply->Bulk(FormatNodeId(replica.node));
   reply->Bulk("role");
@@ -168,6 +168,13 @@ void WriteReplica(ReplyWriter* reply, const ReplicaAnswer& replica, const std::s
   }
   reply->Bulk("same");
   reply->Integer(replica.same ? 1 : 0);
+  reply->Bulk("values");
+  reply->Array(replica.values.size());
+  for (const auto& [length, beginning] : replica.values) {
+    reply->Array(2);
+    reply->Integer(static_cast<int64_t>(length));
+    reply->Bulk(beginning);
+  }
 }
 
 void ReplyExplanation(Call& call, Answer& answer) {

@@ -34,6 +34,8 @@ CommandFamily SaveCommands();           // server/commands/save.cc
 CommandFamily BackupCommands();         // server/commands/backup.cc
 CommandFamily VersionCommands();        // server/commands/dyn.cc
 CommandFamily RingCommands();           // server/commands/ring.cc
+CommandFamily HealthCommands();         // server/commands/health.cc
+CommandFamily SentinelCommands();       // server/commands/sentinel.cc
 CommandFamily ClusterCommands();        // server/commands/cluster.cc
 
 // The handler that runs GET, SET, DEL, MGET or MSET without a home (direct.cc), or else nullptr.

@@ -11,7 +11,7 @@
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
 #include "server/execution/ring_view.h"
-#include "server/statistics/status_list.h"
+#include "server/statistics/metric_table.h"
 
 namespace cartwheel {
 namespace {
@@ -33,14 +33,15 @@ int64_t TokensOf(const Member& member, const ClusterSettings& settings, int64_t 
   return static_cast<int64_t>(std::clamp<uint64_t>(tokens, 1, settings.partitions));
 }
 
-void WriteMember(ReplyWriter* reply, const Member& member, const Node& node) {
+void WriteMember(ReplyWriter* reply, const Member& member, const Server& server) {
+  const Node& node = *server.node;
   const Placement& placement = node.state().reading();
   int64_t owned = 0;
   for (uint32_t partition = 0; partition < placement.owners.size(); ++partition) {
     owned += placement.OwnerOf(partition) == member.id ? 1 : 0;
   }
   const double share = static_cast<double>(owned) / static_cast<double>(placement.owners.size());
-  reply->Map(13);
+  reply->Map(14);
   reply->Bulk("id");
   reply->Bulk(FormatNodeId(member.id));
   reply->Bulk("host");
@@ -69,6 +70,8 @@ void WriteMember(ReplyWriter* reply, const Member& member, const Node& node) {
   reply->Bulk(release ? VersionText(*release) : "unknown");
   reply->Bulk("highest-level");
   reply->Integer(release ? release->highest_level : node.state().level);
+  reply->Bulk("tls-port");
+  reply->Integer(server.TlsPortOf(member.id));
 }
 
 // DYN.PREFLIST key [ALL]
@@ -98,7 +101,7 @@ void DynNodesCommand(Call& call) {
   const Node& node = *call.server().node;
   ReplyWriter reply = call.Reply();
   reply.Array(node.state().members.size());
-  for (const Member& member : node.state().members) WriteMember(&reply, member, node);
+  for (const Member& member : node.state().members) WriteMember(&reply, member, call.server());
 }
 
 void DynRingCommand(Call& call) {
@@ -122,11 +125,9 @@ void DynStatusCommand(Call& call) {
     waiting_for += (waiting_for.empty() ? "" : " ") + FormatNodeId(node);
   }
   ReplyWriter reply = call.Reply();
-  reply.Map(counters.size() + 2);
+  reply.Map(counters.size() + 1);
   reply.Bulk("waiting-for");
   reply.Bulk(waiting_for);
-  reply.Bulk("left-over-slots");
-  reply.Integer(static_cast<int64_t>(call.server().node->LeftOverSlots()));
   for (const auto& [name, value] : counters) {
     reply.Bulk(name);
     reply.Integer(static_cast<int64_t>(value));

@@ -50,14 +50,32 @@ void Clients::Accept(uv_stream_t* listener, ClientPort port) {
     LogEvent(LogLevel::kVerbose, "a client was not accepted: {}", uv_strerror(error));
     return raw->Close();
   }
+  Serve(raw, port);
+}
+
+bool Clients::Serve(Client* client, ClientPort port) {
   ++server_->counters.connections_received;
-  if (!Admit(raw, port)) {
+  if (!Admit(client, port)) {
     ++server_->counters.connections_rejected;
-    return;
+    return false;
   }
-  raw->Start(next_id_++);
+  client->Start(next_id_++);
   ++served_;
-  server_->sessions.emplace(raw->session().id, &raw->session());
+  server_->sessions.emplace(client->session().id, &client->session());
+  return true;
+}
+
+void Clients::ServeConsole(int socket, std::string address, std::string local_address,
+                           bool is_loopback) {
+  Client& client = *clients_.emplace_back(
+      std::make_unique<Client>(loop_, server_, &events_, ClientPort::kUnixSocket));
+  client.Adopt(socket);
+  Session& session = client.session();
+  session.connected_at_us = session.last_command_at_us = server_->now.mono_us;
+  if (!Serve(&client, ClientPort::kUnixSocket)) return;
+  session.address = std::move(address);
+  session.local_address = std::move(local_address);
+  session.local = is_loopback;
 }
 
 void Clients::ServeLoader(int socket) {

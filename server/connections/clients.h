@@ -25,6 +25,8 @@ class Clients {
   void Accept(uv_stream_t* listener, ClientPort port);
   // For server/process/first_load.h. No list of clients shows this one.
   void ServeLoader(int socket);
+  // For a request of the console. The client counts as one from the browser's address.
+  void ServeConsole(int socket, std::string address, std::string local_address, bool is_loopback);
 
   // Gives every client its share of commands. Clients that spent their last share go first.
   void BeginTurn();
@@ -53,6 +55,8 @@ class Clients {
   bool empty() const { return clients_.empty(); }
 
  private:
+  // Returns false if it has refused the client.
+  bool Serve(Client* client, ClientPort port);
   bool Admit(Client* client, ClientPort port);
   void LogTlsFailure(Client* client, std::string_view reason);
   bool CloseOldestStranger();

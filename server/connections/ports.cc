@@ -6,6 +6,7 @@
 
 #include "server/connections/bus.h"
 #include "server/connections/clients.h"
+#include "server/connections/http_clients.h"
 
 namespace cartwheel {
 namespace {
@@ -23,6 +24,7 @@ Result<void> Ports::Bind(const Options& options) {
   };
   if (Result<void> bound = bind(options.port, "port", &client_descriptors_); !bound) return bound;
   if (auto bound = bind(options.tls_port, "tls-port", &tls_descriptors_); !bound) return bound;
+  if (auto bound = bind(options.http_port, "http-port", &http_descriptors_); !bound) return bound;
   if (!options.KeepsBusClosed()) {
     if (Result<void> bound = BindBus(options); !bound) return bound;
   }
@@ -76,6 +78,19 @@ void Ports::Listen(uv_loop_t* loop, Clients* clients, Bus* bus) {
   listeners_.push_back(Listener::OnUnix(loop, fd, backlog_, accept_client, clients));
 }
 
+void Ports::ListenToHttp(uv_loop_t* loop, HttpClients* clients) {
+  const auto accept = [](uv_stream_t* listener, void* context) {
+    static_cast<HttpClients*>(context)->Accept(listener);
+  };
+  for (const int fd : std::exchange(http_descriptors_, {})) {
+    http_listeners_.push_back(Listener::OnTcp(loop, fd, backlog_, accept, clients));
+  }
+}
+
+void Ports::CloseHttp() {
+  for (const auto& listener : http_listeners_) listener->Close();
+}
+
 void Ports::StopListening() {
   for (const auto& listener : listeners_) listener->Close();
   CloseBus();
@@ -85,6 +100,7 @@ void Ports::Unbind() {
   for (const int fd : client_descriptors_) close(fd);
   for (const int fd : tls_descriptors_) close(fd);
   for (const int fd : bus_descriptors_) close(fd);
+  for (const int fd : http_descriptors_) close(fd);
   if (unix_descriptor_ >= 0) close(unix_descriptor_);
   if (!unix_path_.empty()) unlink(unix_path_.c_str());
 }

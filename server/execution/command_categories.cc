@@ -45,6 +45,7 @@ constexpr std::pair<std::string_view, uint32_t> kOfGroup[] = {
     {"bitmap", kBitmap},
     {"hyperloglog", kHyperLogLog},
     {"connection", kConnection},
+    {"sentinel", kConnection},
     {"transactions", kTransaction},
     {"scripting", kScripting},
     {"list", kList},

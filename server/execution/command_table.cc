@@ -61,7 +61,8 @@ class Table {
           AclCommands(),         DebugCommands(),   FunctionCommands(),      ScriptCommands(),
           TransactionCommands(), PubSubCommands(),  WaitCommands(),          ScanCommands(),
           SaveCommands(),        VersionCommands(), RingCommands(),          MemberCommands(),
-          ClusterCommands(),     MigrateCommands(), BackupCommands()}) {
+          ClusterCommands(),     MigrateCommands(), BackupCommands(),        HealthCommands(),
+          SentinelCommands()}) {
       AddRows(family);
     }
     const auto by_name = [](const Command& a, const Command& b) { return a.name < b.name; };

@@ -29,6 +29,14 @@ struct Command : CommandRow {
 
 // All commands in alphabetical order.
 std::span<const Command> CommandTable();
+// Visits each command, and then its subcommands.
+template <typename Visit>
+void ForEachCommand(Visit visit) {
+  for (const Command& command : CommandTable()) {
+    visit(command);
+    for (const Command& subcommand : command.subcommands) visit(subcommand);
+  }
+}
 // How many commands there are, subcommands included.
 size_t CommandCount();
 // Case-insensitive; nullptr when there is none.

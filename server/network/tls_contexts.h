@@ -56,7 +56,11 @@ struct TlsContexts {
   TlsContext servers;
   TlsContext peers;
   TlsContext secrets;
+  TlsContext browsers;  // for the HTTP port
 };
+
+// When this node's certificate expires, in seconds since 1970. 0 if it uses none.
+uint64_t ExpiryOfCertificate(const TlsContexts& contexts);
 
 // The reason of OpenSSL's last failure on this thread.
 std::string TakeTlsError();

@@ -127,6 +127,10 @@ int TlsSession::Shake() {
   return 0;
 }
 
+bool TlsSession::HasCertifiedPeer() const {
+  return SSL_get0_peer_certificate(ssl_) != nullptr && SSL_get_verify_result(ssl_) == X509_V_OK;
+}
+
 bool TlsSession::HasInput() const {
   return established_ && (!input_.empty() || SSL_pending(ssl_) > 0);
 }

@@ -47,6 +47,8 @@ class TlsSession {
   std::string* output() { return &output_; }
 
   bool established() const { return established_; }
+  // Whether the peer has shown a certificate of our authority.
+  bool HasCertifiedPeer() const;
   // The secret that both sides have proven. It is empty if they use certificates.
   const std::string& secret() const { return secret_; }
   // Why the connection has failed, or an empty string.

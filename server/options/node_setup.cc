@@ -79,6 +79,12 @@ Result<TlsContexts> MakeTlsContexts(const Options& options) {
     make(ContextForPeers, &contexts.peers);
     make(ContextForServers, &contexts.servers);
   }
+  if (options.http_tls) {
+    // Probes and scrapers show no certificate, so only the console's commands ask for one.
+    settings.auth_clients =
+        options.NeedsCertificates() ? ClientCertificates::kOptional : ClientCertificates::kNo;
+    make(ContextForClients, &contexts.browsers);
+  }
   return made.map([&contexts] { return contexts; });
 }
 

@@ -155,6 +155,26 @@ std::string PrintBind(const Options& options) {
   return fmt::format("{}", fmt::join(options.bind_as_written, " "));
 }
 
+std::string ReadHttpHosts(Options* options, Words words) {
+  std::vector<std::string> hosts;
+  for (const std::string& word : words) {
+    for (const std::string_view host : SplitAt(word, " \t,")) {
+      hosts.push_back(LowerCase(host));
+      const bool has_port = std::ranges::count(host, ':') == 1;
+      if (has_port || hosts.back().find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_:") !=
+                          std::string::npos) {
+        return "argument must be names or addresses, without scheme, port, brackets or wildcard";
+      }
+    }
+  }
+  options->http_hosts = std::move(hosts);
+  return {};
+}
+
+std::string PrintHttpHosts(const Options& options) {
+  return fmt::format("{}", fmt::join(options.http_hosts, " "));
+}
+
 std::string ReadSocketMode(Options* options, Words words) {
   if (words.size() != 1) return std::string(kWrongCount);
   uint32_t mode = 0;

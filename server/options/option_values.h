@@ -146,6 +146,8 @@ std::string ReadDefaultChannels(Options* options, Words words);
 std::string PrintDefaultChannels(const Options& options);
 std::string ReadBind(Options* options, Words words);
 std::string PrintBind(const Options& options);
+std::string ReadHttpHosts(Options* options, Words words);
+std::string PrintHttpHosts(const Options& options);
 std::string ReadSocketMode(Options* options, Words words);
 std::string PrintSocketMode(const Options& options);
 std::string ReadSupervised(Options* options, Words words);

@@ -80,6 +80,11 @@ void CheckPortOptions(const Options& options, Findings* found) {
   found->AddIf(bus_port == options.tls_port, "bus-port", bus_port, "that is tls-port");
   found->AddIf(options.port != 0 && options.tls_port == options.port, "tls-port", options.tls_port,
                "that is port: `port 0` turns plain text off");
+  const int http_port = options.http_port;
+  found->AddIf(http_port != 0 && (http_port == options.port || http_port == options.tls_port ||
+                                  http_port == bus_port),
+               "http-port", http_port, "that is port, tls-port or bus-port");
+  found->AddIf(options.http_tls && http_port == 0, "http-tls", "yes", "there is no http-port");
   found->AddIf(options.announce_tls_port != 0 && options.tls_port == 0, "announce-tls-port",
                options.announce_tls_port, "there is no tls-port");
 }

@@ -70,6 +70,11 @@ struct Options {
   TlsSettings tls;
   bool tls_cluster = false;
   uint64_t tls_changes = 0;  // each CONFIG SET of a tls- option reads the files again
+  uint16_t http_port = 0;    // 0: no HTTP
+  std::vector<std::string> http_hosts;
+  bool http_tls = false;
+  std::string sentinel_name = "mymaster";
+  bool sentinel_auth = true;
   std::string dir = "./data";
   std::string dbfilename = "dump.rdb";  // in `dir`
   std::string appenddirname = "appendonlydir";
@@ -166,6 +171,10 @@ struct Options {
   // For INFO and HELLO.
   std::string_view ShownMode() const { return IsStandalone() ? "standalone" : "cluster"; }
   uint16_t MainPort() const { return port != 0 ? port : tls_port; }
+  // Whether every client on the network must show a certificate.
+  bool NeedsCertificates() const {
+    return port == 0 && tls_port != 0 && tls.auth_clients == ClientCertificates::kYes;
+  }
   bool HasUsers() const { return !users.empty() || !aclfile.empty(); }
   std::string_view UsersOption() const { return aclfile.empty() ? "user" : "aclfile"; }
   bool ProtectsBus() const { return !cluster_secrets.empty() || tls_cluster; }

@@ -8,6 +8,7 @@
 #include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "server/execution/programs.h"
+#include "server/execution/sentinel_master.h"
 #include "server/scripts/ring_scripts.h"
 
 namespace cartwheel {
@@ -54,7 +55,8 @@ bool WritesWith(const Server& server, const Command& command, const Words& words
 
 std::string WhyRefused(const Server& server, const Session& session, const Command& command,
                        std::span<const std::string_view> words) {
-  if (server.NeedsAuth(session) && (command.flags & kNoAuth) == 0) {
+  if (server.NeedsAuth(session) && (command.flags & kNoAuth) == 0 &&
+      (server.options.sentinel_auth || !IsForSentinel(command, words))) {
     return "NOAUTH Authentication required.";
   }
   if (server.loads && (command.flags & kLoading) == 0 && !session.is_loader) [[unlikely]] {

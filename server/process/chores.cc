@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "server/process/log.h"
-#include "server/statistics/status_list.h"
+#include "server/statistics/metric_table.h"
 
 namespace cartwheel {
 namespace {
@@ -16,6 +16,8 @@ constexpr int64_t kSweepClientsUs = 1'000'000;
 void Chores::Run() {
   bus_->Sweep();
   LogFullness();
+  master_watch_.Look(server_);
+  server_->usage.Note(*server_);
   const int64_t now_us = server_->now.mono_us;
   if (now_us - swept_at_us_ < kSweepClientsUs) return;
   swept_at_us_ = now_us;

@@ -1,12 +1,13 @@
 // Chores: the periodic work of the process, apart from the core's. It sweeps the links and the
-// clients, samples the rates for INFO, and logs new faults and a full engine. The loop's thread
-// only.
+// clients, samples the rates and the usage, and logs new faults and a full engine. The loop's
+// thread only.
 #pragma once
 
 #include <cstdint>
 
 #include "server/connections/bus.h"
 #include "server/connections/clients.h"
+#include "server/execution/sentinel_master.h"
 #include "server/process/frame_sender.h"
 #include "server/process/server.h"
 #include "server/statistics/fault_log.h"
@@ -35,6 +36,7 @@ class Chores {
   int64_t swept_at_us_ = 0;  // when the clients were last swept
   bool full_ = false;        // whether the engine was full at the last look
   FaultLog fault_log_;
+  MasterWatch master_watch_;
 };
 
 }  // namespace cartwheel

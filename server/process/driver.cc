@@ -22,8 +22,8 @@ constexpr int64_t kStopTimeoutUs = 5'000'000;
 
 int Driver::Run() {
   EndTurn();  // carries out the effects of the node's start
-  if (!stopping_) service_.NoteStarted();
-  if (!stopping_ && !server_.loads) service_.NoteReady();
+  if (!server_.stops) service_.NoteStarted();
+  if (!server_.stops && !server_.loads) service_.NoteReady();
   // If that turn has stopped the loop, only a run takes the request back.
   do {
     uv_run(&loop_, UV_RUN_ONCE);
@@ -108,7 +108,7 @@ void Driver::EndTurn() {
     server_.options.notifications = *flags;
   }
   if (Result<void> fits = server_.users.Follow(); !fits) effects_.stop = fits.error().message;
-  if (first_load_ != nullptr && node_->ready() && !stopping_) GoOnLoading();
+  if (first_load_ != nullptr && node_->ready() && !server_.stops) GoOnLoading();
   clients_->BeginTurn();
   std::optional<bool> has_room;
   bool is_first = true;
@@ -134,7 +134,7 @@ void Driver::EndTurn() {
   } else {
     uv_idle_stop(&no_sleep_);
   }
-  if (stopping_) GoOnStopping();
+  if (server_.stops) GoOnStopping();
 }
 
 bool Driver::HoldMemory() {
@@ -217,7 +217,8 @@ void Driver::OnSignal(int number) {
   if (number != SIGHUP) return BeginStop(0, number == SIGTERM ? "SIGTERM" : "SIGINT");
   const Result<void> opened = OpenLog(server_.options.logfile, server_.options.loglevel);
   LogEvent(LogLevel::kNotice, "SIGHUP: {}", opened ? "log reopened" : opened.error().message);
-  if (server_.options.tls_port == 0 && !server_.options.tls_cluster) return;
+  const Options& options = server_.options;
+  if (options.tls_port == 0 && !options.tls_cluster && !options.http_tls) return;
   const Result<void> read = ReadCertificates();
   if (read) return LogText(LogLevel::kNotice, "SIGHUP: certificates read again");
   LogEvent(LogLevel::kWarning, "SIGHUP: the old certificates stay: {}", read.error().message);
@@ -225,8 +226,8 @@ void Driver::OnSignal(int number) {
 
 void Driver::BeginStop(int exit_status, std::string_view why) {
   exit_status_ = std::max(exit_status_, exit_status);
-  if (stopping_) return;
-  stopping_ = true;
+  if (server_.stops) return;
+  server_.stops = true;
   stop_deadline_us_ = server_.now.mono_us + kStopTimeoutUs;
   LogEvent(LogLevel::kNotice, "stopping: {}", why);
   service_.NoteStopping();
@@ -251,6 +252,8 @@ void Driver::CloseConnections() {
   bus_->CloseAll();
   conversations_.CloseAll();
   clients_->CloseAll();
+  http_clients_->CloseAll();
+  ports_.CloseHttp();
   ports_.StopListening();
 }
 

@@ -19,6 +19,7 @@
 #include "server/connections/bus.h"
 #include "server/connections/clients.h"
 #include "server/connections/conversations.h"
+#include "server/connections/http_clients.h"
 #include "server/connections/ports.h"
 #include "server/execution/batcher.h"
 #include "server/memory/cold_reads.h"
@@ -128,6 +129,7 @@ class Driver {
   std::optional<SeedWatch> seed_watch_;
   std::unique_ptr<Bus> bus_;
   std::unique_ptr<Clients> clients_;
+  std::optional<HttpClients> http_clients_;
   Conversations conversations_{&loop_};
   std::optional<Saver> saver_;
   std::unique_ptr<FirstLoad> first_load_;
@@ -141,7 +143,6 @@ class Driver {
   std::optional<ColdReads> cold_reads_;
   std::optional<Chores> chores_;
   WakePolicy wake_policy_;
-  bool stopping_ = false;
   bool stopped_ = false;
   int64_t stop_deadline_us_ = 0;
   int exit_status_ = 0;

@@ -16,6 +16,7 @@
 #include "server/options/node_setup.h"
 #include "server/process/driver.h"
 #include "server/process/file_limit.h"
+#include "server/process/http_routes.h"
 #include "server/process/log.h"
 #include "server/process/open_engine.h"
 #include "server/process/random_bytes.h"
@@ -83,6 +84,7 @@ Result<void> Driver::Bind(std::span<const std::string> notes) {
              options.maxclients, served);
     options.maxclients = served;
   }
+  if (options.http_port != 0) RaiseFileLimit(options.maxclients + HttpClients::kMostFiles);
   if (options.databases > kSelectableDatabases) {
     LogEvent(LogLevel::kWarning,
              "databases lowered from {} to {}: the rest holds the ring's scripts",
@@ -262,6 +264,12 @@ void Driver::Listen() {
   frame_sender_.emplace(bus_.get(), engine_.get(), &server_.bus);
   chores_.emplace(&server_, bus_.get(), clients_.get(), &*frame_sender_);
   ports_.Listen(&loop_, clients_.get(), bus_.get());
+  server_.usage.Note(server_);
+  http_clients_.emplace(&loop_, &server_, [this](const HttpRequest& request) {
+    RefreshTime();
+    return RouteHttp(request, server_, clients_.get());
+  });
+  ports_.ListenToHttp(&loop_, &*http_clients_);
 }
 
 void Driver::StartHandles() {
@@ -283,6 +291,7 @@ void Driver::StartHandles() {
     auto* self = static_cast<Driver*>(timer->data);
     self->RefreshTime();
     self->chores_->Run();
+    self->http_clients_->Sweep();
     if (self->server_.loads) self->service_.NoteProgress("Loading Redis's data");
     self->seed_watch_->LookUpNames();
   };
@@ -293,6 +302,10 @@ void Driver::StartHandles() {
            FormatNodeId(directory_->id()), options.port,
            options.tls_port != 0 ? fmt::format(", TLS port {}", options.tls_port) : "",
            options.KeepsBusClosed() ? "closed" : std::to_string(options.bus_port), options.dir);
+  if (options.http_port != 0) {
+    LogEvent(LogLevel::kNotice, "the console, /metrics and the health paths are on port {}{}",
+             options.http_port, options.http_tls ? ", with TLS" : "");
+  }
   if (geteuid() == 0) {
     LogEvent(LogLevel::kWarning,
              "this node runs as root: start it as a user that owns its directory and nothing else");
@@ -337,7 +350,7 @@ void Driver::CloseBus(const Options& options) {
 Result<void> Driver::OpenOrCloseBus(const Options& changed) {
   if (changed.KeepsBusClosed() == server_.options.KeepsBusClosed()) return {};
   if (changed.KeepsBusClosed()) return CheckAlone(changed).map([&] { CloseBus(changed); });
-  if (stopping_) return {};
+  if (server_.stops) return {};
   if (Result<void> bound = ports_.BindBus(changed); !bound) return bound;
   bus_->Reopen();
   ports_.ListenToPeers(&loop_, bus_.get());
@@ -374,6 +387,7 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
     return done;
   }
   server_.tls = *std::move(tls);
+  if (changed.http_port != 0) RaiseFileLimit(changed.maxclients + HttpClients::kMostFiles);
   if (memory_bound_) memory_bound_->Configure(changed);
   BoundCaches(engine_.get(), changed);
   if (changed.maxmemory.bytes != server_.options.maxmemory.bytes) LogMaxMemory(changed);

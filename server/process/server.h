@@ -30,6 +30,7 @@
 #include "server/scripts/stored_scripts.h"
 #include "server/statistics/command_stats.h"
 #include "server/statistics/rates.h"
+#include "server/statistics/usage_log.h"
 #include "server/tracking/tracking.h"
 #include "storage/engine.h"
 
@@ -119,13 +120,15 @@ struct Server {
   Batcher* batcher = nullptr;       // if null, programs are not batched
   Now now;                          // of this loop turn
   Now started;
-  bool loads = false;             // server/process/first_load.h
+  bool loads = false;  // server/process/first_load.h
+  bool stops = false;
   uint64_t startup_bytes = 0;     // allocated before the first client came
   uint64_t lazyfree_pending = 0;  // server/memory/lazy_purge.h
   std::string run_id;             // 40 hex digits, new at every start
   ServerCounters counters;
   CommandStats stats;
   Rates rates;
+  UsageLog usage;
   LinkStats bus;
   SaveProgress save;
   Random random{0};  // for random choices (RANDOMKEY)

@@ -30,6 +30,7 @@ void NoteFinished(Server* server, const Finished& finished) {
   ++counters.calls;
   counters.us += finished.duration_us;
   counters.failed += finished.failed ? 1 : 0;
+  counters.coarse.Add(static_cast<uint64_t>(finished.duration_us));
   if (options.latency_tracking) {
     counters.times.Add(static_cast<uint64_t>(finished.duration_us * kNsPerUs));
   }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/execution/command_table.h"
+#include "server/statistics/coarse_times.h"
 #include "server/statistics/latency_events.h"
 #include "server/statistics/latency_histogram.h"
 #include "server/statistics/slow_log.h"
@@ -33,6 +34,7 @@ struct CommandCounters {
   uint64_t rejected = 0;   // refused before they ran
   uint64_t failed = 0;     // ran, and answered with an error
   LatencyHistogram times;  // while latency-tracking is on
+  CoarseTimes coarse;
 };
 
 struct CommandStats {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/statistics/status_list.h"
+#include "server/statistics/metric_table.h"
 
 namespace cartwheel {
 

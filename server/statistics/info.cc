@@ -13,7 +13,7 @@
 #include "commands/redis_version.h"
 #include "server/memory/process_memory.h"
 #include "server/process/version.h"
-#include "server/statistics/status_list.h"
+#include "server/statistics/metric_table.h"
 
 namespace cartwheel {
 namespace {
@@ -28,9 +28,10 @@ void Field(std::string* out, std::string_view name, const Value& value) {
   *out += fmt::format("{}:{}\r\n", name, value);
 }
 
-void ByteCount(std::string* out, std::string_view name, uint64_t bytes) {
-  Field(out, name, bytes);
-  Field(out, std::string(name) + "_human", HumanBytes(bytes));
+void TableFields(Readings& readings, MetricTopic topic, std::string* out) {
+  for (const Metric& row : MetricTable()) {
+    if (row.topic == topic) Field(out, row.field, row.read(readings));
+  }
 }
 
 // Fields of features that do not exist here. They show 0, as in a Redis that does not use them.
@@ -83,42 +84,22 @@ void ServerSection(const Server& server, std::string* out) {
 }
 
 void ClientsSection(const Server& server, std::string* out) {
-  size_t largest_input = 0;
-  size_t largest_output = 0;
-  for (const auto& [id, session] : server.sessions) {
-    largest_input = std::max(largest_input, session->input_allocated_bytes);
-    largest_output = std::max(largest_output, session->output_bytes + session->kept_bytes);
-  }
-  // As in Redis, a client that CLIENT PAUSE holds up counts as blocked.
-  size_t blocked = server.pause.waiting.size();
-  for (const auto& [id, session] : server.sessions) blocked += session->blocked ? 1 : 0;
-  Field(out, "connected_clients", server.sessions.size());
-  Field(out, "cluster_connections", server.bus.links);
-  Field(out, "maxclients", server.options.maxclients);
-  Field(out, "client_recent_max_input_buffer", largest_input);
-  Field(out, "client_recent_max_output_buffer", largest_output);
-  Field(out, "blocked_clients", blocked);
-  Field(out, "tracking_clients", server.tracking.clients());
-  Field(out, "clients_in_timeout_table", 0);
+  Readings readings(server);
+  TableFields(readings, MetricTopic::kInfoClients, out);
+  Resting(out, {"clients_in_timeout_table"});
 }
 
 void MemorySection(const Server& server, std::string* out) {
-  const ProcessMemory memory = MeasureMemory(server.options.engine == EngineKind::kMemory);
-  const uint64_t dataset = server.engine->stats().memory_bytes;
-  const uint64_t peak = std::max(memory.peak_resident, memory.allocated);
-  ByteCount(out, "used_memory", memory.allocated);
-  ByteCount(out, "used_memory_rss", memory.resident);
-  ByteCount(out, "used_memory_peak", peak);
-  Field(out, "used_memory_peak_perc", Percent(memory.allocated, peak));
-  Field(out, "used_memory_overhead", memory.allocated - std::min(dataset, memory.allocated));
-  Field(out, "used_memory_startup", server.startup_bytes);
-  Field(out, "used_memory_dataset", dataset);
-  Field(out, "used_memory_dataset_perc", Percent(dataset, memory.allocated));
-  Field(out, "allocator_allocated", memory.allocated);
-  Field(out, "allocator_active", memory.active);
-  Field(out, "allocator_resident", memory.mapped_resident);
-  ByteCount(out, "total_system_memory", SystemMemoryBytes());
-  ByteCount(out, "maxmemory", server.options.maxmemory.bytes);
+  Readings readings(server);
+  TableFields(readings, MetricTopic::kInfoMemory, out);
+  const ProcessMemory& memory = readings.memory();
+  Field(out, "used_memory_human", HumanBytes(memory.allocated));
+  Field(out, "used_memory_rss_human", HumanBytes(memory.resident));
+  Field(out, "used_memory_peak_human", HumanBytes(readings.peak_bytes()));
+  Field(out, "used_memory_peak_perc", Percent(memory.allocated, readings.peak_bytes()));
+  Field(out, "used_memory_dataset_perc", Percent(readings.engine.memory_bytes, memory.allocated));
+  Field(out, "total_system_memory_human", HumanBytes(SystemMemoryBytes()));
+  Field(out, "maxmemory_human", HumanBytes(server.options.maxmemory.bytes));
   Field(out, "maxmemory_policy", FindOption("maxmemory-policy")->print(server.options));
   Field(out, "allocator_frag_ratio", Ratio(memory.active, memory.allocated));
   Field(out, "allocator_rss_ratio", Ratio(memory.mapped_resident, memory.active));
@@ -126,84 +107,40 @@ void MemorySection(const Server& server, std::string* out) {
   Field(out, "mem_fragmentation_ratio", Ratio(memory.resident, memory.allocated));
   Field(out, "mem_fragmentation_bytes", static_cast<int64_t>(memory.resident - memory.allocated));
   Resting(out, {"mem_not_counted_for_evict", "mem_replication_backlog",
-                "mem_total_replication_buffers", "mem_clients_slaves"});
-  Field(out, "mem_clients_normal", server.ClientBytes());
+                "mem_total_replication_buffers", "mem_clients_slaves", "mem_aof_buffer"});
   Field(out, "mem_cluster_links", server.LinkBytes());
-  Resting(out, {"mem_aof_buffer"});
   Field(out, "mem_allocator", AllocatorName());
-  const uint64_t flushed = server.node->ViewOf(kScriptsDb, server.now).flushed_before;
-  Field(out, "number_of_cached_scripts", server.stored_scripts.CountSince(flushed));
   Field(out, "number_of_functions", server.functions.function_count());
   Field(out, "number_of_libraries", server.functions.library_count());
   Resting(out, {"active_defrag_running"});
-  Field(out, "lazyfree_pending_objects", server.lazyfree_pending);
   Field(out, "lazyfreed_objects", server.counters.lazyfreed_objects);
 }
 
 void PersistenceSection(const Server& server, std::string* out) {
-  const EngineStats stats = server.engine->stats();
-  const bool durable = server.options.engine == EngineKind::kLmdb;
-  Field(out, "loading", server.node->ready() && !server.loads ? 0 : 1);
-  Field(out, "async_loading", 0);
+  Readings readings(server);
+  TableFields(readings, MetricTopic::kInfoPersistence, out);
   const SaveProgress& save = server.save;
-  Field(out, "rdb_changes_since_last_save", server.counters.changes - save.saved_changes);
-  Field(out, "rdb_bgsave_in_progress", save.running ? 1 : 0);
-  Field(out, "rdb_last_save_time", server.LastSaveMs() / 1000);
   Field(out, "rdb_last_bgsave_status", save.failure.empty() ? "ok" : "err");
   Field(out, "rdb_last_bgsave_time_sec", save.took_ms < 0 ? -1 : save.took_ms / 1000);
   Field(out, "rdb_current_bgsave_time_sec",
         save.running ? (server.now.wall_ms - save.began_ms) / 1000 : -1);
-  Field(out, "aof_enabled", durable ? 1 : 0);
-  Resting(out, {"aof_rewrite_in_progress", "aof_rewrite_scheduled"});
+  Resting(out, {"async_loading", "aof_rewrite_in_progress", "aof_rewrite_scheduled"});
   Field(out, "aof_last_rewrite_time_sec", -1);
   Field(out, "aof_current_rewrite_time_sec", -1);
   Field(out, "aof_last_bgrewrite_status", "ok");
   Field(out, "aof_last_write_status", server.engine->Full() ? "err" : "ok");
-  uint64_t copies = 0;
-  for (uint32_t db = 0; db < server.options.databases; ++db) {
-    copies += server.engine->CountKeys(db, 0, kSlotCount - 1).keys;
-  }
-  Field(out, "cartwheel_stored_keys", copies);
-  Field(out, "cartwheel_disk_bytes", stats.disk_bytes);
-  Field(out, "cartwheel_log_bytes_written", stats.log_bytes_written);
-  Field(out, "cartwheel_log_syncs", stats.syncs);
-  Field(out, "cartwheel_checkpoints", stats.checkpoints);
-  Field(out, "cartwheel_shrinks", stats.shrinks);
 }
 
 void StatsSection(const Server& server, std::string* out) {
-  const ServerCounters& counters = server.counters;
-  Field(out, "total_connections_received", counters.connections_received);
-  Field(out, "total_commands_processed", counters.commands_processed);
+  Readings readings(server);
+  TableFields(readings, MetricTopic::kInfoStats, out);
   Field(out, "instantaneous_ops_per_sec", server.rates.commands);
-  Field(out, "total_net_input_bytes", counters.input_bytes);
-  Field(out, "total_net_output_bytes", counters.output_bytes);
   Field(out, "instantaneous_input_kbps", KiB(server.rates.input_bytes));
   Field(out, "instantaneous_output_kbps", KiB(server.rates.output_bytes));
-  Field(out, "rejected_connections", counters.connections_rejected);
-  Resting(out, {"sync_full", "sync_partial_ok", "sync_partial_err"});
-  Field(out, "expired_keys", counters.expired_keys);
-  Field(out, "evicted_keys", counters.evicted_keys);
-  Field(out, "evicted_clients", counters.evicted_clients);
-  Field(out, "keyspace_hits", counters.keyspace_hits);
-  Field(out, "keyspace_misses", counters.keyspace_misses);
-  Field(out, "pubsub_channels", server.pubsub.Count(Subscription::kChannel));
-  Field(out, "pubsub_patterns", server.pubsub.Count(Subscription::kPattern));
-  Field(out, "pubsubshard_channels", server.pubsub.Count(Subscription::kShard));
-  Resting(out, {"latest_fork_usec", "migrate_cached_sockets"});
-  Field(out, "tracking_total_keys", server.tracking.table().keys());
-  Field(out, "tracking_total_items", server.tracking.table().items());
-  Field(out, "tracking_total_prefixes", server.tracking.prefixes());
-  Field(out, "total_error_replies", counters.errors_replied);
-  Field(out, "client_output_buffer_limit_disconnections", counters.output_limit_closes);
-  Field(out, "acl_access_denied_auth", counters.denied_logins);
-  Field(out, "acl_access_denied_cmd", counters.denied_commands);
-  Field(out, "acl_access_denied_key", counters.denied_keys);
-  Field(out, "acl_access_denied_channel", counters.denied_channels);
-  for (const auto& [name, value] : CountersOf(server)) {
-    std::string field = "cartwheel_" + std::string(name);
-    std::replace(field.begin(), field.end(), '-', '_');
-    Field(out, field, value);
+  Resting(out, {"sync_full", "sync_partial_ok", "sync_partial_err", "latest_fork_usec",
+                "migrate_cached_sockets"});
+  for (const Metric& row : MetricTable()) {
+    if (row.is_status()) Field(out, row.InfoName(), row.read(readings));
   }
 }
 
@@ -236,14 +173,6 @@ void CpuSection(const Server&, std::string* out) {
 }
 
 void TitleOnly(const Server&, std::string*) {}
-
-template <typename Visit>
-void ForEachCommand(Visit visit) {
-  for (const Command& command : CommandTable()) {
-    visit(command);
-    for (const Command& subcommand : command.subcommands) visit(subcommand);
-  }
-}
 
 void CommandStatsSection(const Server& server, std::string* out) {
   ForEachCommand([&](const Command& command) {

@@ -1,0 +1,70 @@
+// Starts the console: the login, the choice of a page, and the regular look at the ring.
+import { call, isLoggedIn, setLogin } from "./client.js";
+import { forgetCommands } from "./command_page.js";
+import { enterKeys, forgetKeys } from "./keys_page.js";
+import { forgetRing, refreshRing } from "./ring_page.js";
+import { byId } from "./text.js";
+
+const REFRESH_MS = 2000;
+const PAGES = ["ring", "keys", "command"];
+
+const asksForLogin = () => !byId("login").hidden;
+let refreshing = null;
+
+function refresh() {
+  if (!asksForLogin() && !document.hidden) refreshing ??= refreshRing().finally(() => (refreshing = null));
+}
+
+function showPage() {
+  const page = PAGES.find((name) => location.hash === `#${name}`) ?? PAGES[0];
+  for (const name of PAGES) {
+    byId(`page-${name}`).hidden = name !== page || asksForLogin();
+    const link = document.querySelector(`nav a[href="#${name}"]`);
+    name === page ? link.setAttribute("aria-current", "page") : link.removeAttribute("aria-current");
+  }
+  byId("account").hidden = asksForLogin();
+  if (asksForLogin()) return;
+  if (page === "keys") enterKeys();
+  if (page === "command") byId("line").focus();
+  refresh();
+}
+
+// The next user must not see what this one has read.
+function logOut() {
+  setLogin(null);
+  [forgetRing, forgetKeys, forgetCommands].forEach((forget) => forget());
+  byId("account").textContent = "Log in";
+}
+
+function askForLogin(reason) {
+  logOut();
+  byId("login-error").textContent = reason;
+  if (asksForLogin()) return;
+  byId("login").hidden = false;
+  showPage();
+  byId("user").focus();
+}
+
+async function logIn(event) {
+  event.preventDefault();
+  const user = byId("user").value || "default";
+  setLogin(user, byId("password").value);
+  byId("password").value = "";
+  try {
+    await call([]);
+  } catch (problem) {
+    askForLogin(problem.message);
+    return byId("password").focus();
+  }
+  byId("account").textContent = `Log out ${user}`;
+  byId("login").hidden = true;
+  showPage();
+}
+
+byId("login").addEventListener("submit", logIn);
+byId("account").addEventListener("click", () => (isLoggedIn() ? location.reload() : askForLogin("")));
+addEventListener("loginneeded", ({ detail }) => askForLogin(detail.startsWith("NOAUTH") ? "" : detail));
+addEventListener("hashchange", showPage);
+document.addEventListener("visibilitychange", refresh);
+setInterval(refresh, REFRESH_MS);
+showPage();

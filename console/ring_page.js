@@ -1,0 +1,112 @@
+// The page of the ring, and the verdict in the header.
+import { updateCharts } from "./charts.js";
+import { call, LoginError, plain, ReplyError } from "./client.js";
+import { setMembers, withNames } from "./members.js";
+import { amount, byId, counted, duration, html, moment, size, tableRow } from "./text.js";
+import { drawWheel } from "./wheel.js";
+
+const WRONG_CLOCK_MS = 1000;
+// A node without requests has none.
+const latency = (us) => (us ? duration(us) : "–");
+const COLUMNS = [
+  ["Requests/s", "commands-per-second", amount],
+  ["p99", "p99-us", latency],
+  ["Keys", "keys", amount],
+  ["Memory", "memory-bytes", size],
+  ["Disk", "disk-bytes", size],
+  ["Free", "disk-free-bytes", size],
+  ["Hints", "hints", amount],
+];
+
+const told = (member, field) => (member.alive ? member.vitals[field] : undefined);
+const sum = (members, field) => members.reduce((total, member) => total + (told(member, field) ?? 0), 0);
+
+function showVerdict(text, tone) {
+  const verdict = byId("verdict");
+  // A screen reader announces each change.
+  if (verdict.textContent !== text) verdict.textContent = text;
+  verdict.className = `pill ${tone}`;
+}
+
+function verdictOf(members, health, status) {
+  const bad = members.filter((member) => member.tone === "bad");
+  const late = members.find((member) => member.alive && Math.abs(member["clock-skew"]) > WRONG_CLOCK_MS);
+  if (health["not-ready"]) return [`Not ready: ${health["not-ready"]}`, "bad"];
+  if (bad.length > 0) return [bad.map((member) => `${member.name}: ${member.state}`).join(", "), "bad"];
+  if (late) return [`The clock of ${late.name} is wrong`, "bad"];
+  if (status["foreign-rings"]) return ["Another ring has this name: see the log", "bad"];
+  if (status["ring-phase"]) return [`Moving data: ${counted(sum(members, "to-fetch"), "partition")} to fetch`, "busy"];
+  const busy = members.find((member) => member.tone === "busy");
+  return busy ? [`${busy.name}: ${busy.state}`, "busy"] : ["All is well", "good"];
+}
+
+function showTotals(members, health) {
+  const whole = health.partitions - health["partitions-short"];
+  const totals = [
+    ["Nodes up", `${members.filter((member) => member.alive).length} of ${members.length}`],
+    ["Whole partitions", `${whole} of ${health.partitions}`],
+    ["Requests a second", amount(sum(members, "commands-per-second"))],
+    ["Highest p99", latency(Math.max(0, ...members.map((member) => told(member, "p99-us") ?? 0)))],
+  ];
+  byId("totals").replaceChildren(
+    ...totals.map(([name, value]) => html("div", { class: "card" }, html("dt", {}, name), html("dd", {}, value))),
+  );
+}
+
+function rowOf(member) {
+  const dot = html("span", { class: "dot" });
+  dot.style.background = member.colour;
+  const title = `id ${member.id}, zone ${member.zone}, version ${member.version}, clock ${member["clock-skew"]} ms`;
+  const fetches = told(member, "to-fetch") ? `, ${member.vitals["to-fetch"]} to go` : "";
+  return tableRow([
+    html("span", { title }, dot, member.name),
+    html("span", { class: member.tone }, member.state + fetches),
+    `${Math.round(100 * Number(member.owns))} %`,
+    ...COLUMNS.map(([, field, format]) => (told(member, field) === undefined ? "–" : format(member.vitals[field]))),
+  ]);
+}
+
+function showRing(members, health, runs, history) {
+  showTotals(members, health);
+  byId("nodes").replaceChildren(
+    tableRow(["Node", "State", "Owns", ...COLUMNS.map(([title]) => title)], "th", { scope: "col" }),
+    ...members.map(rowOf),
+  );
+  drawWheel(byId("wheel"), members, runs);
+  const below = health["partitions-below-quorum"];
+  byId("wheel-caption").textContent =
+    `${counted(health.partitions, "partition")}. The outer band shows each one's first replica, the inner bands its others.` +
+    (below ? ` ${below} lack a quorum of replicas.` : "");
+  byId("changes").replaceChildren(
+    ...history.slice(0, 4).map(([, time, , what]) => html("li", {}, html("time", {}, moment(time)), withNames(what))),
+  );
+}
+
+export async function refreshRing() {
+  const page = byId("page-ring");
+  try {
+    const commands = ["DYN.HEALTH", "DYN.STATUS", "DYN.NODES", ...(page.hidden ? [] : ["DYN.RING", "DYN.HISTORY"])];
+    const replies = await call(commands.map((name) => [name]));
+    const [health, status, nodes, runs, history] = replies.map(plain);
+    const members = setMembers(nodes, health);
+    showVerdict(...verdictOf(members, health, status));
+    if (runs) {
+      showRing(members, health, runs, history);
+      page.classList.add("has-ring");
+      await updateCharts(members);
+    }
+    byId("ring-error").textContent = "";
+  } catch (problem) {
+    const lacksRights = problem instanceof ReplyError && problem.message.startsWith("NOPERM");
+    showVerdict(lacksRights || problem instanceof LoginError ? "" : problem.message, "bad");
+    byId("ring-error").textContent = lacksRights
+      ? `${problem.message}. This page needs +dyn.health +dyn.status +dyn.nodes +dyn.ring +dyn.history +dyn.usage.`
+      : `${problem.message}${page.classList.contains("has-ring") ? " What follows is the last that it has told." : ""}`;
+  }
+}
+
+export function forgetRing() {
+  byId("page-ring").classList.remove("has-ring");
+  byId("ring-error").textContent = "";
+  showVerdict("", "");
+}

@@ -1,0 +1,282 @@
+"""Uses the console in Chromium. It leaves pictures in the directory that SCREENSHOTS names."""
+
+import http.server
+import os
+import shutil
+import threading
+import unittest
+
+from selenium import webdriver
+from selenium.common.exceptions import StaleElementReferenceException
+from selenium.webdriver.chrome.service import Service
+from selenium.webdriver.common.by import By
+from selenium.webdriver.common.keys import Keys
+
+from cluster import free_ports, wait_until
+from web import http_port, ring_with_http
+
+HOSTILE = b'<img src=x onerror="document.title=1">\'"\x1b[2J\xff\xe2\x80\xae\\'
+AS_TEXT = '<img src=x onerror="document.title=1">\'"\\x1b[2J\\xff\\xe2\\x80\\xae\\\\'
+
+
+def open_chromium(*flags):
+    options = webdriver.ChromeOptions()
+    options.binary_location = shutil.which("chromium")
+    for flag in ("--headless", "--disable-gpu", "--disable-quic", "--no-first-run",
+                 "--disable-background-networking", "--disable-component-update", "--disable-sync",
+                 "--disable-dev-shm-usage",
+                 "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+                 *flags, *["--no-sandbox"] * (os.geteuid() == 0)):
+        options.add_argument(flag)
+    options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
+    service = Service(shutil.which("chromedriver"), port=free_ports(1)[0])
+    return webdriver.Chrome(options=options, service=service)
+
+
+def resize(browser, width, height):
+    browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
+        "width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})
+
+
+class Console(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.browser = open_chromium()
+        cls.addClassCleanup(cls.browser.quit)
+
+    def start(self, page="", count=3, **options):
+        self.ring = ring_with_http(count, **options).start()
+        self.addCleanup(self.ring.stop)
+        self.addCleanup(self.browser.get, "about:blank")
+        self.client = self.ring.nodes[0].connect()
+        self.addCleanup(self.client.close)
+        self.url = f"http://127.0.0.1:{http_port(self.ring.nodes[0])}/"
+        resize(self.browser, 1360, 860)
+        self.browser.get(self.url + page)
+
+    def tearDown(self):
+        faults = [entry["message"] for entry in self.browser.get_log("browser")
+                  if entry["level"] == "SEVERE" and entry["source"] in ("javascript", "security")
+                  and "CORS" not in entry["message"]]
+        self.assertEqual(faults, [])
+
+    def all(self, selector):
+        return self.browser.find_elements(By.CSS_SELECTOR, selector)
+
+    def text(self, selector):
+        try:
+            return "\n".join(element.text for element in self.all(selector))
+        except StaleElementReferenceException:
+            return ""
+
+    def await_text(self, selector, wanted):
+        wait_until(lambda: wanted in self.text(selector),
+                   lambda: f"{wanted!r} in {selector}, which has {self.text(selector)!r}")
+
+    def press(self, *keys):
+        webdriver.ActionChains(self.browser).send_keys(*keys).perform()
+
+    def tab_to(self, wanted):
+        for _ in range(40):
+            focused = self.browser.switch_to.active_element
+            if wanted == focused.get_attribute("id") or (
+                    focused.tag_name in ("a", "button") and focused.text.startswith(wanted)):
+                return
+            self.press(Keys.TAB)
+        self.fail("the keyboard does not reach " + wanted)
+
+    def open_key(self, pattern):
+        field = self.all("#pattern")[0]
+        field.clear()
+        field.send_keys(pattern, Keys.ENTER)
+        self.await_text("#search-note", "1 key")
+        self.all("#found button")[0].click()
+
+    def run_line(self, line, reply):
+        self.browser.execute_script("document.getElementById('transcript').replaceChildren()")
+        self.all("#line")[0].send_keys(line, Keys.ENTER)
+        self.await_text("#transcript > :not(.asked)", reply)
+
+    def picture(self, name):
+        if directory := os.environ.get("SCREENSHOTS"):
+            self.browser.save_screenshot(os.path.join(directory, name + ".png"))
+
+    def test_a_node_dies_and_another_joins(self):
+        self.start(node_timeout=1500)
+        self.client.pipeline([["SET", number, "x" * 4000] for number in range(500)])
+        self.await_text("#verdict", "All is well")
+        lines = """return [...document.querySelectorAll("canvas")].map((canvas) =>
+            Chart.getChart(canvas).data.datasets.filter((line) => line.data.length).length)"""
+        wait_until(lambda: self.browser.execute_script(lines) == [3] * 4, "a line for each node")
+        lost = self.ring.nodes[2]
+        lost.kill()
+        self.await_text("#verdict", f"127.0.0.1:{lost.port}: down")
+        self.await_text("#wheel .hub.down", str(lost.port))
+        self.await_text("#totals", "0 of 256")
+        self.assertEqual(self.browser.execute_script(lines), [3] * 4, "its past stays")
+        self.picture("killed")
+        lost.start()
+        self.await_text("#verdict", "All is well")
+        new = self.ring.add(transfer_rate="20kb")
+        self.await_text("#verdict", "Moving data")
+        self.await_text("#nodes", f"127.0.0.1:{new.port} joining")
+        wait_until(lambda: len(self.all("#wheel .link.flows")) == 3, "data flows to the new node")
+        self.picture("joining")
+        with new.connect() as client:
+            client.call("CONFIG", "SET", "transfer-rate", "64mb")
+        self.await_text("#totals", "4 of 4")
+        self.await_text("#verdict", "All is well")
+        loaded = self.browser.execute_script("return performance.getEntriesByType('resource')")
+        self.assertEqual([one["name"] for one in loaded if not one["name"].startswith(self.url)],
+                         [])
+        self.ring.nodes[0].kill()
+        self.await_text("#verdict", "does not answer")
+
+    def test_siblings_merge_by_keyboard_alone(self):
+        self.start(requirepass="right", login=("right",))
+        for value in ("1 book", "1 lamp"):
+            self.client.call("DYN.PUT", "cart", "", value, "EX", 5000, "W", 3)
+        self.await_text("#login", "Password")
+        self.press(Keys.TAB, "wrong", Keys.ENTER)
+        self.await_text("#login-error", "WRONGPASS")
+        self.press("right", Keys.ENTER)
+        self.await_text("#verdict", "All is well")
+        self.tab_to("Keys")
+        self.press(Keys.ENTER)
+        self.await_text("#found", "cart")
+        self.tab_to("cart")
+        self.press(Keys.ENTER)
+        self.await_text("#key", "2 siblings")
+        boxes = self.all(".sibling")
+        self.assertEqual(boxes[0].location["y"], boxes[1].location["y"], "side by side")
+        self.assertEqual(self.text(".replica .data").split("\n").count("1 lamp"), 3)
+        self.picture("siblings")
+        # The page has not seen this one, so the merge must keep it.
+        self.client.call("DYN.PUT", "cart", "", "1 late", "EX", 5000)
+        self.tab_to("merge")
+        self.press(Keys.ENTER)
+        self.await_text(".sibling", "1 late")
+        self.assertEqual(self.client.call("DYN.GET", "cart")[1], [b"1 lamp\n1 book", b"1 late"])
+        self.tab_to("Keep only this")
+        self.press(Keys.ENTER)
+        self.await_text("#value", "13 B")
+        self.assertEqual(self.client.call("DYN.GET", "cart")[1], [b"1 lamp\n1 book"])
+        self.assertIn(self.client.call("TTL", "cart"), range(4000, 5001))
+        self.tab_to("Command line")
+        self.press(Keys.ENTER)
+        wait_until(lambda: self.browser.switch_to.active_element.get_attribute("id") == "line")
+        self.press("strlen cart", Keys.ENTER)
+        self.await_text("#transcript", "(integer) 13")
+
+    def test_values_of_each_type_stay_text(self):
+        self.start("#keys", redis_mode="cluster")
+        self.client.pipeline([
+            ["SET", b"string" + HOSTILE, HOSTILE], ["HSET", "hash", HOSTILE, HOSTILE],
+            ["SADD", "set", HOSTILE], ["RPUSH", "list", *range(150), HOSTILE],
+            ["ZADD", "zset", 1.5, HOSTILE], ["XADD", "stream", "1-1", HOSTILE, HOSTILE],
+            ["DYN.PUT", "bytes", "", b"\xff\\x41"], ["DYN.PUT", "bytes", "", b"\x00"],
+            ["CLIENT", "SETNAME", "<script>alert(1)</script>"]])
+        for pattern, kind in (("string*\\xff*", "string"), ("hash", "hash"), ("set", "set"),
+                              ("zset", "zset"), ("stream", "stream"), ("list", "list")):
+            self.open_key(pattern)
+            self.await_text("#key", kind + " in database 0")
+            if kind == "list":
+                self.assertEqual(len(self.all("#value td")), 200)
+                self.all("#value button")[0].click()
+            self.await_text("#value", AS_TEXT)
+            self.picture(kind)
+        self.open_key("bytes")
+        self.await_text("#key", "2 siblings")
+        self.all("#merge")[0].click()
+        wait_until(lambda: self.client.call("DYN.GET", "bytes")[1] == [b"\x00\n\xff\\x41"])
+        self.browser.get(self.url + "#command")
+        self.run_line("CLIENT LIST", "name=<script>alert(1)</script>")
+        self.run_line("HGETALL hash", '1# "<img src=x onerror=\\"')
+        self.assertEqual((self.all("main img, main script"), self.browser.title), ([], "Cartwheel"))
+
+    def test_the_command_line(self):
+        self.start("#command", count=1)
+        for line, reply in (
+                ("SELECT 99", "out of range"), ("SELECT 2", "OK"),
+                ('SET "a b\\xff" \'it\\\'s\'', "OK"),
+                ("MULTI", "OK"), ("INCRBY n 9007199254740993", "QUEUED"), ("KEYS a*", "QUEUED"),
+                ("EXEC", '1) (integer) 9007199254740993\n2) 1) "a b\\xff"'), ("GET none", "(nil)"),
+                ('GET "open', "not closed"), ("WATCH n", "lasting connection"), ("NOPE", "unknown"),
+                ("SUBSCRIBE news", "subscribe")):
+            self.run_line(line, reply)
+        self.client.call("PUBLISH", "news", "hello")
+        self.await_text("#transcript", '"hello"')
+        self.press(Keys.ESCAPE)
+        wait_until(lambda: self.client.call("PUBLISH", "news", "gone") == 0, "it has stopped")
+        self.press(Keys.ARROW_UP, Keys.ARROW_UP)
+        self.assertEqual(self.all("#line")[0].get_attribute("value"), "NOPE")
+        self.client.call("SELECT", 2)
+        self.assertEqual(self.client.call("GET", b"a b\xff"), b"it's")
+
+    def test_a_user_without_rights(self):
+        self.start(count=1, requirepass="right", login=("right",))
+        self.client.call("MSET", "app:1", "mine", "other", "not for app")
+        self.client.call("ACL", "SETUSER", "app", "on", ">p", "~app:*", "+@read")
+        self.await_text("#login", "Password")
+        self.press("app", Keys.TAB, "p", Keys.ENTER)
+        self.await_text("#ring-error", "NOPERM")
+        self.assertEqual(self.text("#nodes"), "")
+        self.picture("no-rights")
+        self.browser.get(self.url + "#keys")
+        self.open_key("other")
+        self.await_text("#key", "NOPERM")
+        self.open_key("app:*")
+        self.await_text("#value", "mine")
+        self.browser.get(self.url + "#command")
+        self.run_line("FLUSHALL", "NOPERM")
+        self.run_line("SELECT 1", "NOPERM")
+        self.assertNotIn("not for app", self.browser.page_source)
+        self.client.call("ACL", "DELUSER", "app")
+        self.await_text("#login-error", "WRONGPASS")
+        self.assertNotIn("mine", self.browser.page_source)
+
+    def test_a_narrow_window(self):
+        self.start()
+        for value in ("x" * 500, "y"):
+            self.client.call("DYN.PUT", "k" * 300, "", value)
+        resize(self.browser, 360, 1500)
+        for page, shows in (("ring", "Disk"), ("keys", "2 siblings"), ("command", "xxx")):
+            self.browser.get(f"{self.url}#{page}")
+            if page == "keys":
+                self.open_key("k*")
+            if page == "command":
+                self.run_line("DYN.GET " + "k" * 300, "xxx")
+            self.await_text("#charts, #key, #transcript", shows)
+            wait_until(lambda: self.browser.execute_script(
+                "return document.documentElement.scrollWidth <= innerWidth"), page + " fits")
+            self.picture("narrow-" + page)
+
+    def test_a_page_of_another_origin_runs_nothing(self):
+        self.start(count=1)
+
+        class Blank(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                self.send_response(200)
+                self.send_header("Content-Type", "text/html")
+                self.end_headers()
+                self.wfile.write(b"<title>another page</title>")
+
+            def log_message(self, *unused):
+                pass
+        with http.server.ThreadingHTTPServer(("127.0.0.1", free_ports(1)[0]), Blank) as other:
+            threading.Thread(target=other.serve_forever, daemon=True).start()
+            self.browser.get(f"http://127.0.0.1:{other.server_port}/")
+            other.shutdown()
+        read = self.browser.execute_async_script("""
+            const [url, done] = arguments;
+            const send = (mode, type) => fetch(url + "commands", {
+              method: "POST", mode, headers: {"Content-Type": type},
+              body: "SET k 1\\r\\nQUIT\\r\\n"});
+            Promise.allSettled([send("cors", "application/x-resp"), send("cors", "text/plain"),
+                                send("no-cors", "text/plain"), fetch(url + "metrics")])
+              .then((all) => done(all.filter((one) => one.value?.status).length));""", self.url)
+        self.assertEqual((read, self.client.call("DBSIZE")), (0, 0))
+
+
+if __name__ == "__main__":
+    unittest.main()

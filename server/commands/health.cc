@@ -1,0 +1,101 @@
+// The DYN. commands that tell how the ring is: HEALTH and USAGE. cartwheelctl and the console show
+// their replies.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/text.h"
+#include "server/commands/families.h"
+#include "server/execution/command.h"
+#include "server/statistics/readings.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr std::array<std::pair<std::string_view, uint64_t Usage::*>, 8> kUsageFields = {{
+    {"commands-per-second", &Usage::commands_per_s},
+    {"median-us", &Usage::median_us},
+    {"p99-us", &Usage::p99_us},
+    {"clients", &Usage::clients},
+    {"keys", &Usage::keys},
+    {"memory-bytes", &Usage::memory_bytes},
+    {"disk-bytes", &Usage::disk_bytes},
+    {"disk-free-bytes", &Usage::disk_free_bytes},
+}};
+
+void NamedNumber(ReplyWriter* reply, std::string_view name, uint64_t number) {
+  reply->Bulk(name);
+  reply->Integer(static_cast<int64_t>(number));
+}
+
+void WriteVitals(ReplyWriter* reply, const Vitals& vitals) {
+  if (!vitals.is_known) return reply->Map(0);
+  reply->Map(6 + kUsageFields.size());
+  NamedNumber(reply, "catches-up", vitals.catches_up ? 1 : 0);
+  NamedNumber(reply, "hands-over", vitals.hands_over ? 1 : 0);
+  NamedNumber(reply, "full", vitals.is_full ? 1 : 0);
+  NamedNumber(reply, "misses", vitals.misses);
+  NamedNumber(reply, "to-fetch", vitals.to_fetch);
+  NamedNumber(reply, "hints", vitals.hints);
+  for (const auto& [name, field] : kUsageFields) NamedNumber(reply, name, vitals.usage.*field);
+}
+
+void DynHealthCommand(Call& call) {
+  const Node& node = *call.server().node;
+  const Health health = HealthOf(call.server());
+  ReplyWriter reply = call.Reply();
+  reply.Map(8);
+  reply.Bulk("id");
+  reply.Bulk(FormatNodeId(node.id()));
+  reply.Bulk("not-ready");
+  reply.Bulk(health.why_not_ready);
+  reply.Bulk("not-safe-to-stop");
+  reply.Bulk(health.why_not_safe);
+  NamedNumber(&reply, "never-safe-to-stop", health.is_never_safe ? 1 : 0);
+  NamedNumber(&reply, "partitions", node.ready() ? node.ring().partition_count() : 0);
+  NamedNumber(&reply, "partitions-short", health.partitions_short);
+  NamedNumber(&reply, "partitions-below-quorum", health.partitions_below_quorum);
+  reply.Bulk("members");
+  if (!node.ready()) return reply.Map(0);
+  reply.Map(node.state().members.size());
+  for (const Member& member : node.state().members) {
+    reply.Bulk(FormatNodeId(member.id));
+    WriteVitals(&reply, node.VitalsOf(member.id));
+  }
+}
+
+// DYN.USAGE node-id [after]
+void DynUsageCommand(Call& call) {
+  if (call.arg_count() > 3) return call.Error("ERR syntax error");
+  const NodeId member = ParseNodeId(call.arg(1));
+  if (member == 0) return call.Error(fmt::format("ERR invalid node id '{}'", Shown(call.arg(1))));
+  const std::optional<int64_t> after_ms = call.arg_count() == 3 ? ParseInteger(call.arg(2)) : 0;
+  if (!after_ms) return call.Error("ERR value is not an integer or out of range");
+  const auto& all = call.server().usage.samples();
+  const auto found = all.find(member);
+  ReplyWriter reply = call.Reply();
+  if (found == all.end()) return reply.Array(0);
+  const auto is_wanted = [&](const UsageLog::Sample& sample) { return sample.wall_ms > *after_ms; };
+  reply.Array(static_cast<size_t>(std::ranges::count_if(found->second, is_wanted)));
+  for (const UsageLog::Sample& sample : found->second) {
+    if (!is_wanted(sample)) continue;
+    reply.Map(1 + kUsageFields.size());
+    NamedNumber(&reply, "time", static_cast<uint64_t>(sample.wall_ms));
+    for (const auto& [name, field] : kUsageFields) NamedNumber(&reply, name, sample.usage.*field);
+  }
+}
+
+constexpr CommandRow kHealthCommands[] = {
+    {"dyn.health", 1, kFast | kAnytime, kNoKeys, DynHealthCommand, "7.0.0",
+     "Tells whether this node is ready and safe to stop, and how the members are."},
+    {"dyn.usage", -2, kAnytime, kNoKeys, DynUsageCommand, "7.0.0",
+     "Lists a member's requests, latency, memory and disk of the last hour.", "node-id [after]"},
+};
+
+}  // namespace
+
+CommandFamily HealthCommands() { return {"dynamo", kHealthCommands}; }
+
+}  // namespace cartwheel

@@ -1,0 +1,88 @@
+#include "server/process/http_routes.h"
+
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <array>
+#include <optional>
+
+#include "server/http/console_files.h"
+#include "server/http/console_guard.h"
+#include "server/statistics/prometheus.h"
+#include "server/statistics/readings.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr std::string_view kConsolePolicy =
+    "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
+    "img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
+    "frame-ancestors 'none'\r\n"
+    "Cross-Origin-Opener-Policy: same-origin\r\nReferrer-Policy: same-origin\r\n";
+
+HttpResponse OkUnless(const std::string& obstacle, std::string_view fine) {
+  return obstacle.empty() ? HttpLine(200, fine) : HttpLine(503, obstacle);
+}
+
+// These take any Host and no password.
+std::optional<HttpResponse> OpenPath(std::string_view path, const Server& server) {
+  if (path == "/health") return HttpLine(200, "alive");
+  if (path == "/ready") return OkUnless(HealthOf(server).why_not_ready, "ready");
+  if (path == "/safe-to-stop") return OkUnless(HealthOf(server).why_not_safe, "safe to stop");
+  if (path != "/metrics") return std::nullopt;
+  return HttpResponse{200, PrometheusText(server), "text/plain; version=0.0.4; charset=utf-8"};
+}
+
+HttpResponse FileOfConsole(std::string_view path) {
+  const std::string_view name = path == "/" ? "index.html" : path.substr(1);
+  const auto file = std::ranges::find(ConsoleFiles(), name, &ConsoleFile::name);
+  if (file == ConsoleFiles().end()) {
+    return HttpLine(404, "no such path: try /, /metrics, /health, /ready or /safe-to-stop");
+  }
+  const std::string_view type = name.ends_with(".html")  ? "text/html; charset=utf-8"
+                                : name.ends_with(".css") ? "text/css; charset=utf-8"
+                                : name.ends_with(".svg") ? "image/svg+xml"
+                                                         : "text/javascript; charset=utf-8";
+  return {200, std::string(file->bytes), type, kConsolePolicy};
+}
+
+ConsoleRules RulesOfConsole(const Server& server) {
+  const Options& options = server.options;
+  ConsoleRules rules{options.http_hosts, server.users.AskForPassword(),
+                     options.NeedsCertificates()};
+  rules.hosts.push_back(options.announce_host);
+  for (const std::string& host : options.bind) {
+    if (host != "0.0.0.0" && host != "::") rules.hosts.push_back(host);
+  }
+  return rules;
+}
+
+HttpAnswer RelayCommands(const HttpRequest& request, Clients* clients) {
+  std::array<int, 2> ends{};
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends.data()) != 0) {
+    return HttpLine(503, "this node has too many open files");
+  }
+  clients->ServeConsole(ends[0], request.peer, request.local, request.is_loopback);
+  return HttpRelay{ends[1], kRespType};
+}
+
+}  // namespace
+
+HttpAnswer RouteHttp(const HttpRequest& request, const Server& server, Clients* clients) {
+  if (!request.path.starts_with('/')) return HttpLine(400, "the target must be a path");
+  const bool runs_commands = request.path == "/commands";
+  const bool reads = request.method == "GET" || request.method == "HEAD";
+  // HAProxy's check asks for OPTIONS by default.
+  if (reads || request.method == "OPTIONS") {
+    if (auto response = OpenPath(request.path, server)) return *std::move(response);
+  }
+  if (runs_commands ? request.method != "POST" : !reads) {
+    HttpResponse refusal = HttpLine(405, "this path does not take that method");
+    refusal.more_headers = runs_commands ? "Allow: POST\r\n" : "Allow: GET, HEAD\r\n";
+    return refusal;
+  }
+  if (auto refusal = GuardConsole(request, RulesOfConsole(server))) return *std::move(refusal);
+  return runs_commands ? RelayCommands(request, clients) : FileOfConsole(request.path);
+}
+
+}  // namespace cartwheel

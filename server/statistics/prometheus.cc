@@ -1,0 +1,248 @@
+#include "server/statistics/prometheus.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <initializer_list>
+#include <utility>
+
+#include "commands/redis_version.h"
+#include "server/execution/ring_view.h"
+#include "server/process/clocks.h"
+#include "server/process/version.h"
+#include "server/statistics/metric_table.h"
+
+namespace cartwheel {
+namespace {
+
+// A comment before each topic's rows, by MetricTopic.
+constexpr std::array<std::string_view, 11> kTopicTitles = {
+    "The ring", "Requests", "Versions",    "Repair",   "Peers and clients", "The disk",
+    "Clients",  "Memory",   "Persistence", "Commands", "The node"};
+
+using Label = std::pair<std::string_view, std::string_view>;
+
+// Prometheus refuses a whole page for one byte that is no UTF-8. So only ASCII passes.
+std::string LabelsText(std::initializer_list<Label> labels) {
+  std::string text;
+  for (const auto& [name, value] : labels) {
+    text.append(text.empty() ? "{" : ",").append(name).append("=\"");
+    for (const char c : value) {
+      if (c < ' ' || c > '~') {
+        text += fmt::format("\\\\x{:02x}", static_cast<uint8_t>(c));
+      } else {
+        text.append(c == '"' || c == '\\' ? "\\" : "").push_back(c);
+      }
+    }
+    text += '"';
+  }
+  return text + '}';
+}
+
+class MetricsPage {
+ public:
+  explicit MetricsPage(size_t bytes) { text_.reserve(bytes); }
+
+  void Topic(std::string_view title) { text_.append("# ").append(title).push_back('\n'); }
+  void Family(std::string name, std::string_view type, std::string_view help) {
+    name_ = std::move(name);
+    text_.append("# HELP ").append(name_).append(" ").append(help);
+    text_.append("\n# TYPE ").append(name_).append(" ").append(type).push_back('\n');
+  }
+  // `tail` follows the family's name: a suffix, labels, or both.
+  void Value(std::string_view tail, uint64_t value) {
+    const fmt::format_int digits(value);
+    Line(tail, {digits.data(), digits.size()});
+  }
+  void Fraction(std::string_view tail, auto value, uint64_t divisor) {
+    Line(tail, fmt::format("{}", static_cast<double>(value) / static_cast<double>(divisor)));
+  }
+  std::string Take() { return std::move(text_); }
+
+ private:
+  void Line(std::string_view tail, std::string_view value) {
+    text_.append(name_).append(tail).append(1, ' ').append(value).push_back('\n');
+  }
+
+  std::string text_;
+  std::string name_;
+};
+
+void WriteTable(const Server& server, MetricsPage* page) {
+  Readings readings(server);
+  for (size_t topic = 0; topic < kTopicTitles.size(); ++topic) {
+    page->Topic(kTopicTitles[topic]);
+    for (const Metric& row : MetricTable()) {
+      if (static_cast<size_t>(row.topic) != topic) continue;
+      std::string help(row.help);
+      if (!row.field.empty()) {
+        help.append(row.is_status() ? " (DYN.STATUS " : " (INFO ").append(row.field).push_back(')');
+      }
+      page->Family(row.ExportedName(), row.kind == MetricKind::kGauge ? "gauge" : "counter", help);
+      const uint64_t value = row.read(readings);
+      row.divisor == 1 ? page->Value("", value) : page->Fraction("", value, row.divisor);
+    }
+  }
+}
+
+void WriteIdentity(const Server& server, MetricsPage* page) {
+  const Options& options = server.options;
+  page->Family("redis_instance_info", "gauge",
+               "1, by redis_version, redis_mode, role, run_id, tcp_port and maxmemory_policy");
+  page->Value(LabelsText({{"redis_version", kRedisVersion},
+                          {"redis_mode", options.ShownMode()},
+                          {"role", "master"},
+                          {"run_id", server.run_id},
+                          {"tcp_port", std::to_string(options.MainPort())},
+                          {"maxmemory_policy", FindOption("maxmemory-policy")->print(options)}}),
+              1);
+  page->Family("cartwheel_node_info", "gauge", "1, by id, version, zone, cluster_name and ring_id");
+  page->Value(LabelsText({{"id", FormatNodeId(server.node->id())},
+                          {"version", Version()},
+                          {"zone", options.zone},
+                          {"cluster_name", options.cluster_name},
+                          {"ring_id", fmt::format("{:016x}", server.node->state().ring_id)}}),
+              1);
+}
+
+void WriteMembers(const Node& node, MetricsPage* page) {
+  page->Family("cartwheel_clock_skew_seconds", "gauge",
+               "how far this node's clock is ahead of the ring's median");
+  page->Fraction("", node.ClockSkewMs(node.id()), 1000);
+  page->Family("cartwheel_member_up", "gauge",
+               "1 if this node takes the member for alive, by member (its address) and id");
+  if (!node.ready()) return;
+  for (const Member& member : node.state().members) {
+    page->Value(LabelsText({{"member", ToString({member.host, member.port})},
+                            {"id", FormatNodeId(member.id)}}),
+                node.IsAlive(member.id) ? 1 : 0);
+  }
+}
+
+// Each key counts at one node, so the sum over the nodes is the ring's count, as in Redis Cluster.
+std::vector<std::pair<uint32_t, KeyCount>> CountOwnKeys(const Server& server) {
+  const Node& node = *server.node;
+  std::vector<std::pair<uint32_t, KeyCount>> counts;
+  if (!node.ready()) return counts;
+  const Ring& ring = node.ring();
+  std::vector<SlotRun> runs;
+  for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
+    const auto replicas = ring.Replicas(ring.FirstSlot(partition));
+    const auto first = std::ranges::find_if(replicas, [&](NodeId id) { return node.IsAlive(id); });
+    if (first == replicas.end() || *first != node.id()) continue;
+    runs.push_back({ring.FirstSlot(partition), ring.LastSlot(partition), {}});
+  }
+  for (uint32_t db = 0; db < server.options.databases; ++db) {
+    const std::optional<uint16_t> only = node.state().settings.keys.SlotOfAll(db);
+    KeyCount sum;
+    for (const SlotRun& run : runs) {
+      if (only && (*only < run.first || *only > run.last)) continue;
+      const KeyCount count =
+          server.engine->CountKeys(db, only.value_or(run.first), only.value_or(run.last));
+      sum = {sum.keys + count.keys, sum.expiring + count.expiring};
+    }
+    if (db == 0 || sum.keys > 0) counts.emplace_back(db, sum);
+  }
+  return counts;
+}
+
+void WriteDatabases(const Server& server, MetricsPage* page) {
+  const auto counts = CountOwnKeys(server);
+  const auto labels = [](uint32_t db) { return fmt::format("{{db=\"db{}\"}}", db); };
+  page->Family("redis_db_keys", "gauge",
+               "keys whose first live replica this node is, by db; the nodes' sum is the ring's");
+  for (const auto& [db, count] : counts) page->Value(labels(db), count.keys);
+  page->Family("redis_db_keys_expiring", "gauge", "such keys with an expiry, by db");
+  for (const auto& [db, count] : counts) page->Value(labels(db), count.expiring);
+}
+
+struct UsedCommand {
+  std::string labels;
+  const CommandCounters* counters;
+};
+
+void WriteHistograms(const std::vector<UsedCommand>& used, MetricsPage* page) {
+  std::array<std::string, CoarseTimes::kBuckets> bounds;
+  for (size_t bucket = 0; bucket < bounds.size(); ++bucket) {
+    bounds[bucket] = fmt::format(",le=\"{}\"}}", CoarseTimes::BoundUs(bucket));
+  }
+  bounds.back() = ",le=\"+Inf\"}";
+  page->Family("redis_commands_latencies_usec", "histogram",
+               "durations in microseconds, with the wait for replicas, by cmd");
+  for (const auto& [labels, counters] : used) {
+    const std::vector<uint64_t>& counts = counters->coarse.counts();
+    if (counts.empty()) continue;
+    std::string tail = "_bucket" + labels;
+    const size_t open_bytes = tail.size() - 1;
+    uint64_t sum = 0;
+    for (size_t bucket = 0; bucket < counts.size(); ++bucket) {
+      sum += counts[bucket];
+      tail.resize(open_bytes);
+      page->Value(tail.append(bounds[bucket]), sum);
+    }
+    page->Value("_sum" + labels, static_cast<uint64_t>(counters->us));
+    page->Value("_count" + labels, sum);
+  }
+}
+
+std::vector<UsedCommand> UsedCommands(const Server& server) {
+  std::vector<UsedCommand> used;
+  ForEachCommand([&](const Command& command) {
+    const CommandCounters& counters = server.stats.commands[command.id];
+    if (counters.calls == 0 && counters.rejected == 0) return;
+    used.push_back({LabelsText({{"cmd", command.name}}), &counters});
+  });
+  return used;
+}
+
+void WriteCommandCounts(const std::vector<UsedCommand>& used, MetricsPage* page) {
+  const auto family = [&](const char* name, const char* help, uint64_t CommandCounters::*count) {
+    page->Family(name, "counter", help);
+    for (const auto& [labels, counters] : used) page->Value(labels, counters->*count);
+  };
+  family("redis_commands_total", "calls, by cmd", &CommandCounters::calls);
+  family("redis_commands_rejected_calls_total", "calls refused before they ran, by cmd",
+         &CommandCounters::rejected);
+  family("redis_commands_failed_calls_total", "calls that ran and got an error, by cmd",
+         &CommandCounters::failed);
+  page->Family("redis_commands_duration_seconds_total", "counter", "the time of calls, by cmd");
+  for (const auto& [labels, counters] : used) page->Fraction(labels, counters->us, 1'000'000);
+}
+
+void WriteErrors(const Server& server, MetricsPage* page) {
+  page->Family("redis_errors_total", "counter",
+               "error replies, by err: their first word, or OTHER unless it is all capitals");
+  // A script may begin its error with a key or a value, and this page needs no password.
+  uint64_t others = 0;
+  for (const auto& [code, count] : server.stats.errors) {
+    const auto is_capital = [](char c) { return c >= 'A' && c <= 'Z'; };
+    if (code.empty() || code == "OTHER" || !std::ranges::all_of(code, is_capital)) {
+      others += count;
+    } else {
+      page->Value(LabelsText({{"err", code}}), count);
+    }
+  }
+  if (others > 0) page->Value(LabelsText({{"err", "OTHER"}}), others);
+}
+
+}  // namespace
+
+std::string PrometheusText(const Server& server) {
+  const int64_t began_us = MonotonicUs();
+  const std::vector<UsedCommand> used = UsedCommands(server);
+  MetricsPage page((size_t{48} << 10) + used.size() * (size_t{2} << 10));
+  WriteTable(server, &page);
+  WriteIdentity(server, &page);
+  WriteMembers(*server.node, &page);
+  page.Topic("By database, command and error");
+  WriteDatabases(server, &page);
+  WriteCommandCounts(used, &page);
+  WriteHistograms(used, &page);
+  WriteErrors(server, &page);
+  page.Family("redis_exporter_last_scrape_duration_seconds", "gauge",
+              "how long the node took to make this page");
+  page.Fraction("", MonotonicUs() - began_us, 1'000'000);
+  return page.Take();
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,55 @@
+#include "server/statistics/readings.h"
+
+namespace cartwheel {
+
+Health HealthOf(const Server& server) {
+  Health health = server.node->JudgeHealth();
+  const bool lacks_users = server.node->ready() && !server.users.are_settled();
+  const std::string_view why = server.stops   ? "this node is stopping"
+                               : server.loads ? "this node loads Redis's data"
+                               : lacks_users  ? "this node has yet to learn its ring's users"
+                                              : "";
+  if (!why.empty()) health.why_not_serving = health.why_not_ready = why;
+  return health;
+}
+
+uint64_t StoredKeys(const Server& server) {
+  uint64_t copies = 0;
+  for (uint32_t db = 0; db < server.options.databases; ++db) {
+    const std::optional<uint16_t> slot =
+        server.node->serves() ? server.node->state().settings.keys.SlotOfAll(db) : std::nullopt;
+    copies += server.engine->CountKeys(db, slot.value_or(0), slot.value_or(kSlotCount - 1)).keys;
+  }
+  return copies;
+}
+
+const ProcessMemory& Readings::memory() {
+  if (!memory_) memory_ = MeasureMemory(server.options.engine == EngineKind::kMemory);
+  return *memory_;
+}
+
+const Readings::ClientTotals& Readings::clients() {
+  if (clients_) return *clients_;
+  // As in Redis, a client that CLIENT PAUSE holds up counts as blocked.
+  ClientTotals totals{.blocked = server.pause.waiting.size()};
+  for (const auto& [id, session] : server.sessions) {
+    totals.largest_input = std::max(totals.largest_input, session->input_allocated_bytes);
+    totals.largest_output =
+        std::max(totals.largest_output, session->output_bytes + session->kept_bytes);
+    totals.blocked += session->blocked ? 1 : 0;
+    totals.bytes += session->BufferBytes();
+  }
+  return clients_.emplace(totals);
+}
+
+const Health& Readings::health() {
+  if (!health_) health_ = HealthOf(server);
+  return *health_;
+}
+
+const rusage& Readings::usage() {
+  if (!usage_) getrusage(RUSAGE_SELF, &usage_.emplace());
+  return *usage_;
+}
+
+}  // namespace cartwheel

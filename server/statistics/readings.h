@@ -1,0 +1,50 @@
+// Readings: the sources of one report, such as an INFO or a scrape. It asks each costly source at
+// most once, and only if a row needs it. The loop's thread only.
+#pragma once
+
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+#include "cluster/api/health.h"
+#include "server/process/server.h"
+
+namespace cartwheel {
+
+// The core's judgement, with what only the process knows.
+Health HealthOf(const Server& server);
+// The keys of which this node stores a value.
+uint64_t StoredKeys(const Server& server);
+
+class Readings {
+ public:
+  struct ClientTotals {
+    uint64_t largest_input = 0;
+    uint64_t largest_output = 0;
+    uint64_t blocked = 0;
+    uint64_t bytes = 0;
+  };
+
+  explicit Readings(const Server& source)
+      : server(source), core(source.node->counters()), engine(source.engine->stats()) {}
+
+  const ProcessMemory& memory();
+  uint64_t peak_bytes() { return std::max(memory().peak_resident, memory().allocated); }
+  const ClientTotals& clients();
+  const Health& health();
+  const rusage& usage();
+
+  const Server& server;
+  const StatusCounters& core;
+  const EngineStats engine;
+
+ private:
+  std::optional<ProcessMemory> memory_;
+  std::optional<ClientTotals> clients_;
+  std::optional<Health> health_;
+  std::optional<rusage> usage_;
+};
+
+}  // namespace cartwheel
