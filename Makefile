@@ -4,6 +4,8 @@ CCACHE := $(if $(shell command -v ccache),-DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
 CONFIGURE = cmake -G Ninja $(CCACHE) -S .
 # The redis-mode of `make run`: standalone, cluster or both.
 MODE =
+# `make install` puts its files below DESTDIR/PREFIX.
+PREFIX ?= /usr/local
 FUZZ_SECONDS ?= 60
 SOAK_MINUTES ?= 30
 # The time that `make check` gives clang-tidy for changed older files. New files have no limit.
@@ -20,7 +22,7 @@ QUICK_SEEDS ?= 3
 CONFIGURE_STRICT = $(CONFIGURE) -DWERROR=ON
 CONFIGURE_DEV = $(CONFIGURE_STRICT) -B build-dev -DCMAKE_BUILD_TYPE=Dev -DCMAKE_CXX_FLAGS='$(DEV_FLAGS)'
 
-.PHONY: all run dev quick test check redis-suite applications compatibility bench asan tsan clang fuzz soak mutants format clean
+.PHONY: all run install uninstall deb test-deb dev quick test check redis-suite applications compatibility bench asan tsan clang fuzz soak mutants format clean
 
 # Builds only the server and cartwheelctl, for release. It does not need the tests' packages.
 all:
@@ -29,7 +31,24 @@ all:
 	@ninja -C $(BUILD) cartwheel cartwheelctl
 
 run: all
-	@exec scripts/run-local $(BUILD)/cartwheel $(if $(MODE),--redis-mode $(MODE))
+	@exec $(BUILD)/cartwheelctl demo --dir data $(if $(MODE),--redis-mode $(MODE))
+
+install: all
+	@scripts/install '$(BUILD)' '$(PREFIX)' '$(DESTDIR)'
+
+uninstall:
+	@scripts/install --remove '$(PREFIX)' '$(DESTDIR)'
+
+# Makes the Debian package, in the build directory.
+deb: all
+	@scripts/install-deps deb
+	@scripts/make-deb '$(BUILD)'
+
+# Installs, runs, upgrades and purges that package in a new Debian root, under systemd. It needs root.
+test-deb: deb
+	@scripts/install-deps root
+	@CARTWHEEL=$(abspath $(BUILD))/cartwheel PYTHONPATH=redis-tests \
+	  /usr/bin/python3 -B redis-tests/operations/clean_root.py
 
 # Builds for the loop of editing and testing: a unit for each folder, little optimisation, mold.
 dev:

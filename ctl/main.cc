@@ -1,5 +1,7 @@
 // cartwheelctl: reads the command line, and runs one subcommand. Only this file sees CLI11, which
 // compiles slowly and reports by exceptions.
+#include <fmt/format.h>
+
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -11,6 +13,7 @@
 
 #include "ctl/frame/stop.h"
 #include "ctl/subcommands/table.h"
+#include "server/process/version.h"
 
 namespace cartwheel::ctl {
 namespace {
@@ -40,10 +43,15 @@ void Declare(std::span<const Argument> arguments, CLI::App* app) {
       app->add_flag(name, help)->disable_flag_override();
       continue;
     }
-    app->add_option(name, CLI::callback_t(), help)
-        ->type_name(std::string(argument.value_name))
-        ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast)
-        ->required(!name.starts_with('-'));
+    CLI::Option* const option =
+        app->add_option(name, CLI::callback_t(), help)
+            ->type_name(std::string(argument.value_name))
+            ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast)
+            ->required(!name.starts_with('-') && argument.words != Argument::Words::kOptional);
+    if (argument.words == Argument::Words::kSeveral) {
+      option->expected(1, -1)->allow_extra_args()->multi_option_policy(
+          CLI::MultiOptionPolicy::TakeAll);
+    }
   }
 }
 
@@ -52,7 +60,11 @@ void Collect(std::span<const Argument> arguments, const CLI::App& app, Invocatio
     const std::string name(argument.name);
     const CLI::Option* const option = app.get_option(name);
     const bool is_flag = name.starts_with('-') && argument.value_name.empty();
-    if (!option->empty()) invocation->arguments[name] = is_flag ? "" : option->results().back();
+    if (option->empty()) continue;
+    invocation->arguments[name] = argument.words == Argument::Words::kSeveral
+                                      ? fmt::format("{}", fmt::join(option->results(), " "))
+                                  : is_flag ? ""
+                                            : option->results().back();
   }
 }
 
@@ -102,6 +114,7 @@ int RefuseUsage(const std::string& why, std::span<char*> words) {
 int Main(std::span<char*> words) {
   CLI::App app("Works on a running ring of Cartwheel nodes.", "cartwheelctl");
   app.set_help_flag("--help", "print this text; after a command, print that command's");
+  app.set_version_flag("--version", "cartwheelctl " + Version(), "print the version");
   app.fallthrough()->require_subcommand(0, 1);
   Declare(kCommonArguments, &app);
   std::string names;

@@ -27,13 +27,6 @@ Result<std::unique_ptr<Connection>> Databases::OpenAnother(uint32_t db) const {
   return connection;
 }
 
-const Reply* FieldOf(const Reply& map, std::string_view name) {
-  for (size_t index = 0; index + 1 < map.elements.size(); index += 2) {
-    if (map.elements[index].text == name) return &map.elements[index + 1];
-  }
-  return nullptr;
-}
-
 void SendCommand(const Command& command, Connection* connection) {
   connection->Send(std::vector<std::string_view>(command.begin(), command.end()));
 }

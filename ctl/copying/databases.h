@@ -13,6 +13,7 @@
 
 #include "base/status.h"
 #include "ctl/frame/connection.h"
+#include "ctl/frame/info.h"
 #include "moving/key_walks.h"
 
 namespace cartwheel::ctl {
@@ -39,9 +40,6 @@ class Databases {
   Prepare prepare_;
   std::map<uint32_t, std::unique_ptr<Connection>> connections_;
 };
-
-// The value of a name in a map, which RESP2 sends as a flat array. Null if the name is missing.
-const Reply* FieldOf(const Reply& map, std::string_view name);
 
 void SendCommand(const Command& command, Connection* connection);
 // Sends all commands at once, and returns their replies. Some of those may be errors.

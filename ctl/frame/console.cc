@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "ctl/frame/stop.h"
+#include "ctl/frame/utf8.h"
 
 namespace cartwheel::ctl {
 namespace {
@@ -20,9 +21,9 @@ bool Print(std::FILE* file, std::string_view text) {
   return std::fwrite(text.data(), 1, text.size(), file) == text.size() && std::fflush(file) == 0;
 }
 
-size_t TerminalColumns() {
+size_t TerminalColumns(int descriptor, size_t otherwise) {
   winsize size{};
-  return ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : 120;
+  return ioctl(descriptor, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : otherwise;
 }
 
 bool ReadYes() {
@@ -57,14 +58,27 @@ void Console::Say(std::string_view line) {
   if (json_) return;
   const std::lock_guard lock(mutex_);
   EraseStatus();
-  Print(stdout, WithoutControls(line) + "\n");
+  Print(stdout, Printable(line) + "\n");
+}
+
+void Console::Say(const TextTable& table) {
+  for (const std::string& line : table.Lines(TerminalColumns(STDOUT_FILENO, SIZE_MAX))) Say(line);
+}
+
+Result<void> Console::Confirm(std::string_view question) {
+  if (yes_) return {};
+  Print(stderr, Printable(question) + " [y/N] ");
+  const bool agrees = ReadYes();
+  if (isatty(STDIN_FILENO) != 1 || StopRequested()) Print(stderr, "\n");
+  if (agrees) return {};
+  return Error(ErrorCode::kInvalid, "nothing has changed: answer y, or give --yes");
 }
 
 void Console::Warn(std::string_view line) {
   const std::lock_guard lock(mutex_);
   EraseStatus();
   if (warnings_.size() < kMostKeptWarnings) warnings_.emplace_back(line);
-  Print(stderr, "cartwheelctl: warning: " + WithoutControls(line) + "\n");
+  Print(stderr, "cartwheelctl: warning: " + Printable(line) + "\n");
 }
 
 Result<void> Console::WarnAndAsk(std::string_view line) {
@@ -78,11 +92,12 @@ Result<void> Console::WarnAndAsk(std::string_view line) {
 void Console::ShowStatus(std::string_view text, const JsonObject& facts) {
   const std::lock_guard lock(mutex_);
   if (!is_terminal_) {
-    Print(stderr, (json_ ? facts.ToString() : WithoutControls(text)) + "\n");
+    Print(stderr, (json_ ? facts.ToString() : Printable(text)) + "\n");
     return;
   }
   // A line that wraps could not be replaced.
-  Print(stderr, "\r" + WithoutControls(text).substr(0, TerminalColumns() - 1) + "\x1b[K");
+  Print(stderr,
+        "\r" + Printable(text).substr(0, TerminalColumns(STDERR_FILENO, 120) - 1) + "\x1b[K");
   shows_status_ = true;
 }
 
@@ -98,7 +113,7 @@ void Console::EraseStatus() {
 
 int Console::Finish(const Result<void>& outcome) {
   ClearStatus();
-  if (!outcome) Print(stderr, "cartwheelctl: " + WithoutControls(outcome.error().message) + "\n");
+  if (!outcome) Print(stderr, "cartwheelctl: " + Printable(outcome.error().message) + "\n");
   if (json_) {
     result_.Add("ok", outcome.has_value());
     if (!outcome) result_.Add("error", outcome.error().message);

@@ -11,6 +11,7 @@
 
 #include "base/status.h"
 #include "ctl/frame/json.h"
+#include "ctl/frame/text_table.h"
 
 namespace cartwheel::ctl {
 
@@ -26,11 +27,14 @@ class Console {
 
   // A line of the result for people. With --json it is dropped, so add its facts to result().
   void Say(std::string_view line);
+  void Say(const TextTable& table);
   // The members of the object that --json prints. Finish adds "ok", "error" and "warnings".
   JsonObject& result() { return result_; }
   void Warn(std::string_view line);
   // Warns. At a terminal without --yes, it also asks whether to go on, and fails on a no.
   Result<void> WarnAndAsk(std::string_view line);
+  // Before a change of the ring. Without --yes, it fails unless standard input says yes.
+  Result<void> Confirm(std::string_view question);
 
   // Tells how the work goes. A terminal shows one line, which each call replaces. Elsewhere each
   // call prints a line: `text`, or `facts` with --json.

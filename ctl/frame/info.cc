@@ -26,4 +26,17 @@ std::map<uint32_t, uint64_t> KeysByDatabase(std::string_view info) {
   return counts;
 }
 
+const Reply* FieldOf(const Reply& map, std::string_view name) {
+  for (size_t index = 0; index + 1 < map.elements.size(); index += 2) {
+    if (map.elements[index].text == name) return &map.elements[index + 1];
+  }
+  return nullptr;
+}
+
+const Reply& ValueOf(const Reply& map, std::string_view name) {
+  static const Reply kNothing;
+  const Reply* const value = FieldOf(map, name);
+  return value != nullptr ? *value : kNothing;
+}
+
 }  // namespace cartwheel::ctl

@@ -25,6 +25,7 @@ class JsonObject {
     }
   }
   JsonObject& AddList(std::string_view name, std::span<const std::string> texts);
+  JsonObject& AddList(std::string_view name, std::span<const JsonObject> objects);
 
   std::string ToString() const { return "{" + members_ + "}"; }
 

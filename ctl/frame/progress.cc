@@ -62,4 +62,22 @@ void Progress::Update(uint64_t keys, uint64_t bytes) {
   console_->ShowStatus(text, facts);
 }
 
+StepBar::StepBar(Console* console)
+    : console_(console), start_ms_(SteadyMs()), shown_ms_(start_ms_) {}
+
+int64_t StepBar::elapsed_ms() const { return SteadyMs() - start_ms_; }
+
+void StepBar::Update(std::string_view doing, uint64_t done, uint64_t total) {
+  constexpr uint64_t kCells = 20;
+  if (!console_->is_terminal() && SteadyMs() - shown_ms_ < 5000) return;
+  shown_ms_ = SteadyMs();
+  const uint64_t filled = total == 0 ? 0 : std::min(kCells, kCells * done / total);
+  const std::string bar =
+      total == 0 ? ""
+                 : fmt::format("[{:<{}}] {}/{} ", std::string(filled, '#'), kCells, done, total);
+  JsonObject facts;
+  facts.Add("doing", doing).Add("done", done).Add("total", total).Add("elapsed_ms", elapsed_ms());
+  console_->ShowStatus(fmt::format("{}{} ({})", bar, doing, FormatDuration(elapsed_ms())), facts);
+}
+
 }  // namespace cartwheel::ctl

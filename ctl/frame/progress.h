@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "ctl/frame/console.h"
 
@@ -36,6 +37,24 @@ class Progress {
   Console* console_;
   std::string doing_;
   Total total_;
+  int64_t start_ms_;
+  int64_t shown_ms_;
+};
+
+// The same for a job of counted steps, with a bar.
+class StepBar {
+ public:
+  explicit StepBar(Console* console);
+  StepBar(const StepBar&) = delete;
+  StepBar& operator=(const StepBar&) = delete;
+  ~StepBar() { console_->ClearStatus(); }
+
+  // Without a total, it shows only the text and the time.
+  void Update(std::string_view doing, uint64_t done = 0, uint64_t total = 0);
+  int64_t elapsed_ms() const;
+
+ private:
+  Console* console_;
   int64_t start_ms_;
   int64_t shown_ms_;
 };

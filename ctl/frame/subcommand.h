@@ -20,9 +20,12 @@ namespace cartwheel::ctl {
 //   {"--replace", "", ...}       a flag
 //   {"--match", "PATTERN", ...}  an option with a value
 struct Argument {
+  enum class Words : uint8_t { kOne, kOptional, kSeveral };
+
   std::string_view name;
   std::string_view value_name;
   std::string_view help;
+  Words words = Words::kOne;  // of a word that is no option; blanks separate several
 };
 
 // What the user has asked for.

@@ -7,14 +7,23 @@
 namespace cartwheel::ctl {
 
 extern const Subcommand kBackup;
+extern const Subcommand kDemo;
+extern const Subcommand kExplain;
 extern const Subcommand kImport;
+extern const Subcommand kJoin;
+extern const Subcommand kLeave;
+extern const Subcommand kPlan;
+extern const Subcommand kRemove;
+extern const Subcommand kRepair;
+extern const Subcommand kReplace;
 extern const Subcommand kRestore;
+extern const Subcommand kStatus;
+extern const Subcommand kWait;
 
 // In the order of --help.
 inline constexpr const Subcommand* kSubcommands[] = {
-    &kImport,
-    &kBackup,
-    &kRestore,
+    &kDemo,   &kStatus,  &kWait,   &kExplain, &kPlan,   &kJoin,    &kLeave,
+    &kRemove, &kReplace, &kRepair, &kImport,  &kBackup, &kRestore,
 };
 
 }  // namespace cartwheel::ctl

@@ -51,7 +51,10 @@ class Ports(dict):
     """Gives each port of a page a free one."""
 
     def __missing__(self, port):
-        self[port] = port_with_bus()
+        if 7001 <= port <= 7006:  # `cartwheelctl demo` counts upwards
+            self.update(enumerate(range(first := port_with_bus(6), first + 6), 7001))
+        else:
+            self[port] = port_with_bus()
         return self[port]
 
 
@@ -60,7 +63,7 @@ def read_page(path, ports):
     def moved_port(match):
         return str(ports[int(match[2])] + (BUS if match[1] else 0))
     with open(os.path.join(ROOT, path), encoding="utf-8") as file:
-        text = re.sub(r"\b(1?)(700[1-6]|6379|6380)\b", moved_port, file.read())
+        text = re.sub(r"\b(1?)(700[1-6]|6379|6380|8001)\b", moved_port, file.read())
     return text.replace("192.0.2.", "127.0.2.")
 
 
@@ -81,7 +84,7 @@ class Checkout:
                      'case "$*" in *--port*) ;; *) set -- "$@" --port %d ;; esac\nexec %s "$@" %s'
                      % (port, shlex.quote(BINARY), SLOW_MACHINE))
         write_script(os.path.join(directory, "build/cartwheelctl"),
-                     'exec %s -p %d "$@"' % (shlex.quote(CTL), port))
+                     'exec %s -p %d --yes "$@"' % (shlex.quote(CTL), port))
         write_script(os.path.join(directory, "bin/redis-cli"),
                      'exec %s -p %d "$@"' % (shutil.which("redis-cli"), port))
 
@@ -204,9 +207,11 @@ class PageTest(unittest.TestCase):
                 self.start(machine, text)
                 count += 1
             else:
-                wait_until(self.is_settled, "the ring settles before: " + text, PATIENCE)
+                if not re.search(r"cartwheelctl .*(join|replace) \d", text):  # that node is alone
+                    wait_until(self.is_settled, "the ring settles before: " + text, PATIENCE)
                 self.say(text, answer)
-                count -= bool(re.search(r"^kill (?!\$FOLLOWER)|SHUTDOWN|DYN\.LEAVE", text))
+                count -= bool(re.search(r"^kill (?!\$FOLLOWER)|SHUTDOWN|DYN\.LEAVE| leave \d",
+                                        text))
             wait_until(lambda: len(self.nodes()) == count, "%d nodes after: %s" % (count, text),
                        PATIENCE)
 
@@ -218,10 +223,12 @@ class PageTest(unittest.TestCase):
         self.shell.run("{ %s } >> started.log 2>&1" % text)
 
     def say(self, text, answer):
-        # DYN.REMOVE fails until the node has been silent for a while, as the page says.
+        # A removal fails until the node has been silent for a while, as the page says. A join fails
+        # until the new node listens.
         deadline = time.monotonic() + PATIENCE
         status, said = self.shell.run(text)
-        while "is still heard" in said and time.monotonic() < deadline:
+        too_early = "is still heard|still runs: use|start the new node"
+        while re.search(too_early, said) and time.monotonic() < deadline:
             time.sleep(0.1)
             status, said = self.shell.run(text)
         self.assertEqual(status, 0, "%s: %s" % (text, said))

@@ -9,12 +9,13 @@ from documented import PageTest
 
 
 class OneMachine(PageTest):
-    FILES = ["scripts/run-local", "examples/cart/cart.py"]
+    FILES = ["examples/cart/cart.py"]
 
     def make_run(self):
-        local = subprocess.Popen(  # the script behind `make run`
-            ["scripts/run-local", "build/cartwheel"], cwd=self.directory, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True)
+        local = subprocess.Popen(  # the command behind `make run`
+            ["build/cartwheelctl", "demo", "--dir", "data", "--server", "build/cartwheel",
+             "-p", str(self.checkout.ports[7001]), "--http-port", "0"],
+            cwd=self.directory, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.addCleanup(local.stdout.close)
         self.addCleanup(local.wait)
         self.addCleanup(local.kill)

@@ -1,0 +1,85 @@
+#include "ctl/demo/local_node.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <netinet/in.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+#include <fstream>
+
+namespace cartwheel::ctl {
+
+bool IsPortFree(uint16_t port) {
+  const int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (probe < 0) return false;
+  const int on = 1;
+  setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(port);
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  const bool is_free =
+      bind(probe, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0;
+  close(probe);
+  return is_free;
+}
+
+LocalNode::~LocalNode() {
+  AskToStop();
+  while (runs() && waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) continue;
+}
+
+void LocalNode::AskToStop() const {
+  if (runs()) kill(pid_, SIGTERM);
+}
+
+Result<void> LocalNode::Start(std::vector<std::string> words) {
+  const int log = open(log_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+  const pid_t parent = getpid();
+  const pid_t child = log < 0 ? -1 : fork();
+  if (child == 0) {
+    std::signal(SIGTERM, SIG_DFL);
+    // In a session of its own, the node gets no Ctrl-C. Its parent stops it instead.
+    setsid();
+    if (prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 || getppid() != parent) _exit(1);
+    dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
+    dup2(log, STDOUT_FILENO);
+    dup2(log, STDERR_FILENO);
+    std::vector<char*> pointers(words.size() + 1);
+    for (size_t index = 0; index < words.size(); ++index) pointers[index] = words[index].data();
+    execvp(words[0].c_str(), pointers.data());
+    dprintf(STDERR_FILENO, "cannot run %s: %s (see --server)\n", words[0].c_str(),
+            std::strerror(errno));
+    _exit(1);
+  }
+  const int error = errno;
+  if (log >= 0) close(log);
+  if (child < 0)
+    return Error(ErrorCode::kIo, fmt::format("{}: {}", log_path_, std::strerror(error)));
+  pid_ = child;
+  return {};
+}
+
+std::vector<std::string> LocalNode::TakeEnd() {
+  constexpr size_t kShownLines = 5;
+  int status = 0;
+  if (!runs() || waitpid(pid_, &status, WNOHANG) != pid_) return {};
+  pid_ = 0;
+  std::vector<std::string> lines = {
+      fmt::format("node {} ended with status {}; the end of {}:", port_,
+                  WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status), log_path_)};
+  std::ifstream log(log_path_);
+  for (std::string line; std::getline(log, line);) {
+    if (lines.size() > kShownLines) lines.erase(lines.begin() + 1);
+    lines.push_back("  " + line);
+  }
+  return lines;
+}
+
+}  // namespace cartwheel::ctl

@@ -1,0 +1,138 @@
+#include "ctl/members/ring_report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "ctl/frame/console.h"
+#include "server/network/hosts.h"
+
+namespace cartwheel::ctl {
+namespace {
+
+bool HasPort(const MemberReport& member, uint16_t port) {
+  return ValueOf(member.facts, "port").integer == port ||
+         ValueOf(member.facts, "tls-port").integer == port;
+}
+
+bool IsSameHost(const std::string& one, const std::string& other) {
+  if (one == other) return true;
+  const auto ips = LookUpHost(one).value_or(std::vector<std::string>());
+  const auto others = LookUpHost(other).value_or(std::vector<std::string>());
+  return std::ranges::find_first_of(ips, others) != ips.end();
+}
+
+}  // namespace
+
+Result<Endpoint> EndpointAt(const Endpoint& ring, std::string_view address) {
+  const auto url = ParseUrl("redis://" + std::string(address));
+  if (!url || address.find(':') == std::string_view::npos ||
+      address.find_first_of("@/") != std::string_view::npos) {
+    return Error(ErrorCode::kInvalid, Quoted(address) + " is no address: write host:port");
+  }
+  return ring.At(url->endpoint.host, url->endpoint.port);
+}
+
+Result<RingReport> RingReport::Ask(Connection* node) {
+  auto health = node->Call({"DYN.HEALTH"});
+  if (!health && health.error().message.find("unknown command") != std::string::npos) {
+    return Error(ErrorCode::kInvalid,
+                 node->endpoint().Name() +
+                     " is no node of Cartwheel 0.2.0 or later: name another with -h and -p");
+  }
+  if (!health) return tl::unexpected(health.error());
+  auto status = node->Call({"DYN.STATUS"});
+  if (!status) return tl::unexpected(status.error());
+  RingReport report{{}, *std::move(health), *std::move(status)};
+  const Reply& vitals = ValueOf(report.health, "members");
+  if (vitals.elements.empty()) return report;
+  const auto nodes = node->Call({"DYN.NODES"});
+  if (!nodes) return tl::unexpected(nodes.error());
+  const Endpoint& asked = node->endpoint();
+  for (const Reply& facts : nodes->elements) {
+    const std::string& id = ValueOf(facts, "id").text;
+    const int64_t port = ValueOf(facts, asked.tls != nullptr ? "tls-port" : "port").integer;
+    report.members.push_back({id,
+                              asked.At(ValueOf(facts, "host").text, static_cast<uint16_t>(port)),
+                              facts, ValueOf(vitals, id)});
+  }
+  std::ranges::sort(report.members, {}, [](const MemberReport& member) {
+    return std::tie(member.endpoint.host, member.endpoint.port);
+  });
+  return report;
+}
+
+Result<RingReport> RingReport::AskAgain(const Endpoint& endpoint,
+                                        std::unique_ptr<Connection>* node) {
+  if (*node == nullptr) {
+    auto opened = Connection::Open(endpoint);
+    if (!opened) return tl::unexpected(opened.error());
+    *node = *std::move(opened);
+  }
+  Result<RingReport> report = Ask(node->get());
+  if (!report) node->reset();
+  return report;
+}
+
+const MemberReport* RingReport::WithId(std::string_view id) const {
+  const auto found = std::ranges::find(members, id, &MemberReport::id);
+  return found != members.end() ? &*found : nullptr;
+}
+
+Result<const MemberReport*> RingReport::Find(std::string_view name) const {
+  const Result<Endpoint> address = EndpointAt({}, name);
+  std::vector<const MemberReport*> matches;
+  std::string all;
+  for (const MemberReport& member : members) {
+    const bool fits =
+        address ? HasPort(member, address->port) && IsSameHost(address->host, member.endpoint.host)
+                : !name.empty() && member.id.starts_with(name);
+    if (fits) matches.push_back(&member);
+    all += fmt::format("{}{} ({})", all.empty() ? "" : ", ", member.Name(), member.id.substr(0, 6));
+  }
+  if (matches.size() == 1) return matches.front();
+  return Error(ErrorCode::kInvalid,
+               fmt::format("{} names {}: give host:port or the first digits of an id, of {}",
+                           Quoted(name), matches.empty() ? "no member" : "several members", all));
+}
+
+std::string RingReport::WithAddresses(std::string text) const {
+  for (const MemberReport& member : members) {
+    const std::string name = member.Name();
+    for (size_t at = 0; (at = text.find(member.id, at)) != std::string::npos; at += name.size()) {
+      text.replace(at, member.id.size(), name);
+    }
+  }
+  return text;
+}
+
+Result<Reply> RingReport::Call(Connection* node, std::span<const std::string_view> command) const {
+  return node->Call(command).map_error([this](Status error) {
+    const bool lacks_nodes = error.message.find(": NOQUORUM") != std::string::npos;
+    error.message = WithAddresses(std::move(error.message)) +
+                    (lacks_nodes ? " (`cartwheelctl status` shows who is down: start them)" : "");
+    return error;
+  });
+}
+
+Result<AskedNode> AskedNode::Open(const Endpoint& endpoint) {
+  auto connection = Connection::Open(endpoint);
+  if (!connection) return tl::unexpected(connection.error());
+  return RingReport::Ask(connection->get()).map([&connection](RingReport ring) {
+    return AskedNode{*std::move(connection), std::move(ring)};
+  });
+}
+
+Result<AskedNode> AskedNode::OpenMember(const Endpoint& endpoint) {
+  Result<AskedNode> node = Open(endpoint);
+  if (!node && node.error().code == ErrorCode::kIo) {
+    return Error(ErrorCode::kIo, node.error().message + " (name a running node with -h and -p)");
+  }
+  if (!node || !node->ring.members.empty()) return node;
+  return Error(ErrorCode::kInvalid, fmt::format("{}: {}", endpoint.Name(),
+                                                ValueOf(node->ring.health, "not-ready").text));
+}
+
+}  // namespace cartwheel::ctl

@@ -1,0 +1,225 @@
+// cartwheelctl demo: runs a ring on this machine, in the foreground. DIR/ring.conf has the seeds
+// and a secret. Each node starts with a copy of its own, which CONFIG REWRITE may change.
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <uv.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <list>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "ctl/demo/local_node.h"
+#include "ctl/frame/stop.h"
+#include "ctl/members/ring_report.h"
+#include "ctl/subcommands/table.h"
+
+namespace cartwheel::ctl {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr uint32_t kMostDemoNodes = 99;
+constexpr uint32_t kBusOffset = 10000;
+constexpr int64_t kLookAtDemoMs = 50;
+constexpr int64_t kSlowDemoMs = 10'000;
+
+constexpr Argument kDemoArguments[] = {
+    {"--nodes", "N", "how many nodes (default 3); their ports begin at -p (default 7001)"},
+    {"--dir", "DIR", "where data and logs stay (default ./cartwheel-demo)"},
+    {"--http-port", "PORT", "the first node's console, if free (default 8001); 0: none"},
+    {"--redis-mode", "MODE", "standalone, cluster or both"},
+    {"--server", "PROGRAM", "the server (default: the cartwheel beside this program)"},
+};
+
+struct DemoPlan {
+  uint32_t nodes = 0;
+  uint32_t port = 0;
+  uint32_t http_port = 0;
+  fs::path dir;
+};
+
+Result<DemoPlan> ReadDemoPlan(const Invocation& invocation) {
+  const auto nodes = invocation.Number("--nodes", kMostDemoNodes);
+  const auto port = invocation.Number("-p", UINT16_MAX - kBusOffset - kMostDemoNodes);
+  const auto http_port = invocation.Number("--http-port", UINT16_MAX - kMostDemoNodes);
+  for (const auto* const number : {&nodes, &port, &http_port}) {
+    if (!*number) return tl::unexpected(number->error());
+  }
+  const DemoPlan plan{nodes->value_or(3), port->value_or(7001), http_port->value_or(8001),
+                      invocation.Text("--dir", "cartwheel-demo")};
+  if (plan.nodes == 0 || plan.port == 0 || plan.dir.empty()) {
+    return Error(ErrorCode::kInvalid, "--nodes and -p must be above 0, and --dir not empty");
+  }
+  for (uint32_t own = plan.port; own < plan.port + plan.nodes; ++own) {
+    for (const uint32_t needed : {own, own + kBusOffset}) {
+      if (IsPortFree(static_cast<uint16_t>(needed))) continue;
+      return Error(
+          ErrorCode::kIo,
+          fmt::format("127.0.0.1:{} is taken: does another demo run? -p chooses other ports",
+                      needed));
+    }
+  }
+  return plan;
+}
+
+// The secret goes into a file, because everybody on this machine may read command lines.
+Result<void> WriteRingConfig(const DemoPlan& plan, const fs::path& path) {
+  std::string secret(32, '\0');
+  const bool is_random = uv_random(nullptr, nullptr, secret.data(), secret.size(), 0, nullptr) == 0;
+  std::string seeds;
+  for (uint32_t index = 0; index < std::min(plan.nodes, 3U); ++index) {
+    seeds += fmt::format("{}127.0.0.1:{}", index == 0 ? "" : ",", plan.port + index + kBusOffset);
+  }
+  const std::string draft = path.string() + ".new";
+  const mode_t mask = umask(077);
+  std::ofstream file(draft);
+  umask(mask);
+  file << fmt::format(
+      "seeds {}\n# Only nodes that know this may join the ring.\ncluster-secret {}\n", seeds,
+      Hex(secret));
+  file.close();
+  if (is_random && file && std::rename(draft.c_str(), path.c_str()) == 0) return {};
+  return Error(ErrorCode::kIo,
+               fmt::format("cannot write {}: {}", path.string(), std::strerror(errno)));
+}
+
+Result<void> PrepareDemoDir(const DemoPlan& plan) {
+  std::error_code error;
+  const auto failure = [&] {
+    return Error(ErrorCode::kIo, fmt::format("{}: {}", plan.dir.string(), error.message()));
+  };
+  fs::create_directories(plan.dir, error);
+  if (error) return failure();
+  const fs::path shared = plan.dir / "ring.conf";
+  if (!fs::exists(shared, error)) {
+    if (auto written = WriteRingConfig(plan, shared); !written) return written;
+  } else if (!fs::exists(plan.dir / fmt::format("{}.conf", plan.port), error)) {
+    const auto is_node = [](const fs::directory_entry& entry) {
+      return ParseUnsigned(entry.path().filename().string()).has_value();
+    };
+    if (std::ranges::any_of(fs::directory_iterator(plan.dir, error), is_node)) {
+      return Error(ErrorCode::kInvalid,
+                   plan.dir.string() + " holds a ring with other ports: choose another --dir");
+    }
+  }
+  for (uint32_t port = plan.port; port < plan.port + plan.nodes; ++port) {
+    fs::copy_file(shared, plan.dir / fmt::format("{}.conf", port),
+                  fs::copy_options::update_existing, error);
+    if (error) return failure();
+  }
+  return {};
+}
+
+std::string ServerProgram(const Invocation& invocation) {
+  std::error_code error;
+  const fs::path beside = fs::read_symlink("/proc/self/exe", error).replace_filename("cartwheel");
+  return invocation.Text("--server", fs::exists(beside, error) ? beside.string() : "cartwheel");
+}
+
+Result<void> StartDemoNodes(const DemoPlan& plan, const Invocation& invocation,
+                            std::list<LocalNode>* nodes) {
+  for (uint32_t index = 0; index < plan.nodes; ++index) {
+    const uint32_t port = plan.port + index;
+    const std::string own = (plan.dir / std::to_string(port)).string();
+    const uint32_t wanted = plan.http_port + index;
+    const uint32_t http_port =
+        plan.http_port != 0 && IsPortFree(static_cast<uint16_t>(wanted)) ? wanted : 0;
+    std::vector<std::string> words = {ServerProgram(invocation),
+                                      own + ".conf",
+                                      "--port",
+                                      std::to_string(port),
+                                      "--dir",
+                                      own,
+                                      "--http-port",
+                                      std::to_string(http_port)};
+    if (invocation.Has("--redis-mode")) {
+      words.insert(words.end(), {"--redis-mode", invocation.Text("--redis-mode")});
+    }
+    auto started = nodes->emplace_back(port, http_port, own + ".log").Start(std::move(words));
+    if (!started) return started;
+  }
+  return {};
+}
+
+// If a node ends, the others go on, as they are built to. It may have left the ring.
+Result<void> DropEnded(std::list<LocalNode>* nodes, Console* console) {
+  for (LocalNode& node : *nodes) {
+    for (const std::string& line : node.TakeEnd()) console->Say(line);
+  }
+  nodes->remove_if([](const LocalNode& node) { return !node.runs(); });
+  if (nodes->empty()) return Error(ErrorCode::kIo, "all nodes have ended");
+  return {};
+}
+
+std::string WhyDemoWaits(const Endpoint& endpoint, size_t members) {
+  const auto node = AskedNode::Open(endpoint);
+  if (!node) return node.error().message;
+  const std::string& why = ValueOf(node->ring.health, "not-ready").text;
+  return why.empty() && node->ring.members.size() < members ? "the others have yet to join" : why;
+}
+
+Result<void> AwaitDemo(const Endpoint& login, std::list<LocalNode>* nodes, Console* console) {
+  for (int64_t warn_ms = SteadyMs() + kSlowDemoMs; !StopRequested(); SleepMs(kLookAtDemoMs)) {
+    if (auto some = DropEnded(nodes, console); !some) return some;
+    std::string why;
+    const auto waits = std::ranges::find_if(*nodes, [&](const LocalNode& node) {
+      why = WhyDemoWaits(login.At("127.0.0.1", node.port()), nodes->size());
+      return !why.empty();
+    });
+    if (waits == nodes->end()) break;
+    if (SteadyMs() < warn_ms) continue;
+    warn_ms = INT64_MAX;
+    console->Warn(fmt::format("still waiting for node {} (see {}): {}", waits->port(),
+                              waits->log_path(), why));
+  }
+  return {};
+}
+
+void SayDemoIsReady(const std::list<LocalNode>& nodes, const fs::path& dir, Console* console) {
+  std::vector<uint16_t> ports;
+  for (const LocalNode& node : nodes) ports.push_back(node.port());
+  console->Say(fmt::format("ready: {} on 127.0.0.1:{}. Try, in another terminal:",
+                           Counted(ports.size(), "node"), fmt::join(ports, ", ")));
+  console->Say(fmt::format("  redis-cli -p {} SET greeting hello", ports.front()));
+  console->Say(fmt::format("  redis-cli -p {} GET greeting", ports.back()));
+  const auto shows =
+      std::ranges::find_if(nodes, [](const LocalNode& node) { return node.http_port() != 0; });
+  if (shows != nodes.end()) {
+    console->Say(fmt::format("The console is at http://127.0.0.1:{}/", shows->http_port()));
+  }
+  console->Say(fmt::format("Ctrl-C stops them; logs are in {}.", (dir / "*.log").string()));
+}
+
+Result<void> RunDemo(const Invocation& invocation, Console* console) {
+  const auto plan = ReadDemoPlan(invocation);
+  if (!plan) return tl::unexpected(plan.error());
+  std::list<LocalNode> nodes;
+  auto ready = PrepareDemoDir(*plan)
+                   .and_then([&] { return StartDemoNodes(*plan, invocation, &nodes); })
+                   .and_then([&] { return AwaitDemo(invocation.ring, &nodes, console); });
+  if (!ready) return ready;
+  if (!StopRequested()) SayDemoIsReady(nodes, plan->dir, console);
+  for (; !StopRequested(); SleepMs(kLookAtDemoMs)) {
+    if (auto some = DropEnded(&nodes, console); !some) return some;
+  }
+  console->Say("stopping");
+  for (const LocalNode& node : nodes) node.AskToStop();
+  nodes.clear();
+  console->result().Add("dir", plan->dir.string());
+  console->Say("stopped; the data stays in " + plan->dir.string());
+  return {};
+}
+
+}  // namespace
+
+const Subcommand kDemo = {"demo", "Run a ring on this machine, until Ctrl-C", kDemoArguments,
+                          RunDemo};
+
+}  // namespace cartwheel::ctl

@@ -1,0 +1,147 @@
+// cartwheelctl join and replace: bring a running, empty node into the ring (DYN.JOIN, DYN.REPLACE).
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+#include "ctl/members/change.h"
+#include "ctl/subcommands/table.h"
+
+namespace cartwheel::ctl {
+namespace {
+
+constexpr Argument kJoinArguments[] = {
+    {"NEW", "", "host:port of a node that runs alone, and has no keys"},
+    kNoWaitFlag,
+};
+constexpr Argument kReplaceArguments[] = {
+    {"OLD", "", "the lost member: host:port, or the first digits of its id"},
+    {"NEW", "", "host:port of a node that runs alone, and has no keys"},
+    kNoWaitFlag,
+};
+
+struct Joining {
+  AskedNode member;
+  AskedNode fresh;
+  bool was_member = false;
+
+  std::string fresh_name() const { return fresh.connection->endpoint().Name(); }
+  // Sends the command to the new node, with the member's bus address behind it.
+  Result<Reply> Ask(std::vector<std::string_view> command) const {
+    const Reply& facts = member.ring.WithId(member.ring.own_id())->facts;
+    const std::string bus =
+        fmt::format("{}:{}", ValueOf(facts, "host").text, ValueOf(facts, "bus-port").integer);
+    command.emplace_back(bus);
+    return member.ring.Call(fresh.connection.get(), command).map_error([](Status error) {
+      if (error.message.find("no decision") == std::string::npos) return error;
+      error.message +=
+          " (the new node's log says why: check its cluster-secret, its cluster-name, and the bus "
+          "ports)";
+      return error;
+    });
+  }
+  Result<bool> HasJoined(const RingReport& ring) {
+    const MemberReport* const joined = ring.WithId(fresh.ring.own_id());
+    if (joined == nullptr && was_member) {
+      return Error(ErrorCode::kInvalid, fresh_name() + " was removed before it had joined");
+    }
+    was_member = joined != nullptr;
+    return was_member && joined->status() == "normal";
+  }
+};
+
+bool IsFresh(const AskedNode& node) {
+  if (node.ring.members.size() > 1) return false;
+  const Reply info = node.connection->Call({"INFO", "persistence"}).value_or(Reply());
+  const std::string_view keys = InfoField(info.text, "cartwheel_stored_keys");
+  return keys.empty() || keys == "0";
+}
+
+// DYN.JOIN goes to the new node and names a member. So people mix the two up, and either order
+// works.
+Result<Joining> OpenBoth(const Invocation& invocation) {
+  auto named = EndpointAt(invocation.ring, invocation.Text("NEW")).and_then(AskedNode::Open);
+  if (!named) {
+    return Error(named.error().code,
+                 named.error().message + " (start the new node, and give its port for clients)");
+  }
+  auto asked = AskedNode::Open(invocation.ring);
+  if (!asked) return tl::unexpected(asked.error());
+  if (asked->ring.WithId(named->ring.own_id()) != nullptr) {
+    return Error(ErrorCode::kInvalid, invocation.Text("NEW") + " is a member already");
+  }
+  if (IsFresh(*named) && !asked->ring.members.empty()) {
+    return Joining{*std::move(asked), *std::move(named)};
+  }
+  if (IsFresh(*asked) && !named->ring.members.empty()) {
+    return Joining{*std::move(named), *std::move(asked)};
+  }
+  return Error(ErrorCode::kInvalid,
+               fmt::format("of {} and {}, one must be in a ring, and the other alone and without "
+                           "keys: start the new node with an empty directory",
+                           invocation.ring.Name(), invocation.Text("NEW")));
+}
+
+Result<void> JoinRing(const Invocation& invocation, Console* console) {
+  auto both = OpenBoth(invocation);
+  if (!both) return tl::unexpected(both.error());
+  const auto option = [&both](std::string_view name) {
+    return both->fresh.connection->Call({"CONFIG", "GET", name}).map([name](const Reply& options) {
+      return ValueOf(options, name).text;
+    });
+  };
+  const std::string name = both->fresh_name();
+  const Endpoint& ring = both->member.connection->endpoint();
+  return ShowPlan(both->member,
+                  {"DYN.PLAN", "JOIN", option("weight").value_or("1"),
+                   option("zone").value_or("default")},
+                  console, name)
+      .and_then([&] {
+        return console->Confirm(fmt::format("Join {} to the ring of {}?", name, ring.Name()));
+      })
+      .and_then([&] { return both->Ask({"DYN.JOIN"}); })
+      .and_then([&](const Reply&) {
+        return AwaitChange(
+            ring, [&](const RingReport& now) { return both->HasJoined(now); }, name + " has joined",
+            invocation, console);
+      });
+}
+
+Result<void> ReplaceMember(const Invocation& invocation, Console* console) {
+  auto both = OpenBoth(invocation);
+  if (!both) return tl::unexpected(both.error());
+  const auto old = both->member.ring.Find(invocation.Text("OLD"));
+  if (!old) return tl::unexpected(old.error());
+  const MemberReport& lost = **old;
+  if (lost.is_alive()) {
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("{0} still runs: use `cartwheelctl join {1}`, and then `cartwheelctl "
+                             "leave {0}`",
+                             lost.Name(), both->fresh_name()));
+  }
+  const auto is_done = [&](const RingReport& now) {
+    return both->HasJoined(now).map(
+        [&](bool has) { return has && now.WithId(lost.id) == nullptr; });
+  };
+  return console
+      ->Confirm(fmt::format("Remove {} ({}) for good, and give its partitions to {}?", lost.Name(),
+                            lost.id.substr(0, 6), both->fresh_name()))
+      .and_then([&] {
+        return both->Ask({"DYN.REPLACE", lost.id});
+      })
+      .and_then([&](const Reply&) {
+        return AwaitChange(both->member.connection->endpoint(), is_done,
+                           fmt::format("{} has replaced {}", both->fresh_name(), lost.Name()),
+                           invocation, console);
+      })
+      .map([console] { console->Say("Run `cartwheelctl repair` before you risk another disk."); });
+}
+
+}  // namespace
+
+const Subcommand kJoin = {"join", "Add a running, empty node to the ring", kJoinArguments,
+                          JoinRing};
+const Subcommand kReplace = {"replace", "Put a running, empty node in the place of a lost one",
+                             kReplaceArguments, ReplaceMember};
+
+}  // namespace cartwheel::ctl

@@ -1,0 +1,168 @@
+// cartwheelctl status: shows the ring as one node sees it, and says what needs doing.
+#include <fmt/format.h>
+
+#include <cstdlib>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "ctl/frame/progress.h"
+#include "ctl/frame/stop.h"
+#include "ctl/members/ring_report.h"
+#include "ctl/subcommands/table.h"
+
+namespace cartwheel::ctl {
+namespace {
+
+constexpr int64_t kWrongClockMs = 1000;
+
+std::string StateOf(const MemberReport& member) {
+  if (!member.is_alive()) return "down";
+  if (member.status() != "normal") return member.status();
+  if (member.Vital("full") != 0) return "full";
+  return member.Vital("catches-up") != 0 ? "catching up" : "up";
+}
+
+int64_t SkewOf(const MemberReport& member) { return ValueOf(member.facts, "clock-skew").integer; }
+
+std::vector<std::string> RowOf(const MemberReport& member) {
+  const bool tells = member.is_alive() && !member.vitals.elements.empty();
+  const auto count = [&](std::string_view name) {
+    return tells ? std::to_string(member.Vital(name)) : "-";
+  };
+  const auto bytes = [&](std::string_view name) {
+    return tells ? FormatBytes(member.Vital(name)) : "-";
+  };
+  return {member.Name(),
+          StateOf(member),
+          member.id.substr(0, 6),
+          bytes("disk-bytes"),
+          bytes("disk-free-bytes"),
+          count("hints"),
+          member.is_alive() ? fmt::format("{:+} ms", SkewOf(member)) : "-",
+          ValueOf(member.facts, "version").text,
+          count("keys"),
+          count("commands-per-second"),
+          bytes("memory-bytes"),
+          fmt::format("{:.0f} %",
+                      100 * std::strtod(ValueOf(member.facts, "owns").text.c_str(), nullptr)),
+          ValueOf(member.facts, "zone").text};
+}
+
+JsonObject JsonOf(const MemberReport& member) {
+  JsonObject object;
+  object.Add("address", member.Name()).Add("id", member.id).Add("state", StateOf(member));
+  object.Add("alive", member.is_alive()).Add("clock_skew_ms", SkewOf(member));
+  for (const char* const name : {"status", "zone", "version"}) {
+    object.Add(name, ValueOf(member.facts, name).text);
+  }
+  const std::vector<Reply>& vitals = member.vitals.elements;
+  for (size_t index = 0; index + 1 < vitals.size(); index += 2) {
+    std::string name = vitals[index].text;
+    std::ranges::replace(name, '-', '_');
+    object.Add(name, vitals[index + 1].integer);
+  }
+  return object;
+}
+
+// Whether the member takes a node for down that the asked one reaches.
+bool HasCutLink(const RingReport& ring, const MemberReport& member) {
+  const auto down =
+      std::ssize(ring.members) - std::ranges::count_if(ring.members, &MemberReport::is_alive);
+  return member.is_alive() && std::cmp_greater(member.Vital("misses"), down);
+}
+
+// A member's report may be from before another's return, so a cut link must outlast a few pings.
+Result<RingReport> LookTwiceIfCut(const AskedNode& node) {
+  constexpr int64_t kFewPingsMs = 2000;
+  const auto is_cut = [&node](const MemberReport& member) { return HasCutLink(node.ring, member); };
+  if (std::ranges::none_of(node.ring.members, is_cut)) return node.ring;
+  SleepMs(kFewPingsMs);
+  return RingReport::Ask(node.connection.get());
+}
+
+std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& asked) {
+  std::vector<std::string> problems;
+  for (const MemberReport& member : ring.members) {
+    if (!member.is_alive()) {
+      problems.push_back(fmt::format(
+          "{0} is down: start it. If its disk is lost, run `cartwheelctl replace {0} NEW`.",
+          member.Name()));
+      continue;
+    }
+    if (member.Vital("full") != 0) {
+      problems.push_back(member.Name() + " is full: free its disk, or raise its maxmemory.");
+    }
+    if (HasCutLink(ring, member)) {
+      problems.push_back(
+          member.Name() +
+          " does not reach all live nodes: run `status` there, and check the firewall.");
+    }
+    if (std::abs(SkewOf(member)) > kWrongClockMs) {
+      problems.push_back(fmt::format("The clock of {} is {} off: mend its time service.",
+                                     member.Name(), FormatDuration(std::abs(SkewOf(member)))));
+    }
+  }
+  const int64_t partitions = ValueOf(ring.health, "partitions").integer;
+  if (const int64_t few = ValueOf(ring.health, "partitions-short").integer; few > 0) {
+    problems.push_back(fmt::format(
+        "{} of {} partitions have too few live replicas, and {} lack a quorum: stop no other node.",
+        few, partitions, ValueOf(ring.health, "partitions-below-quorum").integer));
+  }
+  if (const std::string& why = ValueOf(ring.health, "not-ready").text; !why.empty()) {
+    problems.push_back(fmt::format("{} is not ready: {}.", asked, why));
+  }
+  if (ValueOf(ring.status, "foreign-rings").integer > 0) {
+    problems.push_back(fmt::format(
+        "{} has met another ring of this name: its log has the address. Correct the seeds.",
+        asked));
+  }
+  return problems;
+}
+
+void SayMotion(const RingReport& ring, Console* console) {
+  uint64_t transfers = 0;
+  for (const MemberReport& member : ring.members) transfers += member.Vital("to-fetch");
+  const std::string awaited = ring.WithAddresses(ValueOf(ring.status, "waiting-for").text);
+  console->result().Add("in_motion", ring.is_in_motion()).Add("to_fetch", transfers);
+  if (!ring.is_in_motion()) return;
+  console->Say(fmt::format("The ring moves data: {} left to fetch.{}",
+                           Counted(transfers, "partition"),
+                           awaited.empty() ? "" : " It waits for " + awaited + "."));
+}
+
+Result<void> ShowStatus(const Invocation& invocation, Console* console) {
+  const auto report = AskedNode::OpenMember(invocation.ring).and_then(LookTwiceIfCut);
+  if (!report) return tl::unexpected(report.error());
+  const RingReport& ring = *report;
+  TextTable table({"NODE", "STATE", "ID", "DISK", "FREE", "HINTS", "CLOCK", "VERSION", "KEYS",
+                   "REQ/S", "MEMORY", "OWNS", "ZONE"});
+  std::vector<JsonObject> members;
+  for (const MemberReport& member : ring.members) {
+    table.Add(RowOf(member));
+    members.push_back(JsonOf(member));
+  }
+  console->Say(table);
+  console->Say("");
+  SayMotion(ring, console);
+  const std::vector<std::string> problems = ProblemsOf(ring, invocation.ring.Name());
+  console->result()
+      .AddList("nodes", members)
+      .Add("level", ValueOf(ring.status, "level").integer)
+      .Add("partitions_short", ValueOf(ring.health, "partitions-short").integer)
+      .Add("partitions_below_quorum", ValueOf(ring.health, "partitions-below-quorum").integer)
+      .AddList("problems", problems);
+  for (const std::string& problem : problems) console->Say(problem);
+  if (!problems.empty()) {
+    return Error(ErrorCode::kInvalid, "the ring has " + Counted(problems.size(), "problem"));
+  }
+  console->Say(fmt::format("All is well: {}, at feature level {}.", Counted(members.size(), "node"),
+                           ValueOf(ring.status, "level").integer));
+  return {};
+}
+
+}  // namespace
+
+const Subcommand kStatus = {"status", "Show the nodes, and what needs doing", {}, ShowStatus};
+
+}  // namespace cartwheel::ctl
