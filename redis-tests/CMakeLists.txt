@@ -64,11 +64,14 @@ if(TEST process_redis_suite)
   set_tests_properties(process_redis_suite PROPERTIES TIMEOUT 1500)
 endif()
 # They install the same packages of npm.
-set_tests_properties(process_examples process_node process_secure_clients process_sessions PROPERTIES
+set_tests_properties(process_examples process_node process_secure_clients process_sentinel
+  process_sessions PROPERTIES
   RESOURCE_LOCK node_packages)
+# These run dozens of nodes, or a browser.
+set_tests_properties(process_alerts process_console PROPERTIES PROCESSORS 2)
 # The longest tests begin first.
 foreach(name redis_suite ring_changes chaos unusual_clients ring_errors cache power_loss
-    dynamo bank one_cut_link links)
+    dynamo bank one_cut_link links alerts console)
   if(TEST process_${name})
     set_tests_properties(process_${name} PROPERTIES COST 1000)
   endif()

@@ -1,0 +1,44 @@
+# A ring of three in containers. It needs Compose 2.23.1 or later. In this directory:
+#   printf 'CLUSTER_SECRET=%s\nPASSWORD=%s\n' $(openssl rand -hex 24) $(openssl rand -hex 16) > .env
+#   docker compose up
+# Clients use 127.0.0.1:7001 to 7003, and the console is at http://127.0.0.1:8001/.
+name: cartwheel
+
+x-node: &node
+  build: {context: .., dockerfile: deploy/Containerfile}
+  command: [cartwheel, /ring.conf]
+  configs: [{source: ring, target: /ring.conf}]
+  restart: on-failure
+  stop_grace_period: 2m
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+services:
+  node1:
+    <<: *node
+    ports: ["127.0.0.1:7001:6379", "127.0.0.1:8001:8001"]
+    volumes: ["node1:/var/lib/cartwheel"]
+  node2:
+    <<: *node
+    ports: ["127.0.0.1:7002:6379", "127.0.0.1:8002:8001"]
+    volumes: ["node2:/var/lib/cartwheel"]
+  node3:
+    <<: *node
+    ports: ["127.0.0.1:7003:6379", "127.0.0.1:8003:8001"]
+    volumes: ["node3:/var/lib/cartwheel"]
+
+configs:
+  ring:
+    content: |
+      redis-mode standalone
+      bind 0.0.0.0
+      http-port 8001
+      dir /var/lib/cartwheel
+      seeds node1:16379,node2:16379,node3:16379
+      cluster-secret ${CLUSTER_SECRET:?put it into .env, as the top of compose.yaml shows}
+      requirepass ${PASSWORD:?put it into .env, as the top of compose.yaml shows}
+
+volumes:
+  node1:
+  node2:
+  node3:

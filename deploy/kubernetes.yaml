@@ -1,0 +1,133 @@
+# A ring of three. Build the image of deploy/Containerfile, push it, and put its name below. Then:
+#   printf 'cluster-secret %s\nrequirepass %s\n' $(openssl rand -hex 24) $(openssl rand -hex 16) > secrets.conf
+#   kubectl create secret generic cartwheel --from-file=secrets.conf
+#   kubectl apply -f deploy/kubernetes.yaml
+# Clients use cartwheel:6379. Before you lower `replicas`, let the last pod leave the ring.
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: cartwheel}
+data:
+  cartwheel.conf: |
+    redis-mode standalone
+    bind 0.0.0.0
+    http-port 8001
+    dir /var/lib/cartwheel/data
+    # With one name for all pods, each could find only itself at first, and found a ring.
+    seeds cartwheel-0.cartwheel-nodes:16379,cartwheel-1.cartwheel-nodes:16379,cartwheel-2.cartwheel-nodes:16379
+    include /run/secrets/cartwheel/secrets.conf
+---
+# The nodes find each other here. None is ready before they have.
+apiVersion: v1
+kind: Service
+metadata:
+  name: cartwheel-nodes
+  labels: {app.kubernetes.io/name: cartwheel}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: cartwheel}
+  ports:
+    - {name: redis, port: 6379}
+    - {name: bus, port: 16379}
+    - {name: http, port: 8001}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: cartwheel}
+spec:
+  selector: {app.kubernetes.io/name: cartwheel}
+  ports:
+    - {name: redis, port: 6379}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: cartwheel}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: cartwheel}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: cartwheel}
+spec:
+  replicas: 3
+  serviceName: cartwheel-nodes
+  # One pod alone never gets ready. Updates still go pod by pod.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: {app.kubernetes.io/name: cartwheel}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: cartwheel}
+    spec:
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 420
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 999
+        runAsGroup: 999
+        fsGroup: 999
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: cartwheel}
+      containers:
+        - name: cartwheel
+          image: cartwheel:0.2.0
+          command: [cartwheel, /run/config/cartwheel.conf]
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: bus, containerPort: 16379}
+            - {name: http, containerPort: 8001}
+          # A start may replay a long log.
+          startupProbe:
+            httpGet: {path: /health, port: http}
+            periodSeconds: 2
+            failureThreshold: 900
+          livenessProbe:
+            httpGet: {path: /health, port: http}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /ready, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          lifecycle:
+            # The service first stops sending clients. Then the pod waits until the ring can spare it.
+            preStop:
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - >-
+                    sleep 5;
+                    REDISCLI_AUTH=$(sed -n 's/^requirepass //p' /run/secrets/cartwheel/secrets.conf)
+                    cartwheelctl wait --timeout 300
+          resources:
+            requests: {cpu: "1", memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/cartwheel}
+            - {name: config, mountPath: /run/config, readOnly: true}
+            - {name: secrets, mountPath: /run/secrets/cartwheel, readOnly: true}
+      volumes:
+        - name: config
+          configMap: {name: cartwheel}
+        - name: secrets
+          secret: {secretName: cartwheel, defaultMode: 288}  # 0440
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 20Gi}
