@@ -11,7 +11,7 @@ import re
 import sys
 
 FOLDERS = ("base protocol storage values moving commands cluster legacy server tests redis-tests "
-           "bench ctl deploy examples docs scripts .ci").split()
+           "bench console ctl deploy examples docs scripts .ci").split()
 MOST_LINES = 400
 MOST_COLUMNS = 120
 GENERATED = "<!-- The table of"
