@@ -152,7 +152,7 @@ class Dyn(OneNode):
         self.assertEqual(explanation["preference-list"], [identity])
         replica = pairs(explanation["replicas"][0])
         self.assertEqual(set(replica), {"node", "role", "answered-in", "siblings", "context",
-                                        "last-write", "same"})
+                                        "last-write", "same", "values"})
         self.assertEqual((replica["node"], replica["role"], replica["siblings"], replica["same"]),
                          (identity, b"primary", 1, 1))
         self.assertEqual(replica["context"], self.c.call("DYN.GET", "foo")[0])
@@ -162,7 +162,7 @@ class Dyn(OneNode):
         node = pairs(self.c.call("DYN.NODES")[0])
         self.assertEqual(set(node), {"id", "host", "port", "bus-port", "zone", "weight", "tokens",
                                      "status", "alive", "clock-skew", "owns", "version",
-                                     "highest-level"})
+                                     "highest-level", "tls-port"})
         self.assertEqual((node["port"], node["bus-port"], node["alive"], node["status"]),
                          (self.node.port, self.node.bus_port, 1, b"normal"))
         self.assertEqual(node["owns"], b"1")

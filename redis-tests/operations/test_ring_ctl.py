@@ -62,7 +62,9 @@ class WithRing(unittest.TestCase):
 
     def kill(self, node):
         node.kill()
-        wait_until(lambda: "does not answer" in self.node.log(), self.node.log)
+        for other in self.ring.nodes[:3]:
+            if other.process is not None:
+                wait_until(lambda: "does not answer" in other.log(), other.log)
 
 
 class Looking(WithRing):
