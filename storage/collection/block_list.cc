@@ -248,9 +248,15 @@ BlockNode* BlockList::Own(Held* held) {
 BlockList::Path<Held> BlockList::OwnShelves(Spot spot) {
   Path<Held> path = {};
   path[height_] = &root_;
+  bool has_copied = false;
   for (size_t level = height_; level-- > 0;) {
-    path[level] = &Own(path[level + 1])->shelf[spot.on_shelf[level]];
+    const BlockNode* const before = path[level + 1]->node.get();
+    BlockNode* const owned = Own(path[level + 1]);
+    has_copied = has_copied || owned != before;
+    path[level] = &owned->shelf[spot.on_shelf[level]];
   }
+  // A copy may take less memory than its original.
+  for (size_t level = 1; has_copied && level <= height_; ++level) Summarize(path[level]);
   return path;
 }
 
@@ -281,6 +287,21 @@ Held BlockList::HoldShelf(std::vector<Held> shelf) {
   Held held{std::make_shared<BlockNode>(std::move(shelf))};
   Summarize(&held);
   return held;
+}
+
+void BlockList::SummarizeEdit(const Path<Held>& path, const ElementSums& change) {
+  Held* const block = path[0];
+  const Held old{nullptr, block->first_order, block->elements, block->bytes, block->allocated};
+  block->sums += change;
+  Summarize(block);
+  for (size_t level = 1; level <= height_; ++level) {
+    Held* const held = path[level];
+    held->first_order = held->node->shelf.front().first_order;
+    held->elements += block->elements - old.elements;
+    held->bytes += block->bytes - old.bytes;
+    held->allocated += block->allocated - old.allocated;
+    held->sums += change;
+  }
 }
 
 void BlockList::Summarize(Held* held) {

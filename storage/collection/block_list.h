@@ -94,8 +94,7 @@ class BlockList {
   void EditInPlace(Spot spot, size_t most_bytes, const ElementSums& change, const Edit& edit) {
     const Path<Held> path = OwnShelves(spot);
     edit(OwnBlock(path[0], most_bytes));
-    path[0]->sums += change;
-    for (size_t level = 0; level <= height_; ++level) Summarize(path[level]);
+    SummarizeEdit(path, change);
   }
 
   // --- pages (block_list_pages.cc)
@@ -121,6 +120,8 @@ class BlockList {
   static Held HoldShelf(std::vector<Held> shelf);
   // Leaves the sums of a block as they are.
   static void Summarize(Held* held);
+  // The block of the path has changed. Passes the differences up, and visits no other node.
+  void SummarizeEdit(const Path<Held>& path, const ElementSums& change);
   // Makes the node one that no other list shares, and that is no page.
   static BlockNode* Own(Held* held);
   // The same for a block, with room for `most_bytes`.

@@ -60,24 +60,22 @@ size_t Collection::Count() const {
   return object_->elements && !has_ended_ ? object_->elements->Count(kind_) - expired_ : 0;
 }
 
-Element Collection::ElementOf(std::string_view name) const {
-  if (!object_->elements || has_ended_) return {};
+Elements::Located Collection::Locate(std::string_view name) const {
+  const ElementKey key = KeyOf(kind_, name);
+  if (!object_->elements || has_ended_) return {kind_, key};
   Work(kReadElementWork);
-  Element element = object_->elements->Get(kind_, KeyOf(kind_, name));
-  KeepShown(&element);
-  return element;
+  return object_->elements->Locate(kind_, key);
 }
 
 Element Collection::ElementAt(ElementTable::Place place) const {
-  Element element = object_->elements->At(kind_, place);
-  KeepShown(&element);
-  return element;
+  return ShownOf(object_->elements->At(kind_, place));
 }
 
-void Collection::KeepShown(Element* element) const {
-  if (kind_ == ElementKind::kHash && (expired_ > 0 || element->entries.size() > 1)) {
-    KeepShownEntries(view_.wall_ms, element);
+Element Collection::ShownOf(Element element) const {
+  if (kind_ == ElementKind::kHash && (expired_ > 0 || element.entries.size() > 1)) {
+    KeepShownEntries(view_.wall_ms, &element);
   }
+  return element;
 }
 
 std::string_view Collection::Shown(const Element& element) {
@@ -114,28 +112,27 @@ void Collection::Begin() {
   }
 }
 
-void Collection::Write(std::string_view name, std::optional<Entry> entry) {
-  CHECK(!entry || IsEntryOf(kind_, *entry));
-  Work(kWriteElementWork + name.size());
+void Collection::Write(const Elements::Located& old, std::optional<Entry> entry) {
+  CHECK(begun_ && (!entry || IsEntryOf(kind_, *entry)));
+  Work(kWriteElementWork + old.key.rest.size());
   if (entry) entry->expires_at_ms = expires_at_ms();
-  const ElementKey key = KeyOf(kind_, name);
   const bool counts = expired_ > 0 || (entry && entry->deadline_ms != 0);
-  // The new field must not take the expired one's place in the order.
-  if (expired_ > 0 && HasExpired(object_->elements->Get(kind_, key), view_.wall_ms)) {
-    ChangeElement(kind_, key, std::nullopt, object_, events_);
+  if (expired_ > 0 && HasExpired(old.element, view_.wall_ms)) {
+    // The new field must not take the expired one's place in the order.
+    ChangeElement(old, std::nullopt, object_, events_);
     removed_expired_ = true;
+    ChangeElement(kind_, old.key, std::move(entry), object_, events_);
+  } else {
+    ChangeElement(old, std::move(entry), object_, events_);
   }
-  ChangeElement(kind_, key, std::move(entry), object_, events_);
   if (counts) CountExpiredAgain();
   if (kind_ == ElementKind::kSortedSet && object_->elements) object_->elements->OrderEarly();
 }
 
 // Within one round, one event for the same member, or field and value, is enough.
-bool Collection::WasJustPut(std::string_view name, std::string_view value,
-                            int64_t deadline_ms) const {
+bool Collection::WasJustPut(const Element& old, std::string_view value, int64_t deadline_ms) const {
   if ((kind_ != ElementKind::kSet && kind_ != ElementKind::kHash) || events_->empty()) return false;
-  const Element old = ElementOf(name);
-  if (old.entries.size() != 1) return false;
+  if (old.entries.size() != 1 || (expired_ > 0 && HasExpired(old, view_.wall_ms))) return false;
   const Entry& entry = old.entries.front();
   return entry.value == value && !entry.counter && entry.deadline_ms == deadline_ms &&
          entry.written == 0 && events_->delta.context.Contains(entry.dot);
@@ -144,11 +141,12 @@ bool Collection::WasJustPut(std::string_view name, std::string_view value,
 void Collection::Put(std::string_view name, std::string_view value, int64_t deadline_ms) {
   const std::string own_name(name);
   Begin();
-  if (WasJustPut(own_name, value, deadline_ms)) return;
+  const Elements::Located old = Locate(own_name);
+  if (WasJustPut(old.element, value, deadline_ms)) return;
   Entry entry;
   entry.deadline_ms = deadline_ms;
   entry.value = value;
-  Write(own_name, std::move(entry));
+  Write(old, std::move(entry));
 }
 
 void Collection::PutScore(std::string_view name, double score) { Put(name, BytesOfScore(score)); }
@@ -159,7 +157,8 @@ void Collection::PutNumber(std::string_view name, std::string_view value, std::s
   Begin();
   Entry entry;
   entry.value = value;
-  const Element old = ElementOf(own_name);
+  const Elements::Located located = Locate(own_name);
+  const Element old = ShownOf(located.element);
   entry.deadline_ms = DeadlineOf(old);
   if (amount && InRange(*amount) && ParseAmount(sum)) {
     if (!old.entries.empty()) {
@@ -171,7 +170,7 @@ void Collection::PutNumber(std::string_view name, std::string_view value, std::s
     }
     if (entry.counter) entry.counter->Add(events_->next, *amount);
   }
-  Write(own_name, std::move(entry));
+  Write(located, std::move(entry));
 }
 
 void Collection::PutSum(std::string_view name, std::string_view sum, std::optional<Amount> amount) {
@@ -183,16 +182,17 @@ void Collection::PutScoreSum(std::string_view name, double sum, std::optional<Am
 }
 
 bool Collection::Remove(std::string_view name) {
-  if (ElementOf(name).entries.empty()) return false;
   const std::string own_name(name);
-  Begin();
+  const Elements::Located old = Locate(own_name);
+  if (ShownOf(old.element).entries.empty()) return false;
+  Begin();  // the key has not ended, so this changes only the tables of other kinds
   if (Count() == 1) {
-    RemoveLast(kind_, KeyOf(kind_, own_name), object_, events_);
+    RemoveLast(kind_, old.key, object_, events_);
     const size_t expired = expired_;
     CountExpiredAgain();
     removed_expired_ = removed_expired_ || expired_ < expired;
   } else {
-    Write(own_name, std::nullopt);
+    Write(old, std::nullopt);
   }
   return true;
 }
@@ -209,7 +209,8 @@ std::optional<int64_t> Collection::GetDeadline(std::string_view name) const {
 void Collection::SetDeadline(std::string_view name, int64_t deadline_ms) {
   const std::string own_name(name);
   Begin();
-  const Element old = ElementOf(own_name);
+  const Elements::Located located = Locate(own_name);
+  const Element old = ShownOf(located.element);
   CHECK(!old.entries.empty());
   const Entry& newest = old.entries.front();
   // Within one round, one event is enough.
@@ -221,7 +222,7 @@ void Collection::SetDeadline(std::string_view name, int64_t deadline_ms) {
   entry.deadline_ms = deadline_ms;
   entry.written = std::min(newest.Written(), events_->time);
   Work(entry.value.size());
-  Write(own_name, std::move(entry));
+  Write(located, std::move(entry));
 }
 
 int64_t Collection::FirstDeadline() const {

@@ -152,9 +152,11 @@ class Collection {
 
  private:
   void Work(uint64_t work) const;
-  Element ElementOf(std::string_view name) const;
+  // The name must outlive the result.
+  Elements::Located Locate(std::string_view name) const;
+  Element ElementOf(std::string_view name) const { return ShownOf(Locate(name).element); }
   Element ElementAt(ElementTable::Place place) const;
-  void KeepShown(Element* element) const;
+  Element ShownOf(Element element) const;
   bool HoldsOnlyExpiredFields() const;
   void CountExpiredAgain();
   std::string_view Shown(const Element& element);
@@ -164,9 +166,9 @@ class Collection {
   bool IsBare(const Cursor& cursor) const;
   bool RanksAreThoseOf(const ElementTable& table) const;
   size_t RankOf(const Cursor& cursor);
-  bool WasJustPut(std::string_view name, std::string_view value, int64_t deadline_ms) const;
+  bool WasJustPut(const Element& old, std::string_view value, int64_t deadline_ms) const;
   void Begin();
-  void Write(std::string_view name, std::optional<Entry> entry);
+  void Write(const Elements::Located& old, std::optional<Entry> entry);
   void PutNumber(std::string_view name, std::string_view value, std::string_view sum,
                  std::optional<Amount> amount);
 

@@ -21,8 +21,13 @@ void DropIfEmpty(Object* object) {
 
 void ChangeElement(ElementKind kind, const ElementKey& key, std::optional<Entry> entry,
                    Object* object, Events* events) {
+  ChangeElement(ElementsOf(object)->Locate(kind, key), std::move(entry), object, events);
+}
+
+void ChangeElement(const Elements::Located& located, std::optional<Entry> entry, Object* object,
+                   Events* events) {
   Elements* elements = ElementsOf(object);
-  const Elements::Located located = elements->Locate(kind, key);
+  const ElementKind kind = located.kind;
   const Element& old = located.element;
   const Dot dot = events->Mint();
   Element changed;
@@ -43,7 +48,7 @@ void ChangeElement(ElementKind kind, const ElementKey& key, std::optional<Entry>
   for (const Entry& seen : old.entries) changed.cover.Add(seen.dot);
   changed.cover.Subtract(delta->context);
   changed.cover.Subtract(sent->cover);
-  sent->Set(kind, key, changed);
+  sent->Set(kind, located.key, changed);
   sent->NoteTime(events->time);
   DropIfEmpty(delta);
 

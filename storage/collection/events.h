@@ -43,6 +43,9 @@ struct Events {
 // entry's counter must already know `events->next`.
 void ChangeElement(ElementKind kind, const ElementKey& key, std::optional<Entry> entry,
                    Object* object, Events* events);
+// The same for an element that the caller has located in the object.
+void ChangeElement(const Elements::Located& located, std::optional<Entry> entry, Object* object,
+                   Events* events);
 
 // Completes `next`, which has replaced a whole object. That object had seen the dots `seen`. Those
 // dots are dead, too. If the context of `next` lacks some, they become its cover.
