@@ -6,7 +6,7 @@ import itertools
 import unittest
 
 import samples
-from cluster import Cluster, ReplyError, pairs, wait_until
+from cluster import Cluster, ReplyError, encoded, pairs, wait_until
 
 NEEDS_LEVEL = r"^ERR [A-Z]+ (\S+ )?needs level 1, .* send DYN.UPGRADE"
 NEW_COMMANDS = [
@@ -96,6 +96,26 @@ class Levels(unittest.TestCase):
             for words in (command, (*script, *command)):
                 ask(node, "DEL", "k")
                 self.assertNotIsInstance(ask(node, *words), ReplyError, words)
+
+    def test_zadds_travel_together_only_from_level_1(self):
+        node = self.ring_of_level_0(upgrade_delay=0).nodes[0]
+        commands = [("ZADD", "z", 1, "a"), ("ZADD", "z", "NX", 2, "a"), ("ZADD", "z", "x", "a"),
+                    ("ZADD", "z", "INCR", 2, "a"), ("ZADD", "z", "GT", "CH", 4, "a", 0, "b")]
+
+        def count_programs():
+            ask(node, "DEL", "z")
+            before = node.status("programs")
+            with node.connect() as client:
+                client.send_bytes(b"".join(encoded(*command) for command in commands))
+                replies = [client.read() for _ in commands]
+            self.assertRegex(str(replies.pop(2)), "^ERR value is not a valid float")
+            self.assertEqual(replies, [1, 0, b"3", 2])
+            return node.status("programs") - before
+
+        self.assertEqual(count_programs(), len(commands))
+        self.assertEqual(ask(node, "DYN.UPGRADE"), "OK")
+        wait_until(lambda: node.status("level") > 0, "the rise")
+        self.assertEqual(count_programs(), 1)
 
     def test_the_level_rises_by_itself_after_the_delay(self):
         ring = self.ring_of_level_0()
