@@ -22,6 +22,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -46,6 +47,7 @@ struct Request {
   int64_t due;
   uint64_t key;
   bool set;
+  bool waits;  // the next reply is not its last
 };
 
 struct Connection {
@@ -255,7 +257,10 @@ void Generator::Send(bool set, uint64_t key, int64_t due, Connection* connection
   const std::string name = KeyName(key);
   const std::string_view arguments[] = {set ? "SET" : "GET", name, value_};
   WriteCommand(std::span(arguments).first(set ? 3 : 2), &connection->out);
-  connection->unanswered.push_back({due, key, set});
+  const bool waits = set && options_.wait;
+  constexpr std::string_view kWait[] = {"WAIT", "1", "0"};
+  if (waits) WriteCommand(std::span(kWait), &connection->out);
+  connection->unanswered.push_back({due, key, set, waits});
   if (owed_++ == 0) quiet_since_ = std::max(quiet_since_, due);
   if (!connection->dirty) dirty_.push_back(connection);
   connection->dirty = true;
@@ -303,6 +308,10 @@ void Generator::Read(Connection* connection) {
   ReplyParser::Outcome outcome;
   while ((outcome = connection->replies.Next(&reply)) == ReplyParser::Outcome::kReply) {
     if (connection->unanswered.empty()) Die(connection->address + " answered what was not asked");
+    if (std::exchange(connection->unanswered.front().waits, false)) {
+      if (reply.is_error()) Die(connection->address + " answered: " + reply.text);
+      continue;
+    }
     Answered(reply, connection->unanswered.front(), now);
     connection->unanswered.pop_front();
   }

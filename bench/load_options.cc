@@ -23,6 +23,7 @@ constexpr char kUsage[] =
                        `first`: the key's first replica, by the CLUSTER SLOTS of the first
                        HOST:PORT (the others are not needed)
   --timeout 10         seconds to wait for answers once the last request was sent
+  --wait               each SET is followed by WAIT 1, and counts as answered when that is
   --fill               instead: SET every key once, as fast as 16 per connection go; a SET that
                        gets -BUSY is repeated a little later
   --json               one line of JSON
@@ -78,6 +79,8 @@ LoadOptions ReadLoadOptions(char** argv) {
       std::exit(0);
     } else if (name == "--fill") {
       options.fill = true;
+    } else if (name == "--wait") {
+      options.wait = true;
     } else if (name == "--json") {
       options.json = true;
     } else if (name == "--log") {

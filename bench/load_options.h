@@ -25,6 +25,7 @@ struct LoadOptions {
   uint64_t seed = 1;
   double timeout_s = 10;
   Route route = Route::kRound;
+  bool wait = false;  // each SET is followed by WAIT 1
   bool fill = false;
   bool json = false;
   std::string log;  // a path; empty for no log

@@ -176,15 +176,30 @@ class Stage:
         self.running.append(Process(name, [part.replace("DIR", directory) for part in command],
                                     port, directory))
 
+    def _start_like_redis(self, kind, extra):
+        fsync = "always" if kind.endswith("always") else "everysec"
+        (port,) = free_ports(1)
+        self._start(kind, [kind.split("-")[0] + "-server", "--bind", "127.0.0.1", "--port",
+                           str(port), "--dir", "DIR", "--save", "", "--appendonly", "yes",
+                           "--appendfsync", fsync, "--repl-diskless-sync-delay", "0", *extra], port)
+
+    def _add_replicas(self, kind):
+        primary = self.running[0]
+        for _ in range(2):
+            self._start_like_redis(kind, ["--replicaof", "127.0.0.1", str(primary.port)])
+        deadline = time.monotonic() + START_SECONDS
+        while ask(primary.port, "INFO replication").count("state=online") < 2:
+            if time.monotonic() > deadline:
+                raise Failure(f"{kind}: the replicas do not follow: {self.running[-1].log_end()}")
+            time.sleep(0.05)
+
     def start(self, kind, extra=(), fault_proxy=None, delay_ms=0):
-        """Starts `redis`, `redis-always`, `kvrocks`, `one`, `three`, `three-always` or `five`.
-        Returns the processes once they serve. `extra` are further options, except for Redis. If
-        `fault_proxy` is that program's path, each message between nodes takes `delay_ms`."""
-        if kind.startswith("redis"):
-            fsync = "always" if kind == "redis-always" else "everysec"
-            (port,) = free_ports(1)
-            self._start(kind, ["redis-server", "--port", str(port), "--dir", "DIR", "--save", "",
-                               "--appendonly", "yes", "--appendfsync", fsync], port)
+        """Starts `redis`, `redis-always`, `valkey`, `valkey-replicas`, `kvrocks`, `one`, `three`,
+        `three-always` or `five`. Returns the processes once they serve. `extra` are further
+        options. If `fault_proxy` is that program's path, each message between nodes takes
+        `delay_ms`."""
+        if kind.startswith(("redis", "valkey")):
+            self._start_like_redis(kind, extra)
         elif kind == "kvrocks":
             (port,) = free_ports(1)
             self._start(kind, ["kvrocks", "--bind", "127.0.0.1", "--port", str(port), "--dir", "DIR",
@@ -207,6 +222,8 @@ class Stage:
                              "--announce-bus-port", str(told), "--dir", "DIR", *options, *extra],
                             port)
         self.wait_until_ready()
+        if kind.endswith("replicas"):
+            self._add_replicas(kind)
         if self.proxy is not None:
             self.proxy.delay(delay_ms)
         return self.running
