@@ -15,6 +15,8 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_DEV "-Og -DNDEBUG")
 # SANITIZE is empty, "address,undefined" or "thread".
 set(SANITIZE "" CACHE STRING "sanitizers to build with")
+# PROFILE is empty, "generate" or "use" (g++ only; scripts/tune).
+set(PROFILE "" CACHE STRING "the step of a build that is optimised by a profile")
 option(FUZZERS "build the libFuzzer targets (clang only)" OFF)
 # Our checks turn this on. A warning of another compiler must not stop a user's build.
 option(WERROR "treat warnings as errors" OFF)
@@ -66,6 +68,14 @@ endif()
 add_compile_options(-fno-exceptions -fno-plt)
 # g++ need not collect its own garbage below 1 GB.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
+if(PROFILE STREQUAL generate)
+  add_compile_options(-fprofile-generate)
+  add_link_options(-fprofile-generate)
+elseif(PROFILE STREQUAL use)
+  # Threads count without locks. Code that the training has not reached is optimised as usual.
+  add_compile_options(-fprofile-use -fprofile-correction -fprofile-partial-training
+                      -Wno-missing-profile)
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # These passes take a tenth of the compile time, and gain nothing (docs/internals/build.md).
   set(idle_passes code-hoisting crossjumping devirtualize-speculatively expensive-optimizations gcse

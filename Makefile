@@ -22,13 +22,18 @@ QUICK_SEEDS ?= 3
 CONFIGURE_STRICT = $(CONFIGURE) -DWERROR=ON
 CONFIGURE_DEV = $(CONFIGURE_STRICT) -B build-dev -DCMAKE_BUILD_TYPE=Dev -DCMAKE_CXX_FLAGS='$(DEV_FLAGS)'
 
-.PHONY: all run install uninstall deb test-deb dev quick test check redis-suite applications compatibility bench asan tsan clang fuzz soak mutants format clean
+.PHONY: all tuned run install uninstall deb test-deb dev quick test check redis-suite applications compatibility bench asan tsan clang fuzz soak mutants format clean
 
 # Builds only the server and cartwheelctl, for release. It does not need the tests' packages.
 all:
 	@scripts/install-deps build
 	@[ -e $(BUILD)/build.ninja ] || $(CONFIGURE) -B $(BUILD) -DTESTS=OFF > /dev/null
 	@ninja -C $(BUILD) cartwheel cartwheelctl
+
+# The same programs in BUILD-tuned, with a server that is optimised by a profile of its own work.
+tuned:
+	@scripts/install-deps deb
+	@scripts/tune '$(BUILD)-tuned'
 
 run: all
 	@exec $(BUILD)/cartwheelctl demo --dir data $(if $(MODE),--redis-mode $(MODE))
@@ -40,12 +45,12 @@ uninstall:
 	@scripts/install --remove '$(PREFIX)' '$(DESTDIR)'
 
 # Makes the Debian package, in the build directory.
-deb: all
-	@scripts/install-deps deb
-	@scripts/make-deb '$(BUILD)'
+deb: tuned
+	@mkdir -p '$(BUILD)'
+	@scripts/make-deb '$(BUILD)-tuned' '$(BUILD)'
 
 # Installs, runs, upgrades and purges that package in a new Debian root, under systemd. It needs root.
-test-deb: deb
+test-deb: all deb
 	@scripts/install-deps root
 	@CARTWHEEL=$(abspath $(BUILD))/cartwheel PYTHONPATH=redis-tests \
 	  /usr/bin/python3 -B redis-tests/operations/clean_root.py
@@ -98,11 +103,12 @@ compatibility: all
 	@scripts/install-deps test
 	@CARTWHEEL=$(abspath $(BUILD))/cartwheel python3 redis-tests/compatibility.py
 
-bench: all
+bench: all tuned
 	@scripts/install-deps
 	@$(CONFIGURE) -B $(BUILD) -DTESTS=ON > /dev/null
 	@ninja -C $(BUILD)
-	@exec bench/run_bench $(BUILD)
+	@bench/run_bench $(BUILD)
+	@exec bench/run_peers $(BUILD) --cartwheel $(BUILD)-tuned/cartwheel --all-tests --chart $(BUILD)/speed.svg
 
 asan:
 	@scripts/install-deps
