@@ -120,8 +120,8 @@ Result<Reply> RingReport::Call(Connection* node, std::span<const std::string_vie
 Result<AskedNode> AskedNode::Open(const Endpoint& endpoint) {
   auto connection = Connection::Open(endpoint);
   if (!connection) return tl::unexpected(connection.error());
-  return RingReport::Ask(connection->get()).map([&connection](RingReport ring) {
-    return AskedNode{*std::move(connection), std::move(ring)};
+  return RingReport::Ask(connection->get()).map([&connection](RingReport report) {
+    return AskedNode{*std::move(connection), std::move(report)};
   });
 }
 

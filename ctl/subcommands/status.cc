@@ -1,6 +1,7 @@
 // cartwheelctl status: shows the ring as one node sees it, and says what needs doing.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <string>
 #include <utility>
