@@ -120,6 +120,8 @@ def including(*pairs):
 OLD_CYCLE = ("server/a server/b", "server/b server/a")
 EXCUSED = {"tests/include_cycles.txt": "# Why.\nserver/a -> server/b\nserver/b -> server/a\n"}
 PLANTED_TREES = [
+    (dict.fromkeys(["server/a.h", "commands/b.h"], "namespace cartwheel {\nclass A {\n};\n}\n"),
+     "has another class A"),
     (including(*OLD_CYCLE), "cycle of includes: server/a -> server/b -> server/a"),
     (including("base base/a", "base/a base"), "a new cycle"),
     (including("tests/a tests/b", "tests/b bench", "bench tests/a"),

@@ -19,6 +19,7 @@
 6. The includes between folders form no cycle. A subfolder counts as a folder of its own.
    tests/include_cycles.txt excuses the cycles that exist. That list may only shrink.
 7. In cluster/, only replica/ uses the engine. The other rooms may pass it on to the replica.
+8. No two classes have one name in one namespace. The linker would mix up their inline functions.
 """
 
 import collections
@@ -280,6 +281,19 @@ def shared_name_findings(codes):
                 yield path, line, f"{name} is also in {owner}, which is compiled with this file"
 
 
+def shared_class_findings(files):
+    owners = {}
+    for path, (_, code) in files.items():
+        space = re.search(r"^namespace (\S+) \{", code, re.M)
+        own = {line for _, line in own_names(code)}
+        for match in re.finditer(r"^(?:class|struct) (\w+)(?: final)? (?:: |\{)", code, re.M):
+            line = line_of(code, match.start())
+            if line not in own:
+                owner = owners.setdefault((space and space[1], match[1]), path)
+                if owner != path:
+                    yield path, line, f"{owner} has another class {match[1]}"
+
+
 def count_lines(root):
     """(path, lines) of all code, in any language."""
     for top in sorted({folder.split("/")[0] for folder in OURS} | {"scripts"}):
@@ -342,7 +356,7 @@ def find_all(root):
     """[(path, line, what)] over the tree."""
     sources = dict(read_all(root, sorted({folder.split("/")[0] for folder in OURS})))
     files = {path: texts for path, texts in sources.items() if not path.startswith(NO_LAYER)}
-    findings = [*size_findings(root), *cycle_findings(root, sources)]
+    findings = [*size_findings(root), *cycle_findings(root, sources), *shared_class_findings(files)]
     for path, (raw, code) in files.items():
         folder = folder_of(path)
         found = list(include_findings(path, folder, code))

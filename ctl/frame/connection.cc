@@ -27,7 +27,7 @@ constexpr size_t kReadAheadBytes = 1 << 20;
 Connection::Connection(Endpoint endpoint)
     : endpoint_(std::move(endpoint)), timeout_ms_(kDialTimeoutMs) {
   CHECK(uv_loop_init(&loop_) == 0 && uv_timer_init(&loop_, &timer_) == 0);
-  stream_.emplace(&loop_, static_cast<Stream::Owner*>(this));
+  stream_.emplace(&loop_, static_cast<NetStream::Owner*>(this));
 }
 
 Connection::~Connection() {

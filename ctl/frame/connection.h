@@ -28,7 +28,7 @@ namespace cartwheel::ctl {
 
 using Words = std::initializer_list<std::string_view>;
 
-class Connection final : Stream::Owner {
+class Connection final : NetStream::Owner {
  public:
   // Dials, shakes hands, and logs in. A refused login is ErrorCode::kInvalid.
   static Result<std::unique_ptr<Connection>> Open(const Endpoint& endpoint);
@@ -88,7 +88,7 @@ class Connection final : Stream::Owner {
   int64_t timeout_ms_;
   uv_loop_t loop_{};
   uv_timer_t timer_{};
-  std::optional<Stream> stream_;
+  std::optional<NetStream> stream_;
   bool is_connected_ = false;
   std::optional<Status> failure_;
   uint64_t bytes_moved_ = 0;

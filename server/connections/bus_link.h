@@ -46,7 +46,7 @@ struct BusLinkEvents {
   std::function<void(BusLink*)> released;  // the loop has let go of it: it may be destroyed
 };
 
-class BusLink final : Stream::Owner {
+class BusLink final : NetStream::Owner {
  public:
   // The link fails if its unsent frames exceed these bounds.
   static constexpr size_t kMaxQueuedBytes = 256 << 20;
@@ -137,7 +137,7 @@ class BusLink final : Stream::Owner {
   std::string secret_;
   bool knocked_ = false;
 
-  Stream stream_;
+  NetStream stream_;
   std::vector<std::string> ips_;  // the current one, and those to try after it
   bool is_local_ = false;
 

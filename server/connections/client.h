@@ -28,7 +28,7 @@ struct ClientEvents {
 
 enum class ClientPort : uint8_t { kPlain, kTls, kUnixSocket };
 
-class Client final : Stream::Owner {
+class Client final : NetStream::Owner {
  public:
   Client(uv_loop_t* loop, Server* server, const ClientEvents* events, ClientPort port);
 
@@ -123,7 +123,7 @@ class Client final : Stream::Owner {
   Server* server_;
   const ClientEvents* events_;
   const ClientPort port_;
-  Stream stream_;
+  NetStream stream_;
   std::string_view refusal_;  // waits for the TLS handshake
   bool has_spoken_ = false;
   bool reading_ = false;

@@ -25,7 +25,7 @@ const sockaddr* PreferredAddress(const addrinfo& first) {
 
 }  // namespace
 
-class Conversations::Link final : Stream::Owner {
+class Conversations::Link final : NetStream::Owner {
  public:
   Link(Conversations* owner, std::shared_ptr<Conversation> conversation, TlsContext tls,
        std::function<void()> done)
@@ -59,7 +59,7 @@ class Conversations::Link final : Stream::Owner {
   std::shared_ptr<Conversation> conversation_;
   TlsContext tls_;
   std::function<void()> done_;
-  Stream stream_;
+  NetStream stream_;
   uv_getaddrinfo_t lookup_{};
   uv_timer_t timer_{};
   int held_by_loop_ = 2;  // the socket, the timer, and the look-up while it runs

@@ -28,7 +28,7 @@ void HttpClients::Accept(uv_stream_t* listener) {
   HttpExchange& exchange = exchanges_.emplace_back(loop_, &handler_, [this](HttpExchange* closed) {
     exchanges_.remove_if([closed](const HttpExchange& owned) { return &owned == closed; });
   });
-  Stream& stream = exchange.stream();
+  NetStream& stream = exchange.stream();
   if (AcceptWithin(listener, stream.handle(), FileUse::kClient) != 0) return exchange.Close();
   HttpRequest& request = exchange.request();
   request.peer = PeerAddress(stream.tcp());

@@ -132,7 +132,7 @@ void HttpExchange::GoOn() {
   if (phase_ == Phase::kAnswered && browser_.is_drained() && (body_left_ == 0 || input_ended_)) {
     return Close();
   }
-  const auto read_if = [this](bool has_room, Stream* from) {
+  const auto read_if = [this](bool has_room, NetStream* from) {
     if (!has_room) return from->StopReading();
     if (from->StartReading() != 0) Close();
   };

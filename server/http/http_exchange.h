@@ -36,7 +36,7 @@ class HttpExchange {
                std::function<void(HttpExchange*)> closed);
 
   // The owner accepts the connection into the stream, and describes it in the request.
-  Stream& stream() { return browser_.stream; }
+  NetStream& stream() { return browser_.stream; }
   HttpRequest& request() { return reader_.request(); }
   void Start();
   void CloseIfLate();
@@ -46,14 +46,14 @@ class HttpExchange {
 
  private:
   // One of the two sockets.
-  class Side final : Stream::Owner {
+  class Side final : NetStream::Owner {
    public:
     Side(HttpExchange* exchange, bool is_inner);
     // Queues the bytes behind those that wait.
     void Write(std::string bytes);
     bool is_drained() const { return waiting_.empty() && !stream.busy(); }
 
-    Stream stream;
+    NetStream stream;
     bool is_closed = false;
 
    private:

@@ -27,46 +27,46 @@ uv_buf_t BufferOf(std::span<const char> bytes) {
 
 }  // namespace
 
-Stream::Stream(uv_loop_t* loop, Owner* owner, bool unix_socket) : loop_(loop), owner_(owner) {
+NetStream::NetStream(uv_loop_t* loop, Owner* owner, bool unix_socket) : loop_(loop), owner_(owner) {
   CHECK((unix_socket ? uv_pipe_init(loop, &handle_.pipe, 0) : uv_tcp_init(loop, tcp())) == 0);
   handle_.any.data = connect_.data = write_.data = this;
 }
 
-void Stream::Reopen() {
+void NetStream::Reopen() {
   CHECK(tls_ == nullptr && uv_tcp_init(loop_, tcp()) == 0);
   handle_.any.data = this;
 }
 
-int Stream::Connect(const sockaddr* address) {
+int NetStream::Connect(const sockaddr* address) {
   return uv_tcp_connect(&connect_, tcp(), address, [](uv_connect_t* request, int error) {
-    static_cast<Stream*>(request->data)->owner_->OnConnected(error);
+    static_cast<NetStream*>(request->data)->owner_->OnConnected(error);
   });
 }
 
-void Stream::Secure(std::unique_ptr<TlsSession> session, std::string_view first) {
+void NetStream::Secure(std::unique_ptr<TlsSession> session, std::string_view first) {
   tls_ = std::move(session);
   OnCipher(std::string(first));  // the owner's room is needed for the plain bytes
 }
 
-int Stream::fd() const {
+int NetStream::fd() const {
   uv_os_fd_t fd = -1;
   uv_fileno(&handle_.any, &fd);
   return fd;
 }
 
-std::string Stream::Explain(int error) const {
+std::string NetStream::Explain(int error) const {
   return tls_ != nullptr && !tls_->failure().empty() ? tls_->failure() : uv_strerror(error);
 }
 
-int Stream::StartReading() {
+int NetStream::StartReading() {
   const auto allocate = [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
-    auto* const self = static_cast<Stream*>(handle->data);
+    auto* const self = static_cast<NetStream*>(handle->data);
     if (self->tls_ != nullptr) self->read_room_.reset(new char[kCipherReadBytes]);
     *buffer = self->tls_ == nullptr ? BufferOf(self->owner_->Room())
                                     : BufferOf({self->read_room_.get(), kCipherReadBytes});
   };
   const auto on_read = [](uv_stream_t* stream, ssize_t count, const uv_buf_t* buffer) {
-    auto* const self = static_cast<Stream*>(stream->data);
+    auto* const self = static_cast<NetStream*>(stream->data);
     const std::unique_ptr<char[]> cipher = std::move(self->read_room_);
     if (count < 0) self->owner_->OnReadEnd(static_cast<int>(count));
     if (count <= 0) return;
@@ -78,7 +78,7 @@ int Stream::StartReading() {
 }
 
 // Decrypts all of the bytes. Otherwise a command could wait inside TLS, unseen by the loop.
-void Stream::OnCipher(std::string_view bytes) {
+void NetStream::OnCipher(std::string_view bytes) {
   tls_->Feed(bytes);
   int count = 0;
   if (!tls_->established()) {
@@ -98,14 +98,14 @@ void Stream::OnCipher(std::string_view bytes) {
 }
 
 // All our streams are sockets. send takes a shorter way through the kernel than libuv's write.
-ssize_t Stream::SendNow(std::string_view bytes) const {
+ssize_t NetStream::SendNow(std::string_view bytes) const {
   const ssize_t count = send(fd(), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
   if (count >= 0) return count;
   const bool may_retry = errno == EAGAIN || errno == EINTR || errno == ENOBUFS;
   return may_retry ? 0 : uv_translate_sys_error(errno);
 }
 
-int Stream::SendCipher() {
+int NetStream::SendCipher() {
   std::string& output = *tls_->output();
   if (writing_ || output.empty()) return 0;
   const ssize_t count = SendNow(output);
@@ -116,7 +116,7 @@ int Stream::SendCipher() {
   return cipher_.empty() ? 0 : WriteLater(std::array{BufferOf(cipher_)});
 }
 
-ssize_t Stream::TryWrite(std::string_view bytes) {
+ssize_t NetStream::TryWrite(std::string_view bytes) {
   CHECK(!writing_);
   if (tls_ == nullptr) return SendNow(bytes);
   bytes = bytes.substr(0, kCipherPieceBytes);
@@ -124,12 +124,12 @@ ssize_t Stream::TryWrite(std::string_view bytes) {
   return error != 0 ? error : std::ssize(bytes);
 }
 
-int Stream::Keep(std::string bytes, size_t offset) {
+int NetStream::Keep(std::string bytes, size_t offset) {
   const Bytes all = std::move(bytes);
   return Keep(Rope(all.Keep(all.view().substr(offset))));
 }
 
-int Stream::Keep(Rope bytes) {
+int NetStream::Keep(Rope bytes) {
   CHECK(kept_.empty() && !bytes.empty());
   kept_ = std::move(bytes);
   int error = 0;
@@ -150,7 +150,7 @@ int Stream::Keep(Rope bytes) {
   return error;
 }
 
-int Stream::EncryptPiece() {
+int NetStream::EncryptPiece() {
   while (!unencrypted_.empty() && tls_->output()->size() < kCipherPieceBytes) {
     std::string_view& rest = unencrypted_.back();
     const std::string_view piece = rest.substr(0, kCipherPieceBytes);
@@ -162,9 +162,9 @@ int Stream::EncryptPiece() {
   return cipher_.empty() ? 0 : WriteLater(std::array{BufferOf(cipher_)});
 }
 
-int Stream::WriteLater(std::span<const uv_buf_t> buffers) {
+int NetStream::WriteLater(std::span<const uv_buf_t> buffers) {
   const auto done = [](uv_write_t* request, int error) {
-    static_cast<Stream*>(request->data)->OnWriteDone(error);
+    static_cast<NetStream*>(request->data)->OnWriteDone(error);
   };
   const int error =
       uv_write(&write_, handle(), buffers.data(), static_cast<unsigned>(buffers.size()), done);
@@ -172,7 +172,7 @@ int Stream::WriteLater(std::span<const uv_buf_t> buffers) {
   return error;
 }
 
-void Stream::OnWriteDone(int error) {
+void NetStream::OnWriteDone(int error) {
   writing_ = false;
   if (tls_ != nullptr && error == 0 && !closing()) error = EncryptPiece();
   if (writing_) return;
@@ -180,25 +180,25 @@ void Stream::OnWriteDone(int error) {
   owner_->OnWritten(error);
 }
 
-void Stream::Drop() {
+void NetStream::Drop() {
   unencrypted_.clear();
   kept_.Clear();
   std::string().swap(cipher_);
 }
 
-size_t Stream::UnsentBytes() const {
+size_t NetStream::UnsentBytes() const {
   size_t bytes = uv_stream_get_write_queue_size(&handle_.stream);
   for (const std::string_view part : unencrypted_) bytes += part.size();
   return bytes;
 }
 
-void Stream::Close(bool resets) {
+void NetStream::Close(bool resets) {
   if (tls_ != nullptr && !writing_) {
     tls_->End();
     if (!tls_->output()->empty()) SendNow(*tls_->output());
   }
   const auto closed = [](uv_handle_t* handle) {
-    static_cast<Stream*>(handle->data)->owner_->OnClosed();
+    static_cast<NetStream*>(handle->data)->owner_->OnClosed();
   };
   if (!resets || uv_tcp_close_reset(tcp(), closed) != 0) uv_close(&handle_.any, closed);
 }

@@ -1,4 +1,4 @@
-// Stream: one connection that reads, writes and closes, plain or through TLS. Clients, bus links
+// NetStream: one connection that reads, writes and closes, plain or through TLS. Clients, bus links
 // and MIGRATE use it. It writes at once, and keeps the bytes that the socket does not take yet. A
 // write usually costs one system call. The loop's thread only.
 #pragma once
@@ -17,7 +17,7 @@
 
 namespace cartwheel {
 
-class Stream {
+class NetStream {
  public:
   // Errors are libuv's. Explain turns them into text.
   class Owner {
@@ -40,10 +40,10 @@ class Stream {
     ~Owner() = default;
   };
 
-  Stream(uv_loop_t* loop, Owner* owner, bool unix_socket = false);
-  Stream(const Stream&) = delete;
-  Stream& operator=(const Stream&) = delete;
-  ~Stream() = default;
+  NetStream(uv_loop_t* loop, Owner* owner, bool unix_socket = false);
+  NetStream(const NetStream&) = delete;
+  NetStream& operator=(const NetStream&) = delete;
+  ~NetStream() = default;
 
   int Connect(const sockaddr* address);
   // After OnClosed: makes a new TCP socket.
