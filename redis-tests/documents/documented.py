@@ -113,7 +113,8 @@ class Shell:
             if left <= 0 or not select.select([self.output], [], [], left)[0]:
                 raise TimeoutError("%s: %s" % (command, said))
             said += os.read(self.output, 1 << 16).decode().replace("\r", "")
-        return int(ended[1]), said[:ended.start()]
+        # A terminal no longer shows a line of progress that was erased.
+        return int(ended[1]), re.sub(r"(?m)^.*\x1b\[K", "", said[:ended.start()])
 
     def close(self):
         os.killpg(self.process.pid, signal.SIGKILL)

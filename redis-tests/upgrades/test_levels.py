@@ -6,7 +6,7 @@ import itertools
 import unittest
 
 import samples
-from cluster import Cluster, ReplyError, encoded, pairs, wait_until
+from cluster import Cluster, ReplyError, pairs, wait_until
 
 NEEDS_LEVEL = r"^ERR [A-Z]+ (\S+ )?needs level 1, .* send DYN.UPGRADE"
 NEW_COMMANDS = [
@@ -106,8 +106,7 @@ class Levels(unittest.TestCase):
             ask(node, "DEL", "z")
             before = node.status("programs")
             with node.connect() as client:
-                client.send_bytes(b"".join(encoded(*command) for command in commands))
-                replies = [client.read() for _ in commands]
+                replies = client.pipeline(commands)
             self.assertRegex(str(replies.pop(2)), "^ERR value is not a valid float")
             self.assertEqual(replies, [1, 0, b"3", 2])
             return node.status("programs") - before
