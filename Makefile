@@ -144,7 +144,7 @@ soak: quick
 
 # Breaks the code on purpose, one place at a time: the tests must notice.
 mutants:
-	@scripts/install-deps test
+	@scripts/install-deps dev
 	@exec scripts/mutants
 
 format:
