@@ -139,7 +139,7 @@ TEST(ProgramCallTest, ATransactionStopsWhereItHasWrittenTooMuch) {
   KeyRunner runner({{"a", Object()}, {"b", Object()}, {"c", Holding("v")}});
   runner.settings.max_value_bytes = 100 * kMiB;
   std::vector<Words> commands(100, {"setrange", "a", "73400320", "x"});
-  commands.push_back({"del", "never"});
+  commands.insert(commands.end(), 20, {"get", "a"});  // these would end it with another error
   const auto reply = runner.Run(Transaction(commands));
   EXPECT_EQ(reply, ErrorLine("ERR a command may write no more than 64 MB, or one value"));
   EXPECT_TRUE(runner.outcome().ends.empty());
