@@ -1,12 +1,11 @@
 #include "storage/lmdb/checkpointer.h"
 
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
+#include "storage/lmdb/thread_priority.h"
 
 namespace cartwheel {
 namespace {
@@ -18,12 +17,6 @@ constexpr std::chrono::seconds kRoomInterval{1};
 // How often it asks whether the file should shrink, and how long it rests after a failed copy.
 constexpr std::chrono::seconds kLookInterval{2};
 constexpr std::chrono::minutes kShrinkRetry{10};
-
-// Lowers the priority, so that threads that answer clients go first. Linux sets it per thread.
-void YieldToOthers() {
-  constexpr int kNice = 10;
-  (void)setpriority(PRIO_PROCESS, 0, kNice);  // 0: the calling thread; a failure does no harm
-}
 
 tl::unexpected<Status> Stopped() { return Error(ErrorCode::kIo, "the checkpoint was stopped"); }
 

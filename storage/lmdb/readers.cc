@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "storage/lmdb/thread_priority.h"
 #include "storage/lmdb/tree/cold_spell.h"
 
 namespace cartwheel {
@@ -52,6 +53,7 @@ bool Readers::End(const Task& task) {
 }
 
 void Readers::Run() {
+  YieldToOthers();
   DiskWaits waits;
   std::unique_lock<std::mutex> lock(mutex_);
   for (;;) {
