@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "cluster/requests/operations/client_answers.h"
 #include "commands/collections/put_back.h"
 
@@ -180,6 +181,7 @@ void Forwarder::RunForPeer(const NodeStep& step, Operation* op) {
 
 void Forwarder::LeaveLane(const NodeStep& step, uint16_t slot) {
   const auto found = lanes_.find(slot);
+  CHECK(found != lanes_.end() && found->second.in_flight > 0);
   if (--found->second.in_flight > 0) return;
   if (found->second.waiting.empty()) {
     lanes_.erase(found);

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/check.h"
 #include "cluster/requests/programs/forwarder.h"
 #include "commands/node_programs.h"
 
@@ -37,6 +38,7 @@ void RoundAnswers::SayUnderWay(const NodeStep& step, const Round& round, size_t 
 
 // A client may push an element and then look. It must find that the woken client has taken it.
 void RoundAnswers::Settle(const NodeStep& step, Operation* op) {
+  CHECK(op->round->ran);
   op->round->stored = true;
   if (op->round->woken_clients > 0) {
     op->hedge_us = step.now.mono_us + kMostHeldUs;

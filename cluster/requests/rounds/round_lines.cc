@@ -86,10 +86,12 @@ std::vector<uint64_t> RoundLines::Leave(Operation* op) {
   std::vector<uint64_t> first;
   for (const uint16_t slot : op->round->slots) {
     const auto found = lines_.find(slot);
+    CHECK(found != lines_.end());
     Line& line = found->second;
     if (line.asking == op) line.asking = nullptr;
     if (line.open == op) line.open = nullptr;
     const auto place = std::find(line.rounds.begin(), line.rounds.end(), op);
+    CHECK(place != line.rounds.end());
     const bool was_first = place == line.rounds.begin();
     if (op->round->ran && !op->round->stored) {
       std::for_each(place + 1, line.rounds.end(),
@@ -117,7 +119,11 @@ void RoundLines::BeginAsking(Operation* op) {
 }
 
 void RoundLines::EndAsking(const Operation& op) {
-  for (const uint16_t slot : op.round->slots) lines_.at(slot).asking = nullptr;
+  for (const uint16_t slot : op.round->slots) {
+    Line& line = lines_.at(slot);
+    CHECK(line.asking == &op);  // only one round of a slot is between its question and its run
+    line.asking = nullptr;
+  }
 }
 
 // A round of woken clients takes the programs that have waited behind it: one question serves all.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "cluster/requests/ranges/script_keys.h"
 #include "commands/sliced_call.h"
 #include "storage/shown.h"
@@ -52,6 +53,7 @@ void LogScripts(const NodeStep& step, ProgramOutcome* outcome) {
 
 RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
   Round& round = *op->round;
+  CHECK(!round.ran);
   op->sloppy = op->sloppy || !op->read.AllReplicas();
   if (RoundVerdict verdict = checks_.Admit(step, op); !verdict.goes_on()) return verdict;
   std::vector<StoredVersion> versions;
@@ -72,6 +74,7 @@ RoundVerdict RoundRunner::Run(const NodeStep& step, Operation* op) {
 RoundVerdict RoundRunner::LoadKeys(const NodeStep& step, Operation* op,
                                    std::vector<StoredVersion>* versions) {
   Round& round = *op->round;
+  CHECK(round.have.size() == round.workspace.entries().size());  // each key was in the question
   const auto replicas = context_->ring->Replicas(op->slot());
   context_->replica.LookAhead(round.places);
   versions->reserve(round.places.size());

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace cartwheel {
 
 void RoundWriter::Write(const NodeStep& step, Operation* op, std::vector<StoredVersion>* versions) {
@@ -59,6 +61,8 @@ std::string RoundWriter::StandIn(const NodeStep& step, Operation* op, Workspace:
 void RoundWriter::MintChanged(const NodeStep& step, Operation* op,
                               std::vector<StoredVersion>* versions) {
   Round& round = *op->round;
+  CHECK(round.workspace.entries().size() <= versions->size());
+  CHECK(round.places.size() == versions->size());
   const uint64_t operation = context_->NewOperation();
   // In a cache a missing key gets a tombstone: another replica may still hold a version of it.
   const bool buries = op->cache && !round.AllHave(kReadonly);
