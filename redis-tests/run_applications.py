@@ -86,15 +86,23 @@ class Applications(unittest.TestCase):
 
 
 class Python(Applications):
+    def repeat_unknown_outcomes(self):
+        """For workers that end at an error reply. Nobody starts them again."""
+        for node in self.ring.nodes:
+            with node.connect() as admin:
+                admin.call("CONFIG", "SET", "at-least-once", "yes")
+
     def test_celery(self):
-        self.supervise(sys.executable, "-m", "celery", "-A", "celery_jobs", "worker", "-P", "threads",
-                       "-c", "4", REDIS_URL=self.urls[0])
+        self.repeat_unknown_outcomes()
+        self.start(sys.executable, "-m", "celery", "-A", "celery_jobs", "worker", "-P", "threads",
+                   "-c", "4", REDIS_URL=self.urls[0])
         client = self.start(sys.executable, "celery_jobs.py", JOBS, REDIS_URL=self.urls[1])
         self.assertEqual(self.finish_without_home(client), {"done": JOBS})
 
     def test_rq(self):
         jobs = JOBS // 4  # each is a process
-        self.supervise("rq", "worker", "--url", self.urls[0])
+        self.repeat_unknown_outcomes()
+        self.start("rq", "worker", "--url", self.urls[0])
         client = self.start(sys.executable, "rq_jobs.py", self.urls[1], jobs)
         self.assertEqual(self.finish_without_home(client), {"done": jobs})
 

@@ -36,6 +36,7 @@ struct StatusCounters {
   uint64_t mints_too_late = 0;      // requests refused because they had waited too long
   uint64_t programs_too_late = 0;   // the same
   uint64_t programs_recovered = 0;  // their home was silent, and witnesses knew their outcome
+  uint64_t programs_repeated = 0;   // NodeOptions::at_least_once
   uint64_t pops_put_back = 0;       // their coordinator died, and their clients may not have them
   uint64_t pops_repeated = 0;  // a lost home may have run them, and no other node had the write
   uint64_t merges_too_late = 0;

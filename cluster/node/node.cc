@@ -278,6 +278,7 @@ void Node::SetEvicts(Evicts evicts, const Now& now) { parts_->cache.SetEvicts(ev
 void Node::SetLogsKeys(bool logs) { parts_->replica_log.set_names_keys(logs); }
 
 void Node::SetHedgeDelay(int64_t ms) { parts_->context.options.hedge_delay_ms = ms; }
+void Node::SetAtLeastOnce(bool on) { parts_->context.options.at_least_once = on; }
 void Node::SetUpgradeDelay(int64_t ms) { parts_->context.options.upgrade_delay_ms = ms; }
 void Node::SetProgramSettings(const ProgramSettings& settings) {
   const uint32_t level = parts_->context.options.programs.level;

@@ -159,6 +159,7 @@ class Node {
   void SetEvicts(Evicts evicts, const Now& now);
   void SetLogsKeys(bool logs);
   void SetHedgeDelay(int64_t ms);
+  void SetAtLeastOnce(bool on);
   void SetUpgradeDelay(int64_t ms);
   // Runs the scripts of this node's programs.
   ScriptEngine* scripts() const;

@@ -41,6 +41,7 @@ struct NodeOptions {
   bool quorum_given = false;
   int64_t replica_timeout_ms = 500;
   int64_t hedge_delay_ms = 20;
+  bool at_least_once = false;  // a program that a lost home may have run goes to the next home
   int64_t gossip_interval_ms = 1000;
   int64_t node_timeout_ms = 3000;
   int64_t max_clock_skew_ms = 60000;

@@ -37,6 +37,7 @@ NodeOptions MakeNodeOptions(const Options& options, NodeId id, bool may_have_los
   node.quorum_given = options.Given("n") || options.Given("r") || options.Given("w");
   node.replica_timeout_ms = options.replica_timeout_ms;
   node.hedge_delay_ms = options.hedge_delay_ms;
+  node.at_least_once = options.at_least_once;
   node.gossip_interval_ms = options.gossip_interval_ms;
   node.node_timeout_ms = options.node_timeout_ms;
   node.max_clock_skew_ms = options.max_clock_skew_s * 1000;
@@ -94,6 +95,7 @@ void ReconfigureNode(const Options& options, Now now, Node* node) {
   node->audience()->set_event_flags(options.notifications);
   node->SetLogsKeys(!options.hides_keys_in_log);
   node->SetHedgeDelay(options.hedge_delay_ms);
+  node->SetAtLeastOnce(options.at_least_once);
   node->SetUpgradeDelay(options.upgrade_delay_s * 1000);
   node->SetProgramSettings(options.ForPrograms());
   node->SetTransferRate(options.transfer_rate_bytes);

@@ -162,6 +162,8 @@ constexpr OptionRow kTable[] = {
      PrintInteger<&Options::replica_timeout_ms>},
     {"hedge-delay", "20", "ms until a read asks one more replica", true,
      ReadInteger<&Options::hedge_delay_ms, 0, kHourMs>, PrintInteger<&Options::hedge_delay_ms>},
+    {"at-least-once", "no", "yes: send a command again if its home dies and its outcome is unknown",
+     true, ReadYesNo<&Options::at_least_once>, PrintYesNo<&Options::at_least_once>},
     {"gossip-interval", "1000", "ms between two exchanges of gossip", false,
      ReadInteger<&Options::gossip_interval_ms, 10, kHourMs>,
      PrintInteger<&Options::gossip_interval_ms>},

@@ -107,6 +107,7 @@ struct Options {
   std::string zone = "default";
   int64_t replica_timeout_ms = 500;
   int64_t hedge_delay_ms = 20;
+  bool at_least_once = false;
   int64_t gossip_interval_ms = 1000;
   int64_t node_timeout_ms = 3000;
   std::string requirepass;

@@ -59,20 +59,39 @@ int64_t Inquiries::NextDeadline() const {
   return next_us;
 }
 
+// Whether nobody waits for the home's own answer any longer.
+bool Inquiries::GivesUp(const Inquiry& inquiry, const Operation& op) const {
+  return op.asked.back().lost ||
+         (context_->options.at_least_once && !context_->homes.MayBeHome(inquiry.home()));
+}
+
+// Whether the program goes to the next home, although it may have run. A waiting client's does: the
+// other nodes still have the element, and it is safest if a client takes it before the home
+// returns. If this node has only passed the program on, its coordinator decides.
+bool Inquiries::Repeats(const Inquiry& inquiry, const Inquiry::Program& program) const {
+  if (!program.may_wait && !context_->options.at_least_once) return false;
+  const Operation* const op = operations_->Find(program.operation);
+  return op != nullptr && op->peer == 0 && inquiry.was_answered() && GivesUp(inquiry, *op);
+}
+
 // Gives each program the answer that its home would have given.
 void Inquiries::Conclude(const NodeStep& step, const Inquiry& inquiry) {
   using Verdict = Inquiry::Verdict;
   // A program must not run after a later one of its client. A client that may wait has only one.
   absl::flat_hash_map<uint16_t, const Inquiry::Program*> last_run;
   for (const Inquiry::Program& program : inquiry.programs()) {
-    if (!program.may_wait && inquiry.VerdictOn(program) != Verdict::kNeverRuns)
-      last_run[program.slot] = &program;
+    const Verdict verdict = inquiry.VerdictOn(program);
+    const bool goes_again =
+        verdict == Verdict::kNeverRuns || (verdict == Verdict::kOpen && Repeats(inquiry, program));
+    if (!program.may_wait && !goes_again) last_run[program.slot] = &program;
   }
   for (const Inquiry::Program& program : inquiry.programs()) {
     Operation* const op = operations_->Find(program.operation);
     if (op == nullptr) continue;
     ProgramResponse response{
         .request = op->id, .status = ProgramStatus::kLate, .needed = op->r, .outcome = {}};
+    const Inquiry::Program* const last = last_run[program.slot];
+    const bool overtaken = !program.may_wait && last != nullptr && last > &program;
     switch (inquiry.VerdictOn(program)) {
       case Verdict::kStored:
         ++context_->counters.programs_recovered;
@@ -80,9 +99,7 @@ void Inquiries::Conclude(const NodeStep& step, const Inquiry& inquiry) {
         response.sloppy = true;  // a receipt does not name the nodes of the quorums
         response.outcome = program.outcome;
         break;
-      case Verdict::kNeverRuns: {
-        const Inquiry::Program* const last = last_run[program.slot];
-        const bool overtaken = !program.may_wait && last != nullptr && last > &program;
+      case Verdict::kNeverRuns:
         if (overtaken) response.status = ProgramStatus::kNoQuorum;
         // A waiting client has time. Its next try gets a full deadline, so that it does not end as
         // unknown.
@@ -91,18 +108,15 @@ void Inquiries::Conclude(const NodeStep& step, const Inquiry& inquiry) {
         }
         context_->counters.programs_recovered += overtaken ? 0 : 1;
         break;
-      }
       case Verdict::kOpen:
-        if (!op->asked.back().lost) continue;  // the home may still answer
+        if (!GivesUp(inquiry, *op)) continue;
         forwarder_->NoteLost(step, *op);
-        // If this node has only passed the program on, its coordinator decides.
-        if (!program.may_wait || !inquiry.was_answered() || op->peer != 0) {
+        if (overtaken || !Repeats(inquiry, program)) {
           forwarder_->FinishUnknown(step, op);
           continue;
         }
-        // The other nodes still have the element. It is safest if a client takes it before the home
-        // returns.
-        ++context_->counters.pops_repeated;
+        ++(program.may_wait ? context_->counters.pops_repeated
+                            : context_->counters.programs_repeated);
         break;
     }
     forwarder_->OnResponse(step, inquiry.home(), std::move(response),

@@ -33,6 +33,8 @@ class Inquiries {
   int64_t NextDeadline() const;  // in mono_us
 
  private:
+  bool GivesUp(const Inquiry& inquiry, const Operation& op) const;
+  bool Repeats(const Inquiry& inquiry, const Inquiry::Program& program) const;
   void Conclude(const NodeStep& step, const Inquiry& inquiry);
 
   NodeContext* context_;

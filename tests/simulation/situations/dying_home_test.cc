@@ -12,11 +12,12 @@
 namespace cartwheel::sim {
 namespace {
 
-WorldOptions ThreeNodes(const ClusterSettings& settings) {
+WorldOptions ThreeNodes(const ClusterSettings& settings, bool at_least_once) {
   WorldOptions options;
   options.nodes = 3;
   options.spares = 1;
   options.settings = settings;
+  options.at_least_once = at_least_once;
   return options;
 }
 
@@ -24,7 +25,8 @@ class DyingHome : public testing::Test {
  protected:
   using Words = std::vector<std::string_view>;
 
-  explicit DyingHome(const ClusterSettings& settings = {}) : ring_(ThreeNodes(settings)) {
+  explicit DyingHome(const ClusterSettings& settings = {}, bool at_least_once = false)
+      : ring_(ThreeNodes(settings, at_least_once)) {
     const uint16_t slot = PositionOf(key_.db, key_.bytes, ring_.world.keys()).slot;
     const auto nodes = ring_.world.node(0).ring().Replicas(slot);
     home_ = ring_.world.IndexOf(nodes[0]);
@@ -75,6 +77,13 @@ class DyingHomeThatReadsAlone : public DyingHome {
   DyingHomeThatReadsAlone() : DyingHome({.r = 1}) {}
 };
 
+class DyingHomeAtLeastOnce : public DyingHome {
+ protected:
+  DyingHomeAtLeastOnce() : DyingHome({}, true) {}
+
+  uint64_t repeated() { return ring_.world.node(asked_).counters().programs_repeated; }
+};
+
 // The second move empties the list. Its delta would end the first element, too, which no replica
 // has in the other list.
 TEST_F(DyingHome, ALaterBatchSpreadsNoHalfOfAMove) {
@@ -116,6 +125,59 @@ TEST_F(DyingHome, AProgramThatOnlyTheHomeHasStoredDoesNotRunTwice) {
   ring_.world.Start(home_);
   ring_.Run(10'000);
   EXPECT_EQ(Ask({"get", "key"}), "1");
+}
+
+TEST_F(DyingHomeAtLeastOnce, ProgramsThatMayHaveRunGoToTheNextHomeInTheirOrder) {
+  Lose(ConfirmResponse::kType);
+  Begin({"rpush", "key", "a"});
+  Begin({"rpush", "key", "b"});
+  KillHome();
+  EXPECT_EQ(Answers(), "1 2");
+  EXPECT_EQ(repeated(), 1);  // no witness has heard of the second
+  ring_.world.Start(home_);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"llen", "key"}), "2");
+  EXPECT_EQ(Ask({"lpop", "key"}), "a");
+}
+
+TEST_F(DyingHomeAtLeastOnce, AProgramThatOnlyTheHomeHasStoredCountsTwiceAfterItsReturn) {
+  Lose(WritesRequest::kType);
+  Begin({"incr", "key"});
+  KillHome();
+  EXPECT_EQ(Answers(), "1");
+  ring_.world.Start(home_);
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"get", "key"}), "2");
+}
+
+TEST_F(DyingHomeAtLeastOnce, ASilentHomeCountsAsLost) {
+  ASSERT_EQ(Ask({"rpush", "key", "a"}), "1");
+  Lose(ConfirmResponse::kType);
+  Begin({"blpop", "key", "0"});
+  Begin({"incr", "other"});
+  ring_.world.Pause(home_, ring_.world.now_us() + 5000 * kMs);
+  Lose(0);
+  EXPECT_EQ(Answers(), "a 1");
+  ring_.Run(10'000);
+  EXPECT_EQ(Ask({"incr", "other"}), "2");
+}
+
+TEST_F(DyingHomeAtLeastOnce, AProgramWithReceiptsIsNotRepeated) {
+  Lose(ProgramResponse::kType);
+  Begin({"incr", "key"});
+  KillHome();
+  EXPECT_EQ(Answers(), "1");
+  EXPECT_EQ(repeated(), 0);
+}
+
+// A long reply of a read has no receipt. Another run would show the later write.
+TEST_F(DyingHomeAtLeastOnce, AProgramBeforeAStoredOneIsNotRepeated) {
+  ASSERT_EQ(Ask({"rpush", "key", std::string(1000, 'x')}), "1");
+  Lose(ProgramResponse::kType);
+  Begin({"lindex", "key", "0"});
+  Begin({"lpush", "key", "later"});
+  KillHome();
+  EXPECT_EQ(Answers(), "unknown 2");
 }
 
 TEST_F(DyingHome, AWaitingClientTakesTheElementThatOnlyTheHomeHasPopped) {

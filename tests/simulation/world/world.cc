@@ -74,6 +74,7 @@ World::World(const WorldOptions& options, WorldObserver* observer)
     o.mode = options.mode;
     o.has_turns = true;
     o.shares_users = options.shares_users;
+    o.at_least_once = options.at_least_once;
     // The other nodes of a cache also hold collections as images.
     n.engine.set_opens_at_write(options.evicts != Evicts::kNothing && i % 2 == 0);
     if (options.max_read_us > 0) n.engine.MakeCold(random_.Next());

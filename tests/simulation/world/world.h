@@ -56,6 +56,7 @@ struct WorldOptions {
   ClusterSettings settings;
   Release release = kThisRelease;  // of all nodes, until Install
   bool shares_users = false;
+  bool at_least_once = false;
   SyncPolicy sync = SyncPolicy::kEverySecond;
   int64_t min_latency_us = 100;
   int64_t max_latency_us = 1500;
