@@ -53,7 +53,9 @@ list(APPEND simulation_tests simulation_upgrade simulation_refused_program simul
 # Random records are on a slow disk, so rounds and messages wait for them.
 add_test(NAME simulation_cold
          COMMAND cartwheel-sim --cold --seed 400000 --seeds ${upgrade_seeds} --seconds 15)
-list(APPEND simulation_tests simulation_cold)
+# A woken client's earlier try runs past the gate. The gate must still open.
+add_test(NAME simulation_gate_without_ticket COMMAND cartwheel-sim --cold --seed 1000655 --seconds 5)
+list(APPEND simulation_tests simulation_cold simulation_gate_without_ticket)
 # Mutants are broken on purpose. A run fails if it finds nothing in 50 seeds.
 foreach(mutant ack-before-stored newest-sibling-wins sibling-lost control-forgotten
         nothing-repaired half-a-batch not-confirmed nobody-woken)

@@ -33,9 +33,11 @@ bool Gates::Receive(uint16_t slot, uint8_t r, uint8_t w, Round::Entry* entry) {
 std::optional<uint64_t> Gates::Strike(uint16_t slot, const TicketId& ticket) {
   const auto gate = gates_.find(slot);
   if (gate == gates_.end()) return std::nullopt;
-  const auto woken = std::ranges::find(gate->second, ticket, &WokenClient::ticket);
   // If the program has arrived, it is about to run.
-  if (woken == gate->second.end() || woken->came) return std::nullopt;
+  const auto woken = std::ranges::find_if(gate->second, [&](const WokenClient& client) {
+    return client.ticket == ticket && !client.came;
+  });
+  if (woken == gate->second.end()) return std::nullopt;
   const uint64_t woken_by = woken->woken_by;
   gate->second.erase(woken);
   return woken_by;
@@ -48,11 +50,11 @@ Gate Gates::Open(uint16_t slot) {
   return gate;
 }
 
-std::vector<TicketId> Gates::Late(int64_t now_us) const {
-  std::vector<TicketId> late;
+std::vector<std::pair<uint16_t, TicketId>> Gates::Late(int64_t now_us) const {
+  std::vector<std::pair<uint16_t, TicketId>> late;
   for (const auto& [slot, gate] : gates_) {
     for (const WokenClient& woken : gate) {
-      if (!woken.came && woken.until_us <= now_us) late.push_back(woken.ticket);
+      if (!woken.came && woken.until_us <= now_us) late.emplace_back(slot, woken.ticket);
     }
   }
   return late;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "cluster/requests/rounds/round.h"
@@ -44,7 +45,7 @@ class Gates {
   Gate Open(uint16_t slot);
 
   // The clients whose programs have not arrived in time.
-  std::vector<TicketId> Late(int64_t now_us) const;
+  std::vector<std::pair<uint16_t, TicketId>> Late(int64_t now_us) const;
   int64_t NextDeadline() const;  // in mono_us
   // This node was paused for `us`. Moves all deadlines by that time.
   void Forgive(int64_t us);

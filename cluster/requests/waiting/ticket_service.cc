@@ -14,7 +14,10 @@ void TicketService::GiveUp(const NodeStep& step, const TicketId& id) {
   const Ticket* const ticket = room_->Find(id);
   if (ticket == nullptr) return;
   if (!room_->IsWoken(id)) return room_->Leave(id);
-  const uint16_t slot = context_->SlotOf(ticket->keys[0]);
+  StopAwaiting(step, context_->SlotOf(ticket->keys[0]), id);
+}
+
+void TicketService::StopAwaiting(const NodeStep& step, uint16_t slot, const TicketId& id) {
   const std::optional<uint64_t> woken_by = gates_->Strike(slot, id);
   if (!woken_by) return;
   waker_->TakeBack(step, id, *woken_by);
@@ -70,8 +73,10 @@ void TicketService::OpenAllGates(const NodeStep& step) {
 }
 
 void TicketService::Tick(const NodeStep& step) {
-  for (const TicketId& id : gates_->Late(step.now.mono_us)) {
-    id.node == context_->self() ? GiveUp(step, id) : LoseTickets(step, id.node);
+  for (const auto& [slot, id] : gates_->Late(step.now.mono_us)) {
+    if (id.node != context_->self()) LoseTickets(step, id.node);
+    // The ticket may be gone: an earlier try of its client has run in slices, past the gate.
+    StopAwaiting(step, slot, id);
   }
 }
 

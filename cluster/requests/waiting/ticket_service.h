@@ -31,6 +31,8 @@ class TicketService {
   void Tick(const NodeStep& step);
 
  private:
+  void StopAwaiting(const NodeStep& step, uint16_t slot, const TicketId& id);
+
   NodeContext* context_;
   WaitingRoom* room_;
   Gates* gates_;
