@@ -115,6 +115,9 @@ void Inquiries::Conclude(const NodeStep& step, const Inquiry& inquiry) {
           forwarder_->FinishUnknown(step, op);
           continue;
         }
+        if (context_->options.at_least_once) {
+          op->final_us = std::max(op->final_us, step.now.mono_us + 2 * operations_->StageUs(*op));
+        }
         ++(program.may_wait ? context_->counters.pops_repeated
                             : context_->counters.programs_repeated);
         break;

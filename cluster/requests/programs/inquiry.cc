@@ -12,7 +12,9 @@ Inquiry::Inquiry(NodeContext* context, NodeId home, std::vector<Program> program
 
 Inquiry::Verdict Inquiry::VerdictOn(const Program& program) const {
   // One stored copy of a pop will remove the element from all replicas. So its client must get it.
-  if (program.may_wait && !program.holders.empty()) return Verdict::kStored;
+  // A second run of any other program would see the first, and so give a wrong answer.
+  const bool would_repeat = program.may_wait || context_->options.at_least_once;
+  if (would_repeat && !program.holders.empty()) return Verdict::kStored;
   const Ring& ring = *context_->ring;
   if (ring.in_motion() || program.placement != context_->placement()) return Verdict::kOpen;
   const size_t replicas = ring.Replicas(program.slot).size();

@@ -151,15 +151,25 @@ TEST_F(DyingHomeAtLeastOnce, AProgramThatOnlyTheHomeHasStoredCountsTwiceAfterIts
 }
 
 TEST_F(DyingHomeAtLeastOnce, ASilentHomeCountsAsLost) {
-  ASSERT_EQ(Ask({"rpush", "key", "a"}), "1");
   Lose(ConfirmResponse::kType);
-  Begin({"blpop", "key", "0"});
-  Begin({"incr", "other"});
+  Begin({"incr", "key"});
   ring_.world.Pause(home_, ring_.world.now_us() + 5000 * kMs);
   Lose(0);
-  EXPECT_EQ(Answers(), "a 1");
+  EXPECT_EQ(Answers(), "1");
+  EXPECT_EQ(repeated(), 1);
   ring_.Run(10'000);
-  EXPECT_EQ(Ask({"incr", "other"}), "2");
+  EXPECT_EQ(Ask({"incr", "key"}), "2");
+}
+
+// A second pop would take the next element, and nobody would get the first.
+TEST_F(DyingHomeAtLeastOnce, OneReceiptIsEnough) {
+  ASSERT_EQ(Ask({"rpush", "key", "a", "b"}), "2");
+  ring_.world.network().Swallow(home_, asked_, true);
+  Begin({"lpop", "key"});
+  KillHome();
+  EXPECT_EQ(Answers(), "a");
+  EXPECT_EQ(repeated(), 0);
+  EXPECT_EQ(Ask({"lpop", "key"}), "b");
 }
 
 TEST_F(DyingHomeAtLeastOnce, AProgramWithReceiptsIsNotRepeated) {
