@@ -144,7 +144,7 @@ soak: quick
 
 # Breaks the code on purpose, one place at a time: the tests must notice.
 mutants:
-	@scripts/install-deps dev
+	@scripts/install-deps test
 	@exec scripts/mutants
 
 format:

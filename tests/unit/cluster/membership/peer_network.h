@@ -37,7 +37,8 @@ class PeerNetwork {
       ++sent[FrameType(FrameReader(frame).fields())];
       wire_bytes += frame.size();
       largest_frame = std::max(largest_frame, frame.size());
-      packets_.emplace(std::pair(now_us_ + TakesUs(frame), next_packet_++),
+      const int64_t arrives_us = now_us_ + TakesUs(frame);
+      packets_.emplace(std::pair(arrives_us, next_packet_++),
                        Packet{id, send.to, peers_.at(send.to)->starts, std::move(frame)});
     }
   }
