@@ -250,6 +250,7 @@ class World {
     uint64_t incarnation = 0;
     uint64_t tick_generation = 0;
     int64_t tick_planned_us = INT64_MAX;
+    int turns_without_rest = 0;
     int64_t paused_until_us = 0;
     int64_t paused_total_us = 0;
     int64_t paused_since_us = 0;

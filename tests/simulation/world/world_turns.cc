@@ -130,6 +130,11 @@ void World::PlanTick(int node) {
   SimNode& n = at(node);
   if (n.node == nullptr) return;
   const int64_t due_us = std::max(n.clock.WhenMono(n.node->NextDeadline()), now_us_ + 1);
+  constexpr int kMostTurnsWithoutRest = 200'000;
+  n.turns_without_rest = due_us == now_us_ + 1 ? n.turns_without_rest + 1 : 0;
+  if (n.turns_without_rest == kMostTurnsWithoutRest && !broken_) {
+    broken_ = "node " + std::to_string(node + 1) + " never sleeps: a deadline stays due";
+  }
   // If the deadline moved to a later time, the old tick finds that out.
   if (n.tick_planned_us <= due_us) return;
   n.tick_planned_us = due_us;
