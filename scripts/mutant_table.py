@@ -20,7 +20,7 @@ FULL = story("a_full_node_counts_as_down_for_writes")
 OWN_VOTE = story("a_tombstone_waits_for_its_proposers_disk")
 LATE_MINT = story("a_minter_that_stood_still_mints_no_more")
 RESTORED = story("a_disk_restored_from_a_copy_begins_new_births")
-TWIN = story("a_delete_takes_the_twin_of_what_it_deletes")
+TWIN = story("two_retried_writes_that_met_in_two_orders_both_stay")
 LATE_PROGRAM = story("a_program_that_waited_too_long_is_refused")
 
 PATIENCE = story("a_mint_is_late_by_the_coordinators_patience")
@@ -104,8 +104,8 @@ MUTANTS = [
     ("a retried operation is minted twice", "storage/object.cc",
      "if (sibling.operation == operation) return &sibling;", "if (false) return &sibling;", CLUSTER),
     ("births start below the durable bound", "cluster/replica/births.h",
-     "era_(std::max(durable_bound, HybridClock::FromWall(wall_ms)) + 1 + leap)",
-     "era_(HybridClock::FromWall(wall_ms) + 1 + leap)", CLUSTER),
+     "CHECK(era_ > durable_bound && bound_ > era_);",
+     "last_ = era_ = HybridClock::FromWall(wall_ms) + 1 + leap;", CLUSTER),
     ("the object buffer trusts 32 bits of a hash", "storage/lmdb/object_buffer.cc",
      "if (entry.position() == position) return place;", "return place;", STORAGE),
     ("the object buffer keeps a chain's old order", "storage/lmdb/object_buffer.cc",
@@ -355,13 +355,13 @@ MUTANTS = [
     ("simulated: dead versions go while hints are kept", "cluster/repair/reaper.cc",
      "handoff_->HasLeftOvers() ||\n      context_->replica.hints().AnyIn(slot))", "false)",
      SIMULATION),
-    ("simulated: dead versions go while a member is away", "cluster/repair/reaper.cc",
+    ("dead versions go while a member is away", "cluster/repair/reaper.cc",
      "  const bool may_poll = MayPoll();\n  std::erase_if(batch.entries,",
      "  if (!MayPoll()) return Commit(step, batch);\n"
-     "  const bool may_poll = true;\n  std::erase_if(batch.entries,", SIMULATION),
-    ("simulated: dead versions go on an unsynced word", "cluster/repair/reaper.cc",
+     "  const bool may_poll = true;\n  std::erase_if(batch.entries,", CLUSTER),
+    ("dead versions go on an unsynced word", "cluster/repair/reaper.cc",
      "step.RespondSynced(question->from, response, context_->replica.disk().sequences().applied);",
-     "step.Respond(question->from, response);", SIMULATION),
+     "step.Respond(question->from, response);", CLUSTER),
     # No mutant lets a damaged or possibly lost copy vote, because that has no effect.
     # Unreadable data cannot come back, and data that only this copy had was lost already.
     ("dead versions go before their proposer has them on disk", "cluster/repair/reaper.cc",
@@ -428,9 +428,9 @@ MUTANTS = [
     ("late programs run", "cluster/requests/programs/peer_programs.cc",
      "if (waited_us > ProgramLifeUs(*context_, GrowthOf(request.call, context_->options.programs))) {",
      "if (false) {", LATE_PROGRAM),
-    ("simulated: dead versions go by one clock", "cluster/repair/reaper.cc",
+    ("dead versions go by one clock", "cluster/repair/reaper.cc",
      "version && MayGo(step.now, version->key.db, version->object) ?",
-     "version ?", SIMULATION),
+     "version ?", CLUSTER),
     ("a comparison outlives its target", "cluster/rebalance/transfer.cc",
      " && known->second.target == gain.target", "", CLUSTER),
     ("a replacing node founds a ring", "cluster/membership/joining/seeds.cc",
@@ -441,8 +441,8 @@ MUTANTS = [
      "if (!reaped_.empty() && WasReaped(", "if (false && WasReaped(", CLUSTER),
     ("a replica without the key agrees to prune", "cluster/repair/reaper.cc",
      "(vote == Vote::kHasNothing && !entry.prunes)", "vote == Vote::kHasNothing", CLUSTER),
-    ("simulated: dead versions go after one poll", "cluster/repair/reaper.cc",
-     "  if (batch.poll == 1) {", "  if (false) {", SIMULATION),
+    ("dead versions go after one poll", "cluster/repair/reaper.cc",
+     "  if (batch.poll == 1) {", "  if (false) {", CLUSTER),
     ("a response that is passed on names no slot", "cluster/requests/programs/forwarder.cc",
      "    response.slot = slot;\n", "", SIMULATION),
     ("a very late merge is accepted", "cluster/requests/replica_service.cc",

@@ -310,6 +310,37 @@ TEST(MembershipForce, AMajorityThatRemovedThemDoesNotFollow) {
   }
 }
 
+// The forced ring keeps node 3, which has stayed with the majority.
+TEST(MembershipForce, AMemberOfBothRingsStaysWithTheMajorityThatRemovedTheOthers) {
+  Cluster cluster;
+  MakeMany(cluster, 7);
+  const uint64_t ring = cluster[1].state().ring_id;
+  for (const NodeId few : {1, 2}) {
+    for (const NodeId id : {3, 4, 5, 6, 7}) {
+      cluster.Cut(few, id);
+      cluster.Notice(id, few, false);
+      if (id != 3) cluster.Notice(few, id, false);
+    }
+  }
+  cluster.Remove(1, 1, {4, 5, 6, 7}, true);
+  cluster.Run(3'000);
+  for (uint64_t op = 2; op < 12; ++op) {
+    cluster.Flush(1, op, std::nullopt);
+    cluster.Run(500);
+  }
+  cluster.Remove(3, 1, {1, 2});
+  cluster.Run(5'000);
+  ASSERT_TRUE(cluster.OneRing({3, 4, 5, 6, 7}));
+  ASSERT_GT(cluster[1].state().epoch, cluster[3].state().epoch);
+  ASSERT_EQ(cluster[1].state().parent_ring_id, ring);
+  cluster.Heal();
+  cluster.Call(3, [&](Membership* m, Effects* effects) {
+    m->SawEpoch(cluster.now(), 1, cluster[1].state().epoch, effects);
+  });
+  cluster.Run(20'000);
+  EXPECT_EQ(cluster[3].state().ring_id, ring);
+}
+
 TEST(MembershipForce, EverybodyWhoIsSilentMustBeNamed) {
   Cluster cluster;
   MakeMany(cluster, 5);

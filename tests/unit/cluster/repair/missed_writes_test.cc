@@ -66,20 +66,22 @@ TEST(MissedWritesTest, TheComparisonFindsWhatIsLeft) {
 
 // It compares as soon as the peer lives again: the next absence begins anew.
 TEST(MissedWritesTest, AnAbsenceIsOverWhenEitherSideHasCompared) {
-  ReplicaPeers peers;
-  Part(&peers);
-  peers.Call(1, [&](const NodeStep& step) { peers[1].anti_entropy.OnAlive(step, 2); });
-  peers.Run(kUntilRepaired);
-  for (int i = 0; i < kMissedKeys; ++i) peers.SetAll(Tagged(i), "newer");
-  peers.Run(10'000);
-  peers.Call(1, [&](const NodeStep& step) {
-    peers[1].context.liveness.Heard(2, step.now.mono_us);
-    peers[1].anti_entropy.OnDown(step, 2);
-  });
-  for (int i = 0; i < 1000; ++i) peers.Set(1, Tagged(i), "missed");
-  Meet(&peers);
-  EXPECT_TRUE(peers.Equal());
-  EXPECT_LT(peers.wire_bytes, 200'000U);
+  const auto bytes_of_repair = [](bool was_away_before) {
+    ReplicaPeers peers;
+    if (was_away_before) {
+      Part(&peers);
+      peers.Call(1, [&](const NodeStep& step) { peers[1].anti_entropy.OnAlive(step, 2); });
+      peers.Run(kUntilRepaired);
+    }
+    Part(&peers);
+    for (int i = 0; i < 1000; ++i) peers.Set(1, Tagged(i), "missed");
+    Meet(&peers);
+    EXPECT_TRUE(peers.Equal());
+    return peers.wire_bytes;
+  };
+  const uint64_t bytes = bytes_of_repair(true);
+  EXPECT_LT(bytes, 200'000U);
+  EXPECT_LT(bytes, bytes_of_repair(false) * 105 / 100);
 }
 
 TEST(MissedWritesTest, TheyComeAtTheRateOfRepairs) {

@@ -216,6 +216,34 @@ TEST_F(ReaperTest, CountsWhatWaitsForAMemberAndDropsItLater) {
   EXPECT_EQ(Counters(1).tombstones_pending, 0U);
 }
 
+TEST_F(ReaperTest, AMemberThatGoesBetweenThePollsKeepsADeadVersion) {
+  for (NodeId id = 1; id <= 3; ++id) Merge(id, WithLongContext(1, 0, Kind::kTombstone));
+  ASSERT_TRUE(RunUntil(10 * kAgeMs, [&] { return sent[ReapResponse::kType] == 2; }));
+  for (NodeId id = 1; id <= 3; ++id) (*this)[id].context.liveness.Suspect(id % 3 + 1);
+  Run(10 * kAgeMs);
+  EXPECT_EQ(Dropped(), 0U);
+}
+
+TEST_F(ReaperTest, AMemberForWhichADeadVersionIsYoungKeepsIt) {
+  for (NodeId id = 1; id <= 3; ++id) Merge(id, WithLongContext(1, 0, Kind::kTombstone));
+  (*this)[2].context.options.tombstone_min_age_ms = 10 * kAgeMs;
+  Run(9 * kAgeMs);
+  EXPECT_EQ(Dropped(), 0U);
+  Run(30 * kAgeMs);
+  EXPECT_EQ(Dropped(), 3U);
+}
+
+TEST_F(ReaperTest, AVoteWaitsForTheVotersDisk) {
+  Merge(2, WithLongContext(1, 0, Kind::kTombstone));
+  ReaperPeer& voter = (*this)[2];
+  Effects effects;
+  voter.reaper.OnRequest({now(), &effects}, 1,
+                         {.request = 1, .epoch = voter.state.epoch, .entries = {}});
+  ASSERT_EQ(effects.outbox.sends.size(), 1U);
+  EXPECT_TRUE(effects.outbox.sends[0].synced);
+  EXPECT_EQ(effects.outbox.sends[0].after, voter.engine.sequences().applied);
+}
+
 TEST_F(ReaperTest, ManySiblingsAreNotPrunedAgainAndAgain) {
   const Object object = WithLongContext(60, 1);
   for (NodeId id = 1; id <= 3; ++id) Merge(id, object);
