@@ -250,6 +250,7 @@ void AntiEntropy::OnPlacementChanged(const NodeStep& step) {
 void AntiEntropy::CompareAll(const NodeStep& step) {
   if (comparison_) comparison_->End(ComparisonState::kRefused);  // it begins again
   unsynced_.clear();
+  unsynced_us_ = kNever;
   for (const Member& member : context_->state->members) {
     if (member.id != context_->self()) CompareSoon(member.id, step.now.mono_us);
   }
