@@ -187,8 +187,11 @@ void Pulls::TakeVersion(const NodeStep& step, At pull, std::string_view bytes, R
 
 void Pulls::Advance(const NodeStep& step, At pull, Run run) {
   if (!pull->patch.empty()) {
-    if (const std::optional<Object> object = Patched(pull->Ref(), pull->patch)) {
-      return DeliverToAll(step, pull, *object, run);
+    // The result may be empty, which is only good for a merge. A read of that version pulls it.
+    if (std::optional<Object> object = Patched(pull->Ref(), pull->patch)) {
+      const Position place = pull->Ref().place();
+      Deliver(step, pull, *std::move(object), run);
+      return DeliverPatches(step, place, run);
     }
     std::string key;
     PutVarint(&key, pull->key.db);
