@@ -2,6 +2,7 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <chrono>
 #include <optional>
 #include <string>
 #include <thread>
@@ -23,6 +24,16 @@ namespace {
 // Otherwise the loops of this machine's nodes would wait until its time slice ends. Without the
 // yield, p99 beside a repair was a quarter longer.
 constexpr size_t kYieldEvery = 16;  // records
+
+// Beside a process that never sleeps, each yield gives away a whole time slice. So the thread works
+// for an eighth of the time that it has lost, before it yields again.
+void YieldIfDue(std::chrono::steady_clock::time_point* due) {
+  const auto before = std::chrono::steady_clock::now();
+  if (before < *due) return;
+  std::this_thread::yield();
+  const auto after = std::chrono::steady_clock::now();
+  *due = after + (after - before) / 8;
+}
 
 // How often to try a transaction that LMDB could not write.
 constexpr int kMostTries = 3;
@@ -171,13 +182,14 @@ int Tree::Handles::TryToWrite(const Batch& batch, const std::function<void()>& b
   DueTable::State state = due_state;
   if (batch.mark.has_value()) state.swept_flushes = batch.swept_flushes;
   int error = 0;
+  std::chrono::steady_clock::time_point yield_due;
   const bool whole = PageGuard::Run([&] {
     error = writer.Begin(batch.leaves, batch.pages);
     for (size_t i = 0; i < batch.entries.size(); ++i) {
       ObjectBuffer::LookAhead(batch.entries, i);
       const ObjectBuffer::Entry& entry = *batch.entries[i];
       if (error == 0) error = writer.Write(entry.position(), entry.image);
-      if (batch.yields && (i + 1) % kYieldEvery == 0) std::this_thread::yield();
+      if (batch.yields && (i + 1) % kYieldEvery == 0) YieldIfDue(&yield_due);
     }
     if (error == 0) error = writer.leaves().Finish();
     if (error == 0 && batch.mark.has_value()) error = writer.leaves().RecountAll();
