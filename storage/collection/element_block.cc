@@ -77,31 +77,6 @@ bool ElementBlock::Contains(std::string_view view) const {
          std::less()(view.data(), bytes_.data() + bytes_.size());
 }
 
-// Comparing each element by itself would cost more than the write that has changed one of them.
-size_t CountSame(const BlockSlice& one, const BlockSlice& other) {
-  const auto has_same_bytes = [&](size_t count) {
-    return BlockSlice{one.block, one.from, one.from + count}.data() ==
-           BlockSlice{other.block, other.from, other.from + count}.data();
-  };
-  const size_t most = std::min(one.count(), other.count());
-  if (most == 0 || !has_same_bytes(1)) return 0;
-  const size_t shift = one.block.BeginOf(one.from) - other.block.BeginOf(other.from);
-  size_t alike = 0;  // in their orders and sizes
-  while (alike < most &&
-         one.block.OrderAt(one.from + alike) == other.block.OrderAt(other.from + alike) &&
-         one.block.BeginOf(one.from + alike + 1) ==
-             other.block.BeginOf(other.from + alike + 1) + shift) {
-    ++alike;
-  }
-  if (has_same_bytes(alike)) return alike;
-  size_t same = 0;
-  while (same + 1 < alike) {
-    const size_t middle = (same + alike) / 2;
-    (has_same_bytes(middle) ? same : alike) = middle;
-  }
-  return same;
-}
-
 std::string BlockOf(std::initializer_list<BlockSlice> slices) {
   size_t count = 0;
   size_t data_bytes = 0;

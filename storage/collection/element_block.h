@@ -123,9 +123,6 @@ struct BlockSlice {
   }
 };
 
-// How many elements are the same at the start of both slices.
-size_t CountSame(const BlockSlice& one, const BlockSlice& other);
-
 // Returns no bytes if the slices have no elements.
 std::string BlockOf(std::initializer_list<BlockSlice> slices);
 std::string BlockOf(std::span<const PackedElement> elements);

@@ -36,16 +36,12 @@ class BlocksCursor {
 
   bool AtEnd() const { return blocks_.empty(); }
   PackedElement element() const { return block_.At(index_); }
-  // Moves both cursors past some elements that they have alike. Returns false if there is none.
-  bool SkipSame(BlocksCursor* other) {
-    const size_t same = CountSame({block_, index_, block_.count()},
-                                  {other->block_, other->index_, other->block_.count()});
-    Next(same);
-    other->Next(same);
-    return same > 0;
+  bool IsAtSame(const BlocksCursor& other) const {
+    return block_.OrderAt(index_) == other.block_.OrderAt(other.index_) &&
+           block_.BytesAt(index_) == other.block_.BytesAt(other.index_);
   }
-  void Next(size_t count = 1) {
-    if ((index_ += count) < block_.count()) return;
+  void Next() {
+    if (++index_ < block_.count()) return;
     blocks_ = blocks_.subspan(1);
     Enter();
   }
@@ -218,8 +214,10 @@ bool ElementTable::EncodeChanges(const ElementTable& old, size_t most, std::stri
   BlocksCursor was(gone.blocks);
   while (out->size() <= most && (!now.AtEnd() || !was.AtEnd())) {
     const bool has_both = !now.AtEnd() && !was.AtEnd();
-    if (has_both && now.SkipSame(&was)) continue;
-    if (now.AtEnd() || (has_both && was.element().key < now.element().key)) {
+    if (has_both && now.IsAtSame(was)) {
+      now.Next();
+      was.Next();
+    } else if (now.AtEnd() || (has_both && was.element().key < now.element().key)) {
       PutChange(kErase, was.element(), out);
       was.Next();
     } else {

@@ -47,29 +47,6 @@ std::string RandomData(Random* random) {
   return std::string(random->Below(most), static_cast<char>(random->Next()));
 }
 
-TEST(ElementBlock, CountsTheElementsBeforeTheFirstDifference) {
-  constexpr size_t kCount = 9;
-  const std::vector<PackedElement> same(kCount, {{7, "key"}, "data"});
-  std::vector<PackedElement> longer = same;
-  longer.insert(longer.begin(), {{1, "an earlier key"}, ""});
-  const std::string bytes = BlockOf(longer);
-  const BlockSlice shifted{ElementBlock(bytes), 1, kCount + 1};
-  const auto count_same = [&](const std::vector<PackedElement>& elements) {
-    const std::string other = BlockOf(elements);
-    return CountSame(shifted, {ElementBlock(other), 0, elements.size()});
-  };
-  EXPECT_EQ(count_same(same), kCount);
-  EXPECT_EQ(count_same({same[0], same[1]}), 2);
-  for (const PackedElement& odd : std::vector<PackedElement>{
-           {{8, "key"}, "data"}, {{7, "kez"}, "data"}, {{7, "key"}, "date"}, {{7, "key"}, "dat"}}) {
-    for (size_t at = 0; at < kCount; ++at) {
-      std::vector<PackedElement> elements = same;
-      elements[at] = odd;
-      EXPECT_EQ(count_same(elements), at) << odd.key.rest << " " << odd.data;
-    }
-  }
-}
-
 TEST(ElementTable, IsAMapWhateverIsPutAndErased) {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     Random random(seed);
