@@ -81,6 +81,52 @@ class FullDiskTest(unittest.TestCase):
         with node.connect() as connection:
             self.check(connection, taken)
 
+    def test_collections_that_outgrow_their_records_without_room_keep_every_element(self):
+        nodes = cluster.Cluster(1, n=1, r=1, w=1)
+        self.addCleanup(nodes.stop)
+        node = nodes.nodes[0]
+        disk = self.disk(nodes, "disk", 200, node)
+        hashes = {"h%d" % number: {} for number in range(20)}
+
+        def grow(connection, count):
+            """Returns whether each hash has taken that many new fields."""
+            for key, fields in hashes.items():
+                new = {b"%d" % i: os.urandom(500) for i in range(len(fields), len(fields) + count)}
+                words = [word for pair in new.items() for word in pair]
+                if (reply := connection.ask("HSET", key, *words)) != count:
+                    self.assertRegex(str(reply), "^MISCONF .*No space left on device")
+                    return False
+                fields.update(new)
+            return True
+
+        def start_and_check():
+            node.start()
+            nodes.wait_ready()
+            with node.connect() as connection:
+                for key, fields in hashes.items():
+                    words = connection.call("HGETALL", key)
+                    self.assertTrue(dict(zip(words[::2], words[1::2])) == fields, key)
+
+        nodes.start()
+        with node.connect() as connection:
+            self.assertTrue(grow(connection, 10))
+        self.assertEqual(node.stop(), 0)  # its checkpoint stores each hash in one record
+        start_and_check()
+        disk.fill()
+        with node.connect() as connection:
+            self.assertFalse(all(grow(connection, 100) for _ in range(200)), "never full")
+        self.assertGreater(min(map(len, hashes.values())), 100, "too small for pages")
+        self.assertEqual(node.stop(), 0)  # this checkpoint finds no room for the pages
+        start_and_check()
+        node.kill()
+        start_and_check()
+        disk.make_room()
+        cluster.wait_until(lambda: self.takes_writes(node), "writes after there was room")
+        with node.connect() as connection:
+            self.assertTrue(grow(connection, 1))
+        self.assertEqual(node.stop(), 0)
+        start_and_check()
+
     def log_of(self, node):
         with open(node.options["logfile"], encoding="utf-8") as log:
             return log.read()
