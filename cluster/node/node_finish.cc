@@ -8,9 +8,9 @@ namespace {
 bool HasComparedAll(const NodeContext& context) {
   for (uint32_t partition = 0; partition < context.ring->partition_count(); ++partition) {
     const uint16_t slot = context.ring->FirstSlot(partition);
-    if (!context.Replicates(slot, context.self())) continue;
-    // A node that still fetches the slot may have the only other copy of a write. This node
-    // compares with it once reads have switched.
+    if (!context.Holds(slot, context.self())) continue;
+    // Comparisons cover a moving slot once reads have switched. The node that fetches it may have
+    // the only other copy of a write. It may also be this node, which lost a fetched record.
     if (context.IsBehind(slot) || !context.ring->OtherReplicas(slot).empty()) return false;
   }
   return true;

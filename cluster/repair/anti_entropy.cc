@@ -236,6 +236,8 @@ void AntiEntropy::OnPlacementChanged(const NodeStep& step) {
   if (comparison_) comparison_->End(ComparisonState::kRefused);
   for (const auto& [job, fetch] : fetches_) sender_.Cancel(job);
   fetches_.clear();
+  // These comparisons did not cover the slots that are new here.
+  if (context_->catch_up.may_have_lost()) ForgetUnsynced();
   // The peers learn of the placement at about this time. After a start, their hints come first.
   const auto jitter_us = static_cast<int64_t>(context_->random.Below(kJitterUs));
   const int64_t soon_us =
@@ -249,8 +251,7 @@ void AntiEntropy::OnPlacementChanged(const NodeStep& step) {
 
 void AntiEntropy::CompareAll(const NodeStep& step) {
   if (comparison_) comparison_->End(ComparisonState::kRefused);  // it begins again
-  unsynced_.clear();
-  unsynced_us_ = kNever;
+  ForgetUnsynced();
   for (const Member& member : context_->state->members) {
     if (member.id != context_->self()) CompareSoon(member.id, step.now.mono_us);
   }
@@ -323,6 +324,11 @@ void AntiEntropy::NoteSynced(const NodeStep& step) {
     return true;
   });
   unsynced_us_ = unsynced_.empty() ? kNever : step.now.mono_us + kSyncPollUs;
+}
+
+void AntiEntropy::ForgetUnsynced() {
+  unsynced_.clear();
+  unsynced_us_ = kNever;
 }
 
 void AntiEntropy::Conclude(const NodeStep& step) {

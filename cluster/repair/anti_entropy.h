@@ -117,6 +117,7 @@ class AntiEntropy {
   void EndFetches(const NodeStep& step);
   void NoteEqual(const NodeStep& step, NodeId peer);
   void NoteSynced(const NodeStep& step);
+  void ForgetUnsynced();
   void Conclude(const NodeStep& step);
   bool ContinueRepair(const NodeStep& step);
   void BeginDue(const NodeStep& step);

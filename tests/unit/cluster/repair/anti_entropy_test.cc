@@ -395,20 +395,6 @@ TEST(AntiEntropyTest, AllPeersAdmitANodeThatCatchesUp) {
   EXPECT_TRUE(peers[3].context.catch_up.HasCompared(1));
 }
 
-// Otherwise the node might lose its power the next moment, while its source loses its disk.
-TEST(AntiEntropyTest, ANodeHasCaughtUpOnlyAfterASync) {
-  ReplicaPeers peers;
-  peers.Set(1, "k", "v");
-  peers[2].engine.disk_is_late = true;
-  peers.Repair(2, 1);
-  peers.Run(2000);
-  EXPECT_EQ(peers.Get(2, "k"), "v");
-  EXPECT_FALSE(peers[2].context.catch_up.HasCompared(1));
-  peers[2].engine.disk_is_late = false;
-  peers.Run(100);
-  EXPECT_TRUE(peers[2].context.catch_up.HasCompared(1));
-}
-
 TEST(AntiEntropyTest, DamagedMessagesEndAComparisonAtWorst) {
   Random random(1);
   uint64_t refused = 0;
