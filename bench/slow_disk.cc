@@ -48,7 +48,7 @@ void AnswerInput(const Disk* disk) {
     std::puts(std::to_string(disk->reads).c_str());
     std::fflush(stdout);
   }
-  pthread_kill(disk->main_thread, SIGHUP);  // libfuse then ends its loop
+  pthread_kill(disk->main_thread, SIGTERM);  // ends the loop of libfuse; nohup ignores SIGHUP
 }
 
 void* Init(fuse_conn_info* connection, fuse_config* config) {
