@@ -27,6 +27,7 @@ class ColdReads {
   }
   // Whether EndSome has work, although no thread will wake the loop for it.
   bool HasWork() const { return !needless_.empty(); }
+  bool MayBeReading() const { return disk_ != nullptr && disk_->MayBeCold(); }
   // Call it in each turn.
   void EndSome() {
     for (const Done& done : std::exchange(needless_, {})) done();

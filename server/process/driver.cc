@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <ctime>
 #include <utility>
 
@@ -74,16 +73,10 @@ bool Driver::HasWork() const {
          effects_.departed || cold_reads_->HasWork();
 }
 
-void Driver::WakeFromThread() {
-  // If libuv 1.44 merges this send with an earlier one, the loop may miss our preceding writes.
-  std::atomic_thread_fence(std::memory_order_seq_cst);
-  uv_async_send(&engine_woke_);
-}
-
 void Driver::GoOnLoading() {
   const Result<bool> has_ended = first_load_->GoOn(
       node_->state(), [this](int socket) { clients_->ServeLoader(socket); },
-      [this] { WakeFromThread(); });
+      [this] { waker_.Wake(); });
   if (has_ended == false) return;
   first_load_.reset();
   if (!has_ended) {
@@ -97,7 +90,7 @@ void Driver::GoOnLoading() {
 
 void Driver::EndTurn() {
   RefreshTime();
-  wake_policy_.NoteTurn(server_.now.mono_us);
+  wake_policy_.NoteTurn(server_.now.mono_us, cold_reads_->MayBeReading());
   // The core must notice a pause before any command runs, because the users may have changed.
   const int64_t long_ago_us = server_.now.mono_us - kLongTurnUs;
   if (std::exchange(turn_us_, server_.now.mono_us) < long_ago_us &&

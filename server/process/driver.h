@@ -33,6 +33,7 @@
 #include "server/process/deadline_timer.h"
 #include "server/process/first_load.h"
 #include "server/process/frame_sender.h"
+#include "server/process/loop_waker.h"
 #include "server/process/seed_watch.h"
 #include "server/process/server.h"
 #include "server/process/service.h"
@@ -87,7 +88,6 @@ class Driver {
   void Deliver();
   void TellSubscribers();
   bool HasWork() const;
-  void WakeFromThread();
   void GoOnLoading();
   void EndTurn();
   void CarryOut();
@@ -115,7 +115,7 @@ class Driver {
   DeadlineTimer deadline_timer_;
   uv_timer_t chores_timer_{};
   uv_idle_t no_sleep_{};  // active while work remains for the next turn
-  uv_async_t engine_woke_{};
+  LoopWaker waker_;
   Signals signals_;
 
   Ports ports_;

@@ -33,7 +33,7 @@ Driver::Driver(CommandLine command_line, Service* service) : service_(*service) 
   server_.run_id = Hex(RandomBytes(20));
   server_.random = Random(RandomNumber());
   CHECK(uv_loop_init(&loop_) == 0);
-  CHECK(uv_async_init(&loop_, &engine_woke_, [](uv_async_t*) {}) == 0);
+  waker_.Start(&loop_);
   RefreshTime();
   server_.started = server_.now;
 }
@@ -120,7 +120,7 @@ Result<void> Driver::StartNode() {
   if (Result<void> chosen = ChooseHost(); !chosen) return chosen;
 
   Result<OpenedEngine> opened =
-      OpenEngine(server_.options, !directory_->control().empty(), [this] { WakeFromThread(); });
+      OpenEngine(server_.options, !directory_->control().empty(), [this] { waker_.Wake(); });
   if (!opened) return tl::unexpected(std::move(opened.error()));
   engine_ = std::move(opened->engine);
   memory_engine_ = opened->memory;

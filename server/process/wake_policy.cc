@@ -17,9 +17,9 @@ constexpr int64_t kPauseUs = 2'000;
 
 WakePolicy::WakePolicy() : may_change_(sched_getscheduler(0) == SCHED_OTHER) {}
 
-void WakePolicy::NoteTurn(int64_t now_us) {
+void WakePolicy::NoteTurn(int64_t now_us, bool reads_cold) {
   const bool has_paused = now_us - std::exchange(turn_us_, now_us) > kPauseUs;
-  turns_ = has_paused ? 0 : std::min(turns_ + 1, kBusyTurns);
+  turns_ = has_paused || reads_cold ? 0 : std::min(turns_ + 1, kBusyTurns);
   const bool is_busy = turns_ == kBusyTurns;
   if (may_change_ && waits_ != is_busy) Set(is_busy);
 }

@@ -14,7 +14,8 @@ class WakePolicy {
   // If the operator has chosen a scheduling policy for this process, that policy stays.
   WakePolicy();
 
-  void NoteTurn(int64_t now_us);
+  // While threads read cold records, the loop keeps preempting: it must not wait for them.
+  void NoteTurn(int64_t now_us, bool reads_cold);
 
  private:
   void Set(bool waits);

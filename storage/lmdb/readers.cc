@@ -1,6 +1,8 @@
 #include "storage/lmdb/readers.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <utility>
 
 #include "base/check.h"
 #include "storage/lmdb/thread_priority.h"
@@ -8,13 +10,18 @@
 
 namespace cartwheel {
 
+Readers::Readers(Tree* tree, std::function<void()> wake) : tree_(tree), wake_(std::move(wake)) {
+  CHECK(sem_init(&calls_, 0, 0) == 0);
+}
+
 Readers::~Readers() {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     stop_ = true;
   }
-  changed_.notify_all();
+  for (size_t i = 0; i < threads_.size(); ++i) sem_post(&calls_);
   for (std::thread& thread : threads_) thread.join();
+  sem_destroy(&calls_);
 }
 
 uint64_t Readers::Begin(const std::vector<Stretch>& stretches, ReadFor purpose) {
@@ -26,10 +33,11 @@ uint64_t Readers::Begin(const std::vector<Stretch>& stretches, ReadFor purpose) 
     (is_request ? requested_ : background_).push_back({begun_, stretch});
   }
   const size_t wanted = busy_ + requested_.size() + (MayReadInBackground() ? 1 : 0);
+  const size_t called = std::min(is_request ? stretches.size() : 1, uncalled_);
+  uncalled_ -= called;
   lock.unlock();
   while (threads_.size() < std::min(wanted, kMostThreads)) threads_.emplace_back([this] { Run(); });
-  const size_t woken = is_request ? std::min(stretches.size(), threads_.size()) : 1;
-  for (size_t i = 0; i < woken; ++i) changed_.notify_one();
+  for (size_t i = 0; i < called; ++i) sem_post(&calls_);
   return begun_;
 }
 
@@ -56,9 +64,14 @@ void Readers::Run() {
   YieldToOthers();
   DiskWaits waits;
   std::unique_lock<std::mutex> lock(mutex_);
-  for (;;) {
-    changed_.wait(lock, [this] { return stop_ || !requested_.empty() || MayReadInBackground(); });
-    if (stop_) return;
+  while (!stop_) {
+    if (requested_.empty() && !MayReadInBackground()) {
+      ++uncalled_;
+      lock.unlock();
+      while (sem_wait(&calls_) != 0) CHECK(errno == EINTR);
+      lock.lock();
+      continue;
+    }
     // Background work gets its one thread first, so that requests cannot starve it.
     const bool is_request = !MayReadInBackground();
     std::deque<Task>& tasks = is_request ? requested_ : background_;

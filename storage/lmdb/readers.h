@@ -3,8 +3,9 @@
 // a new one starts whenever all are busy. All public functions are for the loop's thread.
 #pragma once
 
+#include <semaphore.h>
+
 #include <atomic>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -12,7 +13,6 @@
 #include <map>
 #include <mutex>
 #include <thread>
-#include <utility>
 #include <vector>
 
 #include "storage/disk_reads.h"
@@ -26,7 +26,7 @@ class Readers {
   static constexpr size_t kMostThreads = 48;
 
   // A thread calls `wake` when a ticket for a request has ended.
-  Readers(Tree* tree, std::function<void()> wake) : tree_(tree), wake_(std::move(wake)) {}
+  Readers(Tree* tree, std::function<void()> wake);
   ~Readers();  // stops after the current stretches
   Readers(const Readers&) = delete;
   Readers& operator=(const Readers&) = delete;
@@ -57,15 +57,18 @@ class Readers {
   std::vector<std::thread> threads_;
   std::atomic<bool> met_cold_{false};
   std::atomic<bool> has_ended_{false};
+  // Idle threads sleep here. A signal of glibc's condition variable may wait until the threads that
+  // it woke earlier have run. The loop would then wait for threads of a lower priority.
+  sem_t calls_{};
 
   std::mutex mutex_;  // guards the rest
-  std::condition_variable changed_;
   std::deque<Task> requested_;
   std::deque<Task> background_;  // one thread at a time, so that it leaves the disk to requests
   bool reads_in_background_ = false;
   std::map<uint64_t, size_t> open_;  // the tasks that each ticket still has
   std::vector<uint64_t> ended_;
   size_t busy_ = 0;
+  size_t uncalled_ = 0;  // idle threads that no post to calls_ is meant for
   bool stop_ = false;
 };
 

@@ -1,6 +1,7 @@
 // The priority of the engine's threads.
 #pragma once
 
+#include <sched.h>
 #include <sys/resource.h>
 
 namespace cartwheel {
@@ -9,6 +10,9 @@ namespace cartwheel {
 inline void YieldToOthers() {
   constexpr int kNice = 10;
   (void)setpriority(PRIO_PROCESS, 0, kNice);  // Linux sets it for each thread
+  // When it wakes, it does not take the loop's processor. A policy of the operator's stays.
+  const sched_param no_priority{};
+  if (sched_getscheduler(0) == SCHED_OTHER) (void)sched_setscheduler(0, SCHED_BATCH, &no_priority);
 }
 
 }  // namespace cartwheel

@@ -18,8 +18,8 @@ class WakePolicyTest : public testing::Test {
     return sched_setscheduler(0, policy, &no_priority) == 0;
   }
   // Returns the thread's policy after those turns.
-  int After(WakePolicy* policy, int turns, int64_t apart_us) {
-    for (int i = 0; i < turns; ++i) policy->NoteTurn(now_us_ += apart_us);
+  int After(WakePolicy* policy, int turns, int64_t apart_us, bool reads_cold = false) {
+    for (int i = 0; i < turns; ++i) policy->NoteTurn(now_us_ += apart_us, reads_cold);
     return sched_getscheduler(0);
   }
 
@@ -33,6 +33,14 @@ TEST_F(WakePolicyTest, OnlyABusyNodeWaitsAndOnePauseEndsThat) {
   EXPECT_EQ(After(&policy, 10, 100), SCHED_OTHER);
   EXPECT_EQ(After(&policy, 1000, 100), SCHED_BATCH);
   EXPECT_EQ(After(&policy, 1, 3000), SCHED_OTHER);
+}
+
+TEST_F(WakePolicyTest, ABusyNodeDoesNotWaitForItsOwnReaders) {
+  WakePolicy policy;
+  EXPECT_EQ(After(&policy, 1000, 100), SCHED_BATCH);
+  EXPECT_EQ(After(&policy, 1, 100, true), SCHED_OTHER);
+  EXPECT_EQ(After(&policy, 1000, 100, true), SCHED_OTHER);
+  EXPECT_EQ(After(&policy, 1000, 100), SCHED_BATCH);
 }
 
 TEST_F(WakePolicyTest, KeepsThePolicyThatTheOperatorChose) {
