@@ -24,9 +24,10 @@ Vitals HealthWatch::Own() const {
     return is_live_peer(member.id) && !context_.catch_up.HasCompared(member.id);
   };
   const auto waits_for_hints = [&](const auto& target) { return is_live_peer(target.first); };
+  // A ring's only member has nobody to get its lost writes from.
+  const bool awaits_lost = context_.catch_up.may_have_lost() && context_.state->members.size() > 1;
   return {.is_known = true,
-          .catches_up = context_.homes.IsOffDuty(context_.self()) ||
-                        context_.catch_up.may_have_lost() ||
+          .catches_up = context_.homes.IsOffDuty(context_.self()) || awaits_lost ||
                         std::ranges::any_of(context_.state->members, is_uncompared),
           .hands_over = std::ranges::any_of(context_.replica.hints().targets(), waits_for_hints),
           .is_full = context_.replica.disk().Full(),

@@ -119,7 +119,7 @@ groups:
 
       - alert: CartwheelMayLackWrites
         expr: >-
-          cartwheel_may_have_lost == 1
+          cartwheel_may_have_lost == 1 and cartwheel_members > 1
         for: 30m
         labels: {severity: warning}
         annotations:

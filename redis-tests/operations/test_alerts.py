@@ -34,12 +34,11 @@ BY_MACHINE = {"DiskFilling"}
 
 
 class Fault:
-    """A ring, the alerts that its fault must raise, and those that it may."""
+    """A ring, and the alerts that its fault must raise."""
 
     nodes = 1
     options = {}
     raises = set()
-    may_raise = set()
 
     def __init__(self, stack, scratch):
         self.stack, self.scratch = stack, scratch
@@ -161,7 +160,6 @@ class FullMemory(Fault):
 
 class Damage(Fault):
     raises = {"DiskDamage"}
-    may_raise = {"MayLackWrites"}
 
     def start(self):
         super().start()
@@ -307,7 +305,7 @@ class Alerts(unittest.TestCase):
             firing = prometheus.firing()
             return {name: sorted(differ) for name, fault in faults.items() if (differ := (
                 (firing.get(name, set()) ^ fault.raises) -
-                ((BY_SPEED | BY_MACHINE | fault.may_raise) - fault.raises)))}
+                ((BY_SPEED | BY_MACHINE) - fault.raises)))}
         wait_until(lambda: not wrong(), lambda: f"missing or wrong: {wrong()}", 120)
 
     def check_dashboard(self, prometheus):

@@ -67,6 +67,18 @@ class WithRing(unittest.TestCase):
                 wait_until(lambda: "does not answer" in other.log(), other.log)
 
 
+class Alone(unittest.TestCase):
+    def test_the_only_member_does_not_wait_for_its_lost_writes(self):
+        with Cluster(1, n=1, r=1, w=1) as ring:
+            node = ring.nodes[0]
+            node.kill()
+            os.remove(os.path.join(node.directory, "store", "run"))
+            node.start()
+            ring.wait_ready()
+            self.assertEqual(node.status("may-have-lost"), 1)
+            wait_until(lambda: ctl_json("-p", node.port, "status")["nodes"][0]["state"] == "up")
+
+
 class Looking(WithRing):
     def test_status_and_wait_follow_a_death(self):
         run_ctl(*self.at, "wait", "--timeout", PATIENT_SECONDS)
