@@ -48,7 +48,7 @@ void AnswerInput(const Disk* disk) {
     std::puts(std::to_string(disk->reads).c_str());
     std::fflush(stdout);
   }
-  pthread_kill(disk->main_thread, SIGTERM);  // ends the loop of libfuse; nohup ignores SIGHUP
+  pthread_kill(disk->main_thread, SIGHUP);  // libfuse then ends its loop
 }
 
 void* Init(fuse_conn_info* connection, fuse_config* config) {
@@ -134,6 +134,7 @@ int main(int argc, char** argv) {
     return 1;
   }
   prctl(PR_SET_TIMERSLACK, 1);
+  (void)std::signal(SIGHUP, SIG_DFL);  // nohup ignores it, and libfuse would leave it so
   fuse_operations operations = {};
   operations.init = Init;
   AddNameOperations(&operations);
