@@ -112,10 +112,11 @@ class FullDiskTest(unittest.TestCase):
             self.assertTrue(grow(connection, 10))
         self.assertEqual(node.stop(), 0)  # its checkpoint stores each hash in one record
         start_and_check()
-        disk.fill()
         with node.connect() as connection:
+            # They grow first: the node may notice the full disk at once. No checkpoint is due yet.
+            self.assertTrue(grow(connection, 100))
+            disk.fill()
             self.assertFalse(all(grow(connection, 100) for _ in range(200)), "never full")
-        self.assertGreater(min(map(len, hashes.values())), 100, "too small for pages")
         self.assertEqual(node.stop(), 0)  # this checkpoint finds no room for the pages
         start_and_check()
         node.kill()
