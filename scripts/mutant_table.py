@@ -166,6 +166,8 @@ MUTANTS = [
      "  if (auto done = Recount(position); !done && state_) state_ = done;\n", "", STORAGE),
     ("the next start does not hear of dropped records", "storage/lmdb/lmdb_engine.cc",
      "  if (image.empty()) run_notes_.NoteDroppedDamaged();\n", "", STORAGE),
+    ("the tree keeps the layout of level 0", "storage/lmdb/lmdb_engine.cc",
+     "    if (auto done = ChangeLayout(); !done) return done;\n", "", STORAGE),
     ("a full node runs programs", "cluster/requests/programs/forwarder.cc",
      "return op->when_full || !context_->replica.disk().Full();", "return true;", FULL),
     ("a returning node is a home at once", "cluster/requests/home/home_duty.cc",

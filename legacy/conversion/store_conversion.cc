@@ -68,7 +68,7 @@ Result<std::optional<StoreConversion>> StoreConversion::Plan(StoreConversionOpti
   const std::string directory = options.directory;
   const auto formats = ReadStoreFormats(directory, options.recover);
   if (!formats) return WithWayOut(formats.error(), directory);
-  if (formats->tree == kTreeFormat) return std::nullopt;
+  if (IsTreeFormat(formats->tree)) return std::nullopt;
   const bool lacks_tree = formats->tree == 0;
   if (lacks_tree && !(formats->has_log && options.has_first_control)) return std::nullopt;
   if (!lacks_tree && formats->tree != kFirstTreeFormat) {
@@ -76,7 +76,7 @@ Result<std::optional<StoreConversion>> StoreConversion::Plan(StoreConversionOpti
                  fmt::format("{}/{}: has format {:#x}, which no release has written, and this "
                              "version of Cartwheel knows format {:#x}: start the node with the "
                              "version that wrote it",
-                             directory, kTreeName, formats->tree, kTreeFormat));
+                             directory, kTreeName, formats->tree, TreeFormat(kTreeLayout)));
   }
   auto store = FirstStore::Open(directory, options.recover);
   if (!store) return WithWayOut(store.error(), directory);

@@ -8,6 +8,7 @@ import unittest
 
 import cluster
 import small_disk
+from upgrades import samples
 
 SKIPPED = 77
 
@@ -127,6 +128,25 @@ class FullDiskTest(unittest.TestCase):
             self.assertTrue(grow(connection, 1))
         self.assertEqual(node.stop(), 0)
         start_and_check()
+
+    def test_the_level_rises_without_room(self):
+        nodes = cluster.Cluster(1, n=1, r=1, w=1)
+        self.addCleanup(nodes.stop)
+        node = nodes.nodes[0]
+        disk = self.disk(nodes, "disk", 200, node)
+        samples.unpack(samples.FORMATS / "level0" / "lmdb-stopped.tar.xz", node.directory)
+        nodes.start()
+        with node.connect() as connection:
+            disk.fill()
+            replies = (connection.ask("SET", "k%d" % i, b"v" * 10000) for i in range(20000))
+            self.assertFalse(all(reply == "OK" for reply in replies), "never full")
+            self.assertEqual(connection.call("DYN.UPGRADE"), "OK")
+        node.kill()
+        node.start()
+        nodes.wait_ready()
+        self.assertGreater(node.status("level"), 0)
+        with node.connect() as connection:
+            self.assertEqual(connection.call("GET", "counter"), b"42")
 
     def log_of(self, node):
         with open(node.options["logfile"], encoding="utf-8") as log:

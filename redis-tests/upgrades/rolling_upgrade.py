@@ -4,10 +4,12 @@
     CARTWHEEL_LEVEL0=OLD_BINARY PYTHONPATH=redis-tests redis-tests/upgrades/rolling_upgrade.py
 
 `make soak` builds the old binary, and runs this. Each count must give every number exactly once.
-A second ring shows that its bus moves to TLS, link by link."""
+A second ring shows that its bus moves to TLS, link by link. A lone node shows that the old binary
+harms no directory of a higher level."""
 
 import collections
 import os
+import pathlib
 import threading
 import time
 import unittest
@@ -16,6 +18,7 @@ from typing import Any
 import make_directories
 import samples
 from cluster import BINARY, Cluster, Node, ReplyError, free_ports, pairs, wait_until
+from refusals import fingerprint
 from relay import Relay
 
 OLD = os.environ["CARTWHEEL_LEVEL0"]
@@ -42,6 +45,18 @@ COUNTS = {
 def words(template: str, key: str, unique: str = "") -> list[str]:
     return [word.format(key=key, unique=unique, add=ADD_AND_COUNT, append=APPEND_AND_COUNT)
             for word in template.split()]
+
+
+def start_in_vain(node: Node) -> None:
+    """The old binary refuses the directory before it touches the tree or the log."""
+    def store() -> dict[pathlib.Path, tuple[int, int, int]]:
+        return {path: marks for path, marks in fingerprint(node.directory + "/store").items()
+                if path.name.startswith("log-") or path.suffix == ".mdb"}
+    before = store()
+    node.binary = OLD
+    node.start()
+    assert node.wait_end() == 1 and "was written by another version" in node.log(), node.log()
+    assert store() == before
 
 
 class Client(threading.Thread):
@@ -166,10 +181,7 @@ class RollingUpgrade(unittest.TestCase):
     def check_old_release_stays_out(self) -> None:
         third = self.ring.nodes[2]
         self.stop(third)
-        third.binary = OLD
-        third.start()
-        self.assertEqual(third.wait_end(), 1)
-        self.assertIn("control image has format 5", third.log())
+        start_in_vain(third)
         self.start(third, BINARY)
         joiner = self.ring.new_node()
         joiner.binary = OLD
@@ -215,6 +227,35 @@ class RollingUpgrade(unittest.TestCase):
         requests = sum(client.requests for client in self.clients)
         print(f"{requests} requests in {seconds:.0f} s, {requests / seconds:.0f} a second: "
               f"none refused, every count exact, {len(before)} resting keys equal")
+
+
+class OldReleaseComesTooLate(unittest.TestCase):
+    def test_it_leaves_the_log_of_a_killed_node_alone(self) -> None:
+        """The node is alone, so that no replica hides a loss."""
+        ring = Cluster(1)
+        node = ring.nodes[0]
+        node.binary = OLD
+        self.enterContext(ring)
+
+        def restart() -> None:
+            node.binary = BINARY
+            node.start()
+            ring.wait_ready()
+
+        self.assertEqual(node.stop(), 0)
+        restart()
+        self.assertEqual(ask(node, "DYN.UPGRADE"), "OK")
+        ask(node, "RPUSH", "list", *map(str, range(50_000)))
+        ask(node, "SETRANGE", "string", "2000000", "x")
+        self.assertEqual(node.stop(), 0)
+        restart()
+        self.assertEqual(ask(node, "RPUSH", "list", "late"), 50_001)
+        ask(node, "SETRANGE", "string", "0", "late")
+        node.kill()
+        start_in_vain(node)
+        restart()
+        self.assertEqual(ask(node, "LRANGE", "list", "-2", "-1"), [b"49999", b"late"])
+        self.assertEqual(ask(node, "GETRANGE", "string", "0", "3"), b"late")
 
 
 class BusMovesToTls(unittest.TestCase):

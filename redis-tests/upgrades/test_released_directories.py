@@ -5,12 +5,20 @@ such directories (docs/internals/formats.md)."""
 
 import contextlib
 import json
+import pathlib
+import re
 import unittest
 
 import samples
 from cluster import Cluster
 
 LEVELS = sorted(samples.FORMATS.glob("level*"))
+
+
+def highest_layout(node):
+    """Of all pages of the tree, also the free ones."""
+    tree = pathlib.Path(node.directory, "store/tree.mdb").read_bytes()
+    return max(found[0] for found in re.findall(rb"format(.).\0{6}", tree, re.DOTALL))
 
 
 class ReleasedDirectories(unittest.TestCase):
@@ -74,6 +82,17 @@ class ReleasedDirectories(unittest.TestCase):
 
     def test_a_killed_lmdb_node_replays_its_log_and_has_every_key(self):
         self.check_lmdb("killed")
+
+    def test_the_tree_has_a_layout_that_level_0_refuses_as_soon_as_the_level_is_higher(self):
+        for level in LEVELS:
+            with self.subTest(level.name), self.opened(level, "lmdb", "killed") as (ring, _):
+                node = ring.nodes[0]
+                if node.status("level") == 0:
+                    self.assertEqual(highest_layout(node), 2)
+                    with node.connect() as connection:
+                        connection.call("DYN.UPGRADE")
+                node.kill()
+                self.assertGreater(highest_layout(node), 2)
 
     def test_a_stopped_memory_node_keeps_its_identity_and_its_ring(self):
         self.check_memory("stopped")

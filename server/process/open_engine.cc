@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cluster/node/control_image.h"
 #include "server/memory/large_blocks.h"
 #include "server/process/log.h"
 #include "storage/lmdb/lmdb_engine.h"
@@ -76,6 +77,12 @@ Result<OpenedEngine> OpenEngine(const Options& options, bool is_known, std::func
   }
   if (opened) LogMaxMemory(options);
   return opened;
+}
+
+void FollowLevel(StorageEngine* engine, std::string_view control) {
+  auto* durable = dynamic_cast<LmdbEngine*>(engine);
+  if (durable != nullptr)
+    durable->SetLevel(DecodeControlImage(control, kThisRelease).value().level);
 }
 
 void BoundCaches(StorageEngine* engine, const Options& options) {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "base/status.h"
 #include "server/options/options.h"
@@ -22,6 +23,9 @@ struct OpenedEngine {
 // `is_known`: the node has run in this directory before. The engine's threads call `wake` when they
 // have news for the loop. The error is one line for the user.
 Result<OpenedEngine> OpenEngine(const Options& options, bool is_known, std::function<void()> wake);
+
+// Tells the lmdb engine the level of the control image that is on the disk.
+void FollowLevel(StorageEngine* engine, std::string_view control);
 
 // Gives a changed `maxmemory` to the lmdb engine. MemoryBound does that for the memory engine.
 void BoundCaches(StorageEngine* engine, const Options& options);

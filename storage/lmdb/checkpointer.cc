@@ -88,6 +88,20 @@ void Checkpointer::WaitForChange(JobPhase seen, std::chrono::microseconds limit)
   changed_.wait_for(lock, limit, [&] { return phase_ != seen || !state_ || wants_remap_; });
 }
 
+void Checkpointer::StartLayout(uint64_t layout) {
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    wanted_layout_ = layout;
+  }
+  changed_.notify_all();
+}
+
+bool Checkpointer::WaitForLayout() {
+  std::unique_lock<std::mutex> lock(mutex_);
+  changed_.wait(lock, [this] { return !wanted_layout_ || !state_ || wants_remap_; });
+  return !wanted_layout_;
+}
+
 void Checkpointer::SetPhase(JobPhase phase) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -103,7 +117,8 @@ void Checkpointer::Run() {
   for (;;) {
     std::unique_lock<std::mutex> lock(mutex_);
     const auto has_work = [this] {
-      return stop_ || phase_ == JobPhase::kWriting || phase_ == JobPhase::kCleaning;
+      return stop_ || wanted_layout_ || phase_ == JobPhase::kWriting ||
+             phase_ == JobPhase::kCleaning;
     };
     const bool is_busy = (reserve_->made() && !tree_->IsIndexed() && !index_lacks_room_) ||
                          (tree_->HasLoosePages() && !sweep_waits_) || tree_->IsShrinking();
@@ -113,8 +128,13 @@ void Checkpointer::Run() {
     if (polls && !is_busy) changed_.wait_for(lock, kRoomInterval, has_work);
     if (stop_) return;
     const JobPhase phase = phase_;
+    const bool wants_layout = wanted_layout_.has_value();
     lock.unlock();
 
+    if (wants_layout) {
+      if (auto done = WriteLayout(); !done) return Fail(std::move(done));
+      continue;
+    }
     Result<void> done;
     if (phase == JobPhase::kWriting) {
       done = WriteBuffer(&mark);
@@ -291,6 +311,7 @@ Result<void> Checkpointer::WriteOne(const std::function<Result<Tree::BatchOutcom
       const std::lock_guard<std::mutex> lock(mutex_);
       if (stop_) return Stopped();
     }
+    if (auto done = WriteLayout(); !done) return done;
     const auto outcome = write();
     if (!outcome) return tl::unexpected(outcome.error());
     Result<void> done;
@@ -301,6 +322,30 @@ Result<void> Checkpointer::WriteOne(const std::function<Result<Tree::BatchOutcom
     }
     if (!done) return done;
   }
+}
+
+// The loop waits for this, so it must not wait for room.
+Result<void> Checkpointer::WriteLayout() {
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (!wanted_layout_) return {};
+  const uint64_t layout = *wanted_layout_;
+  lock.unlock();
+  for (;;) {
+    const auto outcome = tree_->WriteLayout(layout);
+    if (!outcome) return tl::unexpected(outcome.error());
+    if (*outcome == Tree::BatchOutcome::kDone) break;
+    if (*outcome == Tree::BatchOutcome::kMapFull) {
+      if (auto done = WaitForRemap(); !done) return done;
+    } else if (!GiveUpSomeRoom()) {
+      return Error(ErrorCode::kFull, options_.directory +
+                                         ": no room to note the ring's level: free 1 MB on its "
+                                         "disk, and start the node again");
+    }
+  }
+  lock.lock();
+  wanted_layout_.reset();
+  changed_.notify_all();
+  return {};
 }
 
 Result<void> Checkpointer::WaitForRemap() {
@@ -315,21 +360,25 @@ Result<void> Checkpointer::WaitForRemap() {
   return {};
 }
 
-// Gives up a copy of the tree first, and then the reserve. If that was not enough, waits.
-Result<void> Checkpointer::WaitForRoom() {
+// Gives up a copy of the tree first, and then the reserve.
+bool Checkpointer::GiveUpSomeRoom() {
   if (tree_->IsShrinking()) {
     tree_->GiveUpShrinking();
     next_look_ = Clock::now() + kShrinkRetry;
-    return {};
+    return true;
   }
-  if (!reserve_->full()) {
-    reserve_->GiveUp();
-    return {};
-  }
+  if (reserve_->full()) return false;
+  reserve_->GiveUp();
+  return true;
+}
+
+Result<void> Checkpointer::WaitForRoom() {
+  if (GiveUpSomeRoom()) return {};
   std::unique_lock<std::mutex> lock(mutex_);
-  changed_.wait_for(lock, kRoomInterval, [this] { return stop_; });
+  changed_.wait_for(lock, kRoomInterval, [this] { return stop_ || wanted_layout_; });
   if (stop_) return Stopped();
-  return {};
+  lock.unlock();
+  return WriteLayout();
 }
 
 Result<void> Checkpointer::RemoveSegments(const LogMark& mark) {

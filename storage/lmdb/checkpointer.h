@@ -8,6 +8,8 @@
 // deletes loose pages, and shrinks the file. Checkpoints may leave it no idle time, so each
 // clean-up also does enough of the last two to keep pace.
 //
+// In any phase it changes the tree's layout, between two transactions.
+//
 // At any time it may need the loop: the map changes only while no thread reads (wants_remap).
 #pragma once
 
@@ -73,6 +75,11 @@ class Checkpointer {
   // Waits until the phase, the state or wants_remap changes, at most for `limit`.
   void WaitForChange(JobPhase seen, std::chrono::microseconds limit);
 
+  // Asks for Tree::WriteLayout. Call WaitForLayout until it returns true, or the state is an error.
+  void StartLayout(uint64_t layout);
+  // Returns true once the layout is on the disk. Returns early for a failure and for wants_remap.
+  bool WaitForLayout();
+
   // How many entries and pages of the current job are in the tree.
   uint64_t progress() const { return progress_.load(std::memory_order_relaxed); }
   // Whether the index has grown since the last call, other than by a checkpoint.
@@ -103,7 +110,11 @@ class Checkpointer {
   Result<void> WriteAll(const CheckpointJob& job);
   Result<void> WriteOne(const std::function<Result<Tree::BatchOutcome>()>& write);
   Result<void> RemoveSegments(const LogMark& mark);
+  // Does what StartLayout has asked for, if anything.
+  Result<void> WriteLayout();
   Result<void> WaitForRemap();
+  // Returns false if there is nothing left to give up.
+  bool GiveUpSomeRoom();
   Result<void> WaitForRoom();
   void SetPhase(JobPhase phase);
 
@@ -130,6 +141,7 @@ class Checkpointer {
   CheckpointJob job_;
   std::shared_ptr<const ObjectBuffer> retired_;
   std::optional<Segment> spare_;
+  std::optional<uint64_t> wanted_layout_;
   bool stop_ = false;
   Result<void> state_;
 

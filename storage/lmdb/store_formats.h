@@ -9,7 +9,7 @@
 namespace cartwheel {
 
 struct StoreFormats {
-  uint64_t tree = 0;     // as kTreeFormat (storage/lmdb/tree/tree.h); 0: there is no tree yet
+  uint64_t tree = 0;     // as TreeFormat (storage/lmdb/tree/tree.h); 0: there is no tree yet
   bool has_log = false;  // there is a segment
 };
 

@@ -135,7 +135,7 @@ Result<void> CheckLength(MDB_env* env, const std::string& path, uint64_t file_by
 }
 
 Result<void> CheckNotLater(const std::string& path, uint64_t format) {
-  const uint64_t layout = format & 0xff;
+  const uint64_t layout = LayoutOfFormat(format);
   const uint64_t records = format >> 8;
   if (layout > kTreeLayout) return LaterRelease(path, "layout", layout, kTreeLayout);
   if (records > kRecordVersion) return LaterRelease(path, "record format", records, kRecordVersion);
@@ -179,13 +179,16 @@ Result<void> Tree::Handles::OpenDatabases() {
   });
   if (error == MDB_NOTFOUND) {
     std::string format;
-    PutFixed64(&format, kTreeFormat);
+    PutFixed64(&format, TreeFormat(layout));
     value = ValueOf(format);
     error = mdb_put(txn, meta, &key, &value, 0);
-  } else if (error == 0 &&
-             (value.mv_size != 8 || GetFixed64(ViewOf(value).data()) != kTreeFormat)) {
-    mdb_txn_abort(txn);
-    return Error(ErrorCode::kInvalid, path + ": was written by another version of Cartwheel");
+  } else if (error == 0) {
+    const uint64_t format = value.mv_size == 8 ? GetFixed64(ViewOf(value).data()) : 0;
+    if (!IsTreeFormat(format)) {
+      mdb_txn_abort(txn);
+      return Error(ErrorCode::kInvalid, path + ": was written by another version of Cartwheel");
+    }
+    layout = LayoutOfFormat(format);
   }
   if (error == 0)
     error = Guarded([&] { return due.Open(txn, data, &due_state, &indexed_expiries); });
@@ -229,6 +232,8 @@ Result<std::unique_ptr<Tree>> Tree::Open(const std::string& path, uint64_t map_b
 }
 
 bool Tree::made_new() const { return handles_->made_new; }
+
+uint64_t Tree::layout() const { return handles_->layout; }
 
 Result<void> Tree::BeginRead() {
   if (handles_->reading) return {};

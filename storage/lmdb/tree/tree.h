@@ -41,9 +41,17 @@ namespace cartwheel {
 inline constexpr char kTreeName[] = "tree.mdb";  // in the store's directory
 // The versions of the tree's own layout, and of the records in it. Every layout keeps this number
 // under this key in its table "meta", so that any release can tell which one it has met.
-inline constexpr uint64_t kTreeLayout = 2;
-inline constexpr uint64_t kTreeFormat = kTreeLayout | uint64_t{kRecordVersion} << 8;
+// Layout 3 has the same tables as 2. It says that the tree and the log may hold forms of level 1.
+inline constexpr uint64_t kLevel0TreeLayout = 2;  // of a new tree
+inline constexpr uint64_t kTreeLayout = 3;
 inline constexpr std::string_view kTreeFormatKey = "format";
+
+constexpr uint64_t TreeFormat(uint64_t layout) { return layout | uint64_t{kRecordVersion} << 8; }
+constexpr uint64_t LayoutOfFormat(uint64_t format) { return format & 0xff; }
+// Whether Tree opens it.
+constexpr bool IsTreeFormat(uint64_t format) {
+  return format == TreeFormat(kLevel0TreeLayout) || format == TreeFormat(kTreeLayout);
+}
 
 // Refuses the format of a later release.
 Result<void> CheckNotLater(const std::string& path, uint64_t format);
@@ -59,6 +67,8 @@ class Tree {
 
   // There was no data file.
   bool made_new() const;
+  // As the file had it when it was opened.
+  uint64_t layout() const;
 
   // The loop's thread.
   // Valid until EndTurn. If the image is longer than `wanted`, only its outline is sure to be
@@ -137,6 +147,8 @@ class Tree {
   // Writes the entries, their shares in leaf sums and counts, and the mark, if given, in one
   // transaction. It is on the disk when this returns. before_commit may be empty.
   Result<BatchOutcome> WriteBatch(const Batch& batch, const std::function<void()>& before_commit);
+  // One transaction, which changes only that number.
+  Result<BatchOutcome> WriteLayout(uint64_t layout);
   // Whether batches without a mark have left changes of the index of due times. A batch with a
   // mark must wait until ApplySomeDue has applied them all.
   bool HasDueJournal() const;

@@ -127,6 +127,7 @@ struct Tree::Handles {
   MDB_txn* read = nullptr;
   bool reading = false;
   bool made_new = false;
+  uint64_t layout = kLevel0TreeLayout;  // when the file was opened
 
   ~Handles() {
     copy.reset();

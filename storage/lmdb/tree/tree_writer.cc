@@ -161,6 +161,14 @@ Result<Tree::BatchOutcome> Tree::WriteBatch(const Batch& batch,
   return handles_->TryWriting([&] { return handles_->TryToWrite(batch, before_commit); });
 }
 
+Result<Tree::BatchOutcome> Tree::WriteLayout(uint64_t layout) {
+  std::string format;
+  PutFixed64(&format, TreeFormat(layout));
+  return handles_->WriteBeside(handles_->due_state, [&](MDB_txn* txn) {
+    return PutRow(txn, handles_->meta, kTreeFormatKey, format);
+  });
+}
+
 Result<Tree::BatchOutcome> Tree::Handles::TryWriting(
     const std::function<int()>& transaction) const {
   int error = transaction();

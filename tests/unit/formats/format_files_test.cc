@@ -168,6 +168,19 @@ TEST(FormatOfTree, StaysAsFrozen) {
       reads);
 }
 
+TEST(FormatOfTree, HasAnotherLayoutFromLevel1On) {
+  const ScratchDirectory directory;
+  const std::string path = directory.path() + "/tree.mdb";
+  ASSERT_TRUE(Tree::Open(path, kMapBytes).value()->WriteLayout(kTreeLayout));
+  const auto reads = [&](const std::string& tables) {
+    const std::string other = directory.path() + "/other.mdb";
+    RawTree(other).SetTables(tables);
+    const auto tree = Tree::Open(other, kMapBytes);
+    return tree && (*tree)->layout() == 3;
+  };
+  Samples(1, "layout").Check("empty", RawTree(path).Tables(false), reads);
+}
+
 // A change needs a new kDueFormat, which makes older tables begin anew. So none has to read.
 TEST(FormatOfDueTable, StaysAsFrozen) {
   RecordMap records = RecordsAndHints();

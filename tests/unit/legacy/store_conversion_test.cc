@@ -276,18 +276,18 @@ TEST_F(StoreConversionTest, AStoreOfALaterReleaseIsRefused) {
     return fmt::format("has {0} {1}, this version of Cartwheel knows {0} {2}: start", what,
                        known + 1, known);
   };
-  WriteTree({}, kTreeFormat + 1);
+  WriteTree({}, TreeFormat(kTreeLayout + 1));
   ExpectRefusal({later("layout", kTreeLayout)});
-  WriteTree({}, kTreeFormat + (1 << 8));
+  WriteTree({}, TreeFormat(kTreeLayout) + (1 << 8));
   ExpectRefusal({later("record format", kRecordVersion)});
-  WriteTree({}, kTreeFormat);
+  WriteTree({}, TreeFormat(kTreeLayout));
   std::ofstream(PathOf(SegmentName(1))) << "CTWHLOG" << kLogFormat + 1;
   options_.recover = true;
   ExpectRefusal({later("log format", kLogFormat)});
 }
 
 TEST_F(StoreConversionTest, RecoverGetsPastADamagedFormatOfTheLog) {
-  WriteTree({}, kTreeFormat);
+  WriteTree({}, TreeFormat(kTreeLayout));
   WriteLog({});
   Replace(SegmentName(1), "CTWHLOG", "CTWHLOG9");
   ExpectRefusal({"log format 9", "--recover"});
