@@ -97,6 +97,12 @@ class Levels(unittest.TestCase):
                 ask(node, "DEL", "k")
                 self.assertNotIsInstance(ask(node, *words), ReplyError, words)
 
+    def test_the_rest_of_a_pipeline_sees_what_the_ring_has_decided(self):
+        with self.ring_of_level_0(upgrade_delay=0).nodes[0].connect() as client:
+            replies = client.pipeline([("DYN.UPGRADE",), ("DELIFEQ", "k", "v"),
+                                       ("DYN.SETTINGS", "W", 3), ("DYN.SETTINGS",)])
+            self.assertEqual(replies, ["OK", 0, "OK", client.call("DYN.SETTINGS")])
+
     def test_zadds_travel_together_only_from_level_1(self):
         node = self.ring_of_level_0(upgrade_delay=0).nodes[0]
         commands = [("ZADD", "z", 1, "a"), ("ZADD", "z", "NX", 2, "a"), ("ZADD", "z", "x", "a"),

@@ -188,7 +188,8 @@ void DynPlanCommand(Call& call) {
   ReplyPlan(call, leave ? PlanLeave(state, node) : PlanRemove(state, node));
 }
 
-constexpr uint32_t kOperator = kAdmin | kNoScript | kStale;
+// The ring decides these later, and the next command of a pipeline must see the result.
+constexpr uint32_t kOperator = kAdmin | kNoScript | kStale | kBarrier;
 
 constexpr CommandRow kMemberCommands[] = {
     {"dyn.join", 2, kOperator | kLoading, kNoKeys, DynJoinCommand, "7.0.0",
