@@ -140,9 +140,9 @@ bool Driver::HoldMemory() {
 // The contract of cluster/api/effects.h.
 void Driver::CarryOut() {
   if (effects_.control) {
-    const Result<void> written = directory_->WriteControl(*effects_.control);
+    Result<void> written = directory_->WriteControl(*effects_.control);
+    if (written) written = FollowLevel(engine_.get(), *effects_.control);
     if (!written) Fatal(written.error());
-    FollowLevel(engine_.get(), *effects_.control);
     effects_.control.reset();
     // A copy of this node may have taken its place while it stood still.
     if (const auto other = OtherAddress()) bus_->LookForClone(*other);

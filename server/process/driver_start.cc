@@ -124,7 +124,7 @@ Result<void> Driver::StartNode() {
   if (!opened) return tl::unexpected(std::move(opened.error()));
   engine_ = std::move(opened->engine);
   memory_engine_ = opened->memory;
-  FollowLevel(engine_.get(), directory_->control());
+  if (Result<void> done = FollowLevel(engine_.get(), directory_->control()); !done) return done;
   const bool had_ring = !Node::StoredHost(directory_->control(), directory_->id()).empty();
   Result<std::unique_ptr<FirstLoad>> load = FirstLoad::Plan(server_.options, had_ring);
   if (!load) return tl::unexpected(std::move(load.error()));

@@ -79,10 +79,12 @@ Result<OpenedEngine> OpenEngine(const Options& options, bool is_known, std::func
   return opened;
 }
 
-void FollowLevel(StorageEngine* engine, std::string_view control) {
+Result<void> FollowLevel(StorageEngine* engine, std::string_view control) {
   auto* durable = dynamic_cast<LmdbEngine*>(engine);
-  if (durable != nullptr)
-    durable->SetLevel(DecodeControlImage(control, kThisRelease).value().level);
+  if (durable == nullptr) return {};
+  return DecodeControlImage(control, kThisRelease).and_then([durable](const ControlImage& image) {
+    return durable->SetLevel(image.level);
+  });
 }
 
 void BoundCaches(StorageEngine* engine, const Options& options) {

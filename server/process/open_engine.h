@@ -24,8 +24,8 @@ struct OpenedEngine {
 // have news for the loop. The error is one line for the user.
 Result<OpenedEngine> OpenEngine(const Options& options, bool is_known, std::function<void()> wake);
 
-// Tells the lmdb engine the level of the control image that is on the disk.
-void FollowLevel(StorageEngine* engine, std::string_view control);
+// Tells the lmdb engine the level of the control image that is on the disk. Between turns only.
+Result<void> FollowLevel(StorageEngine* engine, std::string_view control);
 
 // Gives a changed `maxmemory` to the lmdb engine. MemoryBound does that for the memory engine.
 void BoundCaches(StorageEngine* engine, const Options& options);

@@ -171,6 +171,7 @@ Result<void> Checkpointer::IndexSome() {
 
 // The sweep waits while all loose pages are in use, or while it has no room.
 Result<size_t> Checkpointer::SweepSome() {
+  if (auto done = WriteLayout(); !done) return tl::unexpected(done.error());
   auto swept = tree_->SweepPages(*options_.files_in_use);
   sweep_waits_ = swept == 0U;
   may_be_sparse_ = may_be_sparse_ || !sweep_waits_;
@@ -186,6 +187,7 @@ bool Checkpointer::WantsShrink() {
 }
 
 Result<bool> Checkpointer::ShrinkSome() {
+  if (auto done = WriteLayout(); !done) return tl::unexpected(done.error());
   const auto step = tree_->ShrinkSome();
   if (!step) return tl::unexpected(step.error());
   if (*step == Tree::ShrinkStep::kFailed) next_look_ = Clock::now() + kShrinkRetry;

@@ -205,22 +205,22 @@ Result<void> LmdbEngine::Flush() {
   }
   // A caller that closes the engine may still not know of a loss.
   if (auto done = closed_ ? Result<void>() : run_notes_.NoteRunning(); !done) return done;
-  if (layout_ != wanted_layout_) {
-    if (auto done = ChangeLayout(); !done) return done;
-  }
   if (auto done = WriteLog(); !done) return done;
   auto done = MoveCheckpoint();
   turn_bytes_ = 0;
   return done;
 }
 
-Result<void> LmdbEngine::ChangeLayout() {
-  checkpointer_->StartLayout(wanted_layout_);
+Result<void> LmdbEngine::SetLevel(uint32_t level) {
+  const uint64_t layout = level == 0 ? kLevel0TreeLayout : kTreeLayout;
+  if (layout == layout_) return {};
+  layers_.EndTurn();
+  checkpointer_->StartLayout(layout);
   while (!checkpointer_->WaitForLayout()) {
     if (auto done = Failure(); !done) return done;
     if (auto done = ServeCheckpointer(); !done) return done;
   }
-  layout_ = wanted_layout_;
+  layout_ = layout;
   return {};
 }
 

@@ -77,10 +77,10 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   // Replaces options.max_cache_bytes. The caches begin to shrink at the next Flush.
   void BoundCaches(uint64_t max_bytes);
 
-  // The level of the node's control image. The next Flush gives the tree that level's layout before
-  // it writes anything else. The release of level 0 replays the log before it reads the image, and
-  // would drop the changes that it does not understand. Only the layout stops it sooner.
-  void SetLevel(uint32_t level) { wanted_layout_ = level == 0 ? kLevel0TreeLayout : kTreeLayout; }
+  // Gives the tree the layout of the control image's level, durably. Between turns only. The
+  // release of level 0 replays the log before it reads that image, and would drop the changes that
+  // it does not understand. Only the layout stops it sooner.
+  Result<void> SetLevel(uint32_t level);
 
   // The start's findings: replayed records, an unsynced tail that it cut off, and skipped damage.
   const ReplayReport& replay() const { return log_->report(); }
@@ -195,7 +195,6 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   uint64_t WriteLarge(const Position& position, RecordDraft&& draft);
 
   Result<void> Failure();
-  Result<void> ChangeLayout();
   bool MayWritePart() const;
   Result<void> WriteLog();
   Result<void> FinishLargeWrites();
@@ -234,7 +233,6 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   uint64_t checkpointed_ = 0;     // in the tree
   uint64_t frozen_last_ = 0;      // the frozen buffer's last sequence
   uint64_t layout_ = 0;           // on the disk
-  uint64_t wanted_layout_ = 0;
   uint64_t swept_flushes_ = 0;
   uint64_t frozen_flushes_ = 0;    // swept_flushes_ at the last checkpoint
   std::optional<LogMark> rolled_;  // after a roll of the log: the next checkpoint's mark

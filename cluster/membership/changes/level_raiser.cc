@@ -88,12 +88,20 @@ void LevelRaiser::Advance(ControlStep step) {
     if (step.now.mono_us >= rise_->deadline_us) return Fail(step, WhoHoldsBack());
     if (rise_->state_hash != ring_.hash()) {
       EnterStage(step, Stage::kSurvey);
-    } else if (rise_->silent.empty() && rise_->stage != Stage::kDecide) {
+    } else if (HasEndedStage(step)) {
       EnterStage(step, rise_->stage == Stage::kSurvey ? Stage::kPledge : Stage::kDecide);
     } else {
       return Ask(step);
     }
   }
+}
+
+// A lone node waits for nobody. It must still store its pledge in an earlier turn than the rise,
+// because an engine may write the new forms to its log in the middle of a turn.
+bool LevelRaiser::HasEndedStage(ControlStep step) const {
+  if (!rise_->silent.empty()) return false;
+  if (rise_->stage == Stage::kSurvey) return true;
+  return rise_->stage == Stage::kPledge && pledge_.IsStored(step);
 }
 
 void LevelRaiser::Ask(ControlStep step) {

@@ -67,6 +67,7 @@ class LevelRaiser {
   int64_t DueUs() const;
   void Begin(ControlStep step, uint32_t to_level);
   void EnterStage(ControlStep step, Stage stage);
+  bool HasEndedStage(ControlStep step) const;
   void Ask(ControlStep step);
   void Succeed(ControlStep step);
   void GiveUp(ControlStep step);

@@ -40,6 +40,8 @@ class Pledge {
   uint32_t NeededLevel() const;
   // NeededLevel() has risen since the last call.
   bool TakeDirty() { return std::exchange(dirty_, false); }
+  // Whether the driver has carried out every control image so far.
+  bool IsStored(ControlStep step) const { return !dirty_ && !step.effects->control; }
 
   void Give(ControlStep step, uint32_t level);
   // The rise has failed. Ends the pledges of all members soon.

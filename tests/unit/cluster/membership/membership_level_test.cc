@@ -77,6 +77,29 @@ TEST(NewRings, BeginAtTheFoundersHighestLevel) {
   EXPECT_EQ(cluster[2].stored_level, kHighestLevel);
 }
 
+TEST(LoneNodes, RiseOnlyAfterTheirPledgeIsOnTheDisk) {
+  Cluster cluster;
+  NodeOptions& options = cluster.Add(1, {}).options;
+  options.release = kLevel0Release;
+  cluster.Boot(1);
+  cluster.Run(1000);
+  options.release = kThisRelease;
+  cluster.Boot(1);
+  cluster.Call(1, [&](Membership* m, Effects* out) {
+    m->Upgrade(cluster.now(), 1, out);
+    m->Tick(cluster.now(), out);
+    // The node puts the pledge into its effects, and the turn goes on.
+    ASSERT_TRUE(m->TakeDirty());
+    ASSERT_EQ(m->NeededLevel(), 1);
+    out->control = m->Durable();
+    m->Tick(cluster.now(), out);
+  });
+  EXPECT_EQ(cluster[1].state().level, 0);
+  cluster.Run(200);
+  EXPECT_EQ(cluster[1].state().level, 1);
+  EXPECT_TRUE(AnsweredWith<Done>(cluster, 1, 1));
+}
+
 TEST_F(Levels, NewReleasesStoreTheOldFormsUntilTheRise) {
   const std::string before = cluster[2].disk;
   RestartAll(kThisRelease);

@@ -24,28 +24,26 @@ class LayoutTest : public LmdbEngineTest {
   }
 };
 
-TEST_F(LayoutTest, AFlushStoresItAndAWithdrawnPledgeTakesItBack) {
+TEST_F(LayoutTest, APledgeStoresItAndAWithdrawnOneTakesItBack) {
   auto engine = Open(Options());
   AwaitCheckpoint(engine.get());
   EXPECT_EQ(StoredLayout(), 2U);
-  engine->SetLevel(1);
-  Put(engine.get(), 1, 1);
-  ASSERT_TRUE(engine->Flush());
+  ASSERT_TRUE(engine->SetLevel(1));
   EXPECT_EQ(StoredLayout(), 3U);
+  Put(engine.get(), 1, 1);
   engine.reset();
 
   engine = Open(Options());
   AwaitCheckpoint(engine.get());
   EXPECT_EQ(StoredLayout(), 3U);
-  engine->SetLevel(0);
-  ASSERT_TRUE(engine->Flush());
+  ASSERT_TRUE(engine->SetLevel(0));
   EXPECT_EQ(StoredLayout(), 2U);
   EXPECT_EQ(AllRecords(*engine).size(), 1U);
   engine.reset();
   EXPECT_TRUE(Tree::Open(directory_.path() + "/" + kTreeName, 1 << 30).value()->IsIndexed());
 }
 
-// The checkpoint goes on only slowly until the Flush has returned.
+// The checkpoint goes on only slowly until SetLevel has returned.
 TEST_F(LayoutTest, ItDoesNotWaitForTheEndOfACheckpoint) {
   constexpr int kSlowRecords = 300;
   std::atomic<bool> is_slow = false;
@@ -64,8 +62,7 @@ TEST_F(LayoutTest, ItDoesNotWaitForTheEndOfACheckpoint) {
   for (int i = 0; i < kSlowRecords; ++i) Put(engine.get(), i, 1);
   ASSERT_TRUE(engine->Flush());
   while (commits == 0) std::this_thread::yield();
-  engine->SetLevel(1);
-  ASSERT_TRUE(engine->Flush());
+  ASSERT_TRUE(engine->SetLevel(1));
   EXPECT_LT(commits, kSlowRecords);
   is_slow = false;
   engine.reset();
@@ -83,8 +80,7 @@ TEST_F(LayoutTest, NorForACheckpointThatLacksRoom) {
   files.SetCapacity(0);
   Put(engine.get(), 1, 1);
   ASSERT_TRUE(waker_.FlushUntil(engine.get(), [&] { return engine->Full(); }));
-  engine->SetLevel(1);
-  ASSERT_TRUE(engine->Flush());
+  ASSERT_TRUE(engine->SetLevel(1));
   EXPECT_TRUE(engine->checkpoints_now());
   EXPECT_EQ(StoredLayout(), 3U);
 }
