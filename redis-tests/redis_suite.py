@@ -86,9 +86,6 @@ UNITS = [
 ]
 # This test runs but does not count. The next test needs the key that it moves.
 RUN_ANYWAY = {"MOVE basic usage"}
-# These tests run apart, through the home of their keys. They flush without waiting until another
-# client is blocked. Through other nodes, the flush overtakes that client if the home is slow.
-AT_HOME = {"stream-cgroups": {"Blocking XREADGROUP: flushed DB"}}
 POLICIES = ["allkeys-random", "allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu",
             "volatile-random", "volatile-ttl"]
 # These take most of their units' time: --quick leaves them out.
@@ -260,13 +257,8 @@ class Suite:
                 options.update(authority.options(), tls=authority.client())
             ring = stack.enter_context(Cluster(nodes, **options, **ring_options()))
             node = home_of(ring) if unit.at_home else ring.nodes[UNITS.index(unit) % len(ring.nodes)]
-            apart = AT_HOME.get(unit.name, set())
             outcome = suite_harness.run_unit(source, unit, node.port, self.log(unit, "cartwheel"),
-                                             skip=skips | apart, tls=self.tls)
-            if apart:
-                outcome.add(suite_harness.run_unit(source, unit, home_of(ring).port,
-                                                   self.log(unit, "cartwheel at home"), only=apart,
-                                                   tls=self.tls))
+                                             skip=skips, tls=self.tls)
             ended = [other.log()[-600:] for other in ring.nodes
                      if other.process.poll() is not None]
         outcome.early += ["a node ended: " + log for log in ended]

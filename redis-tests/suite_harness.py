@@ -48,13 +48,6 @@ class Outcome:
         self.early = []  # errors outside tests
         self.seconds = 0.0
 
-    def add(self, other):
-        """Adds the results of a run of other tests of the same unit."""
-        self.passed += other.passed
-        self.failed.update(other.failed)
-        self.early += other.early
-        self.seconds += other.seconds
-
     def names(self):
         """Returns how often each test ran."""
         ran = collections.Counter(self.passed)

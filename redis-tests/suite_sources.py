@@ -120,6 +120,20 @@ def let_waits_stretch(source):
             file.write(text.replace(head, head + line))
 
 
+def let_readers_block(source):
+    """Some tests of streams send a blocking read, and at once delete its key through another
+    connection. They expect the read to come first, but nothing orders two connections. So each now
+    waits until its reader is blocked."""
+    path = os.path.join(source, "tests", "unit", "type", "stream-cgroups.tcl")
+    with open(path, encoding="utf-8") as file:
+        text = file.read()
+    ordered = re.sub(r"(?m)^( +)\$rd XREAD.* BLOCK 0 .*\n(?= +r )",
+                     r"\g<0>\1wait_for_blocked_clients_count 1\n", text)
+    if ordered != text:
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(ordered)
+
+
 def fetch():
     """Returns the directory of the unpacked sources. The first call downloads them."""
     cache = os.path.abspath(cache_directory())
@@ -141,4 +155,5 @@ def fetch():
         leave_out_list_sizes(source)
         let_maxmemory_run(source)
         let_waits_stretch(source)
+        let_readers_block(source)
     return source
