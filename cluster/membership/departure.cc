@@ -46,6 +46,9 @@ void Departure::Receive(ControlStep step, NodeId from, const ControlMessage& mes
     Count(step, from, *digest);
   } else if (const auto* ask = std::get_if<StateAsk>(&message)) {
     gossip_.PushState(step, from, true, true, ask->nonce);
+  } else if (std::holds_alternative<SeedProbe>(message)) {
+    // The member may have moved. Its own connection is then the only way to it.
+    gossip_.PushState(step, from, true, true);
   }
 }
 

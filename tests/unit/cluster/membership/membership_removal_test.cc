@@ -105,6 +105,28 @@ TEST(MembershipLeave, ANodeThatCrashedAsItDepartedTellsTheOthers) {
   EXPECT_TRUE(cluster[4].departed);
 }
 
+TEST(MembershipLeave, ASeedDepartsAlthoughAllOthersHaveMoved) {
+  Cluster cluster;
+  MakeMany(cluster, 4);
+  cluster.Leave(4, 1);
+  cluster.Run(200);
+  cluster.MoveOn(1);
+  cluster.Call(4, [&](Membership* m, Effects* effects) { m->Depart(cluster.now(), effects); });
+  while (cluster[4].state().Find(4) != nullptr) cluster.Run(1);
+  cluster.Crash(4);
+  cluster.Run(5'000);
+  for (NodeId id = 1; id <= 3; ++id) cluster[id].options.self.host = "10.0.0.2";
+  for (NodeId id = 1; id <= 3; ++id) {
+    cluster[id].options.seeds = {cluster[1].address(), cluster[2].address(), cluster[4].address()};
+    cluster.Boot(id);
+  }
+  cluster.Run(20'000);
+  cluster.Boot(4);
+  cluster.Run(120'000);
+  EXPECT_TRUE(cluster.OneRing({1, 2, 3}));
+  EXPECT_TRUE(cluster[4].departed);
+}
+
 TEST(MembershipLeave, IsNotDecidedWhileTheRestCouldNotDecideAlone) {
   Cluster cluster;
   MakeMany(cluster, 3);
