@@ -89,16 +89,20 @@ TEST(MembershipLeave, DepartingIsRefusedWhileTheRingMoves) {
   EXPECT_TRUE(cluster.OneRing({1, 2, 3, 4}));
 }
 
-TEST(MembershipLeave, ANodeThatCrashedAsItDepartedTellsTheOthers) {
-  Cluster cluster;
+// Only the node's own vote and the others' accepted values record the departure.
+void CrashFourthAsItDeparts(Cluster& cluster) {
   MakeMany(cluster, 4);
   cluster.Leave(4, 1);
   cluster.Run(200);
   cluster.MoveOn(1);
-  // Only the node's own vote and the others' accepted values record the departure.
   cluster.Call(4, [&](Membership* m, Effects* effects) { m->Depart(cluster.now(), effects); });
   while (cluster[4].state().Find(4) != nullptr) cluster.Run(1);
   cluster.Crash(4);
+}
+
+TEST(MembershipLeave, ANodeThatCrashedAsItDepartedTellsTheOthers) {
+  Cluster cluster;
+  CrashFourthAsItDeparts(cluster);
   cluster.Boot(4);
   cluster.Run(5'000);
   EXPECT_TRUE(cluster.OneRing({1, 2, 3}));
@@ -107,13 +111,7 @@ TEST(MembershipLeave, ANodeThatCrashedAsItDepartedTellsTheOthers) {
 
 TEST(MembershipLeave, ASeedDepartsAlthoughAllOthersHaveMoved) {
   Cluster cluster;
-  MakeMany(cluster, 4);
-  cluster.Leave(4, 1);
-  cluster.Run(200);
-  cluster.MoveOn(1);
-  cluster.Call(4, [&](Membership* m, Effects* effects) { m->Depart(cluster.now(), effects); });
-  while (cluster[4].state().Find(4) != nullptr) cluster.Run(1);
-  cluster.Crash(4);
+  CrashFourthAsItDeparts(cluster);
   cluster.Run(5'000);
   for (NodeId id = 1; id <= 3; ++id) cluster[id].options.self.host = "10.0.0.2";
   for (NodeId id = 1; id <= 3; ++id) {
