@@ -31,6 +31,10 @@ enum class Feature : uint32_t {
   kNoTouch = 1,             // a call may say that it is no use of its keys
   kBatchedZadd = 1,         // the rows with kBatchesFromLevel1 travel in batches
   kListingsInExec = 1,      // an EXEC lists and counts keys at its home
+  kImports = 2,             // the cluster state notes imports and the last backup
+  kValkeyScripts = 2,       // scripts have `server` and `os.clock`
+  kForeignRules = 2,        // a user's rules may name commands and categories of later servers
+  kCacheRefill = 2,         // a cache node gets its keys back when it returns or joins
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }
