@@ -22,6 +22,8 @@ struct LoadOptions {
   std::optional<uint32_t> only_db;
   // Writes held deadlines (moving/held_deadline.h), and so also expired keys and fields.
   bool holds_deadlines = false;
+  // Leaves out the keys of types that Cartwheel lacks. Otherwise such a key fails the load.
+  bool skips_unknown = false;
 
   int64_t patience_ms = 60'000;  // the load fails when one command has failed for this long
   // Bounds on the commands that wait for replies.
