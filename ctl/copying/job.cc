@@ -34,6 +34,7 @@ Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Consol
                 .replaces = invocation.Has("--replace"),
                 .mirrors = invocation.Has("--mirror"),
                 .scans = invocation.Has("--scan"),
+                .skips_unknown = invocation.Has("--skip-unknown"),
                 .console = console};
   const bool follows = invocation.Has("--follow");
   const uint32_t seconds =

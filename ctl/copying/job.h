@@ -23,6 +23,7 @@ struct ImportJob {
   bool replaces = false;
   bool mirrors = false;
   bool scans = false;
+  bool skips_unknown = false;
   Ring* ring = nullptr;
   Console* console = nullptr;
 };
