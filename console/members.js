@@ -16,6 +16,7 @@ function colourOf(id) {
 function stateOf(node, vitals, down) {
   if (!node.alive) return ["down", "bad"];
   if (vitals.full) return ["full", "bad"];
+  if (vitals["certificate-expired"]) return ["certificate expired", "bad"];
   if (vitals.misses > down) return ["misses a node", "busy"];
   if (node.status !== "normal") return [node.status, "busy"];
   if (vitals["to-fetch"]) return ["fetching", "busy"];

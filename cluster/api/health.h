@@ -21,6 +21,14 @@ struct Usage {
   bool operator==(const Usage&) const = default;
 };
 
+// What only the process knows, and its peers must hear at once.
+struct Notices {
+  uint64_t certificate_end_s = 0;  // since 1970; 0 without certificates
+  uint64_t stop_asked_ms = 0;      // since 1970: from then on a supervisor waits to stop the node
+
+  bool operator==(const Notices&) const = default;
+};
+
 struct Vitals {
   // With greater numbers, a pong's head could outgrow its room.
   static constexpr uint64_t kMost = (uint64_t{1} << 49) - 1;
@@ -33,6 +41,7 @@ struct Vitals {
   uint16_t to_fetch = 0;    // partitions of which it has yet to get a first copy
   uint64_t hints = 0;
   Usage usage;
+  Notices notices = {};
 
   bool operator==(const Vitals&) const = default;
 };

@@ -160,7 +160,10 @@ bool Layout(auto& frame, Is<Pong> auto& m) {
         &usage.keys, &usage.memory_bytes, &usage.disk_bytes, &usage.disk_free_bytes}) {
     frame.Number(*number, Vitals::kMost);
   }
-  return frame.End();
+  auto& notices = vitals.notices;
+  if (!frame.GoesOn(notices != Notices())) return frame.End();
+  frame.Number(notices.certificate_end_s, Vitals::kMost);
+  return frame.Number(notices.stop_asked_ms, Vitals::kMost).End();
 }
 
 bool Layout(auto& frame, Is<Publish> auto& m) {

@@ -15,6 +15,8 @@ void HealthWatch::SetUsage(const Usage& usage) {
   }
 }
 
+void HealthWatch::SetNotices(const Notices& notices) { notices_ = notices; }
+
 Vitals HealthWatch::Own() const {
   const uint32_t highest_level = context_.options.release.highest_level;
   if (!Has(highest_level, Feature::kVitals) || context_.state == nullptr) return {};
@@ -35,7 +37,8 @@ Vitals HealthWatch::Own() const {
           .misses = static_cast<uint16_t>(std::ssize(context_.state->members) - CountAlive()),
           .to_fetch = static_cast<uint16_t>(context_.counters.to_fetch),
           .hints = std::min(context_.counters.hints_pending, Vitals::kMost),
-          .usage = usage_};
+          .usage = usage_,
+          .notices = notices_};
 }
 
 ptrdiff_t HealthWatch::CountAlive() const {

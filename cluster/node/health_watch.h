@@ -16,6 +16,8 @@ class HealthWatch {
   explicit HealthWatch(const NodeContext* context) : context_(*context) {}
 
   void SetUsage(const Usage& usage);
+  const Notices& notices() const { return notices_; }
+  void SetNotices(const Notices& notices);
   Vitals Own() const;
   void OnPong(NodeId from, const Vitals& vitals);
   // The peer may return as a new process, so what it has said no longer counts.
@@ -42,6 +44,7 @@ class HealthWatch {
 
   const NodeContext& context_;
   Usage usage_;
+  Notices notices_;
   std::map<NodeId, Said> said_;
 };
 

@@ -284,6 +284,8 @@ Health Node::JudgeHealth() const {
 }
 Vitals Node::VitalsOf(NodeId member) const { return parts_->health.Of(member); }
 void Node::SetUsage(const Usage& usage) { parts_->health.SetUsage(usage); }
+const Notices& Node::notices() const { return parts_->health.notices(); }
+void Node::SetNotices(const Notices& notices) { parts_->health.SetNotices(notices); }
 NodeId Node::HomeInReach(uint16_t slot) const { return parts_->health.HomeInReach(slot); }
 void Node::SetFollowing(bool following) {
   parts_->follower.SetActive(following);

@@ -140,6 +140,8 @@ class Node {
   // What the member has last said of itself.
   Vitals VitalsOf(NodeId member) const;
   void SetUsage(const Usage& usage);
+  const Notices& notices() const;
+  void SetNotices(const Notices& notices);
   // A live node that runs the slot's programs, as far as this node knows. Only while it serves.
   NodeId HomeInReach(uint16_t slot) const;
 

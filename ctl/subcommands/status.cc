@@ -94,6 +94,11 @@ std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& a
     if (member.Vital("full") != 0) {
       problems.push_back(member.Name() + " is full: free its disk, or raise its maxmemory.");
     }
+    if (member.Vital("certificate-expired") != 0) {
+      problems.push_back(
+          fmt::format("A certificate of {} has expired: renew its file. That node's log names it.",
+                      member.Name()));
+    }
     if (HasCutLink(ring, member)) {
       problems.push_back(
           member.Name() +

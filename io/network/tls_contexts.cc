@@ -242,16 +242,6 @@ Result<TlsContext> ContextForTool(const TlsSettings& settings, const std::string
   return loaded.map([&] { return context; });
 }
 
-uint64_t ExpiryOfCertificate(const TlsContexts& contexts) {
-  for (const TlsContext& context : {contexts.clients, contexts.peers, contexts.browsers}) {
-    if (context == nullptr) continue;
-    std::tm end{};
-    ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(context.get())), &end);
-    return static_cast<uint64_t>(timegm(&end));
-  }
-  return 0;
-}
-
 Result<TlsContext> ContextForPeers(const TlsSettings& settings) {
   return ContextWithFiles(settings, IdentityOf(settings), "tls-cluster").map(ForTheBus);
 }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/status.h"
+#include "io/network/certificate_end.h"
 
 struct ssl_ctx_st;
 
@@ -57,10 +58,11 @@ struct TlsContexts {
   TlsContext peers;
   TlsContext secrets;
   TlsContext browsers;  // for the HTTP port
-};
 
-// When this node's certificate expires, in seconds since 1970. 0 if it uses none.
-uint64_t ExpiryOfCertificate(const TlsContexts& contexts);
+  // The CertificateWatch sets these.
+  CertificateEnd end_for_clients;
+  CertificateEnd first_end;  // of all contexts
+};
 
 // The reason of OpenSSL's last failure on this thread.
 std::string TakeTlsError();

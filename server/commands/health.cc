@@ -30,15 +30,18 @@ void NamedNumber(ReplyWriter* reply, std::string_view name, uint64_t number) {
   reply->Integer(static_cast<int64_t>(number));
 }
 
-void WriteVitals(ReplyWriter* reply, const Vitals& vitals) {
+void WriteVitals(ReplyWriter* reply, const Vitals& vitals, int64_t wall_ms) {
   if (!vitals.is_known) return reply->Map(0);
-  reply->Map(6 + kUsageFields.size());
+  reply->Map(8 + kUsageFields.size());
   NamedNumber(reply, "catches-up", vitals.catches_up ? 1 : 0);
   NamedNumber(reply, "hands-over", vitals.hands_over ? 1 : 0);
   NamedNumber(reply, "full", vitals.is_full ? 1 : 0);
   NamedNumber(reply, "misses", vitals.misses);
   NamedNumber(reply, "to-fetch", vitals.to_fetch);
   NamedNumber(reply, "hints", vitals.hints);
+  const CertificateEnd end{vitals.notices.certificate_end_s, {}};
+  NamedNumber(reply, "certificate-expiry", end.at_s);
+  NamedNumber(reply, "certificate-expired", end.HasPassed(wall_ms) ? 1 : 0);
   for (const auto& [name, field] : kUsageFields) NamedNumber(reply, name, vitals.usage.*field);
 }
 
@@ -62,7 +65,7 @@ void DynHealthCommand(Call& call) {
   reply.Map(node.state().members.size());
   for (const Member& member : node.state().members) {
     reply.Bulk(FormatNodeId(member.id));
-    WriteVitals(&reply, node.VitalsOf(member.id));
+    WriteVitals(&reply, node.VitalsOf(member.id), call.server().now.wall_ms);
   }
 }
 

@@ -223,7 +223,7 @@ void Driver::OnSignal(int number) {
   LogEvent(LogLevel::kNotice, "SIGHUP: {}", opened ? "log reopened" : opened.error().message);
   const Options& options = server_.options;
   if (options.tls_port == 0 && !options.tls_cluster && !options.http_tls) return;
-  const Result<void> read = ReadCertificates();
+  const Result<void> read = certificates_.Read();
   if (read) return LogText(LogLevel::kNotice, "SIGHUP: certificates read again");
   LogEvent(LogLevel::kWarning, "SIGHUP: the old certificates stay: {}", read.error().message);
 }

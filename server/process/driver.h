@@ -32,6 +32,7 @@
 #include "server/memory/memory_bound.h"
 #include "server/memory/value_preparer.h"
 #include "server/options/options.h"
+#include "server/process/certificate_watch.h"
 #include "server/process/chores.h"
 #include "server/process/data_directory.h"
 #include "server/process/first_load.h"
@@ -65,7 +66,6 @@ class Driver {
   };
 
   // --- start (driver_start.cc) ---
-  Result<void> ReadCertificates();
   Result<void> Bind(std::span<const std::string> notes);
   Result<void> ChooseHost();
   Result<void> StartNode();
@@ -120,6 +120,7 @@ class Driver {
   LoopWaker waker_;
   Signals signals_;
 
+  CertificateWatch certificates_{&server_};
   Ports ports_;
   std::optional<DataDirectory> directory_;
   std::unique_ptr<StorageEngine> engine_;

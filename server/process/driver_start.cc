@@ -60,15 +60,9 @@ Result<std::unique_ptr<Driver>> Driver::Open(CommandLine command_line, Service* 
   return driver;
 }
 
-Result<void> Driver::ReadCertificates() {
-  return MakeTlsContexts(server_.options).map([this](TlsContexts made) {
-    server_.tls = std::move(made);
-  });
-}
-
 Result<void> Driver::Bind(std::span<const std::string> notes) {
   Options& options = server_.options;
-  if (Result<void> read = ReadCertificates(); !read) return read;
+  if (Result<void> read = certificates_.Read(); !read) return read;
   Result<UserRules> users = ReadUsers(options);
   if (!users) {
     return Error(users.error().code,
@@ -293,6 +287,7 @@ void Driver::StartHandles() {
     auto* self = static_cast<Driver*>(timer->data);
     self->RefreshTime();
     self->chores_->Run();
+    self->certificates_.Look();
     self->http_clients_->Sweep();
     if (self->server_.loads) self->service_.NoteProgress("Loading Redis's data");
     self->seed_watch_->LookUpNames();
@@ -307,6 +302,13 @@ void Driver::StartHandles() {
   if (options.http_port != 0) {
     LogEvent(LogLevel::kNotice, "the console, /metrics and the health paths are on port {}{}",
              options.http_port, options.http_tls ? ", with TLS" : "");
+  }
+  if (server_.tls.clients != nullptr &&
+      !CertificateNames(server_.tls.clients.get(), options.announce_host)) {
+    LogEvent(LogLevel::kWarning,
+             "this node announces {}, which its certificate does not name: clients of Sentinel or "
+             "Redis Cluster may refuse it. Set `announce-host` to a name of the certificate",
+             options.announce_host);
   }
   if (geteuid() == 0) {
     LogEvent(LogLevel::kWarning,
@@ -388,7 +390,7 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
     *name = "requirepass";
     return done;
   }
-  server_.tls = *std::move(tls);
+  certificates_.Use(*std::move(tls));
   if (changed.http_port != 0) RaiseFileLimit(changed.maxclients + HttpClients::kMostFiles);
   if (memory_bound_) memory_bound_->Configure(changed);
   BoundCaches(engine_.get(), changed);

@@ -422,8 +422,8 @@ constexpr Metric kRows[] = {
     {kNode, kGauge, "", "the size of that file system",
      [](Readings& r) -> uint64_t { return r.server.usage.disk().size_bytes; },
      "cartwheel_disk_size_bytes"},
-    {kNode, kGauge, "", "when tls-cert-file expires; 0 without TLS",
-     [](Readings& r) -> uint64_t { return ExpiryOfCertificate(r.server.tls); },
+    {kNode, kGauge, "", "when a certificate, its chain or its authority expires; 0 without TLS",
+     [](Readings& r) -> uint64_t { return r.server.tls.first_end.at_s; },
      "cartwheel_certificate_expiry_timestamp_seconds"},
 };
 // clang-format on

@@ -13,6 +13,10 @@ Health HealthOf(const Server& server) {
                                : lacks_users ? "this node has yet to learn its ring's users"
                                              : "";
   if (!why.empty()) health.why_not_serving = health.why_not_ready = why;
+  const CertificateEnd& end = server.tls.end_for_clients;
+  if (health.why_not_ready.empty() && end.HasPassed(server.now.wall_ms)) {
+    health.why_not_ready = end.Complaint() + ": renew its file";
+  }
   return health;
 }
 

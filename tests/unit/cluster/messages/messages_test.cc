@@ -126,7 +126,7 @@ std::vector<DataMessage> Samples() {
       CountRequest{12, 13, 14, "partitions", true},
       CountResponse{15, 305, "\x10\x01"},
       Ping{17, 18, {19, 20}, true, true, kThisRelease},
-      Pong{19, 20, {21, 22}, true, kThisRelease, {true, true, false, true, 1, 2, 3, {}}},
+      Pong{19, 20, {21, 22}, true, kThisRelease, {true, true, false, true, 1, 2, 3, {}, {4, 5}}},
       HoldsRequest{20, 21, 22, "key", "context"},
       HoldsResponse{23, true, 306},
       LeavesRequest{31, 32, "leaves"},
@@ -192,14 +192,18 @@ TEST(MessagesTest, ShortFramesAreRefused) {
   for (const DataMessage& message : Samples()) {
     const std::string frame = FrameOf(message);
     const FrameReader reader(frame);
-    DataMessage plain = message;  // a pong may also end before its vitals
-    if (auto* const pong = std::get_if<Pong>(&plain)) pong->vitals = {};
+    DataMessage plain = message;  // a pong may also end before its notices, or its vitals
+    auto* const pong = std::get_if<Pong>(&plain);
+    if (pong != nullptr) pong->vitals.notices = {};
+    const size_t quiet = FrameReader(FrameOf(plain)).fields()[0].size();
+    if (pong != nullptr) pong->vitals = {};
     const size_t shorter = FrameReader(FrameOf(plain)).fields()[0].size();
     const size_t shortest = FrameReader(FrameOf(AsOfLevel0(plain))).fields()[0].size();
     for (size_t length = 0; length < reader.fields()[0].size(); ++length) {
       std::vector<std::string_view> cut(reader.fields().begin(), reader.fields().end());
       cut[0] = cut[0].substr(0, length);
-      EXPECT_EQ(ReadAndWrite(cut).has_value(), length == shortest || length == shorter)
+      EXPECT_EQ(ReadAndWrite(cut).has_value(),
+                length == shortest || length == shorter || length == quiet)
           << message.index();
     }
     if (reader.fields().size() > 1) {
