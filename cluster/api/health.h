@@ -52,6 +52,7 @@ struct Health {
   std::string why_not_ready;             // the same, or full nodes refuse the writes
   std::string why_not_safe;              // to stop this node
   bool is_never_safe = false;            // waiting does not help: the quorums need every replica
+  bool stops_with_all = false;           // supervisors wait to stop every live member
   uint32_t partitions_short = 0;         // with fewer than N live replicas
   uint32_t partitions_below_quorum = 0;  // with fewer than R or W
 };

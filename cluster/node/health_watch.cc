@@ -3,8 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace cartwheel {
+namespace {
+
+// After so many pongs, a peer has surely told whether it was asked to stop before this node.
+constexpr uint64_t kPongsBeforeStop = 4;
+
+}  // namespace
 
 void HealthWatch::SetUsage(const Usage& usage) {
   usage_ = usage;
@@ -15,7 +22,12 @@ void HealthWatch::SetUsage(const Usage& usage) {
   }
 }
 
-void HealthWatch::SetNotices(const Notices& notices) { notices_ = notices; }
+void HealthWatch::SetNotices(const Notices& notices) {
+  if (notices.stop_asked_ms != notices_.stop_asked_ms) {
+    for (auto& [peer, said] : said_) said.pongs = 0;
+  }
+  notices_ = notices;
+}
 
 Vitals HealthWatch::Own() const {
   const uint32_t highest_level = context_.options.release.highest_level;
@@ -51,11 +63,15 @@ void HealthWatch::OnPong(NodeId from, const Vitals& vitals) {
   if (said_.size() >= context_.state->members.size()) {
     std::erase_if(said_, [this](const auto& entry) { return !context_.state->Find(entry.first); });
   }
-  said_[from] = {vitals};
+  Said& said = said_[from];
+  said = {vitals, true, said.pongs + 1};
 }
 
 void HealthWatch::OnPeerLost(NodeId peer) {
-  if (const auto found = said_.find(peer); found != said_.end()) found->second.is_current = false;
+  const auto found = said_.find(peer);
+  if (found == said_.end()) return;
+  found->second.is_current = false;
+  found->second.vitals.notices.stop_asked_ms = 0;
 }
 
 Vitals HealthWatch::Of(NodeId member) const {
@@ -95,7 +111,9 @@ Health HealthWatch::Judge() const {
   } else {
     health.why_not_safe = WhyTooFewWithoutSelf();
     if (health.why_not_safe.empty()) health.why_not_safe = WhoCatchesUp();
+    if (health.why_not_safe.empty()) health.why_not_safe = WhoStopsFirst();
   }
+  health.stops_with_all = AreAllAskedToStop();
   return health;
 }
 
@@ -178,6 +196,30 @@ std::string HealthWatch::WhoCatchesUp() const {
     if (!doing.empty()) return fmt::format("{} {}: wait for it", NameOf(member.id), doing);
   }
   return {};
+}
+
+// All nodes order the requests alike: by their times, and then by the members' ids.
+std::string HealthWatch::WhoStopsFirst() const {
+  const bool is_asked = notices_.stop_asked_ms != 0;
+  const std::pair own(is_asked ? notices_.stop_asked_ms : UINT64_MAX, context_.self());
+  for (const auto& [peer, said] : said_) {
+    if (context_.state->Find(peer) == nullptr || !context_.liveness.IsAlive(peer)) continue;
+    const uint64_t asked_ms = said.vitals.notices.stop_asked_ms;
+    if (asked_ms != 0 && std::pair(asked_ms, peer) < own) {
+      return NameOf(peer) + " stops first: wait for it";
+    }
+    if (is_asked && said.pongs < kPongsBeforeStop) {
+      return NameOf(peer) + " has yet to say whether it stops first: ask again";
+    }
+  }
+  return {};
+}
+
+bool HealthWatch::AreAllAskedToStop() const {
+  return notices_.stop_asked_ms != 0 &&
+         std::ranges::all_of(context_.state->members, [this](const Member& member) {
+           return !context_.liveness.IsAlive(member.id) || Of(member.id).notices.stop_asked_ms != 0;
+         });
 }
 
 }  // namespace cartwheel

@@ -34,6 +34,7 @@ class HealthWatch {
   struct Said {
     Vitals vitals;
     bool is_current = true;
+    uint64_t pongs = 0;  // since this node was asked to stop
   };
 
   ptrdiff_t CountAlive() const;
@@ -41,6 +42,8 @@ class HealthWatch {
   void JudgeServing(Health* health) const;
   std::string WhyTooFewWithoutSelf() const;
   std::string WhoCatchesUp() const;
+  std::string WhoStopsFirst() const;
+  bool AreAllAskedToStop() const;
 
   const NodeContext& context_;
   Usage usage_;

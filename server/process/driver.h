@@ -39,6 +39,7 @@
 #include "server/process/frame_sender.h"
 #include "server/process/seed_watch.h"
 #include "server/process/service.h"
+#include "server/process/stop_request.h"
 #include "server/process/wake_policy.h"
 #include "storage/engine.h"
 #include "storage/memory/memory_engine.h"
@@ -146,6 +147,7 @@ class Driver {
   std::optional<ColdReads> cold_reads_;
   std::optional<Chores> chores_;
   WakePolicy wake_policy_;
+  StopRequest stop_request_{&server_};
   bool stopped_ = false;
   bool begins_anew_ = false;
   int64_t stop_deadline_us_ = 0;

@@ -263,7 +263,7 @@ void Driver::Listen() {
   NoteUsage(&server_);
   http_clients_.emplace(&loop_, &server_, [this](const HttpRequest& request) {
     RefreshTime();
-    return RouteHttp(request, server_, clients_.get());
+    return RouteHttp(request, server_, clients_.get(), &stop_request_);
   });
   ports_.ListenToHttp(&loop_, &*http_clients_);
 }
@@ -288,6 +288,7 @@ void Driver::StartHandles() {
     self->RefreshTime();
     self->chores_->Run();
     self->certificates_.Look();
+    self->stop_request_.DropIfLapsed();
     self->http_clients_->Sweep();
     if (self->server_.loads) self->service_.NoteProgress("Loading Redis's data");
     self->seed_watch_->LookUpNames();

@@ -68,10 +68,16 @@ HttpAnswer RelayCommands(const HttpRequest& request, Clients* clients) {
 
 }  // namespace
 
-HttpAnswer RouteHttp(const HttpRequest& request, const Server& server, Clients* clients) {
+HttpAnswer RouteHttp(const HttpRequest& request, const Server& server, Clients* clients,
+                     StopRequest* stop) {
   if (!request.path.starts_with('/')) return HttpLine(400, "the target must be a path");
   const bool runs_commands = request.path == "/commands";
   const bool reads = request.method == "GET" || request.method == "HEAD";
+  if (reads && request.path == "/safe-to-stop" && request.Header("stopping") == "yes") {
+    // It needs no password, yet it holds up other nodes. A foreign page cannot send the header.
+    if (!request.is_loopback) return HttpLine(403, "`Stopping: yes` counts only from loopback");
+    return OkUnless(stop->Ask(), "stop now");
+  }
   // HAProxy's check asks for OPTIONS by default.
   if (reads || request.method == "OPTIONS") {
     if (auto response = OpenPath(request.path, server)) return *std::move(response);

@@ -6,9 +6,11 @@
 #include "server/connections/clients.h"
 #include "server/execution/server.h"
 #include "server/http/http_exchange.h"
+#include "server/process/stop_request.h"
 
 namespace cartwheel {
 
-HttpAnswer RouteHttp(const HttpRequest& request, const Server& server, Clients* clients);
+HttpAnswer RouteHttp(const HttpRequest& request, const Server& server, Clients* clients,
+                     StopRequest* stop);
 
 }  // namespace cartwheel
