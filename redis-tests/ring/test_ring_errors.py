@@ -344,6 +344,7 @@ class WhoIsOut(RingErrors):
             # The node learns of its removal when it comes back, and remembers it afterwards.
             text = self.ends(b)
             self.assertRegex(text, r"^cartwheel: this node was removed from its ring \(epoch \d+\)")
+            self.assertIn("has-left", os.listdir(b.directory))
             refusal = ("cartwheel: node %s left its ring or was removed from it (epoch %%s): to join "
                        "one, give it an empty directory\n")
             self.assertRegex(self.ends(b), "^" + (refusal % gone).replace("(", r"\(").replace(

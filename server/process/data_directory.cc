@@ -167,6 +167,14 @@ ControlFacts DataDirectory::StoredFacts() const {
   return {.has_peers = IsThere(path_, kHasPeersFile), .has_users = IsThere(path_, kHasUsersFile)};
 }
 
+void DataDirectory::NoteLeft() const {
+  FileSystem* const files = PosixFileSystem();
+  const Result<void> done =
+      files->Open(fmt::format("{}/{}", path_, kHasLeftFile), OpenMode::kCreate)
+          .and_then([&](const auto&) { return files->SyncDirectory(path_); });
+  if (!done) LogText(LogLevel::kWarning, done.error().message);
+}
+
 // A failure must not end the node: its disk may be full. The memory engine has no store.
 void DataDirectory::StoreFact(std::string_view file, bool holds) const {
   if (IsThere(path_, file) == holds || !IsThere(path_, "store")) return;

@@ -26,6 +26,7 @@ class DataDirectory {
  public:
   static constexpr std::string_view kHasPeersFile = "store/has-peers";
   static constexpr std::string_view kHasUsersFile = "store/has-users";
+  static constexpr std::string_view kHasLeftFile = "has-left";
 
   // Opens the directory of the options for this process. Checks every version before the first
   // write, and converts the data of the first release. The error is one line for the user.
@@ -49,6 +50,8 @@ class DataDirectory {
   Result<void> WriteControl(std::string_view control);
   // The same for the image of a running node.
   Result<void> WriteControlWith(std::string_view control, const ControlFacts& facts);
+  // Tells supervisors that the node will not start with this directory again.
+  void NoteLeft() const;
   // What the store says. A store of release 0.2.0 or earlier says nothing.
   ControlFacts StoredFacts() const;
 

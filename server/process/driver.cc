@@ -148,6 +148,9 @@ bool Driver::HoldMemory() {
 // The contract of cluster/api/effects.h.
 void Driver::CarryOut() {
   if (effects_.control) {
+    const bool is_outside =
+        !node_->state().members.empty() && node_->state().Find(node_->id()) == nullptr;
+    if (is_outside && (effects_.departed || effects_.stop)) directory_->NoteLeft();
     const ControlFacts facts{.has_peers = !node_->ready() || node_->state().members.size() > 1,
                              .has_users = !node_->users()->table().empty()};
     Result<void> written = directory_->WriteControlWith(*effects_.control, facts);
