@@ -62,6 +62,7 @@ Plan WhatMoves(const ClusterState& before, const ClusterState& after) {
           return std::find(had.begin(), had.end(), node) == had.end();
         }));
     plan.replicas_gained += gained;
+    plan.gains.push_back(static_cast<uint8_t>(gained));
     plan.partitions_moved += gained > 0 ? 1 : 0;
     plan.zones_violated += IsViolated(after, has, zones.size()) ? 1 : 0;
   }

@@ -24,6 +24,7 @@ struct Plan {
   uint32_t partitions_moved = 0;  // partitions that get a new replica
   uint64_t replicas_gained = 0;   // new replicas, over all partitions
   uint32_t zones_violated = 0;    // partitions whose replicas end up in too few zones
+  std::vector<uint8_t> gains;     // new replicas of each partition
   std::vector<Share> shares;      // partitions that each node owns, by id
 };
 

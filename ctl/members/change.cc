@@ -28,6 +28,33 @@ std::string WhatChangeDoes(const RingReport& ring) {
                                                     : "comparing and settling";
 }
 
+// One node cannot know the size of partitions that it lacks, so each member tells its part.
+Result<uint64_t> SumOfMovedBytes(const AskedNode& node, Words command) {
+  uint64_t bytes = 0;
+  for (const MemberReport& member : node.ring.members) {
+    if (!member.is_alive()) continue;
+    const auto ask = [&](const auto& connection) { return connection->Call(command); };
+    const auto plan = member.id == node.ring.own_id()
+                          ? ask(node.connection)
+                          : Connection::Open(member.endpoint).and_then(ask);
+    if (!plan) return tl::unexpected(plan.error());
+    const Reply* const own = FieldOf(*plan, "own-bytes-moved");
+    if (own == nullptr) return Error(ErrorCode::kInvalid, member.Name() + " runs an older release");
+    bytes += static_cast<uint64_t>(own->integer);
+  }
+  return bytes;
+}
+
+uint64_t BytesOfPlan(const AskedNode& node, Words command, const Reply& plan, Console* console) {
+  if (ValueOf(plan, "partitions-unseen").integer > 0) {
+    const Result<uint64_t> sum = SumOfMovedBytes(node, command);
+    if (sum) return *sum;
+    console->Warn("more bytes may move, because a member did not tell its part: " +
+                  sum.error().message);
+  }
+  return static_cast<uint64_t>(ValueOf(plan, "bytes-moved").integer);
+}
+
 }  // namespace
 
 Result<void> ShowPlan(const AskedNode& node, Words command, Console* console,
@@ -47,7 +74,7 @@ Result<void> ShowPlan(const AskedNode& node, Words command, Console* console,
   for (const MemberReport& member : node.ring.members) add(member.id, member.Name());
   add("(new)", newcomer);
   const auto moved = static_cast<uint64_t>(ValueOf(*plan, "partitions-moved").integer);
-  const auto bytes = static_cast<uint64_t>(ValueOf(*plan, "bytes-moved").integer);
+  const uint64_t bytes = BytesOfPlan(node, command, *plan, console);
   const auto crowded = static_cast<uint64_t>(ValueOf(*plan, "zones-violated").integer);
   console->result()
       .AddList("nodes", shares)

@@ -12,13 +12,10 @@
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
+#include "server/statistics/moved_bytes.h"
 
 namespace cartwheel {
 namespace {
-
-// DYN.PLAN estimates the size of records from this many partitions, and this many records of each.
-constexpr uint32_t kSampledPartitions = 32;
-constexpr uint32_t kSampledRecords = 64;
 
 // Returns the node id in that argument. If it is invalid, replies with an error and returns 0.
 NodeId NodeAt(Call& call, size_t index) {
@@ -114,44 +111,15 @@ void DynSettingsCommand(Call& call) {
 
 void DynUpgradeCommand(Call& call) { call.Start(UpgradeOperation{}, ReplyDone); }
 
-// Estimates the size of a partition's copy, from this node's record count and mean record size.
-uint64_t BytesOfCopy(const Server& server) {
-  const Ring& ring = server.node->ring();
-  std::vector<uint32_t> held;
-  for (uint32_t partition = 0; partition < ring.partition_count(); ++partition) {
-    const auto replicas = ring.Replicas(ring.FirstSlot(partition));
-    if (std::find(replicas.begin(), replicas.end(), server.node->id()) != replicas.end()) {
-      held.push_back(partition);
-    }
-  }
-  uint64_t records = 0;
-  uint64_t bytes = 0;
-  const size_t step = std::max<size_t>(1, held.size() / kSampledPartitions);
-  for (size_t i = 0; i < held.size(); i += step) {
-    const Position first{ring.FirstSlot(held[i]), 0, 0};
-    const Position last{ring.LastSlot(held[i]), UINT64_MAX, UINT64_MAX};
-    uint32_t seen = 0;
-    const auto visit = [&](const Position&, ScannedRecord& met) {
-      records += 1;
-      bytes += met.ByteSize();
-      return ++seen < kSampledRecords;
-    };
-    if (!server.engine->Scan(first, last, visit)) break;
-  }
-  if (records == 0) return 0;
-  const double mean = static_cast<double>(bytes) / static_cast<double>(records);
-  const auto all = static_cast<double>(server.engine->stats().records);
-  return static_cast<uint64_t>(mean * all / static_cast<double>(held.size()));
-}
-
 void ReplyPlan(Call& call, const Result<Plan>& plan) {
   if (!plan) return call.Error("ERR " + plan.error().message);
+  const MovedBytes bytes = EstimateMovedBytes(call.server(), *plan);
   ReplyWriter reply = call.Reply();
-  reply.Map(4);
+  reply.Map(6);
   reply.Bulk("partitions-moved");
   reply.Integer(plan->partitions_moved);
   reply.Bulk("bytes-moved");
-  reply.Integer(static_cast<int64_t>(plan->replicas_gained * BytesOfCopy(call.server())));
+  reply.Integer(static_cast<int64_t>(bytes.all));
   reply.Bulk("nodes");
   reply.Map(plan->shares.size());
   for (const Plan::Share& share : plan->shares) {
@@ -164,6 +132,10 @@ void ReplyPlan(Call& call, const Result<Plan>& plan) {
   }
   reply.Bulk("zones-violated");
   reply.Integer(plan->zones_violated);
+  reply.Bulk("partitions-unseen");
+  reply.Integer(bytes.unseen);
+  reply.Bulk("own-bytes-moved");
+  reply.Integer(static_cast<int64_t>(bytes.own));
 }
 
 // DYN.PLAN JOIN weight zone | LEAVE id | REMOVE id
