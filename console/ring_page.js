@@ -53,7 +53,13 @@ function showTotals(members, health) {
   );
 }
 
-function rowOf(member) {
+// Partitions are a poor measure: a database that stays together lies in one of them.
+function shareOfKeys(member, members) {
+  const share = told(member, "keys") / sum(members, "keys");
+  return Number.isNaN(share) ? "–" : `${Math.round(100 * share)} %`;
+}
+
+function rowOf(member, members) {
   const dot = html("span", { class: "dot" });
   dot.style.background = member.colour;
   const title = `id ${member.id}, zone ${member.zone}, version ${member.version}, clock ${member["clock-skew"]} ms`;
@@ -61,7 +67,7 @@ function rowOf(member) {
   return tableRow([
     html("span", { title }, dot, member.name),
     html("span", { class: member.tone }, member.state + fetches),
-    `${Math.round(100 * Number(member.owns))} %`,
+    shareOfKeys(member, members),
     ...COLUMNS.map(([, field, format]) => (told(member, field) === undefined ? "–" : format(member.vitals[field]))),
   ]);
 }
@@ -69,8 +75,8 @@ function rowOf(member) {
 function showRing(members, health, runs, history) {
   showTotals(members, health);
   byId("nodes").replaceChildren(
-    tableRow(["Node", "State", "Owns", ...COLUMNS.map(([title]) => title)], "th", { scope: "col" }),
-    ...members.map(rowOf),
+    tableRow(["Node", "State", "Holds", ...COLUMNS.map(([title]) => title)], "th", { scope: "col" }),
+    ...members.map((member) => rowOf(member, members)),
   );
   drawWheel(byId("wheel"), members, runs);
   const below = health["partitions-below-quorum"];

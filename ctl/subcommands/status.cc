@@ -26,8 +26,21 @@ std::string StateOf(const MemberReport& member) {
 
 int64_t SkewOf(const MemberReport& member) { return ValueOf(member.facts, "clock-skew").integer; }
 
-std::vector<std::string> RowOf(const MemberReport& member) {
-  const bool tells = member.is_alive() && !member.vitals.elements.empty();
+bool TellsVitals(const MemberReport& member) {
+  return member.is_alive() && !member.vitals.elements.empty();
+}
+
+// Partitions are a poor measure: a database that stays together lies in one of them.
+std::string ShareOfKeys(const RingReport& ring, const MemberReport& member) {
+  uint64_t copies = 0;
+  for (const MemberReport& each : ring.members)
+    copies += TellsVitals(each) ? each.Vital("keys") : 0;
+  if (copies == 0 || !TellsVitals(member)) return "-";
+  return fmt::format("{} %", (100 * member.Vital("keys") + copies / 2) / copies);
+}
+
+std::vector<std::string> RowOf(const RingReport& ring, const MemberReport& member) {
+  const bool tells = TellsVitals(member);
   const auto count = [&](std::string_view name) {
     return tells ? std::to_string(member.Vital(name)) : "-";
   };
@@ -45,8 +58,7 @@ std::vector<std::string> RowOf(const MemberReport& member) {
           count("keys"),
           count("commands-per-second"),
           bytes("memory-bytes"),
-          fmt::format("{:.0f} %",
-                      100 * std::strtod(ValueOf(member.facts, "owns").text.c_str(), nullptr)),
+          ShareOfKeys(ring, member),
           ValueOf(member.facts, "zone").text};
 }
 
@@ -142,10 +154,10 @@ Result<void> ShowStatus(const Invocation& invocation, Console* console) {
   if (!report) return tl::unexpected(report.error());
   const RingReport& ring = *report;
   TextTable table({"NODE", "STATE", "ID", "DISK", "FREE", "HINTS", "CLOCK", "VERSION", "KEYS",
-                   "REQ/S", "MEMORY", "OWNS", "ZONE"});
+                   "REQ/S", "MEMORY", "HOLDS", "ZONE"});
   std::vector<JsonObject> members;
   for (const MemberReport& member : ring.members) {
-    table.Add(RowOf(member));
+    table.Add(RowOf(ring, member));
     members.push_back(JsonOf(member));
   }
   console->Say(table);
