@@ -24,6 +24,9 @@ constexpr Argument kReplaceArguments[] = {
     kNoWaitFlag,
 };
 
+constexpr char kIsMember[] = " is a member already";
+constexpr char kRepairNext[] = "Run `cartwheelctl repair` before you risk another disk.";
+
 struct Joining {
   AskedNode member;
   AskedNode fresh;
@@ -113,7 +116,7 @@ Result<Joining> OpenBoth(const Invocation& invocation) {
   auto named = first ? std::move(first) : OpenWithoutUsers(*endpoint, *asked, first.error());
   if (!named) return tl::unexpected(named.error());
   if (asked->ring.WithId(named->ring.own_id()) != nullptr) {
-    return Error(ErrorCode::kInvalid, endpoint->Name() + " is a member already");
+    return Error(ErrorCode::kInvalid, endpoint->Name() + kIsMember);
   }
   if (IsFresh(*named) && !asked->ring.members.empty()) {
     return Joining{*std::move(asked), *std::move(named)};
@@ -152,8 +155,37 @@ Result<void> JoinRing(const Invocation& invocation, Console* console) {
       });
 }
 
+// An empty node with seeds and a new address joins by itself. Then only the removal is left to do.
+// `refusal` is the result unless NEW is such a member, and OLD is down.
+Result<void> RemoveReplaced(const Invocation& invocation, const Status& refusal, Console* console) {
+  const auto node = AskedNode::OpenMember(invocation.ring);
+  const auto fresh = NamedEndpoint(invocation).and_then(AskedNode::Open);
+  if (!node || !fresh || node->ring.WithId(fresh->ring.own_id()) == nullptr) {
+    return tl::unexpected(refusal);
+  }
+  const auto old = node->ring.Find(invocation.Text("OLD"));
+  if (!old) return tl::unexpected(old.error());
+  const MemberReport& lost = **old;
+  if (lost.is_alive()) return tl::unexpected(refusal);
+  const auto is_done = [&](const RingReport& now) { return now.WithId(lost.id) == nullptr; };
+  return console
+      ->Confirm(fmt::format("{} has joined already. Remove {} ({}) for good?",
+                            fresh->connection->endpoint().Name(), lost.Name(),
+                            lost.id.substr(0, 6)))
+      .and_then([&] {
+        return node->ring.Call(node->connection.get(), {"DYN.REMOVE", lost.id});
+      })
+      .and_then([&](const Reply&) {
+        return AwaitChange(invocation.ring, is_done, "Removed " + lost.Name(), invocation, console);
+      })
+      .map([console] { console->Say(kRepairNext); });
+}
+
 Result<void> ReplaceMember(const Invocation& invocation, Console* console) {
   auto both = OpenBoth(invocation);
+  if (!both && both.error().message.ends_with(kIsMember)) {
+    return RemoveReplaced(invocation, both.error(), console);
+  }
   if (!both) return tl::unexpected(both.error());
   const auto old = both->member.ring.Find(invocation.Text("OLD"));
   if (!old) return tl::unexpected(old.error());
@@ -179,7 +211,7 @@ Result<void> ReplaceMember(const Invocation& invocation, Console* console) {
                            fmt::format("{} has replaced {}", both->fresh_name(), lost.Name()),
                            invocation, console);
       })
-      .map([console] { console->Say("Run `cartwheelctl repair` before you risk another disk."); });
+      .map([console] { console->Say(kRepairNext); });
 }
 
 }  // namespace

@@ -99,7 +99,9 @@ std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& a
   for (const MemberReport& member : ring.members) {
     if (!member.is_alive()) {
       problems.push_back(fmt::format(
-          "{0} is down: start it. If its disk is lost, run `cartwheelctl replace {0} NEW`.",
+          "{0} is down: start it. If its disk is lost, start an empty node, and run `cartwheelctl "
+          "replace {0} NEW`; NEW may be the same address. If it is gone for good, run "
+          "`cartwheelctl remove {0}`.",
           member.Name()));
       continue;
     }

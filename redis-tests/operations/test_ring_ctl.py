@@ -166,6 +166,18 @@ class Changing(WithRing):
             run_ctl(*self.at, "remove", name(new), "--force", "--yes")
             self.assertIn("was removed before", join.communicate(timeout=PATIENT_SECONDS)[1])
 
+    def test_replace_only_removes_if_the_new_node_has_joined_by_itself(self):
+        first, second, third = self.ring.nodes
+        new = self.ring.add()
+        self.ring.wait_ready()
+        run_ctl(*self.at, "replace", name(third), name(new), "--yes", status=1)
+        self.kill(third)
+        wait_until(lambda: "does not answer" in new.log(), new.log)
+        run_ctl(*self.at, "replace", name(third), name(new), status=1)  # nobody has said yes
+        self.assertIn("has joined already",
+                      at_terminal(*self.at, "replace", name(third), name(new), answer=b"y\n")[1])
+        self.assert_ring_is(first, second, new)
+
     def test_replace_and_remove(self):
         first, second, third = self.ring.nodes
         lost_id = third.id()
