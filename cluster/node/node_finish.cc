@@ -1,6 +1,7 @@
 #include <utility>
 
 #include "cluster/node/node_parts.h"
+#include "commands/scripting/script_engine.h"
 
 namespace cartwheel {
 namespace {
@@ -35,6 +36,7 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   context.state = &state;
   context.ring.emplace(state);
   context.options.programs.level = state.level;
+  context.options.programs.scripts->set_level(state.level);
   context.replica.AllowPages(state.Has(Feature::kPages));
   context.replica.set_is_alone(context.ring->n() == 1 || state.members.size() == 1);
   context.liveness.SetMembers(state.members, step.now.mono_us);

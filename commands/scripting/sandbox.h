@@ -1,5 +1,5 @@
 // Sandbox: a Lua state in which scripts see only the environment of a script in Redis. It has no
-// files, no clock and no bytecode. No global variable outlives a script.
+// files and no bytecode. No global variable outlives a script.
 //
 // Stock Lua has no read-only tables. Scripts get views of the shared tables instead. A view is an
 // empty table that refuses writes, and looks up its fields in the real table.
@@ -28,8 +28,10 @@ class Sandbox {
   void SetGlobal(const char* name);
   // Compiles a text and pushes its function. On failure, returns the reason.
   std::string Compile(std::string_view text, const char* name);
-  // While a library loads, it sees its own `redis` and nothing else.
+  // While a library loads, it sees only its own `redis`, which may also be called `server`.
   void ShowLibraryGlobals(bool loads);
+  // Whether scripts see `server` and `os`, as in Valkey. Call it only between scripts.
+  void ShowValkeyGlobals(bool shows);
   // Before a script: seeds math.random, and undoes what the last script has set in the libraries.
   void Reset(uint64_t seed);
   // Call before a script. Limits its memory, so that the node does not run out. If there is a
@@ -65,6 +67,7 @@ class Sandbox {
   size_t largest_block_ = 0;  // 0 if all are small
   bool is_bounded_ = false;
   bool has_lacked_memory_ = false;  // in the running script
+  bool has_valkey_globals_ = false;
   WorkMeter* meter_ = nullptr;
   uint64_t chance_ = 0;  // of math.random
   std::unique_ptr<lua_State, Close> state_;
@@ -73,6 +76,7 @@ class Sandbox {
   int views_ = LUA_NOREF;
   int reset_ = LUA_NOREF;
   int show_library_globals_ = LUA_NOREF;
+  int show_valkey_globals_ = LUA_NOREF;
 };
 
 }  // namespace cartwheel

@@ -255,6 +255,12 @@ int64_t ScriptEngine::TimeUs() {
   return running_->time_us = last_us;
 }
 
+int64_t ScriptEngine::ClockUs(lua_State* lua) {
+  const ScriptEngine* const engine = OwnerOf(lua);
+  if (engine->stopwatch_ != nullptr) return engine->stopwatch_();
+  return static_cast<int64_t>(engine->running_->steps * kStepWork / 1000);
+}
+
 void ScriptEngine::Stop(std::string_view error) {
   running_->stopped = true;
   running_->error = error;
@@ -390,6 +396,7 @@ int ScriptEngine::NoteError(lua_State* lua) {
 }
 
 bool ScriptEngine::RunProtected(Running* running) {
+  sandbox_->ShowValkeyGlobals(Has(level(), Feature::kValkeyScripts));
   running_ = running;
   lua_State* const lua = sandbox_->lua();
   lua_pushlightuserdata(lua, this);

@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/feature.h"
 #include "base/status.h"
 #include "commands/execution.h"
 #include "commands/scripting/function_library.h"
@@ -57,6 +58,9 @@ class ScriptEngine {
   ScriptEngine(const ScriptEngine&) = delete;
   void set_find_row(FindRow find_row) { find_row_ = find_row; }
   void set_host(std::unique_ptr<ScriptHost> host) { shared_->host = std::move(host); }
+  // The ring's feature level decides what scripts and libraries see.
+  void set_level(uint32_t level) { shared_->level = level; }
+  uint32_t level() const { return shared_->level; }
   // Returns an empty engine for the same node. The two share one bound on memory.
   std::unique_ptr<ScriptEngine> MakeAnother() const;
   LuaMemory* memory() const { return &shared_->memory; }
@@ -100,6 +104,9 @@ class ScriptEngine {
   // many similar strings is slow. Call it after each kStringsAtOnce of them.
   static void ChargeTime(lua_State* lua);
   static constexpr int kStringsAtOnce = 128;
+  // The time of os.clock. Only differences within one run have a meaning. It goes on during a run,
+  // because scripts wait for it in loops. Without a stopwatch it counts the script's steps.
+  static int64_t ClockUs(lua_State* lua);
   // Counts the steps of a coroutine that `lua` has just made.
   static void WatchCoroutine(lua_State* lua, lua_State* coroutine);
   // Ends the script from a function in C. The client gets exactly this error.
@@ -147,6 +154,7 @@ class ScriptEngine {
     LuaMemory memory;
     std::unique_ptr<ScriptHost> host;
     int64_t last_time_us = 0;
+    uint32_t level = kHighestLevel;
   };
 
   static int RunCode(lua_State* lua);

@@ -16,7 +16,8 @@ void FunctionCatalog::Take(Texts&& texts, const Now& now, ScriptEngine* engine) 
     const auto found = texts.find(library.name);
     return found == texts.end() || found->second != library.text;
   });
-  if (texts == texts_) return;
+  // A peer may have stored a library before this node heard that the level has risen.
+  if (std::exchange(level_, engine->level()) == engine->level() && texts == texts_) return;
   texts_ = std::move(texts);
   by_function_.clear();
   load_failure_.clear();

@@ -32,6 +32,7 @@ class FunctionCatalog {
 
  private:
   int64_t fresh_until_ms_ = 0;
+  uint32_t level_ = 0;  // at which the texts were loaded
   Texts texts_;
   std::map<std::string, const std::string*> by_function_;  // by lowercase name
   std::string load_failure_;                               // of one library, or empty
