@@ -225,6 +225,9 @@ void AclSetUser(Call& call) {
             : fmt::format("ERR Error in ACL SETUSER modifier '{}': {}", bad->rule, bad->reason));
   }
   std::string rules = user.Stored();
+  if (const std::string why = users.WhyAboveLevel(name, rules); !why.empty()) {
+    return call.Error("ERR " + why);
+  }
   if (users.BytesWith(name, rules) > kMostUserBytes) return call.Error(kTooManyUsers);
   users.Change(name, std::move(rules));
   SpreadUsers(call, ReplySpread);
@@ -266,6 +269,9 @@ void AclLoad(Call& call) {
     return call.Error(fmt::format(
         "ERR {}: it has no user 'default', so that user would get all rights: add a line for it",
         ResolvePath(server.options, server.options.aclfile)));
+  }
+  if (const std::string why = server.users.WhyAboveLevel(*read); !why.empty()) {
+    return call.Error("ERR " + why);
   }
   size_t bytes = 0;
   for (const auto& [name, rules] : *read) bytes += name.size() + rules.size();

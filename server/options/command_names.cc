@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "server/table/command_table.h"
+#include "server/users/rules/absent_names.h"
 
 namespace cartwheel {
 namespace {
@@ -25,7 +26,10 @@ bool CommandNames::Exists(std::string_view spoken) const {
 }
 
 std::string CommandNames::Rename(std::string_view from, std::string_view to) {
-  if (!Exists(from)) {
+  // A foreign name is free as a new name, so Exists does not know it.
+  const bool is_foreign =
+      from.find_first_of("@|") == std::string_view::npos && IsForeignName(LowerCase(from));
+  if (!Exists(from) && !(is_foreign && RealName(from))) {
     return RealName(from) ? fmt::format("there is no command '{}'", Shown(from))
                           : fmt::format("an earlier line has renamed '{}'", Shown(from));
   }

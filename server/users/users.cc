@@ -6,8 +6,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "cluster/context/ring_users.h"
 #include "io/log/log.h"
+#include "server/users/rules/absent_names.h"
 
 namespace cartwheel {
 namespace {
@@ -51,14 +53,18 @@ void Users::Start(UserRules of_options) {
 Result<void> Users::Follow(Session* current) {
   RingUsers& ring = *node_->users();
   if (version_ == ring.version()) return {};
-  if (ring.state() >= RingUsers::State::kLacking && std::exchange(must_reset_, false)) ResetRing();
-  const bool was_unsettled = !std::exchange(are_settled_, ring.state() == RingUsers::State::kKnown);
   Result<void> fits;
-  if (are_settled_ && was_unsettled && options_->HasUsers()) {
+  if (ring.state() >= RingUsers::State::kLacking && std::exchange(must_reset_, false)) {
+    fits = CheckLevelOfOptions().map([this] { ResetRing(); });
+  }
+  const bool was_unsettled = !std::exchange(are_settled_, ring.state() == RingUsers::State::kKnown);
+  if (fits && are_settled_ && was_unsettled && options_->HasUsers()) {
     if (!node_->state().Has(Feature::kUsers)) {
       fits = tl::unexpected(UsersNeedLevel(*options_));
     } else if (ring.table().empty()) {
-      for (const auto& [name, rules] : of_options_) ring.Seed(name, rules);
+      fits = CheckLevelOfOptions().map([&] {
+        for (const auto& [name, rules] : of_options_) ring.Seed(name, rules);
+      });
     } else {
       LogDifferences(RulesOfRing());
     }
@@ -71,6 +77,12 @@ Result<void> Users::Follow(Session* current) {
     return !MayStay(&session, was_unsettled);
   });
   return fits;
+}
+
+Result<void> Users::CheckLevelOfOptions() const {
+  const std::string why = WhyAboveLevel(of_options_);
+  if (why.empty()) return {};
+  return Error(ErrorCode::kInvalid, fmt::format("option '{}': {}", options_->UsersOption(), why));
 }
 
 // `requirepass` becomes the ring's, because the other nodes may still have the lost one.
@@ -239,6 +251,24 @@ std::string Users::WhyFixed() const {
   if (node_->state().Has(Feature::kUsers)) return {};
   return "ERR users need level 1, and this ring is at level 0: upgrade all nodes, and send "
          "DYN.UPGRADE";
+}
+
+std::string Users::WhyAboveLevel(std::string_view name, std::string_view rules) const {
+  if (node_->state().Has(Feature::kForeignRules)) return {};
+  const std::string_view rule = FirstForeignRule(rules);
+  if (rule.empty()) return {};
+  return WithoutControls(
+      fmt::format("user '{}', rule '{}': a rule for a command or category that Cartwheel lacks "
+                  "needs level 2, and this ring is at level {}: remove the rule, or upgrade all "
+                  "nodes and send DYN.UPGRADE",
+                  Shown(name), Shown(rule), node_->state().level));
+}
+
+std::string Users::WhyAboveLevel(const UserRules& users) const {
+  for (const auto& [name, rules] : users) {
+    if (std::string why = WhyAboveLevel(name, rules); !why.empty()) return why;
+  }
+  return {};
 }
 
 void Users::Change(std::string_view name, std::optional<std::string> rules) {

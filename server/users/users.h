@@ -58,6 +58,9 @@ class Users {
 
   // Returns an error line if the ring's users cannot change now, else an empty string.
   std::string WhyFixed() const;
+  // Why the ring's level does not allow this user, or one of these. An empty string if it does.
+  std::string WhyAboveLevel(std::string_view name, std::string_view rules) const;
+  std::string WhyAboveLevel(const UserRules& users) const;
   // These change the core's table. Call Follow next. No rules delete the user.
   void Change(std::string_view name, std::optional<std::string> rules);
   void ReplaceAll(const UserRules& users);
@@ -75,6 +78,7 @@ class Users {
   };
 
   UserRules RulesOfRing() const;
+  Result<void> CheckLevelOfOptions() const;
   void ResetRing();
   void Adopt(const UserRules& users);
   void RefreshDefault();

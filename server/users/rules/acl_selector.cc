@@ -6,34 +6,12 @@
 #include "base/glob.h"
 #include "base/text.h"
 #include "server/table/command_categories.h"
+#include "server/users/rules/absent_names.h"
 
 namespace cartwheel {
 namespace {
 
 constexpr std::string_view kUnknownInRule = "Unknown command or category name in ACL";
-
-// Redis's users often have rules for these. They are kept, and have no effect.
-constexpr std::string_view kAbsentCommands[] = {"bgrewriteaof",
-                                                "cluster|addslots",
-                                                "cluster|addslotsrange",
-                                                "cluster|bumpepoch",
-                                                "cluster|count-failure-reports",
-                                                "cluster|delslots",
-                                                "cluster|delslotsrange",
-                                                "cluster|failover",
-                                                "cluster|flushslots",
-                                                "cluster|replicate",
-                                                "cluster|reset",
-                                                "cluster|saveconfig",
-                                                "cluster|set-config-epoch",
-                                                "cluster|setslot",
-                                                "failover",
-                                                "module|load",
-                                                "module|loadex",
-                                                "module|unload",
-                                                "psync",
-                                                "replicaof",
-                                                "slaveof"};
 
 bool MatchesWhole(std::string_view pattern, std::string_view text) {
   int64_t steps = INT64_MAX;
@@ -145,8 +123,8 @@ std::string_view Selector::AddCommandRule(std::string_view rule, const RuleSetti
       made.first_argument = name.substr(bar + 1);
     }
   }
-  if (made.command == nullptr && made.category == 0 && !settings.is_stored &&
-      std::ranges::count(kAbsentCommands, name) == 0) {
+  if (made.command == nullptr && made.category == 0 && !settings.is_stored && !IsAbsentName(name) &&
+      !IsForeignName(name)) {
     return kUnknownInRule;
   }
   Add(std::move(made));

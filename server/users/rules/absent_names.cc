@@ -1,0 +1,83 @@
+#include "server/users/rules/absent_names.h"
+
+#include <algorithm>
+#include <string>
+
+#include "base/text.h"
+
+namespace cartwheel {
+namespace {
+
+// Redis 7.0's commands for replicas, slots and modules.
+constexpr std::string_view kAbsentNames =
+    "bgrewriteaof cluster|addslots cluster|addslotsrange cluster|bumpepoch "
+    "cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|failover "
+    "cluster|flushslots cluster|replicate cluster|reset cluster|saveconfig "
+    "cluster|set-config-epoch cluster|setslot failover module|load module|loadex module|unload "
+    "psync replicaof slaveof";
+
+// All other names of Redis 8.8 and Valkey 9.1, as servers and as Sentinels.
+constexpr std::string_view kLaterNames =
+    "@array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen "
+    "armget armset arnext arop arring arscan arseek arset client|capa client|import-source "
+    "clusterscan cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations "
+    "cluster|migrateslots cluster|migration cluster|slot-stats cluster|syncslots commandlog "
+    "commandlog|get commandlog|help commandlog|len commandlog|reset delex digest hotkeys "
+    "hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop increx script|show "
+    "sentinel|config sentinel|debug sentinel|failover sentinel|flushconfig "
+    "sentinel|get-primary-addr-by-name sentinel|info-cache sentinel|is-master-down-by-addr "
+    "sentinel|is-primary-down-by-addr sentinel|monitor sentinel|pending-scripts "
+    "sentinel|primaries sentinel|primary sentinel|remove sentinel|reset sentinel|set "
+    "sentinel|simulate-failure trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks "
+    "vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex xidmprecord xnack";
+
+// The modules that come with Redis 8.
+constexpr std::string_view kModuleNames =
+    "@bloom @cms @cuckoo @json @search @tdigest @timeseries @topk bf.add bf.card bf.debug "
+    "bf.exists bf.info bf.insert bf.loadchunk bf.madd bf.mexists bf.reserve bf.scandump cf.add "
+    "cf.addnx cf.compact cf.count cf.debug cf.del cf.exists cf.info cf.insert cf.insertnx "
+    "cf.loadchunk cf.mexists cf.reserve cf.scandump cms.incrby cms.info cms.initbydim "
+    "cms.initbyprob cms.merge cms.query ft._list ft.add ft.aggregate ft.aliasadd ft.aliasdel "
+    "ft.aliasupdate ft.alter ft.config ft.create ft.cursor ft.del ft.dictadd ft.dictdel "
+    "ft.dictdump ft.drop ft.dropindex ft.explain ft.explaincli ft.get ft.hybrid ft.info ft.mget "
+    "ft.profile ft.search ft.spellcheck ft.sugadd ft.sugdel ft.sugget ft.suglen ft.synadd "
+    "ft.syndump ft.synupdate ft.tagvals json.arrappend json.arrindex json.arrinsert json.arrlen "
+    "json.arrpop json.arrtrim json.clear json.debug json.del json.forget json.get json.merge "
+    "json.mget json.mset json.numincrby json.nummultby json.objkeys json.objlen json.resp "
+    "json.set json.strappend json.strlen json.toggle json.type tdigest.add tdigest.byrank "
+    "tdigest.byrevrank tdigest.cdf tdigest.create tdigest.info tdigest.max tdigest.merge "
+    "tdigest.min tdigest.quantile tdigest.rank tdigest.reset tdigest.revrank tdigest.trimmed_mean "
+    "topk.add topk.count topk.incrby topk.info topk.list topk.query topk.reserve ts.add ts.alter "
+    "ts.create ts.createrule ts.decrby ts.del ts.deleterule ts.get ts.incrby ts.info ts.madd "
+    "ts.mget ts.mrange ts.mrevrange ts.queryindex ts.range ts.revrange";
+
+bool ListsName(std::string_view names, std::string_view name) {
+  return std::ranges::count(SplitAt(names, " "), name) > 0;
+}
+
+}  // namespace
+
+bool IsAbsentName(std::string_view name) { return ListsName(kAbsentNames, name); }
+
+bool IsForeignName(std::string_view name) {
+  if (ListsName(kLaterNames, name) || ListsName(kModuleNames, name)) return true;
+  const size_t bar = name.find('|');
+  if (bar == std::string_view::npos || bar + 1 == name.size() || name.starts_with('@')) {
+    return false;
+  }
+  // A command without subcommands may have any first argument.
+  const std::string_view command = name.substr(0, bar);
+  const std::string first_of_container = " " + std::string(command) + "|";
+  return IsForeignName(command) && kLaterNames.find(first_of_container) == std::string_view::npos;
+}
+
+std::string_view FirstForeignRule(std::string_view stored) {
+  for (std::string_view rule : SplitAt(stored, " \n")) {
+    if (!rule.starts_with('+') && !rule.starts_with('-')) continue;
+    if (rule.ends_with(')')) rule.remove_suffix(1);
+    if (IsForeignName(rule.substr(1))) return rule;
+  }
+  return {};
+}
+
+}  // namespace cartwheel
