@@ -10,6 +10,7 @@
 #include "cluster/context/ring_users.h"
 #include "io/log/log.h"
 #include "server/users/rules/absent_names.h"
+#include "server/users/rules/kept_powers.h"
 
 namespace cartwheel {
 namespace {
@@ -34,6 +35,11 @@ Status UsersNeedLevel(const Options& options) {
           fmt::format("option '{}': users need level 1, and this ring is at level 0: start without "
                       "the option, upgrade all nodes, and send DYN.UPGRADE",
                       options.UsersOption())};
+}
+
+void WarnOfKeptPowers(const User& user) {
+  const std::string warning = WarningOfKeptPowers(user);
+  if (!warning.empty()) LogText(LogLevel::kWarning, warning);
 }
 
 Users::Users(const Options* options, const Now* now, Sessions* sessions)
@@ -137,7 +143,10 @@ void Users::Adopt(const UserRules& users) {
   for (const auto& [name, rules] : users) {
     Known& known = known_[name];
     if (known.user == nullptr) known.user = std::make_shared<User>(name, RuleSettings{});
-    if (known.rules != rules) *known.user = User::FromStored(name, known.rules = rules);
+    if (known.rules != rules) {
+      *known.user = User::FromStored(name, known.rules = rules);
+      WarnOfKeptPowers(*known.user);
+    }
     known.life = life_of(name);
   }
   const bool had_default = std::exchange(has_default_, users.contains(kDefaultUser));

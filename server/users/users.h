@@ -23,6 +23,8 @@ namespace cartwheel {
 
 // The refusal of users in the options of a node whose ring is at level 0.
 Status UsersNeedLevel(const Options& options);
+// Logs the warning of server/users/rules/kept_powers.h, if there is one.
+void WarnOfKeptPowers(const User& user);
 
 class Users {
  public:
