@@ -11,10 +11,12 @@
 #include "base/glob.h"
 #include "base/text.h"
 #include "cluster/context/audience.h"
+#include "io/log/log.h"
 #include "server/commands/families.h"
 #include "server/execution/call_stats.h"
 #include "server/execution/command.h"
 #include "server/options/config_file.h"
+#include "server/options/config_text.h"
 #include "server/options/secrets.h"
 
 namespace cartwheel {
@@ -124,6 +126,12 @@ std::string FirstBadName(Call& call) {
   return {};
 }
 
+std::string_view CutComment(const OptionRow& row, std::string_view value) {
+  const std::string_view cut = ValueWithoutComment(row.name, value);
+  if (cut.size() < value.size()) LogText(LogLevel::kWarning, WarningOfComment(row.name));
+  return cut;
+}
+
 // Sets all of the pairs or none.
 void ConfigSet(Call& call) {
   if (call.arg_count() % 2 != 0) {
@@ -139,7 +147,7 @@ void ConfigSet(Call& call) {
     if (row == nullptr || !row->changeable) continue;  // it has this value already
     if (IsHiddenOption(row->name) && !Changes(changed, row->name, call.arg(index + 1))) continue;
     if (row->name.starts_with("tls-")) ++changed.tls_changes;
-    const std::string obstacle = TakeValue(&changed, *row, call.arg(index + 1));
+    const std::string obstacle = TakeValue(&changed, *row, CutComment(*row, call.arg(index + 1)));
     if (!obstacle.empty()) return call.Error(SetFailure(row->name, obstacle));
     last = row->name;
     shares_events = shares_events || (changed.IsStandalone() && last == kEventsOption);

@@ -32,7 +32,7 @@ std::string LineOf(const OptionRow& row, const Options& options) {
 // Returns the option that the line sets, and puts its value into `trial`. Returns nullptr for a
 // line that sets no option.
 const OptionRow* OptionOf(std::string_view line, Options* trial) {
-  const std::optional<std::vector<std::string>> words = WordsOfLine(line);
+  const std::optional<std::vector<std::string>> words = WordsOfLine(LineWithoutComment(line));
   if (!words || words->empty()) return nullptr;
   const OptionRow* const row = FindOptionOrAlias(LowerCase(words->front()));
   if (row != nullptr && !row->parse(trial, std::span(*words).subspan(1)).empty()) {

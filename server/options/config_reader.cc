@@ -98,19 +98,37 @@ void ConfigReader::ReadText(std::string_view text, std::string_view path) {
   place_ = outer;
 }
 
-std::string ConfigReader::ReadLine(std::string_view line) {
+std::string ConfigReader::ReadLine(std::string_view whole) {
+  const std::string_view line = LineWithoutComment(whole);
   if (HasStrayNoBreakSpace(line)) return std::string(kHasNoBreakSpace);
   const std::optional<std::vector<std::string>> words = WordsOfLine(line);
   if (words && words->empty()) return {};
   std::string mistake = words ? Apply(words->front(), std::span(*words).subspan(1))
                               : fmt::format("option '{}': unbalanced quotes", NameIn(line));
-  if (mistake.empty()) return mistake;
+  if (words && mistake.empty()) {
+    WarnOfHashWord(LowerCase(words->front()), line, whole);
+    return mistake;
+  }
   if (line.find(kNoBreakSpace) != std::string_view::npos) {
     return fmt::format("{}; {}", mistake, kHasNoBreakSpace);
   }
-  if (words && std::ranges::count(*words, "#") > 0)
-    mistake += "; a comment needs a line of its own";
-  return mistake;
+  // In a `user` line, '#' also begins the hash of a password.
+  const bool has_comment = words && EqualsIgnoreCase(words->front(), "user")
+                               ? std::ranges::count(*words, "#") > 0
+                               : FindHashWord(line, 1) != std::string_view::npos;
+  return has_comment ? mistake + "; a comment needs a line of its own" : mistake;
+}
+
+// The warnings never show the word, because it may be a secret.
+void ConfigReader::WarnOfHashWord(std::string_view name, std::string_view line,
+                                  std::string_view whole) {
+  if (line.size() < whole.size()) Warn(WarningOfComment(name));
+  const bool is_used = FindOptionOrAlias(name) != nullptr || name == "rename-command";
+  if (!is_used || name == "user" || FindHashWord(line, 1) == std::string_view::npos) return;
+  Warn(
+      fmt::format("option '{}': the word that begins with '#' is a value, not a comment: put it "
+                  "in quotes if you mean that",
+                  name));
 }
 
 void ConfigReader::ReadFlags(std::span<const char* const> arguments) {
@@ -201,6 +219,10 @@ std::string ConfigReader::AppendOnly(Words words) {
 
 void ConfigReader::Fail(std::string_view mistake) {
   if (!mistake.empty()) errors_.push_back(WithoutControls(place_ + std::string(mistake)));
+}
+
+void ConfigReader::Warn(std::string_view warning) {
+  warnings_.push_back(place_ + std::string(warning));
 }
 
 void ConfigReader::Ignore(std::string_view what, std::string_view why) {

@@ -28,12 +28,13 @@ class ConfigReader {
   Result<void> Verdict() const;
   // Lines for the log: what was ignored or chosen, and why.
   const std::vector<std::string>& notes() const { return notes_; }
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
   using Words = std::span<const std::string>;
 
   // These return the mistake, or an empty string.
-  std::string ReadLine(std::string_view line);
+  std::string ReadLine(std::string_view whole);
   std::string Apply(std::string_view spelling, Words words);
   std::string ApplyOption(const OptionRow& row, std::string_view spelling, Words words);
   std::string Include(Words words);
@@ -42,6 +43,8 @@ class ConfigReader {
 
   Result<void> Open(const std::string& path);
   void Fail(std::string_view mistake);
+  void Warn(std::string_view warning);
+  void WarnOfHashWord(std::string_view name, std::string_view line, std::string_view whole);
   void Ignore(std::string_view what, std::string_view why);
   void IgnoreTuning(std::string_view name);
   void ChooseEngine();
@@ -58,6 +61,7 @@ class ConfigReader {
   bool appendonly_is_last_ = false;  // no `engine` follows `appendonly yes`
   std::vector<std::string> errors_;
   std::vector<std::string> notes_;
+  std::vector<std::string> warnings_;
   std::vector<std::string> tuning_;
 };
 

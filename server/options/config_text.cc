@@ -1,5 +1,7 @@
 #include "server/options/config_text.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "base/text.h"
@@ -13,6 +15,17 @@ constexpr std::string_view kLineBlanks = " \t\r\v\f";
 bool IsComment(std::string_view line) {
   const size_t begin = line.find_first_not_of(kLineBlanks);
   return begin != std::string_view::npos && line[begin] == '#';
+}
+
+// The place behind the word that begins at `at`. As in SplitInlineCommand, a closing quote ends it.
+size_t EndOfWord(std::string_view line, size_t at) {
+  at = std::min(line.find_first_of(" \t\r\n\"'", at), line.size());
+  if (at == line.size() || (line[at] != '"' && line[at] != '\'')) return at;
+  const char quote = line[at];
+  for (++at; at < line.size() && line[at] != quote; ++at) {
+    if (line[at] == '\\' && (quote == '"' || line.substr(at + 1).starts_with('\''))) ++at;
+  }
+  return std::min(at + 1, line.size());
 }
 
 }  // namespace
@@ -53,6 +66,35 @@ std::optional<std::vector<std::string>> WordsOfLine(std::string_view line) {
   std::vector<std::string_view> views;
   if (!SplitInlineCommand(unescaped.data(), unescaped.size(), &views)) return std::nullopt;
   return std::vector<std::string>(views.begin(), views.end());
+}
+
+size_t FindHashWord(std::string_view line, size_t skipped) {
+  size_t at = line.find_first_not_of(kLineBlanks);
+  for (size_t word = 0; at != std::string_view::npos; ++word) {
+    if (word >= skipped && line[at] == '#') break;
+    at = line.find_first_not_of(kLineBlanks, EndOfWord(line, at));
+  }
+  return at;
+}
+
+std::string_view ValueWithoutComment(std::string_view name, std::string_view value) {
+  const bool takes_any =
+      EqualsIgnoreCase(name, "cluster-secret") || EqualsIgnoreCase(name, "seeds");
+  return takes_any ? value.substr(0, FindHashWord(value, 1)) : value;
+}
+
+std::string_view LineWithoutComment(std::string_view line) {
+  const size_t end = EndOfWord(line, std::min(line.find_first_not_of(kLineBlanks), line.size()));
+  const auto name = WordsOfLine(line.substr(0, end));
+  if (!name || name->empty()) return line;
+  return line.substr(0, end + ValueWithoutComment(name->front(), line.substr(end)).size());
+}
+
+std::string WarningOfComment(std::string_view name) {
+  return fmt::format(
+      "option '{}': the text from '#' on is ignored: give a comment a line of its own, and put a "
+      "value that begins with '#' in quotes",
+      name);
 }
 
 bool HasStrayNoBreakSpace(std::string_view line) {

@@ -21,6 +21,17 @@ std::vector<std::string_view> LinesOf(std::string_view text);
 // Returns nothing if the quotes do not balance.
 std::optional<std::vector<std::string>> WordsOfLine(std::string_view line);
 
+// The place of the first word that begins with an unquoted '#', or npos. The search skips the first
+// `skipped` words.
+size_t FindHashWord(std::string_view line, size_t skipped);
+
+// Returns the value without a comment behind its first word, if the option would take that comment
+// for one more value. Other options refuse a comment.
+std::string_view ValueWithoutComment(std::string_view name, std::string_view value);
+// The same for a whole line.
+std::string_view LineWithoutComment(std::string_view line);
+std::string WarningOfComment(std::string_view name);
+
 inline constexpr std::string_view kNoBreakSpace = "\xc2\xa0";
 inline constexpr std::string_view kHasNoBreakSpace =
     "the line has a no-break space (U+00A0): write a plain blank, or put the value in quotes";

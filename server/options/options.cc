@@ -189,6 +189,7 @@ Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
     return tl::unexpected(verdict.error());
   }
   result.notes = reader.notes();
+  result.warnings = reader.warnings();
   CompleteOptions(&result.options);
   return result;
 }

@@ -236,6 +236,7 @@ struct CommandLine {
   Options options;
   std::string config_file;         // absolute, empty when there is none
   std::vector<std::string> notes;  // for the log: directives that were ignored, and choices
+  std::vector<std::string> warnings;
   bool help = false;
   bool version = false;
 };

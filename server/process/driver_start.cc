@@ -52,8 +52,12 @@ Driver::~Driver() {
 
 Result<std::unique_ptr<Driver>> Driver::Open(CommandLine command_line, Service* service) {
   const std::vector<std::string> notes = std::move(command_line.notes);
+  const std::vector<std::string> warnings = std::move(command_line.warnings);
   std::unique_ptr<Driver> driver(new Driver(std::move(command_line), service));
-  const Result<void> started = driver->Bind(notes).and_then([&] { return driver->StartNode(); });
+  const Result<void> started = driver->Bind(notes).and_then([&] {
+    for (const std::string& warning : warnings) LogText(LogLevel::kWarning, warning);
+    return driver->StartNode();
+  });
   if (!started) return tl::unexpected(started.error());
   driver->Listen();
   driver->StartHandles();
