@@ -29,6 +29,13 @@ std::string LineOf(const OptionRow& row, const Options& options) {
                      row.has_words && !value.empty() ? value : AsConfigWord(value));
 }
 
+// `seeds` lines add up, so only all of them together can be compared.
+bool GivesSeeds(std::string_view text, const Options& options) {
+  Options read;
+  [[maybe_unused]] const Result<void> parsed = ParseConfig(text, "", &read);
+  return read.seeds == options.seeds;
+}
+
 // Returns the option that the line sets, and puts its value into `trial`. Returns nullptr for a
 // line that sets no option.
 const OptionRow* OptionOf(std::string_view line, Options* trial) {
@@ -110,11 +117,13 @@ Result<void> ReplaceTextFile(const std::string& path, const std::string& text) {
 
 std::string RewriteConfig(std::string_view text, const Options& options) {
   std::string rewritten;
+  const bool keeps_seeds = GivesSeeds(text, options);
   for (const std::string_view line : LinesOf(text)) {
     Options trial;
     const OptionRow* const row = OptionOf(line, &trial);
     // If several lines set one option, the last one counts. So all of them get the current value.
-    const bool kept = row == nullptr || row->print(trial) == row->print(options);
+    const bool kept = row == nullptr || row->print(trial) == row->print(options) ||
+                      (keeps_seeds && row->name == "seeds");
     rewritten += kept ? std::string(line) : LineOf(*row, options);
     rewritten += '\n';
   }
@@ -127,6 +136,9 @@ std::string RewriteConfig(std::string_view text, const Options& options) {
     if (!options.Given(row.name) || row.print(options) == row.print(read)) continue;
     if (row.name == "reset-users") continue;  // it holds for one start
     if (!std::exchange(headed, true)) rewritten.append(kHeading).append("\n");
+    if (row.name == "seeds" && !read.seeds.empty() && !options.seeds.empty()) {
+      rewritten += "seeds \"\"\n";
+    }
     rewritten += LineOf(row, options) + "\n";
   }
   return rewritten;

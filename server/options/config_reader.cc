@@ -177,14 +177,32 @@ std::string ConfigReader::Apply(std::string_view spelling, Words words) {
 
 std::string ConfigReader::ApplyOption(const OptionRow& row, std::string_view spelling,
                                       Words words) {
+  std::vector<Address> seeds = row.name == "seeds" ? options_.seeds : std::vector<Address>();
   const Result<void> set = SetOption(&options_, row, spelling, words);
   if (!set) return set.error().message;
+  if (row.name == "seeds") AddSeeds(std::move(seeds));
   if (row.name == "reset-users" && !place_.empty() && std::exchange(options_.reset_users, false)) {
     return "option 'reset-users': in a file it would act at every start: give it as a flag, once";
   }
   if (row.name == "engine") appendonly_is_last_ = false;
   user_places_.resize(options_.users.size(), place_);
   return {};
+}
+
+// The lines of files add up, and an empty one begins anew. A flag replaces them all.
+void ConfigReader::AddSeeds(std::vector<Address> earlier) {
+  if (place_.empty()) {
+    has_seeds_flag_ = true;
+    return;
+  }
+  if (!has_seeds_flag_ && options_.seeds.empty()) return;
+  for (const Address& seed : options_.seeds) {
+    if (!has_seeds_flag_ && std::ranges::count(earlier, seed) == 0) earlier.push_back(seed);
+  }
+  if (earlier.size() > option::kMostSeeds) {
+    return Fail(fmt::format("option 'seeds': the lines name more than {}", option::kMostSeeds));
+  }
+  options_.seeds = std::move(earlier);
 }
 
 std::string ConfigReader::Include(Words words) {

@@ -43,6 +43,7 @@ class ConfigReader {
 
   Result<void> Open(const std::string& path);
   void Fail(std::string_view mistake);
+  void AddSeeds(std::vector<Address> earlier);
   void Warn(std::string_view warning);
   void WarnOfHashWord(std::string_view name, std::string_view line, std::string_view whole);
   void Ignore(std::string_view what, std::string_view why);
@@ -58,6 +59,7 @@ class ConfigReader {
   std::vector<std::string> open_files_;   // those that include the present one, and itself
   std::vector<std::string> user_places_;  // for each of options_.users
   bool names_save_ = false;
+  bool has_seeds_flag_ = false;
   bool appendonly_is_last_ = false;  // no `engine` follows `appendonly yes`
   std::vector<std::string> errors_;
   std::vector<std::string> notes_;

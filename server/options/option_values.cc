@@ -267,7 +267,7 @@ std::string ReadSeeds(Options* options, Words words) {
       seeds.push_back(std::move(*seed));
     }
   }
-  if (seeds.size() > 1024) return "argument is too long";
+  if (seeds.size() > kMostSeeds) return "argument is too long";
   options->seeds = std::move(seeds);
   return {};
 }

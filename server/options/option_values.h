@@ -26,6 +26,7 @@ inline constexpr std::string_view kWrongCount = "wrong number of arguments";
 inline constexpr std::string_view kNoInteger = "argument couldn't be parsed into an integer";
 inline constexpr std::string_view kNoMemoryValue = "argument must be a memory value";
 inline constexpr std::string_view kNoYesNo = "argument must be 'yes' or 'no'";
+inline constexpr size_t kMostSeeds = 1024;
 
 // "argument must be between 1 and 7 inclusive"
 std::string OutOfRange(int64_t least, int64_t most);
