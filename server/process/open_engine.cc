@@ -9,6 +9,7 @@
 #include "cluster/node/control_image.h"
 #include "io/log/log.h"
 #include "server/memory/large_blocks.h"
+#include "server/process/memory_warning.h"
 #include "storage/lmdb/lmdb_engine.h"
 
 namespace cartwheel {
@@ -86,6 +87,7 @@ void BoundCaches(StorageEngine* engine, const Options& options) {
 }
 
 void LogMaxMemory(const Options& options) {
+  WarnOfMemoryLimit(options);
   const uint64_t bytes = options.maxmemory.bytes;
   if (bytes == 0) return;
   if (options.engine == EngineKind::kLmdb) {

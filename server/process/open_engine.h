@@ -29,7 +29,7 @@ Result<void> FollowLevel(StorageEngine* engine, std::string_view control);
 
 // Gives a changed `maxmemory` to the lmdb engine. MemoryBound does that for the memory engine.
 void BoundCaches(StorageEngine* engine, const Options& options);
-// Logs what `maxmemory` bounds, if that is not the whole process.
+// Logs what `maxmemory` bounds, if that is not the whole process, and warns if it is too high.
 void LogMaxMemory(const Options& options);
 
 // Writes the data of a clean stop to the disk.
