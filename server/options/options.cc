@@ -168,11 +168,15 @@ Result<void> ParseConfig(std::string_view text, std::string_view path, Options* 
 
 Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
   CommandLine result;
+  std::vector<const char*> others;
   for (const char* const argument : arguments) {
     const std::string_view word = argument;
     if (word == "--help" || word == "-h") result.help = true;
     if (word == "--version" || word == "-v") result.version = true;
+    if (word != "--check-config") others.push_back(argument);
   }
+  result.check_config = others.size() < arguments.size();
+  arguments = others;
   if (result.help || result.version) return result;
   ConfigReader reader(&result.options);
   bool is_whole = true;
@@ -274,6 +278,8 @@ std::string HelpText() {
                         row.default_text.empty() ? "none" : row.default_text);
   }
   text +=
+      "  --check-config                report on the options as a start would, and exit with 0 or "
+      "1\n"
       "  --help                        this text\n  --version                     the version\n";
   return text;
 }

@@ -239,6 +239,7 @@ struct CommandLine {
   std::vector<std::string> warnings;
   bool help = false;
   bool version = false;
+  bool check_config = false;
 };
 // Reads the file and the flags. The error names every wrong option, with its value and line.
 Result<CommandLine> ParseCommandLine(std::span<const char* const> arguments);

@@ -16,6 +16,7 @@
 #include "server/memory/process_memory.h"
 #include "server/options/acl_file.h"
 #include "server/options/node_setup.h"
+#include "server/process/config_check.h"
 #include "server/process/driver.h"
 #include "server/process/http_routes.h"
 #include "server/process/lost_control.h"
@@ -77,19 +78,7 @@ Result<void> Driver::Bind(std::span<const std::string> notes) {
   Result<void> log = OpenLog(options.logfile, options.loglevel);
   if (!log) return log;
   for (const std::string& note : notes) LogText(LogLevel::kNotice, note);
-  const uint32_t served = RaiseFileLimit(options.maxclients);
-  if (served < options.maxclients) {
-    LogEvent(LogLevel::kWarning, "maxclients lowered from {} to {}: the limit of open files",
-             options.maxclients, served);
-    options.maxclients = served;
-  }
-  if (options.http_port != 0) RaiseFileLimit(options.maxclients + HttpClients::kMostFiles);
-  if (options.databases > kSelectableDatabases) {
-    LogEvent(LogLevel::kWarning,
-             "databases lowered from {} to {}: the rest holds the ring's scripts",
-             options.databases, kSelectableDatabases);
-    options.databases = kSelectableDatabases;
-  }
+  LowerOptionsToLimits(&options);
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include <csignal>
 #include <cstdio>
 #include <span>
+#include <utility>
 
 #include "cluster/api/release.h"
 #include "io/log/log.h"
@@ -12,6 +13,7 @@
 #include "server/commands/families.h"
 #include "server/memory/large_blocks.h"
 #include "server/options/options.h"
+#include "server/process/config_check.h"
 #include "server/process/driver.h"
 #include "server/process/first_load.h"
 #include "server/process/service.h"
@@ -23,6 +25,14 @@ namespace {
 int ExitWith(const Status& status) {
   PrintFailure(status);
   return 1;
+}
+
+int OnlyCheck(CommandLine command_line) {
+  const Result<void> checked = CheckConfig(std::move(command_line));
+  if (!checked) return ExitWith(checked.error());
+  DrainLog();
+  std::fputs("The options are valid.\n", stdout);
+  return 0;
 }
 
 // Returns the exit status. A node that gives up its first load starts again within this process.
@@ -53,6 +63,7 @@ int RunCommandLine(int argc, char** argv) {
     std::fputs(fmt::format("cartwheel {}\n", VersionText(kThisRelease)).c_str(), stdout);
     return 0;
   }
+  if (command_line->check_config) return OnlyCheck(*std::move(command_line));
   // The call that meets these then fails, and its caller can say why.
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);

@@ -42,6 +42,22 @@ void WarnOfKeptPowers(const User& user) {
   if (!warning.empty()) LogText(LogLevel::kWarning, warning);
 }
 
+void WarnOfUnusedPassword(const Options& options, const User& own_default) {
+  if (options.requirepass.empty()) return;
+  const bool is_open = own_default.is_on() && own_default.needs_no_password();
+  if (!is_open && own_default.Accepts(HashOfPassword(options.requirepass))) return;
+  LogEvent(LogLevel::kWarning,
+           "option 'requirepass' has no effect: the ring has its own user 'default'{}",
+           is_open ? ", which needs no password" : "");
+}
+
+void WarnOfOpenBus(const Options& options) {
+  if (options.ProtectsBus() || options.KeepsBusClosed()) return;
+  LogText(LogLevel::kWarning,
+          "there are users, and no cluster-secret: any process on this machine can get past them "
+          "through the bus");
+}
+
 Users::Users(const Options* options, const Now* now, Sessions* sessions)
     : options_(options),
       now_(now),
@@ -151,18 +167,8 @@ void Users::Adopt(const UserRules& users) {
   }
   const bool had_default = std::exchange(has_default_, users.contains(kDefaultUser));
   RefreshDefault();
-  const Options& options = *options_;
-  if (has_default_ && !had_default && !options.requirepass.empty() &&
-      (!default_->Accepts(HashOfPassword(options.requirepass)) || !AskForPassword())) {
-    LogEvent(LogLevel::kWarning,
-             "option 'requirepass' has no effect: the ring has its own user 'default'{}",
-             AskForPassword() ? "" : ", which needs no password");
-  }
-  if (had_one && !users.empty() && !options.ProtectsBus() && !options.KeepsBusClosed()) {
-    LogText(LogLevel::kWarning,
-            "there are users, and no cluster-secret: any process on this machine can get past "
-            "them through the bus");
-  }
+  if (has_default_ && !had_default) WarnOfUnusedPassword(*options_, *default_);
+  if (had_one && !users.empty()) WarnOfOpenBus(*options_);
 }
 
 void Users::RefreshDefault() {

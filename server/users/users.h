@@ -23,8 +23,11 @@ namespace cartwheel {
 
 // The refusal of users in the options of a node whose ring is at level 0.
 Status UsersNeedLevel(const Options& options);
-// Logs the warning of server/users/rules/kept_powers.h, if there is one.
-void WarnOfKeptPowers(const User& user);
+
+// For a node with users: these log a warning, if there is cause.
+void WarnOfKeptPowers(const User& user);  // server/users/rules/kept_powers.h
+void WarnOfUnusedPassword(const Options& options, const User& own_default);
+void WarnOfOpenBus(const Options& options);
 
 class Users {
  public:
