@@ -103,6 +103,10 @@ class Eviction {
   // A client reads the record, or is about to replace it.
   virtual void Touch(const Position& position) = 0;
   virtual KeyUse UseOf(const Position& position) = 0;
+  // The record is a copy of another node's, which has noted these uses.
+  virtual void SetUse(const Position& position, KeyUse use) = 0;
+  // Whether so many more bytes leave a margin, so that no key is evicted for them.
+  virtual bool HasRoomFor(uint64_t bytes) const = 0;
   // The record that was just put has an expiry.
   virtual void NoteExpiry(const Position& position) = 0;
   // The record that the caller must drop next. Nothing while there is room.

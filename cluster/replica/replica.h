@@ -256,6 +256,13 @@ class Replica {
     if (!peeks) Touch(key);
     return use;
   }
+  void SetUse(const Position& position, KeyUse use) {
+    if (eviction_ != nullptr) eviction_->SetUse(position, use);
+  }
+  // Whether so many more bytes would evict no key.
+  bool HasRoomFor(uint64_t bytes) const {
+    return eviction_ == nullptr || eviction_->HasRoomFor(bytes);
+  }
   // Drops the copy, and raises its floor. Adds the key to `evicted` if it had a value.
   void Evict(const Position& position, std::vector<Key>* evicted = nullptr);
   // A new version of the key must be later than this hybrid time.

@@ -58,6 +58,16 @@ KeyUse Evictor::Describe(UseNote use) const {
   return {.idle_s = (tick_ - use.tick) / kTicksPerSecond, .frequency = FrequencyOf(use)};
 }
 
+UseNote Evictor::NoteOf(KeyUse use) const {
+  // Half of the ticks remain for the time to come.
+  const uint32_t idle_s = std::min(use.idle_s, UINT32_MAX / 2 / kTicksPerSecond);
+  const uint32_t minutes = settings_.lfu_decay_minutes;
+  // FrequencyOf takes these periods off again.
+  const uint32_t periods = minutes == 0 || use.frequency == 0 ? 0 : idle_s / 60 / minutes;
+  return {tick_ - idle_s * kTicksPerSecond,
+          static_cast<uint8_t>(std::min<uint32_t>(use.frequency + periods, UINT8_MAX))};
+}
+
 void Evictor::Count(uint16_t slot, const HeldRecord& record, int change) {
   if (!record.Is(HeldRecord::kOfClient)) return;
   const auto count = [&](Census* in) {

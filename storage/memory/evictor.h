@@ -27,6 +27,8 @@ class Evictor {
   UseNote FirstUse() const { return {tick_, kFirstFrequency}; }
   UseNote NextUse(UseNote use);
   KeyUse Describe(UseNote use) const;
+  // The reverse of Describe.
+  UseNote NoteOf(KeyUse use) const;
 
   // Counts a record that comes (1) or goes (-1).
   void Count(uint16_t slot, const HeldRecord& record, int change);

@@ -166,6 +166,16 @@ KeyUse MemoryEngine::UseOf(const Position& position) {
   return record == nullptr ? KeyUse() : evictor_.Describe(record->use());
 }
 
+void MemoryEngine::SetUse(const Position& position, KeyUse use) {
+  if (HeldRecord* record = Find(position)) record->set_use(evictor_.NoteOf(use));
+}
+
+// The bound moves with the buffers of clients and peers.
+bool MemoryEngine::HasRoomFor(uint64_t bytes) const {
+  const uint64_t margin = options_.max_bytes / 32;
+  return options_.max_bytes == 0 || memory_bytes() + bytes + margin < options_.max_bytes;
+}
+
 void MemoryEngine::NoteExpiry(const Position& position) {
   HeldRecord* record = Find(position);
   CHECK(record != nullptr);

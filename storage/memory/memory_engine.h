@@ -79,6 +79,8 @@ class MemoryEngine final : public StorageEngine, public Eviction {
   Eviction* eviction() override { return this; }
   void Touch(const Position& position) override;
   KeyUse UseOf(const Position& position) override;
+  void SetUse(const Position& position, KeyUse use) override;
+  bool HasRoomFor(uint64_t bytes) const override;
   void NoteExpiry(const Position& position) override;
   std::optional<Position> NextVictim() override;
 

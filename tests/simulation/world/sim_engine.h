@@ -71,6 +71,8 @@ class SimEngine : public StorageEngine, public DiskReads, public Eviction {
   Eviction* eviction() override { return this; }
   void Touch(const Position&) override {}
   KeyUse UseOf(const Position&) override { return {}; }
+  void SetUse(const Position&, KeyUse) override {}
+  bool HasRoomFor(uint64_t) const override { return !full_; }
   void NoteExpiry(const Position&) override {}
   std::optional<Position> NextVictim() override { return std::exchange(victim_, std::nullopt); }
 
