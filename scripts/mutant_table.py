@@ -269,7 +269,7 @@ MUTANTS = [
     ("reports count for the next placement as well", "cluster/rebalance/motion.cc",
      "  reported_.clear();\n", "", CLUSTER),
     ("a gainer reports before it has all", "cluster/rebalance/motion.cc",
-     "  return transfer_->complete();", "  return true;", CLUSTER),
+     "  return transfer_->complete() && ", "  return ", CLUSTER),
     ("a leaver departs with a copy", "cluster/rebalance/motion.cc",
      "disk.stats().records > 0 || ", "", CLUSTER),
     ("a removed node is still missed", "cluster/membership/own_ring.cc",

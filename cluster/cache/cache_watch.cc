@@ -33,12 +33,17 @@ void CacheWatch::SetEvicts(Evicts evicts, const Now& now, bool returns) {
 }
 
 // This node has missed all writes in the slots that it gains, so it raises all floors.
-void CacheWatch::OnPlacementChanged(const Now& now, bool distrusts) {
+void CacheWatch::OnPlacementChanged(const Now& now, std::span<const uint32_t> missed) {
   Floors* const floors = context_->replica.floors();
   const uint64_t time = context_->clock.Tick(now.wall_ms);
-  for (uint32_t cell = 0; cell < Floors::kCells; ++cell) {
-    distrusts ? floors->NoteMissed(cell, time, now.wall_ms)
-              : floors->Raise(cell, time, now.wall_ms);
+  for (uint32_t cell = 0; cell < Floors::kCells; ++cell) floors->Raise(cell, time, now.wall_ms);
+  for (const uint32_t partition : missed) {
+    const uint32_t first = context_->ring->FirstSlot(partition);
+    const uint32_t end = context_->ring->LastSlot(partition) + 1U;
+    if (context_->replica.sums().SumOfSlots(first, end) == 0) continue;
+    for (uint32_t slot = first; slot < end; ++slot) {
+      floors->NoteMissedSlot(static_cast<uint16_t>(slot), time);
+    }
   }
   ask_us_ = 0;
 }

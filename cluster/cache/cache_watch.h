@@ -17,6 +17,7 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,8 +33,8 @@ class CacheWatch {
 
   // `returns`: this node has restarted, and may have acknowledged writes before that.
   void SetEvicts(Evicts evicts, const Now& now, bool returns = false);
-  // `distrusts`: this node may hold copies in slots whose writes it has missed for a while.
-  void OnPlacementChanged(const Now& now, bool distrusts);
+  // This node's copies in the `missed` partitions are stale (cluster/cache/missed_partitions.h).
+  void OnPlacementChanged(const Now& now, std::span<const uint32_t> missed);
 
   void OnRequest(const NodeStep& step, NodeId from, const MissesRequest& request);
   // Returns true if this node has dropped versions that must stay. Repair must fetch them again.

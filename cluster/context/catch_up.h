@@ -43,6 +43,10 @@ class CatchUp {
   // This node has compared all its slots, so it is no longer behind.
   void SetComplete() { may_have_lost_ = false; }
 
+  // Whether this node of a cache is getting its keys back (cluster/cache/refill.h).
+  bool refills() const { return refills_; }
+  void set_refills(bool refills) { refills_ = refills; }
+
   bool IsBehind(std::span<const NodeId> replicas, size_t w) const {
     return may_have_lost_ && !HasComparedEnough(replicas, w);
   }
@@ -66,6 +70,7 @@ class CatchUp {
   NodeId self_;
   bool may_have_lost_;
   bool has_news_ = false;
+  bool refills_ = false;
   std::vector<NodeId> compared_;
 };
 

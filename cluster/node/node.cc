@@ -91,6 +91,7 @@ void Node::Parts::ApplyOptions(const Now& now, bool returns) {
   cache.SetEvicts(options.evicts, now, returns);
   replica_log.set_names_keys(!options.hides_keys_in_log);
   transfer.SetRate(options.transfer_rate_bytes);
+  refill.SetRate(options.transfer_rate_bytes);
   handoff.SetRate(options.repair_rate_bytes);
   anti_entropy.SetRate(options.repair_rate_bytes);
 }
@@ -231,7 +232,7 @@ int64_t Node::NextDeadline() const {
                    parts_->expiry.NextDeadline(), parts_->fields.NextDeadline(),
                    parts_->flushes.NextDeadline(), parts_->scrub.NextDeadline(),
                    parts_->follower.NextDeadline(), parts_->cache.NextDeadline(),
-                   parts_->prober.NextDeadline()});
+                   parts_->refill.NextDeadline(), parts_->prober.NextDeadline()});
 }
 
 bool Node::HasSlices() const {
@@ -305,6 +306,7 @@ std::vector<NodeId> Node::WaitsFor() const {
   if (!ready()) return {};
   // A gainer lists itself only if it waits for no source.
   std::vector<NodeId> nodes = parts_->transfer.WaitsFor();
+  if (nodes.empty()) nodes = parts_->refill.WaitsFor();
   for (const NodeId node : parts_->motion.WaitsFor()) {
     if (std::find(nodes.begin(), nodes.end(), node) != nodes.end()) continue;
     if (node != id() || nodes.empty()) nodes.push_back(node);

@@ -197,6 +197,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   reaper.Tick(step);
   anti_entropy.Tick(step);
   transfer.Tick(step);
+  refill.Tick(step);
   motion.Tick(step);
   follower.Tick(step);
   cache.Tick(step);

@@ -1,5 +1,8 @@
+#include <optional>
 #include <utility>
+#include <vector>
 
+#include "cluster/cache/missed_partitions.h"
 #include "cluster/node/node_parts.h"
 #include "commands/scripting/script_engine.h"
 
@@ -24,13 +27,8 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   if (!membership.ready() && !OnlyCoordinates()) return;
   if (state.ring_id == adopted_ring && state.epoch == adopted_epoch) return;
   const bool moved = state.ring_id != adopted_ring || state.placement_version != adopted_placement;
-  if (moved && context.replica.is_cache()) {
-    // This node may regain a slot before its left-overs are gone, or in placements that it skips.
-    // One motion has three placements. From a ring at rest, losing and regaining a slot takes more.
-    const uint64_t harmless = context.ring && context.ring->in_motion() ? 1 : 3;
-    const bool skips = state.placement_version > adopted_placement + harmless;
-    cache.OnPlacementChanged(step.now, context.ring && (skips || handoff.LeftOverSlots() > 0));
-  }
+  std::optional<Ring> before;
+  if (state.ring_id == adopted_ring) before.swap(context.ring);
   adopted_ring = state.ring_id;
   adopted_epoch = state.epoch;
   context.state = &state;
@@ -40,6 +38,7 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   context.replica.AllowPages(state.Has(Feature::kPages));
   context.replica.set_is_alone(context.ring->n() == 1 || state.members.size() == 1);
   context.liveness.SetMembers(state.members, step.now.mono_us);
+  if (moved && context.replica.is_cache()) MoveCache(step, before ? &*before : nullptr);
   if (moved) MovePlacement(step, std::exchange(adopted_placement, state.placement_version));
   flushes.SetFlushes(state.flushed_before, state.settings.keys);
   coordinator.NoteFlushes();
@@ -47,6 +46,12 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   const bool has_joined = membership.TakeJoined();
   context.users.OnState(step, has_joined, membership.NeededLevel());
   follower.AnnounceAll(step);  // a flush, other replicas, or another R
+}
+
+void Node::Parts::MoveCache(const NodeStep& step, const Ring* before) {
+  const std::vector<uint32_t> missed = MissedPartitions(before, context, context.self());
+  cache.OnPlacementChanged(step.now, missed);
+  refill.OnPlacementChanged(step.now, missed);
 }
 
 void Node::Parts::MovePlacement(const NodeStep& step, uint64_t before) {

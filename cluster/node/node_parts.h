@@ -11,6 +11,7 @@
 #include "cluster/backup/backup_reader.h"
 #include "cluster/backup/backup_source.h"
 #include "cluster/cache/cache_watch.h"
+#include "cluster/cache/refill.h"
 #include "cluster/context/node_context.h"
 #include "cluster/membership/membership.h"
 #include "cluster/messages/messages.h"
@@ -60,6 +61,7 @@ struct Node::Parts {
         reporter(&context),
         follower(&context),
         cache(&context),
+        refill(&context),
         prober(&context, &membership),
         health(&context),
         replica_log(&context.replica),
@@ -124,7 +126,7 @@ struct Node::Parts {
     context.pulls.OnResponse(step, from, m, std::bind_front(&Parts::DispatchAgain, this));
   }
   void On(const NodeStep& step, NodeId from, const LargeAnswer& m) {
-    coordinator.OnLargeAnswer(step, from, m);
+    if (!refill.OnResponse(step, from, m)) coordinator.OnLargeAnswer(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const CompareRequest& m) {
     service.OnCompare(step, from, m);
@@ -193,7 +195,7 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const DutyNotice& m) { duty.OnNotice(step, from, m); }
   void On(const NodeStep&, NodeId from, const DutyHeard& m) { duty.OnHeard(from, m); }
   void On(const NodeStep& step, NodeId from, const ReadResponse& m) {
-    coordinator.OnReadResponse(step, from, m);
+    if (!refill.OnResponse(step, from, m)) coordinator.OnReadResponse(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const MintResponse& m) {
     coordinator.OnMintResponse(step, from, m);
@@ -209,10 +211,10 @@ struct Node::Parts {
     coordinator.OnProgramResponse(step, from, std::move(m));
   }
   void On(const NodeStep& step, NodeId from, const ScanResponse& m) {
-    ranges.OnScanResponse(step, from, m);
+    if (!refill.OnResponse(step, from, m)) ranges.OnScanResponse(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const CountResponse& m) {
-    ranges.OnCountResponse(step, from, m);
+    if (!refill.OnResponse(step, from, m)) ranges.OnCountResponse(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const Ping& m) {
     duty.OnPing(from, m);
@@ -308,6 +310,7 @@ struct Node::Parts {
   void NoticePause(const NodeStep& step);
   void Probe(const NodeStep& step);
   void AdoptState(const NodeStep& step);
+  void MoveCache(const NodeStep& step, const Ring* before);
   void MovePlacement(const NodeStep& step, uint64_t before);
   std::string EncodedControl();
   // These handle the frame of the step. `may`: its sender may say that.
@@ -340,6 +343,7 @@ struct Node::Parts {
   ChangeReporter reporter;
   ChangeFollower follower;
   CacheWatch cache;
+  Refill refill;
   Prober prober;
   HealthWatch health;
   ReplicaLog replica_log;

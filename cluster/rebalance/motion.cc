@@ -23,7 +23,7 @@ bool Motion::HasPart() const {
 
 bool Motion::HasDonePart() {
   if (context_->state->phase == MotionPhase::kSwitch) return hand_over_->HasHandedOver();
-  return transfer_->complete();
+  return transfer_->complete() && !context_->catch_up.refills();
 }
 
 void Motion::Note(NodeId node) {

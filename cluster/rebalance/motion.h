@@ -1,6 +1,7 @@
 // Motion moves a ring in motion from phase to phase (docs/internals/ring.md). The
 // cluster state decides the phases. A phase ends after these reports:
 //   fetch   Every gainer has fetched and synced its partitions (cluster/rebalance/transfer.h).
+//           In a cache, its refill has ended, too (cluster/cache/refill.h).
 //   switch  Enough old replicas of each moving partition know of the switch, and have finished
 //           their earlier rounds. Every read quorum of the old ring then includes one of them.
 // A node repeats its report to a few members until the phase is over. Of the members with all

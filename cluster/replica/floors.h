@@ -45,13 +45,26 @@ class Floors {
     stale_before_[cell] = std::max(stale_before_[cell], time);
     ++misses_;
   }
+  // Marks this node's earlier versions in the slot as stale. The caller must raise all floors.
+  void NoteMissedSlot(uint16_t slot, uint64_t time) {
+    stale_before_.resize(kCells);
+    slot_stale_before_.resize(kSlotCount);
+    slot_stale_before_[slot] = std::max(slot_stale_before_[slot], time);
+    ++misses_;
+  }
   bool has_stale() const { return !stale_before_.empty(); }
-  // Only if has_stale.
-  uint64_t StaleBefore(const Position& position) const { return stale_before_[CellOf(position)]; }
-  // How often NoteMissed was called.
+  // Only if has_stale, and not for a hint.
+  uint64_t StaleBefore(const Position& position) const {
+    const uint64_t of_slot = slot_stale_before_.empty() ? 0 : slot_stale_before_[position.slot];
+    return std::max(stale_before_[CellOf(position)], of_slot);
+  }
+  // How often versions were marked as stale.
   uint64_t misses() const { return misses_; }
   // A sweep has dropped all stale versions.
-  void ClearStale() { stale_before_.clear(); }
+  void ClearStale() {
+    stale_before_.clear();
+    slot_stale_before_ = std::vector<uint64_t>();
+  }
 
  private:
   struct Cell {
@@ -62,6 +75,7 @@ class Floors {
 
   std::vector<Cell> cells_;
   std::vector<uint64_t> stale_before_;
+  std::vector<uint64_t> slot_stale_before_;
   uint64_t misses_ = 0;
 };
 
