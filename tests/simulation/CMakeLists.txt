@@ -71,7 +71,7 @@ add_test(NAME simulation_cache COMMAND cartwheel-sim --cache --seeds ${simulatio
 # One replica is cut off, and a write passes over the other, which only seems down.
 add_test(NAME simulation_cache_passed_over COMMAND cartwheel-sim --cache --seed 292 --seconds 60)
 list(APPEND simulation_tests simulation_cache simulation_cache_passed_over)
-foreach(mutant eviction-unnoted tombstone-forgotten misses-untold)
+foreach(mutant eviction-unnoted tombstone-forgotten misses-untold nothing-refilled)
   add_test(NAME simulation_finds_${mutant} COMMAND cartwheel-sim --cache --mutant ${mutant} --seeds 300)
   list(APPEND simulation_tests simulation_finds_${mutant})
 endforeach()

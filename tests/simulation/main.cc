@@ -58,7 +58,8 @@ constexpr MutantName kMutants[] = {{Mutant::kAckBeforeStored, "ack-before-stored
                                    {Mutant::kNobodyWoken, "nobody-woken"},
                                    {Mutant::kEvictionUnnoted, "eviction-unnoted"},
                                    {Mutant::kTombstoneForgotten, "tombstone-forgotten"},
-                                   {Mutant::kMissesUntold, "misses-untold"}};
+                                   {Mutant::kMissesUntold, "misses-untold"},
+                                   {Mutant::kNothingRefilled, "nothing-refilled"}};
 
 [[noreturn]] void Refuse(const char* what, std::string_view argument) {
   std::fprintf(stderr, "%s: %.*s\n%.*s", what, static_cast<int>(argument.size()), argument.data(),

@@ -6,6 +6,7 @@
 #include "storage/collection/liveness.h"
 #include "storage/record.h"
 #include "tests/simulation/cache/cache_clients.h"
+#include "tests/simulation/cache/refill_check.h"
 
 namespace cartwheel::sim {
 namespace {
@@ -177,6 +178,9 @@ SimulationResult CacheRun::Play() {
     world_.RunUntil(world_.now_us() + 1 + Within(2 * kUs / options_.ops_per_second));
   }
   std::optional<std::string> failure = IsOrderly() ? CheckRepair() : std::nullopt;
+  if (!failure && IsOrderly() && !world_.broken()) {
+    failure = CheckRefill(&world_, &clients_, random_.Next());
+  }
   if (!failure) failure = world_.broken() ? world_.broken() : clients_.Violation();
   return {failure,         world_.trace_hash(), world_.now_us(),
           world_.events(), world_.hits(),       clients_.counts()};

@@ -44,6 +44,7 @@ enum class Mutant : uint8_t {
   kEvictionUnnoted,     // a value is evicted, and its floor stays
   kTombstoneForgotten,  // the same with a tombstone
   kMissesUntold,        // a node does not learn of the writes that it has missed
+  kNothingRefilled,     // a node that returns or joins finds no keys at its peers
 };
 
 // With these settings a script of 25,000 steps counts as long, yet costs little processor time.

@@ -85,6 +85,11 @@ std::string World::Spoilt(std::span<const std::string_view> fields) {
     misses.notes = {};
     Encode(misses, &frame);
   }
+  if (ScanResponse page; options_.mutant == Mutant::kNothingRefilled &&
+                         FrameType(fields) == ScanResponse::kType && Decode(fields, &page)) {
+    page.entries.clear();
+    Encode(page, &frame);
+  }
   return frame;
 }
 
