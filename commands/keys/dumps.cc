@@ -96,6 +96,12 @@ std::optional<DumpedValue> ReadDumped(Execution& x) {
     if (value.error().code != ErrorCode::kTooMany || x.HasRoomFor(most + 1)) {
       x.Error(ErrorOf(value.error()));
     }
+  } else if (!x.settings().Has(Feature::kImports) &&
+             (IsOfLaterVersion(x.word(3)) || HasKeyNotes(x.word(3)))) {
+    // A peer of an earlier release would refuse it.
+    x.Error(
+        "ERR a DUMP of a later Redis or Valkey needs feature level 2: upgrade all nodes, then send "
+        "DYN.UPGRADE");
   } else if (value->text().size() > x.settings().max_value_bytes) {
     x.Error(kValueTooLong);
   } else if (!x.settings().Has(Feature::kFieldExpiry) && LiveFieldsOf(*value, x).with_deadline) {

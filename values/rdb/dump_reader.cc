@@ -18,13 +18,23 @@ namespace cartwheel {
 bool IsWholeDump(std::string_view dump, WorkMeter* meter) {
   if (dump.size() < kDumpTailBytes) return false;
   const std::string_view checked = dump.substr(0, dump.size() - sizeof(uint64_t));
-  return FamilyOfVersion(VersionOfDump(dump)).has_value() &&
+  return VersionOfDump(dump) <= kLastPossibleRdb &&
          GetFixed64(checked.data() + checked.size()) == Crc64(checked, meter);
 }
 
 uint16_t VersionOfDump(std::string_view dump) {
   const std::string_view version = dump.substr(dump.size() - kDumpTailBytes, kDumpVersionBytes);
   return static_cast<uint16_t>(PackedInteger(version));
+}
+
+bool IsOfLaterVersion(std::string_view dump) {
+  const uint16_t version = VersionOfDump(dump);
+  return IsLaterVersion(FamilyOfVersion(version), version);
+}
+
+bool HasKeyNotes(std::string_view dump) {
+  return dump.size() > kDumpTailBytes && static_cast<uint8_t>(dump[0]) == kRdbKeyNotes &&
+         FamilyOfVersion(VersionOfDump(dump)) == RdbFamily::kRedis;
 }
 
 bool DumpReader::FallShort(uint64_t bytes) {

@@ -20,10 +20,14 @@
 
 namespace cartwheel {
 
-// Whether the bytes end with a version that we know and with their checksum, as every dump does.
+// Whether the bytes end with a version and with their checksum, as every dump does.
 bool IsWholeDump(std::string_view dump, WorkMeter* meter = nullptr);
 // Of a whole dump.
 uint16_t VersionOfDump(std::string_view dump);
+// Whether its server may have types that we do not know.
+bool IsOfLaterVersion(std::string_view dump);
+// Whether notes of modules stand before its type (values/rdb/foreign_data.h).
+bool HasKeyNotes(std::string_view dump);
 
 class DumpReader {
  public:

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "values/rdb/dump_reader.h"
-#include "values/rdb/dump_writer.h"
+#include "values/rdb/foreign_data.h"
 
 namespace cartwheel {
 namespace {
@@ -34,10 +34,10 @@ Result<DumpedValue> DumpedValue::Read(std::string_view dump, uint64_t most_bytes
   if (!IsWholeDump(dump, meter))
     return Error(ErrorCode::kCorrupt, "damaged, or of another version");
   DumpedValue value;
-  value.bytes_ = dump.substr(0, dump.size() - kDumpTailBytes);
+  value.bytes_ = ValueOfDump(dump);
   DumpReader in(value.bytes_, most_bytes);
-  const RdbFamily family = FamilyOfVersion(VersionOfDump(dump)).value_or(RdbFamily::kRedis);
-  const auto form = FormOf(family, in.Byte());
+  const auto form = FormOf(FamilyOfVersion(VersionOfDump(dump)), in.Byte());
+  if (!form && IsOfLaterVersion(dump)) return Error(ErrorCode::kCorrupt, "of a later type");
   if (!in.ok() || !form) return BadFormat();
   value.form_ = *form;
   value.most_bytes_ = most_bytes;

@@ -40,7 +40,7 @@ class DumpedValue {
   using Element = DumpedElement;
 
   // Checks every byte, so later calls cannot fail. The dump must stay where it is. Errors:
-  //   kCorrupt: the dump is damaged, or from a later Redis.
+  //   kCorrupt: the dump is damaged, or has an unknown type of a later version.
   //   kInvalid: it holds no valid value of a type that we have.
   //   kTooMany: the value would take more than `most_bytes`.
   static Result<DumpedValue> Read(std::string_view dump, uint64_t most_bytes,
@@ -61,7 +61,7 @@ class DumpedValue {
   StoredForm form_ = {};
   std::string text_;
   DumpedStream stream_;
-  std::string_view bytes_;  // all before the version
+  std::string_view bytes_;  // from the type to the version
   uint64_t most_bytes_ = 0;
   uint64_t elements_ = 0;
   int64_t earliest_ms_ = 0;

@@ -11,14 +11,14 @@
 //            | 0xf4 slot:count keys:count expiring:count
 //            | 0xf3 job:string count { first:count last:count }    Valkey: slots that it imports
 //   expiry  := 0xfc ms:fixed64 | 0xfd seconds:fixed32
-//   use     := 0xf8 idle:count | 0xf9 frequency:byte
+//   use     := 0xf8 idle:count | 0xf9 frequency:byte | 0xf1     Redis must not evict the key
 //   sibling := 0xfa "cartwheel-sibling" string         expires_at_ms:fixed64 and the bytes
+// values/rdb/foreign_data.h has the notes of modules, and the templates of hashes.
 // The checksum is the CRC64 of all bytes before it. It exists from version 5 on, and 0 means none.
 // Siblings stand oldest first. The key's own value is the one that clients see.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 namespace cartwheel {
@@ -27,15 +27,24 @@ enum class RdbFamily : uint8_t { kRedis, kValkey };
 
 inline constexpr uint16_t kNewestRedisRdb = 14;
 inline constexpr uint16_t kValkeyRdb = 80;
+inline constexpr uint16_t kLastPossibleRdb = 999;  // Valkey's signature has three digits
 
-// The family of a file or a DUMP payload. Nothing for a version that we do not read.
-constexpr std::optional<RdbFamily> FamilyOfVersion(uint16_t version) {
-  if (version <= kNewestRedisRdb) return RdbFamily::kRedis;
-  if (version == kValkeyRdb) return RdbFamily::kValkey;
-  return std::nullopt;
+// The family of a DUMP payload. A type keeps its layout in later versions, so the types in a file
+// or a dump decide whether we can read it.
+constexpr RdbFamily FamilyOfVersion(uint16_t version) {
+  return version < kValkeyRdb ? RdbFamily::kRedis : RdbFamily::kValkey;
+}
+// Whether the version may have types that we do not know.
+constexpr bool IsLaterVersion(RdbFamily family, uint16_t version) {
+  return version > (family == RdbFamily::kRedis ? kNewestRedisRdb : kValkeyRdb);
 }
 
-inline constexpr uint8_t kRdbSlotImport = 0xf3;  // in Redis: a module's notes on a key
+// Only of Redis.
+inline constexpr uint8_t kRdbNoEviction = 0xf1;
+inline constexpr uint8_t kRdbTemplate = 0xf2;
+inline constexpr uint8_t kRdbKeyNotes = 0xf3;
+
+inline constexpr uint8_t kRdbSlotImport = 0xf3;  // only of Valkey
 inline constexpr uint8_t kRdbSlotInfo = 0xf4;
 inline constexpr uint8_t kRdbLibrary = 0xf5;
 inline constexpr uint8_t kRdbEarlyLibrary = 0xf6;  // of Redis 7.0's release candidates

@@ -48,6 +48,17 @@ class RdbInput {
       if (auto grown = Grow(in); !grown) return tl::unexpected(std::move(grown).error());
     }
   }
+  // Reads one thing with a method of DumpReader.
+  template <typename Value>
+  Result<Value> TakeOne(Value (DumpReader::*read)()) {
+    Value value = {};
+    const auto taken = Take([&](DumpReader* in) {
+      value = (in->*read)();
+      return true;
+    });
+    if (!taken) return tl::unexpected(taken.error());
+    return value;
+  }
   // Fails if the rest of the file is too short for this many items.
   Result<void> Expect(uint64_t items) const;
   // Continues at this offset. Checksum() then means nothing.

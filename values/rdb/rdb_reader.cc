@@ -14,20 +14,8 @@ namespace {
 
 constexpr size_t kHeaderBytes = 9;
 constexpr uint16_t kFirstWithChecksum = 5;
-constexpr uint8_t kEarlyModuleType = 6;
-constexpr uint8_t kModuleType = 7;
-constexpr uint8_t kArrayType = 28;  // of Redis
 // What a sibling takes in memory, besides its bytes.
 constexpr uint64_t kHeldSiblingBytes = 64;
-
-// A module's id is nine letters of six bits each, and ten bits for its version.
-std::string NameOfModule(uint64_t id) {
-  constexpr std::string_view kLetters =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string name;
-  for (int shift = 58; shift >= 10; shift -= 6) name.push_back(kLetters[(id >> shift) & 63]);
-  return name;
-}
 
 // The version, or nothing if the header is not `magic` and digits.
 std::optional<uint16_t> VersionAfter(std::string_view magic, std::string_view header) {
@@ -38,18 +26,6 @@ std::optional<uint16_t> VersionAfter(std::string_view magic, std::string_view he
     version = 10 * version + (digit - '0');
   }
   return static_cast<uint16_t>(version);
-}
-
-// Reads one thing with `read`, a method of DumpReader.
-template <typename Value>
-Result<Value> TakeOne(RdbInput* input, Value (DumpReader::*read)()) {
-  Value value = {};
-  const auto taken = input->Take([&](DumpReader* in) {
-    value = (in->*read)();
-    return true;
-  });
-  if (!taken) return tl::unexpected(taken.error());
-  return value;
 }
 
 Result<void> TakeString(RdbInput* input, std::string* text) {
@@ -64,7 +40,7 @@ Result<void> TakeString(RdbInput* input, std::string* text) {
 
 Result<void> SkipCounts(RdbInput* input, uint64_t counts) {
   for (; counts > 0; --counts) {
-    if (auto count = TakeOne(input, &DumpReader::Count); !count) {
+    if (auto count = input->TakeOne(&DumpReader::Count); !count) {
       return tl::unexpected(count.error());
     }
   }
@@ -74,7 +50,7 @@ Result<void> SkipCounts(RdbInput* input, uint64_t counts) {
 Result<void> SkipSlotImport(RdbInput* input) {
   std::string job;
   return TakeString(input, &job)
-      .and_then([input] { return TakeOne(input, &DumpReader::Count); })
+      .and_then([input] { return input->TakeOne(&DumpReader::Count); })
       .and_then([input](uint64_t ranges) {
         return input->Expect(ranges).and_then([&] { return SkipCounts(input, 2 * ranges); });
       });
@@ -82,23 +58,6 @@ Result<void> SkipSlotImport(RdbInput* input) {
 
 tl::unexpected<Status> Unsupported(std::string_view what) {
   return Error(ErrorCode::kInvalid, fmt::format("Cartwheel cannot load {}", what));
-}
-
-// The module's id stands next in the input.
-tl::unexpected<Status> RefuseModule(RdbInput* input, std::string_view what) {
-  const auto id = TakeOne(input, &DumpReader::Count);
-  if (!id) return tl::unexpected(id.error());
-  const std::string name = NameOfModule(*id);
-  const std::string_view known = name == "vectorset" ? " (Redis's vector sets)" : "";
-  return Unsupported(fmt::format("{} of the module {}{}", what, name, known));
-}
-
-tl::unexpected<Status> RefuseType(RdbInput* input, RdbFamily family, uint8_t type) {
-  if (type == kModuleType || type == kEarlyModuleType) return RefuseModule(input, "a value");
-  const bool is_redis = family == RdbFamily::kRedis;
-  if (is_redis && type == kArrayType) return Unsupported("an array, a type of Redis 8");
-  return Unsupported(fmt::format("type {} of {}: the type is newer, or the file is damaged", type,
-                                 is_redis ? "Redis" : "Valkey"));
 }
 
 }  // namespace
@@ -120,6 +79,9 @@ Status RdbReader::Located(Status status) const {
   status.message += fmt::format(" (at offset {}", offset());
   if (key_state_ == KeyState::kInside) status.message += ", in " + DescribeKey(key_db_, key_);
   if (key_state_ == KeyState::kBehind) status.message += ", after " + DescribeKey(key_db_, key_);
+  if (IsLaterVersion(family_, version_)) {
+    status.message += fmt::format("; the file has the later RDB version {}", version_);
+  }
   status.message += ')';
   return status;
 }
@@ -130,19 +92,14 @@ Result<void> RdbReader::ReadHeader() {
   const auto of_redis = VersionAfter("REDIS", header.value_or(""));
   const auto version = of_redis ? of_redis : VersionAfter("VALKEY", header.value_or(""));
   family_ = of_redis ? RdbFamily::kRedis : RdbFamily::kValkey;
-  if (version && *version != 0 && FamilyOfVersion(*version) == family_) {
-    version_ = *version;
-    if (from_.offset != 0) input_.JumpTo(from_.offset);
-    return {};
-  }
-  input_.JumpTo(0);
-  if (!version) {
+  if (!version || *version == 0) {
+    input_.JumpTo(0);
     return Error(ErrorCode::kInvalid,
                  "this is no RDB file: it does not begin with REDIS or VALKEY and a version");
   }
-  return Unsupported(fmt::format("RDB version {} of {}; it reads Redis's up to {}, and Valkey's {}",
-                                 *version, of_redis ? "Redis" : "Valkey", kNewestRedisRdb,
-                                 kValkeyRdb));
+  version_ = *version;
+  if (from_.offset != 0) input_.JumpTo(from_.offset);
+  return {};
 }
 
 Result<void> RdbReader::ReadEntry(RdbEntry* entry) {
@@ -152,10 +109,10 @@ Result<void> RdbReader::ReadEntry(RdbEntry* entry) {
   entry->kind = RdbEntry::Kind::kEnd;
   is_complete_ = ended_;
   while (!is_complete_) {
-    auto read = cutter_ ? ReadPart(entry)
-                        : TakeOne(&input_, &DumpReader::Byte).and_then([&](uint8_t opcode) {
-                            return ReadOpcode(opcode, entry);
-                          });
+    auto read =
+        cutter_ ? ReadPart(entry) : input_.TakeOne(&DumpReader::Byte).and_then([&](uint8_t opcode) {
+          return ReadOpcode(opcode, entry);
+        });
     if (!read) return read;
   }
   return {};
@@ -172,23 +129,32 @@ Result<void> RdbReader::ReadOpcode(uint8_t opcode, RdbEntry* entry) {
       Complete(RdbEntry::Kind::kLibrary, entry);
       return TakeString(&input_, &entry->text);
     case kRdbExpiryMs:
-      return TakeOne(&input_, &DumpReader::Fixed64).map([&](uint64_t ms) {
+      return input_.TakeOne(&DumpReader::Fixed64).map([&](uint64_t ms) {
         expire(static_cast<int64_t>(ms));
       });
     case kRdbExpirySeconds:
-      return TakeOne(&input_, &DumpReader::Fixed32).map([&](uint32_t seconds) {
+      return input_.TakeOne(&DumpReader::Fixed32).map([&](uint32_t seconds) {
         expire(int64_t{1000} * static_cast<int32_t>(seconds));
       });
-    case kRdbFrequency: return TakeOne(&input_, &DumpReader::Byte).map([](uint8_t) {});
+    case kRdbFrequency: return input_.TakeOne(&DumpReader::Byte).map([](uint8_t) {});
     case kRdbIdle: return SkipCounts(&input_, 1);
     case kRdbResize: return SkipCounts(&input_, 2);
     case kRdbSlotInfo: return SkipCounts(&input_, 3);
-    case kRdbSlotImport:
-      if (family_ == RdbFamily::kValkey) return SkipSlotImport(&input_);
-      return Unsupported("the metadata that a module has put on the next key");
-    case kRdbModuleAux: return RefuseModule(&input_, "the data");
+    case kRdbModuleAux: return SkipModuleNote(&input_);
     case kRdbEarlyLibrary: return Unsupported("functions of Redis 7.0's release candidates");
-    default: return ReadKey(opcode);
+    default: return ReadOpcodeOfFamily(opcode, entry);
+  }
+}
+
+Result<void> RdbReader::ReadOpcodeOfFamily(uint8_t opcode, RdbEntry* entry) {
+  if (family_ == RdbFamily::kValkey) {
+    return opcode == kRdbSlotImport ? SkipSlotImport(&input_) : ReadKey(opcode, entry);
+  }
+  switch (opcode) {
+    case kRdbNoEviction: return {};
+    case kRdbTemplate: return foreign_.ReadTemplate(&input_);
+    case kRdbKeyNotes: return SkipKeyNotes(&input_);
+    default: return ReadKey(opcode, entry);
   }
 }
 
@@ -198,7 +164,7 @@ void RdbReader::Complete(RdbEntry::Kind kind, RdbEntry* entry) {
 }
 
 Result<void> RdbReader::ReadDatabase() {
-  const auto db = TakeOne(&input_, &DumpReader::Count);
+  const auto db = input_.TakeOne(&DumpReader::Count);
   if (!db) return tl::unexpected(db.error());
   if (*db > INT32_MAX) return Error(ErrorCode::kCorrupt, "a database's number is damaged");
   db_ = static_cast<uint32_t>(*db);
@@ -224,19 +190,47 @@ Result<void> RdbReader::ReadAux(RdbEntry* entry) {
   return {};
 }
 
-Result<void> RdbReader::ReadKey(uint8_t type) {
+Result<void> RdbReader::ReadKey(uint8_t type, RdbEntry* entry) {
   const auto form = FormOf(family_, type);
   std::string key;
   if (auto read = TakeString(&input_, &key); !read) return read;
   key_ = std::move(key);
   key_db_ = db_;
   key_state_ = KeyState::kInside;
-  if (!form) return RefuseType(&input_, family_, type);
+  if (!form) return ReadForeignKey(type, entry);
   if (form->type != DumpedType::kString && !siblings_.empty()) {
     return Error(ErrorCode::kCorrupt, "siblings stand before a key that is no string");
   }
   cutter_.emplace(*form, limits_);
   return {};
+}
+
+Result<void> RdbReader::ReadForeignKey(uint8_t type, RdbEntry* entry) {
+  const auto value = ForeignValues::Name(family_, type, &input_);
+  if (!value) return tl::unexpected(value.error());
+  if (!value->has_known_end) {
+    return Unsupported(value->what +
+                       ", nor find its end. If the file is not damaged, start its server on it, "
+                       "and use `cartwheelctl import redis://... --scan --skip-unknown`");
+  }
+  if (!limits_.passes_foreign) {
+    return Unsupported(value->what + "; `cartwheelctl import --skip-unknown` leaves such keys out");
+  }
+  if (auto passed = foreign_.Skip(*value, &input_); !passed) return passed;
+  entry->name = key_;
+  entry->db = db_;
+  entry->text = value->what;
+  siblings_.clear();
+  EndKey();
+  Complete(RdbEntry::Kind::kForeignKey, entry);
+  return {};
+}
+
+void RdbReader::EndKey() {
+  cutter_.reset();
+  key_state_ = KeyState::kBehind;
+  expires_at_ms_ = 0;
+  sibling_bytes_ = 0;
 }
 
 Result<void> RdbReader::ReadPart(RdbEntry* entry) {
@@ -246,12 +240,7 @@ Result<void> RdbReader::ReadPart(RdbEntry* entry) {
   entry->db = db_;
   entry->expires_at_ms = expires_at_ms_;
   entry->siblings = std::exchange(siblings_, {});
-  if (entry->part.is_last) {
-    cutter_.reset();
-    key_state_ = KeyState::kBehind;
-    expires_at_ms_ = 0;
-    sibling_bytes_ = 0;
-  }
+  if (entry->part.is_last) EndKey();
   if (!entry->part.is_first || !entry->part.dump.empty()) Complete(RdbEntry::Kind::kKey, entry);
   return {};
 }
@@ -262,7 +251,7 @@ Result<void> RdbReader::ReadEnd() {
   key_state_ = KeyState::kNone;
   if (version_ < kFirstWithChecksum) return {};
   const uint64_t sum = input_.Checksum();
-  const auto stated = TakeOne(&input_, &DumpReader::Fixed64);
+  const auto stated = input_.TakeOne(&DumpReader::Fixed64);
   if (!stated) return tl::unexpected(stated.error());
   if (*stated == 0 || *stated == sum || from_.offset != 0) return {};
   return Error(ErrorCode::kCorrupt,

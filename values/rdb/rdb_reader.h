@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "values/rdb/foreign_data.h"
 #include "values/rdb/rdb_format.h"
 #include "values/rdb/rdb_input.h"
 #include "values/rdb/value_cutter.h"
@@ -40,12 +41,12 @@ struct RdbSibling {
 };
 
 struct RdbEntry {
-  enum class Kind : uint8_t { kKey, kLibrary, kAux, kEnd };
+  enum class Kind : uint8_t { kKey, kForeignKey, kLibrary, kAux, kEnd };
 
   Kind kind = Kind::kEnd;
   RdbPlace place;    // before the entry; for all parts of a key, before the key
   std::string name;  // of the key or the AUX field
-  std::string text;  // of the library or the AUX field
+  std::string text;  // of the library or the AUX field; of a foreign key, what it holds
 
   // Only for a key:
   uint32_t db = 0;
@@ -59,10 +60,11 @@ class RdbReader {
   // A reader that begins in the middle cannot check the checksum.
   explicit RdbReader(RdbSource source, RdbPlace from = {}, RdbLimits limits = {});
 
-  // Reads the next entry, or the next part of a key. Skips empty collections, as Redis does. At
-  // the end it gives kEnd, again and again. An error names the offset and the key, and is final:
+  // Reads the next entry, or the next part of a key. Skips empty collections, as Redis does, and
+  // the notes of modules. At the end it gives kEnd, again and again. An error names the offset and
+  // the key, and is final:
   //   kCorrupt: the file is damaged or cut short.
-  //   kInvalid: it is no RDB file, or has a module's data, a newer type or a newer version.
+  //   kInvalid: it is no RDB file, or has a key of a type that Cartwheel lacks.
   //   kTooMany: a string is longer than the limit.
   //   Any error of the source.
   Result<void> Next(RdbEntry* entry);
@@ -74,9 +76,12 @@ class RdbReader {
   Result<void> ReadHeader();
   Result<void> ReadEntry(RdbEntry* entry);
   Result<void> ReadOpcode(uint8_t opcode, RdbEntry* entry);
+  Result<void> ReadOpcodeOfFamily(uint8_t opcode, RdbEntry* entry);
   Result<void> ReadDatabase();
   Result<void> ReadAux(RdbEntry* entry);
-  Result<void> ReadKey(uint8_t type);
+  Result<void> ReadKey(uint8_t type, RdbEntry* entry);
+  Result<void> ReadForeignKey(uint8_t type, RdbEntry* entry);
+  void EndKey();
   Result<void> ReadPart(RdbEntry* entry);
   Result<void> ReadEnd();
   void Complete(RdbEntry::Kind kind, RdbEntry* entry);
@@ -90,6 +95,7 @@ class RdbReader {
   uint32_t db_ = 0;
   bool ended_ = false;
   std::optional<Status> failure_;
+  ForeignValues foreign_;
 
   // The entry that is being read.
   RdbPlace place_;

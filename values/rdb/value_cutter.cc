@@ -76,6 +76,8 @@ Result<void> ValueCutter::CutElements(RdbInput* input, ValuePart* part) {
     ++head.items;
   }
   position_ += tally.lasting;
+  part->end = position_;
+  part->may_have_deadlines = form_.deadline != StoredForm::Deadline::kNone;
   part->is_last = head_.items == 0;
   part->has_deadlines = tally.lasting < tally.elements;
   part->over_at_ms = tally.lasting == 0 ? tally.latest_ms : 0;
@@ -104,6 +106,7 @@ Result<void> ValueCutter::CutStream(RdbInput* input, ValuePart* part) {
     piece.max_deleted = tail_->max_deleted;
     TakeGroups(*tail_, &piece);
   }
+  part->end = position_;
   part->is_last = tail_ && group_ == tail_->groups.size();
   const uint8_t stored = std::min(form_.stored, kDumpedActiveStream);
   DumpWriter out(stored);

@@ -21,6 +21,8 @@ namespace cartwheel {
 struct RdbLimits {
   uint64_t part_bytes = 1 << 20;  // a part ends when its unpacked elements have about this size
   uint64_t most_bytes = 1 << 30;  // of a string, of a key's siblings, and of a stream's groups
+  // A key of a type that Cartwheel lacks is no error, if the reader can find its end.
+  bool passes_foreign = false;
 };
 
 struct ValuePart {
@@ -28,9 +30,11 @@ struct ValuePart {
   std::string dump;  // empty if the part has no elements; only a last part can be so
   bool is_first = true;
   bool is_last = true;
-  uint64_t position = 0;       // the earlier parts' entries, or elements without a deadline
-  bool has_deadlines = false;  // some fields of a hash
-  int64_t over_at_ms = 0;      // if all its fields have deadlines: the last one
+  uint64_t position = 0;            // the earlier parts' entries, or elements without a deadline
+  uint64_t end = 0;                 // the position of the next part
+  bool may_have_deadlines = false;  // in any part of the hash
+  bool has_deadlines = false;       // some fields of a hash
+  int64_t over_at_ms = 0;           // if all its fields have deadlines: the last one
 };
 
 class ValueCutter {

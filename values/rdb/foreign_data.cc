@@ -1,0 +1,159 @@
+#include "values/rdb/foreign_data.h"
+
+#include <fmt/format.h>
+
+#include "values/rdb/dump_writer.h"
+#include "values/rdb/stored_form.h"
+
+namespace cartwheel {
+namespace {
+
+constexpr uint8_t kEarlyModuleType = 6;
+constexpr uint8_t kModuleType = 7;
+// Of Redis.
+constexpr uint8_t kArrayType = 28;
+constexpr uint8_t kFirstTemplateType = 29;
+constexpr uint8_t kPackedTemplateType = 30;
+constexpr uint8_t kPlainTemplateType = 32;
+
+// A module's id is nine letters of six bits each, and ten bits for its version.
+std::string NameOfModule(uint64_t id) {
+  constexpr std::string_view kLetters =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  std::string name;
+  for (int shift = 58; shift >= 10; shift -= 6) name.push_back(kLetters[(id >> shift) & 63]);
+  return name == "vectorset" ? name + " (Redis's vector sets)" : name;
+}
+
+bool PassString(DumpReader* in) {
+  std::string room;
+  in->String(&room);
+  return true;
+}
+
+bool PassModuleField(uint64_t tag, DumpReader* in) {
+  switch (tag) {
+    case 0: return true;
+    case 1:
+    case 2: in->Count(); return true;
+    case 3: in->Fixed32(); return true;
+    case 4: in->Fixed64(); return true;
+    case 5: return PassString(in);
+    default: return false;
+  }
+}
+
+bool PassArrayElement(DumpReader* in) {
+  in->Count();
+  const uint64_t tag = in->Count();
+  if (tag == 0 || tag == 3) return PassString(in);
+  in->Fixed64();
+  return tag < 3;
+}
+
+Result<void> SkipItems(RdbInput* input, uint64_t count, bool (*pass)(DumpReader*)) {
+  Result<void> passed = input->Expect(count);
+  for (; passed && count > 0; --count) passed = input->Take(pass).map([](std::string_view) {});
+  return passed;
+}
+
+Result<void> SkipModuleFields(RdbInput* input) {
+  for (uint64_t tag = 1; tag != 0;) {
+    const auto taken = input->Take([&tag](DumpReader* in) {
+      tag = in->Count();
+      return PassModuleField(tag, in);
+    });
+    if (!taken) return tl::unexpected(taken.error());
+  }
+  return {};
+}
+
+Result<void> SkipArray(RdbInput* input) {
+  uint64_t elements = 0;
+  const auto head = input->Take([&elements](DumpReader* in) {
+    elements = in->Count();
+    const uint64_t has_next = in->Count();
+    if (has_next == 1) in->Count();
+    return has_next <= 1;
+  });
+  if (!head) return tl::unexpected(head.error());
+  return SkipItems(input, elements, PassArrayElement);
+}
+
+}  // namespace
+
+Result<void> SkipModuleNote(RdbInput* input) {
+  return input->TakeOne(&DumpReader::Count).and_then([input](uint64_t) {
+    return SkipModuleFields(input);
+  });
+}
+
+Result<void> SkipKeyNotes(RdbInput* input) {
+  const auto classes = input->TakeOne(&DumpReader::Count);
+  if (!classes) return tl::unexpected(classes.error());
+  for (uint64_t left = *classes; left > 0; --left) {
+    auto passed = input->TakeOne(&DumpReader::Fixed32).and_then([input](uint32_t) {
+      return SkipModuleFields(input);
+    });
+    if (!passed) return passed;
+  }
+  return {};
+}
+
+std::string_view ValueOfDump(std::string_view dump) {
+  constexpr uint64_t kMostNoteBytes = 1 << 20;
+  const std::string_view value = dump.substr(0, dump.size() - kDumpTailBytes);
+  if (!HasKeyNotes(dump)) return value;
+  RdbInput input(SourceOfBytes(value.substr(1, kMostNoteBytes)), kMostNoteBytes);
+  return SkipKeyNotes(&input) ? value.substr(1 + input.offset()) : std::string_view();
+}
+
+std::optional<std::string> ForeignTypeOf(std::string_view dump) {
+  const std::string_view value = ValueOfDump(dump);
+  const RdbFamily family = FamilyOfVersion(VersionOfDump(dump));
+  if (value.empty() || FormOf(family, static_cast<uint8_t>(value[0]))) return std::nullopt;
+  RdbInput input(SourceOfBytes(value.substr(1)), UINT64_MAX);
+  const auto named = ForeignValues::Name(family, static_cast<uint8_t>(value[0]), &input);
+  return named ? named->what : "a damaged value of a module";
+}
+
+Result<ForeignValue> ForeignValues::Name(RdbFamily family, uint8_t type, RdbInput* input) {
+  if (type == kModuleType || type == kEarlyModuleType) {
+    return input->TakeOne(&DumpReader::Count).map([type](uint64_t id) {
+      return ForeignValue{type, "a value of the module " + NameOfModule(id), type == kModuleType};
+    });
+  }
+  const bool is_redis = family == RdbFamily::kRedis;
+  if (is_redis && type == kArrayType) return ForeignValue{type, "an array of Redis 8", true};
+  if (is_redis && type >= kFirstTemplateType && type <= kPlainTemplateType) {
+    return ForeignValue{type, "a hash with a template of Redis 8.10",
+                        type == kPackedTemplateType || type == kPlainTemplateType};
+  }
+  return ForeignValue{type, fmt::format("type {} of {}", type, is_redis ? "Redis" : "Valkey")};
+}
+
+Result<void> ForeignValues::Skip(const ForeignValue& value, RdbInput* input) const {
+  if (value.type == kModuleType) return SkipModuleFields(input);
+  if (value.type == kArrayType) return SkipArray(input);
+  if (value.type == kPackedTemplateType) return SkipItems(input, 1, PassString);
+  const auto id = input->TakeOne(&DumpReader::Count);
+  if (!id) return tl::unexpected(id.error());
+  const auto fields = template_fields_.find(*id);
+  if (fields == template_fields_.end()) return Error(ErrorCode::kCorrupt, "a template is missing");
+  return SkipItems(input, fields->second, PassString);
+}
+
+Result<void> ForeignValues::ReadTemplate(RdbInput* input) {
+  uint64_t id = 0;
+  uint64_t fields = 0;
+  const auto head = input->Take([&](DumpReader* in) {
+    id = in->Count();
+    fields = in->Count();
+    return true;
+  });
+  if (!head) return tl::unexpected(head.error());
+  template_fields_[id] = fields;
+  return SkipItems(input, fields, PassString);
+}
+
+}  // namespace cartwheel

@@ -1,0 +1,56 @@
+// Passes over what Cartwheel cannot hold: the notes and values of modules, and some types of
+// Redis 8. It keeps nothing of them, and holds one item at a time. One thread.
+//
+// Grammar (count, string as in values/rdb/dump_reader.h):
+//   fields    := { 1 count | 2 count | 3 fixed32 | 4 fixed64 | 5 string } 0     each tag is a count
+//   module    := id:count fields                             type 7, and the note of opcode 0xf7
+//   key notes := count { class:fixed32 fields }              opcode 0xf3, before a key or a DUMP
+//   array     := count ( 0 | 1 next:count ) { index:count element }              type 28
+//   element   := ( 0 | 3 ) string | ( 1 | 2 ) fixed64
+//   template  := id:count count { field:string }             opcode 0xf2
+//   hash      := packed:string                               type 30
+//              | id:count { value:string }                   type 32: one for each of its fields
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "values/rdb/rdb_format.h"
+#include "values/rdb/rdb_input.h"
+
+namespace cartwheel {
+
+// The errors are those of RdbInput.
+Result<void> SkipModuleNote(RdbInput* input);
+Result<void> SkipKeyNotes(RdbInput* input);
+
+// The type byte and the value of a whole dump, without the notes of modules before them. Empty if
+// those are damaged.
+std::string_view ValueOfDump(std::string_view dump);
+// For a whole dump of a type that Cartwheel lacks: that type, in the words of ForeignValue::what.
+std::optional<std::string> ForeignTypeOf(std::string_view dump);
+
+struct ForeignValue {
+  uint8_t type = 0;
+  std::string what;  // for people: "a value of the module ReJSON-RL"
+  bool has_known_end = false;
+};
+
+// The values of one file.
+class ForeignValues {
+ public:
+  // Call it where the value begins. It reads the id of a module.
+  static Result<ForeignValue> Name(RdbFamily family, uint8_t type, RdbInput* input);
+  // Passes over the rest of a value that has a known end.
+  Result<void> Skip(const ForeignValue& value, RdbInput* input) const;
+  Result<void> ReadTemplate(RdbInput* input);
+
+ private:
+  std::map<uint64_t, uint64_t> template_fields_;  // their number, by the template's id
+};
+
+}  // namespace cartwheel
