@@ -1,5 +1,7 @@
 #include "moving/load_commands.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -75,6 +77,16 @@ LoadCommand SiblingsCommand(RdbEntry* entry, bool replace) {
   return command;
 }
 
+std::string_view SizeCommandOf(DumpedType type) {
+  switch (type) {
+    case DumpedType::kList: return "LLEN";
+    case DumpedType::kSet: return "SCARD";
+    case DumpedType::kHash: return "HLEN";
+    case DumpedType::kSortedSet: return "ZCARD";
+    default: return "XLEN";
+  }
+}
+
 }  // namespace
 
 bool IsChosen(const RdbEntry& entry, const LoadOptions& options) {
@@ -85,9 +97,23 @@ bool IsChosen(const RdbEntry& entry, const LoadOptions& options) {
 }
 
 bool HasExpired(const RdbEntry& entry, const LoadOptions& options, int64_t now_ms) {
-  if (options.holds_deadlines || HasLiveSibling(entry, options, now_ms)) return false;
+  if (options.holds_deadlines || options.keeps_expired || HasLiveSibling(entry, options, now_ms))
+    return false;
   return !IsLiveAt(entry.expires_at_ms, now_ms) ||
          (entry.part.is_last && !IsLiveAt(entry.part.over_at_ms, now_ms));
+}
+
+std::optional<std::string> WhyUnknown(const RdbEntry& entry) {
+  if (entry.kind == RdbEntry::Kind::kForeignKey) return entry.text;
+  if (entry.name.size() <= kMostLoadedKeyBytes) return std::nullopt;
+  return fmt::format("a name of {} bytes, above the limit of {}", entry.name.size(),
+                     kMostLoadedKeyBytes);
+}
+
+RdbLimits LimitsOf(const LoadOptions& options) {
+  RdbLimits limits = options.limits;
+  limits.passes_foreign = options.skips_unknown;
+  return limits;
 }
 
 LoadCommand LibraryCommand(RdbEntry* entry, const LoadOptions& options) {
@@ -97,7 +123,8 @@ LoadCommand LibraryCommand(RdbEntry* entry, const LoadOptions& options) {
   return command;
 }
 
-std::vector<LoadCommand> KeyCommands(RdbEntry* entry, const LoadOptions& options, int64_t now_ms) {
+std::vector<LoadCommand> KeyCommands(RdbEntry* entry, const LoadOptions& options, int64_t mark_ms,
+                                     int64_t now_ms) {
   if (options.holds_deadlines) HoldDeadlines(entry);
   ValuePart& part = entry->part;
   std::vector<LoadCommand> commands;
@@ -108,19 +135,25 @@ std::vector<LoadCommand> KeyCommands(RdbEntry* entry, const LoadOptions& options
             : RestoreCommand(Role::kWholeKey, entry, entry->expires_at_ms, options.replace));
     return commands;
   }
-  // The expiry comes last. If the key expired half-way, the later parts would find no key.
+  // The true expiry comes last. If the key expired half-way, the later parts would find no key.
   if (part.is_first) {
-    if (!options.replace) commands.push_back(CommandOf(Role::kProbe, *entry, "EXISTS"));
-    commands.push_back(RestoreCommand(Role::kFirstPart, entry, 0, options.replace));
+    if (!options.replace) commands.push_back(CommandOfRole(Role::kProbe, *entry));
+    commands.push_back(RestoreCommand(Role::kFirstPart, entry, mark_ms, options.replace));
   } else if (!part.dump.empty()) {
     commands.push_back(CommandOf(Role::kPart, *entry, "DYN.RESTORE-PART",
                                  std::to_string(part.position), std::move(part.dump)));
   }
-  if (!part.is_last) return commands;
-  commands.push_back(entry->expires_at_ms == 0 ? CommandOf(Role::kClosing, *entry, "PERSIST")
-                                               : CommandOf(Role::kClosing, *entry, "PEXPIREAT",
-                                                           std::to_string(entry->expires_at_ms)));
+  if (part.is_last) commands.push_back(CommandOfRole(Role::kClosing, *entry));
   return commands;
+}
+
+LoadCommand CommandOfRole(Role role, const RdbEntry& entry) {
+  if (role == Role::kProbe) return CommandOf(role, entry, "EXISTS");
+  if (role == Role::kMarkProbe) return CommandOf(role, entry, "PEXPIRETIME");
+  if (role == Role::kSizeProbe) return CommandOf(role, entry, SizeCommandOf(entry.part.type));
+  CHECK(role == Role::kClosing);
+  if (entry.expires_at_ms == 0) return CommandOf(role, entry, "PERSIST");
+  return CommandOf(role, entry, "PEXPIREAT", std::to_string(entry.expires_at_ms));
 }
 
 }  // namespace cartwheel

@@ -3,10 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/check.h"
+#include "base/hash.h"
 #include "base/text.h"
+#include "moving/unfinished_key.h"
 
 namespace cartwheel {
 namespace {
@@ -41,6 +44,10 @@ tl::unexpected<Status> LoadFailure(const LoadCommand& command, std::string_view 
     const std::string_view code = command.words.back();
     subject = "load the library ";
     AppendQuoted(Shown(code.substr(0, code.find('\n'))), &subject);
+  } else if (command.role == LoadCommand::Role::kMarkProbe ||
+             command.role == LoadCommand::Role::kSizeProbe) {
+    subject = fmt::format("tell by {} whether {} is whole", command.words[0],
+                          DescribeKey(command.db, command.words[1]));
   } else {
     subject = "write " + DescribeKey(command.db, command.words[1]);
   }
@@ -50,7 +57,9 @@ tl::unexpected<Status> LoadFailure(const LoadCommand& command, std::string_view 
 }  // namespace
 
 Loader::Loader(RdbSource source, LoadOptions options, RdbPlace from)
-    : reader_(std::move(source), from, options.limits), options_(std::move(options)) {
+    : source_(source),
+      reader_(std::move(source), from, LimitsOf(options)),
+      options_(std::move(options)) {
   entry_.place = from;
 }
 
@@ -93,17 +102,73 @@ Result<void> Loader::ReadEntry(int64_t now_ms) {
   if (entry_.kind == RdbEntry::Kind::kLibrary && !options_.match && !options_.only_db) {
     queued_.push_back({LibraryCommand(&entry_, options_), entry_.place});
   }
-  if (entry_.kind != RdbEntry::Kind::kKey) return {};
-  if (entry_.part.is_first) {
-    const bool is_chosen = IsChosen(entry_, options_);
-    skips_key_ = !is_chosen || HasExpired(entry_, options_, now_ms);
-    if (skips_key_) ++(is_chosen ? counts_.expired : counts_.left_out);
-  }
-  if (skips_key_) return {};
-  for (LoadCommand& command : KeyCommands(&entry_, options_, now_ms)) {
+  const bool is_foreign = entry_.kind == RdbEntry::Kind::kForeignKey;
+  if (entry_.kind != RdbEntry::Kind::kKey && !is_foreign) return {};
+  auto ready = is_foreign || entry_.part.is_first ? BeginKey(now_ms) : PassWrittenPart();
+  if (!ready || skips_key_) return ready;
+  for (LoadCommand& command : KeyCommands(&entry_, options_, mark_ms_, now_ms)) {
     queued_.push_back({std::move(command), entry_.place});
   }
   return {};
+}
+
+Result<void> Loader::BeginKey(int64_t now_ms) {
+  skips_key_ = true;
+  left_at_.reset();
+  if (!IsChosen(entry_, options_)) {
+    ++counts_.left_out;
+    return {};
+  }
+  if (const auto what = options_.skips_unknown ? WhyUnknown(entry_) : std::nullopt) {
+    ++counts_.unknown;
+    if (options_.on_unknown) options_.on_unknown(entry_.db, entry_.name, *what);
+    return {};
+  }
+  skips_key_ = has_expired_ = HasExpired(entry_, options_, now_ms);
+  if (has_expired_) ++counts_.expired;
+  if (entry_.part.is_last || !options_.marks_unfinished) return {};
+  // An earlier load may have left a part, which would then never expire.
+  if (has_expired_ && !WhyUnknown(entry_)) Queue(LoadCommand::Role::kProbe);
+  return ChooseMark();
+}
+
+// The last bytes of a file are its checksum, unless its server writes none.
+Result<void> Loader::ChooseMark() {
+  std::array<char, sizeof(uint64_t)> last{};
+  if (source_.size != UINT64_MAX) {
+    const auto read = source_.read(source_.size - last.size(), last);
+    if (!read) return tl::unexpected(read.error());
+  }
+  const uint64_t of_file = Hash64({last.data(), last.size()}, source_.size);
+  mark_ms_ = UnfinishedMark(
+      static_cast<uint32_t>(Hash64(entry_.part.dump, of_file + entry_.place.offset)));
+  return {};
+}
+
+// Each part is written whole or not at all. So an unchanged key ends where a part does.
+Result<void> Loader::PassWrittenPart() {
+  if (!left_at_) return {};
+  ValuePart& part = entry_.part;
+  if (part.position == *left_at_) {
+    left_at_.reset();
+  } else if (part.is_last ? part.end == *left_at_ : part.end <= *left_at_) {
+    part.dump.clear();
+  } else {
+    half_written_.reset();
+    return RefuseUnfinished("a client has changed it since");
+  }
+  return {};
+}
+
+tl::unexpected<Status> Loader::RefuseUnfinished(std::string_view why) const {
+  return Error(ErrorCode::kInvalid,
+               fmt::format("an earlier load has written only a part of {}, and {}: rename or "
+                           "delete that key, and run this command again",
+                           DescribeKey(entry_.db, entry_.name), why));
+}
+
+void Loader::Queue(LoadCommand::Role role) {
+  queued_.push_back({CommandOfRole(role, entry_), entry_.place});
 }
 
 void Loader::Send(Pending pending) {
@@ -119,34 +184,37 @@ Result<void> Loader::OnReply(const Reply& reply, int64_t now_ms) {
   sent_.pop_front();
   sent_bytes_ -= BytesOf(pending.command);
   if (reply.is_error() && MayPass(reply)) return Retry(std::move(pending), reply.text, now_ms);
-  auto judged = reply.is_error() ? OnRefusal(pending.command, reply) : Result<void>();
-  if (!reply.is_error()) OnSuccess(pending.command, reply);
+  auto judged =
+      reply.is_error() ? OnRefusal(pending.command, reply) : OnSuccess(pending.command, reply);
   if (!judged) failed_.push_back(std::move(pending));  // resume_place() must stay before it
   return judged;
 }
 
-void Loader::OnSuccess(const LoadCommand& command, const Reply& reply) {
+Result<void> Loader::OnSuccess(const LoadCommand& command, const Reply& reply) {
   switch (command.role) {
     case LoadCommand::Role::kSelect: db_ = command.db; break;
     case LoadCommand::Role::kLibrary: ++counts_.libraries_written; break;
     case LoadCommand::Role::kWholeKey: ++counts_.written; break;
     case LoadCommand::Role::kProbe:
-      if (reply.integer != 0) LeaveKey();
+      if (reply.integer != 0) ProbeMark();
       break;
+    case LoadCommand::Role::kMarkProbe: return OnExpiryOfKey(reply.integer);
+    case LoadCommand::Role::kSizeProbe: left_at_ = static_cast<uint64_t>(reply.integer); break;
     case LoadCommand::Role::kFirstPart: half_written_ = {command.db, command.words[1]}; break;
     case LoadCommand::Role::kPart: break;
     case LoadCommand::Role::kClosing:
-      ++counts_.written;
+      counts_.written += has_expired_ ? 0 : 1;
       half_written_.reset();
       break;
   }
+  return {};
 }
 
 Result<void> Loader::OnRefusal(const LoadCommand& command, const Reply& error) {
   if (CodeOf(error) == "BUSYKEY" && command.role == LoadCommand::Role::kWholeKey) {
-    ++counts_.stayed;
+    CountStayed(command.db, command.words[1]);
   } else if (CodeOf(error) == "BUSYKEY" && command.role == LoadCommand::Role::kFirstPart) {
-    LeaveKey();
+    ProbeMark();
   } else if (command.role == LoadCommand::Role::kLibrary && error.text.starts_with("ERR Library") &&
              error.text.ends_with("already exists")) {
     ++counts_.libraries_stayed;
@@ -157,11 +225,33 @@ Result<void> Loader::OnRefusal(const LoadCommand& command, const Reply& error) {
 }
 
 // The key in parts exists. The reader still stands behind its first part.
-void Loader::LeaveKey() {
-  ++counts_.stayed;
-  skips_key_ = true;
+void Loader::ProbeMark() {
   half_written_.reset();
   std::erase_if(queued_, [](const Pending& pending) { return IsOfKeyInParts(pending.command); });
+  Queue(LoadCommand::Role::kMarkProbe);
+}
+
+Result<void> Loader::OnExpiryOfKey(int64_t expires_at_ms) {
+  if (has_expired_) {
+    if (expires_at_ms == mark_ms_) Queue(LoadCommand::Role::kClosing);
+    return {};
+  }
+  // The file itself has a mark if it is a backup that was taken during a load.
+  if (!IsUnfinishedMark(expires_at_ms) || expires_at_ms == entry_.expires_at_ms) {
+    CountStayed(entry_.db, entry_.name);
+    skips_key_ = true;
+    return {};
+  }
+  if (expires_at_ms != mark_ms_) return RefuseUnfinished("that was of another file or snapshot");
+  half_written_ = {entry_.db, entry_.name};
+  // If fields expire, the size says nothing. All later parts then go again.
+  if (!entry_.part.may_have_deadlines) Queue(LoadCommand::Role::kSizeProbe);
+  return {};
+}
+
+void Loader::CountStayed(uint32_t db, std::string_view key) {
+  ++counts_.stayed;
+  if (options_.on_stayed) options_.on_stayed(db, key);
 }
 
 Result<void> Loader::Retry(Pending pending, std::string_view why, int64_t now_ms) {

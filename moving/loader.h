@@ -18,6 +18,9 @@
 // DYN.RESTORE-PART, and PEXPIREAT or PERSIST. Each command may run twice. So the loader sends one
 // again after -NOQUORUM, -BUSY and the like, or after a lost connection.
 //
+// If an earlier load of the same file has left such a key unfinished (moving/unfinished_key.h), the
+// loader adds the missing parts. It fails if the key's size shows that a client has changed it.
+//
 // The loader finds damage only when it gets there. Check first (moving/rdb_contents.h).
 #pragma once
 
@@ -39,16 +42,17 @@
 namespace cartwheel {
 
 struct LoadCounts {
-  // Each key of the file counts in one of these four.
+  // Each key of the file counts in one of these five.
   uint64_t written = 0;
   uint64_t stayed = 0;    // it existed; after a retry, the first attempt may have written it
   uint64_t expired = 0;   // in the file
   uint64_t left_out = 0;  // by `match` or `only_db`
+  uint64_t unknown = 0;   // by `skips_unknown`
   uint64_t libraries_written = 0;
   uint64_t libraries_stayed = 0;
   uint64_t retries = 0;  // of commands
 
-  uint64_t keys() const { return written + stayed + expired + left_out; }
+  uint64_t keys() const { return written + stayed + expired + left_out + unknown; }
 };
 
 class Loader {
@@ -92,17 +96,29 @@ class Loader {
 
   bool MustWait() const;
   Result<void> ReadEntry(int64_t now_ms);
+  Result<void> BeginKey(int64_t now_ms);
+  Result<void> ChooseMark();
+  Result<void> PassWrittenPart();
+  void Queue(LoadCommand::Role role);
   void Send(Pending pending);
-  void OnSuccess(const LoadCommand& command, const Reply& reply);
+  Result<void> OnSuccess(const LoadCommand& command, const Reply& reply);
+  Result<void> OnExpiryOfKey(int64_t expires_at_ms);
   Result<void> OnRefusal(const LoadCommand& command, const Reply& error);
   Result<void> Retry(Pending pending, std::string_view why, int64_t now_ms);
-  void LeaveKey();
+  void ProbeMark();
+  void CountStayed(uint32_t db, std::string_view key);
+  tl::unexpected<Status> RefuseUnfinished(std::string_view why) const;
 
+  RdbSource source_;
   RdbReader reader_;
   LoadOptions options_;
   RdbEntry entry_;
   bool ended_ = false;
-  bool skips_key_ = false;  // the remaining parts of the entry's key
+  bool skips_key_ = false;    // the remaining parts of the entry's key
+  bool has_expired_ = false;  // the entry's key
+  int64_t mark_ms_ = 0;       // for that key, if it has parts
+  // The size at which an earlier load has left that key, until the reader has got there.
+  std::optional<uint64_t> left_at_;
   std::optional<DbKey> half_written_;
   LoadCounts counts_;
 

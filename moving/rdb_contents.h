@@ -8,6 +8,7 @@
 
 #include "base/status.h"
 #include "moving/held_deadline.h"
+#include "moving/load_commands.h"
 #include "values/rdb/rdb_input.h"
 
 namespace cartwheel {
@@ -23,8 +24,10 @@ struct RdbContents {
 };
 
 // Checks the whole file, and counts the keys of `only_db` or of all databases. It calls `on_offset`
-// after each entry, and ends with its error. The other errors are those of RdbReader::Next.
+// after each entry, and ends with its error. The other errors are those of RdbReader::Next, and
+// that of a key whose name is too long. `load` says which keys the load will leave out.
 Result<RdbContents> CheckContents(RdbSource source, std::optional<uint32_t> only_db,
-                                  const std::function<Result<void>(uint64_t)>& on_offset = {});
+                                  const std::function<Result<void>(uint64_t)>& on_offset = {},
+                                  const LoadOptions& load = {});
 
 }  // namespace cartwheel

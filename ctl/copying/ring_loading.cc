@@ -93,7 +93,7 @@ Result<LoadCounts> Ring::Load(RdbSource source, LoadOptions options, const LoadH
     Status failure = stepped.error();
     if (const auto& half = loader.half_written()) {
       failure.message += "; the ring may have only a part of " + DescribeKey(half->db, half->name) +
-                         ", so use --replace the next time";
+                         ", so run this command again";
     }
     return tl::unexpected(failure);
   }
