@@ -36,14 +36,37 @@ Result<void> SyncFolderOf(const std::string& path) {
   return synced;
 }
 
+// The last name may be of a file that does not exist yet.
+std::string FollowLinks(std::filesystem::path path) {
+  constexpr int kMostLinks = 40;
+  for (int links = 0; links < kMostLinks; ++links) {
+    std::error_code error;
+    const std::filesystem::path target = std::filesystem::read_symlink(path, error);
+    if (error) break;
+    path = path.parent_path() / target;
+  }
+  return path;
+}
+
+// With a second name, `path` is never missing. Some file systems have no such names.
+Result<void> KeepAs(const std::string& path, const std::string& kept) {
+  unlink(kept.c_str());
+  if (link(path.c_str(), kept.c_str()) == 0 || rename(path.c_str(), kept.c_str()) == 0) return {};
+  return FileFailure("keep the far larger old file as", kept);
+}
+
 }  // namespace
 
-Result<std::unique_ptr<ReplacingFile>> ReplacingFile::Create(const std::string& path,
+Result<std::unique_ptr<ReplacingFile>> ReplacingFile::Create(const std::string& name,
                                                              uint64_t spare_bytes) {
+  // The system judges the links first: it refuses a loop, and a stranger's link in /tmp.
   struct stat named {};
-  if (stat(path.c_str(), &named) == 0 && !S_ISREG(named.st_mode)) {
-    return Error(ErrorCode::kInvalid, "cannot replace " + path + ": it is no regular file");
+  const bool exists = stat(name.c_str(), &named) == 0;
+  if (!exists && errno != ENOENT) return FileFailure("create", name);
+  if (exists && !S_ISREG(named.st_mode)) {
+    return Error(ErrorCode::kInvalid, "cannot replace " + name + ": it is no regular file");
   }
+  const std::string path = FollowLinks(name);
   const std::string partial = PartialOf(path);
   const int fd = open(partial.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
   if (fd < 0) return FileFailure("create", partial);
@@ -96,8 +119,30 @@ Result<void> ReplacingFile::Append(std::string_view bytes) {
 }
 
 Result<void> ReplacingFile::Commit(std::string_view first_bytes) {
+  return Complete(first_bytes).and_then([this] { return TakeName(); });
+}
+
+Result<std::string> ReplacingFile::CommitBackup(std::string_view first_bytes) {
+  Result<void> done = Complete(first_bytes);
+  std::string warning;
+  struct stat old {};
+  if (done && stat(path_.c_str(), &old) == 0 && size_ * 10 < static_cast<uint64_t>(old.st_size)) {
+    const std::string previous = path_ + ".previous";
+    done = KeepAs(path_, previous);
+    warning = fmt::format(
+        "the new file has {} bytes, under a tenth of the old one's {}: the old file stays as {}",
+        size_, old.st_size, previous);
+  }
+  return done.and_then([this] { return TakeName(); }).map([&warning] { return warning; });
+}
+
+Result<void> ReplacingFile::Complete(std::string_view first_bytes) const {
   if (auto written = WriteAt(0, first_bytes); !written) return written;
   if (fsync(fd_) != 0) return FileFailure("sync", partial_);
+  return {};
+}
+
+Result<void> ReplacingFile::TakeName() {
   if (rename(partial_.c_str(), path_.c_str()) != 0) return FileFailure("rename", partial_);
   has_name_ = true;
   return SyncFolderOf(path_);
