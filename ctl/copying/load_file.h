@@ -9,7 +9,8 @@
 
 namespace cartwheel::ctl {
 
-// It checks the whole file first, so a refused one has written nothing.
+// It checks the whole file first, so a refused one has written nothing. `path` may name a
+// pipe, or be "-" for standard input.
 Result<void> LoadFile(const ImportJob& job, const std::string& path, LoadOptions options);
 
 }  // namespace cartwheel::ctl

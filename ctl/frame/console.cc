@@ -58,7 +58,7 @@ void Console::Say(std::string_view line) {
   if (json_) return;
   const std::lock_guard lock(mutex_);
   EraseStatus();
-  Print(stdout, Printable(line) + "\n");
+  Print(results_, Printable(line) + "\n");
 }
 
 void Console::Say(const TextTable& table) {
@@ -117,7 +117,7 @@ int Console::Finish(const Result<void>& outcome) {
   if (json_) {
     result_.Add("ok", outcome.has_value());
     if (!outcome) result_.Add("error", outcome.error().message);
-    if (!Print(stdout, result_.AddList("warnings", warnings_).ToString() + "\n")) return 1;
+    if (!Print(results_, result_.AddList("warnings", warnings_).ToString() + "\n")) return 1;
   }
   return outcome ? 0 : 1;
 }

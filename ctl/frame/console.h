@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <cstdio>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -24,6 +25,9 @@ class Console {
  public:
   // `yes` answers every question.
   Console(bool json, bool yes);
+
+  // Standard output carries data, so the results go to standard error. Call it before any output.
+  void LeaveOutputToData() { results_ = stderr; }
 
   // A line of the result for people. With --json it is dropped, so add its facts to result().
   void Say(std::string_view line);
@@ -51,6 +55,7 @@ class Console {
   const bool json_;
   const bool yes_;
   const bool is_terminal_;
+  std::FILE* results_ = stdout;
   JsonObject result_;
   std::mutex mutex_;
   std::vector<std::string> warnings_;

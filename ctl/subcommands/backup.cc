@@ -3,21 +3,22 @@
 #include <fmt/format.h>
 
 #include <string>
+#include <utility>
 
 #include "base/decimal.h"
+#include "ctl/copying/backup_output.h"
 #include "ctl/copying/job.h"
 #include "ctl/frame/connection.h"
 #include "ctl/frame/info.h"
 #include "ctl/frame/progress.h"
 #include "ctl/frame/stop.h"
 #include "ctl/subcommands/table.h"
-#include "io/files/replacing_file.h"
 
 namespace cartwheel::ctl {
 namespace {
 
 constexpr Argument kBackupArguments[] = {
-    {"FILE", "", "the file to write; an older one stays until the new one is whole"},
+    {"FILE", "", "the file to write, or - for standard output"},
     {"--format", "FORMAT", "redis (default) or valkey: the form for expiries of hash fields"},
 };
 
@@ -35,26 +36,28 @@ enum BackupField : uint8_t {
 struct Fetched {
   uint64_t keys = 0;
   uint64_t partitions_behind = 0;
+  std::string warning;
 };
 
-Result<Fetched> FetchBackup(Connection* ring, std::string_view format, ReplacingFile* file,
+Result<Fetched> FetchBackup(Connection* ring, std::string_view format, BackupOutput* file,
                             Progress* progress) {
   uint64_t keys = 0;
   for (Result<Reply> part = ring->Call({"DYN.BACKUP", "BEGIN", format});;) {
     if (!part) return tl::unexpected(part.error());
-    const std::vector<Reply>& fields = part->elements;
+    std::vector<Reply>& fields = part->elements;
     if (fields.size() <= kSignature) return Error(ErrorCode::kInvalid, "the node's reply is bad");
     const std::string id = std::to_string(fields[kId].integer);
     const std::string& signature = fields[kSignature].text;
-    Result<void> written = StopRequested() ? Interrupted() : file->Append(fields[kBytes].text);
+    std::string& bytes = fields[kBytes].text;
     keys += static_cast<uint64_t>(fields[kKeys].integer);
-    if (written && !signature.empty()) {
+    if (!signature.empty() && !StopRequested()) {
       // Release 0.2.0 lacks the field.
       const int64_t behind = fields.size() > kBehind ? fields[kBehind].integer : 0;
-      return file->Commit(signature).map([&] {
-        return Fetched{keys, static_cast<uint64_t>(behind)};
+      return file->Finish(std::move(bytes), signature).map([&](std::string warning) {
+        return Fetched{keys, static_cast<uint64_t>(behind), std::move(warning)};
       });
     }
+    const Result<void> written = StopRequested() ? Interrupted() : file->Append(std::move(bytes));
     if (!written) {
       (void)ring->Call({"DYN.BACKUP", "END", id});  // or else the node ends it after a minute
       return tl::unexpected(written.error());
@@ -74,14 +77,15 @@ bool HasFollower(Connection* ring) {
 }
 
 Result<void> Backup(const Invocation& invocation, Console* console) {
+  const std::string path = invocation.Text("FILE");
+  if (Pipe::IsStandardOutput(path)) console->LeaveOutputToData();
   const std::string format = invocation.Text("--format", "redis");
   if (format != "redis" && format != "valkey") {
     return Error(ErrorCode::kInvalid, "--format is redis or valkey, not " + Quoted(format));
   }
   const auto ring = Connection::Open(invocation.ring);
   if (!ring) return tl::unexpected(ring.error());
-  const std::string path = invocation.Text("FILE");
-  const auto file = ReplacingFile::Create(path);
+  auto file = BackupOutput::Open(path, format == "redis" ? RdbFamily::kRedis : RdbFamily::kValkey);
   if (!file) return tl::unexpected(file.error());
   // A user that may only back up gets no time left.
   Progress::Total total;
@@ -93,23 +97,24 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
         "run that import with --detach");
   }
   Progress progress(console, "backing up", total);
-  const auto fetched = FetchBackup(ring->get(), format, file->get(), &progress);
+  const auto fetched = FetchBackup(ring->get(), format, &*file, &progress);
   if (!fetched) return tl::unexpected(fetched.error());
-  const auto [keys, behind] = *fetched;
+  const auto& [keys, behind, warning] = *fetched;
+  if (!warning.empty()) console->Warn(warning);
   if (behind > 0) {
     console->Warn(
         fmt::format("the file may lack the latest writes of {}, whose replicas were "
                     "behind, down or full: take another when `cartwheelctl status` is well",
                     Counted(behind, "partition")));
   }
-  const uint64_t bytes = (*file)->size();
+  const uint64_t bytes = file->size();
   console->result()
       .Add("file", path)
       .Add("keys", keys)
       .Add("bytes", bytes)
       .Add("partitions_behind", behind);
   console->Say(fmt::format("Wrote {} ({}) to {} in {}.", Counted(keys, "key"), FormatBytes(bytes),
-                           path, FormatDuration(progress.elapsed_ms())));
+                           file->name(), FormatDuration(progress.elapsed_ms())));
   return {};
 }
 

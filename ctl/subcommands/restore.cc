@@ -6,11 +6,12 @@ namespace cartwheel::ctl {
 namespace {
 
 constexpr Argument kRestoreArguments[] = {
-    {"FILE", "", "a backup, or another RDB file"},
+    {"FILE", "", "a backup, or another RDB file; - is standard input"},
     {"--replace", "", "overwrite the keys that the ring has"},
     {"--match", "PATTERN", "take only the keys that match, as for KEYS"},
     {"--db", "N", "take only this database"},
     {"--into-db", "N", "put it into this database of the ring"},
+    {"--spool-dir", "DIR", "where the bytes of a pipe wait (default /var/tmp)"},
     {"--patience", "SECONDS", "how long the ring may fail (default 60)"},
 };
 

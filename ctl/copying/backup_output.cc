@@ -1,0 +1,51 @@
+#include "ctl/copying/backup_output.h"
+
+#include <utility>
+
+#include "base/coding.h"
+#include "values/rdb/crc64.h"
+#include "values/rdb/rdb_framing.h"
+
+namespace cartwheel::ctl {
+
+Result<BackupOutput> BackupOutput::Open(const std::string& path, RdbFamily family) {
+  auto pipe = Pipe::ForWriting(path);
+  if (!pipe) return tl::unexpected(pipe.error());
+  BackupOutput output;
+  output.family_ = family;
+  output.pipe_ = *std::move(pipe);
+  output.name_ = output.pipe_ ? output.pipe_->name() : path;
+  if (output.pipe_) return output;
+  auto file = ReplacingFile::Create(path);
+  if (!file) return tl::unexpected(file.error());
+  output.file_ = *std::move(file);
+  return output;
+}
+
+// A pipe cannot replace its signature at the end. Redis 7.4 reads expiries of fields in a file of
+// any version, but Valkey's form of them needs Valkey's signature.
+Result<void> BackupOutput::Append(std::string bytes) {
+  const bool is_first = std::exchange(size_, size_ + bytes.size()) == 0;
+  if (file_) return file_->Append(bytes);
+  if (is_first && family_ == RdbFamily::kValkey && bytes.starts_with(kFirstSignature)) {
+    bytes.replace(0, kFirstSignature.size(), SignatureForDeadlines(family_));
+  }
+  sum_ = ExtendCrc64(sum_, bytes);
+  return pipe_->Write(bytes);
+}
+
+Result<std::string> BackupOutput::Finish(std::string bytes, std::string_view signature) {
+  if (file_) {
+    return Append(std::move(bytes)).and_then([&] { return file_->CommitBackup(signature); });
+  }
+  if (bytes.size() < sizeof(sum_)) return Error(ErrorCode::kInvalid, "the node's reply is bad");
+  bytes.resize(bytes.size() - sizeof(sum_));
+  Result<void> written = Append(std::move(bytes));
+  std::string checksum;
+  PutFixed64(&checksum, sum_);
+  if (written) written = Append(std::move(checksum));
+  if (written) written = pipe_->Sync();
+  return written.map([] { return std::string(); });
+}
+
+}  // namespace cartwheel::ctl

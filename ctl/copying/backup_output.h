@@ -1,0 +1,40 @@
+// BackupOutput: where the bytes of a backup go: into a file that replaces an older one, or into a
+// pipe. The main thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "ctl/copying/pipe.h"
+#include "io/files/replacing_file.h"
+#include "values/rdb/rdb_format.h"
+
+namespace cartwheel::ctl {
+
+class BackupOutput {
+ public:
+  static Result<BackupOutput> Open(const std::string& path, RdbFamily family);
+
+  // The first bytes include the signature.
+  Result<void> Append(std::string bytes);
+  // Takes the last bytes, with their checksum for `signature`. Returns a warning, or nothing.
+  Result<std::string> Finish(std::string bytes, std::string_view signature);
+
+  const std::string& name() const { return name_; }
+  uint64_t size() const { return size_; }
+
+ private:
+  BackupOutput() = default;
+
+  std::string name_;
+  RdbFamily family_ = RdbFamily::kRedis;
+  std::unique_ptr<ReplacingFile> file_;  // one of these two is set
+  std::unique_ptr<Pipe> pipe_;
+  uint64_t size_ = 0;
+  uint64_t sum_ = 0;  // of what the pipe has got
+};
+
+}  // namespace cartwheel::ctl
