@@ -3,12 +3,14 @@
 #include <variant>
 
 #include "base/check.h"
+#include "io/log/log.h"
 
 namespace cartwheel {
 namespace {
 
 // A backup must not take the room that the node's own writes need.
 constexpr uint64_t kSpareDiskBytes = 128 << 20;
+constexpr uint64_t kSpareControlBytes = 1 << 20;
 
 }  // namespace
 
@@ -31,13 +33,16 @@ void Saver::Write() {
 
 void Saver::WriteInThread() {
   if (outcome_ && !file_) {
-    outcome_ = ReplacingFile::Create(path_, kSpareDiskBytes).map([this](auto&& file) {
-      file_ = std::forward<decltype(file)>(file);
-    });
+    outcome_ = ReplacingFile::Create(path_, shares_disk_ ? kSpareDiskBytes : kSpareControlBytes)
+                   .map([this](auto&& file) { file_ = std::forward<decltype(file)>(file); });
   }
   if (outcome_) outcome_ = file_->Append(part_.bytes);
   const bool is_last = !part_.signature.empty();
-  if (outcome_ && is_last) outcome_ = file_->Commit(part_.signature);
+  if (outcome_ && is_last) {
+    outcome_ = file_->CommitBackup(part_.signature).map([this](std::string warning) {
+      warning_ = std::move(warning);
+    });
+  }
   if (!outcome_ || is_last) file_.reset();
 }
 
@@ -48,6 +53,7 @@ void Saver::OnWritten() {
   }
   if (!outcome_ && part_.backup != 0) ask_({.backup = part_.backup, .ends = true}, nullptr);
   part_ = {};
+  if (!warning_.empty()) LogText(LogLevel::kWarning, std::exchange(warning_, {}));
   if (!outcome_ && outcome_.error().code == ErrorCode::kFull) {
     outcome_.error().message += "; ask another node, or use `cartwheelctl backup`";
   }

@@ -22,7 +22,9 @@ class Saver {
   using Ask = std::function<void(const BackupOperation&, std::function<void(Answer&)> then)>;
   using Saved = std::function<void(const Result<SavedBackup>&)>;
 
-  Saver(uv_loop_t* loop, Ask ask) : loop_(loop), ask_(std::move(ask)) {}
+  // With `shares_disk`, a save leaves room for the engine's own files.
+  Saver(uv_loop_t* loop, bool shares_disk, Ask ask)
+      : loop_(loop), shares_disk_(shares_disk), ask_(std::move(ask)) {}
 
   // One save at a time. `saved` runs in a later turn, and may begin the next.
   void Save(std::string path, Saved saved);
@@ -34,6 +36,7 @@ class Saver {
   void OnAnswer(Answer& answer);
 
   uv_loop_t* const loop_;
+  const bool shares_disk_;
   const Ask ask_;
   Saved saved_;
   SavedBackup sum_;
@@ -44,6 +47,7 @@ class Saver {
   std::unique_ptr<ReplacingFile> file_;
   BackupAnswer part_;
   Result<void> outcome_;
+  std::string warning_;
 };
 
 }  // namespace cartwheel

@@ -64,12 +64,6 @@ std::string TakePair(Users* users, std::string_view word, std::string_view value
   return {};
 }
 
-void EndPause(Server* server) {
-  server->pause.until_us = 0;
-  server->timers.Cancel(std::exchange(server->pause.timer, 0));
-  for (Outlet* const waiting : std::exchange(server->pause.waiting, {})) waiting->Wake();
-}
-
 }  // namespace
 
 std::optional<ClientType> ParseClientType(std::string_view word) {
@@ -129,12 +123,12 @@ void ClientPauseCommand(Call& call) {
   pause.writes_only = writes_only && (!running || pause.writes_only);
   pause.until_us = std::max(pause.until_us, until_us);
   server.timers.Cancel(pause.timer);
-  pause.timer = server.timers.Add(pause.until_us, [&server] { EndPause(&server); });
+  pause.timer = server.timers.Add(pause.until_us, [&server] { server.EndPause(); });
   call.Reply().Ok();
 }
 
 void ClientUnpauseCommand(Call& call) {
-  EndPause(&call.server());
+  call.server().EndPause();
   call.Reply().Ok();
 }
 

@@ -34,8 +34,7 @@ ConfigValues Facts(const Options& options) {
   if (options.fsync == FsyncPolicy::kNo) sync = "no";
   return {{"appendfsync", std::string(sync)},
           {"appendonly", durable ? "yes" : "no"},
-          {"cluster-enabled", options.IsStandalone() ? "no" : "yes"},
-          {"save", ""}};
+          {"cluster-enabled", options.IsStandalone() ? "no" : "yes"}};
 }
 
 // If the client names an option without a pattern, the reply keeps the client's spelling.

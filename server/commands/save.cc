@@ -1,47 +1,17 @@
 // SAVE, BGSAVE, LASTSAVE. A save writes a backup of the whole ring into this node's directory. It
 // also syncs this node's log, whatever `fsync` says.
 #include <string>
-#include <utility>
 
 #include "base/text.h"
 #include "io/log/log.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
+#include "server/execution/saves.h"
 
 namespace cartwheel {
 namespace {
 
 constexpr int64_t kMsPerSecond = 1000;
-
-void BeginSave(Server* server);
-
-void EndSave(Server* server, const Result<SavedBackup>& saved) {
-  SaveProgress& save = server->save;
-  save.running = false;
-  save.took_ms = server->now.wall_ms - save.began_ms;
-  save.failure = saved ? "" : saved.error().message;
-  if (saved) {
-    save.partitions_behind = saved->partitions_behind;
-    save.last_ms = save.began_ms;
-    save.saved_changes = save.began_changes;
-    LogEvent(LogLevel::kNotice, "saved {} keys of the ring as {} in {} ms", saved->keys,
-             server->options.dbfilename, save.took_ms);
-  } else {
-    LogEvent(LogLevel::kWarning, "nothing is saved: {}", save.failure);
-  }
-  for (const uint64_t id : std::exchange(save.waiting, {})) server->await_sync(id);
-  if (!save.waiting_for_next.empty()) BeginSave(server);
-}
-
-void BeginSave(Server* server) {
-  SaveProgress& save = server->save;
-  save.running = true;
-  save.began_ms = server->now.wall_ms;
-  save.began_changes = server->counters.changes;
-  save.waiting = std::exchange(save.waiting_for_next, {});
-  server->write_backup(server->options.dir + "/" + server->options.dbfilename,
-                       [server](const Result<SavedBackup>& saved) { EndSave(server, saved); });
-}
 
 // Peers of level 0 give no backup. Scripts that save before a restart must still work then, so a
 // save only syncs the log, as theirs does.

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +15,7 @@
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
+#include "server/execution/saves.h"
 #include "server/statistics/info.h"
 #include "server/statistics/readings.h"
 
@@ -24,11 +27,16 @@ void ReplyCount(Call& call, Answer& answer) {
   if (count != nullptr) call.Reply().Integer(static_cast<int64_t>(count->keys));
 }
 
+void ReplyFlushed(Call& call, Answer& answer) {
+  ++call.server().save.flushes;
+  ReplyDone(call, answer);
+}
+
 void Flush(Call& call, std::optional<uint32_t> db) {
   const bool known = call.arg_count() == 2 && (EqualsIgnoreCase(call.arg(1), "ASYNC") ||
                                                EqualsIgnoreCase(call.arg(1), "SYNC"));
   if (call.arg_count() > 1 && !known) return call.Error("ERR syntax error");
-  call.Start(FlushOperation{db}, ReplyDone);
+  call.Start(FlushOperation{db}, ReplyFlushed);
 }
 
 // The databases that INFO is counting, in the order of its answers.
@@ -80,27 +88,54 @@ void TimeCommand(Call& call) {
   reply.Bulk(std::to_string(us % 1'000'000));
 }
 
-// SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: every shutdown is clean, so the options are only
-// validated. As in Redis, the connection closes without a reply.
-void ShutdownCommand(Call& call) {
-  bool abort = false;
-  bool save = false;
-  bool no_save = false;
-  for (const std::string_view word : call.args().subspan(1)) {
+struct ShutdownWords {
+  bool aborts = false;
+  bool saves = false;
+  bool saves_nothing = false;
+  bool forces = false;
+};
+
+std::optional<ShutdownWords> ParseShutdown(std::span<const std::string_view> words) {
+  ShutdownWords given;
+  for (const std::string_view word : words) {
     if (EqualsIgnoreCase(word, "ABORT")) {
-      abort = true;
+      given.aborts = true;
     } else if (EqualsIgnoreCase(word, "SAVE")) {
-      save = true;
+      given.saves = true;
     } else if (EqualsIgnoreCase(word, "NOSAVE")) {
-      no_save = true;
-    } else if (!EqualsIgnoreCase(word, "NOW") && !EqualsIgnoreCase(word, "FORCE")) {
-      return call.Error("ERR syntax error");
+      given.saves_nothing = true;
+    } else if (EqualsIgnoreCase(word, "FORCE")) {
+      given.forces = true;
+    } else if (!EqualsIgnoreCase(word, "NOW")) {
+      return std::nullopt;
     }
   }
-  if ((save && no_save) || (abort && call.arg_count() > 2)) return call.Error("ERR syntax error");
-  if (abort) return call.Error("ERR No shutdown in progress.");
+  if ((given.saves && given.saves_nothing) || (given.aborts && words.size() > 1)) {
+    return std::nullopt;
+  }
+  return given;
+}
+
+void ReplyUnlessStopping(Call& call, Answer&) {
+  if (!call.server().stops) call.Error("ERR Errors trying to SHUTDOWN. Check logs.");
+}
+
+// SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]. As in Redis, the connection closes without a
+// reply.
+void ShutdownCommand(Call& call) {
+  const auto given = ParseShutdown(call.args().subspan(1));
+  if (!given) return call.Error("ERR syntax error");
+  Server& server = call.server();
+  if (given->aborts) {
+    if (!server.save.stop || server.stops) return call.Error("ERR No shutdown in progress.");
+    AbortStop(&server, "a client has sent SHUTDOWN ABORT");
+    return call.Reply().Ok();
+  }
   call.session().close_after_reply = true;
-  call.server().shut_down();
+  const bool saves = given->saves ? IsAloneInMemory(server) : KeepsSnapshot(server);
+  if (!saves || given->saves_nothing) return server.shut_down();
+  server.save.waiting_for_stop.push_back(call.Await(ReplyUnlessStopping));
+  SaveAndStop(&server, given->forces, server.shut_down);
 }
 
 // All nodes are equal. So each one tells tools that it is a master.
@@ -176,7 +211,7 @@ constexpr CommandRow kServerCommands[] = {
      "every node is a master without replicas"},
     {"shutdown", -1, kAdmin | kNoScript | kAnytime | kNoMulti | kAllowBusy, kNoKeys,
      ShutdownCommand, "1.0.0", "Ends this node cleanly.", "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
-     "the node always stops cleanly: SAVE, NOSAVE, NOW and FORCE change nothing"},
+     "only a ring of one with the memory engine saves; the connection closes even if that fails"},
     {"time", 1, kFast | kAnytime, kNoKeys, TimeCommand, "2.6.0", "This node's clock."},
 };
 

@@ -68,6 +68,7 @@ void ResetStats(Server* server) {
   counters.wrong_passwords = server->counters.wrong_passwords;
   counters.passwords_not_read = server->counters.passwords_not_read;
   counters.execs_over_slots = server->counters.execs_over_slots;
+  counters.changes = server->counters.changes;  // the saves count from it
   server->counters = counters;
   server->stats.commands = std::vector<CommandCounters>(CommandCount());
   server->stats.errors.clear();

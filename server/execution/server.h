@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -66,7 +67,7 @@ struct Pause {
   std::set<Outlet*> waiting;
 };
 
-// The state of SAVE and BGSAVE.
+// The state of saves (server/execution/saves.h).
 struct SaveProgress {
   bool running = false;
   int64_t began_ms = 0;
@@ -80,6 +81,18 @@ struct SaveProgress {
   int64_t last_ms = 0;   // when the last good save began
   uint64_t saved_changes = 0;
   uint32_t partitions_behind = 0;  // of the last good save
+
+  // For the save points: the engine's writes and the clients' flushes, as the saves have seen them.
+  uint64_t flushes = 0;
+  uint64_t began_flushes = 0;
+  uint64_t saved_flushes = 0;
+  uint64_t began_writes = 0;
+  uint64_t saved_writes = 0;
+
+  std::function<void()> stop;  // set while a stop waits for its save
+  bool forces_stop = false;
+  bool began_stopping = false;  // the running save began after the writes were held
+  std::vector<uint64_t> waiting_for_stop;
 };
 
 class Batcher;
@@ -140,6 +153,12 @@ struct Server {
   // The port at which this client reaches the member.
   uint16_t PortFor(const Session& session, const Member& member) const {
     return session.tls ? TlsPortOf(member.id) : member.port;
+  }
+
+  void EndPause() {
+    pause.until_us = 0;
+    timers.Cancel(std::exchange(pause.timer, 0));
+    for (Outlet* const waiting : std::exchange(pause.waiting, {})) waiting->Wake();
   }
 
   int64_t LastSaveMs() const { return save.last_ms != 0 ? save.last_ms : started.wall_ms; }

@@ -17,9 +17,12 @@
 #include "moving/loader.h"
 #include "moving/rdb_contents.h"
 #include "server/loading/command_replay.h"
+#include "storage/key.h"
 
 namespace cartwheel {
 namespace {
+
+static_assert(kMostLoadedKeyBytes == kMaxKeyBytes);
 
 constexpr int64_t kMarkPeriodUs = 1'000'000;
 constexpr int64_t kFirstProgressUs = 1'000'000;
@@ -49,7 +52,7 @@ class FileLoad {
     }
     auto done = ChoosePlace().and_then([this](RdbPlace place) { return WriteAll(place); });
     if (done) done = Release().and_then([this] { return Sync(); });
-    if (done) done = LoadMark::Remove(job_.directory);
+    if (done && !job_.is_reload) done = LoadMark::Remove(job_.directory);
     if (!done) return done;
     job_.log(LogLevel::kNotice, fmt::format("loaded {} keys and {} commands in {} ms", keys_,
                                             commands_, (SteadyUs() - start_us_) / 1000));
@@ -168,6 +171,7 @@ class FileLoad {
     LoadOptions options;
     options.replace = options.siblings = true;
     options.holds_deadlines = commands_ > 0;
+    options.marks_unfinished = false;  // no client sees this ring before the load ends
     Loader loader(part.file->Bytes(), options, from);
     const bool may_resume = job_.is_durable && &part == &parts_.front();
     for (int64_t mark_us = SteadyUs() + kMarkPeriodUs; !loader.done();) {
@@ -233,6 +237,7 @@ class FileLoad {
   }
 
   Result<void> Mark(RdbPlace place) const {
+    if (job_.is_reload) return {};
     return LoadMark{std::to_string(stamp_), place}.Write(job_.directory);
   }
 

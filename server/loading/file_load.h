@@ -22,6 +22,8 @@ struct FileLoadJob {
   bool is_snapshot = true;  // otherwise commands may follow an RDB, or stand alone
   std::string directory;
   LoadMark mark;  // as the last start has left it
+  // The node loads its own snapshot into the memory engine. Each start does, so it needs no mark.
+  bool is_reload = false;
   uint32_t databases = 0;
   TogetherSet together;
   bool is_durable = true;

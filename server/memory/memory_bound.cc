@@ -24,8 +24,8 @@ uint64_t Excess(uint64_t bytes, uint64_t over) { return bytes - std::min(bytes, 
 
 }  // namespace
 
-void MemoryBound::Configure(const Options& options) {
-  const uint64_t max_bytes = options.maxmemory.bytes;
+void MemoryBound::Configure(const Options& options, bool is_lifted) {
+  const uint64_t max_bytes = is_lifted ? 0 : options.maxmemory.bytes;
   max_bytes_ = max_bytes;
   evicts_ = options.maxmemory_policy.evicts;
   wasted_bytes_ = 0;

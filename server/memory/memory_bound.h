@@ -15,7 +15,8 @@ class MemoryBound {
  public:
   explicit MemoryBound(MemoryEngine* engine) : engine_(engine) {}
 
-  void Configure(const Options& options);
+  // With `is_lifted`, nothing is bounded until the next call.
+  void Configure(const Options& options, bool is_lifted = false);
   // Call once in each turn. `evict` must make the node evict down to the engine's bound. Returns
   // false if there is more to evict in the next turn.
   bool Hold(int64_t now_us, const std::function<void()>& evict);

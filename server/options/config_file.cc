@@ -118,9 +118,18 @@ Result<void> ReplaceTextFile(const std::string& path, const std::string& text) {
 std::string RewriteConfig(std::string_view text, const Options& options) {
   std::string rewritten;
   const bool keeps_seeds = GivesSeeds(text, options);
+  // The `save` lines add up, and lmdb ignores them.
+  Options before;
+  [[maybe_unused]] const Result<void> known = ParseConfig(text, "", &before);
+  const bool keeps_saves =
+      options.engine == EngineKind::kLmdb || before.save_points == options.save_points;
   for (const std::string_view line : LinesOf(text)) {
     Options trial;
     const OptionRow* const row = OptionOf(line, &trial);
+    if (row != nullptr && row->name == "save") {
+      if (keeps_saves) rewritten.append(line).push_back('\n');
+      continue;
+    }
     // If several lines set one option, the last one counts. So all of them get the current value.
     const bool kept = row == nullptr || row->print(trial) == row->print(options) ||
                       (keeps_seeds && row->name == "seeds");
@@ -135,10 +144,12 @@ std::string RewriteConfig(std::string_view text, const Options& options) {
   for (const OptionRow& row : OptionTable()) {
     if (!options.Given(row.name) || row.print(options) == row.print(read)) continue;
     if (row.name == "reset-users") continue;  // it holds for one start
+    if (row.name == "save" && keeps_saves) continue;
     if (!std::exchange(headed, true)) rewritten.append(kHeading).append("\n");
     if (row.name == "seeds" && !read.seeds.empty() && !options.seeds.empty()) {
       rewritten += "seeds \"\"\n";
     }
+    if (row.name == "save" && !read.save_points.empty()) rewritten += "save \"\"\n";
     rewritten += LineOf(row, options) + "\n";
   }
   return rewritten;

@@ -16,6 +16,7 @@
 #include "server/options/node_setup.h"
 #include "server/options/option_values.h"
 #include "server/options/redis_directives.h"
+#include "server/options/save_points.h"
 #include "server/options/secrets.h"
 
 namespace cartwheel {
@@ -158,10 +159,7 @@ std::string ConfigReader::Apply(std::string_view spelling, Words words) {
   if (name == "include") return Include(words);
   if (name == "rename-command") return Rename(words);
   if (name == "appendonly") return AppendOnly(words);
-  if (name == "save") {
-    names_save_ = true;
-    return {};
-  }
+  if (name == "save") return Save(words);
   const std::optional<Treatment> treatment = TreatmentOf(name, words);
   if (!treatment) {
     const OptionRow* const row = FindOptionOrAlias(name);
@@ -235,6 +233,16 @@ std::string ConfigReader::AppendOnly(Words words) {
   return {};
 }
 
+std::string ConfigReader::Save(Words words) {
+  if (!options_.Given("save")) options_.given.push_back("save");
+  const std::string obstacle = option::AddSavePoints(&options_, words);
+  if (!obstacle.empty()) {
+    save_mistake_ =
+        fmt::format("{}option 'save': bad value '{}': {}", place_, ShownValue("", words), obstacle);
+  }
+  return {};
+}
+
 void ConfigReader::Fail(std::string_view mistake) {
   if (!mistake.empty()) errors_.push_back(WithoutControls(place_ + std::string(mistake)));
 }
@@ -295,16 +303,17 @@ void ConfigReader::ChooseEngine() {
   options_.engine = EngineKind::kMemory;
   options_.given.push_back("engine");  // so CONFIG REWRITE keeps the choice
   notes_.push_back(fmt::format(
-      "`maxmemory` with `{}` chooses `engine memory`: this node is a cache, and starts empty after "
-      "a restart",
-      policy));
+      "`maxmemory` with `{}` chooses `engine memory`: this node is a cache, and {}", policy,
+      options_.save_points.empty() ? "starts empty after a restart"
+                                   : "as a ring of one it keeps the snapshot of `save`"));
 }
 
 void ConfigReader::NoteStorage() {
   const bool is_durable = options_.engine == EngineKind::kLmdb;
-  if (names_save_) {
-    Ignore("save", is_durable ? "every write is stored, and only BGSAVE writes an RDB file"
-                              : "the memory engine writes no snapshot by itself");
+  if (!is_durable) Fail(save_mistake_);
+  if (is_durable && options_.Given("save")) {
+    Ignore("save", "every write is stored, and only BGSAVE writes an RDB file");
+    options_.save_points.clear();
   }
   if (options_.appendonly == false && is_durable) {
     Ignore("appendonly no", "every write is stored; `engine memory` makes a cache");

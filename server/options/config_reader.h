@@ -40,6 +40,7 @@ class ConfigReader {
   std::string Include(Words words);
   std::string Rename(Words words);
   std::string AppendOnly(Words words);
+  std::string Save(Words words);
 
   Result<void> Open(const std::string& path);
   void Fail(std::string_view mistake);
@@ -58,9 +59,9 @@ class ConfigReader {
   std::string place_;                     // "redis.conf:7: ", or empty for a flag
   std::vector<std::string> open_files_;   // those that include the present one, and itself
   std::vector<std::string> user_places_;  // for each of options_.users
-  bool names_save_ = false;
   bool has_seeds_flag_ = false;
   bool appendonly_is_last_ = false;  // no `engine` follows `appendonly yes`
+  std::string save_mistake_;         // with its place; lmdb ignores it
   std::vector<std::string> errors_;
   std::vector<std::string> notes_;
   std::vector<std::string> warnings_;

@@ -2,6 +2,7 @@
 #include "cluster/ring/cluster_state.h"
 #include "server/options/option_values.h"
 #include "server/options/options.h"
+#include "server/options/save_points.h"
 #include "storage/sibling_copy.h"
 
 namespace cartwheel {
@@ -83,6 +84,8 @@ constexpr OptionRow kTable[] = {
      ReadText<&Options::dir, 4096, false>, PrintText<&Options::dir>},
     {"dbfilename", "dump.rdb", "RDB file in `dir`: a new ring loads it, SAVE and BGSAVE write it",
      false, ReadFileName<&Options::dbfilename>, PrintText<&Options::dbfilename>},
+    {"save", "", "memory engine, ring of one: pairs of seconds and changes after which it saves",
+     true, ReadSavePoints, PrintSavePoints, true},
     {"appenddirname", "appendonlydir", "Redis's append-only files in `dir`: a new ring loads them",
      false, ReadFileName<&Options::appenddirname>, PrintText<&Options::appenddirname>},
     {"appendfilename", "appendonly.aof", "how the names of those files begin", false,

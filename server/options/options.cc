@@ -11,6 +11,7 @@
 #include "protocol/inline_command.h"
 #include "server/options/config_reader.h"
 #include "server/options/option_values.h"
+#include "server/options/save_points.h"
 #include "server/options/secrets.h"
 
 namespace cartwheel {
@@ -66,6 +67,8 @@ void CheckEngineOptions(const Options& options, Findings* found) {
   const uint64_t bytes = options.maxmemory.bytes;
   found->AddIf(evicts && bytes != 0 && bytes < kEmptyNodeBytes, "maxmemory", bytes,
                "an empty node needs 4mb");
+  found->AddIf(!options.save_points.empty() && is_durable, "save", option::PrintSavePoints(options),
+               "it concerns the memory engine, and lmdb stores every write");
   found->AddIf(options.lazy_free != LazyFree() && is_durable, "lazyfree-lazy-*", "yes",
                "it concerns the memory engine, and this node's is lmdb");
 }

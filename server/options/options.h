@@ -53,6 +53,14 @@ struct MemoryShare {
   uint64_t percent = 0;  // 0: it was given in bytes
 };
 
+// The option `save`: a snapshot is due when it is this old, and lacks this many changes.
+struct SavePoint {
+  int64_t seconds = 0;
+  uint64_t changes = 0;
+
+  bool operator==(const SavePoint&) const = default;
+};
+
 // An empty node with the memory engine needs about this much.
 inline constexpr uint64_t kEmptyNodeBytes = 4'000'000;
 
@@ -77,6 +85,7 @@ struct Options : PlainOptions {
   bool sentinel_auth = true;
   std::string dir = "./data";
   std::string dbfilename = "dump.rdb";  // in `dir`
+  std::vector<SavePoint> save_points;   // only with the memory engine
   std::string appenddirname = "appendonlydir";
   std::string appendfilename = "appendonly.aof";
   EngineKind engine = EngineKind::kLmdb;

@@ -106,7 +106,7 @@ constexpr std::string_view kTuningNames =
     "stop-writes-on-bgsave-error stream-node-max-bytes";
 
 // The reader treats these itself.
-constexpr std::string_view kOtherNames = "appendonly cluster-enabled include rename-command save";
+constexpr std::string_view kOtherNames = "appendonly cluster-enabled include rename-command";
 
 bool IsAmong(std::string_view names, std::string_view name) {
   return std::ranges::count(SplitAt(names, " "), name) > 0;

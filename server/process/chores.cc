@@ -1,9 +1,11 @@
 #include "server/process/chores.h"
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "io/log/log.h"
+#include "server/execution/saves.h"
 #include "server/statistics/metric_table.h"
 #include "server/statistics/readings.h"
 
@@ -17,6 +19,8 @@ constexpr int64_t kSweepClientsUs = 1'000'000;
 void Chores::Run() {
   bus_->Sweep();
   LogFullness();
+  SaveIfDue(server_);
+  WarnOfUnsavedRing();
   master_watch_.Look(server_);
   NoteUsage(server_);
   const int64_t now_us = server_->now.mono_us;
@@ -39,6 +43,16 @@ void Chores::LogFullness() {
   LogText(LogLevel::kWarning,
           "this node lacks room for the keys that it is fetching: give it more, and stop no other "
           "node until `may-have-lost` is 0");
+}
+
+void Chores::WarnOfUnsavedRing() {
+  const Node& node = *server_->node;
+  const bool is_unsaved =
+      !server_->options.save_points.empty() && node.ready() && node.state().members.size() > 1;
+  if (std::exchange(is_unsaved_ring_, is_unsaved) || !is_unsaved) return;
+  LogText(LogLevel::kWarning,
+          "`save` acts only in a ring of one: this ring is a cache, and its keys end when all "
+          "nodes stop. Take backups, or use `engine lmdb`");
 }
 
 void Chores::LogFaults() {

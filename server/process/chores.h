@@ -1,6 +1,6 @@
 // Chores: the periodic work of the process, apart from the core's. It sweeps the links and the
-// clients, samples the rates and the usage, and logs new faults and a full engine. The loop's
-// thread only.
+// clients, samples the rates and the usage, begins the saves that are due, and logs new faults and
+// a full engine. The loop's thread only.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +28,7 @@ class Chores {
  private:
   void LogFullness();
   void LogFaults();
+  void WarnOfUnsavedRing();
 
   Server* const server_;
   Bus* const bus_;
@@ -35,6 +36,7 @@ class Chores {
   const FrameSender* const frame_sender_;
   int64_t swept_at_us_ = 0;  // when the clients were last swept
   bool full_ = false;        // whether the engine was full at the last look
+  bool is_unsaved_ring_ = false;
   FaultLog fault_log_;
   MasterWatch master_watch_;
 };

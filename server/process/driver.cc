@@ -10,6 +10,7 @@
 #include "cluster/context/ring_users.h"
 #include "io/log/log.h"
 #include "server/execution/keyspace_events.h"
+#include "server/execution/saves.h"
 #include "server/process/open_engine.h"
 
 namespace cartwheel {
@@ -86,11 +87,13 @@ void Driver::GoOnLoading() {
       node_->state(), [this](int socket) { clients_->ServeLoader(socket); },
       [this] { waker_.Wake(); });
   if (has_ended == false) return;
-  first_load_.reset();
+  const std::unique_ptr<FirstLoad> load = std::move(first_load_);
   if (!has_ended) {
     effects_.stop = has_ended.error().message;
     return;
   }
+  if (load->is_reload()) memory_bound_->Configure(server_.options);
+  if (load->has_begun() && load->is_snapshot()) NoteSnapshotLoaded(&server_);
   server_.loads = false;
   node_->SetLoads(false);
   service_.NoteReady();
@@ -221,7 +224,7 @@ void Driver::OnDeadline() {
 
 void Driver::OnSignal(int number) {
   RefreshTime();
-  if (number != SIGHUP) return BeginStop(0, number == SIGTERM ? "SIGTERM" : "SIGINT");
+  if (number != SIGHUP) return OnStopSignal(number);
   const Result<void> opened = OpenLog(server_.options.logfile, server_.options.loglevel);
   LogEvent(LogLevel::kNotice, "SIGHUP: {}", opened ? "log reopened" : opened.error().message);
   const Options& options = server_.options;
@@ -229,6 +232,14 @@ void Driver::OnSignal(int number) {
   const Result<void> read = certificates_.Read();
   if (read) return LogText(LogLevel::kNotice, "SIGHUP: certificates read again");
   LogEvent(LogLevel::kWarning, "SIGHUP: the old certificates stay: {}", read.error().message);
+}
+
+// As in Redis, only SIGINT gives up the save of a stop.
+void Driver::OnStopSignal(int number) {
+  const std::string_view name = number == SIGTERM ? "SIGTERM" : "SIGINT";
+  if (!KeepsSnapshot(server_)) return BeginStop(0, name);
+  if (server_.save.stop && number == SIGINT) return BeginStop(1, "SIGINT, before the save ended");
+  SaveAndStop(&server_, false, [this, name] { BeginStop(0, name); });
 }
 
 void Driver::BeginStop(int exit_status, std::string_view why, bool begins_anew) {

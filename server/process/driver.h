@@ -107,6 +107,7 @@ class Driver {
   void CloseConnections();
   void CloseLoop();
   void OnSignal(int number);
+  void OnStopSignal(int number);
   [[noreturn]] void Fatal(const Status& status);
 
   Service& service_;

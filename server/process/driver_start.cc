@@ -119,15 +119,20 @@ Result<void> Driver::StartNode() {
   }
   if (Result<void> done = FollowLevel(engine_.get(), directory_->control()); !done) return done;
   const bool had_ring = !Node::StoredHost(directory_->control(), directory_->id()).empty();
-  Result<std::unique_ptr<FirstLoad>> load = FirstLoad::Plan(server_.options, had_ring);
+  Result<std::unique_ptr<FirstLoad>> load =
+      FirstLoad::Plan(server_.options, had_ring, directory_->control());
   if (!load) return tl::unexpected(std::move(load.error()));
   first_load_ = std::move(*load);
   server_.loads = first_load_ != nullptr;
 
   RefreshTime();
-  Result<std::unique_ptr<Node>> node = Node::Start(
-      MakeNodeOptions(server_.options, directory_->id(), !opened->may_have_lost.empty()),
-      engine_.get(), directory_->control(), server_.now, &effects_);
+  NodeOptions setup =
+      MakeNodeOptions(server_.options, directory_->id(), !opened->may_have_lost.empty());
+  // Such a ring has served clients, so it must not give way to the ring of a seed.
+  const bool reloads = first_load_ != nullptr && first_load_->is_reload();
+  setup.bootstrap = setup.bootstrap || reloads;
+  Result<std::unique_ptr<Node>> node =
+      Node::Start(std::move(setup), engine_.get(), directory_->control(), server_.now, &effects_);
   if (!node) return tl::unexpected(std::move(node.error()));
   node_ = std::move(*node);
   node_->SetLoads(server_.loads);
@@ -139,7 +144,10 @@ Result<void> Driver::StartNode() {
     return tl::unexpected(UsersNeedLevel(server_.options));
   }
   server_.startup_bytes = MeasureMemory(memory_engine_ != nullptr).allocated;
-  if (memory_engine_ != nullptr) memory_bound_.emplace(memory_engine_).Configure(server_.options);
+  if (memory_engine_ != nullptr) {
+    // The snapshot of a full node must load, although the load's buffers take room.
+    memory_bound_.emplace(memory_engine_).Configure(server_.options, /*is_lifted=*/reloads);
+  }
   const auto read_clock = [this] {
     RefreshTime();
     return server_.now;
@@ -172,11 +180,13 @@ std::optional<Address> Driver::OtherAddress() const {
 }
 
 void Driver::ConnectSaver() {
-  saver_.emplace(&loop_, [this](const BackupOperation& operation, auto then) {
-    if (stopped_) return;
-    RefreshTime();
-    server_.submit({then ? server_.calls.Expect(std::move(then)) : kNobody, operation});
-  });
+  saver_.emplace(
+      &loop_, /*shares_disk=*/memory_engine_ == nullptr,
+      [this](const BackupOperation& operation, auto then) {
+        if (stopped_) return;
+        RefreshTime();
+        server_.submit({then ? server_.calls.Expect(std::move(then)) : kNobody, operation});
+      });
   server_.write_backup = [this](std::string path, Saver::Saved saved) {
     saver_->Save(std::move(path), [this, saved = std::move(saved)](const Result<SavedBackup>& sum) {
       if (stopped_) return;

@@ -9,6 +9,9 @@
 #include <filesystem>
 #include <system_error>
 
+#include "cluster/api/release.h"
+#include "cluster/membership/membership_image.h"
+#include "cluster/node/control_image.h"
 #include "io/log/log.h"
 #include "io/process/thread_signals.h"
 #include "server/process/data_directory.h"
@@ -22,6 +25,21 @@ void LogNotLoaded(const RedisFiles& files, std::string_view why) {
            files.kind == RedisFiles::Kind::kSnapshot
                ? "`cartwheelctl import` brings its keys into the ring"
                : "start Redis on it, and copy from there with `cartwheelctl import`");
+}
+
+bool WasAlone(std::string_view control) {
+  const Result<ClusterState> state =
+      DecodeControlImage(control, kThisRelease)
+          .and_then(
+              [](const ControlImage& image) { return DecodeMembershipImage(image.membership); })
+          .and_then([](const MembershipImage& image) { return DecodeState(image.state); });
+  return state && state->members.size() == 1;
+}
+
+// The node writes only snapshots. So append-only files count only until it has saved.
+std::optional<RedisFiles> FindLastSaved(Options options) {
+  if (options.appendonly == true) options.appendonly.reset();
+  return FindRedisFiles(options, options.dir);
 }
 
 Result<std::vector<std::string>> KeysOfReplayed(const OwnedCommand& command) {
@@ -41,10 +59,13 @@ Result<std::vector<std::string>> KeysOfReplayed(const OwnedCommand& command) {
 
 }  // namespace
 
-Result<std::unique_ptr<FirstLoad>> FirstLoad::Plan(const Options& options, bool had_ring) {
+Result<std::unique_ptr<FirstLoad>> FirstLoad::Plan(const Options& options, bool had_ring,
+                                                   std::string_view control) {
   const auto mark = LoadMark::Read(options.dir);
   if (!mark) return tl::unexpected(mark.error());
-  const std::optional<RedisFiles> files = FindRedisFiles(options, options.dir);
+  const bool is_reload = had_ring && !*mark && !options.save_points.empty() && WasAlone(control);
+  const std::optional<RedisFiles> files =
+      is_reload ? FindLastSaved(options) : FindRedisFiles(options, options.dir);
   if (!files && *mark && !(*mark)->stamp.empty()) {
     return Error(ErrorCode::kInvalid,
                  fmt::format("{} has only a part of Redis's data, and the files of that load are "
@@ -59,7 +80,7 @@ Result<std::unique_ptr<FirstLoad>> FirstLoad::Plan(const Options& options, bool 
     if (near) LogNotLoaded(*near, "`dir` is " + options.dir);
     return nullptr;
   }
-  if (had_ring && !*mark) {
+  if (had_ring && !*mark && !is_reload) {
     LogNotLoaded(*files, "this node has its ring already");
     return nullptr;
   }
@@ -71,7 +92,9 @@ Result<std::unique_ptr<FirstLoad>> FirstLoad::Plan(const Options& options, bool 
   job.is_durable = options.engine == EngineKind::kLmdb;
   job.keys_of = KeysOfReplayed;
   job.log = LogText;
-  if (auto marked = job.mark.Write(options.dir); !marked) return tl::unexpected(marked.error());
+  job.is_reload = is_reload;
+  const Result<void> marked = is_reload ? Result<void>() : job.mark.Write(options.dir);
+  if (!marked) return tl::unexpected(marked.error());
   return std::make_unique<FirstLoad>(*files, std::move(job));
 }
 
@@ -124,8 +147,8 @@ Result<bool> FirstLoad::GoOn(const ClusterState& ring, const std::function<void(
   serve(ends[0]);
   socket_ = ends[1];
   job_.together = ring.settings.keys.together;
-  LogEvent(LogLevel::kNotice, "loading {} into the new ring", files_.path);
-  if (!job_.together.Contains(0)) {
+  LogEvent(LogLevel::kNotice, "loading {}{}", files_.path, is_reload() ? "" : " into the new ring");
+  if (!is_reload() && !job_.together.Contains(0)) {
     LogText(LogLevel::kNotice,
             "this ring spreads database 0: for the programs of a single Redis, begin again "
             "with `redis-mode standalone`, in a directory that has only Redis's files");
