@@ -17,6 +17,7 @@
 #include "commands/scripting/script_engine.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
+#include "server/execution/flush_log.h"
 #include "server/execution/ring_scripts.h"
 #include "values/rdb/dump_reader.h"
 #include "values/rdb/dump_writer.h"
@@ -174,6 +175,7 @@ void FunctionFlush(Call& call) {
   if (call.arg_count() > 2 && !known) {
     return call.Error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
   }
+  LogFlush(call.session(), "FUNCTION FLUSH");
   WithLibraries(call, [](Call& read, Texts& libraries) { StoreChange(read, libraries, {}, Ok()); });
 }
 

@@ -14,6 +14,7 @@
 #include "commands/redis_version.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
+#include "server/execution/flush_log.h"
 #include "server/execution/replies.h"
 #include "server/execution/saves.h"
 #include "server/statistics/info.h"
@@ -36,6 +37,7 @@ void Flush(Call& call, std::optional<uint32_t> db) {
   const bool known = call.arg_count() == 2 && (EqualsIgnoreCase(call.arg(1), "ASYNC") ||
                                                EqualsIgnoreCase(call.arg(1), "SYNC"));
   if (call.arg_count() > 1 && !known) return call.Error("ERR syntax error");
+  db ? LogFlushOfDatabase(call.session()) : LogFlush(call.session(), "FLUSHALL");
   call.Start(FlushOperation{db}, ReplyFlushed);
 }
 

@@ -12,6 +12,7 @@
 #include "io/time/clocks.h"
 #include "protocol/skim.h"
 #include "server/execution/call_stats.h"
+#include "server/execution/flush_log.h"
 #include "server/execution/programs.h"
 #include "server/pipeline/monitor_line.h"
 #include "server/pipeline/refusals.h"
@@ -291,6 +292,7 @@ void Pipeline::LookAhead(const Command& command, bool at_home) {
 // The reply of EXEC's next command, if that has run at the home or must not run. Else nullptr.
 const std::string* Pipeline::ReplyInExec() {
   QueuedCommand& next = replay_.front();
+  if (next.reply && next.command->name == "flushdb") LogFlushOfDatabase(session_);
   if (!next.reply && exec_broke_off_ && (next.command->flags & (kWrite | kMayReplicate)) != 0) {
     next.reply = "-EXECABORT Command discarded because an earlier write of its EXEC failed\r\n";
   }

@@ -1,0 +1,14 @@
+// The line of the log that says who has asked for a flush. The loop's thread only.
+#pragma once
+
+#include <string_view>
+
+#include "server/session/session.h"
+
+namespace cartwheel {
+
+// `what` is the command, such as "FLUSHALL".
+void LogFlush(const Session& session, std::string_view what);
+void LogFlushOfDatabase(const Session& session);
+
+}  // namespace cartwheel
