@@ -24,8 +24,7 @@ constexpr size_t kReadAheadBytes = 1 << 20;
 
 }  // namespace
 
-Connection::Connection(Endpoint endpoint)
-    : endpoint_(std::move(endpoint)), timeout_ms_(kDialTimeoutMs) {
+Connection::Connection(Endpoint endpoint) : endpoint_(std::move(endpoint)) {
   CHECK(uv_loop_init(&loop_) == 0 && uv_timer_init(&loop_, &timer_) == 0);
   stream_.emplace(&loop_, static_cast<NetStream::Owner*>(this));
 }
@@ -37,14 +36,16 @@ Connection::~Connection() {
   uv_loop_close(&loop_);
 }
 
-Result<std::unique_ptr<Connection>> Connection::Open(const Endpoint& endpoint) {
+Result<std::unique_ptr<Connection>> Connection::Open(const Endpoint& endpoint,
+                                                     std::optional<int64_t> timeout_ms) {
   const auto ips = LookUpHost(endpoint.host);
   Status failure{ErrorCode::kIo, fmt::format("{}: cannot find the host: {}", endpoint.Name(),
                                              ips ? "no address" : ips.error().message)};
   for (const std::string& ip : ips.value_or(std::vector<std::string>())) {
     std::unique_ptr<Connection> connection(new Connection(endpoint));
+    connection->timeout_ms_ = timeout_ms.value_or(kDialTimeoutMs);
     const auto opened = connection->Dial(ip).and_then([&] { return connection->LogIn(); });
-    connection->timeout_ms_ = kReplyTimeoutMs;
+    connection->timeout_ms_ = timeout_ms.value_or(kReplyTimeoutMs);
     if (opened) return connection;
     failure = opened.error();
     if (connection->is_connected_) break;
@@ -66,7 +67,9 @@ Result<void> Connection::Dial(const std::string& ip) {
   setsockopt(stream_->fd(), IPPROTO_TCP, TCP_USER_TIMEOUT, &kDeadMachineMs, sizeof(kDeadMachineMs));
   if (endpoint_.tls == nullptr) return {};
   const bool has_name = ip != endpoint_.host;
-  stream_->Secure(TlsSession::Dial(endpoint_.tls, "", has_name ? endpoint_.host : ""));
+  const auto context = endpoint_.tls->ContextFor(endpoint_.host);
+  if (!context) return tl::unexpected(context.error());
+  stream_->Secure(TlsSession::Dial(*context, "", has_name ? endpoint_.host : ""));
   return Await([this] { return !stream_->securing(); });
 }
 
@@ -85,12 +88,11 @@ Result<void> Connection::LogIn() {
   }
   if (!reply) return tl::unexpected(reply.error());
   // Other errors of PING, such as -LOADING, say nothing against the login.
-  if (reply->is_error() && (password || reply->text.starts_with("NOAUTH"))) {
-    return Error(ErrorCode::kInvalid,
-                 fmt::format("{} {}: {}", endpoint_.Name(),
-                             password ? "refuses the login" : "needs a password", reply->text));
-  }
-  return {};
+  if (!reply->is_error() || (!password && !reply->text.starts_with("NOAUTH"))) return {};
+  return Error(ErrorCode::kInvalid,
+               password ? fmt::format("{} refuses the login: {}", endpoint_.Name(), reply->text)
+                        : fmt::format("{} needs a password: {} (set {})", endpoint_.Name(),
+                                      reply->text, endpoint_.password_variable));
 }
 
 void Connection::Send(std::span<const std::string_view> command) {

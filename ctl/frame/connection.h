@@ -30,8 +30,10 @@ using Words = std::initializer_list<std::string_view>;
 
 class Connection final : NetStream::Owner {
  public:
-  // Dials, shakes hands, and logs in. A refused login is ErrorCode::kInvalid.
-  static Result<std::unique_ptr<Connection>> Open(const Endpoint& endpoint);
+  // Dials, shakes hands, and logs in. A refused login is ErrorCode::kInvalid. `timeout_ms` holds
+  // for these steps, and for all later waits.
+  static Result<std::unique_ptr<Connection>> Open(const Endpoint& endpoint,
+                                                  std::optional<int64_t> timeout_ms = {});
 
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
@@ -85,7 +87,7 @@ class Connection final : NetStream::Owner {
   void OnConnected(int error) override;
 
   Endpoint endpoint_;
-  int64_t timeout_ms_;
+  int64_t timeout_ms_ = 0;
   uv_loop_t loop_{};
   uv_timer_t timer_{};
   std::optional<NetStream> stream_;

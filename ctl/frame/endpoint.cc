@@ -68,7 +68,7 @@ std::string Endpoint::Name() const {
 }
 
 Endpoint Endpoint::At(std::string other_host, uint16_t other_port) const {
-  return {std::move(other_host), other_port, user, password, tls};
+  return {std::move(other_host), other_port, user, password, tls, password_variable};
 }
 
 bool IsUrl(std::string_view text) { return text.find("://") != std::string_view::npos; }
@@ -96,23 +96,28 @@ Result<Url> ParseUrl(std::string_view text) {
   return ReadAddress(text.substr(0, slash), &url.endpoint).map([&] { return url; });
 }
 
+Result<TlsContext> TlsDialler::ContextFor(const std::string& host) {
+  const std::lock_guard lock(mutex_);
+  TlsContext& known = contexts_[files_.cacert.empty() ? host : ""];
+  if (known != nullptr) return known;
+  TlsSettings settings;
+  settings.ca_cert_file = files_.cacert;
+  settings.cert_file = files_.cert;
+  settings.key_file = files_.key;
+  const auto context = ContextForTool(settings, host);
+  if (context) return known = *context;
+  // The message begins with the name of a server's option, which this program lacks.
+  const std::string& message = context.error().message;
+  return Error(ErrorCode::kInvalid,
+               "cannot use the TLS file " + message.substr(message.find("value '") + 6));
+}
+
 Result<Endpoint> WithTls(Endpoint endpoint, const TlsFiles& files) {
   if (files.cert.empty() != files.key.empty()) {
     return Error(ErrorCode::kInvalid, "a certificate needs its key: give both or neither");
   }
-  TlsSettings settings;
-  settings.ca_cert_file = files.cacert;
-  settings.cert_file = files.cert;
-  settings.key_file = files.key;
-  auto context = ContextForTool(settings, endpoint.host);
-  if (!context) {
-    // The message begins with the name of a server's option, which this program lacks.
-    const std::string& message = context.error().message;
-    return Error(ErrorCode::kInvalid,
-                 "cannot use the TLS file " + message.substr(message.find("value '") + 6));
-  }
-  endpoint.tls = std::move(*context);
-  return endpoint;
+  endpoint.tls = std::make_shared<TlsDialler>(files);
+  return endpoint.tls->ContextFor(endpoint.host).map([&](const TlsContext&) { return endpoint; });
 }
 
 }  // namespace cartwheel::ctl

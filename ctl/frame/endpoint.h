@@ -2,21 +2,46 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/status.h"
 #include "io/network/tls_contexts.h"
 
 namespace cartwheel::ctl {
 
+// The files that --cacert, --cert and --key name. Each may be empty.
+struct TlsFiles {
+  std::string cacert;
+  std::string cert;
+  std::string key;
+};
+
+// The system's authorities must vouch for the host that is dialled, so each host has its context.
+class TlsDialler {
+ public:
+  explicit TlsDialler(TlsFiles files) : files_(std::move(files)) {}
+
+  Result<TlsContext> ContextFor(const std::string& host);
+
+ private:
+  const TlsFiles files_;
+  std::mutex mutex_;
+  std::map<std::string, TlsContext> contexts_;
+};
+
 struct Endpoint {
   std::string host = "127.0.0.1";
   uint16_t port = 6379;
   std::string user;  // empty: the default user
   std::optional<std::string> password;
-  TlsContext tls;  // null: plain text
+  std::shared_ptr<TlsDialler> tls;                       // null: plain text
+  std::string_view password_variable = "REDISCLI_AUTH";  // for the error that asks for a password
 
   // host:port. It never holds the password.
   std::string Name() const;
@@ -27,7 +52,7 @@ struct Endpoint {
 // redis://[[user:]password@]host[:port][/db], or rediss:// for TLS. valkey:// and valkeys:// mean
 // the same. The user and the password may hold %XX.
 struct Url {
-  Endpoint endpoint;  // without its TLS context
+  Endpoint endpoint;  // without its TLS
   bool wants_tls = false;
   std::optional<uint32_t> db;
 };
@@ -36,14 +61,7 @@ bool IsUrl(std::string_view text);
 // An error never repeats the text, which may hold a password.
 Result<Url> ParseUrl(std::string_view text);
 
-// The files that --cacert, --cert and --key name. Each may be empty.
-struct TlsFiles {
-  std::string cacert;
-  std::string cert;
-  std::string key;
-};
-
-// Gives the endpoint its TLS context.
+// Lets the endpoint use TLS. It fails if a file is of no use.
 Result<Endpoint> WithTls(Endpoint endpoint, const TlsFiles& files);
 
 }  // namespace cartwheel::ctl
