@@ -28,7 +28,7 @@ size_t FirstOptionOf(const OwnedCommand& words, size_t keys) {
 
 // Redis 7 sends each deadline as a Unix time in milliseconds. Earlier versions send durations,
 // which would end late in the ring.
-void HoldDeadline(PlannedStep* step) {
+void PlanDeadline(Deadlines deadlines, PlannedStep* step) {
   OwnedCommand& words = step->words;
   const std::string& name = words[0];
   const auto is_absolute = [](const std::string& word) { return EqualsIgnoreCase(word, "ABSTTL"); };
@@ -47,7 +47,7 @@ void HoldDeadline(PlannedStep* step) {
     }
   }
   const auto deadline_ms = at != 0 && at < words.size() ? ParseInteger(words[at]) : std::nullopt;
-  if (deadline_ms.value_or(0) <= 0) return;
+  if (deadline_ms.value_or(0) <= 0 || deadlines == Deadlines::kTrue) return;
   words[at] = std::to_string(HeldDeadline(deadline_ms.value_or(0)));
   (name.starts_with('h') ? step->holds.fields : step->holds.keys) = true;
 }
@@ -124,7 +124,7 @@ std::vector<OwnedCommand> SingleKeyCommands(OwnedCommand* whole) {
 }  // namespace
 
 void PlanCommand(StreamCommand command, const std::vector<std::string>& keys, bool is_spread,
-                 std::vector<PlannedStep>* steps) {
+                 std::vector<PlannedStep>* steps, Deadlines deadlines) {
   std::vector<OwnedCommand> parts = SingleKeyCommands(&command.words);
   for (OwnedCommand& part : parts) {
     steps->push_back({Kind::kRun, command.offset, {{command.db, part[1]}}, std::move(part)});
@@ -133,7 +133,7 @@ void PlanCommand(StreamCommand command, const std::vector<std::string>& keys, bo
   PlannedStep step{Kind::kRun, command.offset, {}, std::move(command.words)};
   for (const std::string& key : keys) step.keys.push_back({command.db, key});
   DropIdleStreamOptions(&step.words);
-  HoldDeadline(&step);
+  PlanDeadline(deadlines, &step);
   FetchIfUnsure(&step);
   if (is_spread) SplitMove(&step);
   steps->push_back(std::move(step));

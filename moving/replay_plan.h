@@ -1,4 +1,4 @@
-// Turns a command of a Redis's stream into steps for the ring, with held deadlines. Most commands
+// Turns a command of a Redis's stream into steps for the ring. Most commands
 // run as they are. Where that is not surely right, a follower fetches the keys from its source
 // instead. A load from a file has no source, and runs the words of such a step. Pure functions.
 #pragma once
@@ -27,9 +27,12 @@ struct PlannedStep {
   HeldKinds holds = {};
 };
 
+// A replay needs held deadlines, unless the ring's clock stands for it.
+enum class Deadlines : uint8_t { kHeld, kTrue };
+
 // `keys` are the command's, at least one. `is_spread` describes its database in the ring.
 void PlanCommand(StreamCommand command, const std::vector<std::string>& keys, bool is_spread,
-                 std::vector<PlannedStep>* steps);
+                 std::vector<PlannedStep>* steps, Deadlines deadlines = Deadlines::kHeld);
 
 // Makes a command on libraries or scripts one that may run twice.
 OwnedCommand RepeatableForm(OwnedCommand words);
