@@ -50,7 +50,7 @@ uint64_t SumOfStream(const DumpedStream& stream) {
   for (const DumpedStream::Group& group : stream.groups) {
     uint64_t one = Hash64(group.name, Hash64(FormatStreamId(group.last)));
     for (const DumpedStream::Pending& pending : group.pending) {
-      one = Hash64(FormatStreamId(pending.id), one + pending.deliveries);
+      one = Hash64(FormatStreamId(pending.id), one);
       one = Hash64(group.consumers[pending.consumer].name, one);
     }
     groups += one;
