@@ -47,4 +47,15 @@ RunCommands RunnerOf(Connection* connection) {
       [connection](const std::vector<Command>& commands) { return Pipeline(commands, connection); };
 }
 
+Result<bool> HasKeys(const RunCommands& run) {
+  bool has_keys = false;
+  const auto scanned = ScanKeys(run, [&has_keys](const KeyPage& page) -> Result<void> {
+    has_keys = !page.empty();
+    if (has_keys) return Error(ErrorCode::kTooMany, "one key is enough");
+    return {};
+  });
+  if (scanned || has_keys) return has_keys;
+  return tl::unexpected(scanned.error());
+}
+
 }  // namespace cartwheel::ctl

@@ -45,5 +45,7 @@ void SendCommand(const Command& command, Connection* connection);
 // Sends all commands at once, and returns their replies. Some of those may be errors.
 Result<std::vector<Reply>> Pipeline(const std::vector<Command>& commands, Connection* connection);
 RunCommands RunnerOf(Connection* connection);
+// Asks SCAN, because DBSIZE and INFO are only estimates on some servers.
+Result<bool> HasKeys(const RunCommands& run);
 
 }  // namespace cartwheel::ctl

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/hash_tag.h"
+#include "ctl/copying/databases.h"
 #include "ctl/frame/connection.h"
 #include "ctl/frame/info.h"
 
@@ -13,6 +14,8 @@ namespace cartwheel::ctl {
 namespace {
 
 constexpr int64_t kClusterSlots = 16384;
+// Above this database, only INFO tells where keys are.
+constexpr uint32_t kLastProbedDb = 255;
 
 // Unless its redis-mode is `cluster`, any node of Cartwheel lists the keys of its whole ring.
 bool HasShards(std::string_view info, Connection* server) {
@@ -55,19 +58,39 @@ Result<void> ReadSlots(std::vector<Reply> ranges, const Endpoint& asked, Source*
   return {};
 }
 
+// The atomic migrations of Redis 8.4 and of Valkey 9 leave no mark in CLUSTER NODES. Redis counts
+// them in CLUSTER INFO, and Valkey lists them in CLUSTER GETSLOTMIGRATIONS.
+bool MigratesAtomically(const Reply& moves) {
+  const auto counts = [&moves](std::string_view field) {
+    return ParseUnsigned(InfoField(moves.text, field)).value_or(0) > 0;
+  };
+  return counts("cluster_slot_migration_active_tasks") ||
+         counts("cluster_slot_migration_active_trim_running") ||
+         std::ranges::any_of(moves.elements, [](const Reply& job) {
+           const std::string& state = ValueOf(job, "state").text;
+           return state != "success" && state != "failed" && state != "cancelled";
+         });
+}
+
 Result<void> LookAtMaster(Source::Shard* shard) {
   const auto server = Connection::Open(shard->endpoint);
   if (!server) return tl::unexpected(server.error());
   const auto nodes = (*server)->Call({"CLUSTER", "NODES"});
   if (!nodes) return tl::unexpected(nodes.error());
+  const auto info = (*server)->Call({"INFO"});
+  if (!info) return tl::unexpected(info.error());
+  const bool is_valkey = !InfoField(info->text, "valkey_version").empty();
+  const auto moves =
+      Pipeline({{"CLUSTER", is_valkey ? "GETSLOTMIGRATIONS" : "INFO"}}, server->get());
+  if (!moves) return tl::unexpected(moves.error());
   if (nodes->text.find("->-") != std::string::npos ||
-      nodes->text.find("-<-") != std::string::npos) {
+      nodes->text.find("-<-") != std::string::npos || MigratesAtomically(moves->front())) {
     return Error(ErrorCode::kIo, shard->endpoint.Name() +
                                      " is moving slots, so a copy could miss keys; let that end");
   }
-  return (*server)->Call({"INFO", "keyspace"}).map([shard](const Reply& info) {
-    shard->keys = KeysByDatabase(info.text);
-  });
+  shard->keys = KeysByDatabase(info->text);
+  shard->standing = StandingInInfo(shard->endpoint, info->text);
+  return {};
 }
 
 Result<Source> DiscoverAt(const Endpoint& endpoint) {
@@ -80,7 +103,8 @@ Result<Source> DiscoverAt(const Endpoint& endpoint) {
   }
   Source source;
   if (!HasShards(info->text, server->get())) {
-    source.shards.push_back({endpoint, KeysByDatabase(info->text)});
+    source.shards.push_back(
+        {endpoint, KeysByDatabase(info->text), StandingInInfo(endpoint, info->text)});
     return source;
   }
   auto found = (*server)->Call({"CLUSTER", "SLOTS"}).and_then([&](const Reply& ranges) {
@@ -96,6 +120,23 @@ Result<Source> DiscoverAt(const Endpoint& endpoint) {
 
 uint16_t ClusterSlotOf(std::string_view key) {
   return static_cast<uint16_t>(Crc16(HashTag(key)) % kClusterSlots);
+}
+
+Result<std::map<uint32_t, uint64_t>> Source::Shard::FindDatabases() const {
+  const auto server = Connection::Open(endpoint);
+  if (!server) return tl::unexpected(server.error());
+  // Kvrocks accepts every SELECT, and stays in its one database.
+  const bool ignores_select = (*server)->Call({"SELECT", std::to_string(INT32_MAX)}).has_value();
+  std::map<uint32_t, uint64_t> found = keys;
+  for (uint32_t db = 0; db <= (ignores_select ? 0 : kLastProbedDb); ++db) {
+    if (found.contains(db)) continue;
+    const auto selected = db == 0 ? Reply() : (*server)->Call({"SELECT", std::to_string(db)});
+    if (!selected && selected.error().code == ErrorCode::kInvalid) break;
+    const auto has_keys = HasKeys(RunnerOf(server->get()));
+    if (!has_keys) return tl::unexpected(has_keys.error());
+    if (*has_keys) found[db] = 0;
+  }
+  return found;
 }
 
 Result<Source> Source::Discover(const Endpoint& endpoint, const Source* earlier) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "ctl/copying/standing.h"
 #include "ctl/frame/endpoint.h"
 
 namespace cartwheel::ctl {
@@ -29,7 +30,11 @@ uint16_t ClusterSlotOf(std::string_view key);
 struct Source {
   struct Shard {
     Endpoint endpoint;
-    std::map<uint32_t, uint64_t> keys;  // their number in each database
+    std::map<uint32_t, uint64_t> keys;  // their number in each database, as INFO says
+    Standing standing = {};
+
+    // The same, and also the databases in which only SCAN finds keys. Their number is 0.
+    Result<std::map<uint32_t, uint64_t>> FindDatabases() const;
   };
 
   // Asks `endpoint`, or any node of `earlier` if that fails. While a cluster moves slots, a copy
