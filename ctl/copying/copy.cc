@@ -19,6 +19,7 @@ void AddCounts(const LoadCounts& more, LoadCounts* sum) {
   sum->stayed += more.stayed;
   sum->expired += more.expired;
   sum->left_out += more.left_out;
+  sum->unknown += more.unknown;
   // Every master of a cluster has the same libraries.
   sum->libraries_written = std::max(sum->libraries_written, more.libraries_written);
 }
@@ -40,6 +41,7 @@ class Copying {
       }
     }
     job_.console->result().Add("method", has_scanned_ ? "scan" : "psync");
+    copied_.counts.unknown = job_.unknown->count();
     ReportCopy(copied_, SteadyMs() - start_ms, job_.console);
     return {};
   }
@@ -55,7 +57,13 @@ class Copying {
       job_.console->Warn(place.error().message + "; copying by SCAN and DUMP instead");
     }
     has_scanned_ = true;
-    for (const auto& [db, keys] : shard.keys) {
+    auto found = shard.FindDatabases();
+    if (!found) return tl::unexpected(found.error());
+    RdbContents contents;
+    contents.keys = *std::move(found);
+    std::erase_if(contents.keys, [this](const auto& one) { return !job_.choice.Takes(one.first); });
+    if (auto fits = CheckFit(job_, contents); !fits) return fits;
+    for (const auto& [db, keys] : contents.keys) {
       if (auto copied = CopyByScan(shard.endpoint, db, keys); !copied) return copied;
     }
     return AddLibraries(shard.endpoint);
@@ -65,7 +73,7 @@ class Copying {
     const auto snapshot = ReceiveSnapshot(server.get(), job_.spool_directory, job_.console);
     server.reset();
     if (!snapshot) return tl::unexpected(snapshot.error());
-    const auto contents = CheckSnapshot(*snapshot, job_.choice, job_.console);
+    const auto contents = CheckSnapshot(*snapshot, job_.choice, job_.skips_unknown, job_.console);
     if (!contents) return tl::unexpected(contents.error());
     if (auto fits = CheckFit(job_, *contents); !fits) return fits;
     Progress progress(job_.console, "copying", {.bytes = snapshot->bytes});
@@ -75,7 +83,6 @@ class Copying {
   }
 
   Result<void> CopyByScan(const Endpoint& endpoint, uint32_t db, uint64_t keys) {
-    if (!job_.choice.Takes(db)) return {};
     const auto server = Databases(endpoint).OpenAnother(db);
     if (!server) return tl::unexpected(server.error());
     Progress progress(job_.console, fmt::format("copying database {}", db), {.keys = keys});
@@ -83,8 +90,9 @@ class Copying {
     return ScanKeys(RunnerOf(server->get()), [&](const KeyPage& page) -> Result<void> {
       for (std::span<const std::string> rest = page; !rest.empty();) {
         const auto names = rest.first(std::min(rest.size(), kKeysPerDump));
-        const auto dumped = DumpKeys(server->get(), names);
+        auto dumped = DumpKeys(server->get(), names);
         if (!dumped) return tl::unexpected(dumped.error());
+        if (auto known = job_.unknown->LeaveOut(db, &*dumped); !known) return known;
         const std::string rdb = RdbOfKeys(db, *dumped);
         auto written = WriteRdb(job_, SourceOfBytes(rdb), {}, nullptr, &copied_);
         if (!written) return written;
@@ -153,7 +161,9 @@ Result<void> WriteRdb(const ImportJob& job, RdbSource rdb, LoadOptions options, 
     if (StopRequested() && !loader.half_written()) return Interrupted();
     return {};
   };
-  return job.ring->Load(std::move(rdb), options, {job.choice.into, on_progress, &copied->doubted})
+  return job.ring
+      ->Load(std::move(rdb), job.unknown->With(std::move(options)),
+             {job.choice.into, on_progress, &copied->doubted})
       .map([copied](const LoadCounts& counts) { AddCounts(counts, &copied->counts); });
 }
 
@@ -173,6 +183,7 @@ void ReportCopy(const Copied& copied, int64_t elapsed_ms, Console* console) {
   if (counts.expired > 0) {
     console->Say(fmt::format("Left out {} that had expired.", Counted(counts.expired, "key")));
   }
+  UnknownKeys::Report(counts.unknown, console);
   if (counts.stayed > 0) {
     console->Say(fmt::format("Kept {} that the ring already had. --replace overwrites them.",
                              Counted(counts.stayed, "key")));

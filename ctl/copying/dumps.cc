@@ -11,6 +11,7 @@
 #include "ctl/frame/stop.h"
 #include "values/rdb/dump_reader.h"
 #include "values/rdb/dump_writer.h"
+#include "values/rdb/foreign_data.h"
 #include "values/rdb/rdb_format.h"
 
 namespace cartwheel::ctl {
@@ -50,8 +51,8 @@ Result<DumpedKey> KeyOfReplies(const Connection& server, const std::string& name
   DumpedKey key{name, {}, 0, is_exact, {}};
   const int64_t time = replies[1].integer;
   if (replies[0].type == Reply::Type::kNull || time == -2) return key;
-  if (!IsWholeDump(replies[0].text)) {
-    return UnreadKey(server, name, "its dump is damaged, or of a later version");
+  if (!IsWholeDump(replies[0].text) || ValueOfDump(replies[0].text).empty()) {
+    return UnreadKey(server, name, "its dump is damaged");
   }
   key.dump = std::move(replies[0].text);
   if (time >= 0) key.expires_at_ms = is_exact ? time : WallMs() + time;
@@ -83,8 +84,9 @@ std::string WithoutTail(DumpWriter writer) {
 }
 
 std::string RdbAround(uint16_t version, std::string_view entries) {
-  std::string file = version == kValkeyRdb ? fmt::format("VALKEY{:03}", version)
-                                           : fmt::format("REDIS{:04}", version);
+  std::string file = FamilyOfVersion(version) == RdbFamily::kValkey
+                         ? fmt::format("VALKEY{:03}", version)
+                         : fmt::format("REDIS{:04}", version);
   file.append(entries).push_back(static_cast<char>(kRdbEnd));
   PutFixed64(&file, 0);  // no checksum: each dump had its own
   return file;
@@ -152,10 +154,11 @@ std::string RdbOfKeys(uint32_t db, std::span<const DumpedKey> keys) {
       head.Type(kRdbExpiryMs);
       head.Fixed64(static_cast<uint64_t>(key.expires_at_ms));
     }
-    head.Type(static_cast<uint8_t>(key.dump[0]));
+    const std::string_view value = ValueOfDump(key.dump);
+    head.Type(static_cast<uint8_t>(value[0]));
     head.String(key.name);
     entries += WithoutTail(std::move(head));
-    entries.append(key.dump, 1, key.dump.size() - 1 - kDumpTailBytes);
+    entries += value.substr(1);
   }
   return RdbAround(version, entries);
 }

@@ -1,6 +1,7 @@
 #include "ctl/copying/job.h"
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -13,6 +14,13 @@ namespace {
 constexpr uint32_t kPatienceSeconds = 60;
 // A follower runs for days, and nobody may be watching it.
 constexpr uint32_t kFollowerPatienceSeconds = 3600;
+
+// Nobody sees a question in a log, and /dev/null gives no answer. A pipe or a file may give one.
+bool MayAnswer(const Console& console) {
+  if (isatty(STDIN_FILENO) == 1) return console.is_terminal();
+  struct stat input {};
+  return fstat(STDIN_FILENO, &input) == 0 && !S_ISCHR(input.st_mode);
+}
 
 }  // namespace
 
@@ -35,6 +43,8 @@ Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Consol
                 .mirrors = invocation.Has("--mirror"),
                 .scans = invocation.Has("--scan"),
                 .skips_unknown = invocation.Has("--skip-unknown"),
+                .verifies = invocation.Has("--verify"),
+                .has_yes = invocation.Has("--yes"),
                 .console = console};
   const bool follows = invocation.Has("--follow");
   const uint32_t seconds =
@@ -44,8 +54,23 @@ Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Consol
                                ? FollowerName(job)
                                : fmt::format("cartwheelctl:{}@{}", getpid(), WallMs());
   Ring ring(invocation.ring, name, int64_t{1000} * seconds, console);
+  UnknownKeys unknown(job.skips_unknown, console);
   job.ring = &ring;
+  job.unknown = &unknown;
   return ring.Open().and_then([&] { return work(job); });
+}
+
+Result<void> NeedYes(const ImportJob& job, const std::string& risk) {
+  if (job.has_yes) {
+    job.console->Warn(risk);
+    return {};
+  }
+  if (MayAnswer(*job.console) && job.console->Confirm(risk + ". Go on?")) return {};
+  return LacksYes(risk);
+}
+
+tl::unexpected<Status> LacksYes(const std::string& risk) {
+  return Error(ErrorCode::kInvalid, risk + ". --yes accepts that");
 }
 
 std::string FollowerName(const ImportJob& job) {

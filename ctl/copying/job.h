@@ -8,12 +8,13 @@
 
 #include "ctl/copying/ring.h"
 #include "ctl/copying/source.h"
+#include "ctl/copying/unknown_keys.h"
 #include "ctl/frame/console.h"
 #include "ctl/frame/subcommand.h"
 
 namespace cartwheel::ctl {
 
-// The key of a follower's record begins so (ctl/following/record.h).
+// The key of a follower's record begins so (ctl/following/held_record.h).
 inline constexpr std::string_view kRecordPrefix = "cartwheelctl:following:";
 
 struct ImportJob {
@@ -24,7 +25,10 @@ struct ImportJob {
   bool mirrors = false;
   bool scans = false;
   bool skips_unknown = false;
+  bool verifies = false;
+  bool has_yes = false;
   Ring* ring = nullptr;
+  UnknownKeys* unknown = nullptr;
   Console* console = nullptr;
 };
 
@@ -32,6 +36,11 @@ struct ImportJob {
 // has no `source`.
 Result<void> RunJob(const Invocation& invocation, const Endpoint& source, Console* console,
                     const std::function<Result<void>(const ImportJob&)>& work);
+
+// Fails with `risk` unless the user accepts it, by --yes or by an answer.
+Result<void> NeedYes(const ImportJob& job, const std::string& risk);
+// The error of a risk that the user has not accepted.
+tl::unexpected<Status> LacksYes(const std::string& risk);
 
 // Tells the followers of different sources and databases apart.
 std::string FollowerName(const ImportJob& job);

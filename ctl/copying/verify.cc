@@ -19,6 +19,12 @@ constexpr size_t kMostNamedDifferences = 20;
 constexpr int kLooks = 3;
 constexpr int64_t kLookPauseMs = 20;
 
+Result<void> CheckCurrent(const Standing& standing) {
+  if (standing.why_stale.empty()) return {};
+  return Error(ErrorCode::kInvalid,
+               standing.why_stale + ", so it may lack writes: compare the ring with the master");
+}
+
 class Verifying {
  public:
   Verifying(const ImportJob& job, const Source& source)
@@ -30,15 +36,26 @@ class Verifying {
 
   Result<void> Run() {
     const auto records =
-        job_.ring->Call(job_.ring->last_db(), {"EXISTS", std::string(kRecordPrefix)});
+        job_.ring->Run(job_.ring->last_db(), {{"EXISTS", std::string(kRecordPrefix)}});
     if (!records) return tl::unexpected(records.error());
-    is_followed_ = records->integer != 0;
+    is_followed_ = records->front().integer != 0;
     std::set<uint32_t> dbs = {job_.choice.only.value_or(0)};
     for (const Source::Shard& shard : source_.shards) {
-      for (const auto& [db, keys] : shard.keys) dbs.insert(job_.choice.only.value_or(db));
+      const auto found =
+          CheckCurrent(shard.standing).and_then([&] { return shard.FindDatabases(); });
+      if (!found) return tl::unexpected(found.error());
+      for (const auto& [db, keys] : *found) dbs.insert(job_.choice.only.value_or(db));
     }
     for (const uint32_t db : dbs) {
       if (auto compared = CompareDatabase(db); !compared) return compared;
+    }
+    for (const Databases& shard : shards_) {
+      auto is_current = Connection::Open(shard.endpoint())
+                            .and_then([](const std::unique_ptr<Connection>& server) {
+                              return AskStanding(server.get());
+                            })
+                            .and_then(CheckCurrent);
+      if (!is_current) return is_current;
     }
     return CompareLibraries().and_then([this] { return Report(); });
   }
@@ -95,19 +112,24 @@ class Verifying {
 
   Result<void> Look(Connection* server, uint32_t db, std::span<const std::string> names,
                     bool is_last, KeyPage* differing) {
-    const auto originals = DumpKeys(server, names);
+    auto originals = DumpKeys(server, names);
     if (!originals) return tl::unexpected(originals.error());
+    if (job_.skips_unknown) {
+      if (auto known = job_.unknown->LeaveOut(db, &*originals); !known) return known;
+    }
+    KeyPage asked;
+    for (const DumpedKey& key : *originals) asked.push_back(key.name);
     const auto copies = job_.ring->In(job_.choice.Target(db)).and_then([&](Connection* node) {
-      return DumpKeys(node, names);
+      return DumpKeys(node, asked);
     });
     if (!copies) return tl::unexpected(copies.error());
     const int64_t now_ms = WallMs();
-    for (size_t index = 0; index < names.size(); ++index) {
+    for (size_t index = 0; index < asked.size(); ++index) {
       const std::string_view how =
           DifferenceOf((*originals)[index], (*copies)[index], now_ms, is_followed_);
       if (how.empty()) continue;
-      differing->push_back(names[index]);
-      if (is_last) Note(fmt::format("{} {}", DescribeKey(db, names[index]), how));
+      differing->push_back(asked[index]);
+      if (is_last) Note(fmt::format("{} {}", DescribeKey(db, asked[index]), how));
     }
     return {};
   }
@@ -119,6 +141,7 @@ class Verifying {
       return {};
     }
     if (!originals) return tl::unexpected(originals.error());
+    if (originals->empty()) return {};
     const auto copies = job_.ring->In(0).and_then(ListLibraries);
     if (!copies) return tl::unexpected(copies.error());
     for (const std::string& code : *originals) {
@@ -144,8 +167,10 @@ class Verifying {
                    fmt::format("the ring is not equal to the source: {}; the first: {}",
                                Counted(differences_, "difference"), named_[0]));
     }
-    job_.console->Say(
-        fmt::format("Compared {}: the ring is equal to the source.", Counted(compared_, "key")));
+    const size_t unknown = job_.unknown->count();
+    job_.console->Say(fmt::format(
+        "Compared {}: the ring is equal to the source{}.", Counted(compared_, "key"),
+        unknown == 0 ? "" : ", except for " + Counted(unknown, "key") + " that it cannot hold"));
     return {};
   }
 

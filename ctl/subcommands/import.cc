@@ -1,6 +1,8 @@
 // cartwheelctl import: brings the keys of an RDB file or of a running server into the ring.
 #include <fmt/format.h>
 
+#include <cstdlib>
+
 #include "ctl/copying/copy.h"
 #include "ctl/copying/load_file.h"
 #include "ctl/copying/verify.h"
@@ -11,8 +13,12 @@
 namespace cartwheel::ctl {
 namespace {
 
+constexpr char kSourcePassword[] = "CARTWHEEL_SOURCE_AUTH";
+
 constexpr Argument kImportArguments[] = {
-    {"SOURCE", "", "an RDB file, or redis://[[user:]password@]host[:port], or rediss:// for TLS"},
+    {"SOURCE", "",
+     "an RDB file, - for standard input, or redis://[[user:]password@]host[:port], or rediss:// "
+     "for TLS"},
     {"--replace", "", "overwrite the keys that the ring already has"},
     {"--db", "N", "take only this database"},
     {"--into-db", "N", "put it into this database of the ring"},
@@ -22,7 +28,13 @@ constexpr Argument kImportArguments[] = {
     {"--verify", "", "compare the server and the ring at the end"},
     {"--verify-only", "", "compare them, and write nothing"},
     {"--scan", "", "copy by SCAN and DUMP, although the server allows PSYNC"},
-    {"--spool-dir", "DIR", "where the server's snapshot and writes wait (default /var/tmp)"},
+    {"--skip-unknown", "", "leave out keys of types that Cartwheel lacks, and name them"},
+    {"--source-user", "NAME", "the server's user; CARTWHEEL_SOURCE_AUTH may hold its password"},
+    {"--source-cacert", "FILE", "the authorities to trust for the server (default: --cacert)"},
+    {"--source-cert", "FILE", "the certificate to show to the server (default: --cert)"},
+    {"--source-key", "FILE", "its private key"},
+    {"--spool-dir", "DIR",
+     "where a snapshot, its later writes or a pipe's bytes wait (default /var/tmp)"},
     {"--patience", "SECONDS", "how long the ring may fail (default 60, with --follow 3600)"},
 };
 
@@ -36,12 +48,13 @@ Result<void> CheckImportOptions(const Invocation& given, bool is_file) {
     return {};
   };
   if (is_file) {
-    return refuse("a file", {"--follow", "--mirror", "--verify", "--verify-only", "--scan",
-                             "--spool-dir", "--detach"});
+    return refuse("a file",
+                  {"--follow", "--mirror", "--verify", "--verify-only", "--scan", "--detach",
+                   "--source-user", "--source-cacert", "--source-cert", "--source-key"});
   }
   if (given.Has("--detach")) {
-    return refuse("--detach",
-                  {"--follow", "--mirror", "--replace", "--scan", "--verify", "--verify-only"});
+    return refuse("--detach", {"--follow", "--mirror", "--replace", "--scan", "--verify",
+                               "--verify-only", "--skip-unknown"});
   }
   if (given.Has("--verify-only")) {
     return refuse("--verify-only", {"--follow", "--mirror", "--replace", "--scan"});
@@ -50,11 +63,42 @@ Result<void> CheckImportOptions(const Invocation& given, bool is_file) {
                                : refuse("a copy without --follow", {"--mirror"});
 }
 
+// A flag holds over the URL, and both hold over the environment.
+Result<Endpoint> SourceOf(const Invocation& given) {
+  const auto url = ParseUrl(given.Text("SOURCE"));
+  if (!url) return tl::unexpected(url.error());
+  if (url->db) return Error(ErrorCode::kInvalid, "the URL names a database: use --db for that");
+  Endpoint source = url->endpoint;
+  source.password_variable = kSourcePassword;
+  source.user = given.Text("--source-user", source.user);
+  const char* const from_environment = std::getenv(kSourcePassword);
+  if (source.password.value_or("").empty() && from_environment != nullptr &&
+      *from_environment != '\0') {
+    source.password = from_environment;
+  }
+  if (!source.user.empty() && !source.password && !given.Has("--detach")) {
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("--source-user needs a password: set {}", kSourcePassword));
+  }
+  const bool has_identity = given.Has("--source-cert") || given.Has("--source-key");
+  if (!url->wants_tls && (has_identity || given.Has("--source-cacert"))) {
+    return Error(ErrorCode::kInvalid, "the source's certificates need a URL with rediss://");
+  }
+  TlsFiles files = given.tls_files;
+  if (has_identity) files = {{}, given.Text("--source-cert"), given.Text("--source-key")};
+  files.cacert = given.Text("--source-cacert", given.tls_files.cacert);
+  return url->wants_tls ? WithTls(source, files) : source;
+}
+
 Result<void> CopyServer(const ImportJob& job) {
   const auto source = Source::Discover(job.source);
   if (!source) return tl::unexpected(source.error());
   RdbContents expected;
   for (const Source::Shard& shard : source->shards) {
+    if (!shard.standing.why_stale.empty()) {
+      auto agreed = NeedYes(job, shard.standing.why_stale + ", so the copy may lack writes");
+      if (!agreed) return agreed;
+    }
     for (const auto& [db, keys] : shard.keys) {
       if (job.choice.Takes(db)) expected.keys[db] += keys;
     }
@@ -72,10 +116,7 @@ Result<void> Import(const Invocation& invocation, Console* console) {
     return RunJob(invocation, {}, console,
                   [&](const ImportJob& job) { return LoadFile(job, from, {}); });
   }
-  const auto url = ParseUrl(from);
-  if (!url) return tl::unexpected(url.error());
-  if (url->db) return Error(ErrorCode::kInvalid, "the URL names a database: use --db for that");
-  const auto source = url->wants_tls ? WithTls(url->endpoint, invocation.tls_files) : url->endpoint;
+  const auto source = SourceOf(invocation);
   if (!source) return tl::unexpected(source.error());
   return RunJob(invocation, *source, console, [&](const ImportJob& job) {
     if (invocation.Has("--detach")) return Detach(job);
