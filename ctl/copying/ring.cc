@@ -32,6 +32,23 @@ void KillNamesakes(const Endpoint& member, const std::string& name) {
   }
 }
 
+// The first command only names the connection, and may fail.
+Result<void> GreetNode(const std::vector<Command>& greeting, Connection* node) {
+  const auto replies = Pipeline(greeting, node);
+  if (!replies) return tl::unexpected(replies.error());
+  for (size_t index = 1; index < greeting.size(); ++index) {
+    const Reply& reply = (*replies)[index];
+    const std::string& name = greeting[index][0];
+    // A node without DYN.SCOPE has no `cluster` mode either.
+    const bool is_idle = name == "DYN.SCOPE" && reply.text.starts_with("ERR unknown command");
+    if (!reply.is_error() || is_idle) continue;
+    return Error(IsRingFailure(reply) ? ErrorCode::kIo : ErrorCode::kInvalid,
+                 fmt::format("{} refuses {}: {}", node->endpoint().Name(), name, reply.text));
+  }
+  node->set_timeout_ms(0);
+  return {};
+}
+
 }  // namespace
 
 bool IsRingFailure(const Reply& reply) {
@@ -47,18 +64,21 @@ Ring::Ring(const Endpoint& endpoint, std::string client_name, int64_t patience_m
       node_(NodeAt(endpoint)) {}
 
 Databases Ring::NodeAt(const Endpoint& endpoint) const {
-  return Databases(endpoint, [name = client_name_](Connection* connection) -> Result<void> {
-    const auto replies = Pipeline({{"CLIENT", "SETNAME", name}, {"DYN.SCOPE", "RING"}}, connection);
-    if (!replies) return tl::unexpected(replies.error());
-    // A node without that command has no `cluster` mode either.
-    const Reply& scope = replies->back();
-    if (scope.is_error() && !scope.text.starts_with("ERR unknown command")) {
-      return Error(IsRingFailure(scope) ? ErrorCode::kIo : ErrorCode::kInvalid,
-                   connection->endpoint().Name() + " refuses DYN.SCOPE: " + scope.text);
-    }
-    connection->set_timeout_ms(0);
-    return {};
-  });
+  std::vector<Command> greeting = {{"CLIENT", "SETNAME", client_name_}, {"DYN.SCOPE", "RING"}};
+  if (!import_.empty()) greeting.push_back({"DYN.IMPORT", "AS", import_});
+  return Databases(endpoint, std::bind_front(GreetNode, std::move(greeting)));
+}
+
+void Ring::WriteAs(std::string import) {
+  import_ = std::move(import);
+  node_ = NodeAt(node_.endpoint());
+  loader_node_.reset();
+}
+
+std::vector<Endpoint> Ring::Candidates() const {
+  std::vector<Endpoint> candidates = {node_.endpoint(), first_};
+  candidates.insert(candidates.end(), live_members_.begin(), live_members_.end());
+  return candidates;
 }
 
 Result<void> Ring::Open() {
@@ -105,6 +125,7 @@ Result<void> Ring::ReadMembers() {
   was_whole_ = members.has_value();
   if (!members) return tl::unexpected(members.error());
   live_members_.clear();
+  bool knows_tls_ports = false;
   for (const Reply& member : members->elements) {
     const Reply* const host = FieldOf(member, "host");
     const Reply* const port = FieldOf(member, "port");
@@ -113,11 +134,15 @@ Result<void> Ring::ReadMembers() {
       was_whole_ = false;
       continue;
     }
-    live_members_.push_back(first_.At(host->text, static_cast<uint16_t>(port->integer)));
+    const int64_t tls_port = first_.tls != nullptr ? ValueOf(member, "tls-port").integer : 0;
+    knows_tls_ports = knows_tls_ports || tls_port != 0;
+    live_members_.push_back(
+        first_.At(host->text, static_cast<uint16_t>(tls_port != 0 ? tls_port : port->integer)));
   }
-  // A member with a plain port names that one. Its port for TLS is usually that of the first node.
+  // An older member names only its plain port. Its port for TLS is usually that of the first node.
   const auto has_first_port = [this](const Endpoint& member) { return member.port == first_.port; };
-  if (first_.tls != nullptr && std::ranges::none_of(live_members_, has_first_port)) {
+  if (first_.tls != nullptr && !knows_tls_ports &&
+      std::ranges::none_of(live_members_, has_first_port)) {
     for (Endpoint& member : live_members_) member.port = first_.port;
   }
   return {};
@@ -134,8 +159,7 @@ Result<void> Ring::Recover(std::string_view why) {
     console_->Warn(fmt::format("the ring does not serve: {}; trying again", why));
   }
   loader_node_.reset();
-  std::vector<Endpoint> candidates = {node_.endpoint(), first_};
-  candidates.insert(candidates.end(), live_members_.begin(), live_members_.end());
+  const std::vector<Endpoint> candidates = Candidates();
   for (;;) {
     const int64_t failing_ms = SteadyMs() - failing_since_ms_.value_or(0);
     if (failing_ms > patience_ms_ || (StopRequested() && failing_ms > kStoppingPatienceMs)) {

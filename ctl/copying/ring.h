@@ -32,6 +32,11 @@ class Ring {
   // Fails at once if the node is away, or is no Cartwheel.
   Result<void> Open();
 
+  // From now on, the ring counts all writes of these connections as those of this import.
+  void WriteAs(std::string import);
+  // The node in use, and then those to try if it fails.
+  std::vector<Endpoint> Candidates() const;
+
   bool Has(Feature feature) const { return cartwheel::Has(level_, feature); }
   uint32_t last_db() const { return last_db_; }
   int64_t replica_timeout_ms() const { return replica_timeout_ms_; }
@@ -72,6 +77,7 @@ class Ring {
 
   Endpoint first_;
   std::string client_name_;
+  std::string import_;
   int64_t patience_ms_;
   Console* console_;
   Databases node_;

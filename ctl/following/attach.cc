@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <map>
+#include <set>
 #include <utility>
 
 #include "base/decimal.h"
@@ -15,9 +14,6 @@
 
 namespace cartwheel::ctl {
 namespace {
-
-// A source with less than this share of the ring's keys has probably lost its data.
-constexpr uint64_t kFlushedBelowOneIn = 10;
 
 Result<std::shared_ptr<Link>> StartLink(const ImportJob& job, std::unique_ptr<Connection> server,
                                         const StreamPlace& place) {
@@ -47,13 +43,13 @@ class NewCopy {
   NewCopy(const ImportJob& job, const Source& source, Record* record)
       : job_(job), source_(source), record_(record) {}
 
-  Result<Links> Run(bool* has_record) {
+  Result<Links> Run() {
     for (const Source::Shard& shard : source_.shards) {
       if (auto received = Receive(shard.endpoint); !received) {
         return tl::unexpected(received.error());
       }
     }
-    return Clear(has_record).and_then([this] { return Load(); }).map([this] {
+    return record_->MakeRoom(Arrived()).and_then([this] { return Load(); }).map([this] {
       return std::move(links_);
     });
   }
@@ -82,65 +78,12 @@ class NewCopy {
     return {};
   }
 
-  // The databases of the ring that may hold keys which the source has deleted, and nothing else.
-  Result<std::set<uint32_t>> OwnDatabases() const {
-    std::set<uint32_t> wanted = record_->used;
-    if (job_.mirrors) {
-      wanted.insert(job_.choice.Target(job_.choice.only.value_or(0)));
-      for (const auto& [snapshot, contents] : snapshots_) {
-        for (const auto& [db, keys] : contents.keys) wanted.insert(job_.choice.Target(db));
-      }
+  Record::Arrival Arrived() const {
+    Record::Arrival arrival{{}, keys_, links_[0]->place().offset, source_.layout};
+    for (const auto& [snapshot, contents] : snapshots_) {
+      for (const auto& [db, keys] : contents.keys) arrival.dbs.insert(job_.choice.Target(db));
     }
-    std::set<uint32_t> own;
-    for (const uint32_t db : wanted) {
-      const auto is_alone = record_->Claim(db);
-      if (!is_alone) return tl::unexpected(is_alone.error());
-      if (*is_alone && (job_.mirrors || !record_->shared.contains(db))) {
-        own.insert(db);
-        continue;
-      }
-      job_.console->Warn(fmt::format(
-          "database {} of the ring {}, so keys that the source has deleted may stay there", db,
-          *is_alone ? "had keys before this import" : "has had another follower"));
-    }
-    return own;
-  }
-
-  Result<void> Clear(bool* has_record) {
-    const auto info = job_.ring->Call(0, {"INFO", "keyspace"});
-    if (!info) return tl::unexpected(info.error());
-    const auto found = OwnDatabases();
-    if (!found) return tl::unexpected(found.error());
-    const std::set<uint32_t>& own = *found;
-    uint64_t own_keys = 0;
-    for (const auto& [db, keys] : KeysByDatabase(info->text)) {
-      if (!*has_record) record_->shared.insert(db);
-      const uint64_t of_records = db == job_.ring->last_db() ? std::min<uint64_t>(keys, 2) : 0;
-      if (own.contains(db)) own_keys += keys - of_records;
-    }
-    if (!job_.mirrors && keys_ * kFlushedBelowOneIn < own_keys) {
-      return Error(kSourceLostKeys,
-                   fmt::format("the source has only {} at offset {}, and the ring has {}: it was "
-                               "flushed, or has lost its data. The ring keeps its keys; --mirror "
-                               "deletes them",
-                               Counted(keys_, "key"), links_[0]->place().offset, own_keys));
-    }
-    record_->layout = source_.layout;
-    record_->places.clear();
-    if (auto saved = *has_record ? record_->Save() : record_->Write(); !saved) return saved;
-    *has_record = true;
-    for (const uint32_t db : own) {
-      const auto flushed = job_.ring->Call(db, {"FLUSHDB"});
-      if (!flushed) return tl::unexpected(flushed.error());
-      record_->shared.erase(db);
-    }
-    // The records lie in the last database, which the loop may have emptied.
-    std::set<uint32_t> claimed = record_->used;
-    claimed.insert(job_.ring->last_db());
-    for (const uint32_t db : claimed) {
-      if (auto noted = record_->Claim(db); !noted) return tl::unexpected(noted.error());
-    }
-    return record_->Write();
+    return arrival;
   }
 
   Result<void> Load() {
@@ -154,7 +97,7 @@ class NewCopy {
         job_.console->Say("Stopping after the copy. A second signal stops at once.");
       };
       std::set<DbKey> doubted;
-      const auto loaded = LoadHeld(job_, record_, snapshot.Bytes(), contents, show, &doubted);
+      const auto loaded = LoadFollowed(job_, record_, snapshot.Bytes(), contents, show, &doubted);
       if (!loaded) return tl::unexpected(loaded.error());
     }
     if (job_.choice.only) {  // a load of one database leaves the libraries out
@@ -162,6 +105,7 @@ class NewCopy {
       if (!copied) return tl::unexpected(copied.error());
     }
     for (const auto& link : links_) record_->places.push_back(link->place());
+    record_->is_first_copy = false;
     if (auto saved = record_->Save(); !saved) return saved;
     job_.console->Say(fmt::format("Copied {} in {}.", Counted(keys_, "key"),
                                   FormatDuration(SteadyMs() - start_ms)));
@@ -203,9 +147,9 @@ Result<Links> ContinueLinks(const ImportJob& job, const Source& source, const Re
   return links;
 }
 
-Result<Links> CopyAnew(const ImportJob& job, const Source& source, Record* record,
-                       bool* has_record) {
-  return NewCopy(job, source, record).Run(has_record);
+Result<Links> CopyAnew(const ImportJob& job, const Source& source, Record* record) {
+  if (StopRequested()) return Interrupted();
+  return NewCopy(job, source, record).Run();
 }
 
 }  // namespace cartwheel::ctl

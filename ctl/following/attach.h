@@ -12,9 +12,6 @@
 
 namespace cartwheel::ctl {
 
-// The code of the errors after which no follower can go on, unless it may delete the ring's keys.
-inline constexpr ErrorCode kSourceLostKeys = ErrorCode::kDamaged;
-
 // One for each shard. A Result of a vector needs elements that it can copy.
 using Links = std::vector<std::shared_ptr<Link>>;
 
@@ -22,8 +19,7 @@ using Links = std::vector<std::shared_ptr<Link>>;
 Result<Links> ContinueLinks(const ImportJob& job, const Source& source, const Record& record);
 
 // Receives and checks all snapshots before it changes the ring. It then empties the databases that
-// hold nothing but an earlier copy, and loads. Sets `*has_record` once the ring has the record.
-Result<Links> CopyAnew(const ImportJob& job, const Source& source, Record* record,
-                       bool* has_record);
+// hold nothing but an earlier copy, and loads.
+Result<Links> CopyAnew(const ImportJob& job, const Source& source, Record* record);
 
 }  // namespace cartwheel::ctl

@@ -3,15 +3,16 @@
 #include <fmt/format.h>
 
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "ctl/copying/copy.h"
 #include "ctl/following/attach.h"
-#include "ctl/following/record.h"
+#include "ctl/following/held_record.h"
+#include "ctl/following/noted_record.h"
+#include "ctl/following/rights.h"
 #include "ctl/following/streaming.h"
-#include "ctl/frame/info.h"
-#include "ctl/frame/progress.h"
 #include "ctl/frame/stop.h"
 
 namespace cartwheel::ctl {
@@ -21,21 +22,19 @@ constexpr int64_t kRedialMs = 500;
 
 class Following {
  public:
-  explicit Following(const ImportJob& job) : job_(job), record_(job) {}
+  Following(const ImportJob& job, Record* record) : job_(job), record_(record) {}
 
   Result<void> Run() {
-    const auto is_known = record_.Read();
-    if (!is_known) return tl::unexpected(is_known.error());
-    has_record_ = *is_known;
-    auto followed = (has_record_ ? record_.TakeOver() : Result<void>()).and_then([this] {
+    auto followed = (record_->exists() ? record_->TakeOver() : Result<void>()).and_then([this] {
       return FollowUntilStop();
     });
-    if (!has_record_) return followed;
+    if (!record_->exists()) return followed;
     // After the other errors, a new start can go on. A collision leaves the ring to another.
-    const bool is_over = followed || followed.error().code == kSourceLostKeys;
-    const auto ended = is_over ? End() : followed;
+    const bool is_over = followed || followed.error().code == kImportIsOver;
+    const auto ended = is_over ? record_->End() : followed;
     if (ended) return followed.map([this] { Report(); });
-    Status failure = followed ? ended.error() : followed.error();
+    Status failure = ended.error();
+    if (!followed && is_over) failure.message = followed.error().message + "; " + failure.message;
     if (failure.code != ErrorCode::kCollision) {
       failure.message +=
           ". The copied keys do not expire yet: run this command again, or end the import with "
@@ -44,45 +43,22 @@ class Following {
     return tl::unexpected(failure);
   }
 
-  Result<void> Detach() {
-    const auto is_known = record_.Read();
-    if (!is_known) return tl::unexpected(is_known.error());
-    return (*is_known ? record_.TakeOver() : AssumeAllIsHeld())
-        .and_then([this] { return End(); })
-        .map([this] { job_.console->Say("The keys expire. The ring is on its own now."); });
-  }
-
  private:
-  Result<void> AssumeAllIsHeld() {
-    const auto others =
-        job_.ring->Call(job_.ring->last_db(), {"HKEYS", std::string(kRecordPrefix)});
-    if (!others) return tl::unexpected(others.error());
-    for (const Reply& field : others->elements) {
-      if (!field.text.starts_with(kRecordPrefix) || field.text == FollowerName(job_)) continue;
-      return Error(ErrorCode::kInvalid, "the ring has no such import, but one from " +
-                                            field.text.substr(kRecordPrefix.size()));
-    }
-    const auto info = job_.ring->Call(0, {"INFO", "keyspace"});
-    if (!info) return tl::unexpected(info.error());
-    for (const auto& [db, keys] : KeysByDatabase(info->text)) record_.used.insert(db);
-    record_.held = {.keys = true, .fields = job_.ring->Has(Feature::kFieldExpiry)};
-    return record_.Write();
-  }
-
+  // A link may break just before the stop, so a stop tries the source once more.
   Result<void> FollowUntilStop() {
     for (;;) {
+      const bool is_last_try = StopRequested();
       const auto end = FollowLinks();
       if (end == StreamEnd::kStopped) return {};
       if (end) continue;
-      if (end.error().code != ErrorCode::kIo || !has_record_) return tl::unexpected(end.error());
-      if (StopRequested() && record_.places.empty()) {
-        return Interrupted();
+      if (end.error().code != ErrorCode::kIo || !record_->exists()) {
+        return tl::unexpected(end.error());
       }
-      if (StopRequested()) {
-        job_.console->Warn("the ring may lack the source's last writes: " + end.error().message);
-        return {};
+      if (is_last_try) {
+        return Error(ErrorCode::kIo,
+                     "the ring may lack the source's last writes: " + end.error().message);
       }
-      if (!std::exchange(is_away_, true)) {
+      if (!std::exchange(is_away_, true) && !StopRequested()) {
         job_.console->Warn("the source is away: " + end.error().message + "; trying again");
       }
       SleepMs(kRedialMs);
@@ -93,82 +69,93 @@ class Following {
     auto found = Source::Discover(job_.source, source_ ? &*source_ : nullptr);
     if (!found) return tl::unexpected(found.error());
     const Source& source = source_.emplace(*std::move(found));
-    if (!has_record_) {
-      if (auto goes_on = WarnBeforeCopy(source); !goes_on) return tl::unexpected(goes_on.error());
-    }
-    auto links = ContinueLinks(job_, source, record_);
+    auto links = CheckRightsAtSource(job_, source)
+                     .and_then([&] { return AskBeforeCopy(source); })
+                     .and_then([&] { return ContinueLinks(job_, source, *record_); });
     const bool continues = links && !links->empty();
-    if (links && !continues) links = CopyAnew(job_, source, &record_, &has_record_);
+    if (links && !continues) links = CopyAnew(job_, source, record_);
     if (!links) return tl::unexpected(links.error());
     is_away_ = false;
     job_.console->Say(fmt::format("{} {}. Ctrl-C stops that.",
                                   continues ? "Going on to follow" : "Following",
                                   job_.source.Name()));
-    return RunStream(job_, source, &record_, *std::move(links), continues, &counts_);
+    return RunStream(job_, source, record_, *std::move(links), continues, &counts_);
   }
 
-  Result<void> WarnBeforeCopy(const Source& source) {
+  Result<void> AskBeforeCopy(const Source& source) {
+    if (record_->exists()) return {};
     if (!source.is_cluster()) {
       if (auto goes_on = WarnIfSpread(job_, source.shards[0].keys); !goes_on) return goes_on;
     }
-    const auto info = job_.ring->Call(0, {"INFO", "keyspace"});
-    if (!info) return tl::unexpected(info.error());
-    const auto present = KeysByDatabase(info->text);
+    if (record_->deadlines() == Deadlines::kHeld) {
+      job_.console->Warn(
+          "below level 2, the stop walks over all keys, and a new copy deletes what clients have "
+          "written to the ring: DYN.UPGRADE before the import avoids both");
+    }
+    std::set<uint32_t> dbs;
     for (const Source::Shard& shard : source.shards) {
       for (const auto& [db, keys] : shard.keys) {
         const uint32_t target = job_.choice.Target(db);
-        if (!job_.choice.Takes(db) || !present.contains(target)) continue;
-        return job_.console->WarnAndAsk(
-            fmt::format("database {} of the ring has keys: {}", target,
-                        job_.mirrors ? "--mirror deletes them"
-                                     : "the source's keys overwrite them, and the others stay"));
+        if (job_.choice.Takes(db) && target <= job_.ring->last_db()) dbs.insert(target);
       }
     }
-    return {};
-  }
-
-  // Afterwards the ring is on its own: its keys expire, and it has no record.
-  Result<void> End() {
-    const auto info = record_.CheckOwner().and_then([this] {
-      return job_.ring->Call(0, {"INFO", "keyspace"});
-    });
-    if (!info) return tl::unexpected(info.error());
-    Progress::Total total;
-    for (const auto& [db, keys] : KeysByDatabase(info->text)) {
-      total.keys += record_.used.contains(db) ? keys : 0;
-    }
-    // Once a key may expire, the stream cannot go on.
-    record_.places.clear();
-    if (auto saved = record_.Save(); !saved) return saved;
-    Progress progress(job_.console, "starting the expiries", total);
-    uint64_t seen = 0;
-    for (const uint32_t db : record_.used) {
-      auto released = ReleaseDeadlines(job_.ring->RunnerIn(db), db, record_.held,
-                                       [&](size_t keys) { progress.Update(seen += keys); });
-      if (!released) return released;
-    }
-    return record_.Remove();
+    return record_->AskToShare(dbs);
   }
 
   void Report() {
-    WarnOfDoubts(record_.suspects(), job_.console);
+    WarnOfDoubts(record_->suspects(), job_.console);
+    UnknownKeys::Report(job_.unknown->count(), job_.console);
     job_.console->result().Add("commands", counts_.commands).Add("fetched", counts_.fetched_keys);
     job_.console->Say(fmt::format("Stopped after {}. The ring is on its own now.",
                                   Counted(counts_.commands, "command")));
   }
 
   const ImportJob& job_;
-  Record record_;
-  bool has_record_ = false;
+  Record* record_;
   bool is_away_ = false;
   std::optional<Source> source_;
   StreamCounts counts_;
 };
 
+Result<void> EndWithoutSource(const ImportJob& job) {
+  const auto take_and_end = [](Record* record) {
+    return record->TakeOver().and_then([record] { return record->End(); });
+  };
+  HeldRecord held(job);
+  if (auto found = held.Find(); !found) return found;
+  if (held.exists()) return take_and_end(&held);
+  if (job.ring->Has(Feature::kImports)) {
+    NotedRecord noted(job);
+    if (auto found = noted.Find(); !found) return found;
+    if (noted.exists()) return take_and_end(&noted);
+    if (!noted.others().empty()) {
+      return Error(ErrorCode::kInvalid,
+                   "the ring has no such import, but one from " + noted.others().front());
+    }
+  }
+  return held.AssumeAllIsHeld().and_then([&held] { return held.End(); });
+}
+
 }  // namespace
 
-Result<void> Follow(const ImportJob& job) { return Following(job).Run(); }
+Result<void> Follow(const ImportJob& job) {
+  IgnoreHangups();
+  HeldRecord held(job);
+  if (auto found = held.Find(); !found) return found;
+  if (held.exists() || !job.ring->Has(Feature::kImports)) {
+    return CheckRightsInRing(job, Deadlines::kHeld).and_then([&] {
+      return Following(job, &held).Run();
+    });
+  }
+  NotedRecord noted(job);
+  return CheckRightsInRing(job, Deadlines::kTrue)
+      .and_then([&] { return noted.Find(); })
+      .and_then([&] { return Following(job, &noted).Run(); });
+}
 
-Result<void> Detach(const ImportJob& job) { return Following(job).Detach(); }
+Result<void> Detach(const ImportJob& job) {
+  return EndWithoutSource(job).map(
+      [&job] { job.console->Say("The keys expire. The ring is on its own now."); });
+}
 
 }  // namespace cartwheel::ctl

@@ -11,7 +11,6 @@ constexpr int64_t kLinkTickMs = 10;
 constexpr int64_t kAckPeriodMs = 1000;
 // As Redis's repl-timeout. A master sends a PING every ten seconds.
 constexpr int64_t kSilenceMs = 60'000;
-constexpr int64_t kArrivalGrainMs = 100;
 constexpr size_t kBatchCommands = 2000;
 constexpr uint64_t kBatchBytes = 4 << 20;
 constexpr uint64_t kDiscardBytes = 16 << 20;
@@ -27,6 +26,7 @@ Link::Link(std::unique_ptr<Connection> source, StreamPlace start,
       stream_(start_, start.db),
       place_(std::move(start)),
       stored_(place_),
+      acknowledged_(start_),
       received_(start_),
       thread_([this] { Receive(); }) {}
 
@@ -47,8 +47,10 @@ void Link::Receive() {
 }
 
 Result<void> Link::ReceiveSome() {
-  // After a snapshot, the source sends nothing until it gets an ACK, even one of 0.
-  const uint64_t acknowledged = acknowledged_;
+  // A fresh source stands at offset 0, and no command ends at 1.
+  const uint64_t stored = acknowledged_;
+  const uint64_t acknowledged = shuts_down_ ? stored : std::max<uint64_t>(stored, 2) - 1;
+  // After a snapshot, the source sends nothing until it gets an ACK.
   if (acknowledged != told_ ||
       SteadyMs() - told_ms_ >= (spool_->size() == 0 ? 100 : kAckPeriodMs)) {
     source_->Send({"REPLCONF", "ACK", std::to_string(acknowledged)});
@@ -67,10 +69,6 @@ Result<void> Link::ReceiveSome() {
   source_->Consume(bytes->size());
   const std::lock_guard lock(mutex_);
   received_ = start_ + spool_->size();
-  if (arrivals_.empty() || now_ms - arrivals_.back().second >= kArrivalGrainMs) {
-    arrivals_.emplace_back(0, now_ms);
-  }
-  arrivals_.back().first = received_;
   return {};
 }
 
@@ -127,9 +125,7 @@ void Link::Acknowledge() {
   stored_ = place_;
   const uint64_t done = stored_.offset - start_;
   if (done >= discarded_ + kDiscardBytes) spool_->Discard(discarded_ = done);
-  const std::lock_guard lock(mutex_);
   acknowledged_ = place_.offset;
-  while (!arrivals_.empty() && arrivals_.front().first <= place_.offset) arrivals_.pop_front();
 }
 
 std::optional<Status> Link::End() const {
@@ -137,11 +133,9 @@ std::optional<Status> Link::End() const {
   return is_dry_ && stream_.fed() == received_ ? failure_ : std::nullopt;
 }
 
-Link::Lag Link::lag() const {
+uint64_t Link::received() const {
   const std::lock_guard lock(mutex_);
-  const uint64_t offset = std::max<uint64_t>(acknowledged_, start_);
-  return {offset, received_ - offset,
-          arrivals_.empty() ? 0 : SteadyMs() - arrivals_.front().second};
+  return received_;
 }
 
 }  // namespace cartwheel::ctl

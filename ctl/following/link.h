@@ -1,12 +1,11 @@
 // Link: takes one master's stream of commands as fast as it comes, and spools it to the disk. A
 // master drops a replica that reads slowly. The link has a thread of its own, which also sends the
 // acknowledgements. It does not reconnect. One other thread reads the commands; any asks for the
-// lag.
+// offsets.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -43,6 +42,9 @@ class Link {
   const StreamPlace& place() const { return place_; }
   // The ring has stored all before place(). The source may hear that.
   void Acknowledge();
+  // FAILOVER picks any replica that has acknowledged every byte, so the link withholds the last
+  // one. But a SHUTDOWN waits for that byte. Any thread may say whether the source shuts down.
+  void set_shuts_down(bool shuts_down) { shuts_down_ = shuts_down; }
   // Shows the commands that end at `until` or before, as far as they are neither acknowledged nor
   // shown yet. It waits for those that are still on their way. An error of `look` ends it.
   Result<void> LookAhead(uint64_t until,
@@ -50,12 +52,9 @@ class Link {
   // Why the connection has ended, once Read has returned all that it can.
   std::optional<Status> End() const;
 
-  struct Lag {
-    uint64_t offset = 0;  // acknowledged
-    uint64_t bytes = 0;   // received, and not acknowledged
-    int64_t ms = 0;       // since the oldest of those came
-  };
-  Lag lag() const;
+  // The ring has stored all before this offset.
+  uint64_t acknowledged() const { return acknowledged_; }
+  uint64_t received() const;
 
  private:
   void Receive();
@@ -80,10 +79,10 @@ class Link {
   bool is_dry_ = true;  // the stream has no whole command
 
   std::atomic<bool> is_closing_ = false;
-  std::atomic<uint64_t> acknowledged_ = 0;
+  std::atomic<bool> shuts_down_ = false;
+  std::atomic<uint64_t> acknowledged_;
   mutable std::mutex mutex_;
   uint64_t received_;
-  std::deque<std::pair<uint64_t, int64_t>> arrivals_;  // the bytes up to an offset, and their time
   std::optional<Status> failure_;
   std::thread thread_;
 };

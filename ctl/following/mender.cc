@@ -7,18 +7,19 @@
 
 namespace cartwheel::ctl {
 
-Result<LoadCounts> LoadHeld(const ImportJob& job, Record* record, RdbSource rdb,
-                            const RdbContents& contents,
-                            const std::function<void(const Loader&)>& show,
-                            std::set<DbKey>* doubted) {
+Result<LoadCounts> LoadFollowed(const ImportJob& job, Record* record, RdbSource rdb,
+                                const RdbContents& contents,
+                                const std::function<void(const Loader&)>& show,
+                                std::set<DbKey>* doubted) {
   for (const auto& [db, keys] : contents.keys) {
     const auto noted = record->NoteUse(job.choice.Target(db), contents.deadlines);
     if (!noted) return tl::unexpected(noted.error());
   }
-  LoadOptions options;
+  LoadOptions options = job.unknown->With({});
   options.replace = true;
   options.only_db = job.choice.only;
-  options.holds_deadlines = true;
+  options.holds_deadlines = record->deadlines() == Deadlines::kHeld;
+  options.keeps_expired = true;
   size_t recorded = 0;
   const auto on_progress = [&](const Loader& loader) -> Result<void> {
     show(loader);
@@ -47,8 +48,8 @@ Result<Reply> Mender::Ask(size_t shard, const Command& command) {
   });
 }
 
-Result<void> Mender::CheckId(size_t shard, const StreamPlace& place) const {
-  if (place.id == record_->places[shard].id) return {};
+Result<void> Mender::CheckId(size_t shard, const std::string& id) const {
+  if (id == record_->places[shard].id) return {};
   return Error(ErrorCode::kIo,
                source_.shards[shard].endpoint.Name() + " has restarted, or has changed its role");
 }
@@ -57,7 +58,7 @@ Result<uint64_t> Mender::OffsetOf(size_t shard) {
   const auto info = Ask(shard, {"INFO", "replication"});
   if (!info) return tl::unexpected(info.error());
   const StreamPlace place = PlaceInInfo(info->text).value_or(StreamPlace());
-  return CheckId(shard, place).map([&] { return place.offset; });
+  return CheckId(shard, place.id).map([&] { return place.offset; });
 }
 
 void Mender::MarkDoubted(const DbKey& key) {
@@ -93,17 +94,17 @@ Result<void> Mender::MendSuspects() {
 }
 
 Result<void> Mender::Fetch(size_t shard, uint32_t db, std::span<const std::string> names) {
-  const auto keys = WithShard(shard, db, [&](Connection* server) {
+  auto keys = WithShard(shard, db, [&](Connection* server) {
     return DumpKeysInPlace(server, names, source_.is_cluster());
   });
   if (!keys) return tl::unexpected(keys.error());
   for (const DumpedKey& key : *keys) {
-    if (auto same = CheckId(shard, key.place); !same) return same;
+    if (auto same = CheckId(shard, key.place.id); !same) return same;
     if (auto may = may_take_(shard, key.place.offset); !may) return may;
     ahead_[{db, key.name}] = key.place.offset;
   }
   fetched_ += keys->size();
-  return Write(db, *keys);
+  return job_.unknown->LeaveOut(db, &*keys).and_then([&] { return Write(db, *keys); });
 }
 
 Result<void> Mender::Write(uint32_t db, const std::vector<DumpedKey>& keys) {
@@ -128,7 +129,7 @@ Result<void> Mender::Write(uint32_t db, const std::vector<DumpedKey>& keys) {
                              (*deleted)[index].text));
   }
   std::set<DbKey> doubted;
-  const auto loaded = LoadHeld(
+  const auto loaded = LoadFollowed(
       job_, record_, SourceOfBytes(rdb), *contents, [](const Loader&) {}, &doubted);
   if (!loaded) return tl::unexpected(loaded.error());
   std::set<DbKey> cleared;

@@ -16,12 +16,12 @@
 
 namespace cartwheel::ctl {
 
-// Writes an RDB file over the ring's keys, with held deadlines. Adds to `doubted` the keys that had
-// a write with an unknown outcome, and makes them suspects.
-Result<LoadCounts> LoadHeld(const ImportJob& job, Record* record, RdbSource rdb,
-                            const RdbContents& contents,
-                            const std::function<void(const Loader&)>& show,
-                            std::set<DbKey>* doubted);
+// Writes an RDB file over the ring's keys, so that none expires. Adds to `doubted` the keys that
+// had a write with an unknown outcome, and makes them suspects.
+Result<LoadCounts> LoadFollowed(const ImportJob& job, Record* record, RdbSource rdb,
+                                const RdbContents& contents,
+                                const std::function<void(const Loader&)>& show,
+                                std::set<DbKey>* doubted);
 
 class Mender {
  public:
@@ -35,6 +35,8 @@ class Mender {
   Result<Reply> Ask(size_t shard, const Command& command);
   // The offset that the shard has reached by now.
   Result<uint64_t> OffsetOf(size_t shard);
+  // Fails unless the shard's stream has this id.
+  Result<void> CheckId(size_t shard, const std::string& id) const;
 
   // The next Mend fetches a stale key.
   void MarkStale(const DbKey& key) { stale_.insert(key); }
@@ -55,7 +57,6 @@ class Mender {
  private:
   template <typename Use>
   auto WithShard(size_t shard, uint32_t db, const Use& use);
-  Result<void> CheckId(size_t shard, const StreamPlace& place) const;
   Result<void> Fetch(size_t shard, uint32_t db, std::span<const std::string> names);
   Result<void> Write(uint32_t db, const std::vector<DumpedKey>& keys);
 

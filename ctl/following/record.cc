@@ -3,13 +3,14 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <algorithm>
-
 #include "base/text.h"
 #include "ctl/frame/stop.h"
 
 namespace cartwheel::ctl {
 namespace {
+
+// A source with less than this share of the ring's keys has probably lost its data.
+constexpr uint64_t kFlushedBelowOneIn = 10;
 
 uint32_t DbOfText(std::string_view text) {
   return static_cast<uint32_t>(ParseUnsigned(text).value_or(0));
@@ -26,21 +27,13 @@ std::string FieldOfSuspect(const DbKey& key) { return fmt::format("?{}:{}", key.
 }  // namespace
 
 Record::Record(const ImportJob& job)
-    : ring_(job.ring), key_(FollowerName(job)), owner_(fmt::format("{}@{}", getpid(), WallMs())) {}
+    : job_(job), owner_(fmt::format("{}@{}", getpid(), WallMs())) {}
 
-Result<void> Record::Run(const Command& command) {
-  return ring_->Call(ring_->last_db(), command).map([](const Reply&) {});
-}
-
-Result<bool> Record::Read() {
-  const auto hash = ring_->Call(ring_->last_db(), {"HGETALL", key_});
-  if (!hash) return tl::unexpected(hash.error());
-  places.clear();
-  suspects_.clear();
-  for (size_t index = 0; index + 1 < hash->elements.size(); index += 2) {
-    TakeField(hash->elements[index].text, hash->elements[index + 1].text);
+void Record::TakeFields(const Reply& fields) {
+  is_first_copy = false;
+  for (size_t index = 0; index + 1 < fields.elements.size(); index += 2) {
+    TakeField(fields.elements[index].text, fields.elements[index + 1].text);
   }
-  return !hash->elements.empty();
 }
 
 void Record::TakeField(std::string_view name, std::string_view value) {
@@ -52,20 +45,15 @@ void Record::TakeField(std::string_view name, std::string_view value) {
       places.push_back({std::string(words[at]), ParseUnsigned(words[at + 1]).value_or(0),
                         DbOfText(words[at + 2])});
     }
+  } else if (name == "first") {
+    is_first_copy = value == "yes";
   } else if (name == "shared" || name == "used") {
-    for (const std::string_view db : words) (name == "used" ? used : shared).insert(DbOfText(db));
+    for (const std::string_view db : words) (name == "used" ? used_ : shared_).insert(DbOfText(db));
   } else if (name == "held") {
-    held = {.keys = value.starts_with("keys"), .fields = value.ends_with("fields")};
+    held_ = {.keys = value.starts_with("keys"), .fields = value.ends_with("fields")};
   } else if (const size_t colon = name.find(':'); name.starts_with('?') && colon != name.npos) {
     suspects_.insert({DbOfText(name.substr(1, colon - 1)), std::string(name.substr(colon + 1))});
   }
-}
-
-Result<void> Record::TakeOver() {
-  if (auto claimed = Run({"HSET", key_, "owner", owner_}); !claimed) return claimed;
-  ring_->Fence();
-  // A last Write of the earlier owner may have put its own name back.
-  return Run({"HSET", key_, "owner", owner_}).and_then([this] { return Read(); }).map([](bool) {});
 }
 
 Result<void> Record::Write() {
@@ -73,80 +61,57 @@ Result<void> Record::Write() {
   for (const StreamPlace& place : places) {
     text += fmt::format("{} {} {} ", place.id, place.offset, place.db);
   }
-  const std::string kinds = std::string(held.keys ? "keys" : "") + (held.fields ? " fields" : "");
-  return Run({"HSET", key_, "owner", owner_, "layout", layout, "places", text, "shared",
-              TextOfDbs(shared), "used", TextOfDbs(used), "held", kinds});
+  const std::string kinds = std::string(held_.keys ? "keys" : "") + (held_.fields ? " fields" : "");
+  return PutFields({"owner", owner_, "layout", layout, "places", text, "first",
+                    is_first_copy ? "yes" : "no", "shared", TextOfDbs(shared_), "used",
+                    TextOfDbs(used_), "held", kinds});
 }
 
-Result<void> Record::CheckOwner() {
-  const auto owner = ring_->Call(ring_->last_db(), {"HGET", key_, "owner"});
-  if (!owner) return tl::unexpected(owner.error());
-  if (owner->text == owner_) return {};
-  if (owner->type != Reply::Type::kNull) {
-    return Error(ErrorCode::kCollision, "another cartwheelctl has taken this import over");
-  }
-  return Error(ErrorCode::kCollision,
-               fmt::format("{} is gone from the ring: somebody has flushed the ring, or has ended "
-                           "this import",
-                           DescribeKey(ring_->last_db(), key_)));
+Result<void> Record::CheckDatabase(uint32_t db) const {
+  if (db <= job_.ring->last_db()) return {};
+  return Error(ErrorCode::kInvalid,
+               fmt::format("the source writes to database {}, and the ring's last one is {}", db,
+                           job_.ring->last_db()));
 }
 
-Result<void> Record::Save() {
-  return CheckOwner().and_then([this] { return Write(); });
+Result<void> Record::CheckSourceHasItsKeys(const Arrival& arrival, uint64_t own_keys) const {
+  if (job_.mirrors || arrival.keys * kFlushedBelowOneIn >= own_keys) return {};
+  return Error(kImportIsOver,
+               fmt::format("the source has only {} at offset {}, and the ring has {}: it was "
+                           "flushed, or has lost its data. The ring keeps its keys; --mirror "
+                           "deletes them",
+                           Counted(arrival.keys, "key"), arrival.offset, own_keys));
 }
 
-Result<void> Record::Remove() {
-  const std::string all(kRecordPrefix);
-  const auto fields = Run({"HDEL", all, key_}).and_then([&] {
-    return ring_->Call(ring_->last_db(), {"HKEYS", all});
-  });
-  if (!fields) return tl::unexpected(fields.error());
-  const auto is_record = [&all](const Reply& field) { return field.text.starts_with(all); };
-  return std::ranges::any_of(fields->elements, is_record) ? Run({"DEL", key_})
-                                                          : Run({"DEL", key_, all});
+void Record::WarnOfDeletedKeys(uint32_t db, std::string_view because) const {
+  job_.console->Warn(
+      fmt::format("database {} of the ring {}, so keys that the source has deleted may stay there",
+                  db, because));
 }
 
-Result<bool> Record::Claim(uint32_t db) {
-  const std::string all(kRecordPrefix);
-  const std::string field = std::to_string(db);
-  const auto first = Run({"HSET", all, key_, ""})
-                         .and_then([&] {
-                           return Run({"HSETNX", all, field, key_});
-                         })
-                         .and_then([&] {
-                           return ring_->Call(ring_->last_db(), {"HGET", all, field});
-                         });
-  if (!first || first->text == key_) return first.map([](const Reply&) { return true; });
-  return Run({"HSET", all, field, "several"}).map([] { return false; });
+tl::unexpected<Status> Record::TakenOver() {
+  return Error(ErrorCode::kCollision, "another cartwheelctl has taken this import over");
 }
 
-Result<void> Record::NoteUse(uint32_t db, HeldKinds holds) {
-  if (used.contains(db) && held.With(holds) == held) return {};
-  if (db > ring_->last_db()) {
-    return Error(ErrorCode::kInvalid,
-                 fmt::format("the source writes to database {}, and the ring's last one is {}", db,
-                             ring_->last_db()));
-  }
-  if (auto claimed = Claim(db); !claimed) return tl::unexpected(claimed.error());
-  used.insert(db);
-  held = held.With(holds);
-  return Save();
+Command Record::Joined(Command head, const Command& tail) {
+  head.insert(head.end(), tail.begin(), tail.end());
+  return head;
 }
 
 Result<void> Record::AddSuspects(const std::set<DbKey>& keys) {
-  Command command = {"HSET", key_};
+  Command words;
   for (const DbKey& key : keys) {
-    if (suspects_.insert(key).second) command.insert(command.end(), {FieldOfSuspect(key), ""});
+    if (suspects_.insert(key).second) words.insert(words.end(), {FieldOfSuspect(key), ""});
   }
-  return command.size() > 2 ? Run(command) : Result<void>();
+  return words.empty() ? Result<void>() : PutFields(words);
 }
 
 Result<void> Record::RemoveSuspects(const std::set<DbKey>& keys) {
-  Command command = {"HDEL", key_};
+  Command words;
   for (const DbKey& key : keys) {
-    if (suspects_.erase(key) > 0) command.push_back(FieldOfSuspect(key));
+    if (suspects_.erase(key) > 0) words.push_back(FieldOfSuspect(key));
   }
-  return command.size() > 2 ? Run(command) : Result<void>();
+  return words.empty() ? Result<void>() : EraseFields(words);
 }
 
 }  // namespace cartwheel::ctl

@@ -1,19 +1,16 @@
-// Record: all that a follower must know after a kill. It is one hash in the ring's last database,
-// so the next follower may run on any machine, and a flush of the ring removes it with the keys.
-// The main thread.
+// Record: all that a follower must know after a kill. It lies in the ring, so the next follower may
+// run on any machine. It also keeps the copied keys from expiring, and decides which databases a
+// new copy may empty. NotedRecord is its form from level 2 on, and HeldRecord the earlier one. The
+// main thread.
 //
 //   owner      the follower that may write now
 //   layout     Source::layout of the copy
 //   places     { id offset db } for each shard; empty until a copy is complete
+//   first      "yes" until the first copy is complete
 //   shared     { db } of the ring that had keys before the first copy
 //   used       { db } of the ring into which the follower has written
-//   held       "keys" and "fields", if it has written such deadlines
+//   held       "keys" and "fields", if it has written such held deadlines
 //   ?db:key    a suspect
-//
-// All followers share a second hash, whose key is kRecordPrefix. The last one removes it.
-//
-//   a record's key    while that record exists
-//   a database        the key of the only record that has used it, or "several"
 #pragma once
 
 #include <cstdint>
@@ -24,29 +21,48 @@
 #include "base/status.h"
 #include "ctl/copying/job.h"
 #include "ctl/copying/psync.h"
+#include "moving/replay_plan.h"
 
 namespace cartwheel::ctl {
 
+// The code of the errors after which no follower can go on, unless it may delete the ring's keys.
+inline constexpr ErrorCode kImportIsOver = ErrorCode::kDamaged;
+
 class Record {
  public:
+  // What the snapshots of a new copy hold.
+  struct Arrival {
+    std::set<uint32_t> dbs;  // of the ring
+    uint64_t keys = 0;
+    uint64_t offset = 0;
+    std::string layout;
+  };
+
   explicit Record(const ImportJob& job);
+  Record(const Record&) = delete;
+  Record& operator=(const Record&) = delete;
+  virtual ~Record() = default;
 
-  // Returns whether the ring has the record.
-  Result<bool> Read();
+  virtual Deadlines deadlines() const = 0;
+  // Finds out whether the ring has the record.
+  virtual Result<void> Find() = 0;
+  bool exists() const { return exists_; }
   // Makes this follower the owner, and reads the record once no earlier one can write any more.
-  Result<void> TakeOver();
-  // Writes all but the suspects, without asking who owns the record.
-  Result<void> Write();
-  // Fails if another follower has taken over, or the record is gone.
-  Result<void> CheckOwner();
-  Result<void> Save();
-  Result<void> Remove();
+  virtual Result<void> TakeOver() = 0;
+  // Fails if another follower has taken over, or somebody has flushed the ring or ended the import.
+  virtual Result<void> CheckOwner() = 0;
+  // The same, and then writes all but the suspects.
+  virtual Result<void> Save() = 0;
 
+  // Before the first copy: asks the user if these databases of the ring have keys.
+  virtual Result<void> AskToShare(const std::set<uint32_t>& dbs) = 0;
+  // Before each copy: empties the databases that hold nothing but an earlier copy. Afterwards the
+  // ring has the record, without places.
+  virtual Result<void> MakeRoom(const Arrival& arrival) = 0;
   // Call it before a write to this database of the ring. It saves the record if that has changed.
-  Result<void> NoteUse(uint32_t db, HeldKinds holds);
-
-  // Notes in the shared hash that this follower uses the database. Returns whether no other has.
-  Result<bool> Claim(uint32_t db);
+  virtual Result<void> NoteUse(uint32_t db, HeldKinds holds) = 0;
+  // Afterwards the ring is on its own: its keys expire, and it has no record.
+  virtual Result<void> End() = 0;
 
   // A suspect is a key of the source whose write had an unknown outcome. A node that is down may
   // hold that write, and bring it back later.
@@ -56,17 +72,34 @@ class Record {
 
   std::string layout;
   std::vector<StreamPlace> places;
-  std::set<uint32_t> shared;
-  std::set<uint32_t> used;
-  HeldKinds held;
+  bool is_first_copy = true;
+
+ protected:
+  // `words` are names with their values, and only names.
+  virtual Result<void> PutFields(const Command& words) = 0;
+  virtual Result<void> EraseFields(const Command& words) = 0;
+
+  // `fields` has names and values in turn.
+  void TakeFields(const Reply& fields);
+  // Writes all but the suspects, without asking who owns the record.
+  Result<void> Write();
+  Result<void> CheckDatabase(uint32_t db) const;
+  // Fails if a copy that is much smaller would replace `own_keys` keys of the ring.
+  Result<void> CheckSourceHasItsKeys(const Arrival& arrival, uint64_t own_keys) const;
+  void WarnOfDeletedKeys(uint32_t db, std::string_view because) const;
+  static tl::unexpected<Status> TakenOver();
+  static Command Joined(Command head, const Command& tail);
+
+  const ImportJob& job_;
+  const std::string owner_;
+  bool exists_ = false;
+  std::set<uint32_t> shared_;
+  std::set<uint32_t> used_;
+  HeldKinds held_;
 
  private:
   void TakeField(std::string_view name, std::string_view value);
-  Result<void> Run(const Command& command);
 
-  Ring* ring_;
-  std::string key_;
-  std::string owner_;
   std::set<DbKey> suspects_;
 };
 

@@ -98,9 +98,9 @@ void Replayer::Judge(const PlannedStep& step, const Reply& reply,
   }
   const bool is_move = step.kind == PlannedStep::Kind::kMove;
   // The source has found an element or a key, so the ring's key is not the source's.
-  const bool finds_nothing = is_move
-                                 ? reply.type == Reply::Type::kNull
-                                 : (name == "pexpireat" || name == "persist") && reply.integer == 0;
+  const bool finds_nothing =
+      is_move ? reply.type == Reply::Type::kNull
+              : (name == "pexpireat" || name == "persist" || name == "copy") && reply.integer == 0;
   // An earlier step of this pipeline may have failed, and this one has built on its key.
   const auto is_stale = [this](const DbKey& key) { return mender_->IsStale(key); };
   if (reply.is_error() || finds_nothing || std::ranges::any_of(step.keys, is_stale)) {

@@ -4,14 +4,13 @@
 
 #include <algorithm>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "base/text.h"
 #include "ctl/following/key_finder.h"
+#include "ctl/following/lag_watch.h"
 #include "ctl/following/mender.h"
 #include "ctl/following/replayer.h"
-#include "ctl/frame/progress.h"
 #include "ctl/frame/stop.h"
 
 namespace cartwheel::ctl {
@@ -20,24 +19,6 @@ namespace {
 constexpr int64_t kIdleMs = 2;
 constexpr int64_t kChorePeriodMs = 500;
 constexpr int64_t kLayoutPeriodMs = 2000;
-
-void ShowLagUntil(const std::stop_token& stop, const Links& links, Console* console) {
-  for (int64_t due_ms = 0; !stop.stop_requested(); SleepMs(20)) {
-    if (SteadyMs() < due_ms) continue;
-    due_ms = SteadyMs() + (console->is_terminal() ? 200 : 5000);
-    Link::Lag all;
-    for (const auto& link : links) {
-      const Link::Lag one = link->lag();
-      all = {all.offset + one.offset, all.bytes + one.bytes, std::max(all.ms, one.ms)};
-    }
-    JsonObject facts;
-    facts.Add("doing", "following").Add("offset", all.offset);
-    console->ShowStatus(fmt::format("following: offset {}, lag {}, {}", all.offset,
-                                    FormatBytes(all.bytes), FormatDuration(all.ms)),
-                        facts.Add("lag_bytes", all.bytes).Add("lag_ms", all.ms));
-  }
-  console->ClearStatus();
-}
 
 class Streaming {
  public:
@@ -62,7 +43,7 @@ class Streaming {
     if (continues) {
       if (auto read = ReadOffsets(&doubt_until_); !read) return tl::unexpected(read.error());
     }
-    const std::jthread lag(ShowLagUntil, std::cref(links_), job_.console);
+    const LagWatch lag(source_, links_, job_.console);
     const auto ended = Loop();
     if (needs_copy_) record_->places.clear();
     // After other errors the ring may not serve, or the record belongs to another follower.
@@ -84,13 +65,24 @@ class Streaming {
     return {};
   }
 
+  // The ring is equal to the source when it has reached these offsets.
+  Result<void> ReadGoals(std::vector<uint64_t>* goals) {
+    for (size_t shard = 0; shard < links_.size(); ++shard) {
+      const auto last = AwaitCurrent(source_.shards[shard].endpoint, job_.console);
+      if (!last) return tl::unexpected(last.error());
+      if (auto same = mender_.CheckId(shard, last->id); !same) return same;
+      goals->push_back(last->offset);
+    }
+    return {};
+  }
+
   Result<void> Loop() {
     std::vector<uint64_t> goals;  // after a stop signal
     while (!needs_copy_) {
       const auto has_moved = Turn();
       if (!has_moved) return tl::unexpected(has_moved.error());
       if (StopRequested() && goals.empty()) {
-        if (auto read = ReadOffsets(&goals); !read) return DrainAfter(read.error());
+        if (auto read = ReadGoals(&goals); !read) return DrainAfter(read.error());
       }
       bool is_done = !goals.empty();
       for (size_t shard = 0; shard < links_.size(); ++shard) {
@@ -107,7 +99,7 @@ class Streaming {
   // The source may have dropped these bytes from its backlog already.
   Result<void> DrainAfter(const Status& failure) {
     std::vector<uint64_t> goals;
-    for (const auto& link : links_) goals.push_back(link->lag().offset + link->lag().bytes);
+    for (const auto& link : links_) goals.push_back(link->received());
     for (size_t shard = 0; shard < links_.size(); ++shard) {
       for (bool goes_on = true; goes_on && links_[shard]->place().offset < goals[shard];) {
         const auto has_moved = TurnOf(shard);
@@ -169,7 +161,7 @@ class Streaming {
     if (name == "eval" || name == "evalsha") {
       return Refusal(command, "a script may write any key; turn lua-replicate-commands on there");
     }
-    if (name == "restore-asking" && source_.is_cluster()) {
+    if (source_.is_cluster() && MovesSlots(name)) {
       job_.console->Warn("the source moves keys between its masters; copying it anew");
       needs_copy_ = true;
       return {};
@@ -177,7 +169,7 @@ class Streaming {
     const auto keys = KeysOf(shard, command);
     if (!keys) return tl::unexpected(keys.error());
     const bool is_spread = job_.ring->IsSpread(job_.choice.Target(command.db));
-    PlanCommand(std::move(command), *keys, is_spread, &steps_);
+    PlanCommand(std::move(command), *keys, is_spread, &steps_, record_->deadlines());
     return {};
   }
 
@@ -193,9 +185,14 @@ class Streaming {
     return keys;
   }
 
+  // An atomic migration sends CLUSTER SYNCSLOTS. Redis then drops the keys by TRIMSLOTS.
+  static bool MovesSlots(const std::string& name) {
+    return name == "restore-asking" || name == "cluster" || name == "trimslots";
+  }
+
   static bool IsFlush(const StreamCommand& command) {
     const std::string& name = command.words[0];
-    return name == "flushall" || name == "flushdb" || name == "swapdb";
+    return name == "flushall" || name == "flushdb" || name == "swapdb" || name == "sflush";
   }
 
   bool IsTaken(const StreamCommand& flush) const {
@@ -209,7 +206,7 @@ class Streaming {
 
   static tl::unexpected<Status> Flushed(const StreamCommand& flush) {
     const auto refusal = Refusal(flush, "the ring keeps its keys; --mirror lets it follow a flush");
-    return Error(kSourceLostKeys, refusal.value().message);
+    return Error(kImportIsOver, refusal.value().message);
   }
 
   Result<void> OnFlush(size_t shard, const StreamCommand& command) {
@@ -248,7 +245,9 @@ class Streaming {
     const auto replies = job_.ring->Run(0, {RepeatableForm(command.words)});
     if (!replies) return tl::unexpected(replies.error());
     const Reply& reply = replies->front();
-    if (!reply.is_error() || reply.text == "ERR Library not found") return {};
+    // Clients load their scripts again by themselves.
+    if (!reply.is_error() || command.words[0] == "script" || reply.text == "ERR Library not found")
+      return {};
     return Refusal(command, "the ring answers " + reply.text);
   }
 

@@ -1,5 +1,5 @@
 // Streaming: applies the commands of a follower's links to the ring, for as long as the links last.
-// The main thread. A thread of its own shows the lag, which must grow on while the ring stalls.
+// The main thread.
 #pragma once
 
 #include <cstdint>

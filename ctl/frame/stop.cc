@@ -32,6 +32,8 @@ void CatchStopSignals() {
   std::signal(SIGXFSZ, SIG_IGN);
 }
 
+void IgnoreHangups() { std::signal(SIGHUP, SIG_IGN); }
+
 bool StopRequested() { return stop_requested; }
 
 void ForgetStopSignal() { stop_requested = false; }

@@ -10,6 +10,8 @@ namespace cartwheel::ctl {
 
 // Call it once, before any thread begins.
 void CatchStopSignals();
+// The program goes on when its terminal closes.
+void IgnoreHangups();
 bool StopRequested();
 // For work that follows a job which only a signal ends.
 void ForgetStopSignal();
