@@ -3,6 +3,7 @@
 import pathlib
 import ssl
 import subprocess
+import time
 
 
 class Authority:
@@ -29,6 +30,23 @@ class Authority:
                      "-addext subjectAltName=IP:127.0.0.1,DNS:localhost")
         self.openssl(f"x509 -req -in {name}.csr -CA ca.crt -CAkey ca.key -days {days} "
                      f"-copy_extensions copy -out {name}.crt")
+
+    def issue_until(self, name: str, end: float, signer: str | None = "ca",
+                    is_authority: bool = False) -> None:
+        """The certificate expires at that second since 1970. Without a signer, it signs itself."""
+        (self.directory / "index").write_text("")
+        (self.directory / "ca.cnf").write_text(
+            "[ca]\ndefault_ca=own\n[own]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\n"
+            "default_md=sha256\npolicy=names\n[names]\ncommonName=supplied\n"
+            "[authority]\nbasicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign\n"
+            "[leaf]\nsubjectAltName=IP:127.0.0.1\n")
+        self.openssl(f"req -new {self.new_key} -nodes -subj /CN={name} -keyout {name}.key "
+                     f"-out {name}.csr")
+        signs = f"-cert {signer}.crt" if signer else "-selfsign"
+        self.openssl(f"ca -batch -notext -config ca.cnf {signs} -keyfile {signer or name}.key "
+                     f"-extensions {'authority' if is_authority else 'leaf'} -in {name}.csr "
+                     f"-out {name}.crt -startdate 20200101000000Z "
+                     f"-enddate {time.strftime('%Y%m%d%H%M%SZ', time.gmtime(end))}")
 
     def path(self, name: str) -> str:
         return str(self.directory / name)

@@ -191,6 +191,6 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            The certificate of {{ $labels.instance }} expires within two weeks.
+            A certificate of {{ $labels.instance }}, or its authority, expires within two weeks.
           action: >-
-            Replace its files, and send SIGHUP.
+            Replace its files. The node loads them by itself, or its log says why not.

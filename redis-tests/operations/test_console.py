@@ -3,7 +3,9 @@
 import http.server
 import os
 import shutil
+import tempfile
 import threading
+import time
 import unittest
 
 from selenium import webdriver
@@ -12,6 +14,7 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
+from certificates import Authority
 from cluster import free_ports, wait_until
 from web import http_port, ring_with_http
 
@@ -131,6 +134,17 @@ class Console(unittest.TestCase):
                          [])
         self.ring.nodes[0].kill()
         self.await_text("#verdict", "does not answer")
+
+    def test_an_expired_certificate_of_another_node_shows(self):
+        authority = Authority(self.enterContext(tempfile.TemporaryDirectory()))
+        authority.issue_until("old", time.time() - 60, None, is_authority=True)
+        self.start(tls_port=free_ports(3), **authority.options())
+        self.await_text("#verdict", "All is well")
+        with self.ring.nodes[2].connect() as client:
+            client.call("CONFIG", "SET", "tls-ca-cert-file", authority.path("old.crt"))
+        self.await_text("#verdict", f"127.0.0.1:{self.ring.nodes[2].port}: certificate expired")
+        self.client.call("SET", "key", "value")
+        wait_until(lambda: self.text("#nodes").count("33 %") == 3, lambda: self.text("#nodes"))
 
     def test_siblings_merge_by_keyboard_alone(self):
         self.start(requirepass="right", login=("right",))
