@@ -43,6 +43,7 @@ Vitals HealthWatch::Own() const {
   const bool awaits_lost = context_.catch_up.may_have_lost() && context_.state->members.size() > 1;
   return {.is_known = true,
           .catches_up = context_.homes.IsOffDuty(context_.self()) || awaits_lost ||
+                        context_.catch_up.refills() ||
                         std::ranges::any_of(context_.state->members, is_uncompared),
           .hands_over = std::ranges::any_of(context_.replica.hints().targets(), waits_for_hints),
           .is_full = context_.replica.disk().Full(),
@@ -148,7 +149,10 @@ void HealthWatch::JudgeServing(Health* health) const {
     health->why_not_ready =
         "too few nodes have room for writes: free their disks, or raise maxmemory";
   } else if (context_.homes.IsOffDuty(context_.self())) {
-    health->why_not_ready = "this node waits until its peers reach it, and hand its slots back";
+    health->why_not_ready =
+        context_.catch_up.refills()
+            ? "this node is getting the cache's keys back from its peers"
+            : "this node waits until its peers reach it, and hand its slots back";
   }
 }
 
@@ -178,6 +182,12 @@ std::string HealthWatch::WhyTooFewWithoutSelf() const {
 
 std::string HealthWatch::WhoCatchesUp() const {
   const uint16_t own_misses = Own().misses;
+  const char* const off_duty = context_.replica.is_cache()
+                                   ? "is stopping, or starting and getting the cache's keys back"
+                                   : "is starting or stopping";
+  const char* const catching_up = context_.replica.is_cache()
+                                      ? "is catching up, and gets the cache's keys back"
+                                      : "is catching up";
   for (const Member& member : context_.state->members) {
     if (!context_.liveness.IsAlive(member.id)) continue;
     const auto said = said_.find(member.id);
@@ -189,8 +199,8 @@ std::string HealthWatch::WhoCatchesUp() const {
       return NameOf(member.id) + " does not reach all live members: wait, or check its links";
     }
     const std::string_view doing = !is_current                           ? "has yet to answer"
-                                   : context_.homes.IsOffDuty(member.id) ? "is starting or stopping"
-                                   : vitals.catches_up                   ? "is catching up"
+                                   : context_.homes.IsOffDuty(member.id) ? off_duty
+                                   : vitals.catches_up                   ? catching_up
                                    : vitals.hands_over                   ? "is handing hints over"
                                                                          : "";
     if (!doing.empty()) return fmt::format("{} {}: wait for it", NameOf(member.id), doing);
