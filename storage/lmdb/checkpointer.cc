@@ -188,14 +188,16 @@ Result<size_t> Checkpointer::SweepSome() {
 bool Checkpointer::WantsShrink() {
   if (tree_->IsShrinking()) return true;
   const auto now = Clock::now();
-  const bool is_full = reserve_->full();
   if (!may_be_sparse_ || now < next_look_) return false;
-  if (copy_failed_ && now < *copy_failed_ + (is_full ? kFullShrinkRetry : kShrinkRetry)) {
+  next_look_ = now + kLookInterval;
+  const bool is_full = reserve_->full();
+  // A full node on the same disk may wait for this room.
+  const bool is_tight = is_full || !IsRoomy(options_.directory);
+  if (copy_failed_ && now < *copy_failed_ + (is_tight ? kFullShrinkRetry : kShrinkRetry)) {
     return false;
   }
-  may_be_sparse_ = false;
-  next_look_ = now + kLookInterval;
-  return tree_->ShouldShrink(options_.least_shrink_bytes, is_full);
+  may_be_sparse_ = is_tight;  // the room for a copy may come later
+  return tree_->ShouldShrink(options_.least_shrink_bytes / (is_tight ? 8 : 1), is_full);
 }
 
 Result<bool> Checkpointer::ShrinkSome() {

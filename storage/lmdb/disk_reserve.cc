@@ -1,6 +1,15 @@
 #include "storage/lmdb/disk_reserve.h"
 
+#include <filesystem>
+
 namespace cartwheel {
+
+bool IsRoomy(const std::string& directory) {
+  constexpr uint64_t kRoomyBytes = 1 << 30;
+  std::error_code error;
+  const uint64_t free_bytes = std::filesystem::space(directory, error).available;
+  return !error && free_bytes >= kRoomyBytes;
+}
 
 Result<void> DiskReserve::Restore(uint64_t free_in_tree) {
   const std::lock_guard<std::mutex> lock(mutex_);

@@ -14,6 +14,10 @@
 
 namespace cartwheel {
 
+// Whether the disk is far from full. Only then the log and the buffers grow, so that a checkpoint
+// still fits. Otherwise the engine gives free room back early.
+bool IsRoomy(const std::string& directory);
+
 class DiskReserve {
  public:
   DiskReserve(FileSystem* files, std::string directory, uint64_t bytes)

@@ -22,18 +22,10 @@ constexpr std::chrono::microseconds kLongestDelay{50'000};
 constexpr uint64_t kMostLargeBytes = uint64_t{3} << 30;
 // A larger change of a paged record goes to the log as a whole image, in parts.
 constexpr size_t kMostChangeBytes = 16 << 20;
-// The log and the buffers grow only on a disk with this much room. So a checkpoint still fits.
-constexpr uint64_t kRoomyBytes = 1 << 30;
 // How often the log tries again on a full disk.
 constexpr std::chrono::milliseconds kLogRetry{250};
 // On a full disk, a checkpoint begins this soon after a write.
 constexpr std::chrono::milliseconds kFullCheckpointDelay{1000};
-
-bool IsRoomy(const std::string& directory) {
-  std::error_code error;
-  const uint64_t free_bytes = std::filesystem::space(directory, error).available;
-  return !error && free_bytes >= kRoomyBytes;
-}
 
 // A full disk takes only deletions, and they make room only once they are in the tree. So they age
 // the buffer. Until one comes, its values wait: they may be deleted, and might not fit.
@@ -239,6 +231,13 @@ Result<void> LmdbEngine::SetLevel(uint32_t level) {
   }
   layout_ = layout;
   return {};
+}
+
+// Another node on the same disk may be full, and wait for this room.
+void LmdbEngine::NoteSweptFlushes(uint64_t hash) {
+  if (std::exchange(swept_flushes_, hash) != hash && !IsRoomy(options_.dir)) {
+    AgeOnFullDisk(options_, &active_since_);
+  }
 }
 
 // On a full disk it gives up.

@@ -123,7 +123,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
   }
   DueTimes& new_due() override { return layers_.new_due(); }
   uint64_t swept_flushes() const override { return swept_flushes_; }
-  void NoteSweptFlushes(uint64_t hash) override { swept_flushes_ = hash; }
+  void NoteSweptFlushes(uint64_t hash) override;
   uint64_t SumOfLeaves(uint32_t first, uint32_t end) const override {
     return layers_.leaves().SumOf(first, end);
   }

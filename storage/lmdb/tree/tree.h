@@ -171,7 +171,7 @@ class Tree {
   Result<size_t> SweepPages(const FilesInUse& in_use);
 
   // Whether a compact copy would be much smaller, by `least_gain` at least, and the disk has room.
-  // On a full disk no values come, and only the copy may make room. So it then asks for less.
+  // On a full disk no values come, and only the copy may make room. So it then needs less room.
   bool ShouldShrink(uint64_t least_gain, bool is_full) const;
   bool IsShrinking() const;
   enum class ShrinkStep : uint8_t {

@@ -11,8 +11,9 @@
 namespace cartwheel {
 namespace {
 
-// The log and the checkpoints need room beside the copy.
+// The log and the checkpoints need room beside the copy. A small copy ends before they need much.
 constexpr uint64_t kSpareDiskBytes = 128 << 20;
+constexpr uint64_t kSpareCopies = 8;
 
 uint64_t BytesOf(const MDB_stat& stat) {
   return (stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages) * stat.ms_psize;
@@ -75,7 +76,6 @@ Tree::Handles::Fill Tree::Handles::MeasureFill() const {
 }
 
 bool Tree::ShouldShrink(uint64_t least_gain, bool is_full) const {
-  if (is_full) least_gain /= 8;
   const uint64_t file_bytes = disk_bytes();
   if (file_bytes <= least_gain) return false;
   const auto [used, estimate] = handles_->MeasureFill();
@@ -85,7 +85,8 @@ bool Tree::ShouldShrink(uint64_t least_gain, bool is_full) const {
   if (!is_sparse || file_bytes - needed < least_gain) return false;
   std::error_code error;
   const uint64_t room = std::filesystem::space(handles_->path, error).available;
-  return !error && room >= (is_full ? needed : 2 * needed + kSpareDiskBytes);
+  const uint64_t spare = std::min(kSpareDiskBytes, kSpareCopies * needed);
+  return !error && room >= (is_full ? needed : 2 * needed + spare);
 }
 
 bool Tree::IsShrinking() const { return handles_->copy != nullptr; }
