@@ -14,9 +14,11 @@ namespace cartwheel {
 
 class FullDisks {
  public:
+  // `disk` is null for the memory engine.
   FullDisks(NodeId self, const DiskState* disk, const KnownRing* known, const Liveness* liveness)
       : self_(self), disk_(disk), known_(known), liveness_(liveness) {}
 
+  bool IsOwnFull() const { return disk_ != nullptr && disk_->Full(); }
   void Note(NodeId peer, bool is_full) {
     std::erase(full_peers_, peer);
     if (is_full) full_peers_.push_back(peer);
@@ -24,10 +26,10 @@ class FullDisks {
   // Whether full disks leave too few nodes for W copies in the slot. A value would then only fill
   // the other disks.
   bool LeaveTooFew(uint16_t slot, uint8_t w) const {
-    if (full_peers_.empty()) return false;
+    if (full_peers_.empty() && !IsOwnFull()) return false;
     const Ring& ring = *known_->ring;
     const auto with_room = std::ranges::count_if(ring.PreferenceList(slot), [this](NodeId node) {
-      if (node == self_) return !disk_->Full();
+      if (node == self_) return !IsOwnFull();
       return !Contains(full_peers_, node) || !liveness_->IsAlive(node);
     });
     return static_cast<size_t>(with_room) < std::min<size_t>(w, ring.Replicas(slot).size());

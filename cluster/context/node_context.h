@@ -51,7 +51,7 @@ struct NodeContext : KnownRing {
                 {options.siblings_warn, options.programs.siblings_max, options.object_max_bytes,
                  options.max_clock_skew_ms},
                 &counters),
-        full_disks(options.id, engine, this, &liveness) {}
+        full_disks(options.id, options.programs.in_memory ? nullptr : engine, this, &liveness) {}
   NodeContext(const NodeContext&) = delete;
   NodeContext& operator=(const NodeContext&) = delete;
 
@@ -109,7 +109,7 @@ struct NodeContext : KnownRing {
             .epoch = state == nullptr ? 0 : epoch(),
             .stamp = StampOf(now),
             .off_duty = homes.IsOffDuty(self()),
-            .full = !options.programs.in_memory && replica.disk().Full(),
+            .full = full_disks.IsOwnFull(),
             .release = options.release};
   }
 

@@ -246,6 +246,18 @@ class FullDiskTest(unittest.TestCase):
         for node in nodes.nodes:
             cluster.wait_until(lambda node=node: self.takes_writes(node), "writes when there is room")
 
+    def test_the_clients_of_the_only_full_node_hear_of_its_disk(self):
+        nodes = cluster.Cluster(2)
+        self.addCleanup(nodes.stop)
+        disk = self.disk(nodes, "small", 250, nodes.nodes[0])
+        nodes.start()
+        disk.fill()
+        with nodes.nodes[0].connect() as connection:
+            cluster.wait_until(lambda: str(connection.ask(
+                "SET", "k", b"v" * 1000000)).startswith("MISCONF "), "a refusal", 90)
+            for key in range(20):  # with both nodes as the first replica
+                self.refused(connection, "SET", key, "v")
+
     def check_all(self, nodes, written):
         for node in nodes.nodes:
             with node.connect() as connection:

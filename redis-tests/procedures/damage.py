@@ -1,7 +1,6 @@
 """Procedures for full and damaged disks, and for copies of a directory: docs/operating.md."""
 
 import functools
-import itertools
 import os
 import pathlib
 import shutil
@@ -32,14 +31,15 @@ def use_small_disk(trial: Trial) -> None:
 
 
 def write_until_refused(trial: Trial) -> None:
-    nodes = itertools.cycle(trial.nodes)  # if only one is full, only its peers say MISCONF
-
-    def is_refused() -> bool:
+    def write() -> str:
         key = f"filler:{len(trial.contents.in_doubt)}"
         trial.contents.in_doubt.add((0, key))
-        with next(nodes).connect() as client:
-            return str(client.ask("SET", key, bytes(2 << 20))).startswith("MISCONF ")
-    wait_until(is_refused, "the full disk refuses values")
+        return str(client.ask("SET", key, bytes(2 << 20)))
+
+    with trial.nodes[0].connect() as client:
+        while write() == "OK":  # the disk bounds this, and not the machine's speed
+            pass
+        wait_until(lambda: write().startswith("MISCONF "), "the full disk refuses values")
 
 
 def await_writes(trial: Trial) -> None:
@@ -67,16 +67,31 @@ def free_a_full_disk(trial: Trial) -> None:
     await_writes(trial)
 
 
-@procedure(use_small_disk, lacks_mounts, engine="lmdb")
-def flush_a_full_disk(trial: Trial) -> None:
-    """The ring's own keys have filled the disk."""
-    file = back_up(trial)
+def flush_and_restore(trial: Trial, file: str) -> None:
     write_until_refused(trial)
     trial.nodes[0].call("FLUSHALL")
     with speed.within("until a flushed ring has room", 10):
         await_writes(trial)
     trial.contents.in_doubt.clear()
     trial.ctl("restore", file)
+
+
+@procedure(use_small_disk, lacks_mounts, engine="lmdb")
+def flush_a_full_disk(trial: Trial) -> None:
+    """The ring's own keys have filled the disk."""
+    flush_and_restore(trial, back_up(trial))
+
+
+@procedure(use_small_disk, lacks_mounts, engine="lmdb")
+def flush_a_disk_that_others_filled(trial: Trial) -> None:
+    file = back_up(trial)
+    for number in range(40):
+        trial.nodes[0].call("SET", f"ballast:{number}", bytes(500_000))
+    trial.stop_cleanly(*trial.nodes)  # the checkpoint moves the ballast into the tree
+    trial.start_all()
+    trial.disk.fill()
+    trial.disk.filling.set()
+    flush_and_restore(trial, file)
 
 
 def start_once_with_recover(trial: Trial, node: Member) -> None:
