@@ -157,8 +157,14 @@ int64_t Execution::ExpiryOf(const KeyName& key) {
   }
 }
 
+int64_t Execution::ExpiryClock(const KeyName& key) {
+  const Workspace::Entry* entry = Find(key);
+  return entry == nullptr ? now_ms() : entry->view.wall_ms;
+}
+
 void Execution::SetExpiry(const KeyName& key, int64_t expires_at_ms) {
-  if (expires_at_ms != 0 && expires_at_ms <= now_ms()) {
+  expires_at_ms = KeptExpiry(key, expires_at_ms);
+  if (HasPassed(expires_at_ms)) {
     Remove(key);
     return Note(kNotifyGeneric, "del", key);
   }
@@ -307,7 +313,7 @@ void Execution::CopyKey(const KeyName& from, const KeyName& to) {
   if (!Affords(elements.Count() * kWriteElementWork)) return;
   Collection& copy = Renew(to, kind);
   for (auto at = elements.First(); !at.AtEnd(); at.Next()) copy.Put(at.name(), at.value());
-  if (elements.expires_at_ms() != 0) copy.SetExpiry(elements.expires_at_ms());
+  if (elements.expires_at_ms() != 0) copy.SetExpiry(KeptExpiry(to, elements.expires_at_ms()));
 }
 
 }  // namespace cartwheel

@@ -176,6 +176,7 @@ class Execution {
     bool from_script = false;
     bool may_wait = false;
     bool has_waited = false;
+    bool imports = false;
     const Bytes* source = nullptr;  // may contain the words
     std::string_view rights = {};
   };
@@ -245,6 +246,17 @@ class Execution {
   int64_t ExpiryOf(const KeyName& key);
   // Sets the expiry of the whole key, 0: never. A time in the past deletes the key.
   void SetExpiry(const KeyName& key, int64_t expires_at_ms);
+  // Whether an expiry that the command gives ends its key or field at once. That of an import never
+  // does: the source's next write may extend it.
+  bool HasPassed(int64_t at_ms) const {
+    return at_ms != 0 && at_ms <= now_ms() && !setting_.imports;
+  }
+  // The expiry to store. That of an import lies after the key's standing clock.
+  int64_t KeptExpiry(const KeyName& key, int64_t at_ms) {
+    return setting_.imports && at_ms != 0 ? std::max(at_ms, ExpiryClock(key) + 1) : at_ms;
+  }
+  // The time by which the key and its fields expire.
+  int64_t ExpiryClock(const KeyName& key);
   void Remove(const KeyName& key);
   // The bytes of the stored object, with all its versions.
   size_t StoredBytes(const KeyName& key);

@@ -134,7 +134,8 @@ void Execution::PutVersions(const KeyName& key, Versions&& versions) {
   if (entry == nullptr) return;
   if (setting_.wants_events && !versions.empty() && entry->type() == KeyType::kNone)
     Note(kNotifyNew, "new", key);
-  for (const SiblingCopy& version : versions) {
+  for (SiblingCopy& version : versions) {
+    version.expires_at_ms = KeptExpiry(key, version.expires_at_ms);
     written_bytes_ += version.bytes.size();
     meter()->Spend(version.bytes.size());
   }

@@ -20,7 +20,8 @@ void OverwriteKey(Execution& x) {
   auto versions = DecodeCopies(x.KeepWord(2));
   if (!versions) return x.Error("ERR malformed versions");
   // Some may have expired on their way.
-  std::erase_if(*versions, [&](const SiblingCopy& copy) { return !copy.LiveAt(x.now_ms()); });
+  const int64_t clock_ms = x.ExpiryClock(x.Key(1));
+  std::erase_if(*versions, [&](const SiblingCopy& copy) { return !copy.LiveAt(clock_ms); });
   x.PutVersions(x.Key(1), *std::move(versions));
   x.reply().Ok();
 }

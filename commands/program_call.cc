@@ -21,6 +21,7 @@ constexpr uint8_t kHasWaited = 32;
 constexpr uint8_t kIsBatch = 64;
 constexpr uint8_t kMovesGroup = 128;
 constexpr char kRightsFollow = 2;
+constexpr char kOfImport = 3;
 constexpr uint64_t kLiveBit = uint64_t{1} << 63;  // no hybrid time has it
 constexpr std::string_view kWritesTooMuch =
     "ERR a command may write no more than 64 MB, or one value";
@@ -120,6 +121,7 @@ bool DecodeWhole(std::string_view bytes, ProgramCall* call) {
   }
   if (call->is_batch && !IsSoundBatch(*call)) return false;
   if (in.rest().starts_with(kRightsFollow) && in.Byte() != 0) call->rights = in.Bytes();
+  call->imports = in.rest().starts_with(kOfImport) && in.Byte() != 0;
   call->no_touch = in.rest() == "\1" && in.Byte() != 0;
   return in.done() && (call->transaction || call->commands.size() == 1);
 }
@@ -180,9 +182,11 @@ void EncodeCall(const ProgramCall& call, std::string* out) {
   for (const ProgramCall::Command& command : call.commands) {
     WriteWords(command.db, *command.row, command.words, &writer);
   }
-  if (call.rights.empty()) return;
-  writer.Byte(kRightsFollow);
-  writer.Bytes(call.rights);
+  if (!call.rights.empty()) {
+    writer.Byte(kRightsFollow);
+    writer.Bytes(call.rights);
+  }
+  if (call.imports) writer.Byte(kOfImport);
 }
 
 void EncodeCall(const ProgramCall& call, const Rope& last, std::string* out) {
@@ -310,6 +314,7 @@ bool RunCall(const ProgramCall& call, const ProgramSettings& settings, int64_t n
                                    .wants_events = call.wants_events,
                                    .may_wait = call.may_wait,
                                    .has_waited = call.has_waited,
+                                   .imports = call.imports,
                                    .source = &call.source,
                                    .rights = call.rights};
   const bool takes_nothing = workspace->room() == Workspace::Room::kNone;

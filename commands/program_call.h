@@ -4,11 +4,12 @@
 // Grammar (varint, fixed64, bytes as in base/coding.h):
 //   call    := flags:byte watched:count { db:varint key:bytes version:fixed64 }
 //              commands:count { db:varint words:count { bytes } }
-//              [2:byte rights:bytes] [no_touch:byte(1)]
+//              [2:byte rights:bytes] [imports:byte(3)] [no_touch:byte(1)]
 //   flags   := 1: RESP3, 2: events are wanted, 4: an EXEC, 8: it needs room, 16: its client may
 //              wait, 32: its client has waited, 64: a batch, which also has 4,
 //              128: it moves a stream's group on
-// The first word of a command is its row's full name. `rights` and `no_touch` need level 1.
+// The first word of a command is its row's full name. `rights` and `no_touch` need level 1, and
+// `imports` needs level 2.
 #pragma once
 
 #include <absl/container/inlined_vector.h>
@@ -41,6 +42,7 @@ struct ProgramCall {
   bool has_waited = false;  // Execution::has_waited
   bool needs_room = false;  // whatever its commands are; only for EncodeCall
   bool no_touch = false;    // CLIENT NO-TOUCH; only from DecodeCall
+  bool imports = false;     // Execution::HasPassed
   std::string_view rights;  // Execution::rights
   std::vector<Watched> watched;
   absl::InlinedVector<Command, 1> commands;

@@ -26,11 +26,15 @@ namespace cartwheel {
 
 enum class Kind : uint8_t { kValue = 0, kTombstone = 1 };
 
-// Two times decide whether a version is live. One is the reader's wall clock. The other is the
-// hybrid time of the last flush of the key's db (0: never).
+// Two times decide whether a version is live. One is the reader's wall clock, which stands still
+// while an import fills the key's db. The other is the hybrid time of that db's last flush.
 struct View {
   int64_t wall_ms = 0;
-  uint64_t flushed_before = 0;
+  uint64_t flushed_before = 0;  // 0: never
+  int64_t stood_ms = 0;         // for how long wall_ms has stood still
+
+  // For all but the question whether something has expired.
+  int64_t true_ms() const { return wall_ms + stood_ms; }
 };
 
 // No sibling has a later hybrid time: the year 4200.

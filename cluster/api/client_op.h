@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cluster/api/tool_note.h"
 #include "cluster/api/types.h"
 #include "commands/execution.h"
 #include "commands/running_script.h"
@@ -173,7 +174,7 @@ struct ClientOp {
                CountOperation, JoinOperation, LeaveOperation, RemoveOperation, SettingsOperation,
                FlushOperation, RepairOperation, PublishOperation, EndWaitOperation,
                ScriptsOperation, UpgradeOperation, EventOperation, AudienceOperation,
-               UsersOperation, SyncOperation, BackupOperation>
+               UsersOperation, SyncOperation, BackupOperation, ToolNote>
       operation;
 };
 

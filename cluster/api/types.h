@@ -25,6 +25,8 @@ inline constexpr uint32_t kMaxDatabases = 65536;
 inline constexpr uint32_t kSelectableDatabases = kMaxDatabases - 2;
 inline constexpr uint32_t kScriptsDb = kSelectableDatabases;
 inline constexpr uint32_t kLibrariesDb = kSelectableDatabases + 1;
+inline constexpr std::string_view kLibrariesKey = "libraries";
+inline constexpr uint32_t kAllDbs = UINT32_MAX;
 
 // 40 hex digits, as Redis tools expect: the first 16 are the id itself, the rest a hash of it.
 std::string FormatNodeId(NodeId id);

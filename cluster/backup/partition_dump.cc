@@ -25,7 +25,8 @@ PartitionDump::PartitionDump(NodeContext* context, uint32_t partition, RdbFamily
       snapshot_(&context->replica, context->ring->FirstSlot(partition),
                 context->ring->LastSlot(partition)),
       writer_(&context->options.programs, family) {
-  flushes_.flushed_before = context->state->flushed_before;
+  state_.flushed_before = context->state->flushed_before;
+  state_.imports = context->state->imports;
 }
 
 Result<PartitionDump::Slice> PartitionDump::Next() {
@@ -75,9 +76,10 @@ Result<void> PartitionDump::Work() {
 
 void PartitionDump::WriteFirst(SpendWork spend) {
   auto& [key, object] = records_.front();
-  const View view{wall_ms_, flushes_.FlushedBefore(key.db)};
+  const View view = state_.ViewOf(key.db, wall_ms_);
   if (key.db < kSelectableDatabases) writer_.WriteKey(key, &object, view, spend);
-  if (key.db == kLibrariesDb) writer_.WriteLibraries(&object, view, spend);
+  if (key.db == kLibrariesDb && key.bytes == kLibrariesKey)
+    writer_.WriteLibraries(&object, view, spend);
 }
 
 void PartitionDump::WriteFirstInSlices() {

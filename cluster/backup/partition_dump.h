@@ -40,7 +40,7 @@ class PartitionDump {
 
   NodeContext* const context_;
   const int64_t wall_ms_;
-  ClusterState flushes_;  // has only flushed_before
+  ClusterState state_;  // has only what ViewOf needs
   Snapshot snapshot_;
   std::deque<Snapshot::Record> records_;
   EntryWriter writer_;

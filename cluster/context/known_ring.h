@@ -32,9 +32,7 @@ struct KnownRing {
   uint16_t SlotOf(const KeyName& key) const {
     return state->settings.keys.SlotOf(key.db, key.bytes);
   }
-  View ViewOf(uint32_t db, const Now& now) const {
-    return {now.wall_ms, state->flushed_before.empty() ? 0 : state->FlushedBefore(db)};
-  }
+  View ViewOf(uint32_t db, const Now& now) const { return state->ViewOf(db, now.wall_ms); }
 
   // The R or W of an operation whose client has asked for `wanted`. 0 means the ring's default.
   uint8_t ROf(uint8_t wanted) const {

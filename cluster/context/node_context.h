@@ -30,6 +30,7 @@
 #include "cluster/context/ring_users.h"
 #include "cluster/context/sloppy_answers.h"
 #include "cluster/context/timeouts.h"
+#include "cluster/context/tool_watch.h"
 #include "cluster/context/waits.h"
 #include "cluster/context/witness.h"
 #include "cluster/messages/messages.h"
@@ -78,6 +79,7 @@ struct NodeContext : KnownRing {
   CacheTrust cache_trust;
   SloppyAnswers sloppy_answers;
   RingUsers users{this};
+  ToolWatch tools{this};
   Audience audience{this};
   ExpiredEvents expired_events{this, &audience};
 

@@ -224,6 +224,14 @@ void Membership::Flush(Now now, uint64_t client_op_id, std::optional<uint32_t> d
   decider_.Submit(step, std::move(wish));
 }
 
+void Membership::Note(Now now, uint64_t client_op_id, ToolNote note, Effects* effects) {
+  const ControlStep step{now, effects};
+  if (!ready()) return step.Reply(client_op_id, Loading{});
+  Wish wish = WishOfClient(now, Wish::Kind::kToolNote, client_op_id);
+  wish.note = std::move(note);
+  decider_.SubmitUnlessTrue(step, std::move(wish));
+}
+
 void Membership::EndPhase(Now now, uint64_t placement_version, Effects* effects) {
   if (decider_.Wishes(Wish::Kind::kPhase, placement_version)) return;
   decider_.Submit({now, effects},

@@ -90,6 +90,7 @@ class Membership {
   // FLUSHALL (no db) and FLUSHDB: answers Done when all live members know of the decision, or after
   // replica-timeout. Answers NoQuorum without a majority.
   void Flush(Now now, uint64_t client_op_id, std::optional<uint32_t> db, Effects* effects);
+  void Note(Now now, uint64_t client_op_id, ToolNote note, Effects* effects);
   // A data message carried this epoch. If it is newer, asks for the state. If it is older, sends
   // ours.
   void SawEpoch(Now now, NodeId from, uint64_t epoch, Effects* effects) {

@@ -139,13 +139,9 @@ bool Layout(auto& frame, Is<CountResponse> auto& m) {
 }
 
 bool Layout(auto& frame, Is<Ping> auto& m) {
-  return frame.Number(m.request)
-      .Number(m.epoch)
-      .Sent(m.stamp)
-      .Flags(m.off_duty)
-      .Flags(m.full)
-      .Runs(m.release)
-      .End();
+  frame.Number(m.request).Number(m.epoch).Sent(m.stamp).Flags(m.off_duty).Flags(m.full);
+  if (!frame.Runs(m.release).GoesOn(m.backup_ms != 0 || !m.imports.empty())) return frame.End();
+  return frame.Number(m.backup_ms).End(m.imports);
 }
 
 bool Layout(auto& frame, Is<Pong> auto& m) {

@@ -226,6 +226,9 @@ struct Ping {
   bool off_duty = false;  // the sender runs no programs (cluster/requests/home/home_duty.h)
   bool full = false;      // the sender's disk has no room for values
   Release release = {};
+  // Optional (cluster/context/tool_watch.h).
+  uint64_t backup_ms = 0;
+  std::string imports = {};  // { id:varint heard_ms:varint }
 };
 struct Pong {
   static constexpr uint8_t kType = 25;

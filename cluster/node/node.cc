@@ -269,6 +269,7 @@ ScriptEngine* Node::scripts() const { return scripts_.get(); }
 PageCache* Node::pages() const { return parts_->context.replica.page_cache(); }
 Audience* Node::audience() const { return &parts_->context.audience; }
 RingUsers* Node::users() const { return &parts_->context.users; }
+ToolWatch* Node::tools() const { return &parts_->context.tools; }
 bool Node::IsFirstLiveReplica(const KeyName& key) const {
   return serves() && parts_->context.IsFirstLiveReplica(SlotOf(key));
 }

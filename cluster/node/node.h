@@ -29,6 +29,7 @@ namespace cartwheel {
 
 class Audience;
 class RingUsers;
+class ToolWatch;
 
 // An encoded message that arrived from a peer, as the fields of its RESP array. Views live for the
 // Step only.
@@ -148,6 +149,7 @@ class Node {
   // The subscribers of the ring.
   Audience* audience() const;
   RingUsers* users() const;
+  ToolWatch* tools() const;
   bool IsFirstLiveReplica(const KeyName& key) const;
 
   // Whether Effects::changed tells of the keys that change in the ring.

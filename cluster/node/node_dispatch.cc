@@ -69,6 +69,8 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
         using Type = std::decay_t<decltype(operation)>;
         if constexpr (std::is_same_v<Type, FlushOperation>) {
           membership.Flush(step.now, op.id, operation.db, step.effects);
+        } else if constexpr (std::is_same_v<Type, ToolNote>) {
+          membership.Note(step.now, op.id, std::move(operation), step.effects);
         } else if constexpr (std::is_same_v<Type, LeaveOperation>) {
           membership.Leave(step.now, op.id, step.effects);
         } else if constexpr (std::is_same_v<Type, RemoveOperation>) {
@@ -149,6 +151,7 @@ void Node::Parts::DispatchData(const NodeStep& step, NodeId from, bool may) {
     if constexpr (kIsRequest<Message>) {
       if (is_new && message.epoch != context.epoch()) {
         membership.SawEpoch(step.now, from, message.epoch, step.effects);
+        if (message.epoch > context.epoch()) prober.DoubtClocks();
       }
     }
     if (!may) {

@@ -35,6 +35,7 @@ void Node::Parts::AdoptState(const NodeStep& step) {
   context.ring.emplace(state);
   context.options.programs.level = state.level;
   context.options.programs.scripts->set_level(state.level);
+  context.replica.set_standing_clocks(StandingClocks(state.imports));
   context.replica.AllowPages(state.Has(Feature::kPages));
   context.replica.set_is_alone(context.ring->n() == 1 || state.members.size() == 1);
   context.liveness.SetMembers(state.members, step.now.mono_us);

@@ -219,6 +219,7 @@ struct Node::Parts {
   void On(const NodeStep& step, NodeId from, const Ping& m) {
     duty.OnPing(from, m);
     context.full_disks.Note(from, m.full);
+    context.tools.OnPing(m, step.now.wall_ms);
     membership.SetRelease(step.now, from, m.release);
     if (context.liveness.WantsPingBack(from, step.now.mono_us)) {
       step.Request(from, prober.MakePing(step.now));

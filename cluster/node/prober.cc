@@ -11,11 +11,19 @@ namespace cartwheel {
 Ping Prober::MakePing(const Now& now) {
   Ping ping = context_.MakePing(now);
   if (!membership_.ready()) ping.epoch = 0;
+  if (Has(context_.options.release.highest_level, Feature::kImports)) context_.tools.AddTo(&ping);
   return ping;
+}
+
+void Prober::DoubtClocks() {
+  if (!context_.state->Has(Feature::kImports)) return;
+  doubted_epoch_ = context_.epoch();
+  context_.replica.set_knows_time(false);
 }
 
 void Prober::Probe(const NodeStep& step) {
   next_us_ = step.now.mono_us + context_.options.node_timeout_ms * 1000 / 6;
+  doubted_epoch_.reset();
   context_.liveness.Expire(step.now.mono_us);
   for (const NodeId node : context_.liveness.TakeSilentLinks(step.now.mono_us)) {
     step.effects->silent_links.push_back(node);
@@ -56,7 +64,8 @@ void Prober::JudgeClock(const NodeStep& step) {
     return member != context_.self() && context_.liveness.IsAlive(member);
   });
   const bool changed = context_.ring_clock.Judge(members, static_cast<size_t>(live));
-  context_.replica.set_knows_time(!context_.ring_clock.may_be_ahead());
+  context_.replica.set_knows_time(!context_.ring_clock.may_be_ahead() &&
+                                  doubted_epoch_ != membership_.state().epoch);
   if (!changed) return;
   const Member& self = context_.options.self;
   const std::string name =

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "cluster/context/node_context.h"
 #include "cluster/context/node_step.h"
@@ -29,6 +30,9 @@ class Prober {
   void AskClocks(const NodeStep& step);
   void OnPong(const NodeStep& step, NodeId from, const Pong& pong);
   Ping MakePing(const Now& now);
+  // A peer knows a later cluster state, in which an import may hold a database's clock. So the
+  // replica empties no expired value until this node has that state, or until the next probe.
+  void DoubtClocks();
 
  private:
   void JudgeClock(const NodeStep& step);
@@ -37,6 +41,7 @@ class Prober {
   NodeContext& context_;
   const Membership& membership_;
   int64_t next_us_ = 0;
+  std::optional<uint64_t> doubted_epoch_;
   size_t next_clock_ = 0;  // the index of the next member to ask for its time
 };
 

@@ -46,6 +46,7 @@ void ExpirySweep::Tick(const Now& now, std::vector<EndedKey>* gone, std::vector<
 void ExpirySweep::Tell(const Due& due, std::vector<EndedKey>* gone) {
   auto record = replica_->RecordAt(due.position);
   if (!record || !HoldsValue(record->object) || IsAlive(record->object, {due.at_ms, 0})) return;
+  if (replica_->ExpiryClock(record->key.db, due.at_ms) < due.at_ms) return;
   if (told_.insert(due).second)
     gone->push_back({std::move(record->key), KeyExpiryOf(record->object)});
 }
@@ -55,6 +56,8 @@ void ExpirySweep::Empty(const Due& due, int64_t wall_ms, std::vector<EndedKey>* 
   const auto record = replica_->RecordAt(due.position);
   if (!record) return;
   const auto& [key, object, hash] = *record;
+  wall_ms = replica_->ExpiryClock(key.db, wall_ms);
+  if (wall_ms < due.at_ms) emptying_.PutOff(due);  // until its import has ended
   const bool is_empty = LacksTombstone(object);
   const int64_t over_ms = object.elements && !is_empty ? KeyExpiryOf(*object.elements) : 0;
   if ((is_empty || over_ms != 0) && over_ms <= wall_ms) {

@@ -51,6 +51,8 @@ void FieldSweep::Meet(const Due& due, int64_t wall_ms, Found* found) {
   auto record = replica_->RecordAt(due.position);
   if (!record || !record->object.elements) return;
   const Elements& elements = *record->object.elements;
+  wall_ms = replica_->ExpiryClock(record->key.db, wall_ms);
+  if (wall_ms < due.at_ms && wall_ms < elements.FirstDeadline()) return;
   // An expired key is deleted as a whole (cluster/replica/expiry_sweep.h).
   const int64_t over_ms = KeyExpiryOf(elements);
   if (over_ms != 0 && over_ms <= wall_ms) return;

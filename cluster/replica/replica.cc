@@ -109,10 +109,10 @@ Result<Minted> Replica::Mint(const KeyRef& key, NewVersion&& version, const View
   }
   uint64_t mark = current.mark;
   Sibling sibling;
-  sibling.dot = NextDot(current.object, version.context, view.wall_ms, &mark);
+  sibling.dot = NextDot(current.object, version.context, view.true_ms(), &mark);
   if (version.plain) version.context.Join(current.object.context);
   CoverTwins(current.object, &version.context);
-  sibling.time = clock_->Tick(view.wall_ms);
+  sibling.time = clock_->Tick(view.true_ms());
   for (const Sibling& old : current.object.siblings) {
     // The new sibling must be later than those it covers, even if their clock ran far ahead.
     if (version.context.Contains(old.dot)) sibling.time = LaterThan(old.time, sibling.time);
@@ -194,7 +194,7 @@ Minted Replica::Overwrite(const KeyRef& key, StoredVersion&& current, Overwritin
                           const View& view) {
   const VersionHead before = Before(key, &current);
   uint64_t mark = current.mark;
-  Dot dot = NextDot(current.object, current.object.context, view.wall_ms, &mark);
+  Dot dot = NextDot(current.object, current.object.context, view.true_ms(), &mark);
   const std::vector<Replaced> replaces = ReplacedWith(current.object);
   const bool deletes = by.versions.empty();
   if (deletes) by.versions.emplace_back();

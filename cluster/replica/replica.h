@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -213,6 +214,13 @@ class Replica {
   // back.
   void set_knows_time(bool knows) { knows_time_ = knows; }
   bool knows_time() const { return knows_time_; }
+  // By database, while an import fills it.
+  void set_standing_clocks(std::map<uint32_t, int64_t> clocks) { standing_ms_ = std::move(clocks); }
+  // The time by which a sweep judges the database's expiries, when its own is `wall_ms`.
+  int64_t ExpiryClock(uint32_t db, int64_t wall_ms) const {
+    const auto found = standing_ms_.find(db);
+    return found == standing_ms_.end() ? wall_ms : std::min(wall_ms, found->second);
+  }
 
   // Whether MendLostPages has work, or a Take function has something for the log.
   bool HasNews() const {
@@ -364,6 +372,7 @@ class Replica {
   ReplicaLimits limits_;
   ReapedVersions reaped_;
   bool knows_time_ = true;
+  std::map<uint32_t, int64_t> standing_ms_;
   std::optional<ManySiblings> many_siblings_;
   std::string delta_;  // Minted::encoded
   HintIndex hints_;

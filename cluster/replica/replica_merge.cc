@@ -31,7 +31,7 @@ Result<VersionHead> Replica::Merge(const KeyRef& key, Object&& incoming, const V
     return tl::unexpected(std::move(done.error()));
   }
   const auto observe = [&](uint64_t time) {
-    if (!clock_->Observe(time, view.wall_ms, limits_.max_clock_skew_ms)) {
+    if (!clock_->Observe(time, view.true_ms(), limits_.max_clock_skew_ms)) {
       ++counters_->clock_skew_refused;
     }
   };

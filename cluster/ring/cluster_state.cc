@@ -163,6 +163,12 @@ bool DecodeHistory(Reader* in, std::vector<Change>* history) {
   return in->ok();
 }
 
+bool DecodeToolNotes(Reader* in, ClusterState* state) {
+  if (!state->Has(Feature::kImports) || in->done()) return true;
+  state->backup_ms = static_cast<int64_t>(in->Varint());
+  return state->backup_ms >= 0 && DecodeImports(in, &state->imports);
+}
+
 }  // namespace
 
 const Member* ClusterState::Find(NodeId id) const {
@@ -265,6 +271,10 @@ void EncodeState(const ClusterState& state, std::string* out) {
     PutFixed64(out, change.proposer);
     PutBytes(out, change.what);
   }
+  if (state.imports.empty() && state.backup_ms == 0) return;
+  CHECK(state.Has(Feature::kImports));
+  PutVarint(out, static_cast<uint64_t>(state.backup_ms));
+  EncodeImports(state.imports, out);
 }
 
 uint32_t LevelOfState(std::string_view bytes) {
@@ -294,7 +304,8 @@ Result<ClusterState> DecodeState(std::string_view bytes) {
   const uint64_t lowest_w = in.Varint();
   good = good && lowest_w >= 1 && lowest_w <= kMaxReplicas && DecodeMembers(&in, &state.members) &&
          DecodePlacements(&in, &state) && DecodeRemoved(&in, &state.removed) &&
-         DecodeFlushes(&in, &state.flushed_before) && DecodeHistory(&in, &state.history);
+         DecodeFlushes(&in, &state.flushed_before) && DecodeHistory(&in, &state.history) &&
+         DecodeToolNotes(&in, &state);
   if (!good) return Error(ErrorCode::kInvalid, "malformed cluster state");
   state.lowest_w = static_cast<uint8_t>(lowest_w);
   if (const Result<void> sound = CheckSound(state); !sound) return tl::unexpected(sound.error());

@@ -12,8 +12,10 @@
 #include "base/feature.h"
 #include "base/status.h"
 #include "cluster/api/types.h"
+#include "cluster/ring/imports.h"
 #include "cluster/ring/placement.h"
 #include "storage/context_token.h"
+#include "storage/object.h"
 #include "storage/position.h"
 
 namespace cartwheel {
@@ -89,6 +91,9 @@ struct ClusterState {
   std::vector<NodeId> removed;                  // may not come back; the latest last
   std::map<uint32_t, uint64_t> flushed_before;  // db to hybrid time; kAllDbs for all
   std::vector<Change> history;                  // newest first, at most kHistoryLength
+  // These two need Feature::kImports.
+  std::vector<Import> imports;
+  int64_t backup_ms = 0;  // of a recent backup (cluster/context/tool_watch.h); 0: none
 
   bool Has(Feature feature) const { return cartwheel::Has(level, feature); }
   bool in_motion() const { return phase != MotionPhase::kSettled; }
@@ -100,6 +105,12 @@ struct ClusterState {
   bool WasRemoved(NodeId id) const;
   // The hybrid time before which versions of the db are dead.
   uint64_t FlushedBefore(uint32_t db) const;
+  View ViewOf(uint32_t db, int64_t wall_ms) const {
+    const uint64_t flush = flushed_before.empty() ? 0 : FlushedBefore(db);
+    if (imports.empty()) return {wall_ms, flush};
+    const int64_t clock_ms = StandingClock(imports, db).value_or(wall_ms);
+    return {clock_ms, flush, wall_ms - clock_ms};
+  }
   bool operator==(const ClusterState&) const = default;
 };
 
@@ -107,8 +118,6 @@ struct ClusterState {
 inline bool MayBackUp(const ClusterState& state) {
   return state.Has(Feature::kBackups) || state.members.size() == 1;
 }
-
-inline constexpr uint32_t kAllDbs = UINT32_MAX;
 
 void EncodeMember(const Member& member, std::string* out);
 Result<Member> DecodeMember(Reader* in);

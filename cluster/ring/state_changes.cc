@@ -16,16 +16,6 @@ tl::unexpected<Status> RefuseChange(std::string why) {
   return Error(ErrorCode::kInvalid, std::move(why));
 }
 
-// The next state: the epoch raised and the change at the head of the history.
-ClusterState Next(const ClusterState& state, const Author& author, std::string what) {
-  ClusterState next = state;
-  next.epoch = state.epoch + 1;
-  next.history.insert(next.history.begin(),
-                      Change{next.epoch, author.wall_ms, author.proposer, std::move(what)});
-  if (next.history.size() > kHistoryLength) next.history.resize(kHistoryLength);
-  return next;
-}
-
 std::string Describe(const Member& member) {
   return fmt::format("{} {}:{} zone {} weight {:.3f}", FormatNodeId(member.id), member.host,
                      member.bus_port, member.zone, member.weight_thousandths / 1000.0);
@@ -147,7 +137,23 @@ void NumberAbove(const ClusterState& other, ClusterState* state) {
       std::max(state->placement_version, other.placement_version + (is_same ? 0 : 1));
 }
 
+// Members that did not share this state may have taken writes that no import has heard of.
+void ForgetWhoWrote(ClusterState* state) {
+  for (Import& import : state->imports) {
+    for (auto& [db, imported] : import.databases) imported.is_written = true;
+  }
+}
+
 }  // namespace
+
+ClusterState NextState(const ClusterState& state, const Author& author, std::string what) {
+  ClusterState next = state;
+  next.epoch = state.epoch + 1;
+  next.history.insert(next.history.begin(),
+                      Change{next.epoch, author.wall_ms, author.proposer, std::move(what)});
+  if (next.history.size() > kHistoryLength) next.history.resize(kHistoryLength);
+  return next;
+}
 
 std::vector<Seat> SeatsOf(const ClusterState& state) {
   std::vector<Seat> seats;
@@ -186,7 +192,7 @@ ClusterState NewRing(uint64_t ring_id, const ClusterSettings& settings, const Me
   state.serving = Place(RuleOf(settings), SeatsOf(state), {}, {});
   state.serving.n = settings.n;
   state.placement_version = 1;
-  return Next(state, {founder.id, wall_ms}, "NEW " + Describe(founder));
+  return NextState(state, {founder.id, wall_ms}, "NEW " + Describe(founder));
 }
 
 Result<void> MayJoin(const ClusterState& state, const Member& joiner, NodeId replaced) {
@@ -235,7 +241,7 @@ Result<ClusterState> WithMember(const ClusterState& state, const Member& joiner,
   if (Result<void> may = MayJoin(state, joiner, replaced); !may) {
     return tl::unexpected(may.error());
   }
-  ClusterState next = Next(
+  ClusterState next = NextState(
       state, author,
       replaced == 0 ? "JOIN " + Describe(joiner)
                     : fmt::format("REPLACE {} by {}", FormatNodeId(replaced), Describe(joiner)));
@@ -270,7 +276,7 @@ Result<ClusterState> WithUpdatedMember(const ClusterState& state, const Member& 
     return RefuseChange(fmt::format("{}:{} is the address of member {}", member.host,
                                     member.bus_port, FormatNodeId(other->id)));
   }
-  ClusterState next = Next(state, author, "UPDATE " + Describe(member));
+  ClusterState next = NextState(state, author, "UPDATE " + Describe(member));
   Member* changed = FindIn(&next, member.id);
   const bool moves =
       changed->zone != member.zone || changed->weight_thousandths != member.weight_thousandths;
@@ -299,7 +305,7 @@ Result<ClusterState> WithAddresses(const ClusterState& state, std::map<NodeId, A
   for (const auto& [id, address] : addresses) {
     what += fmt::format(" {} {}", FormatNodeId(id), ToString(address));
   }
-  ClusterState next = Next(state, author, std::move(what));
+  ClusterState next = NextState(state, author, std::move(what));
   for (const auto& [id, address] : addresses) {
     Member* const member = FindIn(&next, id);
     member->host = address.host;
@@ -311,7 +317,7 @@ Result<ClusterState> WithAddresses(const ClusterState& state, std::map<NodeId, A
 Result<ClusterState> WithLeaving(const ClusterState& state, NodeId leaver, const Author& author) {
   const NodeId gone[] = {leaver};
   if (Result<void> may = MayGo(state, gone); !may) return tl::unexpected(may.error());
-  ClusterState next = Next(state, author, "LEAVE " + FormatNodeId(leaver));
+  ClusterState next = NextState(state, author, "LEAVE " + FormatNodeId(leaver));
   FindIn(&next, leaver)->status = MemberStatus::kLeaving;
   Replan(&next);
   return next;
@@ -322,7 +328,7 @@ Result<ClusterState> WithDeparted(const ClusterState& state, NodeId leaver, cons
   if (member == nullptr || member->status != MemberStatus::kLeaving || state.in_motion()) {
     return RefuseChange(fmt::format("node {} is not about to leave", FormatNodeId(leaver)));
   }
-  ClusterState next = Next(state, author, "LEFT " + FormatNodeId(leaver));
+  ClusterState next = NextState(state, author, "LEFT " + FormatNodeId(leaver));
   Erase(&next, leaver);
   Replan(&next);
   return next;
@@ -331,7 +337,7 @@ Result<ClusterState> WithDeparted(const ClusterState& state, NodeId leaver, cons
 Result<ClusterState> WithRemoved(const ClusterState& state, std::span<const NodeId> gone,
                                  const Author& author) {
   if (Result<void> may = MayGo(state, gone); !may) return tl::unexpected(may.error());
-  ClusterState next = Next(state, author, "REMOVE " + Describe(gone));
+  ClusterState next = NextState(state, author, "REMOVE " + Describe(gone));
   for (const NodeId id : gone) Erase(&next, id);
   Replan(&next);
   return next;
@@ -348,6 +354,7 @@ Result<ClusterState> WithForced(const ClusterState& state, std::span<const NodeI
   next->history.front().what += " FORCE";
   next->parent_ring_id = state.ring_id;
   next->ring_id = ring_id;
+  ForgetWhoWrote(&*next);
   return next;
 }
 
@@ -362,7 +369,7 @@ Result<ClusterState> WithSettings(const ClusterState& state, const QuorumSetting
     return RefuseChange(fmt::format("R {} and W {} must not be more than N {}", settings.r,
                                     settings.w, settings.n));
   }
-  ClusterState next = Next(
+  ClusterState next = NextState(
       state, author, fmt::format("SETTINGS N {} R {} W {}", settings.n, settings.r, settings.w));
   const bool moves = settings.n != state.settings.n;
   next.settings = settings;
@@ -374,16 +381,21 @@ Result<ClusterState> WithSettings(const ClusterState& state, const QuorumSetting
 ClusterState WithFlush(const ClusterState& state, uint32_t db, uint64_t flushed_before,
                        const Author& author) {
   ClusterState next =
-      Next(state, author, db == kAllDbs ? "FLUSHALL" : fmt::format("FLUSHDB {}", db));
+      NextState(state, author, db == kAllDbs ? "FLUSHALL" : fmt::format("FLUSHDB {}", db));
   uint64_t& time = next.flushed_before[db];
   time = std::max(time, flushed_before);
+  for (Import& import : next.imports) {
+    for (auto& [used, imported] : import.databases) {
+      imported.is_flushed = imported.is_flushed || db == kAllDbs || db == used;
+    }
+  }
   return next;
 }
 
 ClusterState WithLevel(const ClusterState& state, uint32_t level, const Author& author) {
   CHECK(level >= state.level);
-  ClusterState next =
-      Next(state, author, fmt::format("LEVEL {}{}", level, level == state.level ? " stays" : ""));
+  ClusterState next = NextState(
+      state, author, fmt::format("LEVEL {}{}", level, level == state.level ? " stays" : ""));
   next.level = level;
   return next;
 }
@@ -391,7 +403,7 @@ ClusterState WithLevel(const ClusterState& state, uint32_t level, const Author& 
 Result<ClusterState> WithKey(const ClusterState& state, const ContextKey& key,
                              const Author& author) {
   if (!state.key_is_provisional) return RefuseChange("the ring has its key");
-  ClusterState next = Next(state, author, "KEY for contexts");
+  ClusterState next = NextState(state, author, "KEY for contexts");
   next.context_key = key;
   next.key_is_provisional = false;
   return next;
@@ -403,7 +415,7 @@ Result<ClusterState> WithNextPhase(const ClusterState& state, uint64_t placement
     return RefuseChange("the ring has moved on");
   }
   const bool fetched = state.phase == MotionPhase::kFetch;
-  ClusterState next = Next(state, author, fetched ? "MOVE: all is fetched" : "MOVE: done");
+  ClusterState next = NextState(state, author, fetched ? "MOVE: all is fetched" : "MOVE: done");
   next.placement_version += 1;
   if (fetched) {
     next.phase = MotionPhase::kSwitch;
@@ -429,6 +441,7 @@ ClusterState WithBranch(const ClusterState& state, const ClusterState& other) {
     known = std::max(known, time);
   }
   joined.lowest_w = std::min(joined.lowest_w, other.lowest_w);
+  joined.backup_ms = std::max(joined.backup_ms, other.backup_ms);
   joined.level = std::max(joined.level, other.level);
   if (joined.key_is_provisional && !other.key_is_provisional) {
     joined.context_key = other.context_key;
@@ -437,8 +450,9 @@ ClusterState WithBranch(const ClusterState& state, const ClusterState& other) {
   if (SeatsOf(joined) != SeatsOf(state)) Replan(&joined);
   NumberAbove(other, &joined);
   if (joined == state && state.epoch > other.epoch) return joined;
-  return Next(joined, {0, state.history.front().wall_ms},
-              fmt::format("JOIN STATES of epochs {} and {}", state.epoch, other.epoch));
+  ForgetWhoWrote(&joined);
+  return NextState(joined, {0, state.history.front().wall_ms},
+                   fmt::format("JOIN STATES of epochs {} and {}", state.epoch, other.epoch));
 }
 
 }  // namespace cartwheel

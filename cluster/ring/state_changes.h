@@ -25,6 +25,8 @@ struct Author {
   int64_t wall_ms = 0;
 };
 
+// The next state: the epoch raised and the change at the head of the history.
+ClusterState NextState(const ClusterState& state, const Author& author, std::string what);
 // The seats of all members that are not leaving.
 std::vector<Seat> SeatsOf(const ClusterState& state);
 // Whether a member remains that is not leaving.

@@ -37,20 +37,25 @@ void HelpSweep(Collection& hash, size_t written) {
   if (hash.CountExpired() > kBacklog) hash.RemoveExpired(2 * written);
 }
 
+// A deadline of 0 has passed, too.
+bool EndsAtOnce(const Execution& x, int64_t deadline_ms) {
+  return deadline_ms == 0 || x.HasPassed(deadline_ms);
+}
+
 // Gives a field that is there a deadline. If that has passed, removes the field.
-FieldReply ExpireField(const Execution& x, Collection& hash, std::string_view field,
+FieldReply ExpireField(Execution& x, Collection& hash, std::string_view field,
                        int64_t deadline_ms) {
-  if (deadline_ms <= x.now_ms()) {
+  if (EndsAtOnce(x, deadline_ms)) {
     hash.Remove(field);
     return kFieldRemoved;
   }
-  hash.SetDeadline(field, deadline_ms);
+  hash.SetDeadline(field, x.KeptExpiry(x.Key(1), deadline_ms));
   HelpSweep(hash, 1);
   return kFieldChanged;
 }
 
 void NoteFieldsExpire(Execution& x, int64_t deadline_ms) {
-  x.Note(kNotifyHash, deadline_ms <= x.now_ms() ? "hdel" : "hexpire", x.Key(1));
+  x.Note(kNotifyHash, EndsAtOnce(x, deadline_ms) ? "hdel" : "hexpire", x.Key(1));
 }
 
 FieldReply PersistField(Collection& hash, std::string_view field) {
@@ -110,7 +115,8 @@ void ReplyDeadlines(Execution& x, const ExpiryWord& unit) {
       x.reply().Integer(deadline_ms ? kNoFieldDeadline : kNoSuchField);
       continue;
     }
-    const int64_t ms = *deadline_ms - (unit.absolute ? 0 : x.now_ms());
+    // While an import holds the clock, a field outlives its deadline.
+    const int64_t ms = std::max<int64_t>(1, *deadline_ms - (unit.absolute ? 0 : x.now_ms()));
     x.reply().Integer(unit.seconds ? (ms - 1) / 1000 + 1 : ms);
   }
 }
@@ -163,7 +169,7 @@ void HGetEx(Execution& x) {
   const auto words = ParseFieldGetEx(x.words(), x.now_ms());
   if (!words) return x.Error(words.error().message);
   const std::optional<int64_t> deadline_ms = words->deadline_ms;
-  if (!ReplyFieldValues(x, hash, words->fields, deadline_ms && *deadline_ms <= x.now_ms())) return;
+  if (!ReplyFieldValues(x, hash, words->fields, deadline_ms && EndsAtOnce(x, *deadline_ms))) return;
   bool changed = false;
   for (const std::string_view field : words->fields) {
     if (deadline_ms && hash.Has(field)) {
@@ -205,11 +211,11 @@ void HSetEx(Execution& x) {
   x.reply().Integer(1);
   const FieldWords::Words pairs = words->fields;
   const std::optional<int64_t> deadline_ms = words->deadline_ms;
-  if (deadline_ms && *deadline_ms <= x.now_ms()) return SetExpiredFields(x, hash, pairs);
+  if (deadline_ms && EndsAtOnce(x, *deadline_ms)) return SetExpiredFields(x, hash, pairs);
   const bool keeps = (words->flags & kKeepTtl) != 0;
   for (size_t index = 0; index < pairs.size(); index += 2) {
     const auto until_ms = keeps ? hash.GetDeadline(pairs[index]) : deadline_ms;
-    hash.Put(pairs[index], pairs[index + 1], until_ms.value_or(0));
+    hash.Put(pairs[index], pairs[index + 1], x.KeptExpiry(x.Key(1), until_ms.value_or(0)));
   }
   x.Note(kNotifyHash, "hset", x.Key(1));
   if (!deadline_ms) return;

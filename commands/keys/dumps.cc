@@ -67,10 +67,6 @@ ElementKind KindOfDumped(const DumpedValue& value) {
   }
 }
 
-bool HasPassed(int64_t expires_at_ms, const Execution& x) {
-  return expires_at_ms != 0 && expires_at_ms <= x.now_ms();
-}
-
 // What is left of a dumped hash now.
 struct LiveFields {
   bool any = true;
@@ -81,7 +77,7 @@ LiveFields LiveFieldsOf(const DumpedValue& value, const Execution& x) {
   LiveFields live{.any = false};
   value.ForEach([&](const DumpedValue::Element& field) {
     Spend(x.meter(), kReadElementWork);
-    if (HasPassed(field.expires_at_ms, x)) return;
+    if (x.HasPassed(field.expires_at_ms)) return;
     live.any = true;
     live.with_deadline = live.with_deadline || field.expires_at_ms != 0;
   });
@@ -112,15 +108,15 @@ std::optional<DumpedValue> ReadDumped(Execution& x) {
   return std::nullopt;
 }
 
-void PutElements(const Execution& x, const DumpedValue& value, Collection* elements) {
+void PutElements(Execution& x, const DumpedValue& value, Collection* elements) {
   if (elements->kind() == ElementKind::kStream) return RestoreStream(value.stream(), elements);
   value.ForEach([&](const DumpedValue::Element& element) {
     if (elements->kind() == ElementKind::kSortedSet) {
       elements->PutScore(element.name, element.score);
     } else if (elements->kind() == ElementKind::kList) {
       elements->PushBack(element.name);
-    } else if (!HasPassed(element.expires_at_ms, x)) {
-      elements->Put(element.name, element.value, element.expires_at_ms);
+    } else if (!x.HasPassed(element.expires_at_ms)) {
+      elements->Put(element.name, element.value, x.KeptExpiry(x.Key(1), element.expires_at_ms));
     }
   });
 }
@@ -131,7 +127,7 @@ void PutDumped(Execution& x, DumpedValue* value, int64_t expires_at_ms) {
     return x.Put(key, std::move(value->text()), expires_at_ms);
   }
   Collection& elements = x.Renew(key, KindOfDumped(*value));
-  if (expires_at_ms != 0) elements.SetExpiry(expires_at_ms);
+  if (expires_at_ms != 0) elements.SetExpiry(x.KeptExpiry(key, expires_at_ms));
   PutElements(x, *value, &elements);
 }
 
@@ -157,9 +153,10 @@ void RestoreVersions(Execution& x, bool taken, Versions versions) {
     bytes += version.bytes.size();
   }
   if (!x.HasRoomFor(bytes)) return;
-  versions.erase(std::remove_if(versions.begin(), versions.end(),
-                                [&x](const SiblingCopy& one) { return !one.LiveAt(x.now_ms()); }),
-                 versions.end());
+  versions.erase(
+      std::remove_if(versions.begin(), versions.end(),
+                     [&x](const SiblingCopy& one) { return x.HasPassed(one.expires_at_ms); }),
+      versions.end());
   ReplaceRestored(x, taken, versions.empty(),
                   [&] { x.PutVersions(x.Key(1), std::move(versions)); });
 }
@@ -188,7 +185,7 @@ void Restore(Execution& x) {
   if (legacy::IsFirstDump(x.word(3))) return RestoreFirstDump(x, taken, *expires_at_ms);
   auto value = ReadDumped(x);
   if (!value) return;
-  const bool has_expired = HasPassed(*expires_at_ms, x) || !LiveFieldsOf(*value, x).any;
+  const bool has_expired = x.HasPassed(*expires_at_ms) || !LiveFieldsOf(*value, x).any;
   ReplaceRestored(x, taken, has_expired, [&] { PutDumped(x, &*value, *expires_at_ms); });
 }
 

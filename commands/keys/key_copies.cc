@@ -27,10 +27,11 @@ void CopyContents(Execution& x, const KeyName& from, const KeyName& to) {
   if (type == KeyType::kStream) {
     CopyStream(&source, &copy);
   } else {
-    VisitListed(x, source,
-                [&](Collection::Cursor& at) { copy.Put(at.name(), at.value(), at.deadline_ms()); });
+    VisitListed(x, source, [&](Collection::Cursor& at) {
+      copy.Put(at.name(), at.value(), x.KeptExpiry(to, at.deadline_ms()));
+    });
   }
-  if (source.expires_at_ms() != 0) copy.SetExpiry(source.expires_at_ms());
+  if (source.expires_at_ms() != 0) copy.SetExpiry(x.KeptExpiry(to, source.expires_at_ms()));
 }
 
 // Takes the source's versions to the destination and deletes the source.

@@ -85,7 +85,7 @@ bool OnlyReads(const Server& server, const Command& command, std::string_view na
   return script && (*script)->only_reads;
 }
 
-Key LibrariesKey() { return {kLibrariesDb, "libraries"}; }
+Key LibrariesKey() { return {kLibrariesDb, std::string(kLibrariesKey)}; }
 
 void KillScripts(Call& call) {
   constexpr int64_t kAskAgainUs = 20'000;

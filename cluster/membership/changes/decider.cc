@@ -210,8 +210,7 @@ void Decider::Decided(ControlStep step, const Register::Decision& decision) {
   Result<ClusterState> state = DecodeState(decision.value);
   CHECK(state.has_value());  // it is ours, or was checked on arrival
   const bool flush = decision.own && !wishes_.empty() &&
-                     wishes_.front().serial == proposed_serial_ &&
-                     wishes_.front().kind == Wish::Kind::kFlush;
+                     wishes_.front().serial == proposed_serial_ && wishes_.front().must_spread();
   if (flush) {
     flush_waits_.Add({*wishes_.front().client_op_id, state->epoch,
                       step.in_ms(options_.replica_timeout_ms), ring_.LivePeers()});

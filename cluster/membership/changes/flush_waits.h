@@ -1,6 +1,6 @@
 // FlushWaits: the clients whose flush is decided. Each gets its answer when all live members know
 // of the flush, or at its deadline. So the client finds no flushed key at another node.
-// DYN.UPGRADE waits for its new level in the same way.
+// DYN.UPGRADE waits for its new level in the same way, and DYN.IMPORT for its notes.
 #pragma once
 
 #include <cstdint>

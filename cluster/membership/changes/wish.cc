@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/ring/import_changes.h"
+
 namespace cartwheel {
 
 Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t flush_time,
@@ -24,6 +26,7 @@ Result<ClusterState> WithWish(const OwnRing& ring, const Wish& wish, uint64_t fl
       return WithLevel(state, wish.level, author);
     case Wish::Kind::kKey: return WithKey(state, wish.key, author);
     case Wish::Kind::kMove: return WithAddresses(state, wish.addresses, author);
+    case Wish::Kind::kToolNote: return WithToolNote(state, wish.note, flush_time, author);
     case Wish::Kind::kFlush: break;
   }
   return WithFlush(state, wish.db, flush_time, author);
@@ -67,6 +70,7 @@ bool HasComeTrue(const OwnRing& ring, const Wish& wish) {
     case Wish::Kind::kMove:
     case Wish::Kind::kLevel: return ring.hash() != wish.state_hash;
     case Wish::Kind::kKey: return !state.key_is_provisional;
+    case Wish::Kind::kToolNote: return HasToolNote(state, wish.note);
     case Wish::Kind::kFlush: break;
   }
   return false;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cluster/api/tool_note.h"
 #include "cluster/membership/control_step.h"
 #include "cluster/membership/own_ring.h"
 #include "cluster/ring/state_changes.h"
@@ -31,7 +32,8 @@ struct Wish {
     kDepart,
     kLevel,
     kKey,
-    kMove
+    kMove,
+    kToolNote
   } kind;
   uint64_t serial = 0;  // Decider numbers the wishes
   int64_t deadline_us = INT64_MAX;
@@ -47,6 +49,10 @@ struct Wish {
   uint64_t state_hash = 0;                    // kLevel, kMove: the wish ends with this state
   ContextKey key = {};                        // kKey
   std::map<NodeId, Address> addresses = {};   // kMove
+  ToolNote note = {};                         // kToolNote
+
+  // Whether its client waits until the live members know of it.
+  bool must_spread() const { return kind == Kind::kFlush || kind == Kind::kToolNote; }
 };
 
 // The next state, or why the ring refuses the wish. `flush_time` is a hybrid time, for kFlush.
