@@ -34,6 +34,8 @@ function verdictOf(members, health, status) {
   if (health["not-ready"]) return [`Not ready: ${health["not-ready"]}`, "bad"];
   if (bad.length > 0) return [bad.map((member) => `${member.name}: ${member.state}`).join(", "), "bad"];
   if (late) return [`The clock of ${late.name} is wrong`, "bad"];
+  const [silent] = health["silent-imports"];
+  if (silent) return [`The import from ${silent} is silent: its keys do not expire`, "bad"];
   if (status["foreign-rings"]) return ["Another ring has this name: see the log", "bad"];
   if (status["ring-phase"]) return [`Moving data: ${counted(sum(members, "to-fetch"), "partition")} to fetch`, "busy"];
   const busy = members.find((member) => member.tone === "busy");

@@ -99,6 +99,7 @@ Result<void> Backup(const Invocation& invocation, Console* console) {
   Progress progress(console, "backing up", total);
   const auto fetched = FetchBackup(ring->get(), format, &*file, &progress);
   if (!fetched) return tl::unexpected(fetched.error());
+  (void)(*ring)->Call({"DYN.BACKUP", "STORED"});  // for the metric; earlier releases refuse it
   const auto& [keys, behind, warning] = *fetched;
   if (!warning.empty()) console->Warn(warning);
   if (behind > 0) {

@@ -132,6 +132,12 @@ std::vector<std::string> ProblemsOf(const RingReport& ring, const std::string& a
   if (const std::string& why = ValueOf(ring.health, "not-ready").text; !why.empty()) {
     problems.push_back(fmt::format("{} is not ready: {}.", asked, why));
   }
+  for (const Reply& source : ValueOf(ring.health, "silent-imports").elements) {
+    problems.push_back(fmt::format(
+        "The import from {} is silent, and no key of its databases expires: run that `cartwheelctl "
+        "import` again with --follow, or end it with --detach.",
+        Quoted(source.text)));
+  }
   if (ValueOf(ring.status, "foreign-rings").integer > 0) {
     problems.push_back(fmt::format(
         "{} has met another ring of this name: its log has the address. Correct the seeds.",

@@ -8,6 +8,7 @@
 #include "io/log/log.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
+#include "server/execution/last_backup.h"
 
 namespace cartwheel {
 namespace {
@@ -26,7 +27,7 @@ void ReplyBackupPart(Call& call, Answer& answer) {
   reply.Integer(part->partitions_behind);
 }
 
-// DYN.BACKUP BEGIN [REDIS | VALKEY] | NEXT id | END id
+// DYN.BACKUP BEGIN [REDIS | VALKEY] | NEXT id | END id | STORED
 void DynBackupCommand(Call& call) {
   const std::string_view word = call.arg_count() == 3 ? call.arg(2) : "";
   if (EqualsIgnoreCase(call.arg(1), "BEGIN")) {
@@ -36,10 +37,15 @@ void DynBackupCommand(Call& call) {
                         ReplyBackupPart);
     }
   }
+  if (call.arg_count() == 2 && EqualsIgnoreCase(call.arg(1), "STORED")) {
+    NoteCompleteBackup(&call.server());
+    return call.Reply().Ok();
+  }
   const bool ends = EqualsIgnoreCase(call.arg(1), "END");
   const int64_t id = ParseInteger(word).value_or(0);
   if (id <= 0 || !(ends || EqualsIgnoreCase(call.arg(1), "NEXT"))) {
-    return call.Error("ERR syntax error: DYN.BACKUP BEGIN [REDIS | VALKEY] | NEXT id | END id");
+    return call.Error(
+        "ERR syntax error: DYN.BACKUP BEGIN [REDIS | VALKEY] | NEXT id | END id | STORED");
   }
   const BackupOperation operation{.backup = static_cast<uint64_t>(id), .ends = ends};
   if (!ends) return call.Start(operation, ReplyBackupPart);
@@ -91,6 +97,7 @@ void StreamBackupPart(Call& call, Answer& answer) {
   if (state.has_begun) out->append(std::exchange(state.held, {}));
   if (!is_last) return AskForBackupPart(call);
   out->append(mark);
+  NoteCompleteBackup(&call.server());
 }
 
 void SyncCommand(Call& call) {
@@ -119,7 +126,7 @@ constexpr uint32_t kBackupFlags = kAdmin | kNoScript | kNoMulti | kBarrier;
 
 constexpr CommandRow kBackupCommands[] = {
     {"dyn.backup", -2, kBackupFlags, kNoKeys, DynBackupCommand, "7.0.0",
-     "Reads a backup of the ring in parts.", "BEGIN [REDIS | VALKEY] | NEXT id | END id"},
+     "Reads a backup of the ring in parts.", "BEGIN [REDIS | VALKEY] | NEXT id | END id | STORED"},
     {"replconf", -1, kAdmin | kNoScript | kAnytime | kAllowBusy, kNoKeys, ReplConfCommand, "3.0.0",
      "Prepares SYNC, as `redis-cli --rdb` does.", "[(option value) ...]",
      "knows only `capa` and `rdb-only`"},

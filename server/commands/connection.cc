@@ -152,6 +152,7 @@ void ResetCommand(Call& call) {
   session.lists_ring = false;
   session.no_evict = false;
   session.no_touch = false;
+  session.import.clear();
   session.r = 0;
   session.w = 0;
   session.name.clear();

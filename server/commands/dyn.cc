@@ -97,7 +97,7 @@ void WriteSibling(ReplyWriter* reply, const Sibling& sibling, const View& view) 
   reply->Bulk("time");
   reply->Integer(HybridClock::ToWall(sibling.time));
   reply->Bulk("ttl");
-  reply->Integer(TtlOf(sibling, view.wall_ms));
+  reply->Integer(TtlOf(sibling, view.true_ms()));
   reply->Bulk("deleted");
   reply->Integer(live ? 0 : 1);
 }

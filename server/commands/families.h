@@ -34,6 +34,7 @@ CommandFamily MigrateCommands();        // server/commands/migrate.cc
 CommandFamily ScanCommands();           // server/commands/scan.cc
 CommandFamily SaveCommands();           // server/commands/save.cc
 CommandFamily BackupCommands();         // server/commands/backup.cc
+CommandFamily ImportCommands();         // server/commands/imports.cc
 CommandFamily VersionCommands();        // server/commands/dyn.cc
 CommandFamily RingCommands();           // server/commands/ring.cc
 CommandFamily HealthCommands();         // server/commands/health.cc

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cluster/context/tool_watch.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/statistics/readings.h"
@@ -45,11 +46,21 @@ void WriteVitals(ReplyWriter* reply, const Vitals& vitals, int64_t wall_ms) {
   for (const auto& [name, field] : kUsageFields) NamedNumber(reply, name, vitals.usage.*field);
 }
 
+void WriteSilentImports(ReplyWriter* reply, const Server& server) {
+  std::vector<std::string_view> sources;
+  for (const Import& import : server.node->state().imports) {
+    if (server.node->tools()->IsSilent(import, server.now.wall_ms))
+      sources.push_back(import.source);
+  }
+  reply->Array(sources.size());
+  for (const std::string_view source : sources) reply->Bulk(source);
+}
+
 void DynHealthCommand(Call& call) {
   const Node& node = *call.server().node;
   const Health health = HealthOf(call.server());
   ReplyWriter reply = call.Reply();
-  reply.Map(8);
+  reply.Map(9);
   reply.Bulk("id");
   reply.Bulk(FormatNodeId(node.id()));
   reply.Bulk("not-ready");
@@ -60,6 +71,8 @@ void DynHealthCommand(Call& call) {
   NamedNumber(&reply, "partitions", node.ready() ? node.ring().partition_count() : 0);
   NamedNumber(&reply, "partitions-short", health.partitions_short);
   NamedNumber(&reply, "partitions-below-quorum", health.partitions_below_quorum);
+  reply.Bulk("silent-imports");
+  WriteSilentImports(&reply, call.server());
   reply.Bulk("members");
   if (!node.ready()) return reply.Map(0);
   reply.Map(node.state().members.size());

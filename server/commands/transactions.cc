@@ -136,6 +136,7 @@ ProgramCall ProgramOf(Call& call) {
   ProgramCall program;
   program.resp = call.Reply().version();
   program.wants_events = call.wants_events();
+  program.imports = call.imports();
   program.transaction = true;
   for (const auto& [place, version] : transaction.watched) {
     program.watched.push_back({{place.first, place.second}, version});

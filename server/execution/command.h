@@ -71,6 +71,7 @@ class Call {
   bool wants_events() const {
     return KeyspaceEventsWanted(*server_) || session_->tracking.mode.no_loop;
   }
+  bool imports() const { return !session_->import.empty(); }
   // The quorums that DYN.QUORUM set for this connection. 0 means the default.
   uint8_t r() const { return session_->r; }
   uint8_t w() const { return session_->w; }

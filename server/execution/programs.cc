@@ -228,6 +228,7 @@ ProgramCall ProgramOfCommand(Call& call) {
   ProgramCall program;
   program.resp = call.Reply().version();
   program.wants_events = call.wants_events();
+  program.imports = call.imports();
   program.may_wait = (command.flags & kBlocking) != 0 && !call.in_transaction();
   program.commands.push_back({call.db(), &command, {call.args().begin(), call.args().end()}});
   return program;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "io/log/log.h"
+#include "server/execution/last_backup.h"
 
 namespace cartwheel {
 namespace {
@@ -51,6 +52,7 @@ void EndSave(Server* server, const Result<SavedBackup>& saved) {
   if (saved) {
     save.partitions_behind = saved->partitions_behind;
     save.last_ms = save.began_ms;
+    NoteCompleteBackup(server);
     save.saved_changes = save.began_changes;
     save.saved_writes = save.began_writes;
     save.saved_flushes = save.began_flushes;

@@ -168,6 +168,9 @@ void Pipeline::Dispatch() {
     if (!line.empty()) return Reject(*command, line);
   }
   if (session_.transaction.open && (command->flags & kEndsMulti) == 0) return Queue(*command);
+  const bool has_imports = !server_->node->state().imports.empty() || import_gate_.waits();
+  if (has_imports && !PassesImports(*command)) [[unlikely]]
+    return;
   paused_ = IsPaused(*command);
   if (paused_) Hold();
   const bool is_followed = replay_.size() > 1 || !parser_.rest().empty();
@@ -200,6 +203,15 @@ bool Pipeline::PassesUser(const Command& command) {
                                : server_->denials.DenyCommand(session_, command, words_);
   if (!line.empty()) Reject(command, line);
   return line.empty();
+}
+
+// If the ring must first note the command's write, leaves it for later or refuses it.
+bool Pipeline::PassesImports(const Command& command) {
+  if (Replaying()) return true;
+  const ImportGate::Verdict verdict = import_gate_.Judge(server_, session_, command, words_, wake_);
+  blocked_ = verdict == ImportGate::Verdict::kWaits;
+  if (verdict == ImportGate::Verdict::kRefused) Reject(command, ImportGate::kRefusal);
+  return verdict == ImportGate::Verdict::kPasses;
 }
 
 // Commands on data wait while the core is at its limit of operations. Other commands always run.

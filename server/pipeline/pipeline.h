@@ -22,6 +22,7 @@
 #include "server/pipeline/call_queue.h"
 #include "server/pipeline/client_output.h"
 #include "server/pipeline/cold_keys.h"
+#include "server/pipeline/import_gate.h"
 #include "server/pipeline/unconfirmed_pops.h"
 #include "server/session/session.h"
 
@@ -146,6 +147,7 @@ class Pipeline final : public CallOwner {
   void Refuse(std::span<const std::string_view> words);
   void Reject(const Command& command, std::string_view line);
   bool PassesUser(const Command& command);
+  bool PassesImports(const Command& command);
   bool IsPaused(const Command& command);
   bool HasRoom(const Command& command);
   void Queue(const Command& command);
@@ -194,6 +196,7 @@ class Pipeline final : public CallOwner {
   CallQueue calls_;
   UnconfirmedPops pops_;
   ColdKeys cold_keys_{server_, &wake_};
+  ImportGate import_gate_;
 };
 
 }  // namespace cartwheel

@@ -66,6 +66,8 @@ struct Session {
   std::optional<Key> last_written;
   UnsyncedWrites unsynced;  // for WAITAOF
 
+  std::string import;  // DYN.IMPORT AS: the import whose writes it sends
+
   std::string name;
   std::string library_name;  // CLIENT SETINFO
   std::string library_version;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/context/tool_watch.h"
 #include "io/log/log.h"
 #include "io/process/machine_memory.h"
 
@@ -425,6 +426,17 @@ constexpr Metric kRows[] = {
     {kNode, kGauge, "", "when a certificate, its chain or its authority expires; 0 without TLS",
      [](Readings& r) -> uint64_t { return r.server.tls.first_end.at_s; },
      "cartwheel_certificate_expiry_timestamp_seconds"},
+    {kNode, kGauge, "", "imports that follow a server, or are silent",
+     [](Readings& r) -> uint64_t { return r.server.node->state().imports.size(); },
+     "cartwheel_imports"},
+    {kNode, kGauge, "", "for how long the ring has not heard of one of them",
+     [](Readings& r) -> uint64_t { return LongestImportSilenceMs(r.server) / 1000; },
+     "cartwheel_import_silence_seconds"},
+    {kNode, kGauge, "", "when the ring's last backup or SAVE was complete; 0 if it knows none",
+     [](Readings& r) -> uint64_t {
+       return static_cast<uint64_t>(r.server.node->tools()->BackupAt() / 1000);
+     },
+     "cartwheel_last_backup_timestamp_seconds"},
 };
 // clang-format on
 

@@ -1,5 +1,6 @@
 #include "server/statistics/readings.h"
 
+#include "cluster/context/tool_watch.h"
 #include "io/time/clocks.h"
 
 namespace cartwheel {
@@ -18,6 +19,14 @@ Health HealthOf(const Server& server) {
     health.why_not_ready = end.Complaint() + ": renew its file";
   }
   return health;
+}
+
+uint64_t LongestImportSilenceMs(const Server& server) {
+  int64_t longest_ms = 0;
+  for (const Import& import : server.node->state().imports) {
+    longest_ms = std::max(longest_ms, server.now.wall_ms - server.node->tools()->HeardAt(import));
+  }
+  return static_cast<uint64_t>(longest_ms);
 }
 
 uint64_t StoredKeys(const Server& server) {

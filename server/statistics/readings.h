@@ -17,6 +17,8 @@ namespace cartwheel {
 Health HealthOf(const Server& server);
 // The keys of which this node stores a value.
 uint64_t StoredKeys(const Server& server);
+// 0 without imports.
+uint64_t LongestImportSilenceMs(const Server& server);
 // The time that TIME shows to clients and scripts: this node's clock, with the ring's correction.
 int64_t ShownTimeUs(const Server& server);
 // If a sample is due, gives this node's usage to the core, and logs that of all members.

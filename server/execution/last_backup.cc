@@ -1,0 +1,20 @@
+#include "server/execution/last_backup.h"
+
+#include "cluster/context/tool_watch.h"
+
+namespace cartwheel {
+
+void NoteCompleteBackup(Server* server) {
+  // Each change of the cluster state empties the caches of tracking clients.
+  constexpr int64_t kStoredEveryMs = 3'600'000;
+  Node& node = *server->node;
+  if (!node.ready()) return;
+  node.tools()->NoteBackup(server->now.wall_ms);
+  const ClusterState& state = node.state();
+  if (!state.Has(Feature::kImports) || server->now.wall_ms - state.backup_ms < kStoredEveryMs) {
+    return;
+  }
+  server->submit({server->calls.Expect([](Answer&) {}), ToolNote{ToolNote::Kind::kBackup}});
+}
+
+}  // namespace cartwheel
