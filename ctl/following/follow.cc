@@ -103,7 +103,6 @@ class Following {
   }
 
   void Report() {
-    WarnOfDoubts(record_->suspects(), job_.console);
     UnknownKeys::Report(job_.unknown->count(), job_.console);
     job_.console->result().Add("commands", counts_.commands).Add("fetched", counts_.fetched_keys);
     job_.console->Say(fmt::format("Stopped after {}. The ring is on its own now.",
@@ -118,8 +117,11 @@ class Following {
 };
 
 Result<void> EndWithoutSource(const ImportJob& job) {
-  const auto take_and_end = [](Record* record) {
-    return record->TakeOver().and_then([record] { return record->End(); });
+  const auto take_and_end = [&job](Record* record) {
+    return record->TakeOver().and_then([&] {
+      WarnOfDoubts(record->suspects(), job.console);
+      return record->End();
+    });
   };
   HeldRecord held(job);
   if (auto found = held.Find(); !found) return found;

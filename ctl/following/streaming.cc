@@ -19,6 +19,8 @@ namespace {
 constexpr int64_t kIdleMs = 2;
 constexpr int64_t kChorePeriodMs = 500;
 constexpr int64_t kLayoutPeriodMs = 2000;
+// A stop waits this long for a node that may hold a doubted write.
+constexpr int64_t kSuspectPatienceMs = 3000;
 
 class Streaming {
  public:
@@ -90,8 +92,26 @@ class Streaming {
         if (const auto end = links_[shard]->End()) return DrainAfter(*end);
       }
       if (needs_copy_) break;
-      if (auto done = DoChores(is_done); !done || is_done) return done;
+      if (auto done = DoChores(is_done); !done) return done;
+      if (is_done) return ClearSuspects();
       if (!*has_moved) SleepMs(kIdleMs);
+    }
+    return {};
+  }
+
+  // A suspect is equal to the source now, but may not stay so.
+  Result<void> ClearSuspects() {
+    const std::set<DbKey>& keys = record_->suspects();
+    for (const int64_t end_ms = SteadyMs() + kSuspectPatienceMs; !keys.empty();) {
+      if (SteadyMs() > end_ms) {
+        return Error(ErrorCode::kInvalid,
+                     fmt::format("a node that is down may bring back old writes of {}, such as {}: "
+                                 "start that node, or remove it",
+                                 Counted(keys.size(), "key"),
+                                 DescribeKey(keys.begin()->db, keys.begin()->name)));
+      }
+      SleepMs(kChorePeriodMs);
+      if (auto mended = mender_.MendSuspects(); !mended) return mended;
     }
     return {};
   }
