@@ -8,6 +8,8 @@
 
 #include <algorithm>
 #include <ctime>
+#include <filesystem>
+#include <map>
 #include <memory>
 
 #include "base/check.h"
@@ -35,15 +37,31 @@ Verification VerificationOf(SSL_CTX* context) {
   return verification;
 }
 
-// It lacks those of a directory, which OpenSSL reads only when it needs one.
-CertificateEnd EndOfLastAuthority(SSL_CTX* context) {
-  CertificateEnd last{0, kAuthorityCertificate};
-  const auto* const objects = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+// Keeps the latest end for each hash of a subject.
+void NoteAuthorities(X509_STORE* store, std::map<uint64_t, uint64_t>* ends) {
+  const auto* const objects = X509_STORE_get0_objects(store);
   for (int index = 0; index < sk_X509_OBJECT_num(objects); ++index) {
-    const X509* const authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, index));
-    if (authority != nullptr) last.at_s = std::max(last.at_s, LastSecondOf(authority));
+    X509* const authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, index));
+    if (authority == nullptr) continue;
+    uint64_t& end = (*ends)[X509_subject_name_hash(authority)];
+    end = std::max(end, LastSecondOf(authority));
   }
-  return last;
+}
+
+// A context reads these only when it needs one. It looks for names such as 1a2b3c4d.0.
+void NoteAuthoritiesIn(const std::string& directory, std::map<uint64_t, uint64_t>* ends) {
+  const std::unique_ptr<X509_STORE, void (*)(X509_STORE*)> store(X509_STORE_new(), X509_STORE_free);
+  CHECK(store != nullptr);
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
+       entry.increment(error)) {
+    const std::string name = entry->path().filename();
+    if (name.find('.') == 8 && name.find_first_not_of("0123456789abcdef.") == std::string::npos) {
+      X509_STORE_load_file(store.get(), entry->path().c_str());
+    }
+  }
+  ERR_clear_error();
+  NoteAuthorities(store.get(), ends);
 }
 
 }  // namespace
@@ -71,8 +89,21 @@ CertificateEnd EndOfCertificates(SSL_CTX* context) {
     first = FirstOf(first, {LastSecondOf(sk_X509_value(path, index)),
                             index < shown ? "a certificate of the chain" : kAuthorityCertificate});
   }
-  const bool verifies = SSL_CTX_get_verify_mode(context) != SSL_VERIFY_NONE;
-  return verifies ? FirstOf(first, EndOfLastAuthority(context)) : first;
+  return first;
+}
+
+AuthorityEnds EndsOfAuthorities(SSL_CTX* context, const std::string& directory, int64_t wall_ms) {
+  if (context == nullptr || SSL_CTX_get_verify_mode(context) == SSL_VERIFY_NONE) return {};
+  std::map<uint64_t, uint64_t> ends;
+  NoteAuthorities(SSL_CTX_get_cert_store(context), &ends);
+  if (!directory.empty()) NoteAuthoritiesIn(directory, &ends);
+  AuthorityEnds found;
+  for (const auto& [subject, at_s] : ends) {
+    const CertificateEnd end{at_s, kAuthorityCertificate};
+    if (!end.HasPassed(wall_ms)) found.next = FirstOf(found.next, end);
+    if (at_s > found.last.at_s) found.last = end;
+  }
+  return found;
 }
 
 bool TrustsItself(SSL_CTX* context) {

@@ -23,9 +23,18 @@ struct CertificateEnd {
 CertificateEnd FirstOf(const CertificateEnd& one, const CertificateEnd& other);
 
 // The first end among the context's certificate, its chain, and the authority to which that leads.
-// If the context verifies peers, the last end of all its authorities counts too. So an old
-// authority that stays beside its successor does not count. `context` may be null.
+// `context` may be null.
 CertificateEnd EndOfCertificates(ssl_ctx_st* context);
+
+// An authority with several certificates ends with the last of them.
+struct AuthorityEnds {
+  CertificateEnd next;  // the first that is still to come
+  CertificateEnd last;  // from then on, no peer is accepted
+};
+// Of the authorities by which the context judges its peers. `directory` is its tls-ca-cert-dir.
+// Empty if the context is null, or asks for no certificate.
+AuthorityEnds EndsOfAuthorities(ssl_ctx_st* context, const std::string& directory, int64_t wall_ms);
+
 // Whether the context's own authorities accept its certificate now. `context` may be null.
 bool TrustsItself(ssl_ctx_st* context);
 // Whether a client that dials the host, a name or an IP address, finds it in the certificate.

@@ -124,6 +124,21 @@ class Expiry(WithFiles):
         self.assertEqual(self.expiry(), self.now - DAY)
         self.assertIn("the authority's certificate expired", get(self.node, "/ready").text)
 
+    def test_an_authority_of_clients_only_warns_ahead(self):
+        self.ours.issue_until("clients", self.now + DAY, None, is_authority=True)
+        hashed = self.folder / "authorities"
+        hashed.mkdir()
+        self.install(**{"authorities/clients.pem": "clients.crt"})
+        self.ours.openssl(f"rehash {hashed}")
+        self.start(tls_ca_cert_dir=hashed)
+        self.assertEqual(self.expiry(), self.now + DAY)
+        self.ours.issue_until("brief", time.time() + 2, None, is_authority=True)
+        self.install(ca="ca.crt brief.crt")
+        self.read_again()
+        wait_until(lambda: self.expiry() == self.now + DAY)
+        self.assertEqual(get(self.node, "/ready").status, 200)
+        self.assertNotIn("expired", self.node.log())
+
     def test_every_node_tells_of_an_expired_certificate_until_it_is_renewed(self):
         self.start(3)
         other = ("-p", self.ring.nodes[1].port, "status")

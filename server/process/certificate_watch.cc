@@ -52,15 +52,22 @@ Result<void> CertificateWatch::Read() {
 }
 
 void CertificateWatch::Use(TlsContexts contexts) {
+  const bool is_new = ContextWithOwnCertificate(contexts) != ContextWithOwnCertificate(server_.tls);
   server_.tls = std::move(contexts);
-  FindEnds();
+  if (is_new) FindEnds();
 }
 
+// An expired authority may stay beside its successor. So the next end of one only warns ahead.
 void CertificateWatch::FindEnds() {
   TlsContexts& tls = server_.tls;
-  tls.first_end = tls.end_for_clients = EndOfCertificates(tls.clients.get());
-  for (ssl_ctx_st* const context : {tls.peers.get(), tls.servers.get(), tls.browsers.get()}) {
-    tls.first_end = FirstOf(tls.first_end, EndOfCertificates(context));
+  const std::string directory = ResolvePath(server_.options, server_.options.tls.ca_cert_dir);
+  tls.first_end = {};
+  for (const TlsContext* const context : {&tls.clients, &tls.peers, &tls.servers, &tls.browsers}) {
+    const AuthorityEnds authorities =
+        EndsOfAuthorities(context->get(), directory, server_.now.wall_ms);
+    const CertificateEnd end = FirstOf(EndOfCertificates(context->get()), authorities.last);
+    if (context == &tls.clients) tls.end_for_clients = end;
+    tls.first_end = FirstOf(tls.first_end, FirstOf(end, authorities.next));
   }
 }
 
@@ -104,7 +111,7 @@ void CertificateWatch::TellOfEnd() {
   const auto is_news = [&] {
     return end.HasPassed(server_.now.wall_ms) && end.at_s != logged_end_s_;
   };
-  // The path may now lead to a renewed authority that stands beside the expired one.
+  // Another authority may stand beside the expired one.
   if (is_news()) FindEnds();
   if (is_news()) {
     logged_end_s_ = end.at_s;

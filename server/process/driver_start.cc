@@ -394,12 +394,12 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
     *name = "requirepass";
     return done;
   }
-  certificates_.Use(*std::move(tls));
   if (changed.http_port != 0) RaiseFileLimit(changed.maxclients + HttpClients::kMostFiles);
   if (memory_bound_) memory_bound_->Configure(changed);
   BoundCaches(engine_.get(), changed);
   if (changed.maxmemory.bytes != server_.options.maxmemory.bytes) LogMaxMemory(changed);
   server_.options = std::move(changed);
+  certificates_.Use(*std::move(tls));
   node_->Reconfigure(server_.now, LiveOptionsOf(server_.options));
   SetLogLevel(server_.options.loglevel);
   return {};
