@@ -313,6 +313,14 @@ void CheckLevel1(Frames* frames) {
                 .status = BackupStatus::kDone, .has_deadlines = true, .keys = 2, .work = 4000,
                 .bytes = "entries"});
 }
+
+// A pong may have notices behind its vitals. Older nodes ignore them.
+void CheckNotices(Frames* frames) {
+  frames->Check("Pong.notices", Pong{.request = kRequest, .wall_ms = kWallMs, .stamp = kStamp,
+      .release = {.highest_level = 300, .version = VersionNumber(1, 2, 3)},
+      .vitals = {true, true, false, true, 10, 1, 2, {3, 4, 5, 6, 7, 8, 9, Vitals::kMost},
+                 {.certificate_end_s = 0x100a, .stop_asked_ms = 0x100b}}});
+}
 // clang-format on
 
 template <typename... Messages>
@@ -329,6 +337,8 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   }
   Frames level1(1, &sampled);
   CheckLevel1(&level1);
+  Frames level2(2, &sampled);
+  CheckNotices(&level2);
 
   std::set<uint8_t> types = TypesOf(DataMessage());
   types.merge(TypesOf(ControlMessage()));
