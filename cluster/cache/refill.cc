@@ -9,23 +9,36 @@
 namespace cartwheel {
 
 void Refill::OnPlacementChanged(const Now& now, std::span<const uint32_t> missed) {
-  const Ring& ring = *context_->ring;
   pending_.insert(missed.begin(), missed.end());
-  std::erase_if(pending_, [&](uint32_t partition) {
-    if (partition >= ring.partition_count()) return true;
-    const uint16_t slot = ring.FirstSlot(partition);
-    const bool wants = ring.phase() == MotionPhase::kFetch
-                           ? context_->Holds(slot, context_->self())
-                           : context_->Replicates(slot, context_->self());
-    return !wants || !HasSources(partition, false);
-  });
-  settled_us_ = now.mono_us + SettleUs();
+  std::erase_if(pending_, [this](uint32_t partition) { return !Wants(partition); });
   if (pending_.empty()) progress_ = {};
   progress_.passes = progress_.futile_passes = 0;
   // The first pass begins at once. If the peers have no keys, the ring need not wait.
   DropPass(now.mono_us);
   next_us_ = pending_.empty() ? kNever : now.mono_us;
   context_->catch_up.set_refills(!pending_.empty());
+}
+
+bool Refill::Wants(uint32_t partition) const {
+  const Ring& ring = *context_->ring;
+  if (partition >= ring.partition_count()) return false;
+  const uint16_t slot = ring.FirstSlot(partition);
+  const bool will_serve = ring.phase() == MotionPhase::kFetch
+                              ? context_->Holds(slot, context_->self())
+                              : context_->Replicates(slot, context_->self());
+  return will_serve && HasSources(partition, false);
+}
+
+void Refill::AddAllAfterNotes(const Now& now) {
+  notes_taken_ = context_->counters.miss_notes_taken;
+  if (!fetcher_.HasRoomFor(0)) return;
+  for (uint32_t partition = 0; partition < context_->ring->partition_count(); ++partition) {
+    if (Wants(partition)) pending_.insert(partition);
+  }
+  if (pending_.empty() || next_us_ != kNever) return;
+  // The writes of these notes may still be on their way to the other replicas.
+  pass_us_ = now.mono_us + SettleUs();
+  next_us_ = now.mono_us;
 }
 
 // This node does not count: its floors are above the versions that it lacks.
@@ -46,6 +59,11 @@ NodeId Refill::SumOfLiveMembers() const {
 }
 
 void Refill::Tick(const NodeStep& step) {
+  // A steady stream of notes must not hold up a motion.
+  if (context_->counters.miss_notes_taken >= notes_taken_ + kManyNotes &&
+      !context_->ring->in_motion()) {
+    AddAllAfterNotes(step.now);
+  }
   if (pending_.empty()) return;
   const bool rests = next_us_ == kNever;
   if (rests ? SumOfLiveMembers() == resting_with_ : step.now.mono_us < next_us_) return;

@@ -1,5 +1,5 @@
-// Refill gets a cache's keys back when this node returns or gains partitions. Repair and transfer
-// do not bring keys that may be evicted (docs/internals/cache.md).
+// Refill gets a cache's keys back when this node starts, gains partitions, or has taken many miss
+// notes. Repair and transfer do not bring keys that may be evicted (docs/internals/cache.md).
 //
 // A *pass* lists the keys of each live replica in turn, and reads those that this node lacks. A
 // partition is done after a pass in which all its reads came to a result. Otherwise another pass
@@ -75,8 +75,12 @@ class Refill {
   static constexpr int kMostPasses = 30;
   static constexpr int kMostFutilePasses = 5;
   static constexpr uint64_t kMostMisfits = 16;
+  // Each miss note empties a cell. Fewer notes are not worth a list of all keys.
+  static constexpr uint64_t kManyNotes = Floors::kCells / 64;
 
   int64_t SettleUs() const { return (context_->timeouts.SettleMs() + 1) * 1000; }
+  bool Wants(uint32_t partition) const;
+  void AddAllAfterNotes(const Now& now);
   // Whether R other replicas of the partition exist, or live.
   bool HasSources(uint32_t partition, bool live) const;
   NodeId SumOfLiveMembers() const;
@@ -104,7 +108,8 @@ class Refill {
   int64_t settled_us_ = 0;  // an earlier read could miss a write that is under way
   int64_t pass_us_ = 0;     // the next pass begins then
   int64_t next_us_ = kNever;
-  NodeId resting_with_ = 0;  // SumOfLiveMembers when the refill began to rest
+  uint64_t notes_taken_ = 0;  // the counter of miss notes at the last AddAllAfterNotes
+  NodeId resting_with_ = 0;   // SumOfLiveMembers when the refill began to rest
 };
 
 }  // namespace cartwheel

@@ -133,7 +133,7 @@ int64_t CacheRun::Strike(int node) {
 
 // An evicted key is no difference: without clients nothing brings it back.
 std::optional<std::string> CacheRun::CheckRepair() {
-  world_.RunUntil(world_.now_us() + 15 * kUs);
+  world_.RunUntil(std::max(world_.now_us(), healed_us_) + 15 * kUs);  // a refill ends meanwhile
   const std::vector<Position> held = EvictableAt(0);
   for (const Position& position : held) world_.Evict(0, position);
   for (int node = 0; node < world_.size(); ++node)
