@@ -29,13 +29,6 @@ std::string LineOf(const OptionRow& row, const Options& options) {
                      row.has_words && !value.empty() ? value : AsConfigWord(value));
 }
 
-// `seeds` lines add up, so only all of them together can be compared.
-bool GivesSeeds(std::string_view text, const Options& options) {
-  Options read;
-  [[maybe_unused]] const Result<void> parsed = ParseConfig(text, "", &read);
-  return read.seeds == options.seeds;
-}
-
 // Returns the option that the line sets, and puts its value into `trial`. Returns nullptr for a
 // line that sets no option.
 const OptionRow* OptionOf(std::string_view line, Options* trial) {
@@ -117,10 +110,10 @@ Result<void> ReplaceTextFile(const std::string& path, const std::string& text) {
 
 std::string RewriteConfig(std::string_view text, const Options& options) {
   std::string rewritten;
-  const bool keeps_seeds = GivesSeeds(text, options);
-  // The `save` lines add up, and lmdb ignores them.
+  // The lines of `seeds` add up. So do those of `save`, which lmdb ignores.
   Options before;
   [[maybe_unused]] const Result<void> known = ParseConfig(text, "", &before);
+  const bool keeps_seeds = before.seeds == options.seeds;
   const bool keeps_saves =
       options.engine == EngineKind::kLmdb || before.save_points == options.save_points;
   for (const std::string_view line : LinesOf(text)) {

@@ -125,7 +125,10 @@ void ConfigReader::WarnOfHashWord(std::string_view name, std::string_view line,
                                   std::string_view whole) {
   if (line.size() < whole.size()) Warn(WarningOfComment(name));
   const bool is_used = FindOptionOrAlias(name) != nullptr || name == "rename-command";
-  if (!is_used || name == "user" || FindHashWord(line, 1) == std::string_view::npos) return;
+  // A `user` line has the hash of a password, and such a `save` line is ignored or refused.
+  if (!is_used || name == "user" || name == "save" ||
+      FindHashWord(line, 1) == std::string_view::npos)
+    return;
   Warn(
       fmt::format("option '{}': the word that begins with '#' is a value, not a comment: put it "
                   "in quotes if you mean that",
