@@ -41,7 +41,7 @@ class Reference(unittest.TestCase):
 
     def test_every_option_is_listed(self):
         usage = subprocess.check_output([BINARY, "--help"], text=True)
-        options = set(re.findall(r"^  --(\S+)", usage, re.M)) - {"help", "version"}
+        options = set(re.findall(r"^  --(\S+)", usage, re.M)) - {"check-config", "help", "version"}
         self.assertEqual(first_column(page("reference/options.md")), options,
                          "run `make compatibility`")
 

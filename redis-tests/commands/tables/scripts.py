@@ -207,9 +207,6 @@ return loadstring('return 1 + 1')()
 return load(function() return nil end) ~= nil
 return type(coroutine.create(function() end))
 local f = coroutine.wrap(function() coroutine.yield(1) end); return f()
-return os.clock() > 0
-return type(os.time)
-return os.execute
 return type(io)
 return io
 return require

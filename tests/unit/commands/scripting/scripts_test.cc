@@ -31,6 +31,13 @@ TEST_F(ScriptsTest, SeesItsKeysAndArguments) {
   EXPECT_EQ(keys_.Run({"eval", "return #KEYS + #ARGV", "0"}), Number(0));
 }
 
+TEST_F(ScriptsTest, WithoutAStopwatchTheClockGoesOnAlikeInEachRun) {
+  const std::string_view script = "local n = 0 while os.clock() < 1e-4 do n = n + 1 end return n";
+  const std::string turns = Eval(script);
+  EXPECT_TRUE(turns.starts_with(':') && turns != Number(0)) << turns;
+  EXPECT_EQ(Eval(script), turns);
+}
+
 TEST_F(ScriptsTest, TwoScriptsOfOneHashBothStay) {
   // After these bytes of its secret, XXH3 multiplies the next eight by zero.
   const std::string head = "return 1 --     \xde\xd4\x6d\xe9\x83\x90\x97\xdb";

@@ -1,0 +1,55 @@
+"""Valkey's names in scripts, and rules for commands of later servers, wait for level 2."""
+
+import pathlib
+import unittest
+
+import samples
+from cluster import Cluster
+
+NEEDS_LEVEL = r"needs level 2\b.* send DYN.UPGRADE"
+LIBRARY = "#!lua name=a\nserver.register_function('f', function() return server.call('PING') end)"
+USERS = "user default on nopass ~* &* +@all\nuser app on +get (+@all -@json)\n"
+
+
+class AtLevel1(unittest.TestCase):
+
+    def setUp(self):
+        self.ring = Cluster(1, engine="memory", upgrade_delay=0)
+        self.addCleanup(self.ring.stop)
+        self.node = self.ring.nodes[0]
+        samples.unpack(samples.FORMATS / "level1" / "memory-stopped.tar.xz", self.node.directory)
+        self.users = pathlib.Path(self.ring.directory) / "users.acl"
+
+    def test_the_commands_work_after_the_rise(self):
+        self.users.write_text(USERS.splitlines()[0])
+        self.node.options["aclfile"] = self.users
+        self.ring.start()
+        self.users.write_text(USERS)
+        commands = [("EVAL", "return server.call('PING')", 0), ("EVAL", "return os.clock()", 1, 1),
+                    ("FUNCTION", "LOAD", LIBRARY), ("ACL", "SETUSER", "other", "+delex"),
+                    ("ACL", "LOAD")]
+        with self.node.connect() as client:
+            for command in commands:
+                self.assertRegex(str(client.ask(*command)), NEEDS_LEVEL)
+            self.assertIsNone(client.call("EVAL", "return redis.SERVER_NAME", 0))
+            client.call("ACL", "SETUSER", "old", "+@all", "-replicaof", "~+delex")
+            client.call("DYN.UPGRADE")
+            for command in commands:
+                client.call(*command)
+            self.assertEqual(client.call("FCALL", "f", 0), "PONG")
+
+    def test_a_start_gives_the_ring_no_such_rule(self):
+        self.users.write_text(USERS)
+        self.node.options.update(aclfile=self.users, reset_users="yes")
+        self.node.start()
+        self.assertEqual(self.node.wait_end(), 1)
+        self.assertRegex(self.node.log(),
+                         "option 'aclfile': user 'app', rule '-@json': .*" + NEEDS_LEVEL)
+        self.node.options = {"engine": "memory", "upgrade_delay": 0}
+        self.ring.start()
+        with self.node.connect() as client:
+            self.assertIsNone(client.call("ACL", "GETUSER", "app"))
+
+
+if __name__ == "__main__":
+    unittest.main()
