@@ -2,6 +2,7 @@
 
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -107,6 +108,12 @@ class OfEveryType(WithScratch):
         self.assertEqual(os.stat(self.file).st_mode & 0o077, 0)
         self.assert_whole(self.file)
 
+    def test_standard_output(self):
+        with open(self.file, "wb") as file:
+            subprocess.run([CTL, "-p", str(self.node.port), "backup", "-"], check=True, stdout=file,
+                           stderr=subprocess.DEVNULL, cwd=self.scratch, timeout=120)
+        self.assert_whole(self.file)
+
     def test_redis_cli(self):
         subprocess.run(["redis-cli", "-p", str(self.ring.nodes[1].port), "--rdb", self.file],
                        check=True, capture_output=True, timeout=120)
@@ -161,6 +168,34 @@ class OfEveryType(WithScratch):
         errors = run_ctl("-p", self.node.port, "backup", self.file, status=1).stderr
         self.assertRegex(errors, r"offset \d+ of .*No space left")
         self.assert_only_old_file()
+
+
+class AfterAWrongFlush(WithScratch):
+    def test_the_good_file_stays_behind_its_link_and_the_log_names_the_client(self):
+        os.mkdir(os.path.join(self.scratch, "disk"))
+        os.symlink("disk/real.rdb", self.file)
+        real = os.path.join(self.scratch, "disk", "real.rdb")
+        with Cluster(1) as ring, ring.nodes[0].connect() as client:
+            node = ring.nodes[0]
+            client.call("SET", "key", os.urandom(2000))
+            self.assertEqual(ctl_json("-p", node.port, "backup", self.file)["warnings"], [])
+            good = os.path.getsize(real)
+            client.pipeline([("ACL", "SETUSER", "ada", "on", "nopass", "~*", "+@all"),
+                             ("AUTH", "ada", "x"), ("CLIENT", "SETNAME", "cron"), ("FLUSHALL",),
+                             ("SELECT", 2), ("FLUSHDB",), ("SELECT", 3), ("MULTI",),
+                             ("SET", "a", 1), ("FLUSHDB",), ("EXEC",), ("FUNCTION", "FLUSH")])
+            warnings = ctl_json("-p", node.port, "backup", self.file)["warnings"]
+            self.assertIn(f"stays as {real}.previous", warnings[0])
+            self.assertEqual(ctl_json("-p", node.port, "backup", self.file)["warnings"], [])
+            self.assertEqual(os.path.getsize(real + ".previous"), good)
+            self.assertLess(os.path.getsize(real), 100)
+            self.assertTrue(os.path.islink(self.file))
+            wait_until(lambda: "FUNCTION FLUSH by" in node.log(), node.log)
+            who = r' by user "ada", client id=\d+ addr=127.0.0.1:%d name="cron"'
+            self.assertEqual(re.findall("(F[A-Z].*)" + who % client.socket.getsockname()[1],
+                                        node.log()),
+                             ["FLUSHALL", "FLUSHDB of database 2", "FLUSHDB of database 3",
+                              "FUNCTION FLUSH"])
 
 
 class WhileServing(WithScratch):

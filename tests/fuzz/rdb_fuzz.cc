@@ -16,7 +16,7 @@ using namespace cartwheel;
 
 namespace {
 
-constexpr RdbLimits kLimits = {.part_bytes = 200, .most_bytes = 1 << 16};
+constexpr RdbLimits kLimits = {.part_bytes = 200, .most_bytes = 1 << 16, .passes_foreign = true};
 
 Result<void> CheckPart(const RdbEntry& entry, uint64_t offset) {
   CHECK(entry.place.offset <= offset);
@@ -31,6 +31,7 @@ Result<void> CheckPart(const RdbEntry& entry, uint64_t offset) {
 uint64_t CountLoaded(std::string_view file) {
   LoadOptions options;
   options.limits = kLimits;
+  options.skips_unknown = true;
   options.siblings = file.size() % 2 == 0;
   options.holds_deadlines = file.size() % 3 == 0;
   RdbSource source = SourceOfBytes(file);
@@ -54,6 +55,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   uint64_t keys = 0;
   const auto check = [&keys](const RdbEntry& entry, uint64_t offset) {
     keys += entry.kind == RdbEntry::Kind::kKey && entry.part.is_first ? 1 : 0;
+    keys += entry.kind == RdbEntry::Kind::kForeignKey ? 1 : 0;
     return CheckPart(entry, offset);
   };
   const auto bytes = CheckRdb(SourceOfBytes(file), check, kLimits);

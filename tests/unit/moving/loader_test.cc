@@ -7,7 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/decimal.h"
 #include "moving/held_deadline.h"
+#include "moving/unfinished_key.h"
 #include "tests/unit/values/rdb/rdb_files.h"
 #include "values/rdb/dumped_value.h"
 
@@ -24,11 +26,13 @@ class Load {
   // All commands that may leave now. A dump shows as its contents: "RESTORE k 0 <a b> ABSTTL; ".
   std::string Sent() {
     std::string sent;
-    for (auto words = loader_.Next(now_ms_); !words->empty(); words = loader_.Next(now_ms_)) {
+    for (;;) {
+      const auto words = loader_.Next(now_ms_);
+      if (!words) return words.error().message;
+      if (words->empty()) return sent;
       for (const std::string_view word : *words) sent += Show(word) + " ";
       sent.back() = ';';
     }
-    return sent;
   }
   // Gives replies such as "OK", "1" and "-BUSY". Returns the commands that follow, or the error.
   std::string After(const std::vector<std::string>& replies) {
@@ -36,7 +40,7 @@ class Load {
       Reply reply;
       reply.type = text[0] == '-' ? Reply::Type::kError : Reply::Type::kInteger;
       reply.text = text.substr(1);
-      reply.integer = text == "1" ? 1 : 0;
+      reply.integer = ParseInteger(text).value_or(0);
       if (auto taken = loader_.OnReply(reply, now_ms_); !taken) return taken.error().message;
     }
     return Sent();
@@ -58,13 +62,18 @@ class Load {
   }
   Loader& loader() { return loader_; }
   int64_t now_ms() const { return now_ms_; }
+  std::string mark() const { return std::to_string(mark_ms_); }
 
  private:
   static LoadOptions InTinyParts(LoadOptions options) {
     options.limits.part_bytes = 100;  // two elements
     return options;
   }
-  static std::string Show(std::string_view word) {
+  std::string Show(std::string_view word) {
+    if (const int64_t ms = ParseInteger(word).value_or(0); IsUnfinishedMark(ms)) {
+      mark_ms_ = ms;
+      return "MARK";
+    }
     auto value = DumpedValue::Read(word, UINT64_MAX);
     if (!value) return std::string(word);
     if (value->type() == DumpedType::kString) return "<" + value->text() + ">";
@@ -80,6 +89,7 @@ class Load {
   std::string file_;
   Loader loader_;
   int64_t now_ms_ = 1000;
+  int64_t mark_ms_ = 0;  // the last one that was sent
 };
 
 LoadOptions Replacing() {
@@ -113,7 +123,7 @@ TEST(LoaderTest, KeysAreWrittenStayOrHaveExpired) {
 TEST(LoaderTest, ALargeCollectionGoesInPartsAndGetsItsExpiryLast) {
   Load load(LongList());
   EXPECT_EQ(load.Begin(), "EXISTS l;");
-  EXPECT_EQ(load.After({"0"}), "RESTORE l 0 <a b> ABSTTL;");
+  EXPECT_EQ(load.After({"0"}), "RESTORE l MARK <a b> ABSTTL;");
   EXPECT_EQ(load.After({"OK"}), "DYN.RESTORE-PART l 2 <c d>;");
   EXPECT_EQ(load.After({"OK"}), "DYN.RESTORE-PART l 4 <e>;");
   EXPECT_EQ(load.After({"OK"}), "PEXPIREAT l 2000;");
@@ -129,10 +139,45 @@ TEST(LoaderTest, ALargeKeyThatExistsGetsNoPart) {
     Load load(LongList());
     load.Begin();
     if (is_late) load.After({"0"});
-    EXPECT_EQ(load.After({is_late ? "-BUSYKEY exists" : "1"}), "RESTORE k 0 <v> ABSTTL;");
+    EXPECT_EQ(load.After({is_late ? "-BUSYKEY exists" : "1"}), "PEXPIRETIME l;");
+    EXPECT_EQ(load.After({"7000"}), "RESTORE k 0 <v> ABSTTL;");
     load.After({"OK"});
     EXPECT_EQ(load.Counts(), "1 written, 1 stayed, 0 expired, 0 left out");
     EXPECT_FALSE(load.loader().half_written().has_value());
+  }
+}
+
+std::string MarkOfLongList() {
+  Load load(LongList());
+  load.Begin();
+  load.After({"0"});
+  return load.mark();
+}
+
+TEST(LoaderTest, AnUnfinishedKeyGetsTheMissingPartsUnlessItsSizeHasChanged) {
+  const auto at_size = [](const std::string& size) {
+    Load load(LongList());
+    load.Begin();
+    load.After({"1"});
+    EXPECT_EQ(load.After({MarkOfLongList()}), "LLEN l;");
+    return load.After({size});
+  };
+  EXPECT_EQ(at_size("2"), "DYN.RESTORE-PART l 2 <c d>;");
+  EXPECT_EQ(at_size("4"), "DYN.RESTORE-PART l 4 <e>;");
+  EXPECT_EQ(at_size("5"), "PEXPIREAT l 2000;");
+  for (const char* const size : {"0", "1", "3", "6"}) {
+    EXPECT_NE(at_size(size).find("a client has changed it"), std::string::npos) << size;
+  }
+}
+
+TEST(LoaderTest, AnUnfinishedKeyEndsIfItHasExpiredSince) {
+  for (const bool is_unfinished : {false, true}) {
+    Load load(LongList());
+    EXPECT_EQ(load.Later(1000), "SELECT 0;");
+    EXPECT_EQ(load.After({"OK"}), "EXISTS l;");
+    EXPECT_EQ(load.After({"1"}), "PEXPIRETIME l;");
+    EXPECT_EQ(load.After({is_unfinished ? MarkOfLongList() : "7000"}),
+              is_unfinished ? "PEXPIREAT l 2000;" : "RESTORE k 0 <v> ABSTTL;");
   }
 }
 
@@ -141,7 +186,7 @@ TEST(LoaderTest, AFirstPartReplacesItsOwnFailedAttempt) {
   load.Begin();
   load.After({"0"});
   EXPECT_EQ(load.After({"-NOQUORUM"}), "");
-  EXPECT_EQ(load.Later(), "RESTORE l 0 <a b> ABSTTL REPLACE;");
+  EXPECT_EQ(load.Later(), "RESTORE l MARK <a b> ABSTTL REPLACE;");
 }
 
 TEST(LoaderTest, ACommandIsRepeatedInItsDatabaseUntilPatienceEnds) {

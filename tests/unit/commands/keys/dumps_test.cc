@@ -38,6 +38,20 @@ TEST(DumpsTest, RestoreMakesWhatDumpGave) {
   Expect(Apply({"restore", "k", "5", dump, "ABSTTL"}, {}), kOk, kLeft);
 }
 
+TEST(DumpsTest, ADumpOfALaterVersionNeedsLevel2) {
+  DumpWriter out(kDumpedString);
+  out.String("a");
+  const std::string dump = out.Finish(kNewestRedisRdb + 1);
+  KeyRunner keys({{"k", Holding("old")}});
+  keys.settings.level = 1;
+  EXPECT_NE(keys.Run({"restore", "k", "0", dump, "REPLACE"}).find("DYN.UPGRADE"),
+            std::string::npos);
+  EXPECT_EQ(keys.Run({"get", "k"}), Bulk("old"));
+  keys.settings.level = 2;
+  EXPECT_EQ(keys.Run({"restore", "k", "0", dump, "REPLACE"}), kOk);
+  EXPECT_EQ(keys.Run({"get", "k"}), Bulk("a"));
+}
+
 TEST(DumpsTest, CollectionsComeBackAsTheyWere) {
   KeyRunner keys({{"h", {}}, {"s", {}}, {"z", {}}, {"k", Holding("old")}});
   keys.Run({"hset", "h", "a", "1", "b", ""});

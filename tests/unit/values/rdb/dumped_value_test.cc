@@ -217,18 +217,18 @@ TEST(DumpedValueTest, ADamagedDumpIsRefused) {
   }
 }
 
-TEST(DumpedValueTest, LaterVersionsAreRefused) {
-  const auto of_version = [](char version) {
-    std::string dump = "\x00\x01"s + "a" + version + '\0';
+TEST(DumpedValueTest, TheTypeDecidesAndNotTheVersion) {
+  const auto show = [](const std::string& value, char version) {
+    std::string dump = value + version + '\0';
     PutFixed64(&dump, Crc64(dump));
     return Show(dump);
   };
-  EXPECT_EQ(of_version(9), "string: a");
-  EXPECT_EQ(of_version(10), "string: a");
-  EXPECT_EQ(of_version(14), "string: a");
-  EXPECT_EQ(of_version(15), "corrupt");
-  EXPECT_EQ(of_version(80), "string: a");
-  EXPECT_EQ(of_version(81), "corrupt");
+  for (const char version : "\x09\x0a\x0e\x0f\x50\x51"s) {
+    EXPECT_EQ(show("\0\1a"s, version), "string: a");
+  }
+  EXPECT_EQ(show("\x63\1a"s, 15), "corrupt");
+  EXPECT_EQ(show("\xf3\1name\2\5\0\0\1a"s, 14), "string: a");
+  EXPECT_EQ(show("\xf3\1name\7"s, 15), "bad format");
 }
 
 TEST(DumpedValueTest, MalformedPayloadsAreRefused) {

@@ -190,17 +190,46 @@ TEST(RdbReaderTest, AHugeLengthFailsAtOnce) {
 TEST(RdbReaderTest, WhatWeLackIsRefusedByName) {
   const std::string id = "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x00"s;
   EXPECT_EQ(RefusalOf(RdbFile().Select(2).Raw("\x07\x01k").Raw(id).Finish()),
-            "Cartwheel cannot load a value of the module ReJSON-RL (at offset 23, in key \"k\" of "
-            "database 2)");
+            "Cartwheel cannot load a value of the module ReJSON-RL; `cartwheelctl import "
+            "--skip-unknown` leaves such keys out (at offset 23, in key \"k\" of database 2)");
   const auto names = [](const std::string& file, std::string_view name) {
     return RefusalOf(file).find(name) != std::string::npos;
   };
-  EXPECT_TRUE(names(RdbFile().Raw("\xf7").Raw(id).Finish(), "data of the module ReJSON-RL"));
   EXPECT_TRUE(names(RdbFile().Raw("\x1c\x01k").Finish(), "an array"));
-  EXPECT_TRUE(names(RdbFile().Raw("\xf3").Finish(), "metadata"));
   EXPECT_TRUE(names(RdbFile("VALKEY080").Raw("\x18\x01k").Finish(), "type 24 of Valkey"));
-  EXPECT_TRUE(names(RdbFile("REDIS0015").Finish(), "RDB version 15 of Redis"));
-  EXPECT_TRUE(names(RdbFile("REDIS0080").Finish(), "RDB version 80 of Redis"));
+  EXPECT_TRUE(names(RdbFile("REDIS0015").Raw("\x63\x01k").Finish(), "later RDB version 15"));
+}
+
+// One field of each kind.
+std::string ModuleFields() { return "\1\7\2\x40\xff\3abcd\4abcdefgh\5\2hi\0"s; }
+
+TEST(RdbReaderTest, ALaterVersionAndTheNotesOfModulesAreNoObstacle) {
+  RdbFile file("REDIS0015");
+  file.Raw("\xf7\x09" + ModuleFields()).Raw("\xf2\1\2\1f\1g").Expiry(5);
+  file.Raw("\xf1\xf3\2name" + ModuleFields() + "more" + ModuleFields()).String("a", "1");
+  const std::string bytes = file.Finish();
+  const RdbFacts expected = {{"0:a", {"1", "until 5"}}};
+  EXPECT_EQ(FactsOf(SourceOfBytes(bytes)), expected);
+  EXPECT_EQ(FactsOf(TrickleOf(bytes)), expected);
+  EXPECT_EQ(RefusalOf(RdbFile("VALKEY081").String("a", "1").Finish()), "accepted");
+  EXPECT_TRUE(RefusalOf(RdbFile().Raw("\xf7\x09\6").Finish()).starts_with("the bytes are damaged"));
+}
+
+TEST(RdbReaderTest, OnRequestForeignKeysWithAKnownEndArePassedOver) {
+  RdbFile file("REDIS0015");
+  file.Raw("\xf2\1\2\1f\1g").Expiry(5).Raw("\7\1m\x09" + ModuleFields()).String("a", "1");
+  file.Raw("\x1c\1r\2\1\7\0\3\1x\5\1zzzzzzzz"s).Raw("\x1e\1p\2xy").Raw("\x20\1t\1\1x\1y");
+  const std::string bytes = file.String("b", "2").Finish();
+  std::string seen;
+  const auto note = [&seen](const RdbEntry& entry, uint64_t) -> Result<void> {
+    if (entry.kind == RdbEntry::Kind::kForeignKey) seen += "-" + entry.name;
+    if (entry.kind == RdbEntry::Kind::kKey && entry.expires_at_ms == 0) seen += "+" + entry.name;
+    return {};
+  };
+  EXPECT_TRUE(CheckRdb(TrickleOf(bytes), note, {.passes_foreign = true}).has_value());
+  EXPECT_EQ(seen, "-m+a-r-p-t+b");
+  const std::string endless = RdbFile().Raw("\x63\1k").Finish();
+  EXPECT_FALSE(CheckRdb(SourceOfBytes(endless), {}, {.passes_foreign = true}).has_value());
 }
 
 TEST(RdbReaderTest, HintsAndEmptyCollectionsArePassedOver) {
