@@ -73,7 +73,7 @@ constexpr ForeignDirective kForeignDirectives[] = {
      "the links between nodes use TLS with `cluster-secret` or `tls-cluster`, and stay on loopback "
      "without them",
      "no"},
-    {"tls-auto-reload-interval", kIgnore, "SIGHUP reads the certificates again", "0"},
+    {"tls-auto-reload-interval", kIgnore, "the node always reads changed certificates again", "0"},
     {"bind-source-addr", kIgnore, "the machine's routes choose the address of a connection", ""},
     {"cluster-announce-hostname", kIgnore, "`announce-host` takes a name", ""},
     {"cluster-node-timeout", kIgnore,
