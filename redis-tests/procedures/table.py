@@ -11,7 +11,7 @@ from procedures.procedure import PROCEDURES
 from procedures.settings import SETTINGS
 from procedures.trial import Trial
 
-for family in ("restarts", "members", "backups", "damage", "access", "releases"):
+for family in ("restarts", "members", "backups", "damage", "access", "releases", "caches"):
     importlib.import_module("procedures." + family)  # it enters its procedures
 
 

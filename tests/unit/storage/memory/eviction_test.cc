@@ -80,6 +80,14 @@ TEST_F(Eviction, LfuKeepsTheKeysThatWereUsedOftenAndForgetsInTime) {
   EXPECT_GT(Held(0, 200), 195);
 }
 
+TEST_F(Eviction, ACopyTakesOverUsesThatAreOlderThanThisEngine) {
+  engine_.Configure({{Evicts::kAll, EvictionOrder::kLeastFrequent}});
+  Put(0);
+  engine_.SetUse(At(0), {.idle_s = 600, .frequency = 20});
+  EXPECT_EQ(engine_.UseOf(At(0)).idle_s, 600U);
+  EXPECT_EQ(engine_.UseOf(At(0)).frequency, 20);
+}
+
 TEST_F(Eviction, LfuTakesTheLargerOfEqualKeys) {
   engine_.Configure({{Evicts::kAll, EvictionOrder::kLeastFrequent}});
   for (int key = 0; key < 1000; ++key) Put(key, 0, 0, key < 500 ? 10 : 2000);
