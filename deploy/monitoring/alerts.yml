@@ -173,6 +173,28 @@ groups:
           action: >-
             Its log says why. Mend that, and send BGSAVE again.
 
+      - alert: CartwheelBackupOld
+        expr: >-
+          time() - (max by (job) (cartwheel_last_backup_timestamp_seconds) > 0) > 2 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The last backup of {{ $labels.job }} is more than two days old.
+          action: >-
+            Run `cartwheelctl backup`, and find out why its job has not.
+
+      - alert: CartwheelImportSilent
+        expr: >-
+          min by (job) (cartwheel_import_silence_seconds) > 30
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            An import into {{ $labels.job }} has lost its follower, and its keys do not expire.
+          action: >-
+            `cartwheelctl status` names its source. Run that import again, or end it with --detach.
+
       - alert: CartwheelWrongPasswords
         expr: >-
           rate(cartwheel_wrong_passwords_total[5m]) > 0.1

@@ -206,6 +206,20 @@ class FailedBackup(Fault):
         self.call("SAVE")
 
 
+class OldBackup(Fault):
+    raises = {"BackupOld"}
+
+    def make(self):
+        self.call("SAVE")
+
+
+class LostFollower(Fault):
+    raises = {"ImportSilent"}
+
+    def make(self):
+        self.call("DYN.IMPORT", "BEGIN", "name", "owner", "redis.example:6379")
+
+
 class Guessing(Fault):
     options = {"requirepass": "right", "login": ("right",)}
     raises = {"WrongPasswords"}
@@ -232,7 +246,8 @@ class OldCertificate(Fault):
 
 
 FAULTS = [Well, OneDown, TwoDownAfterACrash, JoinerDies, Overload, Slow, FullDisk, FullMemory,
-          Damage, SecondRing, WrongClock, FailedBackup, Guessing, OldCertificate]
+          Damage, SecondRing, WrongClock, FailedBackup, OldBackup, LostFollower, Guessing,
+          OldCertificate]
 
 
 class Prometheus:
@@ -240,6 +255,7 @@ class Prometheus:
         self.options = {"http_port": free_ports(1)[0]}
         rules = (MONITORING / "alerts.yml").read_text()
         rules = re.sub(r"\[\d+[mh]\]", "[8s]", re.sub(r"for: \w+", "for: 2s", rules))
+        rules = rules.replace("> 2 * 86400", "> 3").replace("_seconds) > 30", "_seconds) > 3")
         (scratch / "rules.yml").write_text(rules.replace("(job)", "(job, ring)"))
         targets = [{"labels": {"ring": name},
                     "targets": [f"127.0.0.1:{http_port(node)}" for node in fault.ring.nodes]}
