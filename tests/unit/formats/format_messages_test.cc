@@ -320,6 +320,9 @@ void CheckNotices(Frames* frames) {
       .release = {.highest_level = 300, .version = VersionNumber(1, 2, 3)},
       .vitals = {true, true, false, true, 10, 1, 2, {3, 4, 5, 6, 7, 8, 9, Vitals::kMost},
                  {.certificate_end_s = 0x100a, .stop_asked_ms = 0x100b}}});
+  frames->Check("Ping.tools", Ping{.request = kRequest, .epoch = 0x100c, .stamp = kStamp,
+      .release = {.highest_level = 300, .version = VersionNumber(1, 2, 3)},
+      .backup_ms = kWallMs, .imports = "\2\3"});
 }
 // clang-format on
 

@@ -113,6 +113,19 @@ TEST(FormatOfCalls, ACallMaySayNoTouchFromLevel1On) {
   });
 }
 
+TEST(FormatOfCalls, ACallMayBeAnImportsFromLevel2On) {
+  const CommandWords words = {"pexpireat", "k", "1"};
+  ProgramCall call;
+  call.imports = true;
+  call.commands.push_back(CommandIn(0, words));
+  std::string written;
+  EncodeCall(call, &written);
+  Samples(2, "calls").Check("of_import", WithNoTouch(written), [](const std::string& bytes) {
+    ProgramCall decoded;
+    return DecodeCall(bytes, &decoded) && decoded.imports && decoded.no_touch;
+  });
+}
+
 // Nodes start these programs, and their last word has a format of its own.
 TEST(FormatOfCalls, WordsOfNodeProgramsStayAsFrozen) {
   Samples samples(0, "node_programs");

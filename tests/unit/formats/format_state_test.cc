@@ -46,6 +46,16 @@ TEST(FormatOfStates, AtLevel1StaysAsFrozen) {
   CheckState(&samples, "fetch", AtLevel1(RingInMotion(MotionPhase::kFetch)));
 }
 
+TEST(FormatOfStates, WithImportsStaysAsFrozen) {
+  Samples samples(2, "states");
+  ClusterState state = SettledRing();
+  state.level = LevelOf(Feature::kImports);
+  state.backup_ms = kWallMs;
+  state.imports.push_back({2, "name", "source:6379", "owner", kWallMs, {}});
+  state.imports.back().databases = {{0, {kWallMs, true, false}}, {9, {kWallMs + 1, false, true}}};
+  CheckState(&samples, "with_import", state);
+}
+
 ClusterState InNextEpoch(ClusterState state) {
   state.history.insert(state.history.begin(), {++state.epoch, kWallMs, kNodeB, "fourth"});
   return state;

@@ -12,6 +12,10 @@ std::variant<Messages...> AsOfLevel0(std::variant<Messages...> message) {
   std::visit(
       [](auto& m) {
         if constexpr (requires { m.release; }) m.release = Release();
+        if constexpr (requires { m.imports; }) {
+          m.backup_ms = 0;
+          m.imports.clear();
+        }
         if constexpr (requires { m.occupant; }) m.occupant = 0;
         if constexpr (requires { m.lean; }) m.lean = false;
         if constexpr (requires { m.terms; }) m.terms = {};

@@ -126,6 +126,7 @@ std::vector<DataMessage> Samples() {
       CountRequest{12, 13, 14, "partitions", true},
       CountResponse{15, 305, "\x10\x01"},
       Ping{17, 18, {19, 20}, true, true, kThisRelease},
+      Ping{17, 18, {19, 20}, true, true, kThisRelease, 21, "\1\2"},
       Pong{19, 20, {21, 22}, true, kThisRelease, {true, true, false, true, 1, 2, 3, {}, {4, 5}}},
       HoldsRequest{20, 21, 22, "key", "context"},
       HoldsResponse{23, true, 306},
