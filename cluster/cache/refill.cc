@@ -74,12 +74,11 @@ void Refill::Tick(const NodeStep& step) {
   GoOn(step);
 }
 
-// While this node is off duty, some peers may not send it their writes. A sweep would drop the keys
+// Just after a start, some peers may not send this node their writes. A sweep would drop the keys
 // that a pass stores.
 bool Refill::MayBegin(const Now& now) const {
-  const bool is_early =
-      context_->homes.IsOffDuty(context_->self()) || context_->replica.floors()->has_stale();
-  return now.mono_us >= pass_us_ + (is_early ? kMostDelayUs : 0);
+  return context_->cache_trust.IsSettled(now.mono_us) &&
+         now.mono_us >= pass_us_ + (context_->replica.floors()->has_stale() ? kMostDelayUs : 0);
 }
 
 void Refill::BeginPass(const NodeStep& step) {

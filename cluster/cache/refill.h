@@ -70,7 +70,7 @@ class Refill {
 
   static constexpr int64_t kNever = INT64_MAX;
   static constexpr int64_t kPollUs = 20'000;
-  // How long a pass waits for the sweep of stale versions, and for this node's duty.
+  // How long a pass waits for the sweep of stale versions.
   static constexpr int64_t kMostDelayUs = 60'000'000;
   static constexpr int kMostPasses = 30;
   static constexpr int kMostFutilePasses = 5;

@@ -109,7 +109,8 @@ void HomeDuty::Tick(const NodeStep& step) {
     // Until it is settled, the home of a cache could not bring an evicted key back.
     const bool is_settled = context_->cache_trust.IsSettled(now_us) || !context_->SharesCache() ||
                             context_->ring->n() == 1;
-    if (is_settled && HasHeardAll()) {
+    // While it refills, a program could miss a key that the others hold, and write it anew.
+    if (is_settled && !context_->catch_up.refills() && HasHeardAll()) {
       state_ = DutyState::kComes;
       deadline_us_ = now_us + PatienceUs();
       coordinator_->Hold(step);

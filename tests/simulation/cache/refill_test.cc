@@ -98,6 +98,14 @@ TEST(CacheRefill, ABusyHashWhoseDeltasWereDeclinedComesBack) {
   EXPECT_EQ(cache.Held(other), FilledCache::kKeys + 1);
 }
 
+TEST(CacheRefill, AReturningNodeIsNoHomeAndNotReadyUntilItHasItsKeys) {
+  FilledCache cache(3, 3);
+  cache.world.Reconfigure(0, [](LiveOptions* options) { options->transfer_rate_bytes = 5000; });
+  cache.Restart(0);
+  cache.RunUntil([&] { return cache.world.node(0).JudgeHealth().why_not_ready.empty(); });
+  EXPECT_EQ(cache.Held(0), FilledCache::kKeys);
+}
+
 TEST(CacheRefill, ItRestsWhileAPeerIsAwayAndGoesOnAtItsReturn) {
   FilledCache cache(3, 3);
   cache.Restart(0);
