@@ -37,7 +37,7 @@ void FlushSweep::SetFlushes(const std::map<uint32_t, uint64_t>& flushed_before,
     const std::optional<uint16_t> slot = keys.SlotOfAll(db);
     const Position first{slot.value_or(0), 0, 0};
     const Position last{slot.value_or(kSlotCount - 1), UINT64_MAX, UINT64_MAX};
-    sweeps_.push_back({db, time, first, last});
+    sweeps_.push_back({db, time, first.slot, first, last});
   }
   if (!sweeps_.empty()) Slice();
 }
@@ -55,11 +55,20 @@ void FlushSweep::Tick(const Now& now) {
 void FlushSweep::Slice() {
   if (!replica_->snapshots_.empty()) return;  // they may be older than the flush
   Sweep& sweep = sweeps_.back();
+  const auto forget_hint = [this](const Position& position, size_t record_bytes) {
+    if (IsHint(position)) replica_->CountHint(position, record_bytes, 0);
+  };
   if (SweepFlushed(replica_->engine_, sweep.db, sweep.flushed_before, kSliceRecords, &sweep.from,
-                   sweep.last, SliceTimer(stopwatch_))) {
+                   sweep.last, SliceTimer(stopwatch_), forget_hint)) {
     return;
   }
   replica_->since_flush()->End(sweep.db);
+  // Hints for a node that is full or away would keep their room.
+  if (!IsHint(sweep.last) && replica_->hints().records() != 0) {
+    sweep.from = HintPosition(0, {sweep.first_slot, 0, 0});
+    sweep.last = HintPosition(UINT64_MAX, sweep.last);
+    return;
+  }
   sweeps_.pop_back();
   if (sweeps_.empty()) replica_->engine_->NoteSweptFlushes(HashOfFlushes(known_));
 }

@@ -1,5 +1,5 @@
-// FlushSweep drops the records of flushed databases in the background. They are dead as soon as the
-// cluster state says so. Dropping them only makes room. It works in slices.
+// FlushSweep drops the records and hints of flushed databases in the background. They are dead as
+// soon as the cluster state says so. Dropping them only makes room. It works in slices.
 // Meanwhile DBSIZE counts the writes since the flush (cluster/replica/values_since_flush.h).
 #pragma once
 
@@ -36,6 +36,7 @@ class FlushSweep {
   struct Sweep {
     uint32_t db;
     uint64_t flushed_before;
+    uint16_t first_slot;
     Position from;
     Position last;
   };

@@ -10,7 +10,8 @@
 namespace cartwheel {
 
 bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, uint32_t budget,
-                  Position* from, const Position& last, const SliceTimer& timer) {
+                  Position* from, const Position& last, const SliceTimer& timer,
+                  const BeforeDrop& before_drop) {
   if (engine->TakesNothing()) return true;
   constexpr uint32_t kDropCost = 10;
   std::vector<Position> dead;
@@ -29,6 +30,7 @@ bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, u
     if (outline == nullptr) return true;
     const Object& object = *outline;
     if (AllFlushed(object, flushed_before)) {
+      if (before_drop) before_drop(position, met.ByteSize());
       dead.push_back(position);
       budget -= std::min(budget, kDropCost - 1);
     }

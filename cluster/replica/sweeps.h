@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 #include "cluster/api/slice_timer.h"
@@ -9,12 +10,14 @@
 
 namespace cartwheel {
 
+using BeforeDrop = std::function<void(const Position& position, size_t record_bytes)>;
+
 // Drops the records of a db (kAllDbs: of all) that were written before `flushed_before`. Looks at
 // up to `budget` records from `*from` to `last`. A dropped record counts as ten, because it takes
 // that much longer. Returns false at the end. It pauses while the engine takes nothing.
 bool SweepFlushed(StorageEngine* engine, uint32_t db, uint64_t flushed_before, uint32_t budget,
                   Position* from, const Position& last = kLastPosition,
-                  const SliceTimer& timer = SliceTimer());
+                  const SliceTimer& timer = SliceTimer(), const BeforeDrop& before_drop = nullptr);
 
 struct StoredRecord {
   ScannedRecord record;

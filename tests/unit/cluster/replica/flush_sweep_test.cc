@@ -14,14 +14,14 @@ namespace {
 
 class FlushSweepTest : public testing::Test {
  protected:
-  void Set(uint32_t db, const std::string& key, Kind kind = Kind::kValue) {
+  void Set(uint32_t db, const std::string& key, Kind kind = Kind::kValue, NodeId hint_for = 0) {
     NewVersion version{.operation = ++operation_,
                        .context = {},
                        .plain = true,
                        .kind = kind,
                        .expires_at_ms = 0,
                        .bytes = kind == Kind::kValue ? "v" : ""};
-    const KeyRef ref{PositionOf(db, key, placement_), db, key};
+    const KeyRef ref{PositionOf(db, key, placement_), db, key, hint_for};
     ASSERT_TRUE(replica_.Mint(ref, std::move(version), {wall_ms_, 0}));
   }
   void Flush(uint32_t db) {
@@ -60,6 +60,18 @@ TEST_F(FlushSweepTest, ADatabaseThatStaysTogetherIsSweptWithoutTheOthers) {
   EXPECT_EQ(engine_.ValueCount(last, slot), 0U);
   EXPECT_EQ(engine_.stats().records, 50'000U);
   EXPECT_EQ(sweep_.NextDeadline(), INT64_MAX);
+}
+
+TEST_F(FlushSweepTest, DropsTheHintsOfTheFlushedDatabaseOnly) {
+  for (const uint32_t db : {0, 1, 2}) Set(db, "k", Kind::kValue, 9);
+  const uint64_t bytes = replica_.hints().bytes();
+  for (const uint32_t db : {1, 0}) {
+    Flush(db);
+    SweepAll();
+  }
+  EXPECT_EQ(replica_.hints().records(), 1U);
+  EXPECT_EQ(replica_.hints().bytes(), bytes / 3);
+  EXPECT_TRUE(replica_.hints().AnyIn(*placement_.SlotOfAll(2)));
 }
 
 TEST_F(FlushSweepTest, CountsOnlyWhatWasWrittenSinceWhileOldValuesAreDropped) {
