@@ -126,8 +126,11 @@ class RingOfOne(Configured):
         client = self.crash_and_start((self.folder / "redis.conf").read_text())
         self.assertEqual(client.call("CONFIG", "GET", "save")[1], b"900 5")
 
+    def test_a_wrong_line_gets_a_warning(self):
+        self.start("engine memory\nsave 60")
+        self.assertRegex(self.log(), "redis.conf:2: option 'save'.*saves nothing")
+
     def test_lmdb_ignores_even_a_wrong_line(self):
-        self.assertIn("redis.conf:2: option 'save'", self.refusal("engine memory\nsave 60"))
         client = self.start("save 1 0\nsave 60")
         self.assertEqual(client.call("CONFIG", "GET", "save")[1], b"")
         self.assertIn("memory engine", str(client.ask("CONFIG", "SET", "save", "1 1")))

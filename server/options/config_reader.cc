@@ -313,7 +313,7 @@ void ConfigReader::ChooseEngine() {
 
 void ConfigReader::NoteStorage() {
   const bool is_durable = options_.engine == EngineKind::kLmdb;
-  if (!is_durable) Fail(save_mistake_);
+  if (!is_durable && !save_mistake_.empty()) Warn(save_mistake_ + "; that line saves nothing");
   if (is_durable && options_.Given("save")) {
     Ignore("save", "every write is stored, and only BGSAVE writes an RDB file");
     options_.save_points.clear();
