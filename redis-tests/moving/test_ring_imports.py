@@ -187,6 +187,8 @@ class Writes(unittest.TestCase):
                                  (("NOTE", NAME[0], "a", "1", "b"), "wrong number"),
                                  (("BEGIN",), "syntax error")):
                 self.assertRegex(str(follower.ask("DYN.IMPORT", *words)), error)
+            follower.call("ACL", "SETUSER", "default", "-flushdb")
+            self.assertRegex(str(follower.ask("DYN.IMPORT", "EMPTY", NAME[0], "next", 3)), "^NOPERM")
             follower.call("DYN.IMPORT", "END", NAME[0])
             follower.call("DYN.IMPORT", "BEGIN", *NAME, NAME[0])
             self.assertEqual(follower.call("DYN.IMPORT", "NOTES", NAME[0]), [])

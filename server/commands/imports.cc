@@ -18,6 +18,7 @@
 #include "commands/programs.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
+#include "server/execution/flush_log.h"
 #include "server/execution/programs.h"
 #include "server/execution/replies.h"
 
@@ -161,6 +162,11 @@ void EmptyForImport(Call& call) {
   auto note = NoteOfDb(call, ToolNote::Kind::kEmpty);
   if (!note) return;
   note->forces = forces;
+  constexpr std::string_view kFlushWords[] = {"flushdb"};
+  const std::string denial =
+      call.server().denials.DenyCommand(call.session(), *FindCommand(kFlushWords), kFlushWords);
+  if (!denial.empty()) return call.Error(denial);
+  LogFlush(call.session(), fmt::format("DYN.IMPORT EMPTY of database {}", note->db));
   call.Start(*std::move(note), ReplyNoted);
 }
 

@@ -25,7 +25,7 @@ constexpr SamePower kSamePowers[] = {
     {"dyn.backup", "-bgsave -psync -save -sync"},
     {"dyn.del", "-del -unlink"},
     {"dyn.get", "-get"},
-    {"dyn.import", "-flushall -flushdb -replicaof -slaveof"},
+    {"dyn.import", "-replicaof -slaveof"},
     {"dyn.join", kDenialsOfJoining},
     {"dyn.leave", "-cluster -cluster|failover -cluster|reset -failover -shutdown"},
     {"dyn.put", "-set"},
