@@ -34,7 +34,10 @@ enum class Feature : uint32_t {
   kImports = 2,             // the cluster state notes imports and the last backup
   kValkeyScripts = 2,       // scripts have `server` and `os.clock`
   kForeignRules = 2,        // a user's rules may name commands and categories of later servers
-  kCacheRefill = 2,         // a cache node gets its keys back when it returns or joins
+  kLaterDumps = 2,          // RESTORE judges a dump by its type, whatever its version
+  kPollingConsumers = 2,    // an empty poll of a stream lists its consumer
+  kCountedMessages = 2,     // a subscriber that PUBLISH has counted gets the message
+  kSentinelPorts = 2,       // nodes name each other's Sentinel ports
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -92,7 +92,7 @@ std::optional<DumpedValue> ReadDumped(Execution& x) {
     if (value.error().code != ErrorCode::kTooMany || x.HasRoomFor(most + 1)) {
       x.Error(ErrorOf(value.error()));
     }
-  } else if (!x.settings().Has(Feature::kImports) &&
+  } else if (!x.settings().Has(Feature::kLaterDumps) &&
              (IsOfLaterVersion(x.word(3)) || HasKeyNotes(x.word(3)))) {
     // A peer of an earlier release would refuse it.
     x.Error(
