@@ -11,7 +11,8 @@ LATER_SERVERS = [path for path in os.environ.get("LATER_SERVERS", "").split(":")
 FAR = 4102444800000  # the year 2100
 LIBRARY = "#!lua name=moved\nredis.register_function('answer', function() return 42 end)"
 SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('RPUSH', KEYS[2], ARGV[1])"
-SOURCE_OPTIONS = ("--repl-diskless-sync-delay", "0", "--repl-backlog-size", "64mb")
+SOURCE_OPTIONS = ("--repl-diskless-sync-delay", "0", "--repl-backlog-size", "64mb",
+                  "--enable-debug-command", "local")
 SHORT_MS = 300  # no deadline that passes during a test is longer
 
 

@@ -2,66 +2,17 @@
 
 The servers in LATER_SERVERS are followed too."""
 
-import contextlib
 import signal
 import subprocess
-import tempfile
 import time
 import unittest
 
-from cluster import PATIENT_SECONDS, Cluster, free_ports, wait_until
-from ctl import CTL, ctl_json
+import speed
+from cluster import PATIENT_SECONDS, Cluster, free_ports, pairs, wait_until
+from ctl import ctl_json
+from followers import WithFollowers, WithOneNode, url_of
 from source_writes import (FAR, LATER_SERVERS, LIBRARY, SHORT_MS, Writer, contents, differences,
                            source_server)
-
-
-def url_of(server):
-    return f"redis://127.0.0.1:{server.port}"
-
-
-class Follower:
-    def __init__(self, node, source, *flags):
-        self.output = tempfile.TemporaryFile()
-        self.process = subprocess.Popen(
-            [CTL, "-p", str(node.port), "import", url_of(source), "--follow", *flags],
-            stdin=subprocess.DEVNULL, stdout=self.output, stderr=self.output)
-
-    def said(self):
-        with open(f"/proc/self/fd/{self.output.fileno()}", encoding="utf-8") as file:
-            return file.read()
-
-    def hear(self, text, times=1):
-        wait_until(lambda: self.said().count(text) >= times, lambda: f"{text} in {self.said()}")
-
-    def end(self, number=None):
-        """Returns the exit status."""
-        if number is not None:
-            self.process.send_signal(number)
-        return self.process.wait(2 * PATIENT_SECONDS)
-
-    def close(self):
-        self.end(signal.SIGKILL)
-        self.output.close()
-
-
-class WithFollowers(unittest.TestCase):
-    def follow(self, node, source, *flags, until="Ctrl-C"):
-        follower = self.enterContext(contextlib.closing(Follower(node, source, *flags)))
-        follower.hear(until)
-        return follower
-
-    def stop(self, follower):
-        self.assertEqual(follower.end(signal.SIGINT), 0, follower.said())
-
-    def catch_up(self, source, node):
-        """Returns when the ring has a write that the source gets now."""
-        with source.connect() as theirs, node.connect() as ours:
-            count = str(theirs.call("INCR", "marker")).encode()
-            wait_until(lambda: ours.ask("GET", "marker") == count, "the ring has the marker")
-
-    def let_write(self, writer):
-        count = writer.count + 200
-        wait_until(lambda: writer.count >= count, "the source takes writes")
 
 
 class UnderFaults(WithFollowers):
@@ -109,21 +60,15 @@ class UnderFaults(WithFollowers):
                 self.doCleanups()
 
 
-class OnOneNode(WithFollowers):
-    def setUp(self):
-        self.source = self.enterContext(source_server())
-        self.theirs = self.enterContext(self.source.connect())
-        self.node = self.enterContext(Cluster(1, redis_mode="standalone")).nodes[0]
-        self.ours = self.enterContext(self.node.connect())
-        self.theirs.call("MSET", *range(60))
-        self.theirs.call("SET", "session", "x", "PXAT", FAR)
+class AtEveryLevel:
+    """The tests that hold for far expiries, and for an import that the ring notes."""
 
     def test_a_key_waits_for_an_extension_that_lags(self):
         follower = self.follow(self.node, self.source)
         self.theirs.call("RPUSH", "cart", "a")
         self.theirs.call("PEXPIRE", "cart", 1000 * PATIENT_SECONDS)
         self.catch_up(self.source, self.node)
-        self.assertGreater(self.ours.call("PEXPIRETIME", "cart"), FAR)
+        self.assertEqual(self.ours.call("PEXPIRETIME", "cart") > FAR, self.LEVEL is not None)
         follower.process.send_signal(signal.SIGSTOP)
         self.theirs.pipeline([("MULTI",), ("PEXPIRE", "cart", 50), ("RPUSH", "cart", "b"),
                               ("PEXPIREAT", "cart", FAR), ("EXEC",)])
@@ -150,14 +95,62 @@ class OnOneNode(WithFollowers):
         self.assertIn("has run FLUSHALL", follower.said())
         self.assertEqual(self.ours.call("DBSIZE"), 5001)
 
+    def test_a_mirror_follows_a_flush(self):
+        self.ours.call("SET", "stale", "x")
+        follower = self.follow(self.node, self.source, "--mirror")
+        self.assertIsNone(self.ours.call("GET", "stale"))
+        self.theirs.call("FLUSHALL")
+        follower.hear("Ctrl-C", times=2)
+        self.catch_up(self.source, self.node)
+        self.stop(follower)
+        self.assertEqual(self.ours.call("KEYS", "*"), [b"marker"])
+
+    def test_a_source_that_comes_back_empty_empties_nothing(self):
+        follower = self.follow(self.node, self.source)
+        before = contents(self.source)
+        self.source.process.kill()
+        self.source.process.wait()
+        follower.hear("the source is away")
+        self.source.process = subprocess.Popen(self.source.process.args, stdout=subprocess.DEVNULL)
+        self.assertEqual(follower.end(), 1)
+        self.assertIn("has lost its data", follower.said())
+        self.assertEqual(differences(before, contents(self.node)), [])
+
+    def test_a_flush_of_the_ring_ends_it(self):
+        follower = self.follow(self.node, self.source)
+        self.ours.call("FLUSHALL")
+        self.assertEqual(follower.end(signal.SIGINT), 1)
+        self.assertIn("has flushed", follower.said())
+
+    def test_without_its_source_a_stop_fails_and_detach_starts_the_expiries(self):
+        self.follow(self.node, self.source).end(signal.SIGKILL)
+        before = contents(self.source)
+        self.source.process.kill()
+        follower = self.follow(self.node, self.source, until="the source is away")
+        self.assertEqual(follower.end(signal.SIGINT), 1)
+        self.assertRegex(follower.said(), "may lack the source's last writes.*--detach")
+        ctl_json(*self.words, "--detach")
+        self.assertEqual(differences(before, contents(self.node)), [])
+
+    def test_a_second_follower_puts_the_first_out(self):
+        first = self.follow(self.node, self.source)
+        second = self.follow(self.node, self.source)
+        self.assertEqual(first.end(), 1)
+        self.assertIn("has taken this import over", first.said())
+        self.catch_up(self.source, self.node)
+        self.stop(second)
+
+
+class BelowLevel2(AtEveryLevel, WithOneNode):
+    LEVEL = 1
+
     def test_a_new_copy_deletes_what_the_source_has_but_no_keys_of_another_follower(self):
         follower = self.follow(self.node, self.source)
 
         def copy_anew_without(key):
             copies = follower.said().count("Ctrl-C")
             follower.process.send_signal(signal.SIGSTOP)
-            self.theirs.pipeline([("REPLICAOF", "127.0.0.1", free_ports(1)[0]),
-                                  ("REPLICAOF", "NO", "ONE"), ("DEL", key)])
+            self.break_stream(("DEL", key))
             follower.process.send_signal(signal.SIGCONT)
             follower.hear("Ctrl-C", times=copies + 1)
         copy_anew_without(0)
@@ -189,55 +182,173 @@ class OnOneNode(WithFollowers):
         ctl_json(*words, "--detach")
         self.assertEqual(differences(before, contents(self.node)), [])
 
-    def test_a_mirror_follows_a_flush(self):
-        self.ours.call("SET", "stale", "x")
-        follower = self.follow(self.node, self.source, "--mirror")
-        self.assertIsNone(self.ours.call("GET", "stale"))
-        self.theirs.call("FLUSHALL")
-        follower.hear("Ctrl-C", times=2)
+    def test_an_import_keeps_its_far_expiries_when_the_level_rises(self):
+        self.follow(self.node, self.source).end(signal.SIGKILL)
+        self.ours.call("DYN.UPGRADE")
+        follower = self.follow(self.node, self.source, until="Going on to follow")
+        self.theirs.call("SET", "later", "x", "PXAT", FAR)
         self.catch_up(self.source, self.node)
+        self.assertGreater(self.ours.call("PEXPIRETIME", "later"), FAR)
+        self.assertEqual(self.ours.call("DYN.IMPORT"), [])
         self.stop(follower)
-        self.assertEqual(self.ours.call("KEYS", "*"), [b"marker"])
+        self.assertEqual(differences(contents(self.source), contents(self.node)), [])
 
-    def test_a_source_that_comes_back_empty_empties_nothing(self):
+    def test_a_second_follower_needs_a_yes_for_a_new_copy(self):
+        self.follow(self.node, self.source).end(signal.SIGKILL)
+        self.ours.call("SET", "order", "new")
+        self.break_stream()
+        self.assertRegex(ctl_json(*self.words, "--follow", status=1)["error"], "deletes.*--yes")
+        self.assertEqual(self.ours.call("GET", "order"), b"new")
+        self.stop(self.follow(self.node, self.source, "--yes"))
+        self.assertEqual(differences(contents(self.source), contents(self.node)), [])
+
+    def test_it_refuses_to_begin_without_the_scripts_of_its_stop(self):
+        self.ours.call("ACL", "SETUSER", "default", "-evalsha", "-flushdb")
+        error = ctl_json(*self.words, "--follow", status=1)["error"]
+        self.assertIn("needs +flushdb +evalsha", error)
+        self.assertEqual(contents(self.node), {})
+
+
+class NotedByTheRing(AtEveryLevel, WithOneNode):
+    def test_the_clock_stands_until_detach_and_needs_no_scripts_or_keys(self):
+        self.ours.call("ACL", "SETUSER", "default", "-@scripting", "-flushdb")
+        self.ours.pipeline([("SELECT", 1), ("SET", "own", "x", "PX", 1), ("SELECT", 0)])
         follower = self.follow(self.node, self.source)
-        before = contents(self.source)
-        self.source.process.kill()
-        self.source.process.wait()
-        follower.hear("the source is away")
-        self.source.process = subprocess.Popen(self.source.process.args, stdout=subprocess.DEVNULL)
+        self.assertEqual(differences(contents(self.source), contents(self.node)), [])
+        self.theirs.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)  # so no DEL comes
+        self.theirs.call("SET", "short", "x", "PX", 1)
+        self.catch_up(self.source, self.node)
+        follower.end(signal.SIGKILL)
+        time.sleep(0.01)
+        self.assertEqual(self.ours.call("GET", "short"), b"x")
+        row, = map(pairs, self.ours.call("DYN.IMPORT"))
+        self.assertEqual((row["source"], row["databases"], row["written"]),
+                         (b"127.0.0.1:%d" % self.source.port, [0], []))
+        self.assertIn("no such import",
+                      ctl_json(*self.words, "--db", 0, "--detach", status=1)["error"])
+        ctl_json(*self.words, "--detach")
+        self.assertEqual(self.ours.call("DYN.IMPORT"), [])
+        self.assertIsNone(self.ours.call("GET", "short"))
+
+    def test_a_key_whose_deadline_passes_before_its_database_is_used_gets_its_extension(self):
+        follower = self.follow(self.node, self.source)
+        follower.process.send_signal(signal.SIGSTOP)
+        self.theirs.pipeline([("SELECT", 2), ("MULTI",), ("SET", "cart", "a", "PX", 50),
+                              ("APPEND", "cart", "b"), ("PEXPIREAT", "cart", FAR), ("EXEC",)])
+        time.sleep(0.1)
+        follower.process.send_signal(signal.SIGCONT)
+        self.stop(follower)
+        self.assertEqual(differences(contents(self.source), contents(self.node)), [])
+
+    def test_a_database_with_keys_needs_a_yes_also_when_the_source_comes_to_it_later(self):
+        self.ours.pipeline([("SET", 0, "mine"), ("SELECT", 2), ("SET", "own", "x"), ("SELECT", 0)])
+        self.assertRegex(ctl_json(*self.words, "--follow", status=1)["error"], "database 0.*--yes")
+        self.assertEqual((self.ours.call("GET", 0), self.ours.call("DYN.IMPORT")), (b"mine", []))
+        self.ours.call("DEL", 0)
+        follower = self.follow(self.node, self.source)
+        self.theirs.pipeline([("SELECT", 2), ("SET", "theirs", "x")])
+        self.assertEqual(follower.end(), 1)
+        self.assertRegex(follower.said(), "database 2.*--yes")
+        follower = self.follow(self.node, self.source, "--yes")
+        self.break_stream()
+        follower.hear("Ctrl-C", times=2)
+        self.stop(follower)
+        self.assertEqual({key for db, key in contents(self.node) if db == 2}, {b"own", b"theirs"})
+
+    def test_no_new_copy_touches_a_database_to_which_a_client_has_written(self):
+        for is_running in (True, False):
+            follower = self.follow(self.node, self.source, "--yes")
+            if not is_running:
+                follower.end(signal.SIGKILL)
+            self.ours.call("MSET", "order", "new", 0, "changed")
+            before = contents(self.node)
+            self.break_stream()
+            if not is_running:
+                follower = self.follow(self.node, self.source, "--yes", until="anew")
+            self.assertEqual(follower.end(), 1)
+            self.assertRegex(follower.said(), "needs a new copy.*database 0.*--mirror")
+            self.assertEqual(differences(before, contents(self.node)), [])
+            self.assertEqual(self.ours.call("DYN.IMPORT"), [])
+            self.stop(self.follow(self.node, self.source, "--mirror"))
+            self.assertEqual(differences(contents(self.source), contents(self.node)), [])
+            self.ours.call("FLUSHALL")
+
+    def test_a_new_copy_deletes_what_the_source_has(self):
+        self.follow(self.node, self.source).end(signal.SIGKILL)
+        self.break_stream(("DEL", 0))
+        self.stop(self.follow(self.node, self.source))
+        self.assertEqual(differences(contents(self.source), contents(self.node)), [])
+
+    def test_after_a_flush_of_the_ring_the_next_follower_copies_anew(self):
+        self.follow(self.node, self.source).end(signal.SIGKILL)
+        self.ours.call("FLUSHDB")
+        self.stop(self.follow(self.node, self.source))
+        self.assertEqual(differences(contents(self.source), contents(self.node)), [])
+
+    def test_a_cache_that_has_lost_its_keys_ends_it(self):
+        cache = self.start_node(engine="memory")
+        follower = self.follow(cache, self.source)
+        cache.kill()
+        cache.start()
         self.assertEqual(follower.end(), 1)
         self.assertIn("has lost its data", follower.said())
-        self.assertEqual(differences(before, contents(self.node)), [])
 
-    def test_without_its_source_a_second_follower_still_starts_the_expiries(self):
-        self.follow(self.node, self.source).end(signal.SIGKILL)
-        before = contents(self.source)
-        self.source.process.kill()
-        follower = self.follow(self.node, self.source, until="the source is away")
-        self.stop(follower)
-        self.assertIn("may lack the source's last writes", follower.said())
-        self.assertEqual(differences(before, contents(self.node)), [])
 
-    def test_a_second_follower_puts_the_first_out(self):
-        first = self.follow(self.node, self.source)
-        second = self.follow(self.node, self.source)
-        self.assertEqual(first.end(), 1)
-        self.assertIn("has taken this import over", first.said())
-        self.catch_up(self.source, self.node)
-        self.stop(second)
+class WithManyKeys(WithFollowers):
+    @speed.benchmark
+    def test_the_stop_takes_no_longer_for_a_million_expiries(self):
+        source = self.enterContext(source_server())
+        theirs = self.enterContext(source.connect())
+        for first in range(0, 1_000_000, 100_000):
+            theirs.call("EVAL", "for i = ARGV[1], ARGV[1] + 99999 do "
+                                "redis.call('SET', 'session:' .. i, i, 'EX', 86400) end", 0, first)
+        # The copy is no part of the figure, so a slow machine must not fail it.
+        ring = self.enterContext(Cluster(3, redis_mode="standalone", replica_timeout=10_000))
+        node = ring.nodes[0]
+        follower = self.follow(node, source, until="")
+        wait_until(lambda: "lag 0 B" in follower.said() or follower.process.poll() is not None,
+                   follower.said, seconds=500)
+        with speed.within("for the stop of a follower with a million expiring keys", 2):
+            self.stop(follower)
+        with node.connect() as client:
+            self.assertEqual(client.call("DBSIZE"), 1_000_000)
+            self.assertIn(client.call("TTL", "session:7"), range(1, 86401))
 
 
 class FromACluster(WithFollowers):
-    def test_each_master_is_copied_and_followed(self):
+    def start_masters(self, program="redis-server"):
         buses = free_ports(2)
         masters = [self.enterContext(source_server("--cluster-enabled", "yes", "--cluster-port",
-                                                   str(bus))) for bus in buses]
+                                                   str(bus), program=program)) for bus in buses]
         clients = [self.enterContext(master.connect()) for master in masters]
         clients[0].call("CLUSTER", "ADDSLOTSRANGE", 0, 8191)
         clients[1].call("CLUSTER", "ADDSLOTSRANGE", 8192, 16383)
         clients[0].call("CLUSTER", "MEET", "127.0.0.1", masters[1].port, buses[1])
         wait_until(lambda: all(b"state:ok" in one.call("CLUSTER", "INFO") for one in clients))
+        return masters, clients
+
+    def test_an_atomic_migration_of_slots_makes_a_new_copy(self):
+        if not LATER_SERVERS:
+            self.skipTest("LATER_SERVERS names none")
+        for program in LATER_SERVERS:
+            masters, (giver, taker) = self.start_masters(program)
+            node = self.enterContext(Cluster(1)).nodes[0]
+            giver.pipeline([("RPUSH", i, "before") for i in range(1000)])
+            follower = self.follow(node, masters[0], "--verify")
+            if b"valkey_version" in giver.call("INFO"):
+                giver.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 4000, "NODE",
+                           taker.call("CLUSTER", "MYID"))
+            else:
+                taker.call("CLUSTER", "MIGRATION", "IMPORT", 0, 4000)
+            wait_until(lambda: taker.ask("RPUSH", "b", "after") == 1, "slot 3300 has moved")
+            follower.hear("Ctrl-C", times=2)
+            with node.connect() as client:
+                wait_until(lambda: client.call("EXISTS", "b"), "the ring has the later write")
+            self.stop(follower)
+            self.doCleanups()
+
+    def test_each_master_is_copied_and_followed(self):
+        masters, clients = self.start_masters()
 
         def count_all():
             for client in clients:  # each master refuses the other's keys
@@ -247,7 +358,7 @@ class FromACluster(WithFollowers):
         count_all()
         result = ctl_json("-p", node.port, "import", url_of(masters[0]), "--verify")
         self.assertEqual((result["keys"], result["compared"], result["warnings"]), (100, 100, []))
-        follower = self.follow(node, masters[1], "--verify")
+        follower = self.follow(node, masters[1], "--verify", "--yes")
         count_all()
         self.stop(follower)
         with node.connect() as client:
