@@ -87,11 +87,24 @@ void ClusterNodes(Call& call) {
   call.Reply().Verbatim("txt", text);
 }
 
+// Clients keep one role for each node, and scan only the masters. So in `cluster` mode, where each
+// node lists only its own keys, no node may appear as a replica.
+std::vector<SlotRun> ShownRuns(const Server& server) {
+  const Node& node = *server.node;
+  if (server.options.mode != RedisMode::kCluster) return ReplicaRuns(node.ring(), AliveAt(node));
+  std::vector<SlotRun> shown;
+  for (const auto& [master, runs] : FirstReplicaRuns(node.ring(), AliveAt(node))) {
+    for (const SlotRun& run : runs) shown.push_back({run.first, run.last, {master}});
+  }
+  std::ranges::sort(shown, {}, &SlotRun::first);
+  return shown;
+}
+
 void ClusterSlots(Call& call) {
   if (!RingKnown(call)) return;
   call.session().asked_for_map = true;
   const Node& node = *call.server().node;
-  const auto runs = ReplicaRuns(node.ring(), AliveAt(node));
+  const std::vector<SlotRun> runs = ShownRuns(call.server());
   ReplyWriter reply = call.Reply();
   reply.Array(runs.size());
   for (const SlotRun& run : runs) {
@@ -322,7 +335,8 @@ constexpr CommandRow kClusterTable[] = {
      "The old name of REPLICAS.", "node-id", "always empty: every node is a master"},
     {"cluster|slots", 2, kAnytime, kNoKeys, ClusterSlots, "3.0.0",
      "Runs of slots, each with the nodes that hold it.", "",
-     "lists a slot's replicas in the order of its preference list; nodes that are down come last"},
+     "lists a slot's replicas in the order of its preference list; nodes that are down come last; "
+     "in cluster mode it lists only the first"},
 };
 
 // Cluster clients send these. But every node already serves reads and writes of every key.
