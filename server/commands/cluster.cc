@@ -33,7 +33,7 @@ auto AliveAt(const Node& node) {
 void ClusterInfo(Call& call) {
   const Node& node = *call.server().node;
   const ClusterState& state = node.state();
-  const bool ready = node.ready();
+  const bool ready = node.serves();
   const auto alive = AliveAt(node);
   const auto live = std::count_if(state.members.begin(), state.members.end(),
                                   [&](const Member& member) { return alive(member.id); });
@@ -62,6 +62,18 @@ void ClusterInfo(Call& call) {
 
 void ClusterMyId(Call& call) { call.Reply().Bulk(FormatNodeId(call.server().node->id())); }
 
+// Clients look for the line with "myself". So a node that has left its ring lists itself, too.
+std::vector<Member> ShownMembers(const Server& server) {
+  std::vector<Member> members = server.node->state().members;
+  if (server.node->ready()) return members;
+  Member& self = members.emplace_back();
+  self.id = server.node->id();
+  self.host = server.options.announce_host;
+  self.port = server.options.announce_port;
+  self.bus_port = server.options.announce_bus_port;
+  return members;
+}
+
 // Replies with one line per member. This node marks the members that it considers down.
 void ClusterNodes(Call& call) {
   if (!RingKnown(call)) return;
@@ -69,7 +81,7 @@ void ClusterNodes(Call& call) {
   const Node& node = *call.server().node;
   const auto runs = FirstReplicaRuns(node.ring(), AliveAt(node));
   std::string text;
-  for (const Member& member : node.state().members) {
+  for (const Member& member : ShownMembers(call.server())) {
     const bool alive = node.IsAlive(member.id);
     text += fmt::format("{} {}:{}@{} {}master{} - 0 0 {} {}", FormatNodeId(member.id), member.host,
                         call.server().PortFor(call.session(), member), member.bus_port,

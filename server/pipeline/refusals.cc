@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 
 #include "base/text.h"
 #include "commands/level_gate.h"
@@ -23,26 +24,62 @@ bool HasLongKey(const Command& command, std::span<const std::string_view> args) 
   return found;
 }
 
-// For the option `moved`: finds the first live node in the preference list of the command's first
-// key. If that is another node, returns a MOVED error. After READONLY, a replica serves reads
-// itself.
-std::string MovedText(const Server& server, const Session& session, const Command& command,
-                      std::span<const std::string_view> words) {
-  const KeyRange& keys = command.keys[0];
-  const Node& node = *server.node;
-  if (keys.first == 0 || (keys.flags & kKeyNotKey) != 0 || !node.ready()) return {};
-  const uint16_t slot =
-      node.state().settings.keys.SlotOf(session.db, words[static_cast<size_t>(keys.first)]);
+std::optional<uint16_t> SlotOfFirstKey(const Server& server, const Session& session,
+                                       const Command& command,
+                                       std::span<const std::string_view> words) {
+  std::optional<uint16_t> slot;
+  ForEachKey(command, words, [&](size_t index) {
+    if (!slot) slot = server.node->state().settings.keys.SlotOf(session.db, words[index]);
+  });
+  return slot;
+}
+
+// The first live node of the slot's preference list. If none seems to live, the first of all.
+NodeId MasterOf(const Node& node, uint16_t slot) {
   const auto list = node.ring().PreferenceList(slot);
-  const auto first =
-      std::find_if(list.begin(), list.end(), [&node](NodeId id) { return node.IsAlive(id); });
-  if (first == list.end() || *first == node.id()) return {};
-  const auto replicas = node.ring().Replicas(slot);
-  const bool holds = std::find(replicas.begin(), replicas.end(), node.id()) != replicas.end();
-  if (holds && session.readonly && (command.flags & kReadonly) != 0) return {};
-  const Member* const member = node.state().Find(*first);
+  const auto live = std::ranges::find_if(list, [&node](NodeId id) { return node.IsAlive(id); });
+  if (live != list.end()) return *live;
+  return list.empty() ? node.id() : list.front();
+}
+
+std::string MovedTo(const Server& server, const Session& session, uint16_t slot, NodeId master) {
+  const Member* const member = server.node->state().Find(master);
   if (member == nullptr) return {};
   return fmt::format("MOVED {} {}:{}", slot, member->host, server.PortFor(session, *member));
+}
+
+// For the option `moved`: returns a MOVED error if another node is the master of the command's
+// first key. After READONLY, a replica serves reads itself.
+std::string MovedText(const Server& server, const Session& session, const Command& command,
+                      std::span<const std::string_view> words) {
+  const Node& node = *server.node;
+  if ((command.keys[0].flags & kKeyNotKey) != 0 || !node.ready()) return {};
+  const std::optional<uint16_t> slot = SlotOfFirstKey(server, session, command, words);
+  if (!slot) return {};
+  const NodeId master = MasterOf(node, *slot);
+  if (master == node.id() || !node.IsAlive(master)) return {};
+  const auto replicas = node.ring().Replicas(*slot);
+  const bool holds = std::find(replicas.begin(), replicas.end(), node.id()) != replicas.end();
+  if (holds && session.readonly && (command.flags & kReadonly) != 0) return {};
+  return MovedTo(server, session, *slot, master);
+}
+
+// Whether a command without keys needs a member. SCAN and its kin usually do not: a node that has
+// left has no slots, so they rightly find nothing.
+bool NeedsMember(const Session& session, const Command& command) {
+  return (command.flags & (kWrite | kMayReplicate | kRunsScript)) != 0 ||
+         command.name == "dyn.scope" || (session.lists_ring && (command.flags & kAllKeys) != 0);
+}
+
+// For a node that has left its ring: returns a MOVED error, unless the node can answer alone.
+std::string MovedAwayText(const Server& server, const Session& session, const Command& command,
+                          std::span<const std::string_view> words) {
+  std::optional<uint16_t> slot = SlotOfFirstKey(server, session, command, words);
+  const bool names_channel =
+      (command.flags & kPubSub) != 0 && command.container == nullptr && words.size() > 1;
+  if (!slot && names_channel) slot = server.node->state().settings.keys.SlotOf(0, words[1]);
+  if (!slot && !NeedsMember(session, command)) return {};
+  return MovedTo(server, session, slot.value_or(0), MasterOf(*server.node, slot.value_or(0)));
 }
 
 // For CLIENT PAUSE. A script may say that it only reads.
@@ -78,6 +115,9 @@ std::string WhyRefused(const Server& server, const Session& session, const Comma
   if (server.node->serves() && !server.node->state().Has(Feature::kRedis74Commands)) [[unlikely]] {
     std::string line = WhyAboveLevel(command, words, server.node->state().level);
     if (!line.empty()) return line;
+  }
+  if (server.lingers) [[unlikely]] {
+    return MovedAwayText(server, session, command, words);
   }
   if (server.options.moved && session.asked_for_map) {
     return MovedText(server, session, command, words);

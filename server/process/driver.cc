@@ -18,6 +18,7 @@ namespace {
 
 constexpr int64_t kLongTurnUs = 100'000;
 constexpr int64_t kStopTimeoutUs = 5'000'000;
+constexpr int64_t kLingerSeconds = 5;
 
 }  // namespace
 
@@ -185,9 +186,7 @@ void Driver::CarryOut() {
     PrintFailure({ErrorCode::kInvalid, why});
     BeginStop(1, why);
   }
-  if (std::exchange(effects_.departed, false)) {
-    BeginStop(0, "this node has left its ring: the other members have its data");
-  }
+  if (std::exchange(effects_.departed, false)) OnDeparted();
 }
 
 void Driver::FindMemory() {
@@ -240,6 +239,26 @@ void Driver::OnStopSignal(int number) {
   if (!KeepsSnapshot(server_)) return BeginStop(0, name);
   if (server_.save.stop && number == SIGINT) return BeginStop(1, "SIGINT, before the save ended");
   SaveAndStop(&server_, false, [this, name] { BeginStop(0, name); });
+}
+
+// Some cluster clients reload their map only at a MOVED. They would go on dialling a closed port.
+void Driver::OnDeparted() {
+  if (server_.lingers) return;
+  const auto stop = [this] {
+    BeginStop(0, "this node has left its ring: the other members have its data");
+  };
+  if (server_.options.mode != RedisMode::kCluster || !node_->serves() || server_.stops) {
+    return stop();
+  }
+  server_.lingers = true;
+  LogEvent(LogLevel::kNotice, "the leave is complete: answering MOVED for {} s", kLingerSeconds);
+  server_.timers.Add(server_.now.mono_us + kLingerSeconds * 1'000'000, stop);
+  // The ring sends nothing here any more, so no client may go on waiting for news.
+  server_.sessions.Close(nullptr, [](const Session& session) {
+    return session.Subscriptions() > 0 || session.tracking.on;
+  });
+  batcher_.Submit();
+  Step(Ending{});
 }
 
 void Driver::BeginStop(int exit_status, std::string_view why, bool begins_anew) {

@@ -102,6 +102,7 @@ class Driver {
   void OnDeadline();
 
   // --- the end ---
+  void OnDeparted();
   void BeginStop(int exit_status, std::string_view why, bool begins_anew = false);
   void GoOnStopping();
   void CloseConnections();

@@ -4,6 +4,16 @@
 #include "io/time/clocks.h"
 
 namespace cartwheel {
+namespace {
+
+// Such a node will answer MOVED, so a load balancer must drop it before.
+bool LeavesCluster(const Server& server) {
+  const Member* const self = server.node->state().Find(server.node->id());
+  return server.options.mode == RedisMode::kCluster && self != nullptr &&
+         self->status == MemberStatus::kLeaving;
+}
+
+}  // namespace
 
 Health HealthOf(const Server& server) {
   Health health = server.node->JudgeHealth();
@@ -17,6 +27,9 @@ Health HealthOf(const Server& server) {
   const CertificateEnd& end = server.tls.end_for_clients;
   if (health.why_not_ready.empty() && end.HasPassed(server.now.wall_ms)) {
     health.why_not_ready = end.Complaint() + ": renew its file";
+  }
+  if (health.why_not_ready.empty() && LeavesCluster(server)) {
+    health.why_not_ready = "this node is leaving its ring";
   }
   return health;
 }
