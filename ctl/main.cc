@@ -77,6 +77,7 @@ Result<Endpoint> RingOf(const Invocation& given) {
   const auto port = given.Number("-p", UINT16_MAX);
   if (!port) return tl::unexpected(port.error());
   Endpoint ring = url->endpoint;
+  ring.is_of_ring = true;
   ring.host = given.Text("-h", ring.host);
   ring.port = static_cast<uint16_t>(port->value_or(ring.port));
   ring.user = given.Text("--user", ring.user);

@@ -119,7 +119,13 @@ Result<Reply> Connection::Receive() {
   StartWriting();
   for (;;) {
     const ReplyParser::Outcome outcome = parser_.Next(&reply);
-    if (outcome == ReplyParser::Outcome::kReply) return reply;
+    if (outcome == ReplyParser::Outcome::kReply) {
+      const bool has_left =
+          endpoint_.is_of_ring && reply.is_error() && reply.text.starts_with("MOVED ");
+      if (!has_left) return reply;
+      failure_ = Status{ErrorCode::kIo, endpoint_.Name() + ": it has left its ring"};
+      return tl::unexpected(*failure_);
+    }
     if (outcome == ReplyParser::Outcome::kError) {
       Fail("it does not speak Redis's protocol: " + parser_.error());
       input_.Consume(input_.size());

@@ -4,6 +4,7 @@
 //
 // If the connection breaks or times out, this call and all later ones fail with ErrorCode::kIo. An
 // error reply that Call meets is ErrorCode::kInvalid. Each message names the server.
+// A node of the ring sends MOVED here only after it has left. That counts as a broken connection.
 #pragma once
 
 #include <uv.h>

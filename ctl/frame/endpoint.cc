@@ -68,7 +68,7 @@ std::string Endpoint::Name() const {
 }
 
 Endpoint Endpoint::At(std::string other_host, uint16_t other_port) const {
-  return {std::move(other_host), other_port, user, password, tls, password_variable};
+  return {std::move(other_host), other_port, user, password, tls, password_variable, is_of_ring};
 }
 
 bool IsUrl(std::string_view text) { return text.find("://") != std::string_view::npos; }

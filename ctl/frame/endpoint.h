@@ -42,6 +42,7 @@ struct Endpoint {
   std::optional<std::string> password;
   std::shared_ptr<TlsDialler> tls;                       // null: plain text
   std::string_view password_variable = "REDISCLI_AUTH";  // for the error that asks for a password
+  bool is_of_ring = false;                               // false for the source of an import
 
   // host:port. It never holds the password.
   std::string Name() const;
