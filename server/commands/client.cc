@@ -112,7 +112,7 @@ constexpr CommandRow kClientTable[] = {
     {"client|kill", -3, kOverClients, kNoKeys, ClientKillCommand, "2.4.0", "Closes connections.",
      "filter:(ip:port | new-format:([ID client-id] | [TYPE normal_master_slave_pubsub:(NORMAL | "
      "MASTER | SLAVE | REPLICA | PUBSUB)] | [USER username] | [ADDR ip:port] | [LADDR ip:port] | "
-     "[SKIPME yes/no]) ...)"},
+     "[SKIPME yes/no] | [MAXAGE maxage:integer]) ...)"},
     {"client|list", -2, kOverClients, kNoKeys, ClientList, "2.4.0", "Connections, a line for each.",
      "[TYPE (NORMAL | MASTER | REPLICA | PUBSUB)] [ID client-id ...]"},
     {"client|no-evict", 3, kOverClients, kNoKeys, ClientNoEvict, "7.0.0",

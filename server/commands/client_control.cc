@@ -20,11 +20,13 @@ struct KillFilter {
   std::optional<std::string> address;
   std::optional<std::string> local_address;
   std::shared_ptr<const User> user;
+  int64_t least_age_seconds = 0;  // MAXAGE
   bool skip_me = true;
 
-  bool Fits(const Session& session, const Session& me) const {
-    return (!id || *id == session.id) && (!type || *type == TypeOf(session)) &&
-           (!address || *address == session.address) &&
+  bool Fits(const Session& session, const Session& me, int64_t now_us) const {
+    const int64_t age_seconds = (now_us - session.connected_at_us) / 1'000'000;
+    return age_seconds >= least_age_seconds && (!id || *id == session.id) &&
+           (!type || *type == TypeOf(session)) && (!address || *address == session.address) &&
            (!local_address || *local_address == session.local_address) &&
            (user == nullptr || user == session.user) && !(skip_me && &session == &me);
   }
@@ -33,8 +35,16 @@ struct KillFilter {
 // Closes the matching clients and returns their number.
 int64_t Kill(Call& call, const KillFilter& filter) {
   return call.server().sessions.Close(&call.session(), [&](const Session& session) {
-    return filter.Fits(session, call.session());
+    return filter.Fits(session, call.session(), call.now().mono_us);
   });
+}
+
+std::string TakeAge(std::string_view value, KillFilter* filter) {
+  const auto seconds = ParseInteger(value);
+  if (!seconds) return "ERR maxage is not an integer or out of range";
+  if (*seconds < 1) return "ERR maxage should be greater than 0";
+  filter->least_age_seconds = *seconds;
+  return {};
 }
 
 // Parses one filter. Returns an error line, or an empty string on success.
@@ -44,6 +54,8 @@ std::string TakePair(Users* users, std::string_view word, std::string_view value
     const auto id = ParseInteger(value);
     if (!id || *id < 1) return "ERR client-id should be greater than 0";
     filter->id = static_cast<uint64_t>(*id);
+  } else if (EqualsIgnoreCase(word, "MAXAGE")) {
+    return TakeAge(value, filter);
   } else if (EqualsIgnoreCase(word, "TYPE")) {
     filter->type = ParseClientType(value);
     if (!filter->type) return fmt::format("ERR Unknown client type '{}'", Shown(value));
