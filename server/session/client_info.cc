@@ -37,7 +37,7 @@ std::string DescribeClient(const Session& session, int64_t now_us) {
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} qbuf={} qbuf-free={} argv-mem=0 multi-mem={} rbs=0 rbp=0 obl={} oll={} omem={} "
-      "tot-mem={} events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}",
+      "tot-mem={} events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={} watch={}",
       session.id, session.address, session.local_address, session.fd, session.name,
       (now_us - session.connected_at_us) / 1'000'000,
       (now_us - session.last_command_at_us) / 1'000'000, FlagsOf(session), session.db,
@@ -47,7 +47,7 @@ std::string DescribeClient(const Session& session, int64_t now_us) {
       session.kept_bytes > 0 ? "rw" : "r",
       session.last_command.empty() ? "NULL" : session.last_command, session.user->name(),
       RedirectOf(session), session.resp == Resp::k3 ? 3 : 2, session.library_name,
-      session.library_version);
+      session.library_version, transaction.watched.size());
 }
 
 int64_t RedirectOf(const Session& session) {

@@ -255,6 +255,10 @@ constexpr Metric kRows[] = {
      [](Readings& r) -> uint64_t { return r.clients().blocked; }},
     {kInfoClients, kGauge, "tracking_clients", "clients with CLIENT TRACKING",
      [](Readings& r) -> uint64_t { return r.server.tracking.clients(); }},
+    {kInfoClients, kGauge, "pubsub_clients", "clients with subscriptions",
+     [](Readings& r) -> uint64_t { return r.clients().subscribed; }},
+    {kInfoClients, kGauge, "watching_clients", "clients that watch keys",
+     [](Readings& r) -> uint64_t { return r.clients().watching; }},
 
     {kInfoMemory, kGauge, "used_memory", "allocated memory", OfMemory<&ProcessMemory::allocated>,
      "redis_memory_used_bytes"},

@@ -83,6 +83,8 @@ const Readings::ClientTotals& Readings::clients() {
     totals.largest_output =
         std::max(totals.largest_output, session->output_bytes + session->kept_bytes);
     totals.blocked += session->blocked ? 1 : 0;
+    totals.subscribed += session->Subscriptions() > 0 ? 1 : 0;
+    totals.watching += session->transaction.watched.empty() ? 0 : 1;
     totals.bytes += session->BufferBytes();
   }
   return clients_.emplace(totals);

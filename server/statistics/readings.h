@@ -30,6 +30,8 @@ class Readings {
     uint64_t largest_input = 0;
     uint64_t largest_output = 0;
     uint64_t blocked = 0;
+    uint64_t subscribed = 0;
+    uint64_t watching = 0;
     uint64_t bytes = 0;
   };
 
