@@ -31,10 +31,13 @@ std::string_view OptionOfLevel1(std::string_view name, std::span<const std::stri
 
 }  // namespace
 
-std::string NeedsLevel1(std::string_view what) {
+std::string NeedsLevel1(std::string_view what) { return NeedsFeature(what, Feature::kLevels, 0); }
+
+std::string NeedsFeature(std::string_view what, Feature feature, uint32_t level) {
   return fmt::format(
-      "ERR {} needs level 1, and this ring is at level 0: upgrade all nodes, and send DYN.UPGRADE",
-      what);
+      "ERR {} needs level {}, and this ring is at level {}: upgrade all nodes, and send "
+      "DYN.UPGRADE",
+      what, LevelOf(feature), level);
 }
 
 std::string WhyAboveLevel(const CommandRow& row, std::span<const std::string_view> words,

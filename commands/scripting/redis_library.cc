@@ -9,7 +9,9 @@
 
 #include "base/decimal.h"
 #include "base/sha1.h"
+#include "commands/copies_to_sync.h"
 #include "commands/key_options.h"
+#include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "commands/redis_version.h"
 #include "commands/scripting/key_listing.h"
@@ -59,6 +61,24 @@ std::optional<ScriptDenial> DenialOf(ScriptEngine* engine,
   return engine->host()->Deny(rights, words);
 }
 
+// WAITAOF numlocal numreplicas timeout. No disk has a script's writes before the script ends.
+void ReplyNothingSynced(const ProgramSettings& settings, std::span<const std::string_view> words,
+                        ReplyWriter reply) {
+  if (!settings.Has(Feature::kValkeyScripts)) {
+    return reply.Error(
+        NeedsFeature("WAITAOF in a script", Feature::kValkeyScripts, settings.level));
+  }
+  const auto wanted = ParseCopiesToSync(words[1], words[2]);
+  if (!wanted) return reply.Error(wanted.error().message);
+  const auto timeout_ms = ParseInteger(words[3]);
+  if (!timeout_ms) return reply.Error("ERR timeout is not an integer or out of range");
+  if (*timeout_ms < 0) return reply.Error("ERR timeout is negative");
+  if (wanted->local != 0 && settings.in_memory) return reply.Error(kNoDiskToSync);
+  reply.Array(2);
+  reply.Integer(0);
+  reply.Integer(0);
+}
+
 }  // namespace
 
 ScriptEngine* RedisLibrary::EngineOf(lua_State* lua) {
@@ -85,6 +105,8 @@ bool RedisLibrary::RunWithoutKeys(ScriptEngine* engine, std::string_view name,
     // The replicas get a script's writes only after its end.
     ParseInteger(words[1]) && ParseInteger(words[2]) ? reply.Integer(0)
                                                      : reply.Error(kNotAnInteger);
+  } else if (name == "waitaof") {
+    ReplyNothingSynced(x.settings(), words, reply);
   } else if (name == "select") {
     const auto db = ParseDatabase(words[1], x.settings().databases);
     if (db) running.db = *db;

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "commands/execution.h"
+#include "commands/level_gate.h"
 #include "commands/programs.h"
 #include "commands/streams/stream.h"
 #include "commands/streams/stream_group.h"
@@ -52,9 +53,9 @@ class ReadOptionsParser {
     const std::string_view word = x_.word((*index)++);
     const size_t left = x_.word_count() - *index;
     if (EqualsIgnoreCase(word, "BLOCK") && left > 0) {
-      if (x_.from_script()) {
+      if (x_.from_script() && !x_.settings().Has(Feature::kValkeyScripts)) {
         return Fail(
-            fmt::format("ERR {} command is not allowed with BLOCK option from scripts", x_.name()));
+            NeedsFeature("BLOCK in a script", Feature::kValkeyScripts, x_.settings().level));
       }
       options_.block_ms = ReadTimeoutMs(x_, (*index)++);
       return options_.block_ms.has_value();

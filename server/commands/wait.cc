@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "commands/copies_to_sync.h"
 #include "commands/programs.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
@@ -164,20 +165,13 @@ void AskForSyncs(Call& call) {
 
 // WAITAOF numlocal numreplicas timeout
 void WaitAofCommand(Call& call) {
-  const auto local = ParseInteger(call.arg(1));
-  if (!local) return call.Error(kNotAnInteger);
-  if (*local != 0 && *local != 1) {
-    return call.Error("ERR value is out of range, value must between 0 and 1");
-  }
-  const SyncedCopies wanted{*local, ParseInteger(call.arg(2)).value_or(-1)};
-  if (wanted.replicas < 0) return call.Error("ERR value is out of range, must be positive");
+  const auto copies = ParseCopiesToSync(call.arg(1), call.arg(2));
+  if (!copies) return call.Error(copies.error().message);
+  const SyncedCopies wanted{copies->local, copies->replicas};
   const auto until_us = ReadDeadline(call, 3);
   if (!until_us) return;
   const bool has_disk = call.server().options.engine != EngineKind::kMemory;
-  if (wanted.local != 0 && !has_disk) {
-    return call.Error(
-        "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
-  }
+  if (wanted.local != 0 && !has_disk) return call.Error(kNoDiskToSync);
   if (!RingKnown(call)) return;
   const Node& node = *call.server().node;
   auto state = std::make_unique<SyncWaitState>(
@@ -193,7 +187,7 @@ constexpr CommandRow kWaitCommands[] = {
     {"wait", 3, kBarrier, kNoKeys, WaitCommand, "3.0.0",
      "Waits until enough replicas hold this connection's last write.", "numreplicas timeout",
      "counts the replicas of the last written key, minus one; so the reply is at most N - 1"},
-    {"waitaof", 4, kNoScript | kBarrier | kFromLevel1, kNoKeys, WaitAofCommand, "7.2.0",
+    {"waitaof", 4, kBarrier | kFromLevel1, kNoKeys, WaitAofCommand, "7.2.0",
      "Waits until enough replicas have synced this connection's writes.",
      "numlocal:integer numreplicas timeout",
      "makes the nodes sync at once, under every fsync policy; the two counts add up to at most N"},
