@@ -37,9 +37,7 @@ class Claims {
 
   void Take(const StreamPlace& place, PendingEntry entry) {
     const std::string_view consumer = x_.word(3);
-    if (count_++ == 0 && group_->Greet(x_, consumer, true)) {
-      x_.Note(kNotifyStream, "xgroup-createconsumer", x_.Key(1));
-    }
+    if (count_++ == 0) Greet(true);
     entry.consumer = consumer;
     entry.delivered_ms = options_.delivered_ms;
     entry.deliveries = options_.deliveries.value_or(entry.deliveries + (options_.only_ids ? 0 : 1));
@@ -54,12 +52,19 @@ class Claims {
     }
   }
 
-  void Reply() {
+  void Finish() {
+    if (count_ == 0 && group_->MustGreetIdle(x_, x_.word(3))) Greet(false);
     x_.reply().Array(count_);
     x_.reply().out()->append(entries_);
   }
 
  private:
+  void Greet(bool is_active) {
+    if (group_->Greet(x_, x_.word(3), is_active)) {
+      x_.Note(kNotifyStream, "xgroup-createconsumer", x_.Key(1));
+    }
+  }
+
   Execution& x_;
   const ClaimOptions& options_;
   StreamGroup* group_;
@@ -166,7 +171,7 @@ void XClaim(Execution& x) {
   }
   Claims claims(x, options, &group);
   for (const StreamId id : ids) ClaimId(id, options, &group, &claims);
-  claims.Reply();
+  claims.Finish();
 }
 
 // XAUTOCLAIM looks at ten times as many entries as it may claim.
@@ -239,7 +244,7 @@ void XAutoClaim(Execution& x) {
   for (const StreamPlace& place : found.deleted) group.RemovePending(place);
   x.reply().Array(3);
   x.reply().Bulk(FormatStreamId(found.next));
-  claims.Reply();
+  claims.Finish();
   x.reply().Array(found.deleted.size());
   for (const StreamPlace& place : found.deleted) x.reply().Bulk(FormatStreamId(place.id));
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "base/coding.h"
@@ -208,6 +209,13 @@ bool StreamGroup::Greet(const Execution& x, std::string_view consumer, bool is_a
   return is_new;
 }
 
+bool StreamGroup::MustGreetIdle(const Execution& x, std::string_view consumer) {
+  constexpr int64_t kGreetAgainMs = 1000;
+  // An earlier home's clock may have been ahead.
+  return RecordsPolls(x) && (std::abs(x.now_ms() - TimesOf(consumer).seen_ms) >= kGreetAgainMs ||
+                             !HasConsumer(consumer));
+}
+
 uint64_t StreamGroup::RemoveConsumer(std::string_view consumer) {
   std::vector<StreamPlace> places;
   ForEachPending(consumer, {}, [&](const StreamPlace& place, const PendingEntry&) {
@@ -275,6 +283,11 @@ std::vector<StreamPlace> StreamGroup::PendingAt(StreamId id) {
   return places;
 }
 
+bool RecordsPolls(const Execution& x) {
+  return x.settings().Has(Feature::kPollingConsumers) &&
+         x.workspace()->room() != Workspace::Room::kNone;
+}
+
 bool AffordsPending(Execution& x, const KeyName& key, uint64_t count, size_t name_bytes) {
   // Consumers must be able to work off a stream that is full.
   constexpr uint64_t kAlwaysFitsBytes = 1 << 20;
@@ -305,6 +318,14 @@ std::string_view GroupNamedIn(std::span<const std::string_view> words) {
     index += 2;
   }
   return group;
+}
+
+bool AsksToBlock(std::span<const std::string_view> words) {
+  for (size_t index = 1, end = FirstStreamOf(words); index < end; ++index) {
+    if (EqualsIgnoreCase(words[index], "BLOCK")) return true;
+    if (EqualsIgnoreCase(words[index], "GROUP")) index += 2;
+  }
+  return false;
 }
 
 void RefuseGroup(Execution& x) {

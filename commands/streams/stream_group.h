@@ -73,6 +73,9 @@ class StreamGroup {
   void PutConsumer(std::string_view consumer, const ConsumerTimes& times);
   // Records that the consumer is seen now, and whether it is active. Returns true if it is new.
   bool Greet(const Execution& x, std::string_view consumer, bool is_active);
+  // Whether a read or claim that finds nothing must greet its consumer: it is new, or was last seen
+  // a second ago. So a consumer that polls costs at most one write in a second.
+  bool MustGreetIdle(const Execution& x, std::string_view consumer);
   // Returns how many entries were pending.
   uint64_t RemoveConsumer(std::string_view consumer);
 
@@ -117,6 +120,9 @@ class StreamGroup {
   bool exists_ = false;
 };
 
+// Whether a read or claim that finds nothing may write. It must not fail on a full disk.
+bool RecordsPolls(const Execution& x);
+
 // Call before making `count` entries pending. Each stores the names of its group and its consumer,
 // `name_bytes` in total. If this returns false, the command must return.
 bool AffordsPending(Execution& x, const KeyName& key, uint64_t count, size_t name_bytes);
@@ -125,6 +131,8 @@ bool AffordsPending(Execution& x, const KeyName& key, uint64_t count, size_t nam
 std::vector<std::string> GroupsOf(Stream* stream);
 // The group that a valid XREADGROUP names.
 std::string_view GroupNamedIn(std::span<const std::string_view> words);
+// Whether a valid XREADGROUP has BLOCK.
+bool AsksToBlock(std::span<const std::string_view> words);
 
 // Replies NOGROUP, for a command whose arguments begin with the key and the group.
 void RefuseGroup(Execution& x);

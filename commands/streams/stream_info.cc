@@ -203,7 +203,7 @@ constexpr KeyRange kShownKey = {2, 2, 1, kReadsKey};
 constexpr CommandRow kInfoTable[] = {
     {"xinfo|consumers", 4, kReadonly, kShownKey, InfoConsumers, "5.0.0",
      "The consumers of a group.", "key groupname",
-     "a read or claim that finds nothing creates no consumer, and does not reset idle"},
+     "reads and claims that find nothing reset idle only once a second"},
     {"xinfo|groups", 3, kReadonly, kShownKey, InfoGroups, "5.0.0", "The groups of a stream.",
      "key"},
     {"xinfo|stream", -3, kReadonly, kShownKey, InfoStream, "5.0.0",

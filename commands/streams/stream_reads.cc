@@ -252,13 +252,13 @@ class GroupRead {
     }
   }
 
- private:
   void Greet(bool is_active) {
     if (group_.Greet(x_, options_.consumer, is_active)) {
       x_.Note(kNotifyStream, "xgroup-createconsumer", x_.Key(key_));
     }
   }
 
+ private:
   void Advance(const std::vector<StreamPlace>& places) {
     const StreamLag lag(&group_.stream());
     std::optional<uint64_t> read = group_.entries_read();
@@ -277,12 +277,23 @@ StreamGroup ReadGroup(Execution& x, const KeyName& key, std::string_view group) 
   return {Stream(&x.Read(key, ElementKind::kStream)), group};
 }
 
+// A DEL needs no home, so it may miss the write of a poll. That consumer is then all that is left
+// of the stream, and must not keep the key alive.
+void RemoveStrayConsumer(Execution& x, const KeyName& key, const ReadOptions& options) {
+  if (!RecordsPolls(x) || x.Peek(key) != KeyType::kStream) return;
+  StreamGroup group = ReadGroup(x, key, options.group);
+  if (!group.HasConsumer(options.consumer) || group.stream().elements().Has(StreamHeadName()))
+    return;
+  OpenStream(x, key).elements().Remove(group.names().Consumer(options.consumer));
+}
+
 // The group is not there, or is gone since the client began to wait.
-void RefuseReader(Execution& x, const KeyName& key, std::string_view group) {
+void RefuseReader(Execution& x, const KeyName& key, const ReadOptions& options) {
+  RemoveStrayConsumer(x, key, options);
   if (!x.has_waited()) {
     return x.Error(fmt::format(
         "NOGROUP No such key '{}' or consumer group '{}' in XREADGROUP with GROUP option",
-        key.bytes, group));
+        key.bytes, options.group));
   }
   x.Error(x.Peek(key) == KeyType::kStream
               ? "NOGROUP the consumer group this client was blocked on no longer exists"
@@ -301,6 +312,27 @@ uint64_t CountDeliveries(const ReadOptions& options, bool is_new, StreamGroup* g
   return std::min(most, all - next.rank());
 }
 
+// Greets the consumer in the streams that had nothing for it. Returns whether it has written.
+bool GreetIdle(Execution& x, const ReadOptions& options) {
+  bool has_written = false;
+  for (size_t key = options.first; key < options.first + options.streams; ++key) {
+    if (!ReadGroup(x, x.Key(key), options.group).MustGreetIdle(x, options.consumer)) continue;
+    GroupRead(x, options, key, StreamGroup(OpenStream(x, x.Key(key)), options.group)).Greet(false);
+    has_written = true;
+  }
+  return has_written;
+}
+
+void FinishGroupRead(Execution& x, const ReadOptions& options, StreamReplies* replies) {
+  if (!replies->empty()) {
+    if (options.streams > 1) GreetIdle(x, options);
+    return replies->Finish();
+  }
+  // A run that writes cannot wait. With BLOCK, the coordinator sends the program again.
+  if (!x.has_waited() && GreetIdle(x, options)) return x.reply().NullArray();
+  WaitForEntries(x, options, KeyType::kStream);
+}
+
 // GROUP group consumer [COUNT count] [BLOCK ms] [NOACK] STREAMS key ... id ...
 void XReadGroup(Execution& x) {
   const auto options = ReadOptionsParser(x, true).Parse();
@@ -311,15 +343,16 @@ void XReadGroup(Execution& x) {
   for (size_t i = options->first; i < options->first + options->streams; ++i) {
     const KeyName key = x.Key(i);
     const bool is_gone = x.has_waited() && x.Peek(key) != KeyType::kStream;
-    if (is_gone) return RefuseReader(x, key, options->group);
+    if (is_gone) return RefuseReader(x, key, *options);
     StreamGroup group = ReadGroup(x, key, options->group);
-    if (!group.exists()) return RefuseReader(x, key, options->group);
+    if (!group.exists()) return RefuseReader(x, key, *options);
     const std::string_view word = x.word(i + options->streams);
-    if (word == "$") {
-      return x.Error(
-          "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
-          "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
-          "ID would just return an empty result set.");
+    if (word == "$" || word == "+") {
+      return x.Error(fmt::format(
+          "ERR The {0} ID is meaningless in the context of XREADGROUP: you want to read the "
+          "history of this consumer by specifying a proper ID, or use the > ID to get new "
+          "messages. The {0} ID would just return an empty result set.",
+          word));
     }
     const auto last = word == ">" ? kLastStreamId : ReadStreamId(x, word);
     if (!last) return;
@@ -344,8 +377,7 @@ void XReadGroup(Execution& x) {
       read.Repeat(wanted[i], &replies);
     }
   }
-  if (replies.empty()) return WaitForEntries(x, *options, KeyType::kStream);
-  replies.Finish();
+  FinishGroupRead(x, *options, &replies);
 }
 
 constexpr CommandRow kStreamReadPrograms[] = {

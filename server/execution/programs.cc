@@ -11,6 +11,7 @@
 #include "commands/node_programs.h"
 #include "commands/programs.h"
 #include "commands/sliced_call.h"
+#include "commands/streams/stream_group.h"
 #include "commands/string_parts.h"
 #include "io/log/log.h"
 #include "server/execution/batcher.h"
@@ -39,13 +40,32 @@ ReadOperation ReadOf(const Call& call, Key key) {
   return {.key = std::move(key), .r = call.r(), .peeks = (call.command().flags & kPeeks) != 0};
 }
 
+void StartAtHome(Call& call, const KeyName& key, std::string bytes);
+
+// An XREADGROUP that finds nothing may have written its consumer. It then waits in a second run.
+// Returns whether that run has begun.
+bool WaitsAfterWriting(Call& call, const ProgramOutcome& outcome) {
+  if (call.command().name != "xreadgroup" || !outcome.changed) return false;
+  if (outcome.reply != ReplyOfTimeout(call.scratch)) return false;
+  ProgramCall program;
+  CHECK(DecodeCall(call.scratch, &program));
+  const ProgramCall::Command& read = program.commands[0];
+  if (!AsksToBlock(read.words)) return false;
+  NoteOutcome(call, outcome);
+  StartAtHome(call, {read.db, read.words[FirstStreamOf(read.words)]}, CallAfterWait(call.scratch));
+  return true;
+}
+
 void ReplyFromHome(Call& call, Answer& answer) {
   if (std::holds_alternative<Scattered>(answer.result) && call.state != nullptr) {
     return ReadKeys(call);
   }
   auto* const program = call.Expect<ProgramAnswer>(answer);
   if (program == nullptr) return;
-  if (!call.scratch.empty()) call.owner().NotePop(call.scratch, program->outcome.reply);
+  if (!call.scratch.empty()) {
+    if (WaitsAfterWriting(call, program->outcome)) return;
+    call.owner().NotePop(call.scratch, program->outcome.reply);
+  }
   ReplyWith(call, program->outcome);
 }
 

@@ -131,6 +131,9 @@ TEST_F(WaitsTest, ReadersOfAGroupWaitUntilItIsGone) {
   const Words read = {"xreadgroup", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", "l", ">"};
   EXPECT_EQ(Wait(read), std::nullopt);
   Run({"xgroup|create", "create", "l", "g", "0", "MKSTREAM"});
+  EXPECT_EQ(Wait(read), std::nullopt);  // the first run writes the consumer
+  EXPECT_TRUE(keys_.outcome().changed);
+  EXPECT_EQ(Wait(read, true), For(KeyType::kStream, {{0, "l"}}, 0));
   EXPECT_EQ(Wait(read), For(KeyType::kStream, {{0, "l"}}, 0));
   Run({"xgroup|destroy", "destroy", "l", "g"});
   EXPECT_EQ(Wait(read, true), std::nullopt);
