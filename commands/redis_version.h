@@ -5,7 +5,7 @@
 
 namespace cartwheel {
 
-inline constexpr std::string_view kRedisVersion = "7.2.11";
-inline constexpr int kRedisVersionNumber = 0x07020b;
+inline constexpr std::string_view kRedisVersion = "7.4.7";
+inline constexpr int kRedisVersionNumber = 0x070407;
 
 }  // namespace cartwheel

@@ -57,7 +57,7 @@ class Commands(WithClients):
         self.assertEqual(a.exists("py", "py"), 2)
         self.assertEqual(a.getex("py", persist=True), "w")
         self.assertEqual(a.type("py"), "string")
-        self.assertEqual(a.info("server")["redis_version"], "7.2.11")
+        self.assertEqual(a.info("server")["redis_version"], "7.4.7")
         self.assertEqual(a.config_get("maxclients")["maxclients"], "10000")
         self.assertEqual(a.client_getname(), None)
         self.assertIn("get", a.command())

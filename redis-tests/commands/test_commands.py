@@ -82,7 +82,7 @@ class SameBytesAsRedis(OneNode):
                 cluster_enabled""".split():
             self.assertIn(field, ours)
             self.assertIn(field, redis)
-        self.assertEqual(ours["redis_version"], "7.2.11")
+        self.assertEqual(ours["redis_version"], "7.4.7")
         self.assertEqual(ours["cluster_enabled"], "1")
 
 
@@ -94,7 +94,7 @@ class Connections(OneNode):
         three = pairs(self.c.call("HELLO", "3", "SETNAME", "me"))
         self.assertEqual(three["proto"], 3)
         self.assertEqual(three["server"], b"redis")
-        self.assertEqual(three["version"], b"7.2.11")
+        self.assertEqual(three["version"], b"7.4.7")
         self.assertEqual(three["mode"], b"cluster")
         self.assertEqual(three["role"], b"master")
         self.assertEqual(three["modules"], [])

@@ -61,7 +61,7 @@ class LaterCommands(unittest.TestCase):
     def test_every_place_reports_the_same_version(self):
         script = "return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}"
         version, number = self.client.call("EVAL", script, 0)
-        self.assertEqual(version, b"7.2.%d" % (number - 0x070200))
+        self.assertEqual(version, b"7.4.%d" % (number - 0x070400))
         self.assertIn(b"redis_version:%s\r\n" % version, self.client.call("INFO", "server"))
         self.assertEqual(pairs(self.client.call("HELLO"))["version"], version)
 

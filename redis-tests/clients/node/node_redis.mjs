@@ -26,7 +26,7 @@ story("connects with its defaults, which are RESP3", async (t) => {
   const client = await connect(t, 0, { name: "by-default" });
   const hello = await client.hello();
   assert.equal(hello.proto, 3);
-  assert.equal(hello.version, "7.2.11");
+  assert.equal(hello.version, "7.4.7");
   assert.equal(await client.clientGetName(), "by-default");
   assert.equal((await client.clientInfo()).libName, "node-redis"); // sent by CLIENT SETINFO
 });
