@@ -1,6 +1,5 @@
 #include "server/users/rules/absent_names.h"
 
-#include <algorithm>
 #include <string>
 
 #include "base/text.h"
@@ -52,7 +51,13 @@ constexpr std::string_view kModuleNames =
     "ts.mget ts.mrange ts.mrevrange ts.queryindex ts.range ts.revrange";
 
 bool ListsName(std::string_view names, std::string_view name) {
-  return std::ranges::count(SplitAt(names, " "), name) > 0;
+  if (name.empty() || name.find(' ') != std::string_view::npos) return false;
+  for (size_t at = names.find(name); at != std::string_view::npos; at = names.find(name, at + 1)) {
+    const size_t end = at + name.size();
+    if ((at == 0 || names[at - 1] == ' ') && (end == names.size() || names[end] == ' '))
+      return true;
+  }
+  return false;
 }
 
 }  // namespace

@@ -12,6 +12,23 @@ namespace cartwheel {
 namespace {
 
 constexpr std::string_view kUnknownInRule = "Unknown command or category name in ACL";
+// A new rule is compared with all earlier ones. Only rules with a first argument can be so many.
+constexpr size_t kMostCommandRules = 5000;
+
+// By Command::id. A subcommand also has the categories of its container.
+const std::vector<uint32_t>& CategoriesById() {
+  static const std::vector<uint32_t> kCategories = [] {
+    std::vector<uint32_t> categories(cartwheel::CommandCount());
+    for (const Command& command : CommandTable()) {
+      categories[command.id] = CategoriesOf(command);
+      for (const Command& subcommand : command.subcommands) {
+        categories[subcommand.id] = CategoriesOf(subcommand) | categories[command.id];
+      }
+    }
+    return categories;
+  }();
+  return kCategories;
+}
 
 bool MatchesWhole(std::string_view pattern, std::string_view text) {
   int64_t steps = INT64_MAX;
@@ -54,9 +71,11 @@ std::string_view Selector::Apply(std::string_view rule, const RuleSettings& sett
   if (is("allkeys") || is("~*") || is("resetkeys")) {
     all_keys_ = !is("resetkeys");
     key_patterns_.clear();
+    key_places_.clear();
   } else if (is("allchannels") || is("&*") || is("resetchannels")) {
     all_channels_ = !is("resetchannels");
     channels_.clear();
+    channel_set_.clear();
   } else if (is("allcommands") || is("+@all") || is("nocommands") || is("-@all")) {
     SetAllCommands(is("allcommands") || is("+@all"));
   } else if (is("alldbs")) {
@@ -88,12 +107,9 @@ std::string_view Selector::AddKeyPattern(std::string_view rule) {
   }
   if (access == 0) return kBadRuleSyntax;
   const std::string_view pattern = rule.substr(std::min(tilde + 1, rule.size()));
-  const auto same = std::ranges::find(key_patterns_, pattern, &KeyPattern::pattern);
-  if (same == key_patterns_.end()) {
-    key_patterns_.push_back({std::string(pattern), access});
-  } else {
-    same->access |= access;
-  }
+  const auto [place, is_new] = key_places_.emplace(pattern, key_patterns_.size());
+  if (is_new) key_patterns_.push_back({std::string(pattern), 0});
+  key_patterns_[place->second].access |= access;
   return {};
 }
 
@@ -102,7 +118,7 @@ std::string_view Selector::AddChannel(std::string_view pattern) {
     return "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does "
            "not have any effect. Try 'resetchannels' to start with an empty list of channels";
   }
-  if (std::ranges::count(channels_, pattern) == 0) channels_.emplace_back(pattern);
+  if (channel_set_.emplace(pattern).second) channels_.emplace_back(pattern);
   return {};
 }
 
@@ -127,20 +143,22 @@ std::string_view Selector::AddCommandRule(std::string_view rule, const RuleSetti
       !IsForeignName(name)) {
     return kUnknownInRule;
   }
+  const size_t earlier = command_rules_.size();
   Add(std::move(made));
+  if (command_rules_.size() > std::max(earlier, kMostCommandRules) && !settings.is_stored) {
+    return "A selector may have 5000 rules for commands: allow a command with all its arguments";
+  }
   return {};
 }
 
 bool Selector::CommandRule::Covers(const Command& other) const {
-  const auto is_meant = [this](const Command& named) {
-    return category != 0 ? (CategoriesOf(named) & category) != 0 : &named == command;
-  };
-  return first_argument.empty() &&
-         (is_meant(other) || (other.container != nullptr && is_meant(*other.container)));
+  if (category != 0) return (CategoriesById()[other.id] & category) != 0;
+  return first_argument.empty() && command != nullptr &&
+         (&other == command || other.container == command);
 }
 
 bool Selector::CommandRule::Replaces(const CommandRule& earlier) const {
-  return text.substr(1) == earlier.text.substr(1) ||
+  return std::string_view(text).substr(1) == std::string_view(earlier.text).substr(1) ||
          (earlier.command != nullptr && Covers(*earlier.command));
 }
 
@@ -153,11 +171,17 @@ void Selector::Add(CommandRule rule) {
   const bool is_needless = rule.command != nullptr
                                ? HoldsForAll(*rule.command, is_so_already)
                                : command_rules_.empty() && all_commands_ == rule.allows();
-  const auto apply = [&](const Command& command) {
-    if (rule.Covers(command)) allowed_[command.id] = rule.allows();
-    return true;
-  };
-  for (const Command& command : CommandTable()) HoldsForAll(command, apply);
+  if (rule.category != 0) {
+    const std::vector<uint32_t>& categories = CategoriesById();
+    for (size_t id = 0; id < categories.size(); ++id) {
+      if ((categories[id] & rule.category) != 0) allowed_[id] = rule.allows();
+    }
+  } else if (rule.command != nullptr && rule.first_argument.empty()) {
+    allowed_[rule.command->id] = rule.allows();
+    for (const Command& subcommand : rule.command->subcommands) {
+      allowed_[subcommand.id] = rule.allows();
+    }
+  }
   if (!is_needless) command_rules_.push_back(std::move(rule));
 }
 
@@ -193,9 +217,10 @@ bool Selector::AllowsKey(const UsedKey& key) const {
 }
 
 bool Selector::AllowsChannel(std::string_view name, bool is_pattern) const {
-  return all_channels_ || std::ranges::any_of(channels_, [&](const std::string& own) {
-           return is_pattern ? own == name : MatchesWhole(own, name);
-         });
+  if (all_channels_) return true;
+  if (is_pattern) return channel_set_.contains(name);
+  return std::ranges::any_of(channels_,
+                             [name](const std::string& own) { return MatchesWhole(own, name); });
 }
 
 uint8_t Selector::AccessToAllKeys() const {

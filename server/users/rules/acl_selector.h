@@ -3,7 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -85,8 +88,10 @@ class Selector {
   std::vector<bool> allowed_;               // their result, by Command::id
   bool all_keys_ = false;
   std::vector<KeyPattern> key_patterns_;
+  std::map<std::string, size_t, std::less<>> key_places_;  // in key_patterns_, by pattern
   bool all_channels_;
-  std::vector<std::string> channels_;
+  std::vector<std::string> channels_;  // in the order of their rules
+  std::set<std::string, std::less<>> channel_set_;
 };
 
 // Whether the text has a blank or a NUL. No name or pattern may have one.

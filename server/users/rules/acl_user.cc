@@ -14,13 +14,19 @@ namespace {
 constexpr size_t kHashDigits = 64;
 constexpr std::string_view kPayloadFlags[] = {"sanitize-payload", "skip-sanitize-payload"};
 
-bool IsAboutPassword(std::string_view rule) { return rule.find_first_of("><#!") == 0; }
+constexpr std::string_view kPasswordSigns = "><#!";
+// Each login compares all of them.
+constexpr size_t kMostPasswords = 1000;
+
+bool IsAboutPassword(std::string_view rule) {
+  return rule.substr(0, 1).find_first_of(kPasswordSigns) == 0;
+}
 
 std::string WithoutPasswords(std::string_view rule) {
-  for (size_t at = 0; at < rule.size(); ++at) {
-    if (IsAboutPassword(rule.substr(at))) return std::string(rule.substr(0, at + 1)) + "(redacted)";
-  }
-  return std::string(Shown(rule));
+  const std::string_view shown = Shown(rule);
+  const size_t sign = shown.find_first_of(kPasswordSigns);
+  if (sign == std::string_view::npos) return std::string(shown);
+  return std::string(shown.substr(0, sign + 1)) + "(redacted)";
 }
 
 }  // namespace
@@ -63,7 +69,7 @@ std::optional<BadRule> User::Apply(std::span<const std::string_view> words,
 std::string_view User::ApplyRule(std::string_view rule, const RuleSettings& settings) {
   const auto is = [rule](std::string_view name) { return EqualsIgnoreCase(rule, name); };
   if (rule.empty()) return {};
-  if (IsAboutPassword(rule)) return ChangePasswords(rule);
+  if (IsAboutPassword(rule)) return ChangePasswords(rule, settings);
   if (rule.starts_with('(')) return AddSelector(rule.substr(1, rule.size() - 2), settings);
   if (is("on") || is("off")) {
     is_on_ = is("on");
@@ -75,7 +81,7 @@ std::string_view User::ApplyRule(std::string_view rule, const RuleSettings& sett
   } else if (is("clearselectors")) {
     selectors_.erase(selectors_.begin() + 1, selectors_.end());
   } else if (is("reset")) {
-    *this = User(name_, settings);
+    *this = User(std::move(name_), settings);
     payload_flag_ = kPayloadFlags[0];
   } else {
     return selectors_.front().Apply(rule, settings);
@@ -84,7 +90,7 @@ std::string_view User::ApplyRule(std::string_view rule, const RuleSettings& sett
 }
 
 // >password and #hash add one, <password and !hash remove one.
-std::string_view User::ChangePasswords(std::string_view rule) {
+std::string_view User::ChangePasswords(std::string_view rule, const RuleSettings& settings) {
   const std::string_view rest = rule.substr(1);
   const bool is_hash = rule[0] == '#' || rule[0] == '!';
   if (is_hash &&
@@ -97,7 +103,12 @@ std::string_view User::ChangePasswords(std::string_view rule) {
     if (std::erase(password_hashes_, hash) > 0) return {};
     return "The password you are trying to remove from the user does not exist";
   }
-  if (std::ranges::count(password_hashes_, hash) == 0) password_hashes_.push_back(std::move(hash));
+  if (std::ranges::count(password_hashes_, hash) == 0) {
+    if (password_hashes_.size() >= kMostPasswords && !settings.is_stored) {
+      return "A user may have 1000 passwords: remove some, or make more users";
+    }
+    password_hashes_.push_back(std::move(hash));
+  }
   no_password_ = false;
   return {};
 }

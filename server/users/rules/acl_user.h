@@ -70,7 +70,7 @@ class User {
 
  private:
   std::string_view ApplyRule(std::string_view rule, const RuleSettings& settings);
-  std::string_view ChangePasswords(std::string_view rule);
+  std::string_view ChangePasswords(std::string_view rule, const RuleSettings& settings);
   std::string_view AddSelector(std::string_view rules, const RuleSettings& settings);
   std::string LoginRules(char separator) const;
   std::string Rights(char separator) const;
