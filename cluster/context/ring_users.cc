@@ -52,19 +52,26 @@ Status UnconfirmedBy(std::span<const Member* const> members) {
 
 }  // namespace
 
-void RingUsers::Change(std::string_view name, std::optional<std::string> rules, int64_t wall_ms) {
+void RingUsers::Change(const UserChanges& changes, int64_t wall_ms) {
   CHECK(state_ == State::kKnown && context_->state->Has(Feature::kUsers));
-  UserEntry& entry = table_[std::string(name)];
-  if (entry.is_deleted() == rules.has_value()) ++entry.life;
-  entry.follows = entry.time;
-  entry.time = std::max({entry.time + 1, ResetTime(), context_->clock.Tick(wall_ms)});
-  entry.rules = std::move(rules).value_or("");
+  if (changes.empty()) return;
+  const uint64_t time = std::max(ResetTime(), context_->clock.Tick(wall_ms));
+  for (const auto& [name, rules] : changes) {
+    UserEntry& entry = table_[name];
+    if (entry.is_deleted() == rules.has_value()) ++entry.life;
+    entry.follows = entry.time;
+    entry.time = std::max(entry.time + 1, time);
+    entry.rules = rules.value_or("");
+  }
   NoteChange();
 }
 
-void RingUsers::Seed(std::string_view name, std::string rules) {
+void RingUsers::Seed(const std::map<std::string, std::string, std::less<>>& users) {
   CHECK(state_ == State::kKnown && context_->state->Has(Feature::kUsers));
-  table_.emplace(name, UserEntry{.time = kSeedTime, .rules = std::move(rules)});
+  if (users.empty()) return;
+  for (const auto& [name, rules] : users) {
+    table_.emplace(name, UserEntry{.time = kSeedTime, .rules = rules});
+  }
   NoteChange();
 }
 

@@ -28,6 +28,9 @@ namespace cartwheel {
 struct Member;
 struct NodeContext;
 
+// The new rules, by name. No rules delete the user.
+using UserChanges = std::map<std::string, std::optional<std::string>, std::less<>>;
+
 class RingUsers {
  public:
   // The table forgets older deletions. A node that has missed more may bring a user back.
@@ -47,10 +50,10 @@ class RingUsers {
   const UserTable& table() const { return table_; }
   // Rises with each change of the table or the state.
   uint64_t version() const { return version_; }
-  // These two need kKnown and level 1. No rules delete the user.
-  void Change(std::string_view name, std::optional<std::string> rules, int64_t wall_ms);
-  // For a user from the options. It loses against every Change.
-  void Seed(std::string_view name, std::string rules);
+  // These two need kKnown and level 1. Each call walks the whole table once.
+  void Change(const UserChanges& changes, int64_t wall_ms);
+  // For the users of the options. They lose against every Change.
+  void Seed(const std::map<std::string, std::string, std::less<>>& users);
   // Makes these the only users of the ring, also on nodes that are away. It needs level 1, and
   // kKnown or kLacking.
   void Reset(const std::map<std::string, std::string, std::less<>>& users, int64_t wall_ms);

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,9 +21,6 @@ namespace {
 constexpr std::string_view kNoFile =
     "ERR This Redis instance is not configured to use an ACL file. The ring keeps its users "
     "without one; see the option aclfile";
-// Each change writes all users to the disk, and sends them to all peers.
-constexpr size_t kMostUserBytes = 4 << 20;
-constexpr std::string_view kTooManyUsers = "ERR the rules of all users may have 4 MB together";
 constexpr int64_t kMostPasswordBits = 4096;
 constexpr int64_t kPasswordBits = 256;
 
@@ -224,12 +221,13 @@ void AclSetUser(Call& call) {
             ? fmt::format("ERR Unmatched parenthesis in acl selector starting at '{}'.", bad->rule)
             : fmt::format("ERR Error in ACL SETUSER modifier '{}': {}", bad->rule, bad->reason));
   }
-  std::string rules = user.Stored();
+  const std::string rules = user.Stored();
   if (const std::string why = users.WhyAboveLevel(name, rules); !why.empty()) {
     return call.Error("ERR " + why);
   }
-  if (users.BytesWith(name, rules) > kMostUserBytes) return call.Error(kTooManyUsers);
-  users.Change(name, std::move(rules));
+  if (const std::string why = users.Change({{std::string(name), rules}}); !why.empty()) {
+    return call.Error("ERR " + why);
+  }
   SpreadUsers(call, ReplySpread);
 }
 
@@ -239,14 +237,16 @@ void AclDelUser(Call& call) {
   if (std::ranges::count(given, kDefaultUser) > 0) {
     return call.Error("ERR The 'default' user cannot be removed");
   }
-  std::set<std::string_view> names(given.begin(), given.end());
-  std::erase_if(names, [&users](std::string_view name) { return users.Find(name) == nullptr; });
+  UserChanges names;
+  for (const std::string_view name : given) {
+    if (users.Find(name) != nullptr) names.emplace(name, std::nullopt);
+  }
   // A repeated deletion changes nothing here, but must wait for the peers like the first.
   if (names.empty() && users.are_settled() && !users.WhyFixed().empty()) {
     return call.Reply().Integer(0);
   }
   if (!MayChangeUsers(call)) return;
-  for (const std::string_view name : names) users.Change(name, std::nullopt);
+  if (const std::string why = users.Change(names); !why.empty()) return call.Error("ERR " + why);
   call.counter = std::ssize(names);
   SpreadUsers(call, [](Call& spread, Answer& answer) {
     if (HasSpread(spread, answer)) spread.Reply().Integer(spread.counter);
@@ -273,10 +273,9 @@ void AclLoad(Call& call) {
   if (const std::string why = server.users.WhyAboveLevel(*read); !why.empty()) {
     return call.Error("ERR " + why);
   }
-  size_t bytes = 0;
-  for (const auto& [name, rules] : *read) bytes += name.size() + rules.size();
-  if (bytes > kMostUserBytes) return call.Error(kTooManyUsers);
-  server.users.ReplaceAll(*read);
+  if (const std::string why = server.users.ReplaceAll(*read); !why.empty()) {
+    return call.Error("ERR " + why);
+  }
   server.sessions.Close(
       &call.session(), [](const Session& session) { return session.user->name() != kDefaultUser; });
   SpreadUsers(call, ReplySpread);

@@ -20,6 +20,7 @@
 #include "server/options/acl_file.h"
 #include "server/options/node_setup.h"
 #include "server/process/open_engine.h"
+#include "server/users/user_bounds.h"
 #include "server/users/users.h"
 
 namespace cartwheel {
@@ -103,6 +104,12 @@ void CheckUsersOf(const Options& options, StartObstacles* found) {
   const Result<UserRules> users = ReadUsers(options);
   if (!users) {
     return found->Add(fmt::format("option '{}': {}", options.UsersOption(), users.error().message));
+  }
+  if (const std::string why = WhyPastBounds({}, ChangesTo({}, *users)); !why.empty()) {
+    const std::string line = fmt::format("option '{}': {}", options.UsersOption(), why);
+    std::error_code error;
+    if (!std::filesystem::exists(options.dir + "/node.0", error)) return found->Add(line);
+    LogEvent(LogLevel::kWarning, "{}; the node starts only if its ring has users already", line);
   }
   for (const auto& [name, rules] : *users) WarnOfKeptPowers(User::FromStored(name, rules));
   if (const auto own = users->find(kDefaultUser); own != users->end()) {

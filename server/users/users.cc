@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "base/text.h"
-#include "cluster/context/ring_users.h"
 #include "io/log/log.h"
 #include "server/users/rules/absent_names.h"
 #include "server/users/rules/kept_powers.h"
+#include "server/users/user_bounds.h"
 
 namespace cartwheel {
 namespace {
@@ -77,16 +77,14 @@ Result<void> Users::Follow(Session* current) {
   if (version_ == ring.version()) return {};
   Result<void> fits;
   if (ring.state() >= RingUsers::State::kLacking && std::exchange(must_reset_, false)) {
-    fits = CheckLevelOfOptions().map([this] { ResetRing(); });
+    fits = CheckUsersOfOptions().map([this] { ResetRing(); });
   }
   const bool was_unsettled = !std::exchange(are_settled_, ring.state() == RingUsers::State::kKnown);
   if (fits && are_settled_ && was_unsettled && options_->HasUsers()) {
     if (!node_->state().Has(Feature::kUsers)) {
       fits = tl::unexpected(UsersNeedLevel(*options_));
     } else if (ring.table().empty()) {
-      fits = CheckLevelOfOptions().map([&] {
-        for (const auto& [name, rules] : of_options_) ring.Seed(name, rules);
-      });
+      fits = CheckUsersOfOptions().map([&] { ring.Seed(of_options_); });
     } else {
       LogDifferences(RulesOfRing());
     }
@@ -101,8 +99,10 @@ Result<void> Users::Follow(Session* current) {
   return fits;
 }
 
-Result<void> Users::CheckLevelOfOptions() const {
-  const std::string why = WhyAboveLevel(of_options_);
+Result<void> Users::CheckUsersOfOptions() const {
+  const UserTable& table = node_->users()->table();
+  std::string why = WhyAboveLevel(of_options_);
+  if (why.empty()) why = WhyPastBounds(table, ChangesTo(table, of_options_));
   if (why.empty()) return {};
   return Error(ErrorCode::kInvalid, fmt::format("option '{}': {}", options_->UsersOption(), why));
 }
@@ -286,27 +286,21 @@ std::string Users::WhyAboveLevel(const UserRules& users) const {
   return {};
 }
 
-void Users::Change(std::string_view name, std::optional<std::string> rules) {
-  node_->users()->Change(name, std::move(rules), now_->wall_ms);
+std::string Users::Change(const UserChanges& changes) {
+  const auto deletions =
+      std::ranges::count_if(changes, [](const auto& one) { return !one.second; });
+  // The table would forget some of them before the peers have heard, and those users would return.
+  if (std::cmp_greater(deletions, RingUsers::kMostDeletions) && node_->state().members.size() > 1) {
+    return fmt::format("one command may delete {} users: delete them in several steps",
+                       RingUsers::kMostDeletions);
+  }
+  std::string why = WhyPastBounds(node_->users()->table(), changes);
+  if (why.empty()) node_->users()->Change(changes, now_->wall_ms);
+  return why;
 }
 
-void Users::ReplaceAll(const UserRules& users) {
-  const UserRules old = RulesOfRing();
-  for (const auto& [name, rules] : old) {
-    if (!users.contains(name)) Change(name, std::nullopt);
-  }
-  for (const auto& [name, rules] : users) {
-    const auto same = old.find(name);
-    if (same == old.end() || same->second != rules) Change(name, rules);
-  }
-}
-
-size_t Users::BytesWith(std::string_view name, std::string_view rules) const {
-  size_t bytes = name.size() + rules.size();
-  for (const auto& [other, known] : known_) {
-    if (other != name) bytes += other.size() + known.rules.size();
-  }
-  return bytes;
+std::string Users::ReplaceAll(const UserRules& users) {
+  return Change(ChangesTo(node_->users()->table(), users));
 }
 
 const User& Users::WithRights(std::string_view rights) {

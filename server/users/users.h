@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cluster/context/ring_users.h"
 #include "cluster/node/node.h"
 #include "server/options/options.h"
 #include "server/session/sessions.h"
@@ -66,11 +67,10 @@ class Users {
   // Why the ring's level does not allow this user, or one of these. An empty string if it does.
   std::string WhyAboveLevel(std::string_view name, std::string_view rules) const;
   std::string WhyAboveLevel(const UserRules& users) const;
-  // These change the core's table. Call Follow next. No rules delete the user.
-  void Change(std::string_view name, std::optional<std::string> rules);
-  void ReplaceAll(const UserRules& users);
-  // The size of all rules, if the user gets these.
-  size_t BytesWith(std::string_view name, std::string_view rules) const;
+  // These change the core's table. Call Follow next. Past a bound (user_bounds.h), they change
+  // nothing and return the reason.
+  [[nodiscard]] std::string Change(const UserChanges& changes);
+  [[nodiscard]] std::string ReplaceAll(const UserRules& users);
 
   // For a script's home: the user that User::script_rights describes.
   const User& WithRights(std::string_view rights);
@@ -83,7 +83,7 @@ class Users {
   };
 
   UserRules RulesOfRing() const;
-  Result<void> CheckLevelOfOptions() const;
+  Result<void> CheckUsersOfOptions() const;
   void ResetRing();
   void Adopt(const UserRules& users);
   void RefreshDefault();

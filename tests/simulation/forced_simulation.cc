@@ -164,7 +164,7 @@ void ForcedRun::Act(int node) {
   const auto db = static_cast<uint32_t>(random_.Below(2));
   RingUsers& users = *world_.node(node).users();
   if (random_.Chance(1, 20) && users.state() == RingUsers::State::kKnown) {
-    users.Change(std::to_string(random_.Below(4)), std::to_string(last_id_),
+    users.Change({{std::to_string(random_.Below(4)), std::to_string(last_id_)}},
                  world_.NowOf(node).wall_ms);
     Send(node, {0, UsersOperation{}});
   } else if (random_.Chance(1, 2) || has_lost_) {

@@ -20,7 +20,7 @@ class RingWithUsers : public SmallWorld {
 
   RingUsers& At(int node) const { return *world.node(node).users(); }
   void Change(int node, const std::string& name, std::optional<std::string> rules) {
-    At(node).Change(name, std::move(rules), world.NowOf(node).wall_ms);
+    At(node).Change({{name, std::move(rules)}}, world.NowOf(node).wall_ms);
     Ask(node, {0, UsersOperation{}});
   }
   std::optional<std::string> RulesAt(int node, const std::string& name) const {
@@ -48,7 +48,7 @@ class RingWithUsers : public SmallWorld {
   // Each node starts as one that is new in its ring, and has one user from before.
   void RestartAsNew(const std::map<int, std::string>& users) {
     for (const auto& [node, name] : users) {
-      At(node).Seed(name, "on");
+      At(node).Seed({{name, "on"}});
       CHECK(At(node).Restore(std::string(1, '\1')));
       Begin(node, {0, UsersOperation{}});  // the node stores its image
       world.Crash(node, Loss::kNothing);
@@ -137,7 +137,7 @@ TEST(RingUsersTest, AUserOfTheOptionsLosesAgainstEveryChange) {
   RingWithUsers ring;
   ring.Isolate(2);
   ring.Change(0, "app", "changed");
-  ring.At(2).Seed("app", "of the options");
+  ring.At(2).Seed({{"app", "of the options"}});
   ring.world.network().Heal();
   ring.Run(10'000);
   EXPECT_EQ(ring.RulesAt(2, "app"), "changed");
@@ -216,7 +216,7 @@ TEST(RingUsersTest, AfterRandomFaultsAllNodesHaveTheGreatestEntriesAndFallSilent
       }
       const std::string name = std::to_string(random.Below(4));
       const bool deletes = ring.RulesAt(node, name) && random.Chance(1, 3);
-      ring.At(node).Change(name, deletes ? std::nullopt : std::optional(std::to_string(round)),
+      ring.At(node).Change({{name, deletes ? std::nullopt : std::optional(std::to_string(round))}},
                            ring.world.NowOf(node).wall_ms);
       greatest[name] = std::max(greatest[name], ring.At(node).table().at(name));
       ring.Ask(node, {0, UsersOperation{}});
