@@ -16,10 +16,8 @@ bool FunctionLibrary::Function::allows_oom() const {
 }
 
 const FunctionLibrary::Function* FunctionLibrary::Find(std::string_view function) const {
-  const auto found = std::ranges::find_if(functions, [&](const Function& candidate) {
-    return EqualsIgnoreCase(candidate.name, function);
-  });
-  return found == functions.end() ? nullptr : &*found;
+  const auto found = by_name.find(LowerCase(function));
+  return found == by_name.end() ? nullptr : &functions[found->second];
 }
 
 CalledFunction::CalledFunction(std::string_view word) {

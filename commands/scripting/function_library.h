@@ -2,6 +2,9 @@
 // "#!lua name=LIBRARY". It runs once, and registers its functions.
 #pragma once
 
+#include <cstddef>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,6 +13,11 @@
 #include "base/status.h"
 
 namespace cartwheel {
+
+// What the libraries of a ring may have together. Each node reads them all once a second while it
+// calls functions, and before each change.
+inline constexpr size_t kMostLibraries = 10'000;
+inline constexpr size_t kMostLibraryBytes = 128 << 20;
 
 struct FunctionLibrary {
   struct Function {
@@ -28,7 +36,8 @@ struct FunctionLibrary {
   std::string sha;  // of `text`
   std::string text;
   std::vector<Function> functions;
-  mutable bool is_idle = false;  // for ScriptEngine::DropIdleLibraries
+  std::map<std::string, size_t, std::less<>> by_name;  // places in `functions`, by lowercase name
+  mutable bool is_idle = false;                        // for ScriptEngine::DropIdleLibraries
 
   // Function names are case-insensitive.
   const Function* Find(std::string_view function) const;

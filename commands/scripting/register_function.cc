@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text.h"
 #include "commands/scripting/lua_replies.h"
 #include "commands/scripting/redis_library.h"
 
@@ -105,7 +106,7 @@ int RedisLibrary::RegisterFunction(lua_State* lua) {
     case 2: ReadPlain(lua, &function); break;
     default: Raise(lua, "ERR wrong number of arguments to redis.register_function");
   }
-  // Find compares the name with all others.
+  // This charge bounds the functions of a library. Every release must accept the same ones.
   const uint64_t work = (library->functions.size() + 1) * (kCompareWork + function.name.size());
   ScriptEngine::Charge(lua, work + (function.description ? function.description->size() : 0));
   if (!IsFunctionName(function.name)) Raise(lua, kBadFunctionName);
@@ -114,6 +115,7 @@ int RedisLibrary::RegisterFunction(lua_State* lua) {
   }
   // The callback is at the top. An error after this line would leak the reference.
   function.place = luaL_ref(lua, LUA_REGISTRYINDEX);
+  library->by_name.emplace(LowerCase(function.name), library->functions.size());
   library->functions.push_back(std::move(function));
   return 0;
 }

@@ -18,7 +18,8 @@ namespace {
 
 constexpr size_t kMostScripts = 5000;
 constexpr size_t kMostTextBytes = 128 << 20;
-constexpr size_t kMostLibraries = 1000;
+// A home also holds libraries that the ring has deleted since.
+constexpr size_t kMostHeldLibraries = 4 * kMostLibraries;
 // The interpreter's steps between two checks of a script.
 constexpr size_t kStepsAtOnce = 500;
 // One step may read a script's largest string. The steps between two checks should read at most
@@ -144,14 +145,24 @@ void ScriptEngine::DropLibraries(const std::function<bool(const FunctionLibrary&
   const size_t dropped = std::erase_if(libraries_, [&](const auto& entry) {
     if (!is_chosen(*entry.second)) return false;
     Release(*entry.second);
+    libraries_by_sha_.erase(entry.second->sha);
     return true;
   });
   if (dropped > 0 && holds_much()) sandbox_->Collect();
 }
 
+void ScriptEngine::DropLibrary(std::string_view name) {
+  const auto found = libraries_.find(name);
+  if (found == libraries_.end()) return;
+  Release(*found->second);
+  libraries_by_sha_.erase(found->second->sha);
+  libraries_.erase(found);
+  if (holds_much()) sandbox_->Collect();
+}
+
 void ScriptEngine::DropIdleLibraries() {
   if (holds_much()) DropLibraries([](const FunctionLibrary& library) { return library.is_idle; });
-  for (const auto& [sha, library] : libraries_) library->is_idle = true;
+  for (const auto& [name, library] : libraries_) library->is_idle = true;
 }
 
 Result<const Script*> ScriptEngine::Load(std::string_view text) {
@@ -185,23 +196,25 @@ const Script* ScriptEngine::Find(std::string_view sha) const {
 
 Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) {
   Open();
-  std::string sha = Sha1Hex(text);
-  if (const FunctionLibrary* const known = FindLibrary(sha)) return known;
   const auto refuse = [](std::string reason) {
     return Error(ErrorCode::kInvalid, std::move(reason));
   };
   std::string_view body = text;
   auto name = ReadLibraryName(&body);
   if (!name) return tl::unexpected(std::move(name.error()));
-  const auto is_replaced = [name = *name](const FunctionLibrary& old) { return old.name == name; };
+  if (const auto old = libraries_.find(*name);
+      old != libraries_.end() && old->second->text == text) {
+    old->second->is_idle = false;
+    return old->second.get();
+  }
   // A failed load should leave the old version's variables. But the new one may need their memory.
-  if (holds_much()) DropLibraries(is_replaced);
-  if (libraries_.size() >= kMostLibraries) DropLibraries([](const auto&) { return true; });
+  if (holds_much()) DropLibrary(*name);
+  if (libraries_.size() >= kMostHeldLibraries) DropLibraries([](const auto&) { return true; });
   const std::string mistake = sandbox_->Compile(body, kFunctionSource);
   if (!mistake.empty()) return refuse("ERR Error compiling function: " + mistake);
   auto library = std::make_unique<FunctionLibrary>();
   library->name = *std::move(name);
-  library->sha = sha;
+  library->sha = Sha1Hex(text);
   library->text = text;
   Running running;
   running.place = luaL_ref(sandbox_->lua(), LUA_REGISTRYINDEX);
@@ -216,15 +229,18 @@ Result<const FunctionLibrary*> ScriptEngine::LoadLibrary(std::string_view text) 
   if (running.stopped) return refuse("ERR Error registering functions: ERR FUNCTION LOAD timeout");
   if (!good) return refuse("ERR Error registering functions: " + running.error);
   if (library->functions.empty()) return refuse("ERR No functions registered");
-  DropLibraries(is_replaced);
-  return (libraries_[sha] = std::move(library)).get();
+  DropLibrary(library->name);
+  const FunctionLibrary* const loaded = library.get();
+  libraries_by_sha_[loaded->sha] = loaded;
+  libraries_[loaded->name] = std::move(library);
+  return loaded;
 }
 
 const FunctionLibrary* ScriptEngine::FindLibrary(std::string_view sha) const {
-  const auto found = libraries_.find(sha);
-  if (found == libraries_.end()) return nullptr;
+  const auto found = libraries_by_sha_.find(absl::string_view(sha.data(), sha.size()));
+  if (found == libraries_by_sha_.end()) return nullptr;
   found->second->is_idle = false;
-  return found->second.get();
+  return found->second;
 }
 
 void ScriptEngine::PushWords(std::span<const std::string_view> words) {

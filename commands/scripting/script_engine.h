@@ -80,11 +80,13 @@ class ScriptEngine {
   // The same for libraries of functions. A library takes the place of another with its name.
   Result<const FunctionLibrary*> LoadLibrary(std::string_view text);
   const FunctionLibrary* FindLibrary(std::string_view sha) const;
+  size_t library_count() const { return libraries_.size(); }
 
   // These free the scripts or libraries that the function chooses. Pointers to the others stay
   // valid.
   void DropScripts(const std::function<bool(const Script&)>& is_chosen);
   void DropLibraries(const std::function<bool(const FunctionLibrary&)>& is_chosen);
+  void DropLibrary(std::string_view name);
   // If the engine holds much memory, frees the libraries that were unused since the last call.
   void DropIdleLibraries();
 
@@ -184,7 +186,8 @@ class ScriptEngine {
   size_t text_bytes_ = 0;                                 // of all scripts
   absl::flat_hash_map<uint64_t, const Script*> by_text_;  // by the hash of the text
   absl::flat_hash_map<std::string, const Script*> by_sha_;
-  std::map<std::string, std::unique_ptr<FunctionLibrary>, std::less<>> libraries_;  // by SHA1
+  std::map<std::string, std::unique_ptr<FunctionLibrary>, std::less<>> libraries_;  // by name
+  absl::flat_hash_map<std::string, const FunctionLibrary*> libraries_by_sha_;
   Running* running_ = nullptr;
 };
 

@@ -26,6 +26,7 @@ namespace cartwheel {
 namespace {
 
 using Texts = FunctionCatalog::Texts;
+using LibraryChanges = FunctionCatalog::Changes;
 
 constexpr uint8_t kDumpedLibrary = 245;
 constexpr int kMostTries = 10;
@@ -35,9 +36,9 @@ struct FunctionState : CallState {
   void (*then)(Call& call, Texts& libraries);
   uint64_t version = 0;  // of the hash when it was read
   int tries = 0;
-  // The reply and the libraries after a successful change.
-  std::string reply;
-  Texts after;
+  std::string reply;  // for a successful change
+  LibraryChanges changes;
+  Texts libraries;  // for FUNCTION STATS
 };
 
 void ReadLibraries(Call& call) {
@@ -68,30 +69,63 @@ void NoteChange(Call& call, Answer& answer) {
     if (++state.tries < kMostTries) return ReadLibraries(call);
     return call.Error("ERR other clients change the libraries all the time");
   }
-  call.server().functions.Take(std::move(state.after), call.now(), &ScriptsOf(call));
+  call.server().functions.Apply(std::move(state.changes), &ScriptsOf(call));
   call.Reply().Encoded(std::move(state.reply));
 }
 
-std::optional<std::string> SharedFunction(Call& call, const Texts& libraries) {
-  std::set<std::string> functions;
-  for (const auto& [name, text] : libraries) {
-    const auto library = ScriptsOf(call).LoadLibrary(text);
-    if (!library) continue;
-    for (const auto& function : (*library)->functions) {
-      if (!functions.insert(LowerCase(function.name)).second) return function.name;
-    }
-  }
-  return std::nullopt;
+// A change begins with this, and then asks the catalog about the libraries that it has read.
+const FunctionCatalog& TakeLibraries(Call& call, Texts& libraries) {
+  call.server().functions.Take(std::move(libraries), call.now(), &ScriptsOf(call));
+  return call.server().functions;
 }
 
-// Replaces `before` with `after`. Sends `reply` on success.
-void StoreChange(Call& call, const Texts& before, const Texts& after, std::string reply) {
-  if (const auto shared = SharedFunction(call, after)) {
-    return call.Error(fmt::format("ERR Function {} already exists", *shared));
+std::string TooManyLibraries() {
+  return fmt::format("ERR a ring may have {} libraries, with {} MB together: delete some",
+                     kMostLibraries, kMostLibraryBytes >> 20);
+}
+
+// A ring that is past a bound may still shrink.
+bool GrowsPastBounds(const FunctionCatalog& catalog, const LibraryChanges& changes) {
+  size_t count = catalog.library_count();
+  size_t bytes = catalog.text_bytes();
+  for (const auto& [name, text] : changes) {
+    if (const std::string* const old = catalog.TextOf(name)) {
+      --count;
+      bytes -= old->size();
+    }
+    if (!text) continue;
+    ++count;
+    bytes += text->size();
   }
+  return count > std::max(kMostLibraries, catalog.library_count()) ||
+         bytes > std::max(kMostLibraryBytes, catalog.text_bytes());
+}
+
+// Loads the new libraries. Returns the error line, or an empty string.
+std::string WhyNoChange(Call& call, const LibraryChanges& changes) {
+  const FunctionCatalog& catalog = call.server().functions;
+  if (GrowsPastBounds(catalog, changes)) return TooManyLibraries();
+  std::set<std::string> added;
+  for (const auto& [name, text] : changes) {
+    if (!text) continue;
+    const auto library = ScriptsOf(call).LoadLibrary(*text);
+    if (!library) return library.error().message;
+    for (const auto& function : (*library)->functions) {
+      if (!added.insert(LowerCase(function.name)).second ||
+          catalog.KeepsFunction(function.name, changes)) {
+        return fmt::format("ERR Function {} already exists", function.name);
+      }
+    }
+  }
+  return {};
+}
+
+// Changes the libraries of the catalog. Sends `reply` on success.
+void StoreChange(Call& call, LibraryChanges changes, std::string reply) {
+  if (const std::string line = WhyNoChange(call, changes); !line.empty()) return call.Error(line);
   auto& state = call.StateAs<FunctionState>();
   state.reply = std::move(reply);
-  state.after = after;
+  state.changes = std::move(changes);
   const Key key = LibrariesKey();
   ProgramCall program;
   program.transaction = true;
@@ -101,12 +135,10 @@ void StoreChange(Call& call, const Texts& before, const Texts& after, std::strin
     auto& all = program.commands.back().words;
     all.insert(all.end(), words.begin(), words.end());
   };
-  for (const auto& [name, text] : before) {
-    if (!after.contains(name)) add("hdel", {name});
-  }
-  for (const auto& [name, text] : after) {
-    const auto old = before.find(name);
-    if (old == before.end() || old->second != text) add("hset", {name, text});
+  for (const auto& [name, text] : state.changes) {
+    const std::string* const old = call.server().functions.TextOf(name);
+    if (!text && old != nullptr) add("hdel", {name});
+    if (text && (old == nullptr || *old != *text)) add("hset", {name, *text});
   }
   if (program.commands.empty()) return call.Reply().Encoded(std::move(state.reply));
   std::string bytes;
@@ -123,10 +155,15 @@ std::string Ok() {
 // A cluster client sends each change to every master, and the first one makes it for all.
 bool ExpectsRepeats(const Call& call) { return call.server().options.mode == RedisMode::kCluster; }
 
-bool IsNameTaken(const Call& call, const Texts& libraries, const std::string& name,
-                 std::string_view text) {
-  const auto found = libraries.find(name);
-  return found != libraries.end() && !(ExpectsRepeats(call) && found->second == text);
+// `old` is the text of the library with the same name, or nullptr.
+bool IsNameTaken(const Call& call, const std::string* old, std::string_view text) {
+  return old != nullptr && !(ExpectsRepeats(call) && *old == text);
+}
+
+LibraryChanges DeletionsOf(const Texts& libraries) {
+  LibraryChanges changes;
+  for (const auto& [name, text] : libraries) changes.emplace(name, std::nullopt);
+  return changes;
 }
 
 // LOAD [REPLACE] text
@@ -141,26 +178,23 @@ void FunctionLoad(Call& call) {
     std::string_view text = words.back();
     const auto name = ReadLibraryName(&text);
     if (!name) return read.Error(name.error().message);
-    if (words.size() == 3 && IsNameTaken(read, libraries, *name, words.back())) {
+    const std::string* const old = TakeLibraries(read, libraries).TextOf(*name);
+    if (words.size() == 3 && IsNameTaken(read, old, words.back())) {
       return read.Error(fmt::format("ERR Library '{}' already exists", *name));
     }
-    const auto library = ScriptsOf(read).LoadLibrary(words.back());
-    if (!library) return read.Error(library.error().message);
-    Texts after = libraries;
-    after[*name] = words.back();
     std::string reply;
     ReplyWriter(&reply, Resp::k2).Bulk(*name);
-    StoreChange(read, libraries, after, std::move(reply));
+    StoreChange(read, {{*name, words.back()}}, std::move(reply));
   });
 }
 
 void FunctionDelete(Call& call) {
   WithLibraries(call, [](Call& read, Texts& libraries) {
-    Texts after = libraries;
-    if (after.erase(read.StateAs<FunctionState>().words[2]) == 0 && !ExpectsRepeats(read)) {
+    const std::string& name = read.StateAs<FunctionState>().words[2];
+    if (TakeLibraries(read, libraries).TextOf(name) == nullptr && !ExpectsRepeats(read)) {
       return read.Error("ERR Library not found");
     }
-    StoreChange(read, libraries, after, Ok());
+    StoreChange(read, {{name, std::nullopt}}, Ok());
   });
 }
 
@@ -176,7 +210,11 @@ void FunctionFlush(Call& call) {
     return call.Error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
   }
   LogFlush(call.session(), "FUNCTION FLUSH");
-  WithLibraries(call, [](Call& read, Texts& libraries) { StoreChange(read, libraries, {}, Ok()); });
+  WithLibraries(call, [](Call& read, Texts& libraries) {
+    LibraryChanges changes = DeletionsOf(libraries);
+    TakeLibraries(read, libraries);
+    StoreChange(read, std::move(changes), Ok());
+  });
 }
 
 void ReplyFunctions(ReplyWriter reply, const FunctionLibrary& library) {
@@ -263,7 +301,7 @@ void ReplyRunning(ReplyWriter reply, const RunningScript& script) {
 void ReplyFunctionStats(Call& call, Answer& answer) {
   const auto* const scripts = call.Expect<ScriptsAnswer>(answer);
   if (scripts == nullptr) return;
-  const Texts& libraries = call.StateAs<FunctionState>().after;
+  const Texts& libraries = call.StateAs<FunctionState>().libraries;
   size_t functions = 0;
   for (const auto& [name, text] : libraries) {
     const auto library = ScriptsOf(call).LoadLibrary(text);
@@ -285,7 +323,7 @@ void ReplyFunctionStats(Call& call, Answer& answer) {
 
 void FunctionStats(Call& call) {
   WithLibraries(call, [](Call& read, Texts& libraries) {
-    read.StateAs<FunctionState>().after = std::move(libraries);
+    read.StateAs<FunctionState>().libraries = std::move(libraries);
     read.Start(ScriptsOperation{}, ReplyFunctionStats);
   });
 }
@@ -306,6 +344,7 @@ Result<std::vector<std::string>> ReadDump(std::string_view dump, uint64_t most_b
     return Error(ErrorCode::kCorrupt, "ERR DUMP payload version or checksum are wrong");
   }
   std::vector<std::string> texts;
+  size_t bytes = 0;
   DumpReader in(dump.substr(0, dump.size() - kDumpTailBytes), most_bytes);
   while (!in.done()) {
     if (in.Byte() != kDumpedLibrary) {
@@ -314,6 +353,10 @@ Result<std::vector<std::string>> ReadDump(std::string_view dump, uint64_t most_b
     std::string room;
     const std::string_view text = in.String(&room);
     if (!in.ok()) return Error(ErrorCode::kInvalid, "ERR Failed loading library data");
+    bytes += text.size();
+    if (texts.size() == kMostLibraries || bytes > kMostLibraryBytes) {
+      return Error(ErrorCode::kInvalid, TooManyLibraries());
+    }
     texts.emplace_back(text);
   }
   return texts;
@@ -336,17 +379,21 @@ void FunctionRestore(Call& call) {
     const std::string way = words.size() == 4 ? LowerCase(words[3]) : "append";
     const auto texts = ReadDump(words[2], read.server().options.proto_max_bulk_bytes);
     if (!texts) return read.Error(texts.error().message);
-    Texts after = way == "flush" ? Texts() : libraries;
+    LibraryChanges changes = way == "flush" ? DeletionsOf(libraries) : LibraryChanges();
+    const FunctionCatalog& catalog = TakeLibraries(read, libraries);
     for (const std::string& text : *texts) {
-      const auto library = ScriptsOf(read).LoadLibrary(text);
-      if (!library) return read.Error(library.error().message);
-      const std::string& name = (*library)->name;
-      if (way != "replace" && IsNameTaken(read, after, name, text)) {
-        return read.Error(fmt::format("ERR Library {} already exists", name));
+      std::string_view body = text;
+      const auto name = ReadLibraryName(&body);
+      if (!name) return read.Error(name.error().message);
+      const auto [change, is_first] = changes.try_emplace(*name);
+      std::optional<std::string>& next = change->second;
+      const std::string* const earlier = next ? &*next : nullptr;
+      if (way != "replace" && IsNameTaken(read, is_first ? catalog.TextOf(*name) : earlier, text)) {
+        return read.Error(fmt::format("ERR Library {} already exists", *name));
       }
-      after[name] = text;
+      next = text;
     }
-    StoreChange(read, libraries, after, Ok());
+    StoreChange(read, std::move(changes), Ok());
   });
 }
 

@@ -61,8 +61,7 @@ bool AsksForText(Call& call, const ProgramOutcome& outcome) {
   ProgramCall::Command& command = state.program.commands[0];
   if (!state.function.empty()) {
     // The library may have been replaced or deleted meanwhile. An empty word names no function.
-    const std::string* const text = call.server().functions.LibraryOf(state.function);
-    const auto library = text != nullptr ? ScriptsOf(call).LoadLibrary(*text) : nullptr;
+    const auto library = call.server().functions.Load(state.function, &ScriptsOf(call));
     const bool known = library && *library != nullptr;
     state.script = known ? CalledFunction::Encode(**library, state.function, true) : "";
   } else {
@@ -178,27 +177,33 @@ void EvalShaCommand(Call& call) {
 
 void CallFunction(Call& call) {
   auto& state = call.StateAs<ScriptState>();
-  const std::string* const text = call.server().functions.LibraryOf(state.function);
-  if (text == nullptr) return call.Error(call.server().functions.NotFoundError());
-  const auto library = ScriptsOf(call).LoadLibrary(*text);
+  const auto library = call.server().functions.Load(state.function, &ScriptsOf(call));
   if (!library) return call.Error(library.error().message);
+  if (*library == nullptr) return call.Error(call.server().functions.NotFoundError());
   state.sha = (*library)->sha;
   state.script = CalledFunction::Encode(**library, state.function, false);
   state.program.commands[0].words[1] = state.script;
   RunScript(call);
 }
 
+bool KnowsFunction(Call& call) {
+  const FunctionCatalog& functions = call.server().functions;
+  return functions.IsFresh(call.now()) &&
+         functions.LibraryOf(call.StateAs<ScriptState>().function) != nullptr;
+}
+
 void FcallCommand(Call& call) {
   auto state = MakeScriptState(call);
   state->function = LowerCase(call.arg(1));
   call.state = std::move(state);
-  const FunctionCatalog& functions = call.server().functions;
-  const bool known = functions.IsFresh(call.now()) && functions.LibraryOf(call.arg(1)) != nullptr;
-  if (known) return CallFunction(call);
+  if (KnowsFunction(call)) return CallFunction(call);
   call.Start(SearchForLibraries(call), [](Call& read, Answer& answer) {
     ReadAnswer* const found = read.Expect<ReadAnswer>(answer);
     if (found == nullptr) return;
-    read.server().functions.Take(FoundLibraries(read, found), read.now(), &ScriptsOf(read));
+    // Many calls may have asked at once. The first answer serves them all.
+    if (!KnowsFunction(read)) {
+      read.server().functions.Take(FoundLibraries(read, found), read.now(), &ScriptsOf(read));
+    }
     CallFunction(read);
   });
 }

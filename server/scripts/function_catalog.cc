@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/text.h"
@@ -12,38 +13,106 @@ namespace cartwheel {
 
 void FunctionCatalog::Take(Texts&& texts, const Now& now, ScriptEngine* engine) {
   fresh_until_ms_ = now.mono_ms() + kFreshForMs;
+  // A peer may have stored a library before this node heard that the level has risen.
+  const bool has_same_level = std::exchange(level_, engine->level()) == engine->level();
+  const auto is_same = [](const auto& taken, const auto& own) {
+    return taken.first == own.first && taken.second == own.second.text;
+  };
+  if (has_same_level && engine->library_count() <= libraries_.size() &&
+      std::ranges::equal(texts, libraries_, is_same)) {
+    return;
+  }
   engine->DropLibraries([&](const FunctionLibrary& library) {
     const auto found = texts.find(library.name);
     return found == texts.end() || found->second != library.text;
   });
-  // A peer may have stored a library before this node heard that the level has risen.
-  if (std::exchange(level_, engine->level()) == engine->level() && texts == texts_) return;
-  texts_ = std::move(texts);
-  by_function_.clear();
-  load_failure_.clear();
-  for (const auto& [name, text] : texts_) {
-    const auto library = engine->LoadLibrary(text);
-    if (!library) {
-      // Another release has stored it, with another Lua.
-      load_failure_ =
-          fmt::format("the stored library '{}' does not load: {}", name, library.error().message);
-      LogText(LogLevel::kWarning, load_failure_ + "; mend it with FUNCTION LOAD REPLACE");
-      continue;
-    }
-    // Two sides of a network partition may each define the same name. The first library wins.
-    for (const auto& function : (*library)->functions) {
-      by_function_.emplace(LowerCase(function.name), &text);
-    }
+  Changes changes;
+  for (const auto& [name, library] : libraries_) {
+    if (!texts.contains(name)) changes.emplace(name, std::nullopt);
+  }
+  for (auto& [name, text] : texts) {
+    const std::string* const own = TextOf(name);
+    if (!has_same_level || own == nullptr || *own != text) changes.emplace(name, std::move(text));
+  }
+  Apply(std::move(changes), engine);
+}
+
+void FunctionCatalog::Apply(Changes&& changes, ScriptEngine* engine) {
+  if (changes.empty()) return;
+  // The change may free the memory that another library has lacked.
+  for (const auto& [name, failure] : load_failures_) changes.try_emplace(name, *TextOf(name));
+  for (const auto& [name, text] : changes) {
+    Remove(name);
+    if (!text) engine->DropLibrary(name);
+  }
+  for (auto& [name, text] : changes) {
+    if (text) Add(name, *std::move(text), engine);
   }
 }
 
-const std::string* FunctionCatalog::LibraryOf(std::string_view function) const {
+void FunctionCatalog::Add(const std::string& name, std::string text, ScriptEngine* engine) {
+  text_bytes_ += text.size();
+  Library& own = libraries_[name] = Library{std::move(text)};
+  const auto library = engine->LoadLibrary(own.text);
+  if (!library) {
+    // Another release has stored it, with another Lua.
+    const std::string& failure = load_failures_[name] =
+        fmt::format("the stored library '{}' does not load: {}", name, library.error().message);
+    return LogText(LogLevel::kWarning, failure + "; mend it with FUNCTION LOAD REPLACE");
+  }
+  own.sha = (*library)->sha;
+  for (const auto& [function, place] : (*library)->by_name) {
+    own.functions.push_back(function);
+    by_function_[function].insert(name);
+  }
+}
+
+void FunctionCatalog::Remove(const std::string& name) {
+  const auto found = libraries_.find(name);
+  if (found == libraries_.end()) return;
+  for (const std::string& function : found->second.functions) {
+    std::set<std::string>& names = by_function_[function];
+    names.erase(name);
+    if (names.empty()) by_function_.erase(function);
+  }
+  text_bytes_ -= found->second.text.size();
+  load_failures_.erase(name);
+  libraries_.erase(found);
+}
+
+const std::string* FunctionCatalog::TextOf(std::string_view library) const {
+  const auto found = libraries_.find(library);
+  return found == libraries_.end() ? nullptr : &found->second.text;
+}
+
+const FunctionCatalog::Library* FunctionCatalog::Find(std::string_view function) const {
   const auto found = by_function_.find(LowerCase(function));
-  return found == by_function_.end() ? nullptr : found->second;
+  return found == by_function_.end() ? nullptr : &libraries_.at(*found->second.begin());
+}
+
+const std::string* FunctionCatalog::LibraryOf(std::string_view function) const {
+  const Library* const own = Find(function);
+  return own == nullptr ? nullptr : &own->text;
+}
+
+Result<const FunctionLibrary*> FunctionCatalog::Load(std::string_view function,
+                                                     ScriptEngine* engine) const {
+  const Library* const own = Find(function);
+  if (own == nullptr) return nullptr;
+  if (const FunctionLibrary* const known = engine->FindLibrary(own->sha)) return known;
+  return engine->LoadLibrary(own->text);
+}
+
+bool FunctionCatalog::KeepsFunction(std::string_view function, const Changes& changes) const {
+  const auto found = by_function_.find(LowerCase(function));
+  return found != by_function_.end() &&
+         std::ranges::any_of(found->second,
+                             [&](const std::string& name) { return !changes.contains(name); });
 }
 
 std::string FunctionCatalog::NotFoundError() const {
-  return "ERR Function not found" + (load_failure_.empty() ? "" : "; " + load_failure_);
+  if (load_failures_.empty()) return "ERR Function not found";
+  return "ERR Function not found; " + load_failures_.rbegin()->second;
 }
 
 }  // namespace cartwheel

@@ -3,18 +3,25 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/clock.h"
+#include "base/status.h"
 
 namespace cartwheel {
 
 class ScriptEngine;
+struct FunctionLibrary;
 
 class FunctionCatalog {
  public:
   using Texts = std::map<std::string, std::string, std::less<>>;  // by the name of the library
+  using Changes =
+      std::map<std::string, std::optional<std::string>, std::less<>>;  // no text deletes
 
   // This node sees another node's change after this time at the latest.
   static constexpr int64_t kFreshForMs = 1000;
@@ -22,20 +29,43 @@ class FunctionCatalog {
   bool IsFresh(const Now& now) const { return now.mono_ms() < fresh_until_ms_; }
   // Also frees the libraries in the engine that the ring no longer has.
   void Take(Texts&& texts, const Now& now, ScriptEngine* engine);
+  // For a change that this node has stored. It leaves the other libraries alone.
+  void Apply(Changes&& changes, ScriptEngine* engine);
 
-  size_t library_count() const { return texts_.size(); }
+  size_t library_count() const { return libraries_.size(); }
   size_t function_count() const { return by_function_.size(); }
+  size_t text_bytes() const { return text_bytes_; }
+  // The text of the library with this name; nullptr if there is none.
+  const std::string* TextOf(std::string_view library) const;
   // The text of the library with this function; nullptr if there is none.
   const std::string* LibraryOf(std::string_view function) const;
+  // The same library in the engine, or nullptr. It reads the text only if the engine has dropped
+  // it.
+  Result<const FunctionLibrary*> Load(std::string_view function, ScriptEngine* engine) const;
+  // Whether a library that the changes leave alone has this function.
+  bool KeepsFunction(std::string_view function, const Changes& changes) const;
   // The error for a function that no library has. It names a stored library that does not load.
   std::string NotFoundError() const;
 
  private:
+  struct Library {
+    std::string text;
+    std::string sha = {};                     // empty if it does not load
+    std::vector<std::string> functions = {};  // in lower case
+  };
+
+  const Library* Find(std::string_view function) const;
+  void Add(const std::string& name, std::string text, ScriptEngine* engine);
+  void Remove(const std::string& name);
+
   int64_t fresh_until_ms_ = 0;
-  uint32_t level_ = 0;  // at which the texts were loaded
-  Texts texts_;
-  std::map<std::string, const std::string*> by_function_;  // by lowercase name
-  std::string load_failure_;                               // of one library, or empty
+  uint32_t level_ = 0;                                     // at which the texts were loaded
+  std::map<std::string, Library, std::less<>> libraries_;  // by name
+  size_t text_bytes_ = 0;
+  // The names of the libraries, by a function's lowercase name. Two sides of a network partition
+  // may each define the same function. The first library wins.
+  std::map<std::string, std::set<std::string>> by_function_;
+  std::map<std::string, std::string> load_failures_;  // by library
 };
 
 }  // namespace cartwheel
