@@ -6,11 +6,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 #include <utility>
 #include <vector>
 
@@ -43,6 +43,10 @@ const OptionRow* OptionOf(std::string_view line, Options* trial) {
 
 tl::unexpected<Status> Failed() { return Error(ErrorCode::kIo, std::strerror(errno)); }
 
+tl::unexpected<Status> FileTooLarge() {
+  return Error(ErrorCode::kIo, fmt::format("it has more than {} MB", kMostTextFileBytes >> 20));
+}
+
 // Reads a file's text and attributes. Refuses a symbolic link: through one, the node might copy a
 // file that others may not read.
 Result<std::string> ReadRegular(const std::string& path, struct stat* attributes) {
@@ -51,6 +55,10 @@ Result<std::string> ReadRegular(const std::string& path, struct stat* attributes
   if (fd < 0) return Failed();
   errno = EINVAL;
   const bool regular = fstat(fd, attributes) == 0 && S_ISREG(attributes->st_mode);
+  if (regular && std::cmp_greater(attributes->st_size, kMostTextFileBytes)) {
+    close(fd);
+    return FileTooLarge();
+  }
   std::string text(regular ? static_cast<size_t>(attributes->st_size) : 0, '\0');
   const bool whole =
       regular && read(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size());
@@ -94,11 +102,16 @@ Result<std::string> ReadTextFile(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   if (!file) return Failed();
   if (std::filesystem::is_directory(path)) return Error(ErrorCode::kIo, std::strerror(EISDIR));
-  std::ostringstream text;
-  text << file.rdbuf();
-  // An empty file sets the fail bit of `text`, so check only `file`.
+  // A pipe or a device has no size to ask for.
+  std::string text;
+  std::array<char, 16 << 10> piece{};
+  while (file && text.size() <= kMostTextFileBytes) {
+    file.read(piece.data(), piece.size());
+    text.append(piece.data(), static_cast<size_t>(file.gcount()));
+  }
   if (file.bad()) return Failed();
-  return text.str();
+  if (text.size() > kMostTextFileBytes) return FileTooLarge();
+  return text;
 }
 
 Result<void> ReplaceTextFile(const std::string& path, const std::string& text) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <glob.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -23,6 +24,10 @@ namespace cartwheel {
 namespace {
 
 constexpr size_t kMostShownErrors = 50;
+constexpr size_t kMostConfigErrors = 1000;
+// A file counts each time that it is included. So does a pattern that matches none.
+constexpr size_t kMostIncludes = 20'000;
+constexpr size_t kMostIncludeDepth = 100;
 
 // The name at the beginning of `text`, without a value that follows it after '=' or ':'.
 std::string_view NameIn(std::string_view text) {
@@ -73,17 +78,25 @@ bool ConfigReader::ReadFile(const std::string& path) {
 }
 
 Result<void> ConfigReader::Open(const std::string& path) {
-  const Result<std::string> text = ReadTextFile(path);
-  if (!text) return Error(ErrorCode::kIo, "cannot be read: " + text.error().message);
-  if (Result<void> is_text = CheckIsText(*text); !is_text) return is_text;
-  const auto is_same = [&path](const std::string& open) {
-    std::error_code error;
-    return std::filesystem::equivalent(open, path, error);
-  };
-  if (std::ranges::any_of(open_files_, is_same)) {
+  struct stat attributes {};
+  const bool exists = stat(path.c_str(), &attributes) == 0;
+  const FileId id(attributes.st_dev, attributes.st_ino);
+  if (exists && std::ranges::count(open_files_, id) > 0) {
+    has_met_cycle_ = true;
     return Error(ErrorCode::kInvalid, "it includes itself");
   }
-  open_files_.push_back(path);
+  // The config is refused already, and files that include each other have very many orders.
+  if (exists && !seen_files_.insert(id).second && has_met_cycle_) return {};
+  const Result<std::string> text = ReadTextFile(path);
+  if (!text) return Error(ErrorCode::kIo, "cannot be read: " + text.error().message);
+  file_bytes_ += text->size();
+  if (file_bytes_ > kMostTextFileBytes) {
+    GiveUp(fmt::format("option 'include': the config's files have more than {} MB together",
+                       kMostTextFileBytes >> 20));
+    return {};
+  }
+  if (Result<void> is_text = CheckIsText(*text); !is_text) return is_text;
+  open_files_.push_back(id);
   ReadText(*text, path);
   open_files_.pop_back();
   return {};
@@ -93,6 +106,7 @@ void ConfigReader::ReadText(std::string_view text, std::string_view path) {
   const std::string outer = place_;
   size_t number = 0;
   for (const std::string_view line : LinesOf(text)) {
+    if (has_given_up_) break;
     place_ = fmt::format("{}:{}: ", path, ++number);
     Fail(ReadLine(line));
   }
@@ -214,7 +228,13 @@ std::string ConfigReader::Include(Words words) {
   const Result<std::vector<std::string>> paths = FilesOfPattern(options_, words[0]);
   if (!paths) return mistake(words[0], paths.error());
   if (paths->empty()) Ignore("include " + words[0], "no file matches");
+  includes_ += std::max<size_t>(paths->size(), 1);
+  if (includes_ > kMostIncludes || open_files_.size() > kMostIncludeDepth) {
+    GiveUp(fmt::format("option 'include': a config may include {} files, {} deep", kMostIncludes,
+                       kMostIncludeDepth));
+  }
   for (const std::string& path : *paths) {
+    if (has_given_up_) break;
     if (const Result<void> opened = Open(path); !opened) Fail(mistake(path, opened.error()));
   }
   return {};
@@ -247,7 +267,14 @@ std::string ConfigReader::Save(Words words) {
 }
 
 void ConfigReader::Fail(std::string_view mistake) {
-  if (!mistake.empty()) errors_.push_back(WithoutControls(place_ + std::string(mistake)));
+  if (mistake.empty() || has_given_up_) return;
+  errors_.push_back(WithoutControls(place_ + std::string(mistake)));
+  has_given_up_ = errors_.size() == kMostConfigErrors;
+}
+
+void ConfigReader::GiveUp(std::string_view mistake) {
+  Fail(mistake);
+  has_given_up_ = true;
 }
 
 void ConfigReader::Warn(std::string_view warning) {
@@ -256,14 +283,15 @@ void ConfigReader::Warn(std::string_view warning) {
 
 void ConfigReader::Ignore(std::string_view what, std::string_view why) {
   std::string note = fmt::format("`{}` is ignored: {}", what, why);
-  if (std::ranges::count(notes_, note) == 0) notes_.push_back(std::move(note));
+  if (ignored_.insert(note).second) notes_.push_back(std::move(note));
 }
 
 void ConfigReader::IgnoreTuning(std::string_view name) {
-  if (std::ranges::count(tuning_, name) == 0) tuning_.emplace_back(name);
+  if (ignored_.emplace(name).second) tuning_.emplace_back(name);
 }
 
 void ConfigReader::Finish() {
+  if (has_given_up_) return;
   ChooseEngine();
   NoteStorage();
   DropAbsentAddresses();
@@ -375,8 +403,9 @@ Result<void> ConfigReader::Verdict() const {
   if (errors_.empty()) return {};
   if (errors_.size() == 1) return Error(ErrorCode::kInvalid, errors_[0]);
   const auto shown = std::span(errors_).first(std::min(errors_.size(), kMostShownErrors));
-  return Error(ErrorCode::kInvalid, fmt::format("the options have {} mistakes:\n  {}{}",
-                                                errors_.size(), fmt::join(shown, "\n  "),
+  return Error(ErrorCode::kInvalid, fmt::format("the options have {}{} mistakes:\n  {}{}",
+                                                has_given_up_ ? "at least " : "", errors_.size(),
+                                                fmt::join(shown, "\n  "),
                                                 shown.size() < errors_.size() ? "\n  ..." : ""));
 }
 

@@ -1,11 +1,14 @@
 // ConfigReader: turns the lines of configuration files, and flags, into Options. It goes on after
-// an error, so that one start reports all of them. It reads included files, and looks at the
-// directory and at the machine's addresses. Its calls block.
+// an error, so that one start reports all of them. Past a bound it gives up. It reads included
+// files, and looks at the directory and at the machine's addresses. Its calls block.
 #pragma once
 
+#include <cstdint>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
@@ -32,6 +35,7 @@ class ConfigReader {
 
  private:
   using Words = std::span<const std::string>;
+  using FileId = std::pair<uint64_t, uint64_t>;  // device and inode
 
   // These return the mistake, or an empty string.
   std::string ReadLine(std::string_view whole);
@@ -44,6 +48,7 @@ class ConfigReader {
 
   Result<void> Open(const std::string& path);
   void Fail(std::string_view mistake);
+  void GiveUp(std::string_view mistake);
   void AddSeeds(std::vector<Address> earlier);
   void Warn(std::string_view warning);
   void WarnOfHashWord(std::string_view name, std::string_view line, std::string_view whole);
@@ -57,13 +62,19 @@ class ConfigReader {
 
   Options& options_;
   std::string place_;                     // "redis.conf:7: ", or empty for a flag
-  std::vector<std::string> open_files_;   // those that include the present one, and itself
+  std::vector<FileId> open_files_;        // those that include the present one, and itself
   std::vector<std::string> user_places_;  // for each of options_.users
+  std::set<FileId> seen_files_;
+  size_t includes_ = 0;
+  size_t file_bytes_ = 0;
+  bool has_met_cycle_ = false;
+  bool has_given_up_ = false;
   bool has_seeds_flag_ = false;
   bool appendonly_is_last_ = false;  // no `engine` follows `appendonly yes`
   std::string save_mistake_;         // with its place; lmdb ignores it
   std::vector<std::string> errors_;
   std::vector<std::string> notes_;
+  std::set<std::string> ignored_;  // the notes of Ignore, and the names in tuning_
   std::vector<std::string> warnings_;
   std::vector<std::string> tuning_;
 };

@@ -14,6 +14,7 @@ namespace {
 
 std::string TakeSavePoints(std::vector<SavePoint> points, Options* options,
                            std::span<const std::string> words) {
+  constexpr size_t kMostPoints = 100;
   constexpr std::string_view kSyntax = "it takes pairs of seconds and changes, or \"\" for none";
   std::vector<int64_t> numbers;
   for (const std::string& word : words) {
@@ -27,6 +28,7 @@ std::string TakeSavePoints(std::vector<SavePoint> points, Options* options,
     if (numbers[at] < 1 || numbers[at + 1] < 0) return std::string(kSyntax);
     const SavePoint point{numbers[at], static_cast<uint64_t>(numbers[at + 1])};
     if (std::ranges::count(points, point) == 0) points.push_back(point);
+    if (points.size() > kMostPoints) return "it takes at most 100 pairs";
   }
   options->save_points = std::move(points);
   return {};
