@@ -133,6 +133,7 @@ std::vector<std::pair<uint32_t, KeyCount>> CountOwnKeys(const Server& server) {
     runs.push_back({ring.FirstSlot(partition), ring.LastSlot(partition), {}});
   }
   for (uint32_t db = 0; db < server.options.databases; ++db) {
+    if (db > 0 && server.engine->CountKeys(db, 0, kSlotCount - 1).keys == 0) continue;
     const std::optional<uint16_t> only = node.state().settings.keys.SlotOfAll(db);
     KeyCount sum;
     for (const SlotRun& run : runs) {
