@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/utf8.h"
+
 namespace cartwheel {
 namespace {
 
@@ -77,12 +79,12 @@ void AppendQuoted(std::string_view text, std::string* out) {
 
 std::string WithoutControls(std::string_view text) {
   std::string safe;
-  for (const char& c : text) {
-    if (static_cast<uint8_t>(c) >= ' ' && c != '\x7f') {
-      safe += c;
-    } else {
-      safe.append("\\x").append(Hex({&c, 1}));
-    }
+  while (!text.empty()) {
+    const size_t length = CharacterBytes(text);
+    const bool escapes = length == 0 || IsControlCharacter(text.substr(0, length));
+    const std::string_view piece = text.substr(0, escapes ? 1 : length);
+    escapes ? safe.append("\\x").append(Hex(piece)) : safe.append(piece);
+    text.remove_prefix(piece.size());
   }
   return safe;
 }

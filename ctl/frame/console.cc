@@ -9,7 +9,6 @@
 
 #include "base/text.h"
 #include "ctl/frame/stop.h"
-#include "ctl/frame/utf8.h"
 
 namespace cartwheel::ctl {
 namespace {
@@ -58,7 +57,7 @@ void Console::Say(std::string_view line) {
   if (json_) return;
   const std::lock_guard lock(mutex_);
   EraseStatus();
-  Print(results_, Printable(line) + "\n");
+  Print(results_, WithoutControls(line) + "\n");
 }
 
 void Console::Say(const TextTable& table) {
@@ -67,7 +66,7 @@ void Console::Say(const TextTable& table) {
 
 Result<void> Console::Confirm(std::string_view question) {
   if (yes_) return {};
-  Print(stderr, Printable(question) + " [y/N] ");
+  Print(stderr, WithoutControls(question) + " [y/N] ");
   const bool agrees = ReadYes();
   if (isatty(STDIN_FILENO) != 1 || StopRequested()) Print(stderr, "\n");
   if (agrees) return {};
@@ -78,7 +77,7 @@ void Console::Warn(std::string_view line) {
   const std::lock_guard lock(mutex_);
   EraseStatus();
   if (warnings_.size() < kMostKeptWarnings) warnings_.emplace_back(line);
-  Print(stderr, "cartwheelctl: warning: " + Printable(line) + "\n");
+  Print(stderr, "cartwheelctl: warning: " + WithoutControls(line) + "\n");
 }
 
 Result<void> Console::WarnAndAsk(std::string_view line) {
@@ -92,12 +91,12 @@ Result<void> Console::WarnAndAsk(std::string_view line) {
 void Console::ShowStatus(std::string_view text, const JsonObject& facts) {
   const std::lock_guard lock(mutex_);
   if (!is_terminal_) {
-    Print(stderr, (json_ ? facts.ToString() : Printable(text)) + "\n");
+    Print(stderr, (json_ ? facts.ToString() : WithoutControls(text)) + "\n");
     return;
   }
   // A line that wraps could not be replaced.
   Print(stderr,
-        "\r" + Printable(text).substr(0, TerminalColumns(STDERR_FILENO, 120) - 1) + "\x1b[K");
+        "\r" + WithoutControls(text).substr(0, TerminalColumns(STDERR_FILENO, 120) - 1) + "\x1b[K");
   shows_status_ = true;
 }
 
@@ -113,7 +112,7 @@ void Console::EraseStatus() {
 
 int Console::Finish(const Result<void>& outcome) {
   ClearStatus();
-  if (!outcome) Print(stderr, "cartwheelctl: " + Printable(outcome.error().message) + "\n");
+  if (!outcome) Print(stderr, "cartwheelctl: " + WithoutControls(outcome.error().message) + "\n");
   if (json_) {
     result_.Add("ok", outcome.has_value());
     if (!outcome) result_.Add("error", outcome.error().message);

@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "ctl/frame/utf8.h"
+#include "base/utf8.h"
 
 namespace cartwheel::ctl {
 
@@ -15,8 +15,8 @@ std::string JsonString(std::string_view text) {
     const auto first = static_cast<uint8_t>(text[0]);
     if (length == 0) {
       out += fmt::format("\\\\x{:02x}", first);
-    } else if (first < 0x20 || first == 0x7f) {
-      out += fmt::format("\\u{:04x}", first);
+    } else if (IsControlCharacter(text.substr(0, length))) {
+      out += fmt::format("\\u{:04x}", static_cast<uint8_t>(text[length - 1]));
     } else {
       if (first == '"' || first == '\\') out += '\\';
       out += text.substr(0, length);

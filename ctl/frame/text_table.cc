@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "ctl/frame/utf8.h"
+#include "base/text.h"
 
 namespace cartwheel::ctl {
 namespace {
@@ -21,7 +21,7 @@ size_t CharactersOf(std::string_view text) {
 void TextTable::Add(std::vector<std::string> cells) {
   widths_.resize(std::max(widths_.size(), cells.size()));
   for (size_t column = 0; column < cells.size(); ++column) {
-    cells[column] = Printable(cells[column]);
+    cells[column] = WithoutControls(cells[column]);
     widths_[column] = std::max(widths_[column], CharactersOf(cells[column]));
   }
   rows_.push_back(std::move(cells));

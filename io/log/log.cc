@@ -87,7 +87,10 @@ void DrainLog() { TheLogWriter().Drain(kLastPatience); }
 
 void PrintFailure(const Status& status) {
   DrainLog();
-  std::string line = "cartwheel: " + status.message;
+  std::string line;
+  for (const std::string_view part : SplitAt(status.message, "\n")) {
+    line.append(line.empty() ? "cartwheel: " : "\n").append(WithoutControls(part));
+  }
   rlimit limit{};
   // LMDB reports a write that this limit has cut short as an I/O error.
   if (status.code == ErrorCode::kIo && getrlimit(RLIMIT_FSIZE, &limit) == 0 &&

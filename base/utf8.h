@@ -2,14 +2,13 @@
 #pragma once
 
 #include <cstddef>
-#include <string>
 #include <string_view>
 
-namespace cartwheel::ctl {
+namespace cartwheel {
 
 // The length of the UTF-8 character at the front, or 0 if there is none (RFC 3629, section 4).
 size_t CharacterBytes(std::string_view text);
-// Writes control characters, and bytes that belong to no character, as \xNN.
-std::string Printable(std::string_view text);
+// Whether these bytes of one character steer a terminal: U+0000 to U+001F, or U+007F to U+009F.
+bool IsControlCharacter(std::string_view character);
 
-}  // namespace cartwheel::ctl
+}  // namespace cartwheel
