@@ -103,7 +103,7 @@ Result<RdbContents> CheckFile(const ImportJob& job, const LoadOptions& options, 
 void NameKeptKeys(const std::vector<DbKey>& keys, uint64_t all, Console* console) {
   std::vector<JsonObject> listed;
   for (const DbKey& key : keys) {
-    listed.emplace_back().Add("db", key.db).Add("key", key.name);
+    listed.emplace_back().Add("db", key.db).Add("key", DistinctText(key.name));
     if (listed.size() <= kMostSaidKeys) console->Say("  kept " + DescribeKey(key.db, key.name));
   }
   console->result().AddList("kept_keys", listed);

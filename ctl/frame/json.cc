@@ -26,6 +26,17 @@ std::string JsonString(std::string_view text) {
   return out + '"';
 }
 
+std::string DistinctText(std::string_view bytes) {
+  std::string text;
+  for (; !bytes.empty(); bytes.remove_prefix(1)) {
+    const bool looks_escaped =
+        bytes.size() >= 4 && bytes.starts_with("\\x") &&
+        bytes.substr(2, 2).find_first_not_of("0123456789abcdefABCDEF") == std::string_view::npos;
+    text.append(looks_escaped ? "\\x5c" : bytes.substr(0, 1));
+  }
+  return text;
+}
+
 JsonObject& JsonObject::AddList(std::string_view name, std::span<const std::string> texts) {
   std::string list;
   for (const std::string& text : texts) list += (list.empty() ? "" : ", ") + JsonString(text);

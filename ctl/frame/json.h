@@ -10,6 +10,9 @@ namespace cartwheel::ctl {
 
 // A JSON string. A byte that belongs to no UTF-8 character becomes the four characters \xNN.
 std::string JsonString(std::string_view text);
+// Prepares a key or a value for JsonString, so that no two look alike. If its own text has \xNN,
+// that backslash becomes \x5c. So every \xNN in the result stands for one byte.
+std::string DistinctText(std::string_view bytes);
 
 class JsonObject {
  public:

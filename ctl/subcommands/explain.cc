@@ -39,7 +39,7 @@ JsonObject DescribeCopy(const std::string& name, const Reply& copy, TextTable* t
   const int64_t written_ms = ValueOf(copy, "last-write").integer;
   std::vector<std::string> values;
   for (const Reply& value : ValueOf(copy, "values").elements)
-    values.push_back(value.elements.at(1).text);
+    values.push_back(DistinctText(value.elements.at(1).text));
   table->Add({name,
               is_same         ? "current"
               : different > 0 ? "differs in " + Counted(static_cast<uint64_t>(different), "element")
@@ -84,7 +84,11 @@ Result<void> ExplainKey(const Invocation& invocation, Console* console) {
   }
   const int64_t slot = ValueOf(*explained, "slot").integer;
   const int64_t partition = ValueOf(*explained, "partition").integer;
-  console->result().Add("key", key).Add("type", type).Add("slot", slot).Add("partition", partition);
+  console->result()
+      .Add("key", DistinctText(key))
+      .Add("type", type)
+      .Add("slot", slot)
+      .Add("partition", partition);
   console->result().AddList("replicas", replicas);
   console->Say(fmt::format("{} belongs to slot {}, in partition {}. {}", Quoted(key), slot,
                            partition,

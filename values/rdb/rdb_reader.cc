@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/sha1.h"
 #include "base/text.h"
 
 namespace cartwheel {
@@ -262,7 +263,10 @@ Result<void> RdbReader::ReadEnd() {
 std::string DescribeKey(uint32_t db, std::string_view key) {
   std::string text = "key ";
   AppendQuoted(key.substr(0, kShownBytes), &text);
-  return fmt::format("{}{} of database {}", text, key.size() > kShownBytes ? "..." : "", db);
+  if (key.size() <= kShownBytes) return fmt::format("{} of database {}", text, db);
+  // Long keys may have the same beginning.
+  return fmt::format("{}... of database {} ({} bytes, SHA1 {})", text, db, key.size(),
+                     Sha1Hex(key).substr(0, 12));
 }
 
 Result<uint64_t> CheckRdb(RdbSource source, const OnRdbEntry& on_entry, RdbLimits limits) {
