@@ -106,7 +106,7 @@ void Coordinator::OnPlacementChanged(const NodeStep& step) {
   operations_.ForEach([&](Operation* op) {
     // The program's home may now refuse it.
     if (op->stage == Stage::kForwarded && !op->parked && op->peer == 0 && op->placement != 0)
-      forwarder_.CloseLane(op->slot());
+      forwarder_.CloseLane(*op);
     if (!op->is_round()) return;
     op->round->settled = false;
     if (op->round->slots.size() > 1 && op->HasNotRun()) lines_.Split(step, op);
@@ -242,7 +242,7 @@ void Coordinator::OnHedge(const NodeStep& step, Operation* op) {
   const int64_t late_us = step.now.mono_us - std::exchange(op->hedge_us, kNoDeadline);
   if (op->stage == Stage::kForwarded) {
     operations_.Schedule(*op);
-    if (op->parked) return forwarder_.OnPauseOver(step, op->slot());
+    if (op->parked) return forwarder_.OnPauseOver(step, *op);
     if (op->peer != 0) {
       if (peer_programs_.HasSilentHome(*op, step.now.mono_us)) OnTimeout(step, op);
     } else if (const NodeId home = op->asked.back().node;

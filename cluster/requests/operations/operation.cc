@@ -8,6 +8,7 @@ void Operation::Clear() {
   sloppy = false;
   cleared = false;
   tried_here = false;
+  is_aside = false;
   parked = false;
   passed = 0;
   when_full = false;

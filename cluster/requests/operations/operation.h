@@ -52,6 +52,7 @@ struct Operation {
   bool fresh = false;       // Minted::fresh
   bool cleared = false;     // the old home has refused the program, so this node must run it
   bool tried_here = false;  // this node has been the program's home before
+  bool is_aside = false;    // Forwarder::StepAside
   bool parked = false;      // no home has the program at the moment
   uint8_t passed = 0;       // nodes that passed the program on, or were skipped
   bool when_full = false;   // no node has room, and this program needs none

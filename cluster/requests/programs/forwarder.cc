@@ -23,9 +23,9 @@ void Forwarder::Finish(const NodeStep& step, Operation* op, uint64_t after, T&& 
 // Frees the program. If it was in flight, the next ones of its lane may follow.
 void Forwarder::Drop(const NodeStep& step, Operation* op) {
   const bool in_lane = op->peer == 0 && !op->parked;
-  const uint16_t slot = op->slot();
+  const uint32_t lane = LaneOf(*op);
   operations_->Free(op);
-  if (in_lane) LeaveLane(step, slot);
+  if (in_lane) LeaveLane(step, lane);
 }
 
 void Forwarder::Start(const NodeStep& step, uint64_t client, ProgramOperation&& operation) {
@@ -109,7 +109,7 @@ void Forwarder::PassOn(const NodeStep& step, Operation* op) {
   } else if (homes.IsInDoubt(home)) {
     return Park(step, op, false);
   }
-  Lane& lane = lanes_[slot];
+  Lane& lane = lanes_[LaneOf(*op)];
   if (!lane.waiting.empty() || (lane.in_flight > 0 && lane.home != home)) {
     // If nothing is in flight, only a deadline resumes the lane.
     return Park(step, op, lane.in_flight == 0 || lane.refused);
@@ -122,7 +122,7 @@ void Forwarder::PassOn(const NodeStep& step, Operation* op) {
 
 // The program waits until its lane is empty. After a refusal it waits a moment longer.
 void Forwarder::Park(const NodeStep& step, Operation* op, bool refused) {
-  Lane& lane = lanes_[op->slot()];
+  Lane& lane = lanes_[LaneOf(*op)];
   lane.waiting.push_back(op->id);
   lane.refused = lane.refused || refused;
   op->parked = true;
@@ -179,19 +179,27 @@ void Forwarder::RunForPeer(const NodeStep& step, Operation* op) {
   home_->Run(step, slot, r, w, std::move(entry));
 }
 
-void Forwarder::LeaveLane(const NodeStep& step, uint16_t slot) {
-  const auto found = lanes_.find(slot);
+void Forwarder::StepAside(const NodeStep& step, Operation* op) {
+  if (op->peer != 0 || op->is_aside) return;
+  const uint32_t left = LaneOf(*op);
+  op->is_aside = true;
+  ++lanes_[LaneOf(*op)].in_flight;
+  LeaveLane(step, left);
+}
+
+void Forwarder::LeaveLane(const NodeStep& step, uint32_t number) {
+  const auto found = lanes_.find(number);
   CHECK(found != lanes_.end() && found->second.in_flight > 0);
   if (--found->second.in_flight > 0) return;
   if (found->second.waiting.empty()) {
     lanes_.erase(found);
   } else if (!found->second.refused) {
-    ResumeLane(step, slot);
+    ResumeLane(step, number);
   }
 }
 
-void Forwarder::ResumeLane(const NodeStep& step, uint16_t slot) {
-  const auto found = lanes_.find(slot);
+void Forwarder::ResumeLane(const NodeStep& step, uint32_t number) {
+  const auto found = lanes_.find(number);
   if (found == lanes_.end() || found->second.in_flight > 0) return;
   std::vector<uint64_t> waiting = std::move(found->second.waiting);
   lanes_.erase(found);
@@ -203,15 +211,15 @@ void Forwarder::ResumeLane(const NodeStep& step, uint16_t slot) {
   }
 }
 
-void Forwarder::OnPauseOver(const NodeStep& step, uint16_t slot) {
-  const auto lane = lanes_.find(slot);
+void Forwarder::OnPauseOver(const NodeStep& step, const Operation& op) {
+  const auto lane = lanes_.find(LaneOf(op));
   if (lane != lanes_.end()) lane->second.refused = false;
-  ResumeLane(step, slot);
+  ResumeLane(step, LaneOf(op));
 }
 
 void Forwarder::ResumeAll(const NodeStep& step) {
   operations_->ForEach([&](const Operation* op) {
-    if (op->stage == Stage::kForwarded && op->parked) ResumeLane(step, op->slot());
+    if (op->stage == Stage::kForwarded && op->parked) ResumeLane(step, LaneOf(*op));
   });
 }
 
@@ -280,7 +288,7 @@ void Forwarder::ActOn(const NodeStep& step, Operation* op, ProgramResponse&& res
   }
   operations_->Renumber(op);  // the node that refused it ignores the old id
   Park(step, op, !moved_on && response.status != ProgramStatus::kFull);
-  LeaveLane(step, op->slot());
+  LeaveLane(step, LaneOf(*op));
 }
 
 void Forwarder::OnFinal(const NodeStep& step, Operation* op) {

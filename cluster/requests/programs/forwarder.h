@@ -48,9 +48,12 @@ class Forwarder {
 
   // Later programs of the slot wait until the programs in flight have ended. So they keep their
   // order.
-  void CloseLane(uint16_t slot) { lanes_.at(slot).home = 0; }
+  void CloseLane(const Operation& op) { lanes_.at(LaneOf(op)).home = 0; }
+  // Moves a read in flight to the slot's second lane. There it need not wait for the writes that
+  // a silent home has.
+  void StepAside(const NodeStep& step, Operation* op);
   // The pause after a refusal is over.
-  void OnPauseOver(const NodeStep& step, uint16_t slot);
+  void OnPauseOver(const NodeStep& step, const Operation& op);
   // Sends the parked programs of all slots that have nothing in flight.
   void ResumeAll(const NodeStep& step);
 
@@ -71,11 +74,13 @@ class Forwarder {
     std::vector<uint64_t> waiting;  // until nothing is in flight
   };
 
+  static uint32_t LaneOf(const Operation& op) { return op.slot() + (op.is_aside ? kSlotCount : 0); }
+
   Operation* AllocateProgram(const NodeStep& step, uint64_t client, ProgramOperation&& operation);
   void PassOn(const NodeStep& step, Operation* op);
   void Park(const NodeStep& step, Operation* op, bool refused);
-  void LeaveLane(const NodeStep& step, uint16_t slot);
-  void ResumeLane(const NodeStep& step, uint16_t slot);
+  void LeaveLane(const NodeStep& step, uint32_t number);
+  void ResumeLane(const NodeStep& step, uint32_t number);
   void ActOn(const NodeStep& step, Operation* op, ProgramResponse&& response, uint64_t after,
              bool moved_on);
   bool PutsBackIfGone(const NodeStep& step, const Operation& op, std::string_view reply);
@@ -90,7 +95,7 @@ class Forwarder {
   WaitingClients* clients_;
   LostPops* lost_pops_;
   PopKeeper* keeper_;
-  absl::flat_hash_map<uint16_t, Lane> lanes_;
+  absl::flat_hash_map<uint32_t, Lane> lanes_;  // by LaneOf
 };
 
 }  // namespace cartwheel

@@ -35,6 +35,8 @@ class Inquiries {
  private:
   bool GivesUp(const Inquiry& inquiry, const Operation& op) const;
   bool Repeats(const Inquiry& inquiry, const Inquiry::Program& program) const;
+  void Settle(const NodeStep& step, const Inquiry& inquiry, const Inquiry::Program& program,
+              Operation* op, bool overtaken);
   void Conclude(const NodeStep& step, const Inquiry& inquiry);
 
   NodeContext* context_;

@@ -10,7 +10,15 @@ Inquiry::Inquiry(NodeContext* context, NodeId home, std::vector<Program> program
   for (size_t i = 0; i < programs_.size(); ++i) by_name_[programs_[i].name] = i;
 }
 
+// A read does not use its receipt: an earlier read of its client may run again, and see more.
 Inquiry::Verdict Inquiry::VerdictOn(const Program& program) const {
+  const Verdict verdict = Testimony(program);
+  if (!program.only_reads || verdict == Verdict::kNeverRuns) return verdict;
+  const bool may_answer = verdict == Verdict::kOpen && context_->liveness.IsAlive(home_);
+  return may_answer ? Verdict::kOpen : Verdict::kHarmless;
+}
+
+Inquiry::Verdict Inquiry::Testimony(const Program& program) const {
   // One stored copy of a pop will remove the element from all replicas. So its client must get it.
   // A second run of any other program would see the first, and so give a wrong answer.
   const bool would_repeat = program.may_wait || context_->options.at_least_once;
@@ -35,7 +43,7 @@ void Inquiry::Tick(const NodeStep& step) {
   due_us_ = step.now.mono_us + context_->timeouts.ReplicaUs() / 8;
   NamesByNode questions;
   for (const Program& program : programs_) {
-    if (VerdictOn(program) != Verdict::kOpen) continue;
+    if (Testimony(program) != Verdict::kOpen) continue;
     for (const NodeId node : context_->ring->PreferenceList(program.slot)) {
       if (node != home_) PutFixed64(&questions[node], program.name);
     }

@@ -50,6 +50,7 @@ class Inquiry {
     uint8_t r = 0;
     uint8_t w = 0;
     bool may_wait = false;
+    bool only_reads = false;
     NodeList deniers = {};
     NodeList holders = {};        // nodes that have stored its writes
     ProgramOutcome outcome = {};  // from their receipts
@@ -58,6 +59,7 @@ class Inquiry {
     kOpen,       // it may have run
     kNeverRuns,  // too few nodes are left that would note its name
     kStored,
+    kHarmless,  // it only reads, so it runs again whatever became of it
   };
 
   // The programs are in the order in which they were sent.
@@ -79,6 +81,7 @@ class Inquiry {
   // An inquiry asks several times, because the home's last batch may still be on its way.
   static constexpr int kMostAsked = 3;
 
+  Verdict Testimony(const Program& program) const;
   Program* Find(NodeId witness, uint64_t name);
 
   NodeContext* context_;
