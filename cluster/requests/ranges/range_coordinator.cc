@@ -11,6 +11,9 @@
 namespace cartwheel {
 namespace {
 
+constexpr uint32_t kProbeGrowth = 4;
+constexpr uint32_t kLongestProbe = 200;
+
 // If a peer gives no list, it may use any database.
 void MarkDatabases(std::string_view list, std::vector<bool>* in_use) {
   Reader reader(list);
@@ -104,13 +107,14 @@ void RangeCoordinator::AskRun(const NodeStep& step, Scan* scan) {
   scan->pages.clear();
   const std::vector<NodeId> nodes = ChooseRun(scan);
   scan->asked = nodes.size();
+  const uint32_t missing = scan->count - static_cast<uint32_t>(scan->keys.size());
   const ScanRequest request{.request = scan->request,
                             .epoch = context_->epoch(),
                             .db = scan->db,
                             .cursor = scan->cursor,
                             .last_slot = scan->last_slot,
-                            .count = scan->count - static_cast<uint32_t>(scan->keys.size()),
-                            .lean = scan->lean};
+                            .count = scan->probes ? std::min(scan->probe, missing) : missing,
+                            .lean = scan->lean && !scan->probes};
   for (const NodeId node : nodes) {
     if (node != context_->self()) {
       step.Request(node, request);
@@ -122,7 +126,8 @@ void RangeCoordinator::AskRun(const NodeStep& step, Scan* scan) {
 }
 
 // Merges the R pages of a run, up to the end of the shortest one. A lean page that lacks a key
-// may have left out its tombstone. The scan then goes on from that key, with whole pages.
+// may have left out its tombstone. The scan then asks for a short whole page from that key on.
+// With each doubt that page grows, until all pages are whole.
 void RangeCoordinator::MergePages(const NodeStep& step, Scan* scan) {
   uint64_t next = kCursorEnd;
   for (const auto& [node, page] : scan->pages) next = std::min(next, page.next);
@@ -144,10 +149,12 @@ void RangeCoordinator::MergePages(const NodeStep& step, Scan* scan) {
   const auto is_in_doubt = [&](const auto& key) {
     return key.second.pages < scan->pages.size() && key.second.Type(view) != KeyType::kNone;
   };
-  const auto doubt = scan->lean ? std::ranges::find_if(found, is_in_doubt) : found.end();
+  const bool was_lean = scan->lean && !std::exchange(scan->probes, false);
+  const auto doubt = was_lean ? std::ranges::find_if(found, is_in_doubt) : found.end();
   if (doubt != found.end()) {
     next = std::max(doubt->first.first, scan->cursor);
-    scan->lean = false;
+    scan->probe = scan->probe * kProbeGrowth + 1;
+    scan->lean = scan->probes = scan->probe < std::min(scan->count, kLongestProbe);
   }
   for (auto& [place, replicas] : found) {
     if (place.first >= next) break;

@@ -46,8 +46,10 @@ class RangeCoordinator {
     uint64_t cursor = 0;
     uint16_t end_slot = kSlotCount - 1;  // the last slot that may hold keys of the db
     uint32_t count = 0;
-    int full_pages = 0;  // pages that ended within their run of slots
-    bool lean = false;   // ScanRequest::lean
+    int full_pages = 0;   // pages that ended within their run of slots
+    bool lean = false;    // ScanRequest::lean
+    uint32_t probe = 0;   // the live keys of the last whole page that settled a doubt
+    bool probes = false;  // the page under way is such a one
     bool whole = false;
     uint8_t r = 0;
     int64_t retry_us = 0;  // when to ask other replicas for the run
