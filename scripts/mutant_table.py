@@ -113,7 +113,7 @@ MUTANTS = [
     ("only the first chain of a large slot is in order", "storage/lmdb/object_buffer.cc",
      "    ++chain_;\n", "    ++slot_;\n", STORAGE),
     ("fine leaves miss what is written", "storage/leaf_table.cc",
-     "    fine->second.get()[position.fine_leaf()] += change;\n", "", STORAGE),
+     "    fine->second.sums.get()[position.fine_leaf()] += change;\n", "", STORAGE),
     ("every slot with many keys has fine leaves", "storage/leaf_table.cc",
      " && count * kSlotCount >= kTimesEvenShare * all_records_", "", STORAGE),
     ("a compared version is never compared again", "cluster/requests/reads/compared_versions.h",

@@ -59,6 +59,7 @@ class StorageEngine : public DiskState, public LeafSums, public DueWork {
   // Each is nullptr if the engine lacks it.
   virtual DiskReads* disk_reads() { return nullptr; }
   virtual Eviction* eviction() { return nullptr; }
+  virtual LeafTable* leaf_table() { return nullptr; }
 
   // --- for large images ---
   // Like Get, but may leave a large image unread on the disk. The unread part is not yet checked

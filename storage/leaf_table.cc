@@ -18,8 +18,10 @@ constexpr uint64_t kManyRecords = 4096;
 // The slot must also hold this many times the even share of all records. With evenly spread keys,
 // all slots would otherwise qualify at the same time.
 constexpr uint64_t kTimesEvenShare = 8;
-// The fine leaves of one slot take 512 KiB.
+// The fine leaves of one slot take 768 KiB.
 constexpr size_t kMostFineSlots = 64;
+// A leap costs about as much as passing this many records.
+constexpr uint32_t kLeapRecords = 16;
 
 Position FirstOfFineLeaf(uint16_t slot, uint64_t leaf) { return {slot, leaf << 48, 0}; }
 Position LastOfFineLeaf(uint16_t slot, uint64_t leaf) {
@@ -52,7 +54,9 @@ void LeafTable::Replace(const Position& position, const RecordHead& before,
   const uint64_t change = after.version_hash - before.version_hash;
   SumsForWrite()[position.leaf()] += change;
   if (const auto fine = fine_.find(position.slot); fine != fine_.end()) {
-    fine->second.get()[position.fine_leaf()] += change;
+    fine->second.sums.get()[position.fine_leaf()] += change;
+    if (before.has_value != after.has_value)
+      fine->second.values.Note(position.fine_leaf(), after.has_value);
   }
   if (before.present != after.present) CountRecord(position.slot, after.present);
   if (before.has_value && after.has_value && before.db == after.db) return;
@@ -78,12 +82,15 @@ void LeafTable::Refine(const LeafSums& engine) {
   if (!outgrown_) return;
   const uint16_t slot = *std::exchange(outgrown_, std::nullopt);
   Zeroed sums = Allocate(kFineLeavesPerSlot);
-  const auto add = [&sums](const Position& position, const RecordHead& share) {
+  std::vector<uint32_t> values(kFineLeavesPerSlot);
+  const auto add = [&](const Position& position, const RecordHead& share) {
+    values[position.fine_leaf()] += share.has_value ? 1 : 0;
     sums.get()[position.fine_leaf()] += share.version_hash;
   };
   const auto done = engine.ScanShares({slot, 0, 0}, {slot, UINT64_MAX, UINT64_MAX}, add);
   if (done) {
-    fine_[slot] = std::move(sums);
+    Fine& fine = fine_[slot] = {std::move(sums), {}};
+    fine.values.Append(values);
   } else {
     unreadable_.insert(slot);
   }
@@ -94,6 +101,8 @@ Result<void> LeafTable::Recount(const LeafSums& engine, const Position& at) {
   const bool fine = HasFine(slot);
   const Position first = FirstOfFineLeaf(slot, fine ? at.fine_leaf() : 0);
   const Position last = LastOfFineLeaf(slot, fine ? at.fine_leaf() : kFineLeavesPerSlot - 1);
+  // A damaged head may have misled the count of values.
+  if (fine) fine_[slot].values.ForgetFrom(at.fine_leaf());
   std::vector<std::pair<Position, RecordHead>> heads;
   auto done = engine.ScanShares(
       first, last,
@@ -135,15 +144,52 @@ uint64_t LeafTable::CountOf(uint32_t db, uint16_t first, uint16_t last) const {
 
 std::set<uint16_t> LeafTable::FineSlots() const {
   std::set<uint16_t> slots;
-  for (const auto& [slot, sums] : fine_) slots.insert(slot);
+  for (const auto& [slot, fine] : fine_) slots.insert(slot);
   return slots;
 }
 
 std::optional<uint64_t> LeafTable::SumOfFine(uint16_t slot, uint32_t first, uint32_t end) const {
   const auto found = fine_.find(slot);
   if (found == fine_.end()) return std::nullopt;
-  const uint64_t* const sums = found->second.get();
+  const uint64_t* const sums = found->second.sums.get();
   return std::accumulate(sums + first, sums + end, uint64_t{0});
+}
+
+std::optional<FineRun> LeafTable::NextValues(const Position& from) const {
+  return fine_.at(from.slot).values.NextRun(from, LeavesWith(kLeapRecords, from.slot));
+}
+
+std::optional<FineRun> LeafTable::NextUncounted(uint32_t about_records) const {
+  for (const auto& [slot, fine] : fine_) {
+    const uint32_t first = fine.values.counted();
+    if (first == kFineLeavesPerSlot || !IsMostlyDead(slot)) continue;
+    return FineRun{slot, first,
+                   std::min(first + LeavesWith(about_records, slot), kFineLeavesPerSlot)};
+  }
+  return std::nullopt;
+}
+
+Result<void> LeafTable::CountValues(const LeafSums& engine, const FineRun& run) {
+  std::vector<uint32_t> values(run.end - run.first);
+  const auto add = [&](const Position& position, const RecordHead& share) {
+    values[position.fine_leaf() - run.first] += share.has_value ? 1 : 0;
+  };
+  auto done = engine.ScanShares(run.first_position(), run.last_position(), add);
+  ValueMap& map = fine_.at(run.slot).values;
+  CHECK(map.counted() == run.first);
+  if (done) map.Append(values);
+  return done;
+}
+
+uint32_t LeafTable::LeavesWith(uint32_t about_records, uint16_t slot) const {
+  const uint64_t leaves = uint64_t{about_records} * kFineLeavesPerSlot / (records(slot) + 1);
+  return static_cast<uint32_t>(std::clamp<uint64_t>(leaves, 1, kFineLeavesPerSlot));
+}
+
+bool LeafTable::IsMostlyDead(uint16_t slot) const {
+  uint64_t values = 0;
+  for (const auto& [db, counts] : counts_) values += counts.get()[slot];
+  return 2 * values < records(slot);
 }
 
 void LeafTable::SetFineSum(uint16_t slot, uint32_t leaf, uint64_t sum) {
@@ -179,7 +225,7 @@ uint64_t* LeafTable::CountsForWrite(uint32_t db) {
 }
 
 uint64_t* LeafTable::FineForWrite(uint16_t slot) {
-  Zeroed& sums = fine_[slot];
+  Zeroed& sums = fine_[slot].sums;
   if (sums == nullptr) sums = Allocate(kFineLeavesPerSlot);
   return sums.get();
 }

@@ -1,7 +1,8 @@
 // LeafTable: an engine's Merkle leaf sums (per slot and bucket) and value counts (per db and slot).
 // Every write replaces the old record's share with the new one's, so they stay exact. A slot with
 // many records also gets kFineLeavesPerSlot sums, so that two replicas find the few that differ.
-// Deleted keys count, and are compared like all others. Hints have no share.
+// Deleted keys count, and are compared like all others. Hints have no share. Such a slot also gets
+// a ValueMap.
 //
 // Both engines have a table. It knows only record heads, no objects. It takes memory on first use,
 // so an empty table costs almost nothing. One thread. Dynamo, section 4.7.
@@ -19,6 +20,7 @@
 #include "base/prefetch.h"
 #include "base/status.h"
 #include "storage/position.h"
+#include "storage/value_map.h"
 
 namespace cartwheel {
 
@@ -61,6 +63,14 @@ class LeafTable {
   // LeafSums::SumOfFineLeaves.
   std::optional<uint64_t> SumOfFine(uint16_t slot, uint32_t first, uint32_t end) const;
 
+  // The next leaves from `from` on that may hold values. The slot must have fine leaves.
+  std::optional<FineRun> NextValues(const Position& from) const;
+  // Leaves with about so many records that a ValueMap has not counted. Leaves out the slots in
+  // which most records hold values.
+  std::optional<FineRun> NextUncounted(uint32_t about_records) const;
+  // Reads the records of a run that NextUncounted has just returned.
+  Result<void> CountValues(const LeafSums& engine, const FineRun& run);
+
   // For loading the table from the disk.
   void SetSum(uint32_t leaf, uint64_t sum);
   void SetFineSum(uint16_t slot, uint32_t leaf, uint64_t sum);
@@ -73,8 +83,15 @@ class LeafTable {
   };
   // From calloc: pages that were never written take no memory.
   using Zeroed = std::unique_ptr<uint64_t, Free>;
+  struct Fine {
+    Zeroed sums;  // kFineLeavesPerSlot of them
+    ValueMap values;
+  };
 
   static Zeroed Allocate(size_t entries);
+  // How many fine leaves of the slot hold about so many records. At least one.
+  uint32_t LeavesWith(uint32_t about_records, uint16_t slot) const;
+  bool IsMostlyDead(uint16_t slot) const;
   void CountRecord(uint16_t slot, bool added);
   uint64_t* SumsForWrite();
   uint64_t* CountsForWrite(uint32_t db);
@@ -84,7 +101,7 @@ class LeafTable {
   absl::btree_map<uint32_t, Zeroed> counts_;  // kSlotCount per db
   Zeroed records_;                            // the number of records, by slot
   uint64_t all_records_ = 0;                  // their sum
-  absl::btree_map<uint16_t, Zeroed> fine_;    // kFineLeavesPerSlot per slot with many records
+  absl::btree_map<uint16_t, Fine> fine_;      // of the slots with many records
   std::optional<uint16_t> outgrown_;          // a slot that needs fine leaves now
   std::set<uint16_t> unreadable_;             // slots that need them but could not be read
 };

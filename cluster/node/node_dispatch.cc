@@ -213,6 +213,7 @@ void Node::Parts::Dispatch(const NodeStep& step, const Tick&) {
   const auto is_home = [this](uint16_t slot) { return context.homes.Of(slot) == context.self(); };
   for (const Key& key : fields.Tick(step.now, is_home)) coordinator.RemoveExpiredFields(step, key);
   flushes.Tick(step.now);
+  census.Tick(step.now);
   scrub.Tick(step.now, step.effects);
   if (step.now.mono_us >= prober.NextDeadline()) Probe(step);
 }

@@ -30,6 +30,7 @@
 #include "cluster/replica/field_sweep.h"
 #include "cluster/replica/flush_sweep.h"
 #include "cluster/replica/scrub.h"
+#include "cluster/replica/value_census.h"
 #include "cluster/requests/coordinator.h"
 #include "cluster/requests/home/home_duty.h"
 #include "cluster/requests/ranges/range_answers.h"
@@ -68,6 +69,7 @@ struct Node::Parts {
         expiry(&context.replica, context.options.stopwatch),
         fields(&context.replica, context.options.stopwatch),
         flushes(&context.replica, context.options.stopwatch),
+        census(&context.replica, context.options.stopwatch),
         scrub(&context.replica, &context.counters, context.options.stopwatch) {}
 
   void Dispatch(const NodeStep& step, ClientOp&& op);
@@ -351,6 +353,7 @@ struct Node::Parts {
   ExpirySweep expiry;
   FieldSweep fields;
   FlushSweep flushes;
+  ValueCensus census;
   Scrub scrub;
 
   uint64_t adopted_ring = 0;

@@ -70,6 +70,11 @@ class Replica {
 
   // --- the views that show no record
   const LeafSums& sums() const { return *engine_; }
+  // The table that knows where the slot's values lie. nullptr if the slot has few records.
+  const LeafTable* MapOfValues(uint16_t slot) const {
+    const LeafTable* const table = engine_->leaf_table();
+    return table != nullptr && table->HasFine(slot) ? table : nullptr;
+  }
   DiskState& disk() const { return *engine_; }
   // nullptr if the engine has no disk.
   DiskReads* disk_reads() const { return disk_reads_; }
@@ -301,6 +306,7 @@ class Replica {
   friend class FlushSweep;
   friend class Scrub;
   friend class Snapshot;
+  friend class ValueCensus;
 
   bool MayOpen(const KeyRef& key) const { return key.hint_for == 0 || opens_hints_; }
   // Returns the key's open record, if any, and fills its head.

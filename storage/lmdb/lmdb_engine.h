@@ -131,6 +131,7 @@ class LmdbEngine final : public StorageEngine, public DiskReads, private PageSou
                                           uint32_t end) const override {
     return layers_.leaves().SumOfFine(slot, first, end);
   }
+  LeafTable* leaf_table() override { return layers_.leaves(); }
   Result<void> Recount(const Position& at) override;
   KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const override {
     return layers_.expiring().Count(layers_.leaves(), db, first, last);

@@ -69,6 +69,7 @@ class MemoryEngine final : public StorageEngine, public Eviction {
                                           uint32_t end) const override {
     return leaves_.SumOfFine(slot, first, end);
   }
+  LeafTable* leaf_table() override { return &leaves_; }
   Result<void> Recount(const Position& at) override { return leaves_.Recount(*this, at); }
   KeyCount CountKeys(uint32_t db, uint16_t first, uint16_t last) const override {
     return expiring_.Count(leaves_, db, first, last);

@@ -12,6 +12,14 @@ namespace {
 
 // Skipping a record costs this much less than listing it.
 constexpr uint64_t kSkipsPerLook = 16;
+// While records may be cold, one thread reads them page by page, well within replica-timeout.
+constexpr uint64_t kMostColdBytes = 256 << 10;
+
+uint32_t MostColdRecords(const ScanRequest& request) {
+  constexpr uint32_t kMostRecords = 4096;
+  constexpr uint32_t kLeastRecords = 64;
+  return 2 * std::min(request.count, kMostRecords) + kLeastRecords;
+}
 
 bool IsWanted(const Replica& replica, const ScanRequest& request, uint32_t slot) {
   return slot <= request.last_slot &&
@@ -24,10 +32,10 @@ class PageFiller {
   PageFiller(const ScanRequest& request, const View& view, LocalPage* page)
       : request_(request), view_(view), page_(page) {}
 
-  // The page also ends with the bounds of the stretch.
-  void Limit(const Stretch& stretch, const SliceTimer& timer) {
-    most_records_ = stretch.most_records;
-    most_bytes_ = stretch.most_bytes;
+  // The page also ends with the records that a thread has read first.
+  void LimitForCold(const SliceTimer& timer) {
+    most_records_ = MostColdRecords(request_);
+    most_bytes_ = kMostColdBytes;
     timer_ = timer;
   }
   bool is_full() const { return is_full_; }
@@ -78,39 +86,74 @@ class PageFiller {
   bool is_full_ = false;
 };
 
+// Calls `visit` with the parts of the slot from `from` on that may hold values, until it returns
+// false.
+template <typename Visit>
+void ForEachRunOfValues(const LeafTable& table, Position from, const Visit& visit) {
+  while (const std::optional<FineRun> run = table.NextValues(from)) {
+    if (!visit(std::max(from, run->first_position()), run->last_position())) return;
+    if (run->end == kFineLeavesPerSlot) return;
+    from = FineRun{from.slot, run->end, kFineLeavesPerSlot}.first_position();
+  }
+}
+
+// nullptr if the page must pass all records of the slot.
+const LeafTable* MapFor(const Replica& replica, const ScanRequest& request, uint32_t slot) {
+  return request.lean ? replica.MapOfValues(static_cast<uint16_t>(slot)) : nullptr;
+}
+
 }  // namespace
 
-Stretch StretchOfPage(const Replica& replica, const ScanRequest& request) {
-  // One thread reads them page by page, well within replica-timeout.
-  constexpr uint64_t kMostBytes = 256 << 10;
-  constexpr uint32_t kMostRecords = 4096;
-  constexpr uint32_t kLeastRecords = 64;
-  Position first = FromCursor(request.cursor);
-  while (first.slot < request.last_slot && !IsWanted(replica, request, first.slot)) {
-    first = {static_cast<uint16_t>(first.slot + 1), 0, 0};
+std::vector<Stretch> StretchesOfPage(const Replica& replica, const ScanRequest& request) {
+  constexpr size_t kMostStretches = 32;
+  Position from = FromCursor(request.cursor);
+  while (from.slot < request.last_slot && !IsWanted(replica, request, from.slot)) {
+    from = {static_cast<uint16_t>(from.slot + 1), 0, 0};
   }
-  const uint32_t records = 2 * std::min(request.count, kMostRecords) + kLeastRecords;
-  return {first, {request.last_slot, UINT64_MAX, UINT64_MAX}, records, kMostBytes};
+  const uint32_t records = MostColdRecords(request);
+  const LeafTable* const map = MapFor(replica, request, from.slot);
+  if (map == nullptr) {
+    return {{from, {request.last_slot, UINT64_MAX, UINT64_MAX}, records, kMostColdBytes}};
+  }
+  std::vector<Stretch> stretches;
+  uint64_t expected = 0;
+  ForEachRunOfValues(*map, from, [&](const Position& first, const Position& last) {
+    stretches.push_back({first, last, static_cast<uint32_t>(records - expected), kMostColdBytes});
+    const uint64_t leaves = last.fine_leaf() - first.fine_leaf() + 1;
+    expected += 1 + leaves * map->records(first.slot) / kFineLeavesPerSlot;
+    return expected < records && stretches.size() < kMostStretches;
+  });
+  for (Stretch& stretch : stretches) stretch.most_bytes /= stretches.size();
+  return stretches;
 }
 
 LocalPage ScanLocally(const Replica& replica, const ScanRequest& request, const View& view,
                       const SliceTimer& timer) {
   // Bounds the search for the end of a run: most pages end long before that.
   constexpr uint32_t kLongestRun = 64;
-  const auto is_wanted = [&](uint32_t slot) { return IsWanted(replica, request, slot); };
+  const auto joins_run = [&](uint32_t slot) {
+    return IsWanted(replica, request, slot) && MapFor(replica, request, slot) == nullptr;
+  };
   LocalPage page;
   page.next = CursorAfterSlot(request.last_slot);
   PageFiller filler(request, view, &page);
-  if (replica.MayBeCold()) filler.Limit(StretchOfPage(replica, request), timer);
+  if (replica.MayBeCold()) filler.LimitForCold(timer);
   WalkBudget budget;  // the page has its own bounds
-  const Position from = FromCursor(request.cursor);
-  for (uint32_t slot = from.slot; slot <= request.last_slot; ++slot) {
-    if (!is_wanted(slot)) continue;
-    const Position first = std::max(from, {static_cast<uint16_t>(slot), 0, 0});
-    while (slot + 1 < first.slot + kLongestRun && is_wanted(slot + 1)) ++slot;
-    const Position last{static_cast<uint16_t>(slot), UINT64_MAX, UINT64_MAX};
+  const auto goes_on = [&] { return !page.failed && !filler.is_full(); };
+  const auto walk = [&](const Position& first, const Position& last) {
     page.failed = !replica.Walk(first, last, &budget, std::bind_front(&PageFiller::Visit, &filler));
-    if (page.failed || filler.is_full()) break;
+    return goes_on();
+  };
+  const Position from = FromCursor(request.cursor);
+  for (uint32_t slot = from.slot; slot <= request.last_slot && goes_on(); ++slot) {
+    if (!IsWanted(replica, request, slot)) continue;
+    const Position first = std::max(from, {static_cast<uint16_t>(slot), 0, 0});
+    if (const LeafTable* const map = MapFor(replica, request, slot)) {
+      ForEachRunOfValues(*map, first, walk);
+      continue;
+    }
+    while (slot + 1 < first.slot + kLongestRun && joins_run(slot + 1)) ++slot;
+    walk(first, {static_cast<uint16_t>(slot), UINT64_MAX, UINT64_MAX});
   }
   return page;
 }

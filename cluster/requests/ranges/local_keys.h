@@ -15,7 +15,8 @@ namespace cartwheel {
 
 // One page of this node's own keys, from a cursor up to the end of last_slot. It has about `count`
 // live keys, and the dead keys between them unless it is lean. Where many keys are dead, the page
-// is shorter. All keys before the cursor `next` are listed.
+// is shorter. All keys before the cursor `next` are listed. A lean page of a large slot leaps
+// over its dead keys (storage/value_map.h).
 struct LocalPage {
   struct Entry {
     std::string key;
@@ -26,11 +27,11 @@ struct LocalPage {
   uint64_t next = 0;
   std::vector<Entry> entries;
 };
-// While records may be cold, the page ends with StretchOfPage, or when the timer is over.
+// While records may be cold, the page ends with StretchesOfPage, or when the timer is over.
 LocalPage ScanLocally(const Replica& replica, const ScanRequest& request, const View& view,
                       const SliceTimer& timer = SliceTimer());
 // The records that a thread should read first.
-Stretch StretchOfPage(const Replica& replica, const ScanRequest& request);
+std::vector<Stretch> StretchesOfPage(const Replica& replica, const ScanRequest& request);
 
 // Counts the database's values that this node stores in the partition.
 KeyCount CountLocally(const Replica& replica, const Ring& ring, uint32_t db, uint32_t partition);

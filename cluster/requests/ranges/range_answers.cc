@@ -11,8 +11,8 @@ namespace cartwheel {
 std::optional<LocalPage> PageFor(NodeContext* context, const NodeStep& step, NodeId from,
                                  const ScanRequest& request) {
   if (context->replica.MayBeCold()) {
-    const Stretch stretch = StretchOfPage(context->replica, request);
-    if (!context->waits.Ready(step, from, request, {.stretches = {&stretch, 1}})) return {};
+    const std::vector<Stretch> stretches = StretchesOfPage(context->replica, request);
+    if (!context->waits.Ready(step, from, request, {.stretches = stretches})) return {};
   }
   return ScanLocally(context->replica, request, context->ViewOf(request.db, step.now),
                      SliceTimer(context->options.stopwatch));
