@@ -4,6 +4,7 @@
 #include "server/pubsub/pubsub.h"
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -106,7 +107,7 @@ void SPublishCommand(Call& call) { PublishMessage(call, true); }
 
 void ReplyChannelNames(Call& call, Subscription kind) {
   if (call.arg_count() > 3) return ReplyWrongWords(call);
-  const std::string_view pattern = call.arg_count() == 3 ? call.arg(2) : std::string_view();
+  const auto pattern = call.arg_count() == 3 ? std::optional(call.arg(2)) : std::nullopt;
   GlobBudget budget;
   const auto names = call.server().pubsub.Names(kind, pattern, &budget);
   if (budget.spent()) return call.Error(GlobBudget::kSpentError);

@@ -186,7 +186,8 @@ void PubSub::Continue(const std::string& pattern, std::deque<Waiting>* queue, in
   }
 }
 
-std::vector<std::string_view> PubSub::Names(Subscription kind, std::string_view pattern,
+std::vector<std::string_view> PubSub::Names(Subscription kind,
+                                            std::optional<std::string_view> pattern,
                                             GlobBudget* budget) const {
   // A usual pattern works for any number of channels.
   constexpr int64_t kStepsPerName = 500;
@@ -195,7 +196,7 @@ std::vector<std::string_view> PubSub::Names(Subscription kind, std::string_view 
     budget->Add(kStepsPerName * std::ssize(table));
     const auto before = std::ssize(names);
     for (const auto& [name, listeners] : table) {
-      if (pattern.empty() || budget->Matches(pattern, name)) names.push_back(name);
+      if (!pattern || budget->Matches(*pattern, name)) names.push_back(name);
     }
     std::ranges::inplace_merge(names, names.begin() + before);
   };
@@ -213,7 +214,7 @@ size_t PubSub::SubscribersOf(Subscription kind, std::string_view name) const {
 
 size_t PubSub::CountPatterns() const {
   GlobBudget unused;
-  return Names(Subscription::kPattern, "", &unused).size();
+  return Names(Subscription::kPattern, std::nullopt, &unused).size();
 }
 
 }  // namespace cartwheel

@@ -52,9 +52,8 @@ class PubSub {
   int64_t CountReceiversAtPeers(bool sharded, std::string_view channel) const;
   uint64_t dropped() const { return dropped_; }
 
-  // The names with subscribers, for PUBSUB CHANNELS and SHARDCHANNELS. An empty pattern matches
-  // all.
-  std::vector<std::string_view> Names(Subscription kind, std::string_view pattern,
+  // The names with subscribers, for PUBSUB CHANNELS and SHARDCHANNELS. All, if there is no pattern.
+  std::vector<std::string_view> Names(Subscription kind, std::optional<std::string_view> pattern,
                                       GlobBudget* budget) const;
   size_t SubscribersOf(Subscription kind, std::string_view name) const;
   size_t CountPatterns() const;
