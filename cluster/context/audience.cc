@@ -10,9 +10,12 @@ namespace {
 
 size_t TableOf(Subscription kind) { return static_cast<size_t>(kind); }
 
-void SetClients(std::string_view name, uint64_t clients, Audience::Counts* counts) {
-  const auto at = counts->insert_or_assign(std::string(name), clients).first;
+// Returns the former count.
+uint64_t SetClients(std::string_view name, uint64_t clients, Audience::Counts* counts) {
+  const auto at = counts->try_emplace(std::string(name)).first;
+  const uint64_t before = std::exchange(at->second, clients);
   if (clients == 0) counts->erase(at);
+  return before;
 }
 
 // If the patterns are slow to match, their own node decides.
@@ -38,9 +41,10 @@ void Audience::NoteChange() {
 }
 
 void Audience::SetOwnCount(Subscription kind, std::string_view name, uint64_t clients) {
-  SetClients(name, clients, &own_[TableOf(kind)]);
+  const bool is_lower = clients < SetClients(name, clients, &own_[TableOf(kind)]);
   for (auto& [id, peer] : peers_) {
     if (peer.sent_update != 0) peer.unsent.emplace(kind, name);
+    peer.must_drain = peer.must_drain || is_lower;
   }
   NoteChange();
 }
@@ -72,6 +76,29 @@ std::vector<NodeId> Audience::ListenersOf(std::string_view channel) const {
   return listeners;
 }
 
+void Audience::Spread(const NodeStep& step, bool sharded, std::string_view channel,
+                      std::string_view message) {
+  Publish publish{context_->epoch(), sharded, channel, message};
+  if (channel.size() + message.size() >= kLargeMessageBytes && IsShared()) {
+    publish.large = context_->clock.Tick(step.now.wall_ms);
+    for (auto& [id, peer] : peers_) peer.large_sent = publish.large;
+  }
+  for (const Member& member : context_->state->members) {
+    if (member.id == context_->self() || !context_->liveness.IsAlive(member.id)) continue;
+    step.Request(member.id, publish);
+  }
+}
+
+void Audience::OnPublish(const NodeStep& step, NodeId from, const Publish& publish) {
+  step.effects->published.push_back(
+      {publish.sharded, std::string(publish.channel), std::string(publish.message)});
+  const auto found = publish.large != 0 ? peers_.find(from) : peers_.end();
+  if (found == peers_.end()) return;
+  Peer& peer = found->second;
+  peer.large_received = publish.large;
+  if (peer.large_awaited != 0 && peer.large_awaited <= publish.large) NoteKnown(step, &peer);
+}
+
 void Audience::Await(const NodeStep& step, uint64_t client) {
   if (!IsShared()) return step.effects->answers.push_back({client, 0, Done{}});
   waiters_.push_back({client, version_, step.now.mono_us + context_->timeouts.ReplicaUs()});
@@ -84,6 +111,7 @@ void Audience::OnUpdate(const NodeStep& step, NodeId from, const AudienceUpdate&
   peer.is_standalone = update.standalone;
   if (update.follows == 0) {
     peer.counts = {};
+    peer.large_sent = 0;
     // If the peer has just started, it lacks this node's counts.
     if (!peer.is_asked) peer.due_us = next_us_ = 0;
   }
@@ -99,7 +127,9 @@ void Audience::OnUpdate(const NodeStep& step, NodeId from, const AudienceUpdate&
     step.effects->event_flags = event_flags_ = setting_.flags;
     NoteChange();
   }
-  step.Respond(from, AudienceHeard{update.request, fits});
+  if (!update.drains) return step.Respond(from, AudienceHeard{update.request, fits});
+  // Published messages are requests. A response takes another link, and could overtake them.
+  step.Request(from, AudienceHeard{update.request, fits, std::exchange(peer.large_sent, 0)});
 }
 
 void Audience::OnHeard(const NodeStep& step, NodeId from, const AudienceHeard& heard) {
@@ -108,17 +138,26 @@ void Audience::OnHeard(const NodeStep& step, NodeId from, const AudienceHeard& h
       found->second.sent_update != heard.request)
     return;
   Peer& peer = found->second;
-  peer.is_asked = false;
-  peer.due_us = step.now.mono_us + kBeatUs;
-  peer.known_version = peer.sent_version;
   if (!heard.taken) BeginAnew(&peer);
+  if (heard.taken && heard.last_large > peer.large_received) {
+    peer.large_awaited = heard.last_large;
+    return;
+  }
+  NoteKnown(step, &peer);
+}
+
+void Audience::NoteKnown(const NodeStep& step, Peer* peer) {
+  peer->is_asked = false;
+  peer->large_awaited = 0;
+  peer->due_us = step.now.mono_us + kBeatUs;
+  peer->known_version = peer->sent_version;
   GoOn(step);
 }
 
 void Audience::BeginAnew(Peer* peer) {
   peer->unsent.clear();
   peer->is_asked = false;
-  peer->sent_update = peer->sent_version = peer->known_version = 0;
+  peer->sent_update = peer->sent_version = peer->known_version = peer->large_awaited = 0;
 }
 
 void Audience::SendUpdate(const NodeStep& step, NodeId to, Peer* peer) {
@@ -137,7 +176,10 @@ void Audience::SendUpdate(const NodeStep& step, NodeId to, Peer* peer) {
     bytes += name.size() + sizeof(SubscriberCount);
     update.counts.push_back({kind, std::move(name), found != counts.end() ? found->second : 0});
   }
-  if (peer->unsent.empty()) peer->sent_version = version_;
+  if (peer->unsent.empty()) {
+    peer->sent_version = version_;
+    update.drains = std::exchange(peer->must_drain, false);
+  }
   peer->sent_update = update.request;
   peer->is_asked = true;
   peer->due_us = step.now.mono_us + 2 * context_->timeouts.ReplicaUs() + TransferUs(bytes);

@@ -4,6 +4,9 @@
 // Each node keeps a copy of its peers' counts. A node has one update under way to each peer, and
 // each update names the one before. After a loss or a restart, the sender begins anew. Two nodes
 // exchange updates only if one of them is standalone. Not in the Dynamo paper.
+//
+// If an update lowers a count, its answer travels behind the peer's published messages. So a
+// subscriber that stays until that answer gets every message for which it was counted.
 #pragma once
 
 #include <fmt/format.h>
@@ -44,6 +47,8 @@ class Audience {
   explicit Audience(NodeContext* context) : context_(context) {}
 
   // --- for the server ---
+  // Whether peers may count this node's subscribers.
+  bool IsShared() const;
   void SetOwnCount(Subscription kind, std::string_view name, uint64_t clients);
   // The counts of the live peers. None unless this node is standalone.
   std::vector<const Counts*> CountsOfPeers(Subscription kind) const;
@@ -56,6 +61,10 @@ class Audience {
   void ShareEventFlags(int64_t wall_ms);
 
   // --- for the node ---
+  // Sends a published message to all other live members.
+  void Spread(const NodeStep& step, bool sharded, std::string_view channel,
+              std::string_view message);
+  void OnPublish(const NodeStep& step, NodeId from, const Publish& publish);
   // Answers once the live peers know all changes so far, or after replica-timeout.
   void Await(const NodeStep& step, uint64_t client);
   void OnUpdate(const NodeStep& step, NodeId from, const AudienceUpdate& update);
@@ -72,6 +81,8 @@ class Audience {
  private:
   static constexpr int64_t kBeatUs = 500'000;  // an empty update shows whether a peer has restarted
   static constexpr size_t kUpdateBytes = 256 << 10;
+  // From about this size, the bus carries a frame on a link of its own (Bus::kLargeFrame).
+  static constexpr size_t kLargeMessageBytes = (4 << 20) - 128;
 
   using Tables = std::array<Counts, 3>;  // by Subscription
   struct Peer {
@@ -86,6 +97,11 @@ class Audience {
     int64_t due_us = 0;  // of its answer, or of the next beat
     uint64_t sent_version = 0;
     uint64_t known_version = 0;
+    bool must_drain = false;  // a count in `unsent` was lowered
+    // Values of Publish::large.
+    uint64_t large_sent = 0;
+    uint64_t large_received = 0;
+    uint64_t large_awaited = 0;  // the peer's answer counts once this one has come
   };
   struct Waiter {
     uint64_t client;
@@ -94,8 +110,8 @@ class Audience {
   };
 
   bool IsStandalone() const;
-  bool IsShared() const;
   void NoteChange();
+  void NoteKnown(const NodeStep& step, Peer* peer);
   void GoOn(const NodeStep& step);
   void SendUpdate(const NodeStep& step, NodeId to, Peer* peer);
   static void BeginAnew(Peer* peer);

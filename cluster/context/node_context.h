@@ -115,15 +115,6 @@ struct NodeContext : KnownRing {
             .release = options.release};
   }
 
-  // Sends a published message to all other live members.
-  void Spread(const NodeStep& step, bool sharded, std::string_view channel,
-              std::string_view message) const {
-    for (const Member& member : state->members) {
-      if (member.id == self() || !liveness.IsAlive(member.id)) continue;
-      step.Request(member.id, Publish{epoch(), sharded, channel, message});
-    }
-  }
-
   Stamp StampOf(const Now& now) { return {replica.births()->era(), now.mono_us}; }
 
   // Returns a new operation id, never 0.

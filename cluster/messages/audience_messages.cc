@@ -31,11 +31,14 @@ bool UnpackSubscribers(std::string_view bytes, std::vector<SubscriberCount>* cou
 bool Layout(auto& frame, Is<AudienceUpdate> auto& m) {
   frame.Fixed(m.request).Number(m.epoch).Fixed(m.follows).Flags(m.standalone);
   frame.Number(m.setting.time, INT64_MAX).Number(m.setting.flags);
+  if (frame.GoesOn(m.drains)) frame.Flags(m.drains);
   return frame.End(Packed(m.counts, PackSubscribers, UnpackSubscribers));
 }
 
 bool Layout(auto& frame, Is<AudienceHeard> auto& m) {
-  return frame.Fixed(m.request).Flags(m.taken).End();
+  frame.Fixed(m.request).Flags(m.taken);
+  if (frame.GoesOn(m.last_large != 0)) frame.Number(m.last_large);
+  return frame.End();
 }
 
 bool Layout(auto& frame, Is<ExpiredNotice> auto& m) {

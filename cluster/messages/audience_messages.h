@@ -38,11 +38,13 @@ struct AudienceUpdate {
   bool standalone = false;  // the sender wants the receiver's counts and events
   EventSetting setting = {};
   std::vector<SubscriberCount> counts = {};
+  bool drains = false;  // a subscriber leaves, so the answer must follow the published messages
 };
 struct AudienceHeard {
   static constexpr uint8_t kType = 121;
   uint64_t request = 0;
-  bool taken = false;  // else the receiver lacks the update before
+  bool taken = false;       // else the receiver lacks the update before
+  uint64_t last_large = 0;  // Publish::large of a message that may still be under way
 };
 
 struct ExpiredNotice {

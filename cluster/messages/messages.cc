@@ -163,7 +163,9 @@ bool Layout(auto& frame, Is<Pong> auto& m) {
 }
 
 bool Layout(auto& frame, Is<Publish> auto& m) {
-  return frame.Number(m.epoch).Flags(m.sharded).End(m.channel, m.message);
+  frame.Number(m.epoch).Flags(m.sharded);
+  if (frame.GoesOn(m.large != 0)) frame.Number(m.large);
+  return frame.End(m.channel, m.message);
 }
 
 }  // namespace coding

@@ -374,6 +374,7 @@ struct Publish {
   bool sharded = false;
   std::string_view channel;
   std::string_view message;
+  uint64_t large = 0;  // a hybrid time, if later frames may overtake this one for its size
 };
 
 // Cluster state: cluster/membership/control_messages.h, types 30 and up. Handshake:

@@ -33,9 +33,9 @@ constexpr int64_t kPauseUs = 100'000;
 constexpr int64_t kReadingUs = 50'000;
 
 // Sends a published message to all live members.
-void SpreadPublish(const NodeStep& step, const NodeContext& context, uint64_t client,
+void SpreadPublish(const NodeStep& step, Audience* audience, uint64_t client,
                    const PublishOperation& operation) {
-  context.Spread(step, operation.sharded, operation.channel, operation.message);
+  audience->Spread(step, operation.sharded, operation.channel, operation.message);
   step.effects->answers.emplace_back().id = client;
   step.effects->answers.back().result = Done{};
 }
@@ -91,7 +91,7 @@ void Node::Parts::Dispatch(const NodeStep& step, ClientOp&& op) {
         } else if constexpr (std::is_same_v<Type, BackupOperation>) {
           backups.Start(step, op.id, operation);
         } else if constexpr (std::is_same_v<Type, PublishOperation>) {
-          SpreadPublish(step, context, op.id, operation);
+          SpreadPublish(step, &context.audience, op.id, operation);
         } else if constexpr (std::is_same_v<Type, AudienceOperation>) {
           context.audience.Await(step, op.id);
         } else if constexpr (std::is_same_v<Type, UsersOperation>) {

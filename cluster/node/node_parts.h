@@ -81,8 +81,8 @@ struct Node::Parts {
   void Dispatch(const NodeStep& step, const LinkLost& link);
 
   // The data messages, one overload each.
-  void On(const NodeStep& step, NodeId, const Publish& m) {
-    step.effects->published.push_back({m.sharded, std::string(m.channel), std::string(m.message)});
+  void On(const NodeStep& step, NodeId from, const Publish& m) {
+    context.audience.OnPublish(step, from, m);
   }
   void On(const NodeStep& step, NodeId from, const AudienceUpdate& m) {
     context.audience.OnUpdate(step, from, m);

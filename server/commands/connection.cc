@@ -11,6 +11,7 @@
 #include "cluster/api/release.h"
 #include "commands/key_options.h"
 #include "commands/redis_version.h"
+#include "server/commands/counted_messages.h"
 #include "server/commands/families.h"
 #include "server/connections/authentication.h"
 #include "server/connections/client_names.h"
@@ -137,13 +138,15 @@ void SelectCommand(Call& call) {
   call.Reply().Ok();
 }
 
+void FinishQuit(Call& call) { call.Reply().Ok(); }
+
 void QuitCommand(Call& call) {
   call.session().close_after_reply = true;
-  call.Reply().Ok();
+  AfterLastMessages<FinishQuit>(call);
 }
 
 // Returns the connection to its initial state.
-void ResetCommand(Call& call) {
+void FinishReset(Call& call) {
   Session& session = call.session();
   session.db = 0;
   call.server().users.LogOut(&session);
@@ -166,6 +169,8 @@ void ResetCommand(Call& call) {
   call.SwitchTo(Resp::k2);
   call.Reply().Simple("RESET");
 }
+
+void ResetCommand(Call& call) { AfterLastMessages<FinishReset>(call); }
 
 constexpr CommandRow kConnectionCommands[] = {
     {"auth", -2, kOpening | kBarrier, kNoKeys, AuthCommand, "1.0.0",

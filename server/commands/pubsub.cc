@@ -7,8 +7,10 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/text.h"
+#include "server/commands/counted_messages.h"
 #include "server/commands/families.h"
 #include "server/execution/command.h"
 #include "server/execution/replies.h"
@@ -24,11 +26,10 @@ int64_t CountOf(const Session& session, Subscription kind) {
   return static_cast<int64_t>(session.subscriptions[0].size() + session.subscriptions[1].size());
 }
 
-void WriteChange(Call& call, std::string_view what, const std::string_view* name,
-                 Subscription kind) {
+void WriteChange(Call& call, const std::string_view* name, Subscription kind) {
   ReplyWriter reply(&call.scratch, call.Reply().version());
   reply.Push(3);
-  reply.Bulk(what);
+  reply.Bulk(call.command().name);
   if (name != nullptr) {
     reply.Bulk(*name);
   } else {
@@ -42,45 +43,53 @@ void SendChanges(Call& call) {
   call.Reply().Encoded(std::move(call.scratch));
 }
 
-// Once a standalone node has confirmed a change, all live nodes count it and send their events.
-void ConfirmChanges(Call& call) {
-  if (!call.server().options.IsStandalone()) return SendChanges(call);
+void Subscribe(Call& call, Subscription kind) {
+  Server& server = call.server();
+  for (const std::string_view name : call.args().subspan(1)) {
+    server.pubsub.Subscribe(&call.session(), kind, name);
+    WriteChange(call, &name, kind);
+  }
+  if (!server.options.IsStandalone()) return SendChanges(call);
+  // Once a standalone node has confirmed a change, all live nodes count it and send their events.
   call.Start(AudienceOperation{}, [](Call& known, Answer&) { SendChanges(known); });
 }
 
-void Subscribe(Call& call, std::string_view what, Subscription kind) {
-  for (const std::string_view name : call.args().subspan(1)) {
-    call.server().pubsub.Subscribe(&call.session(), kind, name);
-    WriteChange(call, what, &name, kind);
+struct UnsubscribeState : CallState {
+  Subscription kind = Subscription::kChannel;
+  std::vector<std::string> names;  // none: all
+};
+
+void FinishUnsubscribe(Call& call) {
+  UnsubscribeState& state = call.StateAs<UnsubscribeState>();
+  const auto& all = call.session().subscriptions[static_cast<size_t>(state.kind)];
+  if (state.names.empty()) state.names.assign(all.begin(), all.end());
+  if (state.names.empty()) WriteChange(call, nullptr, state.kind);
+  for (const std::string_view name : state.names) {
+    call.server().pubsub.Unsubscribe(&call.session(), state.kind, name);
+    WriteChange(call, &name, state.kind);
   }
-  ConfirmChanges(call);
+  SendChanges(call);
 }
 
-void Unsubscribe(Call& call, std::string_view what, Subscription kind) {
+void Unsubscribe(Call& call, Subscription kind) {
+  const auto names = call.args().subspan(1);
+  auto state = std::make_unique<UnsubscribeState>();
+  state->kind = kind;
+  state->names.assign(names.begin(), names.end());
+  call.state = std::move(state);
   PubSub& pubsub = call.server().pubsub;
-  if (call.arg_count() > 1) {
-    for (const std::string_view name : call.args().subspan(1)) {
-      pubsub.Unsubscribe(&call.session(), kind, name);
-      WriteChange(call, what, &name, kind);
-    }
-    return ConfirmChanges(call);
-  }
-  const auto names = call.session().subscriptions[static_cast<size_t>(kind)];
-  if (names.empty()) WriteChange(call, what, nullptr, kind);
-  for (const std::string& name : names) {
-    const std::string_view view = name;
-    pubsub.Unsubscribe(&call.session(), kind, view);
-    WriteChange(call, what, &view, kind);
-  }
-  ConfirmChanges(call);
+  if (!pubsub.is_counted_by_peers()) return FinishUnsubscribe(call);
+  if (names.empty()) pubsub.WithdrawAll(&call.session(), kind);
+  for (const std::string_view name : names) pubsub.Withdraw(&call.session(), kind, name);
+  AfterCountedMessages<FinishUnsubscribe>(call);
 }
 
-void SubscribeCommand(Call& call) { Subscribe(call, "subscribe", Subscription::kChannel); }
-void PSubscribeCommand(Call& call) { Subscribe(call, "psubscribe", Subscription::kPattern); }
-void SSubscribeCommand(Call& call) { Subscribe(call, "ssubscribe", Subscription::kShard); }
-void UnsubscribeCommand(Call& call) { Unsubscribe(call, "unsubscribe", Subscription::kChannel); }
-void PUnsubscribeCommand(Call& call) { Unsubscribe(call, "punsubscribe", Subscription::kPattern); }
-void SUnsubscribeCommand(Call& call) { Unsubscribe(call, "sunsubscribe", Subscription::kShard); }
+void SubscribeCommand(Call& call) { Subscribe(call, Subscription::kChannel); }
+void PSubscribeCommand(Call& call) { Subscribe(call, Subscription::kPattern); }
+void SSubscribeCommand(Call& call) { Subscribe(call, Subscription::kShard); }
+void UnsubscribeCommand(Call& call) { Unsubscribe(call, Subscription::kChannel); }
+void PUnsubscribeCommand(Call& call) { Unsubscribe(call, Subscription::kPattern); }
+void SUnsubscribeCommand(Call& call) { Unsubscribe(call, Subscription::kShard); }
 
 struct PublishState : CallState {
   std::shared_ptr<const Publication> publication;

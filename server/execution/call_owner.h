@@ -22,6 +22,8 @@ class CallOwner : public Outlet {
   virtual void Progress(const CallReply& reply) = 0;
   // No later command begins until this call has finished.
   virtual void HoldUpBehind(const Call* call) = 0;
+  // The call has written no reply yet. The pushes so far go before that reply.
+  virtual void ReleasePushesBefore(const Call* call) = 0;
   // A blocking call has this reply. If the client never gets it, the popped elements go back.
   virtual void NotePop(std::string_view call, std::string_view reply) = 0;
 

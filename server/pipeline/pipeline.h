@@ -113,6 +113,9 @@ class Pipeline final : public CallOwner {
   void Finish(Call* call) override;
   void Progress(const CallReply& reply) override;
   void HoldUpBehind(const Call* call) override { calls_.SetBarrier(call); }
+  void ReleasePushesBefore(const Call* call) override {
+    if (calls_.oldest() == call) output_.ReleasePushes();
+  }
   void NotePop(std::string_view call, std::string_view reply) override { pops_.Note(call, reply); }
   void RunQueued() override;
   void BreakOffExec() override { exec_broke_off_ = true; }

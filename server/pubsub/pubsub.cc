@@ -26,10 +26,23 @@ std::vector<const Audience::Counts*> PeersOf(const Audience* audience, Subscript
 size_t ClientsIn(const std::set<Session*>& listeners) { return listeners.size(); }
 size_t ClientsIn(uint64_t count) { return count; }
 
+size_t ClientsOf(const auto& table, std::string_view name) {
+  const auto found = table.find(name);
+  return found == table.end() ? 0 : ClientsIn(found->second);
+}
+
+// Returns false if the client was not listed under that name.
+bool RemoveListener(Session* client, std::string_view name, auto* table) {
+  const auto found = table->find(name);
+  if (found == table->end() || found->second.erase(client) == 0) return false;
+  if (found->second.empty()) table->erase(found);
+  return true;
+}
+
 size_t ClientsAtPeers(const Audience* audience, Subscription kind, std::string_view name) {
   size_t clients = 0;
   for (const Audience::Counts* const counts : PeersOf(audience, kind)) {
-    if (const auto found = counts->find(name); found != counts->end()) clients += found->second;
+    clients += ClientsOf(*counts, name);
   }
   return clients;
 }
@@ -58,9 +71,8 @@ size_t MatchesAtPeers(const Audience* audience, std::string_view channel, int64_
 
 bool PubSub::Subscribe(Session* client, Subscription kind, std::string_view name) {
   if (!NamesOf(client, kind).emplace(name).second) return false;
-  std::set<Session*>& listeners = Of(kind)[std::string(name)];
-  listeners.insert(client);
-  if (audience_ != nullptr) audience_->SetOwnCount(kind, name, listeners.size());
+  Of(kind)[std::string(name)].insert(client);
+  Announce(kind, name);
   return true;
 }
 
@@ -68,20 +80,36 @@ bool PubSub::Unsubscribe(Session* client, Subscription kind, std::string_view na
   auto& names = NamesOf(client, kind);
   const auto own = names.find(name);
   if (own == names.end()) return false;
-  const auto listeners = Of(kind).find(name);
-  listeners->second.erase(client);
-  if (audience_ != nullptr) audience_->SetOwnCount(kind, name, listeners->second.size());
-  if (listeners->second.empty()) Of(kind).erase(listeners);
+  RemoveListener(client, name, &Of(kind));
+  if (!RemoveListener(client, name, &withdrawn_[static_cast<size_t>(kind)])) Announce(kind, name);
   names.erase(own);
   return true;
 }
 
 void PubSub::UnsubscribeAll(Session* client) {
-  for (const Subscription kind :
-       {Subscription::kChannel, Subscription::kPattern, Subscription::kShard}) {
+  for (const Subscription kind : kSubscriptionKinds) {
     auto& names = NamesOf(client, kind);
     while (!names.empty()) Unsubscribe(client, kind, std::string(*names.begin()));
   }
+}
+
+bool PubSub::is_counted_by_peers() const { return audience_ != nullptr && audience_->IsShared(); }
+
+void PubSub::Withdraw(Session* client, Subscription kind, std::string_view name) {
+  const auto found = Of(kind).find(name);
+  if (found == Of(kind).end() || !found->second.contains(client)) return;
+  if (withdrawn_[static_cast<size_t>(kind)][found->first].insert(client).second)
+    Announce(kind, name);
+}
+
+void PubSub::WithdrawAll(Session* client, Subscription kind) {
+  for (const std::string& name : NamesOf(client, kind)) Withdraw(client, kind, name);
+}
+
+void PubSub::Announce(Subscription kind, std::string_view name) {
+  if (audience_ == nullptr) return;
+  const size_t withdrawn = ClientsOf(withdrawn_[static_cast<size_t>(kind)], name);
+  audience_->SetOwnCount(kind, name, ClientsOf(Of(kind), name) - withdrawn);
 }
 
 std::shared_ptr<const Publication> PubSub::Publish(bool sharded, std::string_view channel,
@@ -207,9 +235,7 @@ std::vector<std::string_view> PubSub::Names(Subscription kind,
 }
 
 size_t PubSub::SubscribersOf(Subscription kind, std::string_view name) const {
-  const auto found = Of(kind).find(name);
-  return (found == Of(kind).end() ? 0 : found->second.size()) +
-         ClientsAtPeers(audience_, kind, name);
+  return ClientsOf(Of(kind), name) + ClientsAtPeers(audience_, kind, name);
 }
 
 size_t PubSub::CountPatterns() const {

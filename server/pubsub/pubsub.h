@@ -26,6 +26,9 @@ namespace cartwheel {
 
 class Audience;
 
+inline constexpr Subscription kSubscriptionKinds[] = {Subscription::kChannel,
+                                                      Subscription::kPattern, Subscription::kShard};
+
 // A message on its way to the subscribers of this node.
 struct Publication {
   size_t undecided = 0;   // patterns that may still match
@@ -42,6 +45,12 @@ class PubSub {
   bool Subscribe(Session* client, Subscription kind, std::string_view name);
   bool Unsubscribe(Session* client, Subscription kind, std::string_view name);
   void UnsubscribeAll(Session* client);
+
+  // Whether other nodes may count this node's subscribers.
+  bool is_counted_by_peers() const;
+  // The first half of an Unsubscribe: the peers stop counting the client, which still listens.
+  void Withdraw(Session* client, Subscription kind, std::string_view name);
+  void WithdrawAll(Session* client, Subscription kind);
 
   // Tells the subscribers of this node. Past kMostWaitingBytes, slow patterns miss the message.
   std::shared_ptr<const Publication> Publish(bool sharded, std::string_view channel,
@@ -77,6 +86,7 @@ class PubSub {
     std::optional<GlobMatch> match;  // nothing: it is known to match
   };
 
+  void Announce(Subscription kind, std::string_view name);
   void TellChannel(bool sharded, Message* message);
   void TellPatterns(const std::shared_ptr<Message>& message);
   void TellPattern(const Listeners::value_type& pattern, const Message& message);
@@ -91,6 +101,7 @@ class PubSub {
   const Now* now_;
   Timers* timers_;
   Listeners names_[3];
+  Listeners withdrawn_[3];                              // a part of names_
   std::map<std::string, std::deque<Waiting>> waiting_;  // by pattern; no queue is empty
   size_t waiting_bytes_ = 0;
   uint64_t dropped_ = 0;

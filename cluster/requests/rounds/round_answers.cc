@@ -89,7 +89,7 @@ void RoundAnswers::AnswerRound(const NodeStep& step, Operation* op) {
     // Rounds are answered in their order, so the messages of a slot keep that order.
     for (auto& [sharded, channel, text] : std::exchange(entry.outcome.messages, {})) {
       if (doomed) break;
-      context_->Spread(step, sharded, channel, text);
+      context_->audience.Spread(step, sharded, channel, text);
       step.effects->published.push_back({sharded, std::move(channel), std::move(text)});
     }
     // Even without W copies the removal stays here, and nobody repeats it.
