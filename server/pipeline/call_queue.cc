@@ -11,6 +11,22 @@ namespace cartwheel {
 CallQueue::CallQueue(Server* server, ClientOutput* output)
     : pool_(&server->calls), output_(output), keys_(server) {}
 
+CallQueue::Run CallQueue::RunOf(const Command& command) {
+  if ((command.flags & kPubSub) == 0 || (command.flags & kBarrier) == 0) return Run::kNone;
+  return command.name.ends_with("unsubscribe") ? Run::kUnsubscribes : Run::kSubscribes;
+}
+
+// Messages wait for the end of a run of subscribes, so the run stops growing when one comes.
+bool CallQueue::JoinsRun(const Command& command) const {
+  return RunOf(command) == run_ && size_ < kLongestRun && !pool_->Full() &&
+         !output_->holds_pushes();
+}
+
+void CallQueue::SetRunOrBarrier(const Call* call) {
+  run_ = call->in_transaction() ? Run::kNone : RunOf(call->command());
+  if (run_ == Run::kNone) barrier_ = call;
+}
+
 void CallQueue::NoteWaiting(Call* call, std::span<const std::string_view> words) {
   QueuePlace& place = call->place();
   place.waits = true;
@@ -57,9 +73,11 @@ void CallQueue::Retire() {
     --size_;
     bytes_ -= place.held_bytes;
     pool_->Return(call);
-    output_->ReleasePushes();
+    // No message may go before the reply that confirms its subscription.
+    if (run_ != Run::kSubscribes || oldest_ == nullptr) output_->ReleasePushes();
   }
   newest_ = nullptr;
+  run_ = Run::kNone;
 }
 
 void CallQueue::Abandon() {

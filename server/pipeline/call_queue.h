@@ -34,8 +34,11 @@ class CallQueue {
   // Whether this command must wait for calls of the queue.
   KeyOrder::Verdict Judge(const KeyOrder::Request& request) {
     if ((request.command.flags & kBarrier) == 0) return keys_.Judge(request);
-    return empty() ? KeyOrder::Verdict::kBegins : KeyOrder::Verdict::kWaits;
+    return empty() || run_ != Run::kNone ? KeyOrder::Verdict::kBegins : KeyOrder::Verdict::kWaits;
   }
+  // Commands that subscribe may wait for the peers together, and so may those that unsubscribe. Any
+  // other command waits for such a run. Ask this before Judge.
+  bool RunHoldsUp(const Command& command) const { return run_ != Run::kNone && !JoinsRun(command); }
 
   // Takes a call that has just begun. With `ends_array`, its reply is the last of an EXEC.
   void Append(Call* call, bool ends_array) {
@@ -50,6 +53,8 @@ class CallQueue {
     newest_ = call;
     ++size_;
   }
+  // For a call with kBarrier that waits. Its run goes on, or it becomes the barrier.
+  void SetRunOrBarrier(const Call* call);
   void SetBarrier(const Call* call) { barrier_ = call; }
   // The call's operations were not answered at once. It now holds up other commands on its keys.
   void NoteWaiting(Call* call, std::span<const std::string_view> words);
@@ -59,6 +64,12 @@ class CallQueue {
   void Abandon();
 
  private:
+  enum class Run : uint8_t { kNone, kSubscribes, kUnsubscribes };
+  // A silent peer keeps the calls of a run in the core, where they take the room of others.
+  static constexpr size_t kLongestRun = 128;
+
+  static Run RunOf(const Command& command);
+  bool JoinsRun(const Command& command) const;
   void NoteReplySize(Call* call);
   void Retire();
 
@@ -67,6 +78,7 @@ class CallQueue {
   Call* oldest_ = nullptr;
   Call* newest_ = nullptr;
   const Call* barrier_ = nullptr;
+  Run run_ = Run::kNone;  // of the calls in flight
   size_t size_ = 0;
   size_t bytes_ = 0;
   // The queue learns the size of a read's reply too late to limit it. So a read in flight counts as

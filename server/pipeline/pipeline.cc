@@ -159,6 +159,8 @@ void Pipeline::Dispatch() {
   if (command == nullptr || command->handler == nullptr || !ArityFits(*command, words_.size())) {
     return Refuse(words_);
   }
+  blocked_ = calls_.RunHoldsUp(*command);
+  if (blocked_) return;
   // EXEC has checked its commands.
   if (!Replaying()) {
     const bool is_free =
@@ -325,7 +327,7 @@ void Pipeline::Execute(const Command& command, bool at_home) {
   executing_ = call;
   if (call->outstanding() == 0) return Finish(call);
 
-  if ((command.flags & kBarrier) != 0) calls_.SetBarrier(call);
+  if ((command.flags & kBarrier) != 0) calls_.SetRunOrBarrier(call);
   server_->deliver();  // often the answer is there already
   if (executing_ != call) return;
   calls_.NoteWaiting(call, words_);
