@@ -10,6 +10,8 @@ namespace {
 
 size_t TableOf(Subscription kind) { return static_cast<size_t>(kind); }
 
+uint64_t BytesOfCount(std::string_view name) { return name.size() + 96; }
+
 // Returns the former count.
 uint64_t SetClients(std::string_view name, uint64_t clients, Audience::Counts* counts) {
   const auto at = counts->try_emplace(std::string(name)).first;
@@ -64,11 +66,17 @@ std::vector<const Audience::Counts*> Audience::CountsOfPeers(Subscription kind) 
   return tables;
 }
 
+uint64_t Audience::BytesOfPeers() const {
+  uint64_t bytes = 0;
+  for (const auto& [id, peer] : peers_) bytes += peer.bytes;
+  return bytes;
+}
+
 std::vector<NodeId> Audience::ListenersOf(std::string_view channel) const {
   std::vector<NodeId> listeners;
   for (const auto& [id, peer] : peers_) {
     if (!peer.is_standalone || !context_->liveness.IsAlive(id)) continue;
-    if (peer.counts[TableOf(Subscription::kChannel)].contains(channel) ||
+    if (peer.left_out_us != 0 || peer.counts[TableOf(Subscription::kChannel)].contains(channel) ||
         MayMatchAny(peer.counts[TableOf(Subscription::kPattern)], channel)) {
       listeners.push_back(id);
     }
@@ -111,17 +119,12 @@ void Audience::OnUpdate(const NodeStep& step, NodeId from, const AudienceUpdate&
   peer.is_standalone = update.standalone;
   if (update.follows == 0) {
     peer.counts = {};
-    peer.large_sent = 0;
+    peer.bytes = peer.large_sent = 0;
+    peer.left_out_us = 0;
     // If the peer has just started, it lacks this node's counts.
     if (!peer.is_asked) peer.due_us = next_us_ = 0;
   }
-  const bool fits = update.follows == 0 || update.follows == peer.last_update;
-  if (fits) {
-    peer.last_update = update.request;
-    for (const SubscriberCount& count : update.counts) {
-      SetClients(count.name, count.clients, &peer.counts[TableOf(count.kind)]);
-    }
-  }
+  const bool fits = TakeCounts(update, step.now.mono_us, &peer);
   if (update.setting > setting_) {
     setting_ = update.setting;
     step.effects->event_flags = event_flags_ = setting_.flags;
@@ -130,6 +133,28 @@ void Audience::OnUpdate(const NodeStep& step, NodeId from, const AudienceUpdate&
   if (!update.drains) return step.Respond(from, AudienceHeard{update.request, fits});
   // Published messages are requests. A response takes another link, and could overtake them.
   step.Request(from, AudienceHeard{update.request, fits, std::exchange(peer.large_sent, 0)});
+}
+
+// Returns false if the peer must begin anew.
+bool Audience::TakeCounts(const AudienceUpdate& update, int64_t now_us, Peer* peer) {
+  if (update.follows != 0 && update.follows != peer->last_update) return false;
+  const uint64_t of_others = BytesOfPeers() - peer->bytes;
+  const bool has_room_again = peer->left_out_us != 0 && of_others + peer->bytes < most_bytes_ / 2 &&
+                              now_us >= peer->left_out_us + kAskAgainUs;
+  if (has_room_again) return false;
+  peer->last_update = update.request;
+  for (const SubscriberCount& count : update.counts) {
+    Counts& counts = peer->counts[TableOf(count.kind)];
+    const uint64_t bytes = BytesOfCount(count.name);
+    const bool is_full = of_others + peer->bytes + bytes > most_bytes_;
+    if (is_full && count.clients != 0 && !counts.contains(count.name)) {
+      peer->left_out_us = std::max<int64_t>(now_us, 1);
+      continue;
+    }
+    if (SetClients(count.name, count.clients, &counts) != 0) peer->bytes -= bytes;
+    if (count.clients != 0) peer->bytes += bytes;
+  }
+  return true;
 }
 
 void Audience::OnHeard(const NodeStep& step, NodeId from, const AudienceHeard& heard) {

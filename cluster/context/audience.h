@@ -52,6 +52,10 @@ class Audience {
   void SetOwnCount(Subscription kind, std::string_view name, uint64_t clients);
   // The counts of the live peers. None unless this node is standalone.
   std::vector<const Counts*> CountsOfPeers(Subscription kind) const;
+  // The memory of the peers' counts. Past `most`, this node leaves further names out. It then does
+  // not count their subscribers, and sends that peer all events.
+  uint64_t BytesOfPeers() const;
+  void set_most_bytes(uint64_t most) { most_bytes_ = most; }
   // The live standalone peers that may have a listener for the channel.
   std::vector<NodeId> ListenersOf(std::string_view channel) const;
   // notify-keyspace-events, as it holds on this node.
@@ -80,6 +84,7 @@ class Audience {
 
  private:
   static constexpr int64_t kBeatUs = 500'000;  // an empty update shows whether a peer has restarted
+  static constexpr int64_t kAskAgainUs = 5'000'000;  // for names that were left out
   static constexpr size_t kUpdateBytes = 256 << 10;
   // From about this size, the bus carries a frame on a link of its own (Bus::kLargeFrame).
   static constexpr size_t kLargeMessageBytes = (4 << 20) - 128;
@@ -88,6 +93,8 @@ class Audience {
   struct Peer {
     // The peer has reported these.
     Tables counts;
+    uint64_t bytes = 0;
+    int64_t left_out_us = 0;  // when a name did not fit; 0: the counts are whole
     uint64_t last_update = 0;
     bool is_standalone = false;
     // These track this node's updates to the peer.
@@ -111,6 +118,7 @@ class Audience {
 
   bool IsStandalone() const;
   void NoteChange();
+  bool TakeCounts(const AudienceUpdate& update, int64_t now_us, Peer* peer);
   void NoteKnown(const NodeStep& step, Peer* peer);
   void GoOn(const NodeStep& step);
   void SendUpdate(const NodeStep& step, NodeId to, Peer* peer);
@@ -118,6 +126,7 @@ class Audience {
 
   NodeContext* context_;
   Tables own_;
+  uint64_t most_bytes_ = UINT64_MAX;
   uint32_t event_flags_ = 0;
   EventSetting setting_;
   uint64_t version_ = 1;  // counts the changes of own_ and setting_

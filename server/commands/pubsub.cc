@@ -3,6 +3,8 @@
 // name space: any node takes them, as any node serves any key.
 #include "server/pubsub/pubsub.h"
 
+#include <fmt/format.h>
+
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,7 +47,14 @@ void SendChanges(Call& call) {
 
 void Subscribe(Call& call, Subscription kind) {
   Server& server = call.server();
-  for (const std::string_view name : call.args().subspan(1)) {
+  const auto names = call.args().subspan(1);
+  if (!server.pubsub.HasRoomFor(call.session(), kind, names)) {
+    return call.Error(fmt::format(
+        "OOM subscriptions may take {} bytes of this node: use fewer or shorter names{}",
+        server.options.MostSubscriptionBytes(),
+        server.options.BoundsProcess() ? ", or raise 'maxmemory'" : ""));
+  }
+  for (const std::string_view name : names) {
     server.pubsub.Subscribe(&call.session(), kind, name);
     WriteChange(call, &name, kind);
   }

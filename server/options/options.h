@@ -214,6 +214,10 @@ struct Options : PlainOptions {
     const uint64_t room = maxmemory.bytes - std::min(maxmemory.bytes, kEmptyNodeBytes);
     return std::clamp<uint64_t>(room / 4, 1 << 20, maxmemory.bytes / 32 + (6 << 20));
   }
+  // The bound for the subscriptions that a node holds: its own, and its copies of the peers'.
+  uint64_t MostSubscriptionBytes() const {
+    return BoundsProcess() ? std::max<uint64_t>(maxmemory.bytes / 2, 1 << 20) : uint64_t{2} << 30;
+  }
   // The bound for the input that waits until its client reads.
   uint64_t MostSpooledBytes() const {
     constexpr uint64_t kMost = uint64_t{1} << 30;

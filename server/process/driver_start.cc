@@ -200,6 +200,7 @@ void Driver::ConnectServer() {
   ConnectSaver();
   server_.SetNode(node_.get());
   server_.pubsub.set_audience(node_->audience());
+  server_.pubsub.set_most_bytes(server_.options.MostSubscriptionBytes());
   HostScripts(&server_);
   StartFreeingScripts(&server_);
   server_.engine = engine_.get();
@@ -399,6 +400,7 @@ Result<void> Driver::ChangeOptions(Options changed, std::string_view* name) {
   BoundCaches(engine_.get(), changed);
   if (changed.maxmemory.bytes != server_.options.maxmemory.bytes) LogMaxMemory(changed);
   server_.options = std::move(changed);
+  server_.pubsub.set_most_bytes(server_.options.MostSubscriptionBytes());
   certificates_.Use(*std::move(tls));
   node_->Reconfigure(server_.now, LiveOptionsOf(server_.options));
   SetLogLevel(server_.options.loglevel);

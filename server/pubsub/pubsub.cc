@@ -14,6 +14,10 @@ constexpr int64_t kMatchSteps = 2'000'000;
 constexpr int64_t kLeastSteps = 1000;
 constexpr int64_t kMatchPauseUs = 1000;
 
+// The memory of a name in one client's session, and in the tables that all its clients share.
+size_t BytesInSession(std::string_view name) { return name.size() + 128; }
+size_t BytesInTables(std::string_view name) { return 2 * name.size() + 224; }
+
 std::set<std::string, std::less<>>& NamesOf(Session* client, Subscription kind) {
   return client->subscriptions[static_cast<size_t>(kind)];
 }
@@ -69,9 +73,28 @@ size_t MatchesAtPeers(const Audience* audience, std::string_view channel, int64_
 
 }  // namespace
 
+void PubSub::set_most_bytes(uint64_t most) {
+  most_bytes_ = most;
+  if (audience_ != nullptr) audience_->set_most_bytes(most);
+}
+
+bool PubSub::HasRoomFor(const Session& client, Subscription kind,
+                        std::span<const std::string_view> names) const {
+  uint64_t more = 0;
+  for (const std::string_view name : names) {
+    if (client.subscriptions[static_cast<size_t>(kind)].contains(name)) continue;
+    more += BytesInSession(name) + (Of(kind).contains(name) ? 0 : BytesInTables(name));
+  }
+  const uint64_t of_peers = audience_ != nullptr ? audience_->BytesOfPeers() : 0;
+  return more == 0 || subscription_bytes_ + of_peers + more <= most_bytes_;
+}
+
 bool PubSub::Subscribe(Session* client, Subscription kind, std::string_view name) {
   if (!NamesOf(client, kind).emplace(name).second) return false;
-  Of(kind)[std::string(name)].insert(client);
+  client->subscription_bytes += BytesInSession(name);
+  std::set<Session*>& listeners = Of(kind)[std::string(name)];
+  subscription_bytes_ += BytesInSession(name) + (listeners.empty() ? BytesInTables(name) : 0);
+  listeners.insert(client);
   Announce(kind, name);
   return true;
 }
@@ -80,7 +103,9 @@ bool PubSub::Unsubscribe(Session* client, Subscription kind, std::string_view na
   auto& names = NamesOf(client, kind);
   const auto own = names.find(name);
   if (own == names.end()) return false;
+  client->subscription_bytes -= BytesInSession(name);
   RemoveListener(client, name, &Of(kind));
+  subscription_bytes_ -= BytesInSession(name) + (Of(kind).contains(name) ? 0 : BytesInTables(name));
   if (!RemoveListener(client, name, &withdrawn_[static_cast<size_t>(kind)])) Announce(kind, name);
   names.erase(own);
   return true;

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,6 +41,11 @@ class PubSub {
   PubSub(const Now* now, Timers* timers) : now_(now), timers_(timers) {}
   // It hears of all subscriptions. If this node is standalone, counts and names include its peers'.
   void set_audience(Audience* audience) { audience_ = audience; }
+
+  // Bounds the memory of the subscriptions, with the copies of the peers'. Set the audience first.
+  void set_most_bytes(uint64_t most);
+  bool HasRoomFor(const Session& client, Subscription kind,
+                  std::span<const std::string_view> names) const;
 
   // Both return false if nothing changed.
   bool Subscribe(Session* client, Subscription kind, std::string_view name);
@@ -104,6 +110,8 @@ class PubSub {
   Listeners withdrawn_[3];                              // a part of names_
   std::map<std::string, std::deque<Waiting>> waiting_;  // by pattern; no queue is empty
   size_t waiting_bytes_ = 0;
+  uint64_t subscription_bytes_ = 0;
+  uint64_t most_bytes_ = UINT64_MAX;
   uint64_t dropped_ = 0;
 };
 

@@ -62,6 +62,7 @@ struct Session {
   size_t Subscriptions() const {
     return subscriptions[0].size() + subscriptions[1].size() + subscriptions[2].size();
   }
+  size_t subscription_bytes = 0;  // the memory of these sets
   // The key of its last write, for WAIT.
   std::optional<Key> last_written;
   UnsyncedWrites unsynced;  // for WAITAOF
@@ -85,7 +86,8 @@ struct Session {
   size_t kept_bytes = 0;             // also handed to the socket, but not yet taken by it
 
   size_t BufferBytes() const {
-    return input_allocated_bytes + output_bytes + kept_bytes + transaction.bytes;
+    return input_allocated_bytes + output_bytes + kept_bytes + transaction.bytes +
+           subscription_bytes;
   }
 };
 
