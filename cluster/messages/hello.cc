@@ -78,8 +78,10 @@ bool Layout(auto& frame, Is<Challenge> auto& m) {
 bool Layout(auto& frame, Is<Hello> auto& m) {
   frame.Number(m.bus_version).Number(m.node).Number(m.ring_id);
   frame.Number(m.started_at_ms).Number(m.up_ms).Number(m.address.port, UINT64_MAX);
-  if (frame.GoesOn(Has(m.level, Feature::kLevels) || m.tls_port > 0)) frame.Number(m.level);
-  if (frame.GoesOn(m.tls_port > 0)) frame.Number(m.tls_port);
+  const bool has_ports = m.tls_port > 0 || m.sentinel_port > 0;
+  if (frame.GoesOn(Has(m.level, Feature::kLevels) || has_ports)) frame.Number(m.level);
+  if (frame.GoesOn(has_ports)) frame.Number(m.tls_port);
+  if (frame.GoesOn(m.sentinel_port > 0)) frame.Number(m.sentinel_port);
   return frame.End(m.cluster_name, m.nonce, m.proof, m.address.host) && m.node != 0 &&
          m.nonce.size() == kNonceBytes && m.cluster_name.size() <= kMaxNameBytes &&
          m.address.host.size() <= kMaxNameBytes;

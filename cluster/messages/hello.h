@@ -68,7 +68,8 @@ struct Hello {
   std::string proof;
   // The sender refuses peers below this level. The proof lacks it: it only explains a refusal.
   uint32_t level = 0;
-  uint16_t tls_port = 0;  // announced to clients; 0: there is none
+  uint16_t tls_port = 0;       // announced to clients; 0: there is none
+  uint16_t sentinel_port = 0;  // likewise
 };
 
 // Checks that each of the two nodes supports the level that the other demands.

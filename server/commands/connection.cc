@@ -29,7 +29,7 @@ struct HelloState : PasswordCheck {
 void ReplyHello(Call& call) {
   const Session& session = call.session();
   ReplyWriter reply = call.Reply();
-  reply.Map(8);
+  reply.Map(session.sentinel ? 7 : 8);
   reply.Bulk("server");
   reply.Bulk("redis");
   reply.Bulk("version");
@@ -39,9 +39,11 @@ void ReplyHello(Call& call) {
   reply.Bulk("id");
   reply.Integer(static_cast<int64_t>(session.id));
   reply.Bulk("mode");
-  reply.Bulk(call.server().options.ShownMode());
-  reply.Bulk("role");
-  reply.Bulk("master");
+  reply.Bulk(session.sentinel ? "sentinel" : call.server().options.ShownMode());
+  if (!session.sentinel) {
+    reply.Bulk("role");
+    reply.Bulk("master");
+  }
   reply.Bulk("modules");
   reply.Array(0);
   reply.Bulk("cartwheel_version");

@@ -45,7 +45,30 @@ void SendChanges(Call& call) {
   call.Reply().Encoded(std::move(call.scratch));
 }
 
+// Such a client must never get an application's message.
+bool HearsOnlySentinel(const Call& call) {
+  return call.session().sentinel || call.server().NeedsAuth(call.session());
+}
+
+void SubscribeToSentinel(Call& call, Subscription kind) {
+  // These clients may be strangers, and all of their patterns are matched at each event.
+  constexpr size_t kMostBytes = 64 << 10;
+  Session& session = call.session();
+  const auto names = call.args().subspan(1);
+  size_t bytes = session.subscription_bytes;
+  for (const std::string_view name : names) bytes += name.size();
+  if (bytes > kMostBytes) {
+    return call.Error("ERR a client of Sentinel may have 64 KB of subscriptions: use a pattern");
+  }
+  for (const std::string_view name : names) {
+    call.server().pubsub.SubscribeToSentinel(&session, kind, name);
+    WriteChange(call, &name, kind);
+  }
+  SendChanges(call);
+}
+
 void Subscribe(Call& call, Subscription kind) {
+  if (HearsOnlySentinel(call)) return SubscribeToSentinel(call, kind);
   Server& server = call.server();
   const auto names = call.args().subspan(1);
   if (!server.pubsub.HasRoomFor(call.session(), kind, names)) {
@@ -87,7 +110,7 @@ void Unsubscribe(Call& call, Subscription kind) {
   state->names.assign(names.begin(), names.end());
   call.state = std::move(state);
   PubSub& pubsub = call.server().pubsub;
-  if (!pubsub.is_counted_by_peers()) return FinishUnsubscribe(call);
+  if (!pubsub.is_counted_by_peers() || call.session().sentinel) return FinishUnsubscribe(call);
   if (names.empty()) pubsub.WithdrawAll(&call.session(), kind);
   for (const std::string_view name : names) pubsub.Withdraw(&call.session(), kind, name);
   AfterCountedMessages<FinishUnsubscribe>(call);

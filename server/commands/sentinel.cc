@@ -20,28 +20,21 @@ bool NamesMaster(Call& call) {
   return false;
 }
 
-void WriteInstance(Call& call, const Member& member, std::string_view name, std::string_view flags,
+void WriteInstance(Call& call, const Member& member, uint16_t port, std::string_view name,
+                   std::string_view flags,
                    std::initializer_list<std::pair<std::string_view, int64_t>> numbers) {
   ReplyWriter reply = call.Reply();
   reply.Map(5 + numbers.size());
-  const std::string port = std::to_string(call.server().PortFor(call.session(), member));
+  const std::string port_text = std::to_string(port);
   const std::string run_id = FormatNodeId(member.id);
   for (const std::string_view word : std::initializer_list<std::string_view>{
-           "name", name, "ip", member.host, "port", port, "runid", run_id, "flags", flags}) {
+           "name", name, "ip", member.host, "port", port_text, "runid", run_id, "flags", flags}) {
     reply.Bulk(word);
   }
   for (const auto& [field, number] : numbers) {
     reply.Bulk(field);
     reply.Bulk(std::to_string(number));
   }
-}
-
-std::vector<const Member*> OtherSentinels(const Node& node) {
-  std::vector<const Member*> others;
-  for (const Member& member : node.state().members) {
-    if (member.id != node.id()) others.push_back(&member);
-  }
-  return others;
 }
 
 void WriteMaster(Call& call) {
@@ -52,12 +45,13 @@ void WriteMaster(Call& call) {
   self.id = server.node->id();
   self.host = options.announce_host;
   self.port = options.announce_port;
-  WriteInstance(call, master != nullptr ? *master : self, options.sentinel_name,
+  const Member& named = master != nullptr ? *master : self;
+  WriteInstance(call, named, server.PortFor(call.session(), named), options.sentinel_name,
                 master != nullptr ? "master" : "s_down,master",
                 {{"down-after-milliseconds", options.node_timeout_ms},
                  {"config-epoch", static_cast<int64_t>(server.node->state().epoch)},
                  {"num-slaves", 0},
-                 {"num-other-sentinels", std::ssize(OtherSentinels(*server.node))},
+                 {"num-other-sentinels", std::ssize(OtherSentinels(server, call.session()))},
                  {"quorum", 1}});
 }
 
@@ -89,10 +83,10 @@ void SentinelReplicas(Call& call) {
 void SentinelSentinels(Call& call) {
   if (!NamesMaster(call)) return;
   const Node& node = *call.server().node;
-  const std::vector<const Member*> others = OtherSentinels(node);
+  const std::vector<OtherSentinel> others = OtherSentinels(call.server(), call.session());
   call.Reply().Array(others.size());
-  for (const Member* const member : others) {
-    WriteInstance(call, *member, FormatNodeId(member->id),
+  for (const auto& [member, port] : others) {
+    WriteInstance(call, *member, port, FormatNodeId(member->id),
                   node.IsAlive(member->id) ? "sentinel" : "s_down,sentinel,disconnected", {});
   }
 }

@@ -17,6 +17,7 @@
 #include "server/execution/flush_log.h"
 #include "server/execution/replies.h"
 #include "server/execution/saves.h"
+#include "server/sentinel/sentinel_port.h"
 #include "server/statistics/info.h"
 #include "server/statistics/readings.h"
 
@@ -75,6 +76,9 @@ void CountDatabasesInUse(Call& call, Answer& answer) {
 void InfoCommand(Call& call) {
   const Server& server = call.server();
   const auto sections = call.args().subspan(1);
+  if (call.session().sentinel) {
+    return call.Reply().Verbatim("txt", SentinelInfo(server, call.session(), sections));
+  }
   if (!server.node->serves()) return call.Reply().Verbatim("txt", InfoText(server, sections));
   if (!BeginInfoText(server, sections, &call.scratch)) return ReplyInfo(call);
   call.Start(
@@ -143,6 +147,7 @@ void ShutdownCommand(Call& call) {
 // All nodes are equal. So each one tells tools that it is a master.
 void RoleCommand(Call& call) {
   ReplyWriter reply = call.Reply();
+  if (call.session().sentinel) return WriteSentinelRole(call.server().options, &reply);
   reply.Array(3);
   reply.Bulk("master");
   reply.Integer(0);

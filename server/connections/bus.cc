@@ -257,6 +257,7 @@ void Bus::OnUp(BusLink* link) {
   if (link == clone_search_) return link->Close("another node is there now");
   CloseLinksToOtherRuns(link->peer_hello());
   server_->tls_ports[peer] = link->peer_hello().tls_port;
+  server_->sentinel_ports[peer] = link->peer_hello().sentinel_port;
   WantFlush(link);
   if (link->role() == HelloRole::kAcceptor) {
     accepted_[peer] = link;  // a newer one takes over

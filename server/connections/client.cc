@@ -27,7 +27,8 @@ Client::Client(uv_loop_t* loop, Server* server, const ClientEvents* events, Clie
 int Client::Accept(uv_stream_t* listener) {
   const int error = AcceptWithin(listener, stream_.handle(), FileUse::kClient);
   session().connected_at_us = session().last_command_at_us = server_->now.mono_us;
-  session().tls = port_ == ClientPort::kTls;
+  session().sentinel = port_ == ClientPort::kSentinel;
+  session().tls = port_ == ClientPort::kTls || (session().sentinel && server_->options.port == 0);
   if (error == 0 && session().tls) stream_.Secure(TlsSession::Accept(server_->tls.clients));
   return error;
 }
@@ -104,7 +105,7 @@ void Client::OnReadEnd(int error) {
 
 void Client::OnRead(std::string_view bytes) {
   // Such a client would wait for ever for the other half of its handshake.
-  if (!std::exchange(has_spoken_, true) && port_ == ClientPort::kPlain &&
+  if (!std::exchange(has_spoken_, true) && port_ != ClientPort::kUnixSocket && !session().tls &&
       TlsSession::Begins(bytes)) {
     events_->tls_failed(this, "it speaks TLS, and this port is for plain text: see tls-port");
     return Close();

@@ -26,7 +26,7 @@ struct ClientEvents {
   std::function<void(Client*, std::string_view reason)> tls_failed;
 };
 
-enum class ClientPort : uint8_t { kPlain, kTls, kUnixSocket };
+enum class ClientPort : uint8_t { kPlain, kTls, kUnixSocket, kSentinel };
 
 class Client final : NetStream::Owner {
  public:

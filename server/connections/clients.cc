@@ -31,6 +31,11 @@ constexpr std::string_view kProtected =
     "are served. Set `requirepass`, or `protected-mode no` if everybody who can reach this port "
     "may read and write everything.";
 
+// With `sentinel-auth no`, Sentinel's clients never send a password.
+bool StaysWithoutPassword(const Options& options, const Session& session) {
+  return !options.sentinel_auth && (session.sentinel || session.Subscriptions() > 0);
+}
+
 }  // namespace
 
 Clients::Clients(uv_loop_t* loop, Server* server) : loop_(loop), server_(server) {
@@ -285,7 +290,8 @@ void Clients::Sweep() {
     client->NoteStranger();
     const int64_t idle = now - client->session().last_command_at_us;
     const bool timed_out = timeout > 0 && idle > timeout && client->Quiet();
-    const bool stranger = client->StrangerForUs() >= auth_timeout;
+    const bool stranger = client->StrangerForUs() >= auth_timeout &&
+                          !StaysWithoutPassword(server_->options, client->session());
     if (client->securing() && now - client->session().connected_at_us >= kHandshakeUs) {
       LogTlsFailure(client.get(), "its TLS handshake does not end");
       client->Close();

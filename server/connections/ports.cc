@@ -25,6 +25,9 @@ Result<void> Ports::Bind(const Options& options) {
   if (Result<void> bound = bind(options.port, "port", &client_descriptors_); !bound) return bound;
   if (auto bound = bind(options.tls_port, "tls-port", &tls_descriptors_); !bound) return bound;
   if (auto bound = bind(options.http_port, "http-port", &http_descriptors_); !bound) return bound;
+  if (auto bound = bind(options.sentinel_port, "sentinel-port", &sentinel_descriptors_); !bound) {
+    return bound;
+  }
   if (!options.KeepsBusClosed()) {
     if (Result<void> bound = BindBus(options); !bound) return bound;
   }
@@ -66,6 +69,12 @@ void Ports::Listen(uv_loop_t* loop, Clients* clients, Bus* bus) {
   const auto accept_tls = [](uv_stream_t* listener, void* context) {
     static_cast<Clients*>(context)->Accept(listener, ClientPort::kTls);
   };
+  const auto accept_sentinel = [](uv_stream_t* listener, void* context) {
+    static_cast<Clients*>(context)->Accept(listener, ClientPort::kSentinel);
+  };
+  for (const int fd : std::exchange(sentinel_descriptors_, {})) {
+    listeners_.push_back(Listener::OnTcp(loop, fd, backlog_, accept_sentinel, clients));
+  }
   for (const int fd : std::exchange(tls_descriptors_, {})) {
     listeners_.push_back(Listener::OnTcp(loop, fd, backlog_, accept_tls, clients));
   }
@@ -99,6 +108,7 @@ void Ports::StopListening() {
 void Ports::Unbind() {
   for (const int fd : client_descriptors_) close(fd);
   for (const int fd : tls_descriptors_) close(fd);
+  for (const int fd : sentinel_descriptors_) close(fd);
   for (const int fd : bus_descriptors_) close(fd);
   for (const int fd : http_descriptors_) close(fd);
   if (unix_descriptor_ >= 0) close(unix_descriptor_);

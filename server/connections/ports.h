@@ -39,6 +39,7 @@ class Ports {
  private:
   std::vector<int> client_descriptors_;
   std::vector<int> tls_descriptors_;
+  std::vector<int> sentinel_descriptors_;
   std::vector<int> bus_descriptors_;
   std::vector<int> http_descriptors_;
   int backlog_ = 0;  // for clients

@@ -125,7 +125,8 @@ struct Server {
   Users users{&options, &now, &sessions};
   Denials denials{&options, &now, &counters};
   TlsContexts tls;
-  std::map<NodeId, uint16_t> tls_ports;  // as the peers have announced them on the bus
+  std::map<NodeId, uint16_t> tls_ports;       // as the peers have announced them on the bus
+  std::map<NodeId, uint16_t> sentinel_ports;  // likewise
   Timers timers;
   PubSub pubsub{&now, &timers};
   Tracking tracking{&options, &now, &timers, &sessions};

@@ -73,12 +73,16 @@ void CheckEngineOptions(const Options& options, Findings* found) {
                "it concerns the memory engine, and this node's is lmdb");
 }
 
+int BusPortOf(const Options& options) {
+  return options.bus_port != 0 ? options.bus_port : options.MainPort() + 10000;
+}
+
 void CheckPortOptions(const Options& options, Findings* found) {
   found->AddIf(options.MainPort() == 0 && options.unixsocket.empty(), "port", 0,
                "without plain text, tls-port is needed, or unixsocket");
   found->AddIf(options.bus_port == 0 && options.MainPort() > 65535 - 10000, "bus-port", "",
                "port + 10000 is past 65535, so it must be given");
-  const int bus_port = options.bus_port != 0 ? options.bus_port : options.MainPort() + 10000;
+  const int bus_port = BusPortOf(options);
   found->AddIf(bus_port == options.port, "bus-port", bus_port, "that is port");
   found->AddIf(bus_port == options.tls_port, "bus-port", bus_port, "that is tls-port");
   found->AddIf(options.port != 0 && options.tls_port == options.port, "tls-port", options.tls_port,
@@ -90,6 +94,18 @@ void CheckPortOptions(const Options& options, Findings* found) {
   found->AddIf(options.http_tls && http_port == 0, "http-tls", "yes", "there is no http-port");
   found->AddIf(options.announce_tls_port != 0 && options.tls_port == 0, "announce-tls-port",
                options.announce_tls_port, "there is no tls-port");
+}
+
+void CheckSentinelPort(const Options& options, Findings* found) {
+  const int port = options.sentinel_port;
+  found->AddIf(options.announce_sentinel_port != 0 && port == 0, "announce-sentinel-port",
+               options.announce_sentinel_port, "there is no sentinel-port");
+  if (port == 0) return;
+  found->AddIf(options.MainPort() == 0, "sentinel-port", port,
+               "a Sentinel names a port to its clients, so it needs port or tls-port");
+  found->AddIf(port == options.port || port == options.tls_port || port == options.http_port ||
+                   port == BusPortOf(options),
+               "sentinel-port", port, "that is port, tls-port, http-port or bus-port");
 }
 
 // A word with one dash is more likely a wrong flag, unless such a file exists.
@@ -206,6 +222,7 @@ std::vector<std::string> Contradictions(const Options& options) {
   CheckRingOptions(options, &found);
   CheckEngineOptions(options, &found);
   CheckPortOptions(options, &found);
+  CheckSentinelPort(options, &found);
   found.AddIf(!options.users.empty() && !options.aclfile.empty(), "aclfile", options.aclfile,
               "there are `user` lines too: keep users in one place");
   found.AddIf(options.reset_users && !options.HasUsers() && options.requirepass.empty(),
@@ -258,6 +275,8 @@ void CompleteOptions(Options* options) {
     options->bus_port = static_cast<uint16_t>(options->MainPort() + 10000);
   }
   if (options->announce_tls_port == 0) options->announce_tls_port = options->tls_port;
+  if (options->announce_sentinel_port == 0)
+    options->announce_sentinel_port = options->sentinel_port;
   if (options->announce_port == 0) {
     options->announce_port = options->port != 0 ? options->port : options->announce_tls_port;
   }

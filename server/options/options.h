@@ -81,6 +81,8 @@ struct Options : PlainOptions {
   uint16_t http_port = 0;    // 0: no HTTP
   std::vector<std::string> http_hosts;
   bool http_tls = false;
+  uint16_t sentinel_port = 0;  // 0: none
+  uint16_t announce_sentinel_port = 0;
   std::string sentinel_name = "mymaster";
   bool sentinel_auth = true;
   std::string dir = "./data";

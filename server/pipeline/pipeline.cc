@@ -16,6 +16,7 @@
 #include "server/execution/programs.h"
 #include "server/pipeline/monitor_line.h"
 #include "server/pipeline/refusals.h"
+#include "server/sentinel/sentinel_port.h"
 #include "server/users/acl_denials.h"
 
 namespace cartwheel {
@@ -28,6 +29,11 @@ ParserLimits LimitsOf(const Server& server) {
   limits.max_bulk_bytes = server.options.proto_max_bulk_bytes;
   limits.authenticated = !server.users.AskForPassword();
   return limits;
+}
+
+std::string UnknownSubcommandText(const Command& container, std::string_view word) {
+  return fmt::format("ERR unknown subcommand '{}'. Try {} HELP.", Shown(word),
+                     UpperCase(container.name));
 }
 
 }  // namespace
@@ -156,6 +162,7 @@ bool Pipeline::UseRealName() {
 // Refuses, queues or runs the command in words_, or leaves it there for later.
 void Pipeline::Dispatch() {
   const Command* const command = FindCommand(words_);
+  if (session_.sentinel && !PassesSentinel(command)) return;
   if (command == nullptr || command->handler == nullptr || !ArityFits(*command, words_.size())) {
     return Refuse(words_);
   }
@@ -166,7 +173,8 @@ void Pipeline::Dispatch() {
     const bool is_free =
         (server_->users.are_settled() || session_.is_loader) && session_.user->has_all_rights();
     if (!is_free && !PassesUser(*command)) return;
-    const std::string line = WhyRefused(*server_, session_, *command, words_);
+    const std::string line = session_.sentinel ? WhySentinelRefuses(*server_, session_, *command)
+                                               : WhyRefused(*server_, session_, *command, words_);
     if (!line.empty()) return Reject(*command, line);
   }
   if (session_.transaction.open && (command->flags & kEndsMulti) == 0) return Queue(*command);
@@ -237,11 +245,18 @@ void Pipeline::Refuse(std::span<const std::string_view> words) {
     return;
   }
   const Command* const named = FindCommand(words);
-  if (named == nullptr) {
-    return Reject(*command, fmt::format("ERR unknown subcommand '{}'. Try {} HELP.",
-                                        Shown(words[1]), UpperCase(command->name)));
-  }
+  if (named == nullptr) return Reject(*command, UnknownSubcommandText(*command, words[1]));
   Reject(*named, fmt::format("ERR wrong number of arguments for '{}' command", named->name));
+}
+
+// At the Sentinel port, refuses a command that only the data ports have.
+bool Pipeline::PassesSentinel(const Command* command) {
+  const Command* const first = FindCommand(words_[0]);
+  if (first == nullptr) return true;  // Refuse has the error
+  const bool knows_first = SentinelKnows(*first);
+  if (knows_first && (command == nullptr || SentinelKnows(*command))) return true;
+  ReplyError(knows_first ? UnknownSubcommandText(*first, words_[1]) : UnknownCommandText(words_));
+  return false;
 }
 
 void Pipeline::Reject(const Command& command, std::string_view line) {
@@ -258,7 +273,7 @@ void Pipeline::Reject(const Command& command, std::string_view line) {
 // True while CLIENT PAUSE holds the command up. The commands of a running EXEC are exempt. So a
 // pause that begins within a transaction affects only other clients and later commands.
 bool Pipeline::IsPaused(const Command& command) {
-  if (server_->pause.until_us == 0 || Replaying()) return false;
+  if (server_->pause.until_us == 0 || Replaying() || session_.sentinel) return false;
   if (!PauseApplies(*server_, session_, command, words_)) return false;
   server_->pause.waiting.insert(this);
   return true;

@@ -149,6 +149,7 @@ class Pipeline final : public CallOwner {
   void Dispatch();
   void Refuse(std::span<const std::string_view> words);
   void Reject(const Command& command, std::string_view line);
+  bool PassesSentinel(const Command* command);
   bool PassesUser(const Command& command);
   bool PassesImports(const Command& command);
   bool IsPaused(const Command& command);

@@ -166,6 +166,7 @@ Hello Driver::MakeHello() const {
   hello.up_ms = (server_.now.mono_us - server_.started.mono_us) / 1000;
   hello.level = node_->LevelOfPeers();
   hello.tls_port = server_.options.announce_tls_port;
+  hello.sentinel_port = server_.options.announce_sentinel_port;
   hello.cluster_name = server_.options.cluster_name;
   hello.address = {server_.options.announce_host, server_.options.announce_bus_port};
   return hello;
@@ -307,6 +308,10 @@ void Driver::StartHandles() {
   if (options.http_port != 0) {
     LogEvent(LogLevel::kNotice, "the console, /metrics and the health paths are on port {}{}",
              options.http_port, options.http_tls ? ", with TLS" : "");
+  }
+  if (options.sentinel_port != 0) {
+    LogEvent(LogLevel::kNotice, "the Sentinel is on port {}{}", options.sentinel_port,
+             options.port == 0 ? ", with TLS" : "");
   }
   if (server_.tls.clients != nullptr &&
       !CertificateNames(server_.tls.clients.get(), options.announce_host)) {

@@ -90,12 +90,18 @@ bool PubSub::HasRoomFor(const Session& client, Subscription kind,
 }
 
 bool PubSub::Subscribe(Session* client, Subscription kind, std::string_view name) {
+  SubscribeToSentinel(client, kind, name);
+  std::set<Session*>& listeners = Of(kind)[std::string(name)];
+  if (listeners.empty()) subscription_bytes_ += BytesInTables(name);
+  if (!listeners.insert(client).second) return false;
+  Announce(kind, name);
+  return true;
+}
+
+bool PubSub::SubscribeToSentinel(Session* client, Subscription kind, std::string_view name) {
   if (!NamesOf(client, kind).emplace(name).second) return false;
   client->subscription_bytes += BytesInSession(name);
-  std::set<Session*>& listeners = Of(kind)[std::string(name)];
-  subscription_bytes_ += BytesInSession(name) + (listeners.empty() ? BytesInTables(name) : 0);
-  listeners.insert(client);
-  Announce(kind, name);
+  subscription_bytes_ += BytesInSession(name);
   return true;
 }
 
@@ -104,9 +110,11 @@ bool PubSub::Unsubscribe(Session* client, Subscription kind, std::string_view na
   const auto own = names.find(name);
   if (own == names.end()) return false;
   client->subscription_bytes -= BytesInSession(name);
-  RemoveListener(client, name, &Of(kind));
-  subscription_bytes_ -= BytesInSession(name) + (Of(kind).contains(name) ? 0 : BytesInTables(name));
-  if (!RemoveListener(client, name, &withdrawn_[static_cast<size_t>(kind)])) Announce(kind, name);
+  subscription_bytes_ -= BytesInSession(name);
+  if (RemoveListener(client, name, &Of(kind))) {
+    if (!Of(kind).contains(name)) subscription_bytes_ -= BytesInTables(name);
+    if (!RemoveListener(client, name, &withdrawn_[static_cast<size_t>(kind)])) Announce(kind, name);
+  }
   names.erase(own);
   return true;
 }

@@ -47,9 +47,12 @@ class PubSub {
   bool HasRoomFor(const Session& client, Subscription kind,
                   std::span<const std::string_view> names) const;
 
-  // Both return false if nothing changed.
+  // These three return false if nothing changed.
   bool Subscribe(Session* client, Subscription kind, std::string_view name);
   bool Unsubscribe(Session* client, Subscription kind, std::string_view name);
+  // Notes the name only in the session. Sentinel's events look there, and no other message does.
+  // A later Subscribe to the same name adds the other messages.
+  bool SubscribeToSentinel(Session* client, Subscription kind, std::string_view name);
   void UnsubscribeAll(Session* client);
 
   // Whether other nodes may count this node's subscribers.

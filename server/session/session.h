@@ -42,6 +42,7 @@ struct Session {
   bool wants_only_rdb = false;  // REPLCONF rdb-only
   bool unix_socket = false;
   bool tls = false;
+  bool sentinel = false;  // it came through `sentinel-port`
   // The client's command waits, in WAIT or for keys. `waits_for` is the waiting operation.
   bool blocked = false;
   std::optional<uint64_t> waits_for;
