@@ -31,6 +31,8 @@ constexpr std::string_view kProtected =
     "are served. Set `requirepass`, or `protected-mode no` if everybody who can reach this port "
     "may read and write everything.";
 
+bool OnlyListens(const Session& session) { return session.Subscriptions() > 0 || session.monitor; }
+
 // With `sentinel-auth no`, Sentinel's clients never send a password.
 bool StaysWithoutPassword(const Options& options, const Session& session) {
   return !options.sentinel_auth && (session.sentinel || session.Subscriptions() > 0);
@@ -289,7 +291,8 @@ void Clients::Sweep() {
     if (client->closing() || client->session().is_loader) continue;
     client->NoteStranger();
     const int64_t idle = now - client->session().last_command_at_us;
-    const bool timed_out = timeout > 0 && idle > timeout && client->Quiet();
+    const bool timed_out =
+        timeout > 0 && idle > timeout && client->Quiet() && !OnlyListens(client->session());
     const bool stranger = client->StrangerForUs() >= auth_timeout &&
                           !StaysWithoutPassword(server_->options, client->session());
     if (client->securing() && now - client->session().connected_at_us >= kHandshakeUs) {
