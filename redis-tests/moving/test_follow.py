@@ -50,6 +50,22 @@ class UnderFaults(WithFollowers):
     def test_a_spread_database(self):
         self.play("redis-server", "both")
 
+    def test_a_stop_fails_while_a_node_that_is_down_may_hold_a_doubted_write(self):
+        source = self.enterContext(source_server())
+        theirs = self.enterContext(source.connect())
+        ring = self.enterContext(Cluster(3, redis_mode="standalone", replica_timeout=500))
+        first, _, third = ring.nodes
+        self.follow(first, source).end(signal.SIGKILL)
+        theirs.call("INCR", "count")  # the next follower cannot tell whether this has run
+        third.kill()
+        follower = self.follow(first, source, until="Going on to follow")
+        self.assertEqual(follower.end(signal.SIGINT), 1, follower.said())
+        self.assertRegex(follower.said(), 'is down.*"count".*start that node')
+        third.start()
+        ring.wait_ready()
+        self.stop(self.follow(first, source, until="Going on to follow"))
+        self.assertEqual(differences(contents(source), contents(first)), [])
+
     def test_later_servers(self):
         if not LATER_SERVERS:
             self.skipTest("LATER_SERVERS names none")
@@ -284,6 +300,17 @@ class NotedByTheRing(AtEveryLevel, WithOneNode):
         self.ours.call("FLUSHDB")
         self.stop(self.follow(self.node, self.source))
         self.assertEqual(differences(contents(self.source), contents(self.node)), [])
+
+    def test_the_ring_hears_a_follower_that_waits_for_its_source(self):
+        follower = self.follow(self.node, self.source)
+        self.source.process.kill()
+        follower.hear("the source is away")
+        ages = [0]
+
+        def is_heard_again():
+            ages.append(pairs(self.ours.call("DYN.IMPORT")[0])["heard-ms"])
+            return ages[-1] < ages[-2]
+        wait_until(is_heard_again, "the ring hears the follower")
 
     def test_a_cache_that_has_lost_its_keys_ends_it(self):
         cache = self.start_node(engine="memory")

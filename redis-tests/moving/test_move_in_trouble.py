@@ -1,8 +1,8 @@
 """Moves a Redis into a ring, and restores a backup, while parts fail at random moments.
 
-After each failure it does what the error says. A command that exits with 0 must have left equal
-data. MOVE_SEED is the first seed, and MOVE_SEEDS their number. A seed chooses the writes, the
-faults and their delays, but not how the processes interleave."""
+After each failure it does what the program says. A command that exits with 0 and gives no advice
+must have left equal data. MOVE_SEED is the first seed, and MOVE_SEEDS their number. A seed chooses
+the writes, the faults and their delays, but not how the processes interleave."""
 
 import contextlib
 import os
@@ -131,10 +131,12 @@ class Move:
                 said = restore.communicate(timeout=2 * PATIENT_SECONDS)[0]
             self.story.append(said)
             self.heal()
-            if restore.returncode == 0:
-                return
-            if restore.returncode == 1 and "--replace" in said.rstrip().rpartition("\n")[2]:
+            # A restore only warns of the writes that a killed node may bring back.
+            if "--replace mends it" in said:
+                self.patiently("repair")
                 flags = ["--replace"]
+            elif restore.returncode == 0:
+                return
         self.patiently("restore", file, *flags)
 
     def patiently(self, *words):
