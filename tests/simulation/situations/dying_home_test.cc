@@ -180,14 +180,94 @@ TEST_F(DyingHomeAtLeastOnce, AProgramWithReceiptsIsNotRepeated) {
   EXPECT_EQ(repeated(), 0);
 }
 
-// A long reply of a read has no receipt. Another run would show the later write.
+// A long reply without a write has no receipt. Another run would see the later write.
 TEST_F(DyingHomeAtLeastOnce, AProgramBeforeAStoredOneIsNotRepeated) {
   ASSERT_EQ(Ask({"rpush", "key", std::string(1000, 'x')}), "1");
   Lose(ProgramResponse::kType);
-  Begin({"lindex", "key", "0"});
+  Begin({"eval", "return redis.call('lindex', KEYS[1], 0)", "1", "key"});
   Begin({"lpush", "key", "later"});
   KillHome();
   EXPECT_EQ(Answers(), "unknown 2");
+}
+
+TEST_F(DyingHome, CallsThatOnlyReadGoToTheNextHome) {
+  ASSERT_EQ(Ask({"mset", "key", "a", "other", "b"}), "OK");
+  const std::string get = "return redis.call('get', KEYS[1])";
+  const std::string declared = "#!lua flags=no-writes\n" + get;
+  Lose(ProgramResponse::kType);
+  Begin({"mget", "key", "other"});
+  Begin({"eval_ro", get, "1", "key"});
+  Begin({"eval", declared, "1", "other"});
+  ring_.Begin(asked_, {0, MakeTransaction(key_, {{"exists", "key"}, {"get", "key"}})});
+  ring_.Run(15);
+  KillHome();
+  EXPECT_EQ(Answers(), "b a b a");
+}
+
+TEST_F(DyingHome, CallsThatMayWriteDoNot) {
+  Lose(ConfirmResponse::kType);
+  Begin({"eval", "#!lua\nreturn 1", "1", "key"});
+  KillHome();
+  EXPECT_EQ(Answers(), "unknown");
+}
+
+TEST_F(DyingHome, ATransactionWithOneWriteIsNoRead) {
+  Lose(ConfirmResponse::kType);
+  ring_.Begin(asked_, {0, MakeTransaction(key_, {{"get", "key"}, {"incr", "key"}})});
+  ring_.Run(15);
+  KillHome();
+  EXPECT_EQ(Answers(), "unknown");
+}
+
+TEST_F(DyingHome, AReadIsRepeatedBeforeAnotherClientsStoredWrite) {
+  ASSERT_EQ(Ask({"set", "key", "a"}), "OK");
+  Lose(ProgramResponse::kType);
+  Begin({"mget", "key"});
+  Begin({"incr", "other"});
+  KillHome();
+  EXPECT_EQ(Answers(), "a 1");
+}
+
+// No link breaks. The write waits for the home until its deadline, which is after the read's.
+TEST_F(DyingHome, AReadDoesNotWaitForAWriteThatASilentHomeHas) {
+  ASSERT_EQ(Ask({"set", "key", "a"}), "OK");
+  Lose(ProgramResponse::kType);
+  Begin({"mget", "key"});
+  Lose(ConfirmResponse::kType);
+  Begin({"incr", "other"});
+  ring_.world.Pause(home_, ring_.world.now_us() + 5000 * kMs);
+  Lose(0);
+  EXPECT_EQ(Answers(), "a unknown");
+  EXPECT_EQ(Ask({"mget", "key"}), "a");
+}
+
+TEST_F(DyingHome, ABlockingReadOutlivesASilentHome) {
+  ASSERT_EQ(Ask({"xadd", "key", "1-1", "field", "a"}), "1-1");
+  Lose(ProgramResponse::kType);
+  ring_.Begin(asked_, {0, MakeProgram(key_, {"xread", "block", "0", "streams", "key", "0"}, true)});
+  ring_.Run(15);
+  ring_.world.Pause(home_, ring_.world.now_us() + 5000 * kMs);
+  Lose(0);
+  EXPECT_EQ(Answers(), "a");
+}
+
+TEST_F(DyingHome, AReadGoesAroundALinkThatLosesItsAnswer) {
+  ASSERT_EQ(Ask({"set", "key", "a"}), "OK");
+  Lose(ProgramResponse::kType);
+  Begin({"mget", "key"});
+  ring_.world.network().Swallow(home_, asked_, true);
+  Lose(0);
+  EXPECT_EQ(Answers(), "a");
+}
+
+// The witnesses cannot deny anything here.
+TEST_F(DyingHomeThatReadsAlone, ReadsGoToTheNextHome) {
+  ASSERT_EQ(Ask({"set", "key", "a"}), "OK");
+  Lose(ProgramResponse::kType);
+  Begin({"mget", "key"});
+  KillHome();
+  Begin({"mget", "key"});
+  EXPECT_EQ(Answers(), "a a");
 }
 
 TEST_F(DyingHome, AWaitingClientTakesTheElementThatOnlyTheHomeHasPopped) {
