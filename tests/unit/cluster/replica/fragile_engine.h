@@ -36,13 +36,17 @@ class FragileEngine final : public StorageEngine, public DiskReads {
                     const Visitor& visit) const override {
     if (fails) return Error(ErrorCode::kIo, "the disk is gone");
     ++reads;
-    return inner_.Scan(first, last, visit);
+    return inner_.Scan(first, last, [&](const Position& position, ScannedRecord& record) {
+      ++scanned;
+      return visit(position, record);
+    });
   }
   Result<void> ScanDue(DueKind kind, const Due& after, const DueVisitor& visit) const override {
     if (fails) return Error(ErrorCode::kIo, "the disk is gone");
     return inner_.ScanDue(kind, after, visit);
   }
   DueTimes& new_due() override { return inner_.new_due(); }
+  LeafTable* leaf_table() override { return inner_.leaf_table(); }
   DiskReads* disk_reads() override { return this; }
   bool MayBeCold() const override { return !cold.empty(); }
   bool IsCold(const Position& position, Reach) override { return cold.contains(position); }
@@ -71,8 +75,9 @@ class FragileEngine final : public StorageEngine, public DiskReads {
   std::optional<Position> unreadable;
   bool disk_is_late = false;
   bool takes_nothing = false;
-  bool is_cold = false;        // no reading ahead ends
-  mutable uint64_t reads = 0;  // of single records, and scans
+  bool is_cold = false;          // no reading ahead ends
+  mutable uint64_t reads = 0;    // of single records, and scans
+  mutable uint64_t scanned = 0;  // records
   std::optional<Position> unstored;
   std::set<Position> cold;
   uint64_t cold_reads = 0;  // those that would have waited for the disk

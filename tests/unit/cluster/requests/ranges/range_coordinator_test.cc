@@ -51,6 +51,26 @@ class RangeCoordinatorTest : public testing::Test, public RingOfThree {
     ASSERT_TRUE(context_.replica.Mint(context_.Locate(db, key), std::move(version), {1, 0}));
   }
 
+  // Runs one page of a scan with R = 2. Returns the kinds of the pages that the peer has sent.
+  std::string ScanWith(OtherReplica* peer) {
+    std::string kinds;
+    At(0, [&](const NodeStep& step) { ranges_.Start(step, 7, ScanOperation{1, 0, 1000, 2}); });
+    while (effects_.outbox.sends.size() == 1) {
+      const NodeId asked = effects_.outbox.sends[0].to;
+      const FrameReader question(effects_.outbox.FrameOf(effects_.outbox.sends[0]));
+      ScanRequest request;
+      EXPECT_TRUE(Decode(question.fields(), &request));
+      kinds += request.lean ? "lean " : "whole ";
+      At(0, [&](const NodeStep& step) { peer->Answer(step, request); });
+      const std::string frame(effects_.outbox.FrameOf(effects_.outbox.sends.at(0)));
+      const FrameReader answer(frame);
+      ScanResponse response;
+      EXPECT_TRUE(Decode(answer.fields(), &response));
+      At(0, [&](const NodeStep& step) { ranges_.OnScanResponse(step, asked, response); });
+    }
+    return kinds;
+  }
+
   uint64_t operation_ = 0;
   RangeCoordinator ranges_{&context_};
   Effects effects_;
@@ -133,24 +153,28 @@ TEST_F(RangeCoordinatorTest, ALeanScanBringsNoDeletedKeyBack) {
   Set(1, "missed by the peer", Kind::kValue);
   OtherReplica peer;
   peer.Delete(context_.Locate(1, "deleted"), &context_.replica);
-  At(0, [&](const NodeStep& step) { ranges_.Start(step, 7, ScanOperation{1, 0, 10, 2}); });
-  for (const bool lean : {true, false}) {
-    ASSERT_EQ(effects_.outbox.sends.size(), 1U);
-    const NodeId asked = effects_.outbox.sends[0].to;
-    const FrameReader question(effects_.outbox.FrameOf(effects_.outbox.sends[0]));
-    ScanRequest request;
-    ASSERT_TRUE(Decode(question.fields(), &request));
-    EXPECT_EQ(request.lean, lean);
-    At(0, [&](const NodeStep& step) { peer.Answer(step, request); });
-    const std::string frame(effects_.outbox.FrameOf(effects_.outbox.sends.at(0)));
-    const FrameReader answer(frame);
-    ScanResponse response;
-    ASSERT_TRUE(Decode(answer.fields(), &response));
-    At(0, [&](const NodeStep& step) { ranges_.OnScanResponse(step, asked, response); });
-  }
+  EXPECT_TRUE(ScanWith(&peer).starts_with("lean whole"));
   const auto& page = std::get<ScanAnswer>(effects_.answers.at(0).result);
   ASSERT_EQ(page.keys.size(), 1U);
   EXPECT_EQ(page.keys[0].key, "missed by the peer");
+}
+
+// Whole pages would carry all tombstones of the database.
+TEST_F(RangeCoordinatorTest, AScanIsLeanAgainBehindAKeyInDoubt) {
+  state_.level = 1;
+  for (int i = 0; i < 5000; ++i) Set(1, std::to_string(i), Kind::kTombstone);
+  Set(1, "missed by the peer", Kind::kValue);
+  OtherReplica peer;
+  EXPECT_EQ(ScanWith(&peer), "lean whole lean ");
+  EXPECT_EQ(std::get<ScanAnswer>(effects_.answers.at(0).result).keys.size(), 1U);
+}
+
+TEST_F(RangeCoordinatorTest, AScanStaysWithWholePagesAmongManyKeysInDoubt) {
+  state_.level = 1;
+  for (int i = 0; i < 500; ++i) Set(1, std::to_string(i), Kind::kValue);
+  OtherReplica peer;
+  EXPECT_EQ(ScanWith(&peer), "lean whole lean whole lean whole lean whole lean whole ");
+  EXPECT_EQ(std::get<ScanAnswer>(effects_.answers.at(0).result).keys.size(), 500U);
 }
 
 }  // namespace
