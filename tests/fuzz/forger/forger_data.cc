@@ -218,8 +218,9 @@ void Forger::Fill(AudienceUpdate* m) {
         Flag(),
         {Epoch(), static_cast<uint32_t>(Request())}};
   m->counts.push_back({Small(Subscription::kShard), std::string(Bytes()), Epoch()});
+  m->drains = Flag();
 }
-void Forger::Fill(AudienceHeard* m) { *m = {Request(), Flag()}; }
+void Forger::Fill(AudienceHeard* m) { *m = {Request(), Flag(), Epoch()}; }
 void Forger::Fill(UsersPush* m) {
   *m = {Epoch(), Flag()};
   m->table[std::string(Bytes())] = {Epoch(), Epoch(), Epoch(), std::string(Bytes())};
@@ -249,7 +250,7 @@ void Forger::Fill(ExpiredNotice* m) {
 }
 void Forger::Fill(PartsRequest* m) { *m = {Request(), Epoch(), Number(), Bytes()}; }
 void Forger::Fill(PartsResponse* m) { *m = {Request(), SentNow(), Bytes()}; }
-void Forger::Fill(Publish* m) { *m = {Epoch(), Flag(), Bytes(), Bytes()}; }
+void Forger::Fill(Publish* m) { *m = {Epoch(), Flag(), Bytes(), Bytes(), Epoch()}; }
 
 void Forger::Fill(MissesRequest* m) {
   MissesResponse with_notes;
