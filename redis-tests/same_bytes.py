@@ -67,7 +67,20 @@ def is_of_later_redis(command):
     in commands/tables/later_commands.py."""
     name, *words = map(text_of, command)
     return ((name.upper() in ("ZRANK", "ZREVRANK") and len(words) == 3) or
-            (name.upper() == "XREAD" and "+" in words))
+            (name.upper() in ("XREAD", "XREADGROUP") and "+" in words))
+
+
+def creations_of_consumer(command):
+    """The commands that create the consumer of a read or claim. Redis 7.0 needs them where the
+    command finds nothing. Later versions then create the consumer by themselves."""
+    names = [text_of(word).upper() for word in command]
+    if names[0] in ("XCLAIM", "XAUTOCLAIM"):
+        return [["XGROUP", "CREATECONSUMER", *command[1:4]]]
+    if names[0] != "XREADGROUP":
+        return []
+    group, first = names.index("GROUP") + 1, names.index("STREAMS") + 1
+    keys = command[first:first + (len(command) - first) // 2]
+    return [["XGROUP", "CREATECONSUMER", key, *command[group:group + 2]] for key in keys]
 
 
 def differences(theirs, ours, commands, others=(), compared=lambda reply: reply):
@@ -81,6 +94,8 @@ def differences(theirs, ours, commands, others=(), compared=lambda reply: reply)
     for command in itertools.filterfalse(is_of_later_redis, commands):
         began.append(time.monotonic())
         expected = compared(theirs.raw(*command))
+        for creation in () if expected.startswith(b"-") else creations_of_consumer(command):
+            theirs.raw(*creation)
         if command[:2] == [b"CONFIG", b"SET"]:
             for other in others:
                 other.call(*command)

@@ -28,9 +28,17 @@ DIFFERENCES = {
 ONE_VALUE = "Redis has a block around the one value"
 NO_ARGUMENTS = "Redis tells no arguments"
 NO_MEMBERS = "Redis does not say that it works without members"
+KILL_FILTERS = (
+    "filter:oneof(ip:port:string new-format:oneof('ID' client-id:integer{optional} "
+    "'TYPE' normal_master_slave_pubsub:oneof('NORMAL' normal:pure-token 'MASTER' master:pure-token "
+    "'SLAVE' slave:pure-token 'REPLICA' replica:pure-token 'PUBSUB' pubsub:pure-token){optional} "
+    "'USER' username:string{optional} 'ADDR' ip:port:string{optional} "
+    "'LADDR' ip:port:string{optional} 'SKIPME' yes/no:string{optional} "
+    "'MAXAGE' maxage:integer{optional}){multiple})")
 
 # The same for the arguments of COMMAND DOCS, as `told` writes them.
 DIFFERENT_ARGUMENTS = {
+    "client|kill": (KILL_FILTERS, "MAXAGE is of Redis 7.4"),
     "client|list": ("'TYPE' normal_master_replica_pubsub:oneof('NORMAL' normal:pure-token "
                     "'MASTER' master:pure-token 'REPLICA' replica:pure-token "
                     "'PUBSUB' pubsub:pure-token){optional} "

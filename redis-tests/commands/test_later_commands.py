@@ -65,6 +65,31 @@ class LaterCommands(unittest.TestCase):
         self.assertIn(b"redis_version:%s\r\n" % version, self.client.call("INFO", "server"))
         self.assertEqual(pairs(self.client.call("HELLO"))["version"], version)
 
+    def test_maxage_closes_the_older_clients(self):
+        def age_of(client):
+            return int(re.search(rb" age=(\d+)", client.call("CLIENT", "INFO"))[1])
+        node = self.ring.nodes[1]
+        old = self.enterContext(node.connect())
+        wait_until(lambda: age_of(old) >= 2, "an old client")
+        young = self.enterContext(node.connect())
+        age, number = age_of(old), old.call("CLIENT", "ID")
+        self.assertEqual(young.call("CLIENT", "KILL", "ID", number, "MAXAGE", age + 1000), 0)
+        self.assertEqual(young.call("CLIENT", "KILL", "MAXAGE", age), 1)
+        self.assertTrue(old.closed_by_server())
+
+    def test_watching_and_subscribed_clients_are_shown(self):
+        def counts():
+            return re.findall(rb"(?:pubsub|watching)_clients:(\d+)", self.client.call("INFO"))
+        self.assertEqual(counts(), [b"0", b"0"])
+        self.client.call("WATCH", "a", "b", "a")
+        self.assertRegex(self.client.call("CLIENT", "INFO"), rb" watch=2\s")
+        self.assertEqual(counts(), [b"0", b"1"])
+        with self.ring.nodes[0].connect() as listener:
+            listener.call("PSUBSCRIBE", "c*")
+            self.client.call("UNWATCH")
+            self.assertEqual(counts(), [b"1", b"0"])
+        self.assertRegex(self.client.call("CLIENT", "INFO"), rb" watch=0\s")
+
     def test_a_shard_has_the_id_of_its_node(self):
         self.assertEqual(self.client.call("CLUSTER", "MYSHARDID"),
                          self.client.call("CLUSTER", "MYID"))

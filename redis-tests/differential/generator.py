@@ -2,7 +2,8 @@
 
 import forms
 from cluster import encoded
-from replies import LOOSE
+from replies import LOOSE, words_in
+from same_bytes import creations_of_consumer
 
 TAGS = "abc"
 CALL = "return redis.pcall(unpack(ARGV))"
@@ -24,6 +25,15 @@ def parsed(table):
         given = [choice.split(",") for choice in part.rstrip("?").split("|")]
         return given + [[]] * len(given) if part.endswith("?") else given
     return [[choices(part) for part in line.split()] for line in table.strip().splitlines()]
+
+
+def creations_before(command):
+    """Redis 7.0 creates no consumer that finds nothing, so both servers get it beforehand."""
+    if b"XREADGROUP" not in command and b"CLAIM" not in command:
+        return []
+    words = words_in(command)
+    called = words[4:] if words[0] == b"EVAL" else words
+    return [encoded(*creation) for creation in creations_of_consumer(called)]
 
 
 class Words(dict):
@@ -83,7 +93,7 @@ class Generator:
             else:
                 queued = [self.command(self.in_exec, slot) for _ in range(5)]
                 made += [encoded("MULTI"), *queued, encoded("EXEC")]
-        return made
+        return [one for command in made for one in (*creations_before(command), command)]
 
 
 def reads_of_all_keys():

@@ -97,6 +97,22 @@ class Levels(unittest.TestCase):
                 ask(node, "DEL", "k")
                 self.assertNotIsInstance(ask(node, *words), ReplyError, words)
 
+    def test_polls_and_waits_in_scripts_change_at_level_2(self):
+        node = self.ring_of_level(1, upgrade_delay=0).nodes[0]
+        script = ("EVAL", "return redis.call(unpack(ARGV))", 1, "polled")
+        poll = ("XREADGROUP", "GROUP", "g", "c", "BLOCK", 1, "STREAMS", "polled", ">")
+        calls = [("WAITAOF", 0, 0, 0), ("XREAD", "BLOCK", 1, "STREAMS", "polled", "$"), poll]
+        ask(node, "XGROUP", "CREATE", "polled", "g", 0, "MKSTREAM")
+        for call in calls:
+            self.assertRegex(str(ask(node, *script, *call)),
+                             "in a script needs level 2, and this ring is at level 1.*DYN.UPGRADE")
+        self.assertIsNone(ask(node, *poll))
+        self.assertEqual(ask(node, "XINFO", "CONSUMERS", "polled", "g"), [])
+        self.assertEqual(ask(node, "DYN.UPGRADE"), "OK")
+        wait_until(lambda: not isinstance(ask(node, *script, *calls[0]), ReplyError), "the rise")
+        self.assertEqual([ask(node, *script, *call) for call in calls], [[0, 0], None, None])
+        self.assertEqual(len(ask(node, "XINFO", "CONSUMERS", "polled", "g")), 1)
+
     def test_the_rest_of_a_pipeline_sees_what_the_ring_has_decided(self):
         with self.ring_of_level(0, upgrade_delay=0).nodes[0].connect() as client:
             replies = client.pipeline([("DYN.UPGRADE",), ("DELIFEQ", "k", "v"),

@@ -73,6 +73,58 @@ XDEL x 1-1 2-0 => :2
 XREAD BLOCK 1 STREAMS x + => *-1
 """
 
+PCALL = 'EVAL "return redis.pcall(unpack(ARGV))" 1 x'
+
+SCRIPTS_AND_CLIENTS = f"""
+EVAL "return redis.REDIS_VERSION_NUM >= 0x070400" 0 => :1
+CLIENT KILL MAXAGE 100000 => :0
+CLIENT KILL maxage 9223372036854775807 SKIPME no => :0
+CLIENT KILL MAXAGE 0 => -ERR maxage should be greater than 0
+CLIENT KILL MAXAGE -1 => -ERR maxage should be greater than 0
+CLIENT KILL MAXAGE 1.5 => -ERR maxage is not an integer or out of range
+CLIENT KILL SKIPME yes MAXAGE => -ERR syntax error
+XGROUP CREATE x g 0 MKSTREAM => +OK
+{PCALL} XREAD BLOCK 0 STREAMS x $ => $-1
+{PCALL} XREADGROUP GROUP g c BLOCK 0 STREAMS x > => $-1
+{PCALL} XREAD BLOCK -1 STREAMS x $ => -ERR timeout is negative
+XADD x 1-1 f v => $3 1-1
+{PCALL} XREAD BLOCK 0 STREAMS x 0 => {ENTRY % "1-1"}
+{PCALL} XREADGROUP GROUP g c BLOCK 0 STREAMS x > => {ENTRY % "1-1"}
+XREADGROUP GROUP g c STREAMS x + => -ERR The + ID is meaningless in the context of XREADGROUP: \
+you want to read the history of this consumer by specifying a proper ID, or use the > ID to get \
+new messages. The + ID would just return an empty result set.
+{PCALL} WAITAOF 0 1 0 => *2 :0 :0
+{PCALL} WAITAOF 2 0 0 => -ERR value is out of range, value must between 0 and 1
+{PCALL} WAITAOF 0 -1 0 => -ERR value is out of range, must be positive
+{PCALL} WAITAOF 0 0 x => -ERR timeout is not an integer or out of range
+{PCALL} WAITAOF 0 0 -1 => -ERR timeout is negative
+{PCALL} WAITAOF 1 0 0 => -ERR WAITAOF cannot be used when numlocal is set but appendonly is \
+disabled.
+"""
+
+# XGROUP CREATECONSUMER answers 0 if the consumer exists.
+POLLS = """
+XGROUP CREATE {s}a g 0 MKSTREAM => +OK
+XGROUP CREATE {s}b g 0 MKSTREAM => +OK
+XREADGROUP GROUP g reads STREAMS {s}a > => *-1
+XGROUP CREATECONSUMER {s}a g reads => :0
+XREADGROUP GROUP g waits BLOCK 1 STREAMS {s}a {s}b > > => *-1
+XGROUP CREATECONSUMER {s}a g waits => :0
+XGROUP CREATECONSUMER {s}b g waits => :0
+XCLAIM {s}a g claims 0 1 => *0
+XGROUP CREATECONSUMER {s}a g claims => :0
+XAUTOCLAIM {s}a g seeks 0 0 => *3 $3 0-0 *0 *0
+XGROUP CREATECONSUMER {s}a g seeks => :0
+XADD {s}a 1-1 f v => $3 1-1
+XREADGROUP GROUP g both STREAMS {s}a {s}b > > => *1 *2 $4 {s}a *1 *2 $3 1-1 *2 $1 f $1 v
+XGROUP CREATECONSUMER {s}b g both => :0
+XREADGROUP GROUP g errs STREAMS {s}a {s}b > x
+XGROUP CREATECONSUMER {s}a g errs => :1
+XGROUP DELCONSUMER {s}a g reads => :0
+XREADGROUP GROUP g reads STREAMS {s}a > => *-1
+XGROUP CREATECONSUMER {s}a g reads => :0
+"""
+
 # Valkey gives nothing once the newest entry is deleted.
 LAST_ENTRY = f"""
 XADD x 1-1 f v => $3 1-1
@@ -155,6 +207,8 @@ DELIFEQ l a => {WRONGTYPE}
 TABLES = [
     (REDIS_7_2, {"Redis": (7, 2), "Valkey": (9, 0)}),
     (REDIS_7_4, {"Redis": (7, 4), "Valkey": (9, 0)}),
+    (SCRIPTS_AND_CLIENTS, {"Redis": (7, 4)}),
+    (POLLS, {"Redis": (7, 2), "Valkey": (9, 0)}),
     (LAST_ENTRY, {"Redis": (7, 4)}),
     (CONDITIONS, {"Redis": (8, 4), "Valkey": (9, 1)}),
     (REDIS_8, {"Redis": (8, 4)}),

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/random.h"
+#include "storage/collection/events.h"
 #include "tests/unit/commands/key_runner.h"
 
 namespace cartwheel {
@@ -237,6 +238,22 @@ TEST(StreamMerges, AnEntryWithTwoConsumersIsDoneOnce) {
   for (const char* consumer : {"left", "right", "c"}) {
     EXPECT_EQ(met.Run({"xgroup|delconsumer", "delconsumer", "s", "g", consumer}), Number(0));
   }
+}
+
+TEST(StreamMerges, APollThatADeletionMissedDoesNotKeepTheKey) {
+  const Words poll = {"xreadgroup", "GROUP", "g", "new", "STREAMS", "s", ">"};
+  Side home(2, Before());
+  home.Read();
+  Object object = home.object();
+  Events deletion{.next = {{3, 1}, 1}, .time = object.LatestTime() + 1};
+  DeleteAll(0, &object, &deletion);
+  Side polled(4, home.object());
+  EXPECT_EQ(polled.Run(poll), "*-1\r\n");
+  MergeInto(&object, Object(polled.object()));
+  Side met(5, object);
+  EXPECT_EQ(met.Run({"exists", "s"}), Number(1));
+  EXPECT_TRUE(met.Run(poll).starts_with("-NOGROUP"));
+  EXPECT_EQ(met.Run({"exists", "s"}), Number(0));
 }
 
 TEST(StreamMerges, DeletingAFinishedEntrySparesAnotherOfItsId) {

@@ -100,6 +100,14 @@ TEST_F(StreamsTest, AGroupSharesEntriesAndForgetsThemWhenTheyAreDone) {
   EXPECT_EQ(keys_.ObjectOf("s").elements->size(), 4U);  // the head and three entries
 }
 
+TEST_F(StreamsTest, AnEmptyPollWorksOnAFullDisk) {
+  Run({"xgroup|create", "create", "s", "g", "0", "MKSTREAM"});
+  keys_.workspace().set_room(Workspace::Room::kNone);
+  EXPECT_EQ(Run({"xreadgroup", "GROUP", "g", "a", "STREAMS", "s", ">"}), "*-1\r\n");
+  EXPECT_EQ(Run({"xclaim", "s", "g", "a", "0", "1"}), "*0\r\n");
+  EXPECT_EQ(Run({"xinfo|consumers", "consumers", "s", "g"}), "*0\r\n");
+}
+
 TEST_F(StreamsTest, ACopyGoesOnAsTheOriginalWould) {
   Add({"1-0", "2-0"});
   Run({"xgroup|create", "create", "s", "g", "0"});
