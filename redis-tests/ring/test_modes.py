@@ -122,6 +122,13 @@ class ClusterClients(unittest.TestCase):
                                for client in self.clients[:4]))
         self.check_shares(keys, 4)
 
+    def test_the_map_names_no_replicas_and_covers_each_slot_once(self):
+        runs = self.clients[0].call("CLUSTER", "SLOTS")
+        self.assertEqual({len(run) for run in runs}, {3})
+        self.assertEqual({run[2][1] for run in runs}, {node.port for node in self.ring.nodes})
+        self.assertEqual([slot for run in runs for slot in range(run[0], run[1] + 1)],
+                         list(range(16384)))
+
     def test_a_change_through_every_master_is_no_error(self):
         def tell_all(*command):
             for client in self.clients:

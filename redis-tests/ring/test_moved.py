@@ -48,6 +48,17 @@ class Moved(unittest.TestCase):
             connection.call("CLUSTER", "SLOTS")
             self.assertEqual(connection.call("SET", key, "v"), "OK")
 
+    def test_the_first_key_counts_wherever_it_stands(self):
+        far = self.key_where(lambda place: place[0] != self.node.port)
+        own = self.key_where(lambda place: place[0] == self.node.port)
+        with self.node.connect() as connection:
+            connection.call("CLUSTER", "SLOTS")
+            moved = str(connection.ask("GET", far))
+            self.assertEqual(str(connection.ask("XREAD", "COUNT", 1, "STREAMS", far, 0)), moved)
+            self.assertIsNone(connection.call("XREAD", "COUNT", 1, "STREAMS", "{%s}s" % own, 0))
+            self.assertEqual(connection.call("EVAL", "return 1", 0), 1)
+            self.assertEqual(connection.call("EVAL", "return 1", 0, far), 1)
+
     def test_after_readonly_a_replica_serves_reads(self):
         key = self.key_where(lambda place: self.node.port in place[1:])
         far = self.key_where(lambda place: self.node.port not in place)
