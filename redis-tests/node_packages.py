@@ -49,20 +49,22 @@ def npm_ci(source, target):
     stamp.write_text(wanted)
 
 
-def node_from_conda_forge():
-    """Returns None if micromamba is missing, or cannot install it."""
-    target = BUILD / "node-conda-forge"
+def from_conda_forge(folder, *packages):
+    """Installs the packages once, and returns the folder of their programs. Returns None if
+    micromamba is missing, or cannot install them."""
+    target = BUILD / folder
     stamp = target / "installed"
-    if not stamp.exists():
+    wanted = " ".join(packages)
+    if not stamp.exists() or stamp.read_text() != wanted:
         if shutil.which("micromamba") is None:
             return None
         shutil.rmtree(target, ignore_errors=True)
         create = ["micromamba", "create", "-y", "-p", target, "--override-channels", "-c", "conda-forge",
-                  "nodejs=%d" % LEAST_NODE]
+                  *packages]
         if subprocess.run(["timeout", "120", *create], capture_output=True).returncode != 0:
             return None
-        stamp.touch()
-    return str(target / "bin/node")
+        stamp.write_text(wanted)
+    return target / "bin"
 
 
 def find_node():
@@ -72,8 +74,8 @@ def find_node():
         version = subprocess.run([own, "--version"], capture_output=True, text=True).stdout
         if int(version.lstrip("v").split(".")[0] or 0) >= LEAST_NODE:
             return own
-    if built := node_from_conda_forge():
-        return built
+    if programs := from_conda_forge("node-conda-forge", "nodejs=%d" % LEAST_NODE):
+        return str(programs / "node")
     if platform.machine() != "x86_64":
         raise Missing("Node.js %d is not installed, and none is pinned for %s" %
                       (LEAST_NODE, platform.machine()))

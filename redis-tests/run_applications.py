@@ -3,6 +3,7 @@
 
 When half of the jobs are done, the test kills the home of their slot and starts it again.
 Each program runs in database 1 of the default mode, and in database 0 of the standalone mode.
+Cluster clients run in `cluster` mode, while a node is killed or leaves.
 docs/applications.md has the programs' settings."""
 
 import json
@@ -15,22 +16,45 @@ import time
 import unittest
 
 import node_packages
-from cluster import Cluster
+from cluster import Cluster, pairs, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent / "applications"
 PACKAGES = node_packages.BUILD / "applications"
 SECONDS = 60
 JOBS = 200
+KILLS = 20
+KEYS = 300
+
+
+def new_python():
+    """Returns a Python with a redis-py and a huey that are newer than Debian's."""
+    programs = node_packages.from_conda_forge("python-conda-forge", "redis-py=7.4.0", "huey=2.6.0")
+    if programs is None:
+        raise unittest.SkipTest("redis-py 7 and huey need micromamba, which must reach conda-forge")
+    return programs / "python"
+
+
+def start_of_node(script):
+    """Returns the first words of the command that runs the script."""
+    try:
+        node_packages.npm_ci(HERE, PACKAGES)
+        node = node_packages.find_node()
+    except node_packages.Missing as missing:
+        raise unittest.SkipTest(str(missing))
+    # Node.js looks for packages beside the script.
+    return node, shutil.copy(HERE / script, PACKAGES)
 
 
 class Applications(unittest.TestCase):
     MODE, DB = "both", 1
+    NODES = 3
 
     def setUp(self):
-        self.ring = Cluster(3, redis_mode=self.MODE).start()
+        self.ring = Cluster(self.NODES, redis_mode=self.MODE).start()
         self.addCleanup(self.ring.stop)
         self.logs = []
         self.worker = None
+        self.end_file = pathlib.Path(self.ring.directory, "end")  # some clients run until it exists
         # All keys of the database share a slot. The clients are at the other two nodes.
         self.home, *others = self.ring.in_order_of("any key", self.DB)
         self.ports = [node.port for node in others]
@@ -121,19 +145,8 @@ class Ruby(Applications):
 
 
 class Node(Applications):
-    @classmethod
-    def setUpClass(cls):
-        try:
-            node_packages.npm_ci(HERE, PACKAGES)
-            cls.node = node_packages.find_node()
-        except node_packages.Missing as missing:
-            raise unittest.SkipTest(str(missing))
-
     def run_node(self, script, *arguments):
-        # Node.js looks for packages beside the script.
-        copy = PACKAGES / script
-        shutil.copy(HERE / script, copy)
-        return self.start(self.node, copy, *arguments, DB=str(self.DB))
+        return self.start(*start_of_node(script), *arguments, DB=str(self.DB))
 
     def test_bullmq(self):
         client = self.run_node("bullmq.mjs", *self.ports, JOBS)
@@ -175,5 +188,73 @@ class Spread(Applications):
         self.assertEqual(self.finish(client), {"taken": 10_000})
 
 
+class NewPython(Applications):
+    MODE, DB = "standalone", 0
+
+    def is_home_again(self):
+        with self.home.connect() as admin:
+            return not pairs(admin.call("DYN.HEALTH"))["not-ready"]
+
+    def test_huey_loses_no_job(self):
+        python = new_python()
+        done = pathlib.Path(self.ring.directory, "done")
+        done.touch()
+
+        def wait_for_jobs():
+            size = done.stat().st_size
+            wait_until(lambda: done.stat().st_size > size + 100, "more finished jobs", SECONDS)
+
+        self.start(python, "-m", "huey.bin.huey_consumer", "huey_jobs.huey", "-q", "-w", 4,
+                   REDIS_URL=self.urls[0], DONE_FILE=done)
+        client = self.start(python, "huey_jobs.py", self.end_file, REDIS_URL=self.urls[1],
+                            DONE_FILE=done)
+        for _ in range(KILLS):
+            wait_for_jobs()
+            self.home.kill()
+            wait_for_jobs()
+            self.home.start()
+            self.ring.wait_ready()
+            wait_until(self.is_home_again)
+        self.end_file.touch()
+        self.assertEqual(self.finish(client)["lost"], [], self.logs[0].read_text()[-4000:])
+
+    def test_client_side_cache(self):
+        client = self.start(new_python(), "redis_py_cache.py", *self.urls)
+        self.assertEqual(self.finish(client), {"first": "old", "last": "new"})
+
+
+class ClusterClients(Applications):
+    MODE, DB = "cluster", 0
+    NODES = 4
+
+    def errors_during(self, change, *program):
+        """The client must find each key once, before and after the change of its first node."""
+        client = self.start(*program, self.end_file, KEYS, self.home.port, *self.ports)
+        self.line_of(client, "half")
+        change()
+        self.end_file.touch()
+        seen = self.finish(client)
+        errors = seen.pop("errors")
+        self.assertEqual(seen, {"before": [KEYS, KEYS], "after": [KEYS, KEYS], "right": KEYS})
+        return errors
+
+    def leave(self):
+        with self.home.connect() as admin:
+            admin.call("DYN.LEAVE")
+        self.assertEqual(self.home.wait_end(), 0)
+
+    def test_redis_py_survives_a_kill(self):
+        self.errors_during(self.home.kill, new_python(), "redis_py_cluster.py")
+
+    def test_redis_py_sees_no_error_in_a_leave(self):
+        self.assertEqual(self.errors_during(self.leave, new_python(), "redis_py_cluster.py"), [])
+
+    def test_glide_survives_a_kill(self):
+        self.errors_during(self.home.kill, *start_of_node("glide.mjs"))
+
+    def test_glide_sees_no_error_in_a_leave(self):
+        self.assertEqual(self.errors_during(self.leave, *start_of_node("glide.mjs")), [])
+
+
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)  # gives the reason for each skipped test
