@@ -84,7 +84,7 @@ List Owned(const Placement& placement) {
 }
 
 // How many lists each seat is in.
-List Held(const Placement& placement) {
+List ReplicasHeld(const Placement& placement) {
   List held(placement.seats.size());
   for (uint32_t p = 0; p < placement.owners.size(); ++p) {
     for (const uint32_t seat : SlowList(placement, p)) held[seat] += 1;
@@ -141,7 +141,7 @@ uint32_t Crowded(const Placement& placement) {
 void ExpectBalancedAndLeastMoved(const Placement& before, const Placement& after) {
   const size_t size = after.seats.size();
   EXPECT_GE(MeanByMax(Owned(after)), 0.99) << size;
-  EXPECT_GE(MeanByMax(Held(after)), 0.99) << size;
+  EXPECT_GE(MeanByMax(ReplicasHeld(after)), 0.99) << size;
   EXPECT_LE(MovedByLeast(before, after), 1.02) << size;
   if (size >= 5) {
     EXPECT_LE(Crowded(after), 3U) << size;
@@ -187,7 +187,7 @@ TEST(PlaceEqually, StaysBalancedWhileNodesComeAndGo) {
     placement = size <= 3 || (size < 9 && random.Chance(1, 2))
                     ? With(rule, before, MakeSeat(next))
                     : Without(rule, before, before.seats[random.Below(size)].id);
-    EXPECT_GE(MeanByMax(Held(placement)), 0.99);
+    EXPECT_GE(MeanByMax(ReplicasHeld(placement)), 0.99);
     EXPECT_LE(MovedByLeast(before, placement), 1.02);
   }
 }
@@ -195,14 +195,14 @@ TEST(PlaceEqually, StaysBalancedWhileNodesComeAndGo) {
 TEST(PlaceEqually, BalancesThirtyNodes) {
   const Placement placement = Grown(Equal(1024), Seats(30));
   EXPECT_GE(MeanByMax(Owned(placement)), 0.97);
-  EXPECT_GE(MeanByMax(Held(placement)), 0.97);
+  EXPECT_GE(MeanByMax(ReplicasHeld(placement)), 0.97);
   EXPECT_EQ(Crowded(placement), 0U);
 }
 
 TEST(PlaceEqually, SpreadsANewRingOfMany) {
   for (const size_t count : {1, 2, 3, 4, 7, 12}) {
     const Placement placement = Next(Equal(1024), Seats(count), Placement());
-    EXPECT_GE(MeanByMax(Held(placement)), 0.99) << count;
+    EXPECT_GE(MeanByMax(ReplicasHeld(placement)), 0.99) << count;
     EXPECT_LE(Crowded(placement), count <= 3 ? 2U : 0U) << count;
   }
 }
@@ -224,7 +224,7 @@ TEST(PlaceEqually, ThreeZonesOfTwoShareEvenlyInWhateverOrderTheyJoin) {
       ASSERT_EQ(zones.size(), 3U);
     }
     ASSERT_GE(MeanByMax(Owned(placement)), 0.99);
-    ASSERT_GE(MeanByMax(Held(placement)), 0.97);
+    ASSERT_GE(MeanByMax(ReplicasHeld(placement)), 0.97);
     ASSERT_LE(MovedByLeast(before, placement), 1.3);
   } while (std::next_permutation(order.begin(), order.end()));
 }
@@ -274,7 +274,7 @@ TEST(PlaceEqually, SeveralAtOnceMoveNoMoreThanTheyMust) {
   seats.erase(seats.begin() + 6, seats.end());
   for (NodeId id : {1, 2, 5000, 5001, 5002}) seats.push_back(MakeSeat(id));
   const Placement after = Next(rule, seats, before);
-  EXPECT_GE(MeanByMax(Held(after)), 0.99);
+  EXPECT_GE(MeanByMax(ReplicasHeld(after)), 0.99);
   EXPECT_LE(Crowded(after), 3U);
   const uint32_t must = 5 * 1024 / 11 + 1;  // all that the five newcomers own
   EXPECT_LE(OwnersMoved(before, after), must + must / 100);
