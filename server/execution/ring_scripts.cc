@@ -71,8 +71,7 @@ const Sibling* FoundText(Call& call, const Answer& answer) {
 bool OnlyReads(const Server& server, const Command& command, std::string_view name) {
   ScriptEngine& engine = *server.node->scripts();
   if (command.name.starts_with("fcall")) {
-    const std::string* const text = server.functions.LibraryOf(name);
-    const auto library = text != nullptr ? engine.LoadLibrary(*text) : nullptr;
+    const auto library = server.functions.Load(name, &engine);
     // A library may register other names each time that it is loaded.
     const auto* const function = library && *library != nullptr ? (*library)->Find(name) : nullptr;
     return function != nullptr && function->only_reads();
