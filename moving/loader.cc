@@ -21,11 +21,6 @@ std::string_view CodeOf(const Reply& error) {
   return std::string_view(error.text).substr(0, error.text.find(' '));
 }
 
-bool MayPass(const Reply& error) {
-  const std::string_view code = CodeOf(error);
-  return code == "NOQUORUM" || code == "BUSY" || code == "LOADING";
-}
-
 bool IsOfKeyInParts(const LoadCommand& command) {
   return command.role >= LoadCommand::Role::kProbe;
 }
@@ -55,6 +50,12 @@ tl::unexpected<Status> LoadFailure(const LoadCommand& command, std::string_view 
 }
 
 }  // namespace
+
+bool IsRingFailure(const Reply& reply) {
+  const std::string_view code = CodeOf(reply);
+  return reply.is_error() && (code == "NOQUORUM" || code == "BUSY" || code == "LOADING" ||
+                              reply.text.starts_with("ERR the program waited too long"));
+}
 
 Loader::Loader(RdbSource source, LoadOptions options, RdbPlace from)
     : source_(source),
@@ -183,7 +184,7 @@ Result<void> Loader::OnReply(const Reply& reply, int64_t now_ms) {
   Pending pending = std::move(sent_.front());
   sent_.pop_front();
   sent_bytes_ -= BytesOf(pending.command);
-  if (reply.is_error() && MayPass(reply)) return Retry(std::move(pending), reply.text, now_ms);
+  if (IsRingFailure(reply)) return Retry(std::move(pending), reply.text, now_ms);
   auto judged =
       reply.is_error() ? OnRefusal(pending.command, reply) : OnSuccess(pending.command, reply);
   if (!judged) failed_.push_back(std::move(pending));  // resume_place() must stay before it

@@ -41,6 +41,9 @@
 
 namespace cartwheel {
 
+// Whether the ring itself has failed the command, so that a later try may succeed.
+bool IsRingFailure(const Reply& reply);
+
 struct LoadCounts {
   // Each key of the file counts in one of these five.
   uint64_t written = 0;

@@ -51,12 +51,6 @@ Result<void> GreetNode(const std::vector<Command>& greeting, Connection* node) {
 
 }  // namespace
 
-bool IsRingFailure(const Reply& reply) {
-  const std::string_view code = std::string_view(reply.text).substr(0, reply.text.find(' '));
-  return reply.is_error() && (code == "NOQUORUM" || code == "BUSY" || code == "LOADING" ||
-                              reply.text.starts_with("ERR the program waited too long"));
-}
-
 Ring::Ring(const Endpoint& endpoint, std::string client_name, int64_t patience_ms, Console* console)
     : first_(endpoint),
       client_name_(std::move(client_name)),

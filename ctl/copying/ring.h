@@ -22,9 +22,6 @@
 
 namespace cartwheel::ctl {
 
-// Whether the ring itself has failed the command, so that a later try may succeed.
-bool IsRingFailure(const Reply& reply);
-
 class Ring {
  public:
   // Its connections carry `client_name`.
