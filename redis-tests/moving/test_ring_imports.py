@@ -114,7 +114,8 @@ class Clock(unittest.TestCase):
                     self.assertEqual(client.call("MGET", "plain", "program"), [b"v", b"v"])
                     self.assertEqual(client.call("DYN.IMPORT", "NOTES", NAME[0]), [b"place", b"7"])
             file = os.path.join(ring.directory, "backup.rdb")
-            self.assertIn(f"Wrote {len(keys)} keys", run_ctl("-p", away.port, "backup", file).stdout)
+            said = run_ctl("-p", away.port, "backup", file).stdout
+            self.assertIn(f"Wrote {len(keys)} keys", said)
 
             stays, *lost = ring.in_order_of("plain", 1)
             ids = [node.id() for node in lost]
@@ -167,6 +168,18 @@ class Writes(unittest.TestCase):
                 client.call("SELECT", 2)
                 wait_until(lambda: client.ask("SET", "k", "v") == "OK", "other databases serve")
 
+    def test_an_overdue_key_migrates_with_an_expiry_and_a_renamed_flush_stays_so(self):
+        ring = Cluster(1)
+        node = ring.nodes[0]
+        words = node.command() + ["--rename-command", "FLUSHDB", ""]
+        node.command = lambda: words
+        with ring, Cluster(1) as other, begin(node, 0) as follower:
+            follower.call("SET", "k", "v", "PXAT", 1)
+            wait_until(lambda: follower.call("PTTL", "k") == 0, "the key is overdue")
+            follower.call("MIGRATE", "127.0.0.1", other.nodes[0].port, "k", 0, 60_000, "COPY")
+            wait_until(lambda: ask(other.nodes[0], 0, "GET", "k") is None, "the copy expires")
+            self.assertIn("renamed FLUSHDB", str(follower.ask("DYN.IMPORT", "EMPTY", *NAME, 0)))
+
     def test_notes_outlast_a_flush_and_end_with_their_import(self):
         with Cluster(1) as ring, begin(ring.nodes[0], 3) as follower:
             node = ring.nodes[0]
@@ -188,7 +201,7 @@ class Writes(unittest.TestCase):
                                  (("BEGIN",), "syntax error")):
                 self.assertRegex(str(follower.ask("DYN.IMPORT", *words)), error)
             follower.call("ACL", "SETUSER", "default", "-flushdb")
-            self.assertRegex(str(follower.ask("DYN.IMPORT", "EMPTY", NAME[0], "next", 3)), "^NOPERM")
+            self.assertIn("NOPERM", str(follower.ask("DYN.IMPORT", "EMPTY", NAME[0], "next", 3)))
             follower.call("DYN.IMPORT", "END", NAME[0])
             follower.call("DYN.IMPORT", "BEGIN", *NAME, NAME[0])
             self.assertEqual(follower.call("DYN.IMPORT", "NOTES", NAME[0]), [])

@@ -163,6 +163,9 @@ void EmptyForImport(Call& call) {
   if (!note) return;
   note->forces = forces;
   constexpr std::string_view kFlushWords[] = {"flushdb"};
+  if (call.server().options.command_names.RealName(kFlushWords[0]) != kFlushWords[0]) {
+    return call.Error("ERR this node has renamed FLUSHDB, so no import may empty a database");
+  }
   const std::string denial =
       call.server().denials.DenyCommand(call.session(), *FindCommand(kFlushWords), kFlushWords);
   if (!denial.empty()) return call.Error(denial);

@@ -116,6 +116,7 @@ void AddRestore(Call& call, const Key& key, Object object) {
   const std::string dump = ReplyOnWorkspace(call, "dump", key, &workspace);
   if (dump.starts_with('-')) return migration.NoteError(dump.substr(1));
   std::string ttl_ms = ReplyOnWorkspace(call, "pttl", key, &workspace).substr(1);
+  if (ttl_ms == "0") ttl_ms = "1";  // an import holds the clock; RESTORE takes 0 for no expiry
   if (ttl_ms == "-1") ttl_ms = "0";
   const std::string_view payload = std::string_view(dump).substr(dump.find('\n') + 1);
   std::vector<std::string_view> words = {"RESTORE", key.bytes, ttl_ms, payload};
