@@ -337,6 +337,13 @@ void ConfigReader::ChooseEngine() {
       "`maxmemory` with `{}` chooses `engine memory`: this node is a cache, and {}", policy,
       options_.save_points.empty() ? "starts empty after a restart"
                                    : "as a ring of one it keeps the snapshot of `save`"));
+  if (!options_.Given("save") &&
+      std::filesystem::exists(options_.dir + "/" + options_.dbfilename, error)) {
+    Warn(
+        fmt::format("unlike Redis, a cache without a `save` line does not renew {}, and starts "
+                    "empty after a restart: add `save 3600 1`, or `save \"\"` if that is meant",
+                    options_.dbfilename));
+  }
 }
 
 void ConfigReader::NoteStorage() {
