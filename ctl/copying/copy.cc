@@ -43,7 +43,7 @@ class Copying {
     job_.console->result().Add("method", has_scanned_ ? "scan" : "psync");
     copied_.counts.unknown = job_.unknown->count();
     ReportCopy(copied_, SteadyMs() - start_ms, job_.console);
-    return {};
+    return CheckDoubts(job_, copied_.doubted);
   }
 
  private:
@@ -169,7 +169,6 @@ Result<void> WriteRdb(const ImportJob& job, RdbSource rdb, LoadOptions options, 
 
 void ReportCopy(const Copied& copied, int64_t elapsed_ms, Console* console) {
   const LoadCounts& counts = copied.counts;
-  WarnOfDoubts(copied.doubted, console);
   console->result()
       .Add("keys", counts.written)
       .Add("kept", counts.stayed)
@@ -198,6 +197,20 @@ Result<LoadCounts> CopyLibraries(const ImportJob& job, const Endpoint& server, b
   LoadOptions options;
   options.replace = replaces;
   return job.ring->Load(SourceOfBytes(rdb), options, {});
+}
+
+Result<void> CheckDoubts(const ImportJob& job, const std::set<DbKey>& keys) {
+  for (const DbKey& key : keys) {
+    const auto type = job.ring->Call(job.choice.Target(key.db), {"TYPE", key.name});
+    // Two copies of the other types merge into one.
+    if (type && type->text != "list" && type->text != "stream") continue;
+    return Error(ErrorCode::kInvalid,
+                 fmt::format("all is copied, but the ring failed during writes such as that of {}, "
+                             "which may get its elements twice. When all nodes are up, run "
+                             "`cartwheelctl repair`, and then this command with --replace",
+                             DescribeKey(key.db, key.name)));
+  }
+  return {};
 }
 
 void WarnOfDoubts(const std::set<DbKey>& keys, Console* console) {

@@ -34,5 +34,7 @@ void ReportCopy(const Copied& copied, int64_t elapsed_ms, Console* console);
 Result<LoadCounts> CopyLibraries(const ImportJob& job, const Endpoint& server, bool replaces);
 // Tells the user of keys whose earlier write may still lie on a node that is down.
 void WarnOfDoubts(const std::set<DbKey>& keys, Console* console);
+// After a copy: fails if a write with an unknown outcome may yet change one of these keys.
+Result<void> CheckDoubts(const ImportJob& job, const std::set<DbKey>& keys);
 
 }  // namespace cartwheel::ctl

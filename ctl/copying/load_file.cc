@@ -138,7 +138,7 @@ Result<void> LoadFile(const ImportJob& job, const std::string& path, LoadOptions
   job.console->result().Add("file", path);
   ReportCopy(copied, SteadyMs() - start_ms, job.console);
   NameKeptKeys(kept, copied.counts.stayed, job.console);
-  return {};
+  return CheckDoubts(job, copied.doubted);
 }
 
 }  // namespace cartwheel::ctl

@@ -78,8 +78,9 @@ class Move:
             if self.follower.process.poll() is None:
                 return
             self.story.append(self.follower.said())
-            if "--mirror" in self.story[-1].rstrip().rpartition("\n")[2]:
-                self.flags = ["--mirror"]
+            error = self.story[-1].rstrip().rpartition("\n")[2]
+            self.flags += [flag for flag in ("--mirror", "--yes")
+                           if flag in error and flag not in self.flags]
         self.follower = self.stack.enter_context(
             contextlib.closing(Follower(self.live_node(), self.tunnel, *self.flags)))
 
@@ -131,12 +132,11 @@ class Move:
                 said = restore.communicate(timeout=2 * PATIENT_SECONDS)[0]
             self.story.append(said)
             self.heal()
-            # A restore only warns of the writes that a killed node may bring back.
-            if "--replace mends it" in said:
+            if restore.returncode == 0:
+                return
+            if "with --replace" in said:
                 self.patiently("repair")
                 flags = ["--replace"]
-            elif restore.returncode == 0:
-                return
         self.patiently("restore", file, *flags)
 
     def patiently(self, *words):
