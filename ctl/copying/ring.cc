@@ -88,6 +88,7 @@ Result<void> Ring::Open() {
   }
   if (auto known = ReadMembers(); !known) return known;
   together_ = InfoField(info->text, "cartwheel_together");
+  evicts_ = InfoField(info->text, "maxmemory_policy") != "noeviction";
   const auto status = Call(0, {"DYN.STATUS"});
   if (!status) return tl::unexpected(status.error());
   if (const Reply* const level = FieldOf(*status, "level")) {

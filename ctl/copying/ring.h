@@ -38,6 +38,7 @@ class Ring {
   uint32_t last_db() const { return last_db_; }
   int64_t replica_timeout_ms() const { return replica_timeout_ms_; }
   bool IsSpread(uint32_t db) const;
+  bool evicts() const { return evicts_; }
 
   // For a pipeline of the caller. It lasts until the next call of a method other than In.
   Result<Connection*> In(uint32_t db) { return node_.In(db); }
@@ -85,6 +86,7 @@ class Ring {
   uint32_t last_db_ = 0;
   int64_t replica_timeout_ms_ = 0;
   std::string together_;
+  bool evicts_ = false;
   std::optional<int64_t> failing_since_ms_;
 };
 

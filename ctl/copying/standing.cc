@@ -28,6 +28,8 @@ Standing StandingInInfo(const Endpoint& server, std::string_view info) {
   standing.offset = number("master_repl_offset");
   standing.received = std::max(standing.offset, number("slave_read_repl_offset"));
   standing.shuts_down = !InfoField(info, "shutdown_in_milliseconds").empty();
+  standing.fails_over = InfoField(info, "master_failover_state") == "waiting-for-sync";
+  standing.replicas = number("connected_slaves");
   const std::string_view link = InfoField(info, "master_link_status");
   if (link.empty()) return standing;
   standing.master = fmt::format("{}:{}", InfoField(info, "master_host"), number("master_port"));

@@ -19,6 +19,8 @@ struct Standing {
   std::string master;     // of a replica, as host:port
   std::string why_stale;  // empty if nothing says that it lacks writes; it names the server
   bool shuts_down = false;
+  bool fails_over = false;  // FAILOVER holds its writes, until a replica has all
+  uint64_t replicas = 0;
 };
 
 Standing StandingInInfo(const Endpoint& server, std::string_view info);

@@ -41,8 +41,9 @@ class Verifying {
     is_followed_ = records->front().integer != 0;
     std::set<uint32_t> dbs = {job_.choice.only.value_or(0)};
     for (const Source::Shard& shard : source_.shards) {
-      const auto found =
-          CheckCurrent(shard.standing).and_then([&] { return shard.FindDatabases(); });
+      const auto found = CheckCurrent(shard.standing)
+                             .and_then([&] { return AwaitCurrent(shard.endpoint, job_.console); })
+                             .and_then([&](const Standing&) { return shard.FindDatabases(); });
       if (!found) return tl::unexpected(found.error());
       for (const auto& [db, keys] : *found) dbs.insert(job_.choice.only.value_or(db));
     }

@@ -7,7 +7,9 @@
 #include <string>
 #include <utility>
 
+#include "base/text.h"
 #include "ctl/copying/copy.h"
+#include "ctl/copying/dumps.h"
 #include "ctl/following/attach.h"
 #include "ctl/following/held_record.h"
 #include "ctl/following/noted_record.h"
@@ -19,6 +21,40 @@ namespace cartwheel::ctl {
 namespace {
 
 constexpr int64_t kRedialMs = 500;
+
+// From a library's first line, such as "#!lua name=jobs".
+std::string_view LibraryNameIn(std::string_view code) {
+  for (const std::string_view word : SplitAt(code.substr(0, code.find('\n')), " \t\r")) {
+    if (word.starts_with("name=")) return word.substr(word.find('=') + 1);
+  }
+  return {};
+}
+
+// A user that may not list the libraries has had a warning.
+Result<void> AskToReplaceLibraries(const ImportJob& job, const Endpoint& server) {
+  const auto present = job.ring->In(0).and_then(ListLibraries);
+  if (job.mirrors || !present || present->empty()) return {};
+  const auto coming = Connection::Open(server).and_then(
+      [](const std::unique_ptr<Connection>& opened) { return ListLibraries(opened.get()); });
+  if (!coming) return {};
+  std::set<std::string_view> names;
+  for (const std::string& code : *present) {
+    if (!coming->contains(code)) names.insert(LibraryNameIn(code));
+  }
+  for (const std::string& code : *coming) {
+    if (!names.contains(LibraryNameIn(code))) continue;
+    return NeedYes(job, fmt::format("the ring has a library {} with other code, which the source's "
+                                    "replaces",
+                                    Quoted(LibraryNameIn(code))));
+  }
+  return {};
+}
+
+void SayThatImportHasEnded(const Record& record, std::string_view before, Console* console) {
+  console->Say(fmt::format(
+      "{} {}", before,
+      record.leaves_others ? "Another import goes on." : "The ring is on its own now."));
+}
 
 class Following {
  public:
@@ -75,6 +111,9 @@ class Following {
     const bool continues = links && !links->empty();
     if (links && !continues) links = CopyAnew(job_, source, record_);
     if (!links) return tl::unexpected(links.error());
+    if (!std::exchange(has_followed_, true) && continues) {
+      if (auto may = record_->AskToGoOn(); !may) return tl::unexpected(may.error());
+    }
     is_away_ = false;
     job_.console->Say(fmt::format("{} {}. Ctrl-C stops that.",
                                   continues ? "Going on to follow" : "Following",
@@ -92,6 +131,9 @@ class Following {
           "below level 2, the stop walks over all keys, and a new copy deletes what clients have "
           "written to the ring: DYN.UPGRADE before the import avoids both");
     }
+    if (auto goes_on = AskToReplaceLibraries(job_, source.shards[0].endpoint); !goes_on) {
+      return goes_on;
+    }
     std::set<uint32_t> dbs;
     for (const Source::Shard& shard : source.shards) {
       for (const auto& [db, keys] : shard.keys) {
@@ -105,38 +147,18 @@ class Following {
   void Report() {
     UnknownKeys::Report(job_.unknown->count(), job_.console);
     job_.console->result().Add("commands", counts_.commands).Add("fetched", counts_.fetched_keys);
-    job_.console->Say(fmt::format("Stopped after {}. The ring is on its own now.",
-                                  Counted(counts_.commands, "command")));
+    SayThatImportHasEnded(*record_,
+                          fmt::format("Stopped after {}.", Counted(counts_.commands, "command")),
+                          job_.console);
   }
 
   const ImportJob& job_;
   Record* record_;
   bool is_away_ = false;
+  bool has_followed_ = false;
   std::optional<Source> source_;
   StreamCounts counts_;
 };
-
-Result<void> EndWithoutSource(const ImportJob& job) {
-  const auto take_and_end = [&job](Record* record) {
-    return record->TakeOver().and_then([&] {
-      WarnOfDoubts(record->suspects(), job.console);
-      return record->End();
-    });
-  };
-  HeldRecord held(job);
-  if (auto found = held.Find(); !found) return found;
-  if (held.exists()) return take_and_end(&held);
-  if (job.ring->Has(Feature::kImports)) {
-    NotedRecord noted(job);
-    if (auto found = noted.Find(); !found) return found;
-    if (noted.exists()) return take_and_end(&noted);
-    if (!noted.others().empty()) {
-      return Error(ErrorCode::kInvalid,
-                   "the ring has no such import, but one from " + noted.others().front());
-    }
-  }
-  return held.AssumeAllIsHeld().and_then([&held] { return held.End(); });
-}
 
 }  // namespace
 
@@ -156,8 +178,36 @@ Result<void> Follow(const ImportJob& job) {
 }
 
 Result<void> Detach(const ImportJob& job) {
-  return EndWithoutSource(job).map(
-      [&job] { job.console->Say("The keys expire. The ring is on its own now."); });
+  const auto end = [&job](Record* record) {
+    return record->End().map([&] {
+      SayThatImportHasEnded(*record, record->leaves_others ? "Ended." : "The keys expire.",
+                            job.console);
+    });
+  };
+  const auto take_and_end = [&](Record* record) {
+    return record->TakeOver().and_then([&] {
+      WarnOfDoubts(record->suspects(), job.console);
+      // Below level 2, the stop drops the places too.
+      if (record->places.empty() &&
+          (record->is_first_copy || record->deadlines() == Deadlines::kTrue)) {
+        job.console->Warn("the import has no complete copy, so the ring may lack any key of it");
+      }
+      return end(record);
+    });
+  };
+  HeldRecord held(job);
+  if (auto found = held.Find(); !found) return found;
+  if (held.exists()) return take_and_end(&held);
+  if (job.ring->Has(Feature::kImports)) {
+    NotedRecord noted(job);
+    if (auto found = noted.Find(); !found) return found;
+    if (noted.exists()) return take_and_end(&noted);
+    if (!noted.others().empty()) {
+      return Error(ErrorCode::kInvalid,
+                   "the ring has no such import, but one from " + noted.others().front());
+    }
+  }
+  return held.AssumeAllIsHeld().and_then([&] { return end(&held); });
 }
 
 }  // namespace cartwheel::ctl

@@ -74,6 +74,9 @@ Result<void> LagWatch::LookAt(Shard* shard) {
     return tl::unexpected(standing.error());
   }
   const std::string name = shard->endpoint.Name();
+  if (!std::exchange(shard->fails_over, standing->fails_over) && standing->fails_over) {
+    MeetFailover(shard, standing->replicas);
+  }
   if (std::exchange(shard->master, standing->master) != standing->master &&
       !standing->master.empty()) {
     console_->Warn(fmt::format("{} is a replica of {}: for the switch, stop the writes there", name,
@@ -87,6 +90,16 @@ Result<void> LagWatch::LookAt(Shard* shard) {
     shard->looks.push_back({standing->received, SteadyMs()});
   }
   return {};
+}
+
+// Without the follower, a server with no other replica would have refused the FAILOVER.
+void LagWatch::MeetFailover(Shard* shard, uint64_t replicas) {
+  const bool is_aborted = replicas == 1 && shard->server->Call({"FAILOVER", "ABORT"});
+  shard->fails_over = !is_aborted;
+  console_->Warn(fmt::format(
+      "FAILOVER at {} cannot choose a follower: {}", shard->endpoint.Name(),
+      is_aborted ? "it had no other replica, and is aborted"
+                 : "if no other replica catches up, its writes wait until FAILOVER ABORT"));
 }
 
 bool LagWatch::DropReached() {

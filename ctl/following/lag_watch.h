@@ -32,12 +32,14 @@ class LagWatch {
     std::string id;
     std::unique_ptr<Connection> server = nullptr;
     std::string master = {};
+    bool fails_over = false;
     std::deque<Look> looks = {};  // those that the ring has not reached
   };
 
   static std::vector<Shard> ShardsOf(const Source& source, const Links& links);
   void Watch(const std::stop_token& stop);
   Result<void> LookAt(Shard* shard);
+  void MeetFailover(Shard* shard, uint64_t replicas);
   // Returns whether the ring has reached all looks.
   bool DropReached();
   void Show(const Result<void>& looked);

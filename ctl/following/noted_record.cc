@@ -1,9 +1,11 @@
 #include "ctl/following/noted_record.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <utility>
 
+#include "base/text.h"
 #include "ctl/frame/info.h"
 
 namespace cartwheel::ctl {
@@ -18,8 +20,8 @@ std::set<uint32_t> DbsInRow(const Reply& row, std::string_view field) {
 
 std::string RiskOfSharing(uint32_t db) {
   return fmt::format(
-      "database {} of the ring has keys: the source's keys overwrite them, and none of them "
-      "expires until the import ends",
+      "database {} of the ring has keys: the source's keys overwrite them, the others stay "
+      "(--mirror deletes them), and none expires until the import ends",
       db);
 }
 
@@ -113,7 +115,7 @@ Result<void> NotedRecord::CheckOwner() {
     if (shared_.contains(db) || !warned_.insert(db).second) continue;
     job_.console->Warn(fmt::format(
         "another client may have written to database {} of the ring, where the source's writes "
-        "overwrite its keys",
+        "overwrite or delete its keys",
         db));
   }
   return {};
@@ -126,8 +128,8 @@ Result<void> NotedRecord::Save() {
   if (heartbeat_) heartbeat_->set_nodes(job_.ring->Candidates());
   if (FieldOf(*notes, "owner") != nullptr) return Write();
   return Error(kImportIsOver,
-               "the ring has lost its data, so the import has ended. Run this command again for a "
-               "new copy");
+               "the ring has lost its data or the import's notes, so the import has ended. Run "
+               "this command again for a new copy, with --mirror if the ring has kept keys");
 }
 
 Result<bool> NotedRecord::DatabaseHasKeys(uint32_t db) const {
@@ -151,6 +153,14 @@ Result<void> NotedRecord::AskToShare(const std::set<uint32_t>& dbs) {
     if (!agreed) return agreed;
   }
   return {};
+}
+
+Result<void> NotedRecord::AskToGoOn() {
+  if (written_.empty() || job_.mirrors) return {};
+  return NeedYes(job_, fmt::format("another client may have written to database {} of the ring, "
+                                   "where the source's writes and expiries would overwrite or "
+                                   "delete its keys",
+                                   *written_.begin()));
 }
 
 Result<std::set<uint32_t>> NotedRecord::DatabasesToMirror(const Arrival& arrival) {
@@ -242,6 +252,16 @@ Result<void> NotedRecord::NoteUse(uint32_t db, HeldKinds /*holds*/) {
   return Save();
 }
 
-Result<void> NotedRecord::End() { return Run("END", {owner_}); }
+Result<void> NotedRecord::End() {
+  return Run("END", {owner_}).and_then([this] { return Find(); }).map([this] {
+    for (const uint32_t db : used_) {
+      if (!of_others_.contains(db)) continue;
+      leaves_others = true;
+      job_.console->Warn(fmt::format(
+          "no key of database {} expires until its other import ends, too. The ring has: {}", db,
+          Shown(fmt::format("{}", fmt::join(others_, ", ")))));
+    }
+  });
+}
 
 }  // namespace cartwheel::ctl

@@ -24,6 +24,7 @@ class NotedRecord final : public Record {
   Result<void> CheckOwner() override;
   Result<void> Save() override;
   Result<void> AskToShare(const std::set<uint32_t>& dbs) override;
+  Result<void> AskToGoOn() override;
   Result<void> MakeRoom(const Arrival& arrival) override;
   Result<void> NoteUse(uint32_t db, HeldKinds holds) override;
   Result<void> End() override;

@@ -56,6 +56,8 @@ class Record {
 
   // Before the first copy: asks the user if these databases of the ring have keys.
   virtual Result<void> AskToShare(const std::set<uint32_t>& dbs) = 0;
+  // Before a follower that has taken over goes on: asks the user if other clients have written.
+  virtual Result<void> AskToGoOn() { return {}; }
   // Before each copy: empties the databases that hold nothing but an earlier copy. Afterwards the
   // ring has the record, without places.
   virtual Result<void> MakeRoom(const Arrival& arrival) = 0;
@@ -73,6 +75,7 @@ class Record {
   std::string layout;
   std::vector<StreamPlace> places;
   bool is_first_copy = true;
+  bool leaves_others = false;  // after End: another import holds the clock of its databases
 
  protected:
   // `words` are names with their values, and only names.

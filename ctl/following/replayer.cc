@@ -49,6 +49,16 @@ bool Replayer::MayRun(const PlannedStep& step, uint64_t doubt_until) {
   return false;
 }
 
+// A cache may have evicted a key on which the step builds. An INCR would then begin at 0. So the
+// step's keys are fetched whole, unless a TOUCH before it finds them.
+std::span<const DbKey> Replayer::KeysToProbe(const PlannedStep& step) const {
+  if (!job_.ring->evicts()) return {};
+  const std::string& name = step.words[0];
+  const bool keeps_ttl = name == "set" && EqualsIgnoreCase(step.words.back(), "KEEPTTL");
+  const bool replaces = name == "set" || name == "del" || name == "restore";
+  return replaces && !keeps_ttl ? std::span<const DbKey>() : step.keys;
+}
+
 void Replayer::Send(PlannedStep step) {
   const uint32_t db = step.keys[0].db;
   if (trouble_.empty() && !nodes_.contains(db)) {
@@ -60,6 +70,7 @@ void Replayer::Send(PlannedStep step) {
     for (const DbKey& key : step.keys) mender_->MarkStale(key);
     return;
   }
+  for (const DbKey& key : KeysToProbe(step)) nodes_[db]->Send({"TOUCH", key.name});
   SendCommand(step.words, nodes_[db]);
   if (step.kind == PlannedStep::Kind::kMove) awaiting_.insert(step.keys[1]);
   sent_.push_back(std::move(step));
@@ -70,7 +81,11 @@ void Replayer::Collect() {
   const int64_t start_ms = SteadyMs();
   std::vector<PlannedStep> pushes;
   for (const PlannedStep& step : sent_) {
-    const auto reply = nodes_[step.keys[0].db]->Receive();
+    Connection* const node = nodes_[step.keys[0].db];
+    for (const DbKey& key : KeysToProbe(step)) {
+      if (node->Receive().value_or(Reply()).integer != 1) mender_->MarkStale(key);
+    }
+    const auto reply = node->Receive();
     reply ? Judge(step, *reply, &pushes) : Doubt(step, reply.error().message);
   }
   // While a home returns, a program that has waited for long may be overtaken by later ones.

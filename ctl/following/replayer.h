@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,7 @@ class Replayer {
  private:
   bool MayRun(const PlannedStep& step, uint64_t doubt_until);
   bool Awaits(const PlannedStep& step) const;
+  std::span<const DbKey> KeysToProbe(const PlannedStep& step) const;
   void Send(PlannedStep step);
   void Collect();
   void Judge(const PlannedStep& step, const Reply& reply, std::vector<PlannedStep>* pushes);

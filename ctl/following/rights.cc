@@ -95,6 +95,7 @@ std::string NeedsInRing(const ImportJob& job, Deadlines deadlines) {
   if (job.ring->Has(Feature::kParts)) list += kToWriteParts;
   if (holds && job.ring->Has(Feature::kFieldExpiry)) list += kToHoldFields;
   if (job.verifies) list += kToCompare;
+  if (job.ring->evicts()) list += "touch k,";
   return list;
 }
 
@@ -115,6 +116,7 @@ Result<void> CheckRightsInRing(const ImportJob& job, Deadlines deadlines) {
   };
   return QueueAll(NeedsInRing(job, deadlines), node->get())
       .and_then(FailIfLacking)
+      .and_then([&] { return warn("flushdb,", "a new copy will fail the import"); })
       .and_then([&] { return warn(kToFence, "after a failure, a write may count twice"); })
       .and_then([&] { return warn(kToWriteLibraries, "any library will fail the import"); });
 }

@@ -257,10 +257,25 @@ class Streaming {
     if (!sent) job_.console->Warn("some Pub/Sub messages may be lost: " + sent.error().message);
   }
 
+  // FUNCTION FLUSH, and FUNCTION RESTORE with FLUSH.
+  static bool FlushesLibraries(const Command& words) {
+    if (words[0] != "function" || words.size() < 2) return false;
+    return EqualsIgnoreCase(words[1], "FLUSH") ||
+           (words.size() == 4 && EqualsIgnoreCase(words[1], "RESTORE") &&
+            EqualsIgnoreCase(words[3], "FLUSH"));
+  }
+
   Result<void> RunWithoutKeys(size_t shard, StreamCommand command) {
     if (command.words[0].ends_with("publish")) {
       if (command.offset > doubt_until_[shard]) messages_.push_back(std::move(command.words));
       return {};
+    }
+    if (FlushesLibraries(command.words) && !job_.mirrors) {
+      job_.console->Warn(
+          "the source has flushed its libraries, and the ring keeps its own: FUNCTION DELETE "
+          "removes one, and --mirror follows such a flush");
+      if (EqualsIgnoreCase(command.words[1], "FLUSH")) return {};
+      command.words.pop_back();
     }
     const auto replies = job_.ring->Run(0, {RepeatableForm(command.words)});
     if (!replies) return tl::unexpected(replies.error());

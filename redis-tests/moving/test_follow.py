@@ -320,6 +320,51 @@ class NotedByTheRing(AtEveryLevel, WithOneNode):
         self.assertEqual(follower.end(), 1)
         self.assertIn("has lost its data", follower.said())
 
+    def test_no_write_builds_on_a_key_that_a_cache_has_lost(self):
+        cache = self.start_node(engine="memory", maxmemory="100mb", maxmemory_policy="allkeys-lru")
+        self.theirs.pipeline([("RPUSH", "list", "a", "b"), ("SET", "n", 1000, "PXAT", FAR)])
+        follower = self.follow(cache, self.source)
+        with cache.connect() as client:
+            client.call("DEL", "list", "n", "session")  # as an eviction does
+        self.theirs.pipeline([("RPUSH", "list", "c"), ("INCR", "n"),
+                              ("SET", "session", "y", "KEEPTTL")])
+        self.stop(follower)
+        self.assertEqual(differences(contents(self.source), contents(cache)), [])
+
+    def test_a_follower_needs_a_yes_to_go_on_where_a_client_has_written(self):
+        self.follow(self.node, self.source).end(signal.SIGKILL)
+        self.ours.call("SET", "session", "new")
+        self.theirs.call("DEL", "session")
+        self.assertRegex(ctl_json(*self.words, "--follow", status=1)["error"], "--yes.*--detach")
+        self.assertEqual(self.ours.call("GET", "session"), b"new")
+        self.stop(self.follow(self.node, self.source, "--yes"))
+        self.assertIsNone(self.ours.call("GET", "session"))
+
+    def test_the_rings_libraries_stay_without_their_users_word(self):
+        own = LIBRARY.replace("moved", "own").replace("answer", "mine")
+        self.ours.call("FUNCTION", "LOAD", own)
+        self.ours.call("FUNCTION", "LOAD", LIBRARY.replace("42", "1"))
+        self.theirs.call("FUNCTION", "LOAD", LIBRARY)
+        self.assertIn('library "moved"', ctl_json(*self.words, "--follow", status=1)["error"])
+        follower = self.follow(self.node, self.source, "--yes")
+        self.theirs.call("FUNCTION", "RESTORE", self.theirs.call("FUNCTION", "DUMP"), "FLUSH")
+        self.theirs.call("FUNCTION", "FLUSH")
+        self.stop(follower)
+        self.assertEqual(follower.said().count("has flushed its libraries"), 2)
+        for name in ("mine", "answer"):
+            self.assertEqual(self.ours.call("FCALL", name, 0), 42)
+
+    def test_an_end_tells_of_a_copy_that_is_not_whole_and_of_another_import(self):
+        name = f"127.0.0.1:{self.source.port}"
+        self.ours.call("DYN.IMPORT", "BEGIN", name, "owner", name)
+        self.assertIn("no complete copy", str(ctl_json(*self.words, "--detach")["warnings"]))
+        self.ours.call("DYN.IMPORT", "BEGIN", "other:6379", "owner", "other:6379")
+        self.ours.call("DYN.IMPORT", "USE", "other:6379", "owner", 0)
+        follower = self.follow(self.node, self.source)
+        self.stop(follower)
+        self.assertRegex(follower.said(), "no key of database 0 expires.*other:6379")
+        self.assertNotIn("on its own", follower.said())
+
 
 class WithManyKeys(WithFollowers):
     @speed.benchmark

@@ -70,7 +70,7 @@ class OneSource(WithOneNode):
         self.follow(self.node, self.source, until="lag 0 B")
         self.theirs.call("SET", "key", 1)
         self.assertEqual(self.theirs.call("WAIT", 1, 0), 1)
-        self.theirs.call("FAILOVER", "TIMEOUT", 1000)
+        self.theirs.call("FAILOVER")
         wait_until(lambda: b"no-failover" in self.theirs.call("INFO"), "the failover gives up")
         self.assertEqual(self.theirs.call("SET", "key", 2), "OK")
         self.theirs.call("CONFIG", "SET", "shutdown-timeout", 3600)
