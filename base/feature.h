@@ -32,12 +32,10 @@ enum class Feature : uint32_t {
   kBatchedZadd = 1,         // the rows with kBatchesFromLevel1 travel in batches
   kListingsInExec = 1,      // an EXEC lists and counts keys at its home
   kImports = 2,             // the cluster state notes imports and the last backup
-  kValkeyScripts = 2,       // scripts have `server` and `os.clock`
+  kValkeyScripts = 2,       // scripts have `server`, `os.clock`, WAITAOF, and BLOCK for streams
   kForeignRules = 2,        // a user's rules may name commands and categories of later servers
   kLaterDumps = 2,          // RESTORE judges a dump by its type, whatever its version
   kPollingConsumers = 2,    // an empty poll of a stream lists its consumer
-  kCountedMessages = 2,     // a subscriber that PUBLISH has counted gets the message
-  kSentinelPorts = 2,       // nodes name each other's Sentinel ports
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -20,7 +20,8 @@ std::vector<std::string_view> SplitAt(std::string_view text, std::string_view se
 std::string Hex(std::string_view bytes);
 // As Redis prints a string for people: in quotes, with escapes.
 void AppendQuoted(std::string_view text, std::string* out);
-// Writes each control character as \xNN. The text then cannot begin a line, or steer a terminal.
+// Writes control characters, and bytes that are no UTF-8, as \xNN. The text then cannot begin a
+// line, or steer a terminal.
 std::string WithoutControls(std::string_view text);
 // Redis's errors cut a client's word after 128 bytes, or at its first NUL.
 inline constexpr size_t kShownBytes = 128;
