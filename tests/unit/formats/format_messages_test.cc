@@ -314,6 +314,17 @@ void CheckLevel1(Frames* frames) {
                 .bytes = "entries"});
 }
 
+// The optional ends with which a leaving subscriber waits for its messages.
+void CheckDraining(Frames* frames) {
+  frames->Check("Publish.large", Publish{.epoch = kEpoch, .sharded = true, .channel = "channel",
+      .message = "message", .large = 300});
+  frames->Check("AudienceUpdate.drains", AudienceUpdate{.request = kRequest, .epoch = kEpoch,
+      .follows = 300, .standalone = true, .setting = {400, 500},
+      .counts = {{Subscription::kShard, "c", 0}}, .drains = true});
+  frames->Check("AudienceHeard.large", AudienceHeard{.request = kRequest, .taken = true,
+      .last_large = 300});
+}
+
 // A pong may have notices behind its vitals. Older nodes ignore them.
 void CheckNotices(Frames* frames) {
   frames->Check("Pong.notices", Pong{.request = kRequest, .wall_ms = kWallMs, .stamp = kStamp,
@@ -342,6 +353,7 @@ TEST(FormatOfMessages, EveryTypeHasASampleAndStaysAsFrozen) {
   CheckLevel1(&level1);
   Frames level2(2, &sampled);
   CheckNotices(&level2);
+  CheckDraining(&level2);
 
   std::set<uint8_t> types = TypesOf(DataMessage());
   types.merge(TypesOf(ControlMessage()));
@@ -474,6 +486,8 @@ TEST(FormatOfHandshake, AtLevel2StaysAsFrozen) {
   Hello dialler = HelloOf(kNodeB, kBusOfLevel2);
   acceptor.level = dialler.level = 2;
   CheckHandshake(&samples, "after_the_rise", acceptor, dialler, kClusterSecret);
+  acceptor.sentinel_port = dialler.sentinel_port = 300;
+  CheckHandshake(&samples, "with_sentinel_port", acceptor, dialler, kClusterSecret);
 }
 
 }  // namespace

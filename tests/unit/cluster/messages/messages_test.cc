@@ -60,7 +60,7 @@ std::vector<DataMessage> Samples() {
       ReadResponse{1, ReadStatus::kNothing, false, 2, {}, UINT64_MAX, {3, 4}},
       ConfirmResponse{.objects = "objects", .floors = "floors"},
       ChangeReport{UINT64_MAX, 4, "changes"},
-      Publish{4, true, "channel", std::string_view("\0m", 2)},
+      Publish{4, true, "channel", std::string_view("\0m", 2), 5},
       ReadRequest{1, 2, UINT64_MAX, true, 15, "key"},
       ReadResponse{1, ReadStatus::kObject, true, 300, "object"},
       ReadResponse{1, ReadStatus::kSame, false, 0, {}},
@@ -99,8 +99,8 @@ std::vector<DataMessage> Samples() {
       SilenceResponse{60, 61},
       ReachRequest{62, 63, 64},
       ReachResponse{65, 66, true},
-      AudienceUpdate{67, 68, 69, true, {70, 71}, {{Subscription::kPattern, "news.*", 72}}},
-      AudienceHeard{73, true},
+      AudienceUpdate{67, 68, 69, true, {70, 71}, {{Subscription::kPattern, "news.*", 72}}, true},
+      AudienceHeard{73, true, 74},
       ExpiredNotice{74, 3, 75, true, "key"},
       PartsRequest{76, 77, 78, "question"},
       PartsResponse{79, {80, 81}, "answer"},
@@ -189,11 +189,18 @@ TEST(MessagesTest, TrailingFieldsAndNumbersAreIgnored) {
   }
 }
 
+void DropEndAboutSubscribers(DataMessage* message) {
+  if (auto* const publish = std::get_if<Publish>(message)) publish->large = 0;
+  if (auto* const update = std::get_if<AudienceUpdate>(message)) update->drains = false;
+  if (auto* const heard = std::get_if<AudienceHeard>(message)) heard->last_large = 0;
+}
+
 TEST(MessagesTest, ShortFramesAreRefused) {
   for (const DataMessage& message : Samples()) {
     const std::string frame = FrameOf(message);
     const FrameReader reader(frame);
     DataMessage plain = message;  // a pong may also end before its notices, or its vitals
+    DropEndAboutSubscribers(&plain);
     auto* const pong = std::get_if<Pong>(&plain);
     if (pong != nullptr) pong->vitals.notices = {};
     const size_t quiet = FrameReader(FrameOf(plain)).fields()[0].size();
