@@ -202,6 +202,21 @@ class ScriptTest(unittest.TestCase):
                 client.call("FLUSHALL")
                 self.assertEqual(client.call("FCALL", "f", 1, "a", "b"), [b"a", b"b", 1, 1])
 
+    def test_a_load_sees_what_other_nodes_have_changed_since_this_nodes_last(self):
+        def load(client, name, function):
+            return str(client.ask("FUNCTION", "LOAD", "REPLACE", "#!lua name=%s\n"
+                                  "redis.register_function('%s', function() end)" % (name, function)))
+        with Cluster(3) as ring, ring.nodes[0].connect() as ours, ring.nodes[1].connect() as theirs:
+            for changed in ("mine", "other"):
+                load(ours, "first", "f")
+                load(ours, "mine", "g")
+                load(theirs, changed, "h")
+                self.assertIn("already exists", load(ours, "late", "h"))
+                load(ours, "mine", "h" if changed == "mine" else "g")
+                theirs.call("FUNCTION", "DELETE", changed)
+                self.assertEqual(load(ours, "late", "h"), "b'late'")
+                ours.call("FUNCTION", "FLUSH")
+
     def test_every_node_knows_every_script(self):
         with Cluster(3) as ring:
             first, second, third = (node.connect() for node in ring.nodes)

@@ -98,14 +98,13 @@ class OneNode(Counted):
         self.assert_grows(small, self.calls("long"), 2)
         self.assert_grows(small, self.calls("many"), 2)
 
-    def test_a_load_only_compares_the_other_libraries(self):
-        """Each load reads them all, so ten times the loads cost more than ten times the work."""
+    def test_a_load_does_not_cost_the_other_libraries(self):
         def cost(count):
             self.client.call("FUNCTION", "FLUSH")
             return self.count(self.node, lambda: [
                 self.client.call("FUNCTION", "LOAD", library(f"l{number}", 1000))
                 for number in range(count)])
-        self.assert_grows(cost(30), cost(300), 50)
+        self.assert_grows(cost(30), cost(300), 15)
 
     def test_a_scrape_passes_over_empty_databases(self):
         def cost(node):

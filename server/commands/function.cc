@@ -34,7 +34,9 @@ constexpr int kMostTries = 10;
 struct FunctionState : CallState {
   std::vector<std::string> words;
   void (*then)(Call& call, Texts& libraries);
-  uint64_t version = 0;  // of the hash when it was read
+  bool needs_all = true;          // otherwise `then` gets no texts, and asks the catalog
+  const Object* found = nullptr;  // while `then` runs, if it gets no texts
+  uint64_t version = 0;           // of the hash when it was read
   int tries = 0;
   std::string reply;  // for a successful change
   LibraryChanges changes;
@@ -48,17 +50,27 @@ void ReadLibraries(Call& call) {
     auto& state = read.StateAs<FunctionState>();
     state.version =
         LiveVersion(found->object, read.server().node->ViewOf(kLibrariesDb, read.now()));
-    Texts libraries = FoundLibraries(read, found);
+    Texts libraries = state.needs_all ? FoundLibraries(read, found) : Texts();
+    if (!state.needs_all) {
+      TakeFoundLibraries(read, found);
+      state.found = &found->object;
+    }
     state.then(read, libraries);
   });
 }
 
-void WithLibraries(Call& call, void (*then)(Call& call, Texts& libraries)) {
+void WithLibraries(Call& call, void (*then)(Call& call, Texts& libraries), bool needs_all = true) {
   auto state = std::make_unique<FunctionState>();
+  state->needs_all = needs_all;
   state->words.assign(call.args().begin(), call.args().end());
   state->then = then;
   call.state = std::move(state);
   ReadLibraries(call);
+}
+
+// For a change of one library, which must not cost what the others do.
+void WithCatalog(Call& call, void (*then)(Call& call, Texts& none)) {
+  WithLibraries(call, then, false);
 }
 
 void NoteChange(Call& call, Answer& answer) {
@@ -126,6 +138,10 @@ void StoreChange(Call& call, LibraryChanges changes, std::string reply) {
   auto& state = call.StateAs<FunctionState>();
   state.reply = std::move(reply);
   state.changes = std::move(changes);
+  FunctionCatalog& catalog = call.server().functions;
+  if (state.found != nullptr && catalog.has_mark()) {
+    catalog.set_mark(MarkOfLibraries(*state.found, {state.changes.begin()->first}));
+  }
   const Key key = LibrariesKey();
   ProgramCall program;
   program.transaction = true;
@@ -136,7 +152,7 @@ void StoreChange(Call& call, LibraryChanges changes, std::string reply) {
     all.insert(all.end(), words.begin(), words.end());
   };
   for (const auto& [name, text] : state.changes) {
-    const std::string* const old = call.server().functions.TextOf(name);
+    const std::string* const old = catalog.TextOf(name);
     if (!text && old != nullptr) add("hdel", {name});
     if (text && (old == nullptr || *old != *text)) add("hset", {name, *text});
   }
@@ -173,12 +189,12 @@ void FunctionLoad(Call& call) {
       return call.Error(fmt::format("ERR Unknown option given: {}", Shown(option)));
     }
   }
-  WithLibraries(call, [](Call& read, Texts& libraries) {
+  WithCatalog(call, [](Call& read, Texts&) {
     const auto& words = read.StateAs<FunctionState>().words;
     std::string_view text = words.back();
     const auto name = ReadLibraryName(&text);
     if (!name) return read.Error(name.error().message);
-    const std::string* const old = TakeLibraries(read, libraries).TextOf(*name);
+    const std::string* const old = read.server().functions.TextOf(*name);
     if (words.size() == 3 && IsNameTaken(read, old, words.back())) {
       return read.Error(fmt::format("ERR Library '{}' already exists", *name));
     }
@@ -189,9 +205,9 @@ void FunctionLoad(Call& call) {
 }
 
 void FunctionDelete(Call& call) {
-  WithLibraries(call, [](Call& read, Texts& libraries) {
+  WithCatalog(call, [](Call& read, Texts&) {
     const std::string& name = read.StateAs<FunctionState>().words[2];
-    if (TakeLibraries(read, libraries).TextOf(name) == nullptr && !ExpectsRepeats(read)) {
+    if (read.server().functions.TextOf(name) == nullptr && !ExpectsRepeats(read)) {
       return read.Error("ERR Library not found");
     }
     StoreChange(read, {{name, std::nullopt}}, Ok());

@@ -202,7 +202,7 @@ void FcallCommand(Call& call) {
     if (found == nullptr) return;
     // Many calls may have asked at once. The first answer serves them all.
     if (!KnowsFunction(read)) {
-      read.server().functions.Take(FoundLibraries(read, found), read.now(), &ScriptsOf(read));
+      TakeFoundLibraries(read, found);
     }
     CallFunction(read);
   });

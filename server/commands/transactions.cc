@@ -273,8 +273,8 @@ void RunWithFunctions(Call& call, Answer& answer) {
     call.session().transaction = {};
     return;
   }
-  Server& server = call.server();
-  server.functions.Take(FoundLibraries(call, read), call.now(), server.node->scripts());
+  const Server& server = call.server();
+  TakeFoundLibraries(call, read);
   for (QueuedCommand& queued : call.session().transaction.queue) {
     if (!IsFcall(queued)) continue;
     // The home may not know the library.

@@ -42,6 +42,10 @@ void FreeIdleLibraries(Server* server) {
   server->timers.Add(server->now.mono_us + kIntervalUs, [=] { FreeIdleLibraries(server); });
 }
 
+void ReadAllLibraries(Collection* libraries, FunctionCatalog::Texts* texts) {
+  for (auto at = libraries->First(); !at.AtEnd(); at.Next()) texts->emplace(at.name(), at.value());
+}
+
 }  // namespace
 
 void StartFreeingScripts(Server* server) {
@@ -114,9 +118,42 @@ FunctionCatalog::Texts FoundLibraries(Call& call, ReadAnswer* read) {
   // The node reads the libraries again within a second. By then it has dealt with a lost page.
   (void)RunInterruptible([&] {
     Collection libraries(ElementKind::kHash, view, &read->object);
-    for (auto at = libraries.First(); !at.AtEnd(); at.Next()) texts.emplace(at.name(), at.value());
+    ReadAllLibraries(&libraries, &texts);
   });
   return texts;
+}
+
+std::optional<FunctionCatalog::Mark> MarkOfLibraries(const Object& found,
+                                                     std::set<std::string> names) {
+  if (!found.elements) return std::nullopt;
+  uint64_t sum = found.elements->Hash();
+  const bool is_read = RunInterruptible([&] {
+    for (const std::string& name : names) {
+      const ElementKey key = KeyOf(ElementKind::kHash, name);
+      const Element element = found.elements->Get(ElementKind::kHash, key);
+      if (!element.empty()) sum -= ElementHash(ElementKind::kHash, key, element);
+    }
+  });
+  if (!is_read) return std::nullopt;
+  return FunctionCatalog::Mark{std::move(names), sum};
+}
+
+void TakeFoundLibraries(Call& call, ReadAnswer* read) {
+  FunctionCatalog& catalog = call.server().functions;
+  const FunctionCatalog::Mark* const known = catalog.MarkFor(ScriptsOf(call));
+  const auto found = known != nullptr ? MarkOfLibraries(read->object, known->names) : std::nullopt;
+  const bool fits = found && found->sum == known->sum;
+  const View view = call.server().node->ViewOf(kLibrariesDb, call.now());
+  FunctionCatalog::Changes marked;
+  FunctionCatalog::Texts all;
+  const bool is_read = RunInterruptible([&] {
+    Collection libraries(ElementKind::kHash, view, &read->object);
+    if (!fits) return ReadAllLibraries(&libraries, &all);
+    for (const std::string& name : found->names) marked.emplace(name, libraries.Get(name));
+  });
+  fits ? catalog.TakeMarked(std::move(marked), call.now(), &ScriptsOf(call))
+       : catalog.Take(std::move(all), call.now(), &ScriptsOf(call));
+  catalog.set_mark(is_read ? MarkOfLibraries(read->object, {}) : std::nullopt);
 }
 
 }  // namespace cartwheel

@@ -2,6 +2,9 @@
 // EVALSHA works through any node, even one that was away.
 #pragma once
 
+#include <optional>
+#include <set>
+#include <string>
 #include <string_view>
 
 #include "commands/scripting/script_engine.h"
@@ -38,6 +41,11 @@ void KillScripts(Call& call);
 // The ring stores the libraries of functions in one hash, from name to text.
 ReadOperation SearchForLibraries(Call& call);
 FunctionCatalog::Texts FoundLibraries(Call& call, ReadAnswer* read);
+// Brings the node's catalog up to the libraries that a search has found.
+void TakeFoundLibraries(Call& call, ReadAnswer* read);
+// Call it while the catalog equals `found`. Nothing if a page of that cannot be read.
+std::optional<FunctionCatalog::Mark> MarkOfLibraries(const Object& found,
+                                                     std::set<std::string> names);
 Key LibrariesKey();
 
 }  // namespace cartwheel

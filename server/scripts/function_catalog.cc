@@ -13,6 +13,7 @@ namespace cartwheel {
 
 void FunctionCatalog::Take(Texts&& texts, const Now& now, ScriptEngine* engine) {
   fresh_until_ms_ = now.mono_ms() + kFreshForMs;
+  mark_.reset();
   // A peer may have stored a library before this node heard that the level has risen.
   const bool has_same_level = std::exchange(level_, engine->level()) == engine->level();
   const auto is_same = [](const auto& taken, const auto& own) {
@@ -37,8 +38,26 @@ void FunctionCatalog::Take(Texts&& texts, const Now& now, ScriptEngine* engine) 
   Apply(std::move(changes), engine);
 }
 
+const FunctionCatalog::Mark* FunctionCatalog::MarkFor(const ScriptEngine& engine) const {
+  // Take frees the libraries that a refused change has left in the engine.
+  const bool fits = level_ == engine.level() && engine.library_count() <= libraries_.size();
+  return mark_ && fits ? &*mark_ : nullptr;
+}
+
+void FunctionCatalog::TakeMarked(Changes&& marked, const Now& now, ScriptEngine* engine) {
+  fresh_until_ms_ = now.mono_ms() + kFreshForMs;
+  std::erase_if(marked, [this](const auto& change) {
+    const std::string* const own = TextOf(change.first);
+    return own == nullptr ? !change.second : change.second == *own;
+  });
+  Apply(std::move(marked), engine);
+}
+
 void FunctionCatalog::Apply(Changes&& changes, ScriptEngine* engine) {
   if (changes.empty()) return;
+  for (const auto& [name, text] : changes) {
+    if (mark_ && !mark_->names.contains(name)) mark_.reset();
+  }
   // The change may free the memory that another library has lacked.
   for (const auto& [name, failure] : load_failures_) changes.try_emplace(name, *TextOf(name));
   for (const auto& [name, text] : changes) {

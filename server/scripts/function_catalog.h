@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -31,6 +32,19 @@ class FunctionCatalog {
   void Take(Texts&& texts, const Now& now, ScriptEngine* engine);
   // For a change that this node has stored. It leaves the other libraries alone.
   void Apply(Changes&& changes, ScriptEngine* engine);
+
+  // A stored hash whose elements without `names` have this sum equals the catalog, but for these
+  // names. So a read that follows a change need not look at the other libraries.
+  struct Mark {
+    std::set<std::string> names;
+    uint64_t sum = 0;
+  };
+  void set_mark(std::optional<Mark> mark) { mark_ = std::move(mark); }
+  bool has_mark() const { return mark_.has_value(); }
+  // nullptr if all libraries must be taken anew.
+  const Mark* MarkFor(const ScriptEngine& engine) const;
+  // As Take, for a hash that fits the mark. `marked` has what it holds under the mark's names.
+  void TakeMarked(Changes&& marked, const Now& now, ScriptEngine* engine);
 
   size_t library_count() const { return libraries_.size(); }
   size_t function_count() const { return by_function_.size(); }
@@ -58,6 +72,7 @@ class FunctionCatalog {
   void Add(const std::string& name, std::string text, ScriptEngine* engine);
   void Remove(const std::string& name);
 
+  std::optional<Mark> mark_;
   int64_t fresh_until_ms_ = 0;
   uint32_t level_ = 0;                                     // at which the texts were loaded
   std::map<std::string, Library, std::less<>> libraries_;  // by name
