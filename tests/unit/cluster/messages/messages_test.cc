@@ -125,7 +125,6 @@ std::vector<DataMessage> Samples() {
       scanned,
       CountRequest{12, 13, 14, "partitions", true},
       CountResponse{15, 305, "\x10\x01"},
-      Ping{17, 18, {19, 20}, true, true, kThisRelease},
       Ping{17, 18, {19, 20}, true, true, kThisRelease, 21, "\1\2"},
       Pong{19, 20, {21, 22}, true, kThisRelease, {true, true, false, true, 1, 2, 3, {}, {4, 5}}},
       HoldsRequest{20, 21, 22, "key", "context"},
@@ -201,6 +200,10 @@ TEST(MessagesTest, ShortFramesAreRefused) {
     const FrameReader reader(frame);
     DataMessage plain = message;  // a pong may also end before its notices, or its vitals
     DropEndAboutSubscribers(&plain);
+    if (auto* const ping = std::get_if<Ping>(&plain)) {
+      ping->backup_ms = 0;
+      ping->imports.clear();
+    }
     auto* const pong = std::get_if<Pong>(&plain);
     if (pong != nullptr) pong->vitals.notices = {};
     const size_t quiet = FrameReader(FrameOf(plain)).fields()[0].size();
