@@ -1,7 +1,9 @@
 #include "commands/reading_calls.h"
 
 #include <algorithm>
+#include <span>
 
+#include "base/text.h"
 #include "commands/program_call.h"
 #include "commands/scripting/script_engine.h"
 
@@ -22,6 +24,18 @@ bool DeclaresNoWrites(std::string_view command, std::string_view word, ScriptEng
   return script != nullptr && script->only_reads;
 }
 
+// Some commands write only with certain options. A key or pattern with such a name counts as one.
+bool WritesNothingWith(std::string_view command, std::span<const std::string_view> words) {
+  const auto lacks = [words](std::string_view one, std::string_view other) {
+    return std::ranges::none_of(words.subspan(2), [&](std::string_view word) {
+      return EqualsIgnoreCase(word, one) || EqualsIgnoreCase(word, other);
+    });
+  };
+  if (command == "getex") return words.size() == 2;
+  if (command == "bitfield") return lacks("SET", "INCRBY");
+  return (command == "sort" || command.starts_with("georadius")) && lacks("STORE", "STOREDIST");
+}
+
 }  // namespace
 
 bool OnlyReads(std::string_view call, const ProgramSettings& settings) {
@@ -29,7 +43,7 @@ bool OnlyReads(std::string_view call, const ProgramSettings& settings) {
   if (!DecodeCall(call, &decoded)) return false;
   return std::ranges::all_of(decoded.commands, [&](const ProgramCall::Command& command) {
     const CommandRow& row = *command.row;
-    if ((row.flags & kReadonly) != 0) return true;
+    if ((row.flags & kReadonly) != 0 || WritesNothingWith(row.name, command.words)) return true;
     return (row.flags & kRunsScript) != 0 && settings.scripts != nullptr &&
            DeclaresNoWrites(row.name, command.words[1], settings.scripts);
   });

@@ -26,6 +26,10 @@ class RepeatedReadsTest(unittest.TestCase):
         return [
             ([("MGET", "a", "b")], [b"1", b"2"]),
             ([("SINTER", "s", "s")], [b"x"]),
+            ([("SORT", "s", "ALPHA")], [b"x"]),
+            ([("GETEX", "a")], b"1"),
+            ([("BITFIELD", "a", "GET", "u8", 0)], [ord("1")]),
+            ([("GEORADIUS", "nowhere", 1, 1, 10, "km")], []),
             ([("MULTI",), ("SCARD", "s"), ("GET", "a"), ("EXEC",)], [1, b"1"]),
             ([("EVAL_RO", GET, 1, "a")], b"1"),
             ([("EVAL", DECLARED, 1, "a")], b"1"),
