@@ -149,10 +149,18 @@ bool AffordsEntries(Execution& x, const std::vector<StreamId>& ids, Stream* stre
   return x.AffordsToShow(bytes);
 }
 
+// The group is not there.
+void RefuseClaim(Execution& x, StreamGroup* group) {
+  if (RecordsPolls(x) && IsStrayConsumer(group, x.word(3))) {
+    group->stream().elements().Remove(group->names().Consumer(x.word(3)));
+  }
+  RefuseGroup(x);
+}
+
 // key group consumer min-idle-time id ... [option ...]
 void XClaim(Execution& x) {
   StreamGroup group(OpenStream(x, x.Key(1)), x.word(2));
-  if (!group.exists()) return RefuseGroup(x);
+  if (!group.exists()) return RefuseClaim(x, &group);
   ClaimOptions options;
   if (!ReadLeastIdle(x, "ERR Invalid min-idle-time argument for XCLAIM", &options)) return;
   std::vector<StreamId> ids;
@@ -232,7 +240,7 @@ void XAutoClaim(Execution& x) {
     }
   }
   StreamGroup group(OpenStream(x, x.Key(1)), x.word(2));
-  if (!group.exists()) return RefuseGroup(x);
+  if (!group.exists()) return RefuseClaim(x, &group);
   Claims claims(x, options, &group);
   const uint64_t looks =
       std::min<uint64_t>(most * kLooksForEach, group.stream().elements().Count());

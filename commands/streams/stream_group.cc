@@ -288,6 +288,10 @@ bool RecordsPolls(const Execution& x) {
          x.workspace()->room() != Workspace::Room::kNone;
 }
 
+bool IsStrayConsumer(StreamGroup* group, std::string_view consumer) {
+  return group->HasConsumer(consumer) && !group->stream().elements().Has(StreamHeadName());
+}
+
 bool AffordsPending(Execution& x, const KeyName& key, uint64_t count, size_t name_bytes) {
   // Consumers must be able to work off a stream that is full.
   constexpr uint64_t kAlwaysFitsBytes = 1 << 20;

@@ -122,6 +122,9 @@ class StreamGroup {
 
 // Whether a read or claim that finds nothing may write. It must not fail on a full disk.
 bool RecordsPolls(const Execution& x);
+// A DEL needs no home, so it may miss the write of a poll. That consumer is then all that is left
+// of the stream, and must not keep the key alive.
+bool IsStrayConsumer(StreamGroup* group, std::string_view consumer);
 
 // Call before making `count` entries pending. Each stores the names of its group and its consumer,
 // `name_bytes` in total. If this returns false, the command must return.

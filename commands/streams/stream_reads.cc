@@ -277,13 +277,10 @@ StreamGroup ReadGroup(Execution& x, const KeyName& key, std::string_view group) 
   return {Stream(&x.Read(key, ElementKind::kStream)), group};
 }
 
-// A DEL needs no home, so it may miss the write of a poll. That consumer is then all that is left
-// of the stream, and must not keep the key alive.
 void RemoveStrayConsumer(Execution& x, const KeyName& key, const ReadOptions& options) {
   if (!RecordsPolls(x) || x.Peek(key) != KeyType::kStream) return;
   StreamGroup group = ReadGroup(x, key, options.group);
-  if (!group.HasConsumer(options.consumer) || group.stream().elements().Has(StreamHeadName()))
-    return;
+  if (!IsStrayConsumer(&group, options.consumer)) return;
   OpenStream(x, key).elements().Remove(group.names().Consumer(options.consumer));
 }
 

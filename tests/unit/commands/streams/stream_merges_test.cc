@@ -250,10 +250,12 @@ TEST(StreamMerges, APollThatADeletionMissedDoesNotKeepTheKey) {
   Side polled(4, home.object());
   EXPECT_EQ(polled.Run(poll), "*-1\r\n");
   MergeInto(&object, Object(polled.object()));
-  Side met(5, object);
-  EXPECT_EQ(met.Run({"exists", "s"}), Number(1));
-  EXPECT_TRUE(met.Run(poll).starts_with("-NOGROUP"));
-  EXPECT_EQ(met.Run({"exists", "s"}), Number(0));
+  for (const Words& next : {poll, Words{"xautoclaim", "s", "g", "new", "0", "0"}}) {
+    Side met(5, object);
+    EXPECT_EQ(met.Run({"exists", "s"}), Number(1));
+    EXPECT_TRUE(met.Run(next).starts_with("-NOGROUP"));
+    EXPECT_EQ(met.Run({"exists", "s"}), Number(0));
+  }
 }
 
 TEST(StreamMerges, DeletingAFinishedEntrySparesAnotherOfItsId) {
