@@ -80,6 +80,13 @@ class OneNode(Counted):
                              *[f"{kind}p{number:05}" for kind in "~&" for number in range(count)])
         self.assert_grows(cost(300), cost(3000), 20)
 
+    def test_the_rules_for_commands_of_a_user(self):
+        def cost(count):
+            self.addCleanup(self.client.call, "ACL", "DELUSER", f"c{count}")
+            return self.cost("ACL", "SETUSER", f"c{count}",
+                             *[f"+select|{number:04}" for number in range(count)])
+        self.assert_grows(cost(200), cost(2000), 20)
+
     def test_the_length_of_a_wrong_rule(self):
         def cost(length):
             return self.count(self.node, lambda: self.assertRaisesRegex(

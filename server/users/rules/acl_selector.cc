@@ -164,9 +164,14 @@ bool Selector::CommandRule::Replaces(const CommandRule& earlier) const {
 
 // A category stays even if it changes nothing today. It may matter for a later release's commands.
 void Selector::Add(CommandRule rule) {
-  std::erase_if(command_rules_, [&rule](const CommandRule& old) { return rule.Replaces(old); });
+  // A rule that covers no command can replace only its twin. There may be thousands of those.
+  const bool covers =
+      rule.category != 0 || (rule.command != nullptr && rule.first_argument.empty());
+  if (covers || !narrow_names_.insert(rule.text.substr(1)).second) {
+    std::erase_if(command_rules_, [&rule](const CommandRule& old) { return rule.Replaces(old); });
+  }
   const auto is_so_already = [&](const Command& command) {
-    return RulesAllow(command) == rule.allows();
+    return (covers ? RulesAllow(command) : bool{allowed_[command.id]}) == rule.allows();
   };
   const bool is_needless = rule.command != nullptr
                                ? HoldsForAll(*rule.command, is_so_already)
@@ -188,6 +193,7 @@ void Selector::Add(CommandRule rule) {
 void Selector::SetAllCommands(bool allowed) {
   all_commands_ = allowed;
   command_rules_.clear();
+  narrow_names_.clear();
   allowed_.assign(allowed_.size(), allowed);
 }
 

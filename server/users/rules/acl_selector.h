@@ -86,6 +86,7 @@ class Selector {
   bool all_commands_ = false;               // before the first rule
   std::vector<CommandRule> command_rules_;  // in order, without those that no longer matter
   std::vector<bool> allowed_;               // their result, by Command::id
+  std::set<std::string> narrow_names_;      // at least of those rules that cover no command
   bool all_keys_ = false;
   std::vector<KeyPattern> key_patterns_;
   std::map<std::string, size_t, std::less<>> key_places_;  // in key_patterns_, by pattern
