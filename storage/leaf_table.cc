@@ -156,7 +156,10 @@ std::optional<uint64_t> LeafTable::SumOfFine(uint16_t slot, uint32_t first, uint
 }
 
 std::optional<FineRun> LeafTable::NextValues(const Position& from) const {
-  return fine_.at(from.slot).values.NextRun(from, LeavesWith(kLeapRecords, from.slot));
+  // Records that were just dropped no longer count, but a walk still meets them in the buffers.
+  constexpr uint32_t kLongestGap = 64;
+  const uint32_t gap = std::min(LeavesWith(kLeapRecords, from.slot), kLongestGap);
+  return fine_.at(from.slot).values.NextRun(from, gap);
 }
 
 std::optional<FineRun> LeafTable::NextUncounted(uint32_t about_records) const {
