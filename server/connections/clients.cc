@@ -35,7 +35,8 @@ bool OnlyListens(const Session& session) { return session.Subscriptions() > 0 ||
 
 // With `sentinel-auth no`, Sentinel's clients never send a password.
 bool StaysWithoutPassword(const Options& options, const Session& session) {
-  return !options.sentinel_auth && (session.sentinel || session.Subscriptions() > 0);
+  const bool has_asked = session.sentinel && !session.last_command.empty();
+  return !options.sentinel_auth && (has_asked || session.Subscriptions() > 0);
 }
 
 }  // namespace

@@ -13,9 +13,10 @@ namespace cartwheel {
 namespace {
 
 constexpr std::string_view kAtSentinelPort[] = {
-    "auth",           "client", "client|getname", "client|id", "client|info", "client|setinfo",
-    "client|setname", "hello",  "info",           "ping",      "psubscribe",  "publish",
-    "punsubscribe",   "quit",   "reset",          "role",      "subscribe",   "unsubscribe"};
+    "auth",        "client",         "client|getname", "client|help",  "client|id",
+    "client|info", "client|setinfo", "client|setname", "hello",        "info",
+    "ping",        "psubscribe",     "publish",        "punsubscribe", "quit",
+    "reset",       "role",           "subscribe",      "unsubscribe"};
 
 bool NamesSection(std::span<const std::string_view> names, std::string_view section) {
   return names.empty() || std::ranges::any_of(names, [section](std::string_view name) {
