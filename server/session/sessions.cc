@@ -16,7 +16,7 @@ int64_t Sessions::Close(Session* current, const std::function<bool(Session&)>& f
     if (fits(*session)) chosen.push_back(session);
   }
   for (Session* const session : chosen) {
-    if (session == current) {
+    if (current != nullptr && session == current) {
       session->close_after_reply = true;
     } else {
       close_(session->id);
