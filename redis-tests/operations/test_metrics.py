@@ -11,6 +11,7 @@ from web import get, ring_with_http, samples, says_yes
 # Debian's redis_exporter is older than these names, or has them only with a flag.
 LATER_NAMES = re.compile(
     r"redis_(commands_latencies_usec|acl_access_denied_\w+_total|pubsubshard_channels|"
+    r"pubsub_clients|watching_clients|"
     r"total_system_memory_bytes|evicted_clients_total|client_output_buffer_limit_\w+_total)")
 
 
