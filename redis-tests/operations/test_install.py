@@ -114,7 +114,7 @@ class Containers(WithScratch):
         ports = free_ports(3)
         self.assertEqual(len(re.search(r"^seeds (.*)", config, re.M)[1].split(":16379")), 4)
         seeds = ",".join(f"localhost:{port}" for port in ports)
-        (self.scratch / "ring.conf").write_text(f"{config}seeds {seeds}\n")
+        (self.scratch / "ring.conf").write_text(f'{config}seeds ""\nseeds {seeds}\n')
         starts = "".join(
             f"{BINARY} ring.conf --port {7001 + index} --bus-port {port} --dir {index} "
             f"--announce-host 127.0.0.1 {f'--http-port {8001 + index}' * (index > 0)} & "
