@@ -64,7 +64,7 @@ class RepeatedReadsTest(unittest.TestCase):
             wait_until(lambda: all(counts[number] > before[number] + 20 or task.done()
                                    for number, task in enumerate(tasks)), "all clients go on")
 
-        with Cluster(3, redis_mode="standalone") as ring, ThreadPoolExecutor(9) as pool:
+        with Cluster(3, redis_mode="standalone") as ring, ThreadPoolExecutor(32) as pool:
             home, *others = ring.in_order_of("a", 0)
             with others[0].connect() as client:
                 reads = self.prepare(client)

@@ -55,6 +55,7 @@ class UnderFaults(WithFollowers):
         theirs = self.enterContext(source.connect())
         ring = self.enterContext(Cluster(3, redis_mode="standalone", replica_timeout=500))
         first, _, third = ring.nodes
+        theirs.call("SET", "first", "x")  # so the import uses the database while all nodes are up
         self.follow(first, source).end(signal.SIGKILL)
         theirs.call("INCR", "count")  # the next follower cannot tell whether this has run
         third.kill()
