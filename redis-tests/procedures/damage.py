@@ -89,6 +89,9 @@ def flush_a_disk_that_others_filled(trial: Trial) -> None:
         trial.nodes[0].call("SET", f"ballast:{number}", bytes(500_000))
     trial.stop_cleanly(*trial.nodes)  # the checkpoint moves the ballast into the tree
     trial.start_all()
+    for node in trial.nodes:  # no flush gives back the room of a spare segment that was never made
+        wait_until(lambda: b"cartwheel_checkpoints:0\r" not in node.call("INFO", "everything"),
+                   f"{node.address()} has made its log")
     trial.disk.fill()
     trial.disk.filling.set()
     flush_and_restore(trial, file)
