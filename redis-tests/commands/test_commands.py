@@ -28,8 +28,8 @@ class SameBytesAsRedis(OneNode):
 
     @classmethod
     def setUpClass(cls):
+        cls.redis = RedisServer()  # first, because it may skip the class
         super().setUpClass()
-        cls.redis = RedisServer()
 
     @classmethod
     def tearDownClass(cls):

@@ -47,8 +47,8 @@ class SameBytesAsRedis(RingOfThree):
 
     @classmethod
     def setUpClass(cls):
+        cls.redis = RedisServer()  # first, because it may skip the class
         super().setUpClass()
-        cls.redis = RedisServer()
 
     @classmethod
     def tearDownClass(cls):

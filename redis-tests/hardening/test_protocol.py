@@ -192,9 +192,9 @@ class SameBytesAsRedis(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
+        cls.redis = RedisServer()  # first, because it may skip the class
         cls.cluster = Cluster(1).start()
         cls.node = cls.cluster.nodes[0]
-        cls.redis = RedisServer()
         if cls.password:
             for server in (cls.redis, cls.node):
                 with server.connect() as connection:
