@@ -1,4 +1,4 @@
-// The line of the log that says who has asked for a flush. The loop's thread only.
+// These functions log the user and the client of a flush. The loop's thread only.
 #pragma once
 
 #include <string_view>
