@@ -27,13 +27,15 @@ def memory_kib(pid, field):
     raise Failure(f"no {field} of process {pid}")
 
 
+def thread_us(pid, thread):
+    """Microseconds that one thread has run."""
+    with open(f"/proc/{pid}/task/{thread}/schedstat", encoding="ascii") as times:
+        return int(times.read().split()[0]) / 1000
+
+
 def processor_us(pid):
     """Microseconds that all threads of a process have run."""
-    total = 0
-    for thread in os.listdir(f"/proc/{pid}/task"):
-        with open(f"/proc/{pid}/task/{thread}/schedstat", encoding="ascii") as times:
-            total += int(times.read().split()[0])
-    return total / 1000
+    return sum(thread_us(pid, thread) for thread in os.listdir(f"/proc/{pid}/task"))
 
 
 def call(node, *command, timeout=20):
@@ -81,8 +83,9 @@ class Rival(Node):
 class Stage:
     """The running servers. As a context manager, it ends them and removes their directory."""
 
-    def __init__(self, cartwheel, parent):
+    def __init__(self, cartwheel, parent, rival=None):
         self.cartwheel = cartwheel
+        self.rival = rival  # the program of Redis or Valkey, if it is not the one on the PATH
         self.root = tempfile.mkdtemp(prefix="cartwheel-bench-", dir=parent)
         self.running = []
         self.seeds = ""  # of the running Cartwheel nodes
@@ -113,7 +116,7 @@ class Stage:
         if kind == "kvrocks":
             binary, words = kind, ["--log-dir", "stdout"]
         else:
-            binary = kind.split("-")[0] + "-server"
+            binary = self.rival or kind.split("-")[0] + "-server"
             words = ["--save", "", "--appendonly", "yes", "--repl-diskless-sync-delay", "0",
                      "--appendfsync", "always" if kind.endswith("always") else "everysec"]
         self._start(Rival(binary, tempfile.mkdtemp(dir=self.root), [*words, *extra]))
