@@ -31,7 +31,6 @@ void Coordinator::AfterRead(const NodeStep& step, Operation* op, ReadProgress pr
     case OperationType::kRead: return reads_.AfterRead(step, op, progress);
     case OperationType::kDelete: return writes_.AfterRead(step, op, progress);
     case OperationType::kRound: return driver_.AfterRead(step, op, progress);
-    case OperationType::kProgram:
     case OperationType::kPut: CHECK(false);
   }
 }
@@ -103,15 +102,22 @@ void Coordinator::OnPlacementChanged(const NodeStep& step) {
   tickets_.OpenAllGates(step);
   hand_over_.OnPlacementChanged();
   reads_.batches().EndAll(step);
+  forwarder_.CloseLanes();
   operations_.ForEach([&](Operation* op) {
-    // The program's home may now refuse it.
-    if (op->stage == Stage::kForwarded && !op->parked && op->peer == 0 && op->placement != 0)
-      forwarder_.CloseLane(*op);
     if (!op->is_round()) return;
     op->round->settled = false;
     if (op->round->slots.size() > 1 && op->HasNotRun()) lines_.Split(step, op);
   });
-  operations_.ForEach([&](Operation* op) { FollowPlacement(step, op); });
+  for (size_t i = 0, count = timetable_.size(); i < count; ++i) {
+    const uint64_t id = timetable_.IdAt(i);
+    if (Operation* const op = operations_.Find(id)) {
+      FollowPlacement(step, op);
+    } else if (auto* const program = programs_.Find(id);
+               program != nullptr && !program->IsUnderWay()) {
+      program->resume_us = step.now.mono_us;
+      programs_.Schedule(*program);
+    }
+  }
 }
 
 // Reads start again with the new replicas. Writes also send their deltas to the new replicas.
@@ -129,9 +135,6 @@ void Coordinator::FollowPlacement(const NodeStep& step, Operation* op) {
   } else if (op->stage == Stage::kStoring) {
     storing_.StoreOnOthers(step, op);
     CheckWrite(step, op);
-  } else if (op->stage == Stage::kForwarded && op->parked) {
-    op->hedge_us = step.now.mono_us;
-    operations_.Schedule(*op);
   }
 }
 
@@ -210,11 +213,17 @@ void Coordinator::Tick(const NodeStep& step) {
   inquiries_.Tick(step);
   clients_.Tick(step);
   reads_.batches().EndOverdue(step);
-  operations_.Tick(step, [&](Operation* op) { OnDue(step, op); });
+  timetable_.Tick(step.now.mono_us, [&](uint64_t id, int64_t late_us) {
+    if (Operation* const op = operations_.Find(id)) {
+      if (!operations_.Widen(step, op, late_us)) OnDue(step, op);
+    } else if (ForwardedProgram* const program = programs_.Find(id)) {
+      if (!programs_.Widen(step, program, late_us)) OnDue(step, program);
+    }
+  });
 }
 
 int64_t Coordinator::NextDeadline() const {
-  return std::min({operations_.NextDeadline(), clients_.NextDeadline(), keeper_.NextDeadline(),
+  return std::min({timetable_.NextDeadline(), clients_.NextDeadline(), keeper_.NextDeadline(),
                    inquiries_.NextDeadline(), gates_.NextDeadline(),
                    reads_.batches().NextDeadline(), hearsay_.NextDeadline()});
 }
@@ -224,6 +233,33 @@ void Coordinator::Forgive(int64_t us) {
   gates_.Forgive(us);
   reads_.batches().Forgive(us);
   operations_.Forgive(us);
+  programs_.Forgive(us);
+  timetable_.FindNextDeadline();
+}
+
+// One of the program's deadlines has passed.
+void Coordinator::OnDue(const NodeStep& step, ForwardedProgram* program) {
+  const auto has_passed = [&](int64_t* deadline_us) {
+    if (*deadline_us > step.now.mono_us) return false;
+    *deadline_us = kNoDeadline;
+    programs_.Schedule(*program);
+    return true;
+  };
+  if (program->final_us <= step.now.mono_us) return forwarder_.OnFinal(step, program);
+  if (has_passed(&program->inquire_us)) return inquiries_.Suspect(step, program->home);
+  if (has_passed(&program->doubt_us)) return OnDoubt(step, *program);
+  if (has_passed(&program->resume_us)) forwarder_.OnPauseOver(step, *program);
+}
+
+// The program's home has not answered yet.
+void Coordinator::OnDoubt(const NodeStep& step, const ForwardedProgram& program) {
+  const int64_t now_us = step.now.mono_us;
+  if (!program.is_own) {
+    if (peer_programs_.HasSilentHome(program, now_us)) inquiries_.Suspect(step, program.home);
+  } else if (now_us - context_->liveness.HeardUs(program.home) >=
+             context_->timeouts.ReplicaUs() / 4) {
+    hearsay_.AskAbout(step, program.home);
+  }
 }
 
 // One of the operation's deadlines has passed.
@@ -240,17 +276,7 @@ void Coordinator::OnDue(const NodeStep& step, Operation* op) {
 
 void Coordinator::OnHedge(const NodeStep& step, Operation* op) {
   const int64_t late_us = step.now.mono_us - std::exchange(op->hedge_us, kNoDeadline);
-  if (op->stage == Stage::kForwarded) {
-    operations_.Schedule(*op);
-    if (op->parked) return forwarder_.OnPauseOver(step, *op);
-    if (op->peer != 0) {
-      if (peer_programs_.HasSilentHome(*op, step.now.mono_us)) OnTimeout(step, op);
-    } else if (const NodeId home = op->asked.back().node;
-               step.now.mono_us - context_->liveness.HeardUs(home) >=
-               context_->timeouts.ReplicaUs() / 4) {
-      hearsay_.AskAbout(step, home);
-    }
-  } else if (op->is_round() && op->round->stored) {
+  if (op->is_round() && op->round->stored) {
     // The clients that the round has woken take too long.
     operations_.Schedule(*op);
     answers_.GiveUpWoken(step, op);
@@ -269,16 +295,10 @@ void Coordinator::OnTimeout(const NodeStep& step, Operation* op) {
   } else if (op->stage == Stage::kStoring) {
     storing_.OnTimeout(step, op);
     CheckWrite(step, op);
-  } else if (op->stage == Stage::kForwarded) {
-    context_->liveness.Suspect(op->asked.back().node);
-    clients_.RenewSoon();
-    inquiries_.Inquire(step, op->asked.back().node, false);
   }
 }
 
 void Coordinator::OnFinal(const NodeStep& step, Operation* op) {
-  if (op->stage == Stage::kFree) return;
-  if (op->stage == Stage::kForwarded) return forwarder_.OnFinal(step, op);
   if (op->is_round() && op->round->stored && answers_.GiveUpWoken(step, op)) return;
   const char which = op->HasNotRun() && op->type != OperationType::kPut ? 'R' : 'W';
   if (op->is_round()) return driver_.EndWithoutQuorum(step, op, which);

@@ -25,6 +25,7 @@
 #include "cluster/requests/programs/forwarder.h"
 #include "cluster/requests/programs/inquiries.h"
 #include "cluster/requests/programs/peer_programs.h"
+#include "cluster/requests/programs/program_table.h"
 #include "cluster/requests/reads/reads.h"
 #include "cluster/requests/rounds/round_driver.h"
 #include "cluster/requests/waiting/ticket_service.h"
@@ -62,7 +63,10 @@ class Coordinator {
   void RemoveExpiredFields(const NodeStep& step, const Key& key);
 
   // Prefetches the operation, because an answer to this request comes next.
-  void LookAhead(uint64_t request) const { operations_.LookAhead(request); }
+  void LookAhead(uint64_t request) const {
+    operations_.LookAhead(request);
+    programs_.LookAhead(request);
+  }
   void OnReadResponse(const NodeStep& step, NodeId from, const ReadResponse& response);
   void OnLargeAnswer(const NodeStep& step, NodeId from, const LargeAnswer& answer);
   void OnMintResponse(const NodeStep& step, NodeId from, const MintResponse& response) {
@@ -125,6 +129,8 @@ class Coordinator {
   void CheckWrite(const NodeStep& step, Operation* op);
   void FollowPlacement(const NodeStep& step, Operation* op);
   void OnDue(const NodeStep& step, Operation* op);
+  void OnDue(const NodeStep& step, ForwardedProgram* program);
+  void OnDoubt(const NodeStep& step, const ForwardedProgram& program);
   void OnHedge(const NodeStep& step, Operation* op);
   void OnTimeout(const NodeStep& step, Operation* op);
   void OnFinal(const NodeStep& step, Operation* op);
@@ -132,7 +138,9 @@ class Coordinator {
 
   // Each of these calls only those before it. The one exception is the Forwarder of RoundAnswers.
   NodeContext* context_;
-  OperationTable operations_{context_};
+  Timetable timetable_{context_};
+  OperationTable operations_{context_, &timetable_};
+  ProgramTable programs_{context_, &timetable_};
 
   ReadQuorum quorum_{context_, &operations_};
   ReadRepair repair_{context_};
@@ -164,11 +172,10 @@ class Coordinator {
   Home home_{context_, &operations_, &lines_, &gates_, &answers_, &driver_};
   TicketService tickets_{context_, &room_, &gates_, &tasks_, &waker_, &home_};
 
-  Forwarder forwarder_{context_,  &operations_, &hand_over_, &home_,
-                       &clients_, &lost_pops_,  &keeper_};
-  PeerPrograms peer_programs_{context_,  &operations_, &hand_over_, &hearsay_,
-                              &answers_, &home_,       &forwarder_};
-  Inquiries inquiries_{context_, &operations_, &clients_, &lost_pops_, &forwarder_};
+  Forwarder forwarder_{context_, &programs_, &hand_over_, &home_, &clients_, &lost_pops_, &keeper_};
+  PeerPrograms peer_programs_{context_,  &programs_, &hand_over_, &hearsay_,
+                              &answers_, &home_,     &forwarder_};
+  Inquiries inquiries_{context_, &programs_, &clients_, &lost_pops_, &forwarder_};
 };
 
 }  // namespace cartwheel

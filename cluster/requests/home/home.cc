@@ -8,25 +8,27 @@ namespace {
 
 constexpr size_t kMostGathered = 128;  // programs in a round of several slots: others wait
 
-// Whether there is a round, and it can take a program with these quorums.
-bool TakesProgram(const Operation* op, uint8_t r, uint8_t w) {
-  return op != nullptr && op->r == r && op->w == w &&
+// Whether there is a round, and it can take a program with the quorums of this one.
+bool TakesProgram(const Operation* op, const ProgramHead& head) {
+  return op != nullptr && op->r == head.r && op->w == head.w &&
          op->round->entries.size() < Round::kMostPrograms;
 }
 
 }  // namespace
 
-void Home::Run(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w, Round::Entry&& entry) {
-  if (entry.ticket.number != 0 && gates_->Receive(slot, r, w, &entry))
-    return OpenIfAllCame(step, slot);
+void Home::Run(const NodeStep& step, const ProgramHead& head, Bytes&& call) {
+  Round::Entry entry{head, std::move(call)};
+  const uint16_t slot = head.slot;
+  if (head.may_wait() && gates_->Receive(&entry)) return OpenIfAllCame(step, slot);
   Operation* op = lines_->Open(slot);
-  if (!TakesProgram(op, r, w)) {
+  if (!TakesProgram(op, head)) {
     // An earlier round may still be gathering, although it is no longer open.
     const bool idle = !gates_->IsClosed(slot) && op == nullptr && lines_->Current(slot) == nullptr;
-    op = idle ? GatheringFor(step, slot, r, w) : lines_->AddRound(step, slot, r, w);
+    op = idle ? GatheringFor(step, slot, head.r, head.w)
+              : lines_->AddRound(step, slot, head.r, head.w);
     lines_->Append(slot, op);
   }
-  if (Join(step, op, slot, std::move(entry))) driver_->AskNext(step, slot);
+  if (Join(step, op, std::move(entry))) driver_->AskNext(step, slot);
 }
 
 void Home::OpenIfAllCame(const NodeStep& step, uint16_t slot) {
@@ -38,19 +40,19 @@ void Home::RunWoken(const NodeStep& step, uint16_t slot, Gate gate) {
   for (WokenClient& woken : gate) {
     if (!woken.came) continue;
     Operation* op = operations_->Find(last);
-    if (!TakesProgram(op, woken.r, woken.w)) {
-      op = lines_->AddFirstRound(step, slot, woken.r, woken.w);
+    if (!TakesProgram(op, woken.entry)) {
+      op = lines_->AddFirstRound(step, slot, woken.entry.r, woken.entry.w);
       last = op->id;
     }
-    Join(step, op, slot, std::move(woken.entry));
+    Join(step, op, std::move(woken.entry));
   }
   driver_->AskNext(step, slot);
 }
 
 // Adds the program to the round, or refuses it and returns false. Frees a round that stays empty.
-bool Home::Join(const NodeStep& step, Operation* op, uint16_t slot, Round::Entry&& entry) {
+bool Home::Join(const NodeStep& step, Operation* op, Round::Entry&& entry) {
   Round::Entry& added = op->round->entries.emplace_back(std::move(entry));
-  added.slot = slot;
+  const uint16_t slot = added.slot;
   added.joined_us = step.now.mono_us;
   bool in_slot = true;
   bool understood = added.Decode();

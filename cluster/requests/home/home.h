@@ -27,7 +27,7 @@ class Home {
         driver_(driver) {}
 
   // Joins the program to the slot's open round, or to one that begins at the end of this turn.
-  void Run(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w, Round::Entry&& entry);
+  void Run(const NodeStep& step, const ProgramHead& head, Bytes&& call);
   // If all woken clients of the slot have come, opens its gate.
   void OpenIfAllCame(const NodeStep& step, uint16_t slot);
   // The gate is open. The programs of its clients run in the order in which the home woke them.
@@ -40,7 +40,7 @@ class Home {
 
  private:
   Operation* GatheringFor(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w);
-  bool Join(const NodeStep& step, Operation* op, uint16_t slot, Round::Entry&& entry);
+  bool Join(const NodeStep& step, Operation* op, Round::Entry&& entry);
 
   NodeContext* context_;
   OperationTable* operations_;

@@ -11,7 +11,7 @@ struct Asked {
   NodeId node;
   uint64_t have = 0;      // with a read: the VersionHash in the request
   NodeId hint_for = 0;    // with a write: the replica that this fallback stands in for
-  bool lost = false;      // with a read or a program: it gave no answer
+  bool lost = false;      // with a read: it gave no answer
   bool full = false;      // with a mint: it has no room
   bool may_pass = false;  // with a mint: it may leave the write to another replica
   bool passed = false;    // it has done so

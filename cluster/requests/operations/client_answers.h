@@ -14,23 +14,36 @@
 
 namespace cartwheel {
 
+// The client of an operation or a program, and how its quorum came about.
+struct Addressee {
+  uint64_t client;
+  uint16_t slot;
+  bool sloppy;
+  uint8_t leased;  // a cache holds a sloppy answer while this many replicas have leases
+};
+
 // `result` has one of the types of Answer::result. It leaves once the engine has stored `after`.
-// A cache holds a sloppy answer while `leased` replicas have leases. A peer's program gets no
-// answer: the peer finds out by itself.
+template <typename T>
+void AddAnswer(NodeContext* context, const NodeStep& step, const Addressee& to, uint64_t after,
+               T&& result) {
+  if (to.client == kNobody) return;
+  Answer& answer = to.sloppy && to.leased != 0 && context->SharesCache()
+                       ? context->sloppy_answers.Add(to.slot, to.leased, step.now.mono_us)
+                       : step.effects->answers.emplace_back();
+  answer.id = to.client;
+  answer.after = after;
+  answer.sloppy = to.sloppy;
+  answer.result.template emplace<std::decay_t<T>>(std::forward<T>(result));
+}
+
 template <typename T>
 void AnswerClient(NodeContext* context, const NodeStep& step, Operation* op, uint64_t after,
                   T&& result, uint8_t leased) {
   CHECK(!op->answered);
   op->answered = true;
   context->load.Note(step.now.mono_us - op->started_us, step.now.mono_us);
-  if (op->peer != 0 || op->client == kNobody) return;
-  Answer& answer = op->sloppy && leased != 0 && context->SharesCache()
-                       ? context->sloppy_answers.Add(op->slot(), leased, step.now.mono_us)
-                       : step.effects->answers.emplace_back();
-  answer.id = op->client;
-  answer.after = after;
-  answer.sloppy = op->sloppy;
-  answer.result.template emplace<std::decay_t<T>>(std::forward<T>(result));
+  AddAnswer(context, step, {op->client, op->slot(), op->sloppy, leased}, after,
+            std::forward<T>(result));
 }
 
 // The same with the operation's W, which is 0 for a read.

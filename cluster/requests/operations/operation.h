@@ -1,4 +1,4 @@
-// Operation is the state of one read, write, program or round in flight. It is plain data.
+// Operation is the state of one read, write or round in flight. It is plain data.
 // OperationTable owns it, and its stage says which class acts on it next.
 #pragma once
 
@@ -9,61 +9,31 @@
 #include <memory>
 #include <vector>
 
+#include "base/prefetch.h"
 #include "cluster/api/client_op.h"
 #include "cluster/cache/cache_op.h"
 #include "cluster/requests/operations/asked.h"
+#include "cluster/requests/operations/stages.h"
+#include "cluster/requests/operations/timetable.h"
 #include "cluster/requests/reads/read_op.h"
 #include "cluster/requests/rounds/round.h"
 #include "cluster/requests/writes/write_op.h"
 
 namespace cartwheel {
 
-inline constexpr int64_t kNoDeadline = INT64_MAX;
-
-enum class OperationType : uint8_t {
-  kRead,
-  kPut,
-  kDelete,
-  kProgram,  // of a client, or of a peer that took this node for the home
-  kRound,    // programs that run here
-};
-
-enum class Stage : uint8_t {
-  kFree,
-  kCollecting,  // a round that waits until the one before it has run
-  kFetching,    // a round whose keys are on the disk
-  kReading,     // ReadQuorum asks R replicas
-  kWarming,     // an operation that needs memory for a large value
-  kSliced,      // a round whose program runs in slices, or a write that waits for one
-  kMinting,     // Minting asks one replica for a version
-  kStoring,     // Storing waits for W copies
-  kForwarded,   // Forwarder waits for the program's home
-  kAnswering,   // a round without writes, which waits for the writes of earlier rounds
-};
-
 struct Operation {
-  uint64_t id = 0;     // also the request id on the bus
-  uint64_t alias = 0;  // OperationTable::SetAlias
-  Stage stage = Stage::kFree;
+  uint64_t id = 0;             // also the request id on the bus
+  uint64_t alias = 0;          // OperationTable::SetAlias
+  Stage stage = Stage::kFree;  // only OperationTable::SetStage changes it
   OperationType type = OperationType::kRead;
   bool answered = false;
   bool explain = false;
-  bool sloppy = false;      // fallbacks made up its quorum
-  bool fresh = false;       // Minted::fresh
-  bool cleared = false;     // the old home has refused the program, so this node must run it
-  bool tried_here = false;  // this node has been the program's home before
-  bool is_aside = false;    // Forwarder::StepAside
-  bool parked = false;      // no home has the program at the moment
-  uint8_t passed = 0;       // nodes that passed the program on, or were skipped
-  bool when_full = false;   // no node has room, and this program needs none
+  bool sloppy = false;  // fallbacks made up its quorum
+  bool fresh = false;   // Minted::fresh
   uint8_t r = 0;
   uint8_t w = 0;
-  uint64_t client = 0;  // for a program from `peer`: the peer's request id
-  NodeId peer = 0;
-  uint64_t serial = 0;     // grows with each new operation
-  uint64_t name = 0;       // ProgramRequest::name
-  uint64_t puts_back = 0;  // the name of a lost pop
-  NodeId hint_for = 0;     // for a round on a fallback: the replica that it stands in for
+  uint64_t client = 0;
+  NodeId hint_for = 0;  // for a round on a fallback: the replica that it stands in for
   int64_t started_us = 0;
   int64_t forgiven_us = 0;  // how long this node was paused since then
   // Deadlines, in mono_us.
@@ -79,15 +49,12 @@ struct Operation {
   bool widened = false;            // a late tick has extended the timeout
   bool warm = false;               // there is memory for the large value that it reads or makes
   uint64_t after = 0;              // the storage sequence of its reads and writes on this node
-  uint64_t placement = 0;          // the latest that an answer named, or ProgramRequest::placement
+  uint64_t placement = 0;          // the latest that an answer named, or a program of the round
   std::unique_ptr<CacheOp> cache;  // if NodeContext::SharesCache
   Key key;
   Position position;
   absl::InlinedVector<Asked, 4> asked;  // in this stage
   absl::InlinedVector<NodeId, 4> failed;
-  TicketId ticket;  // of a program whose client may wait
-  uint64_t since = 0;
-  Bytes call;  // of a program, which uses none of the fields below
   ReadOp read;
   std::vector<ReplicaAnswer> replicas;  // with explain
   WriteOp write;
@@ -124,6 +91,7 @@ struct Operation {
            stage == Stage::kSliced || stage == Stage::kFetching;
   }
 
+  void Prefetch() const { PrefetchRange(this, &read); }
   // Resets a finished operation in place, and releases what it held.
   void Clear();
 };

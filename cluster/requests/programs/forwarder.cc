@@ -13,18 +13,25 @@ namespace cartwheel {
 
 // Answers the client with one of the types of Answer::result.
 template <typename T>
-void Forwarder::Finish(const NodeStep& step, Operation* op, uint64_t after, T&& result) {
-  if (op->ticket.number != 0 && op->peer == 0) clients_->OnAnswered(step, *op);
-  if (op->puts_back != 0) lost_pops_->OnPutBack(op->puts_back, result);
-  AnswerClient(context_, step, op, after, std::forward<T>(result));
-  Drop(step, op);
+void Forwarder::Finish(const NodeStep& step, ForwardedProgram* program, uint64_t after,
+                       T&& result) {
+  if (program->head.may_wait() && program->is_own) clients_->OnAnswered(step, *program);
+  if (program->puts_back != 0) lost_pops_->OnPutBack(program->puts_back, result);
+  const ProgramHead& head = program->head;
+  context_->load.Note(step.now.mono_us - head.sent_us, step.now.mono_us);
+  // A peer's program gets no answer: the peer finds out by itself.
+  if (program->is_own) {
+    AddAnswer(context_, step, {program->client, head.slot, program->sloppy, head.w}, after,
+              std::forward<T>(result));
+  }
+  Drop(step, program);
 }
 
 // Frees the program. If it was in flight, the next ones of its lane may follow.
-void Forwarder::Drop(const NodeStep& step, Operation* op) {
-  const bool in_lane = op->peer == 0 && !op->parked;
-  const uint32_t lane = LaneOf(*op);
-  operations_->Free(op);
+void Forwarder::Drop(const NodeStep& step, ForwardedProgram* program) {
+  const bool in_lane = program->is_own && program->IsUnderWay();
+  const uint32_t lane = LaneOf(*program);
+  programs_->Free(program);
   if (in_lane) LeaveLane(step, lane);
 }
 
@@ -33,157 +40,172 @@ void Forwarder::Start(const NodeStep& step, uint64_t client, ProgramOperation&& 
   if (client != kNobody) context_->counters.updates += CountUpdates(operation.call);
   if (MayWait(operation.call))
     return TryNext(step, clients_->Add(step, client, std::move(operation)));
-  PassOn(step, AllocateProgram(step, client, std::move(operation)));
+  PassOn(step, AddOwn(step, client, std::move(operation)));
 }
 
 void Forwarder::TryNext(const NodeStep& step, uint64_t number) {
   std::optional<WaitingClients::Try> next = clients_->NextTry(step, number);
   if (!next) return;
-  Operation* const op = AllocateProgram(step, next->client, std::move(next->program));
-  op->ticket = next->ticket;
-  op->since = next->since;
-  PassOn(step, op);
+  ForwardedProgram* const program = AddOwn(step, next->client, std::move(next->program));
+  program->head.ticket = next->ticket;
+  program->head.since = next->since;
+  PassOn(step, program);
 }
 
 void Forwarder::PutBack(const NodeStep& step, uint64_t name, ProgramOperation&& operation) {
-  Operation* const op = AllocateProgram(step, kNobody, std::move(operation));
-  op->puts_back = name;
-  PassOn(step, op);
+  ForwardedProgram* const program = AddOwn(step, kNobody, std::move(operation));
+  program->puts_back = name;
+  PassOn(step, program);
 }
 
-Operation* Forwarder::AllocateProgram(const NodeStep& step, uint64_t client,
-                                      ProgramOperation&& operation) {
-  Operation* op = operations_->AllocateAt(step, OperationType::kProgram,
-                                          {context_->SlotOf(operation.key), 0, 0});
-  op->key = std::move(operation.key);
-  op->client = client;
-  op->r = context_->ROf(operation.r);
-  op->w = context_->WOf(operation.w);
-  op->call = std::move(operation.call);
+ForwardedProgram* Forwarder::AddOwn(const NodeStep& step, uint64_t client,
+                                    ProgramOperation&& operation) {
+  ProgramHead head{.from = context_->self(),
+                   .slot = context_->SlotOf(operation.key),
+                   .r = context_->ROf(operation.r),
+                   .w = context_->WOf(operation.w),
+                   .sent_us = step.now.mono_us};
   // The group's last move may be on the home alone. If the next move spread without it, the group
   // would skip entries. A second answer shows the gap, and the round then sends the whole stream.
-  if (op->r == 1 && op->w > 1 && context_->ring->n() > 1 && MovesGroup(op->call)) op->r = 2;
-  operations_->AllowTransfer(op, GrowthOf(op->call, context_->options.programs));
-  return op;
+  if (head.r == 1 && head.w > 1 && context_->ring->n() > 1 && MovesGroup(operation.call))
+    head.r = 2;
+  ForwardedProgram* const program = programs_->Add(step, head, std::move(operation.call));
+  program->is_own = true;
+  program->client = client;
+  program->key = std::move(operation.key);
+  programs_->AllowTransfer(program, GrowthOf(program->call, context_->options.programs));
+  return program;
 }
 
-// Sends the program to the first live node that has room. The nodes in `asked` have refused it, and
+// Sends the program to the first live node that has room. The nodes in `full` have refused it, and
 // have written nothing. A node that only a peer reaches gets the program through that peer.
-void Forwarder::PassOn(const NodeStep& step, Operation* op) {
-  const uint16_t slot = op->slot();
+void Forwarder::PassOn(const NodeStep& step, ForwardedProgram* program) {
+  const uint16_t slot = program->head.slot;
   const Homes& homes = context_->homes;
   const auto may_act = [&](NodeId node) {
     const NodeId way = homes.WayTo(node);
-    if (op->FindAsked(way != 0 ? way : node) != nullptr) return false;
+    if (Contains(program->full, way != 0 ? way : node)) return false;
     if (node != context_->self()) return way != 0 || homes.MayBeHome(node);
-    return op->when_full || !context_->replica.disk().Full();
+    return program->head.when_full || !context_->replica.disk().Full();
   };
-  op->stage = Stage::kForwarded;
   const auto list = context_->ring->PreferenceList(slot);
   auto able = std::find_if(list.begin(), list.end(),
                            [&](NodeId node) { return may_act(node) && homes.MayBeHome(node); });
   if (able == list.end()) able = std::find_if(list.begin(), list.end(), may_act);
-  if (able == list.end() && !op->asked.empty() && !op->when_full && !NeedsRoom(op->call)) {
-    op->when_full = true;
-    op->asked.clear();
-    return PassOn(step, op);
+  if (able == list.end() && !program->full.empty() && !program->head.when_full &&
+      !NeedsRoom(program->call)) {
+    program->head.when_full = true;
+    program->full.clear();
+    return PassOn(step, program);
   }
-  if (able == list.end() && !op->asked.empty()) {
-    op->parked = true;
-    return Finish(step, op, 0,
+  if (able == list.end() && !program->full.empty()) {
+    return Finish(step, program, 0,
                   Status{ErrorCode::kFull, "no room on the nodes that store this key"});
   }
   const NodeId first = homes.Of(slot);
   NodeId home = able != list.end() ? *able : first;
   if (first == context_->self() && home != first) ++context_->counters.disk_full_refusals;
-  op->passed = home != first;  // the slot's usual home has no room
-  if (home == context_->self() && !op->cleared) {
+  program->head.passed = home != first;  // the slot's usual home has no room
+  if (home == context_->self() && !program->cleared) {
     // While reads switch, the old home may still be at work, so ask it first. It runs the program,
     // or says that it has stopped.
     const NodeId before = homes.OldHomeOf(slot);
     if (before != 0) home = before;
   }
-  if (home == context_->self() && hand_over_->holds()) return Park(step, op, false);
+  if (home == context_->self() && hand_over_->holds()) return Park(step, program, false);
   if (const NodeId way = homes.WayTo(home); way != 0) {
     home = way;
   } else if (homes.IsInDoubt(home)) {
-    return Park(step, op, false);
+    return Park(step, program, false);
   }
-  Lane& lane = lanes_[LaneOf(*op)];
+  const Lane& lane = lanes_[LaneOf(*program)];
   if (!lane.waiting.empty() || (lane.in_flight > 0 && lane.home != home)) {
     // If nothing is in flight, only a deadline resumes the lane.
-    return Park(step, op, lane.in_flight == 0 || lane.refused);
+    return Park(step, program, lane.in_flight == 0 || lane.refused);
   }
+  EnterLane(*program, home);
+  home == context_->self() ? RunHere(step, program) : SendTo(step, program, home);
+}
+
+void Forwarder::EnterLane(const ForwardedProgram& program, NodeId home) {
+  Lane& lane = lanes_[LaneOf(program)];
   lane.home = home;
   ++lane.in_flight;
-  op->parked = false;
-  SendProgram(step, op, home);
 }
 
 // The program waits until its lane is empty. After a refusal it waits a moment longer.
-void Forwarder::Park(const NodeStep& step, Operation* op, bool refused) {
-  Lane& lane = lanes_[LaneOf(*op)];
-  lane.waiting.push_back(op->id);
+void Forwarder::Park(const NodeStep& step, ForwardedProgram* program, bool refused) {
+  Lane& lane = lanes_[LaneOf(*program)];
+  lane.waiting.push_back(program->id);
   lane.refused = lane.refused || refused;
-  op->parked = true;
-  op->timeout_us = kNoDeadline;
-  op->hedge_us = refused ? step.now.mono_us + context_->timeouts.HedgeUs() : kNoDeadline;
-  operations_->Schedule(*op);
+  ProgramTable::SetStage(program, ProgramStage::kParked);
+  if (refused) program->resume_us = step.now.mono_us + context_->timeouts.HedgeUs();
+  programs_->Schedule(*program);
 }
 
-void Forwarder::SendProgram(const NodeStep& step, Operation* op, NodeId node) {
-  const uint16_t slot = op->slot();
-  op->asked.push_back({.node = node});
-  op->hedge_us = kNoDeadline;  // the program may run from now on, so no other node is asked
-  const bool needs_witnesses =
-      node != context_->self() || (op->ticket.number != 0 && context_->state->members.size() > 1);
-  if (op->peer == 0) op->name = needs_witnesses ? context_->NewOperation() : 0;
-  if (node == context_->self()) {
-    // The round has deadlines of its own. Only the first try extends the final one.
-    op->timeout_us = kNoDeadline;
-    if (!std::exchange(op->tried_here, true)) op->final_us += context_->timeouts.HedgeUs();
-    operations_->Schedule(*op);
-    return home_->Run(
-        step, slot, op->r, op->w,
-        {node, op->id, op->call, op->when_full, op->ticket, op->since, op->name, step.now.mono_us});
+// Gives a program of this node to this node's Home.
+void Forwarder::RunHere(const NodeStep& step, ForwardedProgram* program) {
+  ProgramTable::SetStage(program, ProgramStage::kHere);
+  program->home = context_->self();
+  const bool needs_witnesses = program->head.may_wait() && context_->state->members.size() > 1;
+  program->head.name = needs_witnesses ? context_->NewOperation() : 0;
+  // The round has deadlines of its own. Only the first try extends the final one.
+  if (!std::exchange(program->tried_here, true)) program->final_us += context_->timeouts.HedgeUs();
+  programs_->Schedule(*program);
+  ProgramHead head = program->head;
+  head.request = program->id;
+  head.sent_us = step.now.mono_us;
+  head.placement = 0;
+  home_->Run(step, head, Bytes(program->call));
+}
+
+void Forwarder::SendTo(const NodeStep& step, ForwardedProgram* program, NodeId node) {
+  ProgramHead& head = program->head;
+  if (program->is_own) {
+    head.name = context_->NewOperation();
+    head.placement = context_->ring->in_motion() ? 0 : context_->placement();
   }
-  if (op->peer == 0) op->placement = context_->ring->in_motion() ? 0 : context_->placement();
-  op->timeout_us = step.now.mono_us + operations_->StageUs(*op);
-  // If the home stays silent, the peers' verdict on it should be there at the timeout.
-  if (op->peer == 0) op->hedge_us = op->timeout_us - context_->timeouts.ReplicaUs() / 2;
-  operations_->Schedule(*op);
+  AwaitHome(step, program, node);
   step.RequestWith(node,
-                   ProgramRequest{.request = op->id,
+                   ProgramRequest{.request = program->id,
                                   .epoch = context_->epoch(),
-                                  .slot = slot,
-                                  .r = op->r,
-                                  .w = op->w,
-                                  .passed = op->passed,
-                                  .when_full = op->when_full,
+                                  .slot = head.slot,
+                                  .r = head.r,
+                                  .w = head.w,
+                                  .passed = head.passed,
+                                  .when_full = head.when_full,
                                   .stamp = context_->StampOf(step.now),
-                                  .ticket = op->ticket,
-                                  .since = op->since,
-                                  .name = op->name,
-                                  .age_us = op->peer == 0 ? 0 : step.now.mono_us - op->started_us,
-                                  .placement = op->placement},
-                   op->call);
+                                  .ticket = head.ticket,
+                                  .since = head.since,
+                                  .name = head.name,
+                                  .age_us = program->is_own ? 0 : step.now.mono_us - head.sent_us,
+                                  .placement = head.placement},
+                   program->call);
 }
 
-void Forwarder::RunForPeer(const NodeStep& step, Operation* op) {
-  Round::Entry entry{op->peer,  op->client, std::move(op->call), op->when_full, op->ticket,
-                     op->since, op->name,   op->started_us,      op->placement};
-  const uint16_t slot = op->slot();
-  const uint8_t r = op->r;
-  const uint8_t w = op->w;
-  operations_->Free(op);
-  home_->Run(step, slot, r, w, std::move(entry));
+// The node has had the program since the step's time. It may run from then on, so no other node
+// is asked.
+void Forwarder::AwaitHome(const NodeStep& step, ForwardedProgram* program, NodeId node) {
+  ProgramTable::SetStage(program, ProgramStage::kSent);
+  program->home = node;
+  program->inquire_us = step.now.mono_us + programs_->StageUs(*program);
+  // If the home stays silent, the peers' verdict on it should be there before the inquiry.
+  if (program->is_own) program->doubt_us = program->inquire_us - context_->timeouts.ReplicaUs() / 2;
+  programs_->Schedule(*program);
 }
 
-void Forwarder::StepAside(const NodeStep& step, Operation* op) {
-  if (op->peer != 0 || op->is_aside) return;
-  const uint32_t left = LaneOf(*op);
-  op->is_aside = true;
-  ++lanes_[LaneOf(*op)].in_flight;
+void Forwarder::RunForPeer(const NodeStep& step, ForwardedProgram* program) {
+  const ProgramHead head = program->head;
+  Bytes call = std::move(program->call);
+  programs_->Free(program);
+  home_->Run(step, head, std::move(call));
+}
+
+void Forwarder::StepAside(const NodeStep& step, ForwardedProgram* program) {
+  if (!program->is_own || program->is_aside) return;
+  const uint32_t left = LaneOf(*program);
+  program->is_aside = true;
+  ++lanes_[LaneOf(*program)].in_flight;
   LeaveLane(step, left);
 }
 
@@ -204,122 +226,133 @@ void Forwarder::ResumeLane(const NodeStep& step, uint32_t number) {
   std::vector<uint64_t> waiting = std::move(found->second.waiting);
   lanes_.erase(found);
   // Programs that came back are older than those that never left.
-  operations_->SortOldestFirst(&waiting);
+  programs_->SortOldestFirst(&waiting);
   for (const uint64_t id : waiting) {
-    Operation* op = operations_->Find(id);
-    if (op != nullptr) PassOn(step, op);
+    ForwardedProgram* program = programs_->Find(id);
+    if (program != nullptr) PassOn(step, program);
   }
 }
 
-void Forwarder::OnPauseOver(const NodeStep& step, const Operation& op) {
-  const auto lane = lanes_.find(LaneOf(op));
+void Forwarder::OnPauseOver(const NodeStep& step, const ForwardedProgram& program) {
+  const auto lane = lanes_.find(LaneOf(program));
   if (lane != lanes_.end()) lane->second.refused = false;
-  ResumeLane(step, LaneOf(op));
+  ResumeLane(step, LaneOf(program));
+}
+
+void Forwarder::CloseLanes() {
+  programs_->ForEach([this](const ForwardedProgram* program) {
+    if (program->is_own && program->IsUnderWay() && program->head.placement != 0)
+      CloseLane(*program);
+  });
 }
 
 void Forwarder::ResumeAll(const NodeStep& step) {
-  operations_->ForEach([&](const Operation* op) {
-    if (op->stage == Stage::kForwarded && op->parked) ResumeLane(step, LaneOf(*op));
+  programs_->ForEach([&](const ForwardedProgram* program) {
+    if (!program->IsUnderWay()) ResumeLane(step, LaneOf(*program));
   });
 }
 
 void Forwarder::OnResponse(const NodeStep& step, NodeId from, ProgramResponse&& response,
                            uint64_t after) {
-  Operation* op = operations_->Find(response.request);
-  if (op == nullptr || op->stage != Stage::kForwarded || op->parked) return;
-  if (op->asked.empty() || op->asked.back().node != from) return;
+  ForwardedProgram* program = programs_->Find(response.request);
+  if (program == nullptr || !program->IsUnderWay() || program->home != from) return;
   if (response.status == ProgramStatus::kUnderWay) {
-    operations_->AllowTransfer(op, response.bytes);
-    operations_->Prolong(step, op);
+    programs_->AllowTransfer(program, response.bytes);
+    programs_->Prolong(step, program);
   }
-  const uint16_t slot = op->slot();
+  const uint16_t slot = program->head.slot;
   const bool moved_on =
       response.status == ProgramStatus::kElsewhere && from == context_->homes.OldHomeOf(slot);
-  const bool has_popped = op->ticket.number != 0 && response.outcome.changed &&
-                          from != context_->self() && TakesElementsAway(op->call);
-  if (op->peer != 0) {
-    if (moved_on) return RunForPeer(step, op);
-    if (has_popped && op->peer == op->ticket.node)
-      keeper_->Keep(op->peer, op->name, op->call, response.outcome.reply, op->started_us, step.now);
-    response.request = op->client;
+  const bool has_popped = program->head.may_wait() && response.outcome.changed &&
+                          from != context_->self() && TakesElementsAway(program->call);
+  if (!program->is_own) {
+    if (moved_on) return RunForPeer(step, program);
+    if (has_popped && program->head.from == program->head.ticket.node)
+      keeper_->Keep(program->head.from, program->head.name, program->call, response.outcome.reply,
+                    program->head.sent_us, step.now);
+    response.request = program->head.request;
     response.slot = slot;
     response.placement = context_->placement();
-    step.Respond(op->peer, response, after);
-    if (response.status != ProgramStatus::kUnderWay) operations_->Free(op);
+    step.Respond(program->head.from, response, after);
+    if (response.status != ProgramStatus::kUnderWay) programs_->Free(program);
     return;
   }
-  if (has_popped) keeper_->NoteAnswered(from, op->name, after, step.now);
-  ActOn(step, op, std::move(response), after, moved_on);
+  if (has_popped) keeper_->NoteAnswered(from, program->head.name, after, step.now);
+  ActOn(step, program, std::move(response), after, moved_on);
 }
 
 // Acts on the home's answer to a program of this node. `moved_on`: the slot's old home has stopped.
-void Forwarder::ActOn(const NodeStep& step, Operation* op, ProgramResponse&& response,
+void Forwarder::ActOn(const NodeStep& step, ForwardedProgram* program, ProgramResponse&& response,
                       uint64_t after, bool moved_on) {
-  op->sloppy = response.sloppy;
+  program->sloppy = response.sloppy;
   std::string& text = response.outcome.reply;
   switch (response.status) {
     case ProgramStatus::kDone:
-      if (PutsBackIfGone(step, *op, text)) return Finish(step, op, after, Unknown{});
-      return Finish(step, op, after, ProgramAnswer{std::move(response.outcome)});
+      if (PutsBackIfGone(step, *program, text)) return Finish(step, program, after, Unknown{});
+      return Finish(step, program, after, ProgramAnswer{std::move(response.outcome)});
     case ProgramStatus::kWaits:
-      return clients_->NoteWaiting(*op, response) ? Drop(step, op) : FinishUnknown(step, op);
+      return clients_->NoteWaiting(*program, response) ? Drop(step, program)
+                                                       : FinishUnknown(step, program);
     case ProgramStatus::kNoQuorum:
-      if (clients_->GoesOnWaiting(*op, response.which)) {
-        clients_->WaitAgain(*op);
-        return Drop(step, op);
+      if (clients_->GoesOnWaiting(*program, response.which)) {
+        clients_->WaitAgain(*program);
+        return Drop(step, program);
       }
-      if (response.which == 'W') NoteLost(step, *op);
+      if (response.which == 'W') NoteLost(step, *program);
       ++context_->counters.no_quorum;
-      return Finish(step, op, after, NoQuorum{response.which, response.needed, response.answered});
+      return Finish(step, program, after,
+                    NoQuorum{response.which, response.needed, response.answered});
     case ProgramStatus::kFailed:
-      return Finish(step, op, after, Status{ErrorCode::kIo, std::move(text)});
+      return Finish(step, program, after, Status{ErrorCode::kIo, std::move(text)});
     case ProgramStatus::kTooMany:
-      return Finish(step, op, after, Status{ErrorCode::kTooMany, std::move(text)});
+      return Finish(step, program, after, Status{ErrorCode::kTooMany, std::move(text)});
     case ProgramStatus::kBusy:
-      return Finish(step, op, after, Status{ErrorCode::kBusy, std::move(text)});
-    case ProgramStatus::kScattered: return Finish(step, op, after, Scattered{});
+      return Finish(step, program, after, Status{ErrorCode::kBusy, std::move(text)});
+    case ProgramStatus::kScattered: return Finish(step, program, after, Scattered{});
     case ProgramStatus::kUnderWay: return;
-    case ProgramStatus::kFull: break;  // the node stays in `asked`
+    case ProgramStatus::kFull: program->full.push_back(program->home); break;
     case ProgramStatus::kElsewhere:
-      op->cleared = moved_on;
-      op->asked.clear();
+      program->cleared = moved_on;
+      program->full.clear();
       break;
-    case ProgramStatus::kLate: op->asked.clear(); break;  // it never ran
+    case ProgramStatus::kLate: program->full.clear(); break;  // it never ran
   }
-  operations_->Renumber(op);  // the node that refused it ignores the old id
-  Park(step, op, !moved_on && response.status != ProgramStatus::kFull);
-  LeaveLane(step, LaneOf(*op));
+  programs_->Renumber(program);  // the node that refused it ignores the old id
+  Park(step, program, !moved_on && response.status != ProgramStatus::kFull);
+  LeaveLane(step, LaneOf(*program));
 }
 
-void Forwarder::OnFinal(const NodeStep& step, Operation* op) {
-  if (!op->parked) {
-    NoteLost(step, *op);
-    return FinishUnknown(step, op);
+void Forwarder::OnFinal(const NodeStep& step, ForwardedProgram* program) {
+  if (program->IsUnderWay()) {
+    NoteLost(step, *program);
+    return FinishUnknown(step, program);
   }
   // All nodes have refused the program.
-  if (clients_->GoesOnWaiting(*op, 'R')) {
-    clients_->WaitAgain(*op);
-    return Drop(step, op);
+  if (clients_->GoesOnWaiting(*program, 'R')) {
+    clients_->WaitAgain(*program);
+    return Drop(step, program);
   }
   ++context_->counters.no_quorum;
-  Finish(step, op, 0, NoQuorumOf(*context_->ring, *op, 'R'));
+  Finish(step, program, 0, NoQuorum{'R', program->head.r, 0});
 }
 
-void Forwarder::FinishUnknown(const NodeStep& step, Operation* op) {
-  Finish(step, op, 0, Unknown{});
+void Forwarder::FinishUnknown(const NodeStep& step, ForwardedProgram* program) {
+  Finish(step, program, 0, Unknown{});
 }
 
-void Forwarder::NoteLost(const NodeStep& step, const Operation& op) {
-  if (op.ticket.number != 0 && op.peer == 0 && op.name != 0)
-    lost_pops_->Add(op.name, op.key, op.call, step.now);
+void Forwarder::NoteLost(const NodeStep& step, const ForwardedProgram& program) {
+  if (program.head.may_wait() && program.is_own && program.head.name != 0)
+    lost_pops_->Add(program.head.name, program.key, program.call, step.now);
 }
 
 // A client may go away while its pop is under way.
-bool Forwarder::PutsBackIfGone(const NodeStep& step, const Operation& op, std::string_view reply) {
-  if (op.ticket.number == 0 || clients_->EndOf(op) != WaitEnd::kGone || !TakesElementsAway(op.call))
+bool Forwarder::PutsBackIfGone(const NodeStep& step, const ForwardedProgram& program,
+                               std::string_view reply) {
+  if (!program.head.may_wait() || clients_->EndOf(program) != WaitEnd::kGone ||
+      !TakesElementsAway(program.call))
     return false;
   const uint64_t name = context_->NewOperation();
-  lost_pops_->Add(name, op.key, op.call, step.now);
+  lost_pops_->Add(name, program.key, program.call, step.now);
   lost_pops_->Found(name, reply, step.now);
   return true;
 }

@@ -13,7 +13,7 @@
 #include "cluster/context/node_context.h"
 #include "cluster/requests/home/hand_over.h"
 #include "cluster/requests/home/home.h"
-#include "cluster/requests/operations/operation_table.h"
+#include "cluster/requests/programs/program_table.h"
 #include "cluster/requests/waiting/lost_pops.h"
 #include "cluster/requests/waiting/pop_keeper.h"
 #include "cluster/requests/waiting/waiting_clients.h"
@@ -22,10 +22,10 @@ namespace cartwheel {
 
 class Forwarder {
  public:
-  Forwarder(NodeContext* context, OperationTable* operations, const HandOver* hand_over, Home* home,
+  Forwarder(NodeContext* context, ProgramTable* programs, const HandOver* hand_over, Home* home,
             WaitingClients* clients, LostPops* lost_pops, PopKeeper* keeper)
       : context_(context),
-        operations_(operations),
+        programs_(programs),
         hand_over_(hand_over),
         home_(home),
         clients_(clients),
@@ -41,28 +41,30 @@ class Forwarder {
   void OnResponse(const NodeStep& step, NodeId from, ProgramResponse&& response,
                   uint64_t after = 0);
 
-  // Sends the program to this node, whatever its lane says. Peers' programs have no lane.
-  void SendProgram(const NodeStep& step, Operation* op, NodeId node);
+  // Sends the program to another node, whatever its lane says. Peers' programs have no lane.
+  void SendTo(const NodeStep& step, ForwardedProgram* program, NodeId node);
   // Runs a peer's program here: this node has turned out to be its home.
-  void RunForPeer(const NodeStep& step, Operation* op);
+  void RunForPeer(const NodeStep& step, ForwardedProgram* program);
 
   // Later programs of the slot wait until the programs in flight have ended. So they keep their
   // order.
-  void CloseLane(const Operation& op) { lanes_.at(LaneOf(op)).home = 0; }
+  void CloseLane(const ForwardedProgram& program) { lanes_.at(LaneOf(program)).home = 0; }
   // Moves a read in flight to the slot's second lane. There it need not wait for the writes that
   // a silent home has.
-  void StepAside(const NodeStep& step, Operation* op);
+  void StepAside(const NodeStep& step, ForwardedProgram* program);
   // The pause after a refusal is over.
-  void OnPauseOver(const NodeStep& step, const Operation& op);
+  void OnPauseOver(const NodeStep& step, const ForwardedProgram& program);
+  // The placement has changed, so a home may refuse the programs that name the earlier one.
+  void CloseLanes();
   // Sends the parked programs of all slots that have nothing in flight.
   void ResumeAll(const NodeStep& step);
 
   // The program's final deadline has passed.
-  void OnFinal(const NodeStep& step, Operation* op);
+  void OnFinal(const NodeStep& step, ForwardedProgram* program);
   // The program may have run, and its client will not get that answer.
-  void NoteLost(const NodeStep& step, const Operation& op);
+  void NoteLost(const NodeStep& step, const ForwardedProgram& program);
   // Tells the client that the outcome is unknown.
-  void FinishUnknown(const NodeStep& step, Operation* op);
+  void FinishUnknown(const NodeStep& step, ForwardedProgram* program);
 
  private:
   // The programs of this node's clients for one slot. They go to one home at a time, so that they
@@ -74,22 +76,28 @@ class Forwarder {
     std::vector<uint64_t> waiting;  // until nothing is in flight
   };
 
-  static uint32_t LaneOf(const Operation& op) { return op.slot() + (op.is_aside ? kSlotCount : 0); }
+  static uint32_t LaneOf(const ForwardedProgram& program) {
+    return program.head.slot + (program.is_aside ? kSlotCount : 0);
+  }
 
-  Operation* AllocateProgram(const NodeStep& step, uint64_t client, ProgramOperation&& operation);
-  void PassOn(const NodeStep& step, Operation* op);
-  void Park(const NodeStep& step, Operation* op, bool refused);
+  ForwardedProgram* AddOwn(const NodeStep& step, uint64_t client, ProgramOperation&& operation);
+  void PassOn(const NodeStep& step, ForwardedProgram* program);
+  void EnterLane(const ForwardedProgram& program, NodeId home);
+  void RunHere(const NodeStep& step, ForwardedProgram* program);
+  void AwaitHome(const NodeStep& step, ForwardedProgram* program, NodeId node);
+  void Park(const NodeStep& step, ForwardedProgram* program, bool refused);
   void LeaveLane(const NodeStep& step, uint32_t number);
   void ResumeLane(const NodeStep& step, uint32_t number);
-  void ActOn(const NodeStep& step, Operation* op, ProgramResponse&& response, uint64_t after,
-             bool moved_on);
-  bool PutsBackIfGone(const NodeStep& step, const Operation& op, std::string_view reply);
+  void ActOn(const NodeStep& step, ForwardedProgram* program, ProgramResponse&& response,
+             uint64_t after, bool moved_on);
+  bool PutsBackIfGone(const NodeStep& step, const ForwardedProgram& program,
+                      std::string_view reply);
   template <typename T>
-  void Finish(const NodeStep& step, Operation* op, uint64_t after, T&& result);
-  void Drop(const NodeStep& step, Operation* op);
+  void Finish(const NodeStep& step, ForwardedProgram* program, uint64_t after, T&& result);
+  void Drop(const NodeStep& step, ForwardedProgram* program);
 
   NodeContext* context_;
-  OperationTable* operations_;
+  ProgramTable* programs_;
   const HandOver* hand_over_;
   Home* home_;
   WaitingClients* clients_;

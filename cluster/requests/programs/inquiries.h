@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "cluster/context/node_context.h"
-#include "cluster/requests/operations/operation_table.h"
 #include "cluster/requests/programs/forwarder.h"
 #include "cluster/requests/programs/inquiry.h"
+#include "cluster/requests/programs/program_table.h"
 #include "cluster/requests/waiting/lost_pops.h"
 #include "cluster/requests/waiting/waiting_clients.h"
 
@@ -17,10 +17,10 @@ namespace cartwheel {
 
 class Inquiries {
  public:
-  Inquiries(NodeContext* context, OperationTable* operations, WaitingClients* clients,
+  Inquiries(NodeContext* context, ProgramTable* programs, WaitingClients* clients,
             LostPops* lost_pops, Forwarder* forwarder)
       : context_(context),
-        operations_(operations),
+        programs_(programs),
         clients_(clients),
         lost_pops_(lost_pops),
         forwarder_(forwarder) {}
@@ -28,19 +28,21 @@ class Inquiries {
   // Asks the witnesses about all programs that this node has sent to the home. `is_lost`: the link
   // is gone, so the home's own answers will not come.
   void Inquire(const NodeStep& step, NodeId home, bool is_lost);
+  // The home has not answered in time.
+  void Suspect(const NodeStep& step, NodeId home);
   void OnResponse(const NodeStep& step, NodeId from, const InquiryResponse& response);
   void Tick(const NodeStep& step);
   int64_t NextDeadline() const;  // in mono_us
 
  private:
-  bool GivesUp(const Inquiry& inquiry, const Operation& op) const;
-  bool Repeats(const Inquiry& inquiry, const Inquiry::Program& program) const;
-  void Settle(const NodeStep& step, const Inquiry& inquiry, const Inquiry::Program& program,
-              Operation* op, bool overtaken);
+  bool GivesUp(const Inquiry& inquiry, const ForwardedProgram& program) const;
+  bool Repeats(const Inquiry& inquiry, const Inquiry::Program& asked) const;
+  void Settle(const NodeStep& step, const Inquiry& inquiry, const Inquiry::Program& asked,
+              ForwardedProgram* program, bool overtaken);
   void Conclude(const NodeStep& step, const Inquiry& inquiry);
 
   NodeContext* context_;
-  OperationTable* operations_;
+  ProgramTable* programs_;
   WaitingClients* clients_;
   LostPops* lost_pops_;
   Forwarder* forwarder_;

@@ -21,7 +21,7 @@ Inquiry::Verdict Inquiry::VerdictOn(const Program& program) const {
 Inquiry::Verdict Inquiry::Testimony(const Program& program) const {
   // One stored copy of a pop will remove the element from all replicas. So its client must get it.
   // A second run of any other program would see the first, and so give a wrong answer.
-  const bool would_repeat = program.may_wait || context_->options.at_least_once;
+  const bool would_repeat = program.may_wait() || context_->options.at_least_once;
   if (would_repeat && !program.holders.empty()) return Verdict::kStored;
   const Ring& ring = *context_->ring;
   if (ring.in_motion() || program.placement != context_->placement()) return Verdict::kOpen;

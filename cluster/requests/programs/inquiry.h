@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cluster/context/node_context.h"
+#include "cluster/requests/programs/program_head.h"
 
 namespace cartwheel {
 
@@ -41,15 +42,8 @@ void AskWitnesses(NodeContext* context, const NodeStep& step, const NamesByNode&
 
 class Inquiry {
  public:
-  struct Program {
-    uint64_t operation = 0;
-    uint64_t name = 0;
-    int64_t sent_us = 0;     // or earlier
-    uint64_t placement = 0;  // when the program was sent
-    uint16_t slot = 0;
-    uint8_t r = 0;
-    uint8_t w = 0;
-    bool may_wait = false;
+  struct Program : ProgramHead {
+    uint64_t id = 0;  // ForwardedProgram::id
     bool only_reads = false;
     NodeList deniers = {};
     NodeList holders = {};        // nodes that have stored its writes

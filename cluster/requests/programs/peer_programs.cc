@@ -35,8 +35,6 @@ void PeerPrograms::OnRequest(const NodeStep& step, NodeId from, const ProgramReq
   if (!hands_over && BelongsElsewhere(request)) return refuse(ProgramStatus::kElsewhere);
   const int64_t waited_us = context_->transit.Waited(from, request.stamp, step.now.mono_us);
   if (const auto refusal = RefusalOf(request, waited_us)) return refuse(*refusal);
-  const uint8_t r = std::clamp<uint8_t>(request.r, 1, context_->ring->n());
-  const uint8_t w = std::clamp<uint8_t>(request.w, 1, kMaxReplicas);
   // If this node sees another home, it passes the program on, once. If this node is off duty, it
   // does so again: the other node may not have known that yet.
   const NodeId before = context_->homes.OldHomeOf(slot);
@@ -45,35 +43,36 @@ void PeerPrograms::OnRequest(const NodeStep& step, NodeId from, const ProgramReq
   const bool reaches = context_->liveness.IsAlive(home);
   const bool is_home =
       home == context_->self() || (before == 0 && reaches && request.passed >= most_passed);
-  const int64_t sent_us = step.now.mono_us - waited_us - request.age_us;
-  if (!hands_over && (!is_home || hand_over_->holds())) {
-    Operation* op = operations_->AllocateAt(step, OperationType::kProgram, {slot, 0, 0});
-    op->stage = Stage::kForwarded;
-    op->peer = from;
-    op->client = request.request;
-    op->r = r;
-    op->w = w;
-    op->passed = static_cast<uint8_t>(std::min(request.passed + 1, kMostPassed));
-    op->when_full = request.when_full;
-    op->call = step.source.Keep(request.call);
-    op->ticket = request.ticket;
-    op->since = request.since;
-    op->name = request.name;
-    op->placement = request.placement;
-    op->started_us = sent_us;
-    operations_->AllowTransfer(op, op->call.size());
-    if (!is_home && reaches) {
-      forwarder_->SendProgram(step, op, home);
-      return ProbeHome(step, op);
-    }
-    op->parked = true;
-    held_.push_back(op->id);
-    if (!reaches) hearsay_->AskAbout(step, home);
-    return;
+  ProgramHead head = HeadOf(from, request, step.now.mono_us - waited_us);
+  if (hands_over || (is_home && !hand_over_->holds()))
+    return home_->Run(step, head, step.source.Keep(request.call));
+  head.passed = static_cast<uint8_t>(std::min(head.passed + 1, kMostPassed));
+  ForwardedProgram* const program = programs_->Add(step, head, step.source.Keep(request.call));
+  programs_->AllowTransfer(program, program->call.size());
+  if (!is_home && reaches) {
+    forwarder_->SendTo(step, program, home);
+    return ProbeHome(step, program);
   }
-  home_->Run(step, slot, r, w,
-             {from, request.request, step.source.Keep(request.call), request.when_full,
-              request.ticket, request.since, request.name, sent_us, request.placement});
+  ProgramTable::SetStage(program, ProgramStage::kHeld);
+  held_.push_back(program->id);
+  if (!reaches) hearsay_->AskAbout(step, home);
+}
+
+// `sent_us`: when the peer sent the request.
+ProgramHead PeerPrograms::HeadOf(NodeId from, const ProgramRequest& request,
+                                 int64_t sent_us) const {
+  return {.from = from,
+          .request = request.request,
+          .slot = request.slot,
+          .r = std::clamp<uint8_t>(request.r, 1, context_->ring->n()),
+          .w = std::clamp<uint8_t>(request.w, 1, kMaxReplicas),
+          .passed = request.passed,
+          .when_full = request.when_full,
+          .ticket = request.ticket,
+          .since = request.since,
+          .name = request.name,
+          .sent_us = sent_us - request.age_us,
+          .placement = request.placement};
 }
 
 // Returns false if the peer's request came before. So a program that arrives twice runs once.
@@ -112,7 +111,7 @@ std::optional<ProgramStatus> PeerPrograms::RefusalOf(const ProgramRequest& reque
     ++context_->counters.disk_full_refusals;
     return ProgramStatus::kFull;
   }
-  if (operations_->in_flight() >= kMaxInFlight) {
+  if (programs_->all_in_flight() >= kMaxInFlight) {
     ++context_->counters.programs_refused;
     context_->counters.updates_refused += CountUpdates(request.call);
     // The client learns that the program read nothing, and so wrote nothing.
@@ -124,41 +123,39 @@ std::optional<ProgramStatus> PeerPrograms::RefusalOf(const ProgramRequest& reque
 // This node has passed a program on to a home that the coordinator avoids. The coordinator may have
 // used half of its time there. If the home is silent towards this node too, it gets only the time
 // for a ping.
-void PeerPrograms::ProbeHome(const NodeStep& step, Operation* op) {
+void PeerPrograms::ProbeHome(const NodeStep& step, ForwardedProgram* program) {
   // In these cases the coordinator has other reasons to come here.
   if (context_->ring->in_motion() || context_->homes.IsOffDuty(context_->self())) return;
-  const NodeId home = op->asked.back().node;
+  const NodeId home = program->home;
   const int64_t until_us =
       step.now.mono_us + std::max(context_->PatienceUs(home), context_->timeouts.ReplicaUs() / 2);
-  if (!HasSilentHome(*op, until_us)) return;
+  if (!HasSilentHome(*program, until_us)) return;
   Doubt(context_, step, home);
-  op->hedge_us = until_us;
-  operations_->Schedule(*op);
+  program->doubt_us = until_us;
+  programs_->Schedule(*program);
 }
 
-bool PeerPrograms::HasSilentHome(const Operation& op, int64_t at_us) const {
-  if (op.timeout_us == kNoDeadline) return false;  // the witnesses are asked already
-  return at_us - context_->liveness.HeardUs(op.asked.back().node) >= operations_->StageUs(op);
+bool PeerPrograms::HasSilentHome(const ForwardedProgram& program, int64_t at_us) const {
+  if (program.inquire_us == kNoDeadline) return false;  // the witnesses are asked already
+  return at_us - context_->liveness.HeardUs(program.home) >= programs_->StageUs(program);
 }
 
 void PeerPrograms::PassOnHeld(const NodeStep& step) {
   for (const uint64_t id : std::exchange(held_, {})) {
-    Operation* const op = operations_->Find(id);
-    if (op == nullptr) continue;
-    const NodeId home = context_->homes.Of(op->slot());
+    ForwardedProgram* const program = programs_->Find(id);
+    if (program == nullptr) continue;
+    const NodeId home = context_->homes.Of(program->head.slot);
     if (home == context_->self() ? hand_over_->holds() : !context_->liveness.IsAlive(home)) {
       held_.push_back(id);
       continue;
     }
-    op->parked = false;
-    home == context_->self() ? forwarder_->RunForPeer(step, op)
-                             : forwarder_->SendProgram(step, op, home);
+    home == context_->self() ? forwarder_->RunForPeer(step, program)
+                             : forwarder_->SendTo(step, program, home);
   }
 }
 
 bool PeerPrograms::ServesPeers() const {
-  return operations_->HasAny(
-      [](const Operation& op) { return op.stage == Stage::kForwarded && op.peer != 0; });
+  return programs_->HasAny([](const ForwardedProgram& program) { return !program.is_own; });
 }
 
 }  // namespace cartwheel

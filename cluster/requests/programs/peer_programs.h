@@ -15,18 +15,18 @@
 #include "cluster/requests/home/hand_over.h"
 #include "cluster/requests/home/hearsay.h"
 #include "cluster/requests/home/home.h"
-#include "cluster/requests/operations/operation_table.h"
 #include "cluster/requests/programs/forwarder.h"
+#include "cluster/requests/programs/program_table.h"
 #include "cluster/requests/rounds/round_answers.h"
 
 namespace cartwheel {
 
 class PeerPrograms {
  public:
-  PeerPrograms(NodeContext* context, OperationTable* operations, const HandOver* hand_over,
+  PeerPrograms(NodeContext* context, ProgramTable* programs, const HandOver* hand_over,
                Hearsay* hearsay, RoundAnswers* answers, Home* home, Forwarder* forwarder)
       : context_(context),
-        operations_(operations),
+        programs_(programs),
         hand_over_(hand_over),
         hearsay_(hearsay),
         answers_(answers),
@@ -39,16 +39,17 @@ class PeerPrograms {
   // Whether a peer's program that this node has passed on still lacks its answer.
   bool ServesPeers() const;
   // Whether the home of such a program has been silent for a whole timeout at `at_us`.
-  bool HasSilentHome(const Operation& op, int64_t at_us) const;
+  bool HasSilentHome(const ForwardedProgram& program, int64_t at_us) const;
 
  private:
   bool RememberProgram(NodeId from, uint64_t request);
   bool BelongsElsewhere(const ProgramRequest& request) const;
+  ProgramHead HeadOf(NodeId from, const ProgramRequest& request, int64_t sent_us) const;
   std::optional<ProgramStatus> RefusalOf(const ProgramRequest& request, int64_t waited_us);
-  void ProbeHome(const NodeStep& step, Operation* op);
+  void ProbeHome(const NodeStep& step, ForwardedProgram* program);
 
   NodeContext* context_;
-  OperationTable* operations_;
+  ProgramTable* programs_;
   const HandOver* hand_over_;
   Hearsay* hearsay_;
   RoundAnswers* answers_;

@@ -16,6 +16,7 @@
 
 #include "base/clock.h"
 #include "cluster/api/types.h"
+#include "cluster/requests/programs/program_head.h"
 #include "commands/program_call.h"
 #include "storage/excerpt.h"
 
@@ -32,23 +33,14 @@ struct Round {
   // A program that moves more bytes gets a round of its own.
   static constexpr size_t kMostSharedBytes = 64 << 10;
 
-  struct Entry {
-    NodeId from = 0;  // the node that asked; this one for its own clients
-    uint64_t request = 0;
-    Bytes bytes = {};        // the call, encoded
-    bool when_full = false;  // ProgramRequest::when_full
-    TicketId ticket = {};    // if its client may wait
-    uint64_t since = 0;      // since when the client has waited; 0: not yet
-    uint64_t name = 0;       // ProgramRequest::name; 0: it needs no witnesses
-    int64_t sent_us = 0;     // when it got that name
-    uint64_t placement = 0;  // ProgramRequest::placement
-    bool denied = false;     // a witness has denied it, so it must not run
-    bool woken = false;      // one of the client's keys may have something
-    uint64_t woken_by = 0;   // the round that woke its client; 0: a merge did
-    bool answered = false;   // its client waits, or it was refused
-    bool is_long = false;    // it needs slices, and a round of its own
-    bool is_cold = false;    // so far only because of a page
-    uint16_t slot = 0;
+  struct Entry : ProgramHead {
+    Bytes bytes = {};       // the call, encoded
+    bool denied = false;    // a witness has denied it, so it must not run
+    bool woken = false;     // one of the client's keys may have something
+    uint64_t woken_by = 0;  // the round that woke its client; 0: a merge did
+    bool answered = false;  // its client waits, or it was refused
+    bool is_long = false;   // it needs slices, and a round of its own
+    bool is_cold = false;   // so far only because of a page
     uint64_t seed = 0;  // of a script: each run draws the same numbers, and so names the same keys
     int64_t joined_us = 0;  // when it joined its first round
     ProgramCall call = {};  // its views point into `bytes`

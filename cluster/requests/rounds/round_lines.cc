@@ -38,7 +38,7 @@ bool RoundLines::FollowsUnstored(const Operation& op, bool Round::*flag) const {
 
 Operation* RoundLines::AddRound(const NodeStep& step, uint16_t slot, uint8_t r, uint8_t w) {
   Operation* op = operations_->AllocateAt(step, OperationType::kRound, {slot, 0, 0});
-  op->stage = Stage::kCollecting;
+  OperationTable::SetStage(op, Stage::kCollecting);
   op->r = r;
   op->w = w;
   if (!context_->Holds(slot, context_->self())) {

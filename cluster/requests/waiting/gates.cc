@@ -14,14 +14,12 @@ void Gates::Await(uint16_t slot, const TicketId& ticket, uint64_t woken_by, int6
   gates_[slot].push_back({.ticket = ticket, .woken_by = woken_by, .until_us = until_us});
 }
 
-bool Gates::Receive(uint16_t slot, uint8_t r, uint8_t w, Round::Entry* entry) {
-  const auto gate = gates_.find(slot);
+bool Gates::Receive(Round::Entry* entry) {
+  const auto gate = gates_.find(entry->slot);
   if (gate == gates_.end()) return false;
   for (WokenClient& woken : gate->second) {
     if (woken.came || woken.ticket != entry->ticket) continue;
     woken.came = true;
-    woken.r = r;
-    woken.w = w;
     woken.entry = std::move(*entry);
     woken.entry.woken = true;
     woken.entry.woken_by = woken.woken_by;

@@ -19,8 +19,6 @@ struct WokenClient {
   uint64_t woken_by = 0;  // the round whose answer waits for this client; 0: none
   int64_t until_us = 0;
   bool came = false;  // the program has arrived
-  uint8_t r = 0;
-  uint8_t w = 0;
   Round::Entry entry = {};
 };
 // A slot's woken clients, in order.
@@ -38,7 +36,7 @@ class Gates {
   // Closes the gate, if it is open, and adds the client to those that it waits for.
   void Await(uint16_t slot, const TicketId& ticket, uint64_t woken_by, int64_t until_us);
   // If the gate waits for the program's client, takes the program and returns true.
-  bool Receive(uint16_t slot, uint8_t r, uint8_t w, Round::Entry* entry);
+  bool Receive(Round::Entry* entry);
   // If the gate waits for the client's program, removes the client and returns its `woken_by`.
   std::optional<uint64_t> Strike(uint16_t slot, const TicketId& ticket);
   // The gate must be closed. Returns its clients.

@@ -89,11 +89,11 @@ void WaitingClients::EndAll() {
   table_.ForEach([this](const WaitingClient& client) { tasks_->to_try.push_back(client.number); });
 }
 
-bool WaitingClients::NoteWaiting(const Operation& op, const ProgramResponse& response) {
+bool WaitingClients::NoteWaiting(const ForwardedProgram& program, const ProgramResponse& response) {
   SlotWait* wait = nullptr;
-  WaitingClient* const client = table_.FindTicket(op.ticket.number, &wait);
+  WaitingClient* const client = table_.FindTicket(program.head.ticket.number, &wait);
   // A correct home never answers kWaits to a program without a ticket number.
-  if (op.ticket.number == 0 || client == nullptr) return false;
+  if (!program.head.may_wait() || client == nullptr) return false;
   wait->state = wait->woken_early ? SlotWaitState::kWoken : SlotWaitState::kWaits;
   wait->home = response.home;
   wait->since = response.since;
@@ -112,24 +112,24 @@ bool WaitingClients::NoteWaiting(const Operation& op, const ProgramResponse& res
   return true;
 }
 
-bool WaitingClients::GoesOnWaiting(const Operation& op, char which) {
-  if (which != 'R' || op.ticket.number == 0 || op.peer != 0) return false;
+bool WaitingClients::GoesOnWaiting(const ForwardedProgram& program, char which) {
+  if (which != 'R' || !program.head.may_wait() || !program.is_own) return false;
   SlotWait* wait = nullptr;
-  const WaitingClient* const client = table_.FindTicket(op.ticket.number, &wait);
+  const WaitingClient* const client = table_.FindTicket(program.head.ticket.number, &wait);
   return client != nullptr && client->blocked;
 }
 
-void WaitingClients::WaitAgain(const Operation& op) {
+void WaitingClients::WaitAgain(const ForwardedProgram& program) {
   SlotWait* wait = nullptr;
-  WaitingClient* const client = table_.FindTicket(op.ticket.number, &wait);
+  WaitingClient* const client = table_.FindTicket(program.head.ticket.number, &wait);
   wait->state = SlotWaitState::kWaits;
   wait->home = 0;
   client->runs = false;
   tasks_->to_try.push_back(client->number);
 }
 
-WaitEnd WaitingClients::EndOf(const Operation& op) {
-  const WaitingClient* const client = ClientOf(op);
+WaitEnd WaitingClients::EndOf(const ForwardedProgram& program) {
+  const WaitingClient* const client = ClientOf(program);
   return client == nullptr ? WaitEnd::kNot : client->end;
 }
 

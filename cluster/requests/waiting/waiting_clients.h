@@ -10,7 +10,7 @@
 
 #include "cluster/api/client_op.h"
 #include "cluster/context/node_context.h"
-#include "cluster/requests/operations/operation.h"
+#include "cluster/requests/programs/forwarded_program.h"
 #include "cluster/requests/waiting/wait_tasks.h"
 #include "cluster/requests/waiting/waiting_client_table.h"
 #include "cluster/requests/waiting/waiting_room.h"
@@ -42,16 +42,18 @@ class WaitingClients {
 
   // The program has found nothing, and its home keeps a ticket. Returns false if the program
   // belongs to no waiting client.
-  bool NoteWaiting(const Operation& op, const ProgramResponse& response);
+  bool NoteWaiting(const ForwardedProgram& program, const ProgramResponse& response);
   // Whether the client keeps waiting after its program found no quorum. It does if it already
   // counts as blocked, and the program has not run.
-  bool GoesOnWaiting(const Operation& op, char which);
+  bool GoesOnWaiting(const ForwardedProgram& program, char which);
   // The client keeps waiting without a ticket. The next renewal sends its program again.
-  void WaitAgain(const Operation& op);
+  void WaitAgain(const ForwardedProgram& program);
   // The program's client gets its answer, so this node returns its other tickets to their homes.
-  void OnAnswered(const NodeStep& step, const Operation& op) { Remove(step, ClientOf(op)); }
+  void OnAnswered(const NodeStep& step, const ForwardedProgram& program) {
+    Remove(step, ClientOf(program));
+  }
   // Says how the wait of the program's client ends. Returns kNot if there is no such client.
-  WaitEnd EndOf(const Operation& op);
+  WaitEnd EndOf(const ForwardedProgram& program);
 
   void OnTicketWake(const NodeStep& step, NodeId from, const TicketWake& wake);
   void OnWoken(const NodeStep& step, NodeId home, uint64_t ticket);
@@ -69,8 +71,8 @@ class WaitingClients {
   int64_t NextDeadline() const { return std::min(renew_us_, table_.NextDeadline()); }
 
  private:
-  WaitingClient* ClientOf(const Operation& op) {
-    return table_.Find(op.ticket.number >> WaitingClientTable::kIndexBits);
+  WaitingClient* ClientOf(const ForwardedProgram& program) {
+    return table_.Find(program.head.ticket.number >> WaitingClientTable::kIndexBits);
   }
   void Finish(const NodeStep& step, WaitingClient* client);
   void Remove(const NodeStep& step, WaitingClient* client);
