@@ -73,6 +73,29 @@ bool LoadRow(std::string_view key, std::string_view value, LeafTable* leaves) {
   return true;
 }
 
+// Counts the pages from `first` on that LMDB lists as free. Each row of its table 0 has a count,
+// and that many numbers of pages.
+uint64_t CountFreePages(MDB_env* env, uint64_t first) {
+  MDB_txn* txn = nullptr;
+  if (mdb_txn_begin(env, nullptr, MDB_RDONLY, &txn) != 0) return 0;
+  MDB_cursor* cursor = nullptr;
+  uint64_t count = 0;
+  const int end = Guarded([&] {
+    MDB_val key;
+    MDB_val row;
+    int error = mdb_cursor_open(txn, 0, &cursor);
+    while (error == 0 && (error = mdb_cursor_get(cursor, &key, &row, MDB_NEXT)) == 0) {
+      Reader in(ViewOf(row));
+      for (uint64_t left = in.Fixed64(); left > 0 && in.ok(); --left)
+        count += in.Fixed64() >= first ? 1 : 0;
+    }
+    return error;
+  });
+  mdb_cursor_close(cursor);
+  mdb_txn_abort(txn);
+  return end == MDB_NOTFOUND ? count : 0;
+}
+
 }  // namespace
 
 int ComparePositions(const MDB_val* a, const MDB_val* b) {
@@ -129,7 +152,10 @@ Result<void> CheckLength(MDB_env* env, const std::string& path, uint64_t file_by
   MDB_stat env_stat;
   mdb_env_info(env, &env_info);
   mdb_env_stat(env, &env_stat);
-  if ((env_info.me_last_pgno + 1) * env_stat.ms_psize <= file_bytes) return {};
+  const uint64_t wanted = env_info.me_last_pgno + 1;
+  const uint64_t pages = file_bytes / env_stat.ms_psize;
+  // LMDB does not write a page that a transaction has taken and freed again, even the last one.
+  if (wanted <= pages || CountFreePages(env, pages) == wanted - pages) return {};
   return Error(ErrorCode::kCorrupt,
                path + ": is cut short at offset " + std::to_string(file_bytes));
 }

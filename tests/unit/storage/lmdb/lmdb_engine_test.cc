@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "storage/lmdb/tree/tree_handles.h"
 #include "storage/memory/memory_engine.h"
 #include "tests/unit/storage/faulty_file_system.h"
 #include "tests/unit/storage/lmdb/lmdb_engine_fixture.h"
@@ -177,6 +178,41 @@ TEST_F(LmdbEngineTest, LocksItsDirectory) {
   const auto second = LmdbEngine::Open(Options());
   ASSERT_FALSE(second);
   EXPECT_EQ(second.error().message, directory_.path() + ": is in use by another process");
+}
+
+// Returns the bytes that the file would have with all its pages.
+uint64_t PutAndDeleteARow(const std::string& path) {
+  MDB_env* env = nullptr;
+  MDB_txn* txn = nullptr;
+  MDB_dbi table = 0;
+  int error = OpenTreeEnvironment(path, 64 << 20, &env);
+  error |= mdb_txn_begin(env, nullptr, 0, &txn);
+  error |= mdb_dbi_open(txn, "meta", 0, &table);
+  const std::string bytes(1 << 20, 'v');
+  MDB_val key = ValueOf("large");
+  MDB_val value = ValueOf(bytes);
+  error |= mdb_put(txn, table, &key, &value, 0);
+  error |= mdb_del(txn, table, &key, nullptr);
+  EXPECT_EQ(error | mdb_txn_commit(txn), 0);
+  MDB_envinfo info;
+  MDB_stat stat;
+  mdb_env_info(env, &info);
+  mdb_env_stat(env, &stat);
+  mdb_env_close(env);
+  return (info.me_last_pgno + 1) * stat.ms_psize;
+}
+
+TEST_F(LmdbEngineTest, OpensATreeWhoseLastPagesAreFreeAndWereNeverWritten) {
+  for (int start = 0; start < 3; ++start) Put(Open(Options()).get(), start, 1);
+  const fs::path tree = fs::path(directory_.path()) / "tree.mdb";
+  const uint64_t whole_bytes = PutAndDeleteARow(tree);
+  ASSERT_LT(fs::file_size(tree), whole_bytes);
+  for (int start = 0; start < 2; ++start) {
+    const auto engine = Open(Options());
+    ASSERT_NE(engine, nullptr);
+    EXPECT_EQ(AllRecords(*engine).size(), start == 0 ? 3U : 2000U);
+    for (int i = 0; i < 2000; ++i) Put(engine.get(), i, 2);
+  }
 }
 
 TEST_F(LmdbEngineTest, NamesWhatItCannotOpen) {
