@@ -162,7 +162,11 @@ endfunction()
 
 cartwheel_library(base PkgConfig::XXHASH OpenSSL::Crypto fmt::fmt)
 # In a large unit g++ stops inlining XXH3's loads, and a hash takes four times as long.
-set_source_files_properties(base/hash.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(base/hash.cc base/hash_avx2.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  set_source_files_properties(base/hash_avx2.cc PROPERTIES COMPILE_OPTIONS -mavx2
+                              SKIP_PRECOMPILE_HEADERS ON)
+endif()
 cartwheel_library(protocol base)
 cartwheel_library(storage base absl::btree absl::flat_hash_set absl::inlined_vector
                   absl::node_hash_map absl::strings

@@ -148,6 +148,11 @@ class Reader {
     return {at_ - length, length};
   }
 
+  // Discards the rest of the input.
+  void Fail() {
+    ok_ = false;
+    at_ = end_;
+  }
   bool ok() const { return ok_; }
   bool done() const { return ok_ && at_ == end_; }
   std::string_view rest() const { return {at_, static_cast<size_t>(end_ - at_)}; }
@@ -175,12 +180,6 @@ class Reader {
     Fail();
     return false;
   }
-  // Discards the rest of the input.
-  void Fail() {
-    ok_ = false;
-    at_ = end_;
-  }
-
   const char* at_;
   const char* end_;
   bool ok_ = true;

@@ -36,6 +36,7 @@ enum class Feature : uint32_t {
   kForeignRules = 2,        // a user's rules may name commands and categories of later servers
   kLaterDumps = 2,          // RESTORE judges a dump by its type, whatever its version
   kPollingConsumers = 2,    // an empty poll of a stream lists its consumer
+  kBatches = 2,             // commands travel in batches, and collections' writes as edits
 };
 
 constexpr uint32_t LevelOf(Feature feature) { return static_cast<uint32_t>(feature); }

@@ -8,9 +8,17 @@
 #include <xxhash.h>
 
 #include "base/check.h"
+#include "base/hash_avx2.h"
 
 namespace cartwheel {
 namespace {
+
+[[gnu::noinline]] uint64_t HashLong(std::string_view bytes, uint64_t seed) {
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("avx2")) return Hash64WithAvx2(bytes.data(), bytes.size(), seed);
+#endif
+  return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
+}
 
 // The remainders of a byte that has 0, 1, 2 and 3 bytes behind it.
 using CrcTables = std::array<std::array<uint16_t, 256>, 4>;
@@ -33,7 +41,8 @@ constexpr CrcTables kCrcTables = MakeCrcTables();
 
 }  // namespace
 
-uint64_t Hash64(std::string_view bytes, uint64_t seed) {
+[[gnu::flatten]] uint64_t Hash64(std::string_view bytes, uint64_t seed) {
+  if (bytes.size() > XXH3_MIDSIZE_MAX) return HashLong(bytes, seed);
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
 

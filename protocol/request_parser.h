@@ -5,6 +5,7 @@
 // depend on how the input is cut into reads. Used by one thread.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -47,6 +48,15 @@ class RequestParser {
   std::span<const std::string_view> arguments() const { return arguments_; }
   // After kCommand: the bytes behind that command.
   std::string_view rest() const { return {input_.data(), input_.size()}; }
+  // After kCommand: the caller has parsed that many commands at the front of rest().
+  void Skip(size_t bytes, size_t commands) {
+    input_.Consume(bytes);
+    commands_ += commands;
+  }
+  // No limit refuses a command of this size, once the client has authenticated.
+  uint64_t most_plain_bytes() const {
+    return std::min({limits_.max_bulk_bytes, limits_.max_command_bytes, limits_.max_arguments});
+  }
   // After kCommand: whether the command is worth sharing.
   bool HoldsLarge() const { return input_.consumed() >= 8 * Bytes::kLarge + input_.size(); }
   // After a large command, gives away the memory of the commands so far. Their bytes last as long

@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "base/check.h"
+#include "base/decimal.h"
 
 namespace cartwheel {
 namespace {
@@ -37,6 +38,10 @@ std::optional<long double> ParseFloat(std::string_view text) {
 }
 
 std::optional<double> ParseDouble(std::string_view text) {
+  // Most scores are whole numbers. Up to 2^53 those are exact.
+  constexpr size_t kExactDigits = 15;
+  if (const auto whole = text.size() <= kExactDigits ? ParseInteger(text) : std::nullopt)
+    return static_cast<double>(*whole);
   return Parse<double>(text, std::strtod);
 }
 
